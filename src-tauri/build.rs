@@ -1,9 +1,9 @@
-//! Embeds the panel, the icons and the permissions; a tree whose panel is not built yet gets a page
-//! that says so.
+//! Embeds the panel, the icons and the permissions. If the panel is not built yet, a placeholder
+//! page takes its place.
 
 use std::{error::Error, fs, path::Path};
 
-/// What the panel calls; nothing else of the shell can be reached from a page.
+/// IPC commands that the panel calls. A page can reach no other function of the app.
 const COMMANDS: &[&str] =
     &["call", "subscribe", "see", "unsubscribe", "read_switches", "set_switch"];
 

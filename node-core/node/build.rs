@@ -19,13 +19,13 @@ fn main() -> io::Result<()> {
     }
 
     let mut files = Vec::new();
-    list(&panel.canonicalize()?, "", &mut files)?;
+    collect_files(&panel.canonicalize()?, "", &mut files)?;
     let out = env::var_os("OUT_DIR").ok_or_else(|| io::Error::other("cargo sets OUT_DIR"))?;
     fs::write(Path::new(&out).join("panel.rs"), format!("&[{}]", files.concat()))
 }
 
 /// Appends the files below `folder`, as values of `File` in `src/control/http/panel.rs`.
-fn list(folder: &Path, prefix: &str, files: &mut Vec<String>) -> io::Result<()> {
+fn collect_files(folder: &Path, prefix: &str, files: &mut Vec<String>) -> io::Result<()> {
     let mut entries = fs::read_dir(folder)?.collect::<io::Result<Vec<_>>>()?;
     // A stable order makes builds reproducible.
     entries.sort_by_key(fs::DirEntry::file_name);
@@ -33,7 +33,7 @@ fn list(folder: &Path, prefix: &str, files: &mut Vec<String>) -> io::Result<()> 
         let path = entry.path();
         let name = format!("{prefix}{}", entry.file_name().to_string_lossy());
         if path.is_dir() {
-            list(&path, &format!("{name}/"), files)?;
+            collect_files(&path, &format!("{name}/"), files)?;
             continue;
         }
         let mut hasher = DefaultHasher::new();

@@ -25,11 +25,11 @@ pub(crate) fn run(arguments: &Arguments) -> tauri::Result<()> {
     let identifier = identifier(&context.config().identifier, arguments);
     context.config_mut().identifier.clone_from(&identifier);
 
-    let wanted = arguments.clone();
+    let setup_arguments = arguments.clone();
     let builder = Builder::default()
         .plugin(single_instance(identifier))
         .register_uri_scheme_protocol(notice::SCHEME, |context, request| {
-            notice::answer(context.app_handle(), &request)
+            notice::serve_page(context.app_handle(), &request)
         })
         .manage(Subscriptions::default())
         .manage(Notices::default())
@@ -42,7 +42,7 @@ pub(crate) fn run(arguments: &Arguments) -> tauri::Result<()> {
             ipc::set_switch
         ])
         .setup(move |app| {
-            start(app, &wanted);
+            start(app, &setup_arguments);
             Ok(())
         });
     builder.build(context)?.run(on_event);
@@ -57,7 +57,8 @@ fn context() -> Context<Wry> {
 
 fn on_event(app: &AppHandle, event: RunEvent) {
     let Some(core) = app.try_state::<Core>() else { return };
-    // Other systems start the program again with the link as an argument.
+    // macOS delivers a link as an event; other systems start the program again with the link as an
+    // argument.
     #[cfg(target_os = "macos")]
     if let RunEvent::Opened { urls } = &event {
         urls.iter().for_each(|url| show(app, Some(url.as_str())));
@@ -70,8 +71,8 @@ fn on_event(app: &AppHandle, event: RunEvent) {
     }
 }
 
-/// Returns the app identifier. Each profile has its own: a second start finds the window of the
-/// same profile.
+/// Returns the app identifier. Each profile has its own, so that a second start activates the
+/// window of the same profile.
 fn identifier(base: &str, arguments: &Arguments) -> String {
     if arguments.is_default_profile() {
         base.to_owned()
@@ -81,10 +82,10 @@ fn identifier(base: &str, arguments: &Arguments) -> String {
     }
 }
 
-/// Shows the panel, at the place that a link leads to.
+/// Shows the panel, at the page that `link` points to if there is one.
 fn show(app: &AppHandle, link: Option<&str>) {
     match link {
-        Some(link) => window::show_at(app, &links::place(link)),
+        Some(link) => window::show_at(app, &links::location(link)),
         None => window::show(app),
     }
 }
@@ -100,11 +101,11 @@ fn single_instance(identifier: String) -> TauriPlugin<Wry> {
 /// Starts the node and shows the panel, or a notice if the node does not start.
 fn start(app: &App, arguments: &Arguments) {
     let app = app.handle();
-    let ended = {
+    let end_callback = {
         let app = app.clone();
         move |end| on_end(&app, end)
     };
-    let core = match Core::start(&arguments.profile, ended) {
+    let core = match Core::start(&arguments.profile, end_callback) {
         Ok(core) => core,
         Err(failure) => {
             tracing::warn!(error = %failure, "node did not start");
@@ -115,8 +116,8 @@ fn start(app: &App, arguments: &Arguments) {
     app.manage(arguments.clone());
     tray::create(app);
     match watch::follow(app, &core) {
-        Ok(watching) => {
-            app.manage(watching);
+        Ok(subscriptions) => {
+            app.manage(subscriptions);
         }
         Err(error) => tracing::error!(%error, "node cannot be followed"),
     }
@@ -130,9 +131,9 @@ fn start(app: &App, arguments: &Arguments) {
 fn on_end(app: &AppHandle, end: End) {
     let handle = app.clone();
     let result = app.run_on_main_thread(move || match end {
-        End::Asked => closing::quit(&handle),
-        End::Duplicate(detail) => on_stopped(&handle, &duplicate(detail)),
-        End::Fault(detail) => on_stopped(&handle, &stopped(detail)),
+        End::Requested => closing::quit(&handle),
+        End::Duplicate(detail) => on_stopped(&handle, &duplicate_notice(detail)),
+        End::Fault(detail) => on_stopped(&handle, &fault_notice(detail)),
     });
     if let Err(error) = result {
         tracing::debug!(%error, "app is ending");
@@ -144,7 +145,7 @@ fn on_stopped(app: &AppHandle, notice: &Notice) {
     notice::show(app, notice);
 }
 
-fn duplicate(detail: String) -> Notice {
+fn duplicate_notice(detail: String) -> Notice {
     Notice {
         label: "stopped",
         title: "This computer runs a copy of another one".to_owned(),
@@ -161,7 +162,7 @@ fn duplicate(detail: String) -> Notice {
     }
 }
 
-fn stopped(detail: String) -> Notice {
+fn fault_notice(detail: String) -> Notice {
     Notice {
         label: "stopped",
         title: "The node has stopped".to_owned(),

@@ -19,7 +19,7 @@ pub(crate) struct Arguments {
     #[arg(long)]
     pub(crate) headless: bool,
     /// Place of the panel to open: `covey://agent/NAME`, or an invite link
-    #[arg(value_parser = links::checked, conflicts_with_all = ["headless", "hidden"])]
+    #[arg(value_parser = links::parse, conflicts_with_all = ["headless", "hidden"])]
     pub(crate) link: Option<String>,
 }
 
@@ -40,7 +40,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn double_click_opens_the_default_profile() {
+    fn start_without_arguments_opens_the_default_profile() {
         let arguments = Arguments::try_parse_from(["covey-desktop"]).unwrap();
 
         assert_eq!(arguments.profile, "default");
@@ -48,7 +48,7 @@ mod tests {
     }
 
     #[test]
-    fn headless_start_has_no_window_to_hide() {
+    fn hidden_conflicts_with_headless() {
         assert!(Arguments::try_parse_from(["covey-desktop", "--hidden", "--headless"]).is_err());
     }
 

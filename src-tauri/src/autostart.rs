@@ -11,7 +11,7 @@ pub(crate) fn is_on(app: &AppHandle) -> bool {
     system::is_on(app)
 }
 
-/// Starts the app at login from now on, or no longer.
+/// Enables or disables the start of the app at login.
 ///
 /// # Errors
 ///
@@ -20,14 +20,14 @@ pub(crate) fn set(app: &AppHandle, on: bool) -> io::Result<()> {
     if on { system::add(app, &command(app)?) } else { system::remove(app) }
 }
 
-/// Program and arguments of the start.
+/// Returns the program and the arguments that the system runs at login.
 fn command(app: &AppHandle) -> io::Result<Vec<String>> {
     let program = current_binary(&app.env())?.to_string_lossy().into_owned();
     let profile = app.state::<Arguments>().profile.clone();
     Ok(vec![program, "--hidden".to_owned(), "--profile".to_owned(), profile])
 }
 
-/// Linux and macOS start the programs of a folder.
+/// Autostart on Linux and macOS, by a file in a well-known folder.
 #[cfg(not(windows))]
 mod system {
     use std::{fs, io, path::PathBuf};
@@ -44,9 +44,9 @@ mod system {
             fs::create_dir_all(folder)?;
         }
         let text = if cfg!(target_os = "macos") {
-            agent(&app.config().identifier, command)
+            launch_agent_plist(&app.config().identifier, command)
         } else {
-            entry(command)
+            desktop_entry(command)
         };
         fs::write(file, text)
     }
@@ -69,8 +69,8 @@ mod system {
     }
 
     /// Desktop entry (Desktop Application Autostart Specification).
-    fn entry(command: &[String]) -> String {
-        let quoted = |word: &String| {
+    fn desktop_entry(command: &[String]) -> String {
+        let quote = |word: &String| {
             let escaped: String = word
                 .chars()
                 .flat_map(|c| match c {
@@ -79,20 +79,20 @@ mod system {
                     _ => vec![c],
                 })
                 .collect();
-            // Strings of the file escape backslashes once more.
+            // The string syntax of desktop entries needs each backslash escaped a second time.
             format!("\"{}\"", escaped.replace('\\', r"\\"))
         };
-        let words: Vec<String> = command.iter().map(quoted).collect();
+        let words: Vec<String> = command.iter().map(quote).collect();
         format!("[Desktop Entry]\nType=Application\nName=Covey\nExec={}\n", words.join(" "))
     }
 
     /// Property list of a launch agent.
-    fn agent(label: &str, command: &[String]) -> String {
-        let string = |word: &String| {
+    fn launch_agent_plist(label: &str, command: &[String]) -> String {
+        let to_xml_string = |word: &String| {
             let word = word.replace('&', "&amp;").replace('<', "&lt;");
             format!("<string>{word}</string>")
         };
-        let words: String = command.iter().map(string).collect();
+        let words: String = command.iter().map(to_xml_string).collect();
         format!(
             "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<plist version=\"1.0\"><dict>\
              <key>Label</key><string>{label}</string>\
@@ -106,43 +106,44 @@ mod system {
         use super::*;
 
         #[test]
-        fn entry_starts_the_program_as_it_is_named() {
+        fn special_characters_in_the_command_are_escaped() {
             let command = ["/opt/my $apps/covey", "--hidden"].map(str::to_owned);
 
-            assert!(entry(&command).contains(r#"Exec="/opt/my \\$apps/covey" "--hidden""#));
-            let agent = agent("org.covey", &["/opt/a&b".to_owned()]);
+            assert!(desktop_entry(&command).contains(r#"Exec="/opt/my \\$apps/covey" "--hidden""#));
+            let agent = launch_agent_plist("org.covey", &["/opt/a&b".to_owned()]);
             assert!(agent.contains("<array><string>/opt/a&amp;b</string></array>"), "{agent}");
         }
     }
 }
 
-/// Windows starts the programs of a registry key.
+/// Autostart on Windows, by a value under a registry key.
 #[cfg(windows)]
 mod system {
     use std::{io, os::windows::process::CommandExt as _, process::Command};
 
     use tauri::AppHandle;
 
-    const KEY: &str = r"HKCU\Software\Microsoft\Windows\CurrentVersion\Run";
-    /// Opens no console (`CREATE_NO_WINDOW`).
-    const SILENT: u32 = 0x0800_0000;
+    const RUN_KEY: &str = r"HKCU\Software\Microsoft\Windows\CurrentVersion\Run";
+    /// Flag for process creation that suppresses the console window.
+    const CREATE_NO_WINDOW: u32 = 0x0800_0000;
 
     pub(super) fn is_on(app: &AppHandle) -> bool {
-        registry(&["query", KEY, "/v", &app.config().identifier]).is_ok()
+        run_reg(&["query", RUN_KEY, "/v", &app.config().identifier]).is_ok()
     }
 
     pub(super) fn add(app: &AppHandle, command: &[String]) -> io::Result<()> {
         let words: Vec<String> = command.iter().map(|word| format!("\"{word}\"")).collect();
         let name = &app.config().identifier;
-        registry(&["add", KEY, "/f", "/v", name, "/t", "REG_SZ", "/d", &words.join(" ")])
+        run_reg(&["add", RUN_KEY, "/f", "/v", name, "/t", "REG_SZ", "/d", &words.join(" ")])
     }
 
     pub(super) fn remove(app: &AppHandle) -> io::Result<()> {
-        registry(&["delete", KEY, "/f", "/v", &app.config().identifier])
+        run_reg(&["delete", RUN_KEY, "/f", "/v", &app.config().identifier])
     }
 
-    fn registry(arguments: &[&str]) -> io::Result<()> {
-        let status = Command::new("reg").args(arguments).creation_flags(SILENT).status()?;
+    fn run_reg(arguments: &[&str]) -> io::Result<()> {
+        let status =
+            Command::new("reg").args(arguments).creation_flags(CREATE_NO_WINDOW).status()?;
         if status.success() { Ok(()) } else { Err(io::Error::other("the registry refused it")) }
     }
 }

@@ -1,4 +1,5 @@
-//! The node on a dedicated thread: neither window, page nor session bus can stop the node.
+//! Runs the node on a dedicated thread, so that a hang or crash of the window, the page or the
+//! session bus cannot stop it.
 
 use std::{
     io,
@@ -33,10 +34,10 @@ pub(crate) struct Core {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum End {
     /// Requested by a person, a command or the system.
-    Asked,
-    /// Duplicate identity: another machine runs a copy of the data folder; with the description.
+    Requested,
+    /// Another machine runs a copy of the data folder (duplicate identity). Holds the description.
     Duplicate(String),
-    /// A fault, or a stop without a request; with its description.
+    /// The node failed, or stopped without a request. Holds the description.
     Fault(String),
 }
 
@@ -57,46 +58,46 @@ struct OpenResources {
 }
 
 impl Core {
-    /// Starts the node of `profile` and waits until the node runs. Calls `ended` when the node has
+    /// Starts the node of `profile` and waits until the node runs. Calls `on_end` when the node has
     /// stopped.
     pub(crate) fn start(
         profile: &str,
-        ended: impl FnOnce(End) + Send + 'static,
+        on_end: impl FnOnce(End) + Send + 'static,
     ) -> Result<Self, StartFailure> {
         let options = StartOptions::for_profile(profile)?;
         let folder = options.data_dir.clone();
         let runtime = threads::runtime().map_err(StartFailure::Thread)?;
         let handle = runtime.handle().clone();
-        let (ready, is_ready) = mpsc::sync_channel(1);
+        let (ready_sender, ready_receiver) = mpsc::sync_channel(1);
         let run = move || {
             let end = runtime.block_on(async {
-                let (endpoints, open) = match open(options).await {
-                    Ok(opened) => opened,
+                let (endpoints, resources) = match open(options).await {
+                    Ok(parts) => parts,
                     Err(failure) => {
-                        // The caller still waits on `is_ready`.
-                        drop(ready.send(Err(failure)));
+                        // The send cannot fail, because the caller still waits on `ready_receiver`.
+                        drop(ready_sender.send(Err(failure)));
                         return None;
                     }
                 };
                 let node = endpoints.node.clone();
-                drop(ready.send(Ok(endpoints)));
-                Some(serve(node, open).await)
+                drop(ready_sender.send(Ok(endpoints)));
+                Some(serve(node, resources).await)
             });
             if let Some(end) = end {
-                ended(end);
+                on_end(end);
             }
         };
         let thread = thread::Builder::new()
             .name("covey-core".to_owned())
             .spawn(run)
             .map_err(StartFailure::Thread)?;
-        let gone = |_: mpsc::RecvError| {
+        let thread_ended_error = |_: mpsc::RecvError| {
             StartFailure::Thread(io::Error::other("the thread ended before the node started"))
         };
-        let endpoints = is_ready.recv().map_err(gone)??;
+        let endpoints = ready_receiver.recv().map_err(thread_ended_error)??;
         let title = match profile {
             StartOptions::DEFAULT_PROFILE => "Covey".to_owned(),
-            other => format!("Covey: {other}"),
+            profile_name => format!("Covey: {profile_name}"),
         };
         let thread = Mutex::new(Some(thread));
         Ok(Self { title, folder, endpoints, runtime: handle, thread })
@@ -117,7 +118,7 @@ impl Core {
         &self.endpoints.panel
     }
 
-    /// Port of the panel, where the agents have their addresses, too.
+    /// Port of the panel, which also serves the addresses of the agents.
     pub(crate) fn port(&self) -> u16 {
         self.endpoints.port
     }
@@ -152,33 +153,34 @@ async fn open(options: StartOptions) -> Result<(NodeEndpoints, OpenResources), S
     let address = options.control;
     let node = covey_node::start(options).await?;
     let control = Control::new(node.clone());
-    let (endpoint, posted) = match HttpEndpoint::open_in(control.clone(), address, &folder).await {
-        Ok(opened) => opened,
-        Err(failure) => {
-            node.stop("its control interface did not start").await;
-            return Err(failure.into());
-        }
-    };
+    let (endpoint, endpoint_file) =
+        match HttpEndpoint::open_in(control.clone(), address, &folder).await {
+            Ok(endpoint_and_file) => endpoint_and_file,
+            Err(failure) => {
+                node.stop("its control interface did not start").await;
+                return Err(failure.into());
+            }
+        };
     let local = Local::new(control.clone(), Handle::current());
-    let panel = posted.endpoint().panel();
+    let panel = endpoint_file.endpoint().panel();
     let port = endpoint.address().port();
     Ok((
         NodeEndpoints { node, local, panel, port },
-        OpenResources { control, http_endpoint: endpoint, endpoint_file: posted },
+        OpenResources { control, http_endpoint: endpoint, endpoint_file },
     ))
 }
 
 /// Runs until the node stops, and closes the loopback endpoint.
-async fn serve(node: NodeHandle, open: OpenResources) -> End {
+async fn serve(node: NodeHandle, resources: OpenResources) -> End {
     let cause = tokio::select! {
         cause = node.stopped() => cause,
-        () = open.control.stop_requested() => node.stop("user").await,
+        () = resources.control.stop_requested() => node.stop("user").await,
         () = termination_signal() => node.stop("system").await,
     };
-    open.http_endpoint.close().await;
-    drop(open.endpoint_file);
+    resources.http_endpoint.close().await;
+    drop(resources.endpoint_file);
     match &*cause {
-        StopCause::Asked { .. } => End::Asked,
+        StopCause::Asked { .. } => End::Requested,
         StopCause::DuplicateIdentity { .. } => End::Duplicate(cause.to_string()),
         StopCause::Killed
         | StopCause::Disk
@@ -194,17 +196,18 @@ async fn termination_signal() {
         use tokio::signal::unix::{SignalKind, signal};
 
         let signals = [SignalKind::interrupt(), SignalKind::terminate(), SignalKind::hangup()];
-        let mut waits = Vec::new();
+        let mut listeners = Vec::new();
         for kind in signals {
             match signal(kind) {
-                Ok(signal) => waits.push(signal),
+                Ok(signal) => listeners.push(signal),
                 Err(error) => {
                     tracing::warn!(%error, "a signal will end the node without a graceful leave");
                 }
             }
         }
         std::future::poll_fn(|context| {
-            let is_signalled = waits.iter_mut().any(|signal| signal.poll_recv(context).is_ready());
+            let is_signalled =
+                listeners.iter_mut().any(|signal| signal.poll_recv(context).is_ready());
             if is_signalled { std::task::Poll::Ready(()) } else { std::task::Poll::Pending }
         })
         .await;
@@ -227,7 +230,7 @@ pub(crate) enum StartFailure {
     Node(#[from] StartError),
     /// The control endpoint reported an error.
     #[error("the control interface did not start")]
-    Door(#[from] HttpEndpointError),
+    Endpoint(#[from] HttpEndpointError),
     /// The system refused another thread.
     #[error("no thread could be started for the node")]
     Thread(#[source] io::Error),

@@ -1,11 +1,11 @@
 //! Environment of the web view, corrected before the web view starts.
 //!
 //! Changing the environment of a running process is not safe, so the program executes itself again
-//! in
-//! the corrected environment, with the same process id. The second start finds nothing to correct.
+//! with the corrected environment, keeping its process id. The second start finds nothing to
+//! correct.
 
 #[cfg(target_os = "linux")]
-pub(crate) use linux::{choose_renderer, has_nameless_language};
+pub(crate) use linux::{choose_renderer, has_c_locale};
 
 /// Web views of other systems need no correction.
 #[cfg(not(target_os = "linux"))]
@@ -15,25 +15,27 @@ pub(crate) fn choose_renderer() {}
 mod linux {
     use std::{env, fs, os::unix::process::CommandExt as _, process::Command};
 
-    const PLAIN_RENDERER: &str = "WEBKIT_DISABLE_DMABUF_RENDERER";
+    const PLAIN_RENDERER_VARIABLE: &str = "WEBKIT_DISABLE_DMABUF_RENDERER";
 
     /// Returns `true` if the locale is like `C.UTF-8`. `WebKit` derives the language `C` from such
     /// a locale, and the formatters for dates and numbers reject that language.
-    pub(crate) fn has_nameless_language() -> bool {
+    pub(crate) fn has_c_locale() -> bool {
         let locale = ["LC_ALL", "LC_CTYPE", "LANG"].into_iter().find(|name| is_set(name));
         locale.and_then(|name| env::var(name).ok()).is_some_and(|locale| locale.starts_with("C."))
     }
 
-    /// Executes the program again with the plain renderer if the machine has no render node:
-    /// without a render node the accelerated renderer is 3 to 5 times slower. A renderer set by the
-    /// user is kept.
+    /// Executes the program again with the plain renderer if the machine has no GPU render node in
+    /// `/dev/dri`.
+    ///
+    /// Without one, the accelerated renderer is 3 to 5 times slower. A renderer that the user has
+    /// set is kept.
     pub(crate) fn choose_renderer() {
-        if env::var_os(PLAIN_RENDERER).is_some() || has_render_node() {
+        if env::var_os(PLAIN_RENDERER_VARIABLE).is_some() || has_render_node() {
             return;
         }
         let Ok(program) = env::current_exe() else { return };
         let mut command = Command::new(program);
-        command.args(env::args_os().skip(1)).env(PLAIN_RENDERER, "1");
+        command.args(env::args_os().skip(1)).env(PLAIN_RENDERER_VARIABLE, "1");
         // `exec` returns only on failure; the window still opens, and draws slower.
         let error = command.exec();
         tracing::warn!(%error, "renderer could not be chosen");

@@ -22,7 +22,7 @@ impl StartFailure {
                 "The settings cannot be used",
                 "The text below names the file and what is wrong in it. Correct it and try again.",
             ),
-            Self::Node(_) | Self::Door(_) | Self::Thread(_) => (
+            Self::Node(_) | Self::Endpoint(_) | Self::Thread(_) => (
                 "Covey could not start",
                 "The text below says what stood in the way. Nothing in the data folder was deleted.",
             ),

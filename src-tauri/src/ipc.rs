@@ -39,25 +39,25 @@ pub(crate) fn subscribe(
     params: Value,
     channel: Channel<Frame>,
 ) -> Result<u64, Box<ApiError>> {
-    let id = subscriptions.last.fetch_add(1, Ordering::Relaxed) + 1;
+    let id = subscriptions.last_id.fetch_add(1, Ordering::Relaxed) + 1;
     let sink = move |frame| channel.send(frame).is_ok();
-    let watching = core.local().subscribe(id, topic, params, sink)?;
-    subscriptions.open().insert(id, (window.label().to_owned(), watching));
+    let subscription = core.local().subscribe(id, topic, params, sink)?;
+    subscriptions.lock().insert(id, (window.label().to_owned(), subscription));
     Ok(id)
 }
 
 /// Reports the ids of the visible rows of a subscription; `None` stands for all rows.
 #[tauri::command]
 pub(crate) fn see(subscriptions: State<'_, Subscriptions>, id: u64, rows: Option<Vec<String>>) {
-    if let Some((_, watching)) = subscriptions.open().get(&id) {
-        watching.viewport().set_visible(rows);
+    if let Some((_, subscription)) = subscriptions.lock().get(&id) {
+        subscription.viewport().set_visible(rows);
     }
 }
 
 /// Ends a subscription. An unknown or ended subscription is not an error.
 #[tauri::command]
 pub(crate) fn unsubscribe(subscriptions: State<'_, Subscriptions>, id: u64) {
-    drop(subscriptions.open().remove(&id));
+    drop(subscriptions.lock().remove(&id));
 }
 
 /// Returns the switches of the app on this device, the start at login first.
@@ -66,7 +66,7 @@ pub(crate) fn read_switches(app: AppHandle) -> Vec<Switch> {
     switches::all(&app)
 }
 
-/// Sets a switch, and returns all.
+/// Sets a switch, and returns all switches.
 #[tauri::command]
 pub(crate) fn set_switch(app: AppHandle, caption: &str, on: bool) -> Vec<Switch> {
     switches::set(&app, caption, on);

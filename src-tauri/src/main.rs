@@ -25,6 +25,7 @@ use arguments::Arguments;
 use covey_node::base::desktop;
 
 fn main() -> ExitCode {
+    // The same executable also serves as the guard of agents.
     if let Some(code) = covey_host::guard_main() {
         return code;
     }

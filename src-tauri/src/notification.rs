@@ -6,20 +6,20 @@ use crate::preferences::Subject;
 
 /// Content of a desktop notification.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct News {
+pub(crate) struct DesktopNotification {
     pub(crate) subject: Subject,
     pub(crate) title: String,
     pub(crate) text: String,
-    /// Place of the panel that a click opens.
-    pub(crate) place: String,
+    /// Location (URL fragment) of the panel that a click opens.
+    pub(crate) location: String,
 }
 
-/// Sends a notification without waiting for the desktop. Failure is no error: tray and panel show
-/// the same.
-pub(crate) fn send(app: &AppHandle, news: News) {
+/// Sends a notification without waiting for the desktop. A failure is only logged, because the tray
+/// and the panel show the same information.
+pub(crate) fn send(app: &AppHandle, content: DesktopNotification) {
     let app = app.clone();
     async_runtime::spawn_blocking(move || {
-        if let Err(error) = show(&app, &news) {
+        if let Err(error) = show(&app, &content) {
             tracing::debug!(%error, "notification could not be shown");
         }
     });
@@ -43,23 +43,24 @@ mod linux {
         zvariant::Value,
     };
 
-    use super::News;
+    use super::DesktopNotification;
     use crate::window;
 
     const SERVER: &str = "org.freedesktop.Notifications";
     const OBJECT: &str = "/org/freedesktop/Notifications";
 
-    /// Places that clicks open, by the number that the server gave a notification.
-    static PLACES: Mutex<BTreeMap<u32, String>> = Mutex::new(BTreeMap::new());
-    /// Notifications whose places are kept: more than a desktop shows at a time.
-    const KEPT: usize = 32;
+    /// Panel locations that clicks open, by the id that the server gave the notification.
+    static LOCATIONS: Mutex<BTreeMap<u32, String>> = Mutex::new(BTreeMap::new());
+    /// Maximum number of entries in `LOCATIONS`; more than a desktop shows at a time.
+    const MAX_LOCATIONS: usize = 32;
 
-    pub(super) fn show(app: &AppHandle, news: &News) -> zbus::Result<()> {
-        /// Stays open: some desktops close a notification with the connection that sent it.
+    pub(super) fn show(app: &AppHandle, content: &DesktopNotification) -> zbus::Result<()> {
+        /// Shared connection. It stays open, because some desktops close a notification when its
+        /// sender disconnects.
         static BUS: OnceLock<zbus::Result<Connection>> = OnceLock::new();
 
         let bus = BUS.get_or_init(|| connect(app)).as_ref().map_err(Clone::clone)?;
-        let replaced = 0_u32;
+        let replaces_id = 0_u32;
         let icon = "covey-desktop";
         let timeout_ms = -1_i32;
         let actions = vec!["default", "Open"];
@@ -69,13 +70,22 @@ mod linux {
             OBJECT,
             Some(SERVER),
             "Notify",
-            &("Covey", replaced, icon, &news.title, &news.text, actions, hints, timeout_ms),
+            &(
+                "Covey",
+                replaces_id,
+                icon,
+                &content.title,
+                &content.text,
+                actions,
+                hints,
+                timeout_ms,
+            ),
         )?;
-        let number: u32 = reply.body().deserialize()?;
-        let mut places = PLACES.lock().unwrap_or_else(PoisonError::into_inner);
-        places.insert(number, news.place.clone());
-        if places.len() > KEPT {
-            places.pop_first();
+        let id: u32 = reply.body().deserialize()?;
+        let mut locations = LOCATIONS.lock().unwrap_or_else(PoisonError::into_inner);
+        locations.insert(id, content.location.clone());
+        if locations.len() > MAX_LOCATIONS {
+            locations.pop_first();
         }
         Ok(())
     }
@@ -84,26 +94,26 @@ mod linux {
     fn connect(app: &AppHandle) -> zbus::Result<Connection> {
         let bus = Connection::session()?;
         let app = app.clone();
-        let clicks = bus.clone();
+        let listener_bus = bus.clone();
         thread::spawn(move || {
-            if let Err(error) = follow(&app, &clicks) {
+            if let Err(error) = handle_clicks(&app, &listener_bus) {
                 tracing::debug!(%error, "clicks on notifications are not followed");
             }
         });
         Ok(bus)
     }
 
-    fn follow(app: &AppHandle, bus: &Connection) -> zbus::Result<()> {
+    fn handle_clicks(app: &AppHandle, bus: &Connection) -> zbus::Result<()> {
         let server = Proxy::new(bus, SERVER, OBJECT, SERVER)?;
         for click in server.receive_signal("ActionInvoked")? {
-            let Ok((number, _action)) = click.body().deserialize::<(u32, String)>() else {
+            let Ok((id, _action)) = click.body().deserialize::<(u32, String)>() else {
                 continue;
             };
-            // The server reports clicks on notifications of all programs.
-            let place = PLACES.lock().unwrap_or_else(PoisonError::into_inner).remove(&number);
-            let Some(place) = place else { continue };
+            // The server reports clicks on the notifications of all programs; skip unknown ids.
+            let location = LOCATIONS.lock().unwrap_or_else(PoisonError::into_inner).remove(&id);
+            let Some(location) = location else { continue };
             let handle = app.clone();
-            if app.run_on_main_thread(move || window::show_at(&handle, &place)).is_err() {
+            if app.run_on_main_thread(move || window::show_at(&handle, &location)).is_err() {
                 break;
             }
         }
@@ -111,12 +121,12 @@ mod linux {
     }
 }
 
-/// Shows name and icon of the installed app, which its identifier stands for.
+/// Shows a notification under the name and icon of the installed app, found by its identifier.
 #[cfg(not(target_os = "linux"))]
-fn show(app: &AppHandle, news: &News) -> notify_rust::error::Result<()> {
+fn show(app: &AppHandle, content: &DesktopNotification) -> notify_rust::error::Result<()> {
     let identifier = &app.config().identifier;
     let mut notification = notify_rust::Notification::new();
-    notification.summary(&news.title).body(&news.text);
+    notification.summary(&content.title).body(&content.text);
     // Windows shows nothing for an app that is not installed.
     #[cfg(windows)]
     if !cfg!(debug_assertions) {

@@ -48,7 +48,7 @@ impl Subject {
 pub(crate) struct WindowSize {
     pub(crate) width: u32,
     pub(crate) height: u32,
-    /// `true` for a window that fills the screen; `width` and `height` are those before.
+    /// `true` for a maximized window; `width` and `height` then hold its size before maximizing.
     pub(crate) maximized: bool,
 }
 
@@ -58,12 +58,13 @@ impl Default for WindowSize {
     }
 }
 
-/// Reads the preferences; a missing or unreadable file stands for the defaults.
+/// Reads the preferences; returns the defaults if the file is missing or unreadable.
 pub(crate) fn read(app: &AppHandle) -> Preferences {
     file(app).map(|file| read_file(&file)).unwrap_or_default()
 }
 
-/// Changes the preferences. Main thread only: of two changes at a time, one would be lost.
+/// Changes the preferences. Call it only on the main thread, because concurrent changes would
+/// overwrite each other.
 pub(crate) fn change(app: &AppHandle, apply: impl FnOnce(&mut Preferences)) {
     let Some(file) = file(app) else { return };
     let mut preferences = read_file(&file);
@@ -94,7 +95,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn preferences_are_read_back_and_a_new_one_has_its_default() {
+    fn preferences_round_trip_and_missing_fields_get_defaults() {
         let muted = [Subject::Agents].into();
         let window = WindowSize { width: 900, height: 700, maximized: true };
         let preferences = Preferences { muted, window };
@@ -102,7 +103,8 @@ mod tests {
         let text = serde_json::to_string(&preferences).unwrap();
 
         assert_eq!(serde_json::from_str::<Preferences>(&text).unwrap(), preferences);
-        let older: Preferences = serde_json::from_str(r#"{"muted": ["agents"]}"#).unwrap();
-        assert_eq!(older.window, WindowSize::default());
+        let from_older_file: Preferences =
+            serde_json::from_str(r#"{"muted": ["agents"]}"#).unwrap();
+        assert_eq!(from_older_file.window, WindowSize::default());
     }
 }

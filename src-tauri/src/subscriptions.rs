@@ -11,17 +11,19 @@ use covey_node::control::Watching;
 /// them.
 #[derive(Debug, Default)]
 pub(crate) struct Subscriptions {
-    pub(crate) last: AtomicU64,
+    /// Id of the latest subscription.
+    pub(crate) last_id: AtomicU64,
+    /// Open subscriptions by id, each with the label of its window.
     open: Mutex<BTreeMap<u64, (String, Watching)>>,
 }
 
 impl Subscriptions {
     /// Ends the subscriptions of a window whose page is gone.
     pub(crate) fn end(&self, window: &str) {
-        self.open().retain(|_, (owner, _)| owner != window);
+        self.lock().retain(|_, (owner, _)| owner != window);
     }
 
-    pub(crate) fn open(&self) -> MutexGuard<'_, BTreeMap<u64, (String, Watching)>> {
+    pub(crate) fn lock(&self) -> MutexGuard<'_, BTreeMap<u64, (String, Watching)>> {
         self.open.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

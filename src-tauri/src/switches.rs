@@ -1,6 +1,6 @@
 //! Switches of the app on this device: start at login, and notifications by subject.
 //!
-//! The tray has them in its menu, and the panel in its settings: many desktops have no tray.
+//! Both the tray menu and the settings of the panel offer them, because many desktops have no tray.
 
 use std::iter;
 
@@ -34,9 +34,10 @@ pub(crate) fn all(app: &AppHandle) -> Vec<Switch> {
 
 /// Sets a switch; an unknown caption changes nothing. Main thread only.
 ///
-/// The caller updates the menu of the tray, which returns to the state of the system after a fault.
+/// A failure is only logged. The caller must refresh the tray menu afterwards, so that it shows the
+/// actual state.
 pub(crate) fn set(app: &AppHandle, caption: &str, on: bool) {
-    let subject = Subject::ALL.into_iter().find(|(_, known)| *known == caption);
+    let subject = Subject::ALL.into_iter().find(|(_, subject_caption)| *subject_caption == caption);
     if let Some((subject, _)) = subject {
         preferences::change(app, |preferences| {
             if on {

@@ -1,4 +1,4 @@
-//! Tray icon with a short menu: status of the node, places of the panel, switches of the app.
+//! Tray icon with a short menu: status of the node, shortcuts to the panel, switches of the app.
 //!
 //! A desktop without a tray, or without the tray library, is no error: the window then asks before
 //! it closes.
@@ -27,8 +27,9 @@ use crate::{
 
 /// Id of the switch that freezes placement.
 const FREEZE: &str = "freeze";
-/// Places of the panel in the menu; a place is the id of its item.
-const PLACES: [(&str, &str); 2] = [
+/// Shortcuts in the menu, as `(panel location, caption)`. The location is also the id of the menu
+/// item.
+const SHORTCUTS: [(&str, &str); 2] = [
     ("#/computers?do=check", "Check connection"),
     ("#/computers?view=membership&do=invite", "Invite a computer"),
 ];
@@ -61,8 +62,8 @@ enum TrayState {
 /// Creates the icon, if the desktop supports one.
 pub(crate) fn create(app: &AppHandle) {
     // The first icon loads the tray library, and panics if the library is missing.
-    let made = catch_unwind(AssertUnwindSafe(|| build(app)));
-    match made {
+    let result = catch_unwind(AssertUnwindSafe(|| build(app)));
+    match result {
         Ok(Ok(tray)) => {
             app.manage(tray);
             app.manage(IconCreated);
@@ -75,16 +76,16 @@ pub(crate) fn create(app: &AppHandle) {
 /// Updates icon and menu; `None` means that the node does not run. Main thread only.
 pub(crate) fn update(app: &AppHandle, status: Option<&Status>) {
     let Some(tray) = app.try_state::<Tray>() else { return };
-    let tooltip = status.map_or_else(|| "Covey: the node has stopped".to_owned(), Status::sentence);
-    let shown = tray
+    let tooltip = status.map_or_else(|| "Covey: the node has stopped".to_owned(), Status::tooltip);
+    let result = tray
         .icon
         .set_icon(Some(icon(state(status))))
         .and_then(|()| tray.icon.set_tooltip(Some(tooltip)))
-        .and_then(|()| tray.peers.set_text(peers(status)))
-        .and_then(|()| tray.problems.set_text(problems(status)))
+        .and_then(|()| tray.peers.set_text(peers_text(status)))
+        .and_then(|()| tray.problems.set_text(problems_text(status)))
         .and_then(|()| tray.freeze.set_enabled(status.is_some()))
         .and_then(|()| tray.freeze.set_checked(status.is_some_and(Status::is_frozen)));
-    if let Err(error) = shown {
+    if let Err(error) = result {
         tracing::warn!(%error, "tray could not be changed");
     }
 }
@@ -102,18 +103,18 @@ pub(crate) fn show_switches(app: &AppHandle) {
 fn build(app: &AppHandle) -> tauri::Result<Tray> {
     let item = |id, text: &str| MenuItem::with_id(app, id, text, true, None::<&str>);
     let switch = |id, text, on| CheckMenuItem::with_id(app, id, text, true, on, None::<&str>);
-    let peers = MenuItem::with_id(app, "peers", peers(None), false, None::<&str>)?;
-    let problems = item("problems", &problems(None))?;
+    let peers = MenuItem::with_id(app, "peers", peers_text(None), false, None::<&str>)?;
+    let problems = item("problems", &problems_text(None))?;
     let freeze = switch(FREEZE, "Freeze placement", false)?;
     let switches = switches::all(app)
         .into_iter()
-        .map(|known| switch(known.caption, known.caption, known.on))
+        .map(|entry| switch(entry.caption, entry.caption, entry.on))
         .collect::<tauri::Result<Vec<_>>>()?;
     let notifications = Submenu::new(app, "Notifications", true)?;
     let menu = Menu::with_items(app, &[&item("open", "Open Covey")?, &peers, &problems])?;
     menu.append(&PredefinedMenuItem::separator(app)?)?;
-    for (place, caption) in PLACES {
-        menu.append(&item(place, caption)?)?;
+    for (location, caption) in SHORTCUTS {
+        menu.append(&item(location, caption)?)?;
     }
     menu.append_items(&[&freeze, &PredefinedMenuItem::separator(app)?, &notifications])?;
     if let Some((autostart, subjects)) = switches.split_first() {
@@ -128,7 +129,7 @@ fn build(app: &AppHandle) -> tauri::Result<Tray> {
         .tooltip("Covey")
         .menu(&menu)
         .show_menu_on_left_click(false)
-        .on_menu_event(|app, event| on_chosen(app, event.id().as_ref()))
+        .on_menu_event(|app, event| on_menu_item(app, event.id().as_ref()))
         .on_tray_icon_event(|icon, event| {
             if let TrayIconEvent::Click {
                 button: MouseButton::Left,
@@ -144,7 +145,7 @@ fn build(app: &AppHandle) -> tauri::Result<Tray> {
 }
 
 /// Executes the item with this id.
-fn on_chosen(app: &AppHandle, id: &str) {
+fn on_menu_item(app: &AppHandle, id: &str) {
     let switch = switches::all(app).into_iter().find(|switch| switch.caption == id);
     match (id, switch) {
         ("quit", _) => closing::quit(app),
@@ -153,12 +154,12 @@ fn on_chosen(app: &AppHandle, id: &str) {
             switches::set(app, switch.caption, !switch.on);
             show_switches(app);
         }
-        (place, None) if place.starts_with('#') => window::show_at(app, place),
+        (location, None) if location.starts_with('#') => window::show_at(app, location),
         (_, None) => window::show(app),
     }
 }
 
-/// Freezes placement or resumes it, as its switch shows since the click.
+/// Freezes or resumes placement, according to the state of the menu item after the click.
 fn freeze(app: &AppHandle) {
     let (Some(tray), Some(core)) = (app.try_state::<Tray>(), app.try_state::<Core>()) else {
         return;
@@ -170,6 +171,7 @@ fn freeze(app: &AppHandle) {
         let result = local.call("placement.freeze".to_owned(), json!({ "on": on })).await;
         if let Err(error) = result {
             tracing::warn!(%error, "placement could not be changed");
+            // Undo the check mark; nothing more can be done if that fails too.
             drop(item.set_checked(!on));
         }
     };
@@ -194,14 +196,14 @@ fn icon(state: TrayState) -> Image<'static> {
     }
 }
 
-fn peers(status: Option<&Status>) -> String {
+fn peers_text(status: Option<&Status>) -> String {
     match status {
         None => "Not running".to_owned(),
         Some(status) => format!("Computers: {} of {}", status.nodes_alive, status.nodes_known),
     }
 }
 
-fn problems(status: Option<&Status>) -> String {
+fn problems_text(status: Option<&Status>) -> String {
     match status.map_or(0, Status::open_issues) {
         0 => "No problems".to_owned(),
         1 => "1 thing to look at".to_owned(),
@@ -215,22 +217,22 @@ mod tests {
 
     #[test]
     fn icon_shape_follows_the_problem_state() {
-        let fine = Status::example(2, 2, 0);
-        let lost = Status::example(1, 2, 1);
+        let healthy = Status::example(2, 2, 0);
+        let with_lost_node = Status::example(1, 2, 1);
 
-        assert_eq!(state(Some(&fine)), TrayState::Fine);
-        assert_eq!(state(Some(&lost)), TrayState::Attention);
-        assert_eq!(state(Some(&fine.freeze())), TrayState::Frozen);
-        assert_eq!(state(Some(&lost.freeze())), TrayState::Attention);
+        assert_eq!(state(Some(&healthy)), TrayState::Fine);
+        assert_eq!(state(Some(&with_lost_node)), TrayState::Attention);
+        assert_eq!(state(Some(&healthy.freeze())), TrayState::Frozen);
+        assert_eq!(state(Some(&with_lost_node.freeze())), TrayState::Attention);
         assert_eq!(state(None), TrayState::Offline);
     }
 
     #[test]
     fn menu_counts_nodes_and_problems() {
-        let lost = Status::example(1, 3, 2);
+        let with_lost_nodes = Status::example(1, 3, 2);
 
-        assert_eq!(peers(Some(&lost)), "Computers: 1 of 3");
-        assert_eq!(problems(Some(&lost)), "2 things to look at");
-        assert_eq!(peers(None), "Not running");
+        assert_eq!(peers_text(Some(&with_lost_nodes)), "Computers: 1 of 3");
+        assert_eq!(problems_text(Some(&with_lost_nodes)), "2 things to look at");
+        assert_eq!(peers_text(None), "Not running");
     }
 }

@@ -1,8 +1,8 @@
-//! Presence of the tray: a window may hide only if the icon leads back to it.
+//! Detects the tray. The window may hide only if a tray icon exists to bring it back.
 
 use tauri::{AppHandle, Manager as _};
 
-/// State of the app that exists once the icon was created.
+/// Marker in the state of the app; present once the tray icon was created.
 pub(crate) struct IconCreated;
 
 /// Returns `true` if the icon exists and the desktop has a tray.
@@ -13,17 +13,17 @@ pub(crate) fn is_shown(app: &AppHandle) -> bool {
 /// Returns `true` if a tray is registered on the session bus.
 #[cfg(target_os = "linux")]
 fn desktop_has_tray() -> bool {
-    let asked = zbus::blocking::Connection::session().and_then(|bus| {
-        let answer = bus.call_method(
+    let has_owner = zbus::blocking::Connection::session().and_then(|bus| {
+        let reply = bus.call_method(
             Some("org.freedesktop.DBus"),
             "/org/freedesktop/DBus",
             Some("org.freedesktop.DBus"),
             "NameHasOwner",
             &"org.kde.StatusNotifierWatcher",
         )?;
-        answer.body().deserialize::<bool>()
+        reply.body().deserialize::<bool>()
     });
-    asked.unwrap_or(false)
+    has_owner.unwrap_or(false)
 }
 
 /// Systems other than Linux always have a tray.

@@ -24,57 +24,61 @@ use crate::{
 };
 
 /// Label of the panel's first window; the capability file refers to this label.
-const MAIN: &str = "main";
-/// Beginning of the labels of further windows; the capability file refers to them as well.
-const FURTHER: &str = "panel-";
+const MAIN_LABEL: &str = "main";
+/// Prefix of the labels of additional windows; the capability file refers to them as well.
+const EXTRA_LABEL_PREFIX: &str = "panel-";
 
 /// Time after which the page of a hidden window is closed. The page takes most of the app's memory,
 /// and reopens within two seconds.
-const IDLE: Duration = Duration::from_mins(10);
+const HIDDEN_PAGE_TIMEOUT: Duration = Duration::from_mins(10);
 
 /// Brings the window to the front; creates the window if none exists.
 pub(crate) fn show(app: &AppHandle) {
-    let shown = match app.get_webview_window(MAIN) {
+    let result = match app.get_webview_window(MAIN_LABEL) {
         Some(window) => {
             window.show().and_then(|()| window.unminimize()).and_then(|()| window.set_focus())
         }
         None => open(app, "").map(drop),
     };
-    if let Err(error) = shown {
+    if let Err(error) = result {
         tracing::warn!(%error, "window could not be shown");
     }
 }
 
-/// Brings the window to the front, at a place of the panel such as `#/computers`.
-pub(crate) fn show_at(app: &AppHandle, place: &str) {
-    let led = match app.get_webview_window(MAIN) {
-        // JSON is the form of a text in a script, too.
-        Some(window) => window.eval(format!("location.hash = {}", serde_json::Value::from(place))),
-        None => open(app, place).map(drop),
+/// Brings the window to the front, at a location of the panel such as `#/computers`.
+pub(crate) fn show_at(app: &AppHandle, location: &str) {
+    let result = match app.get_webview_window(MAIN_LABEL) {
+        // A JSON string is also a valid, escaped JavaScript string literal.
+        Some(window) => {
+            window.eval(format!("location.hash = {}", serde_json::Value::from(location)))
+        }
+        None => open(app, location).map(drop),
     };
-    if let Err(error) = led {
-        tracing::warn!(%error, place, "panel could not be led to a place");
+    if let Err(error) = result {
+        tracing::warn!(%error, place = location, "panel could not be led to a place");
     }
     show(app);
 }
 
-/// Hides the window, keeps its size for the next start, and closes its page after [`IDLE`].
+/// Hides the window, keeps its size for the next start, and closes its page after [`HIDDEN_PAGE_TIMEOUT`].
 ///
 /// # Errors
 ///
 /// Errors of the window system; the window is still shown.
 pub(crate) fn hide(app: &AppHandle) -> tauri::Result<()> {
-    /// Counts how often the window was hidden: only the last time closes the page.
-    static HIDDEN: AtomicU32 = AtomicU32::new(0);
+    /// Number of times that the window was hidden. Only the timer of the latest time closes the
+    /// page.
+    static HIDE_COUNT: AtomicU32 = AtomicU32::new(0);
 
-    let Some(window) = app.get_webview_window(MAIN) else { return Ok(()) };
-    remember(app);
+    let Some(window) = app.get_webview_window(MAIN_LABEL) else { return Ok(()) };
+    save_size(app);
     window.hide()?;
-    let time = HIDDEN.fetch_add(1, Ordering::Relaxed) + 1;
+    let hide_number = HIDE_COUNT.fetch_add(1, Ordering::Relaxed) + 1;
     thread::spawn(move || {
-        thread::sleep(IDLE);
+        thread::sleep(HIDDEN_PAGE_TIMEOUT);
         let is_hidden = !window.is_visible().unwrap_or(true);
-        if is_hidden && HIDDEN.load(Ordering::Relaxed) == time {
+        if is_hidden && HIDE_COUNT.load(Ordering::Relaxed) == hide_number {
+            // If this fails, the page only keeps its memory.
             drop(window.destroy());
         }
     });
@@ -82,8 +86,8 @@ pub(crate) fn hide(app: &AppHandle) -> tauri::Result<()> {
 }
 
 /// Keeps the size of the window for the next start.
-pub(crate) fn remember(app: &AppHandle) {
-    let Some(window) = app.get_webview_window(MAIN) else { return };
+pub(crate) fn save_size(app: &AppHandle) {
+    let Some(window) = app.get_webview_window(MAIN_LABEL) else { return };
     let measure = || -> tauri::Result<WindowSize> {
         let size = window.inner_size()?.to_logical(window.scale_factor()?);
         let maximized = window.is_maximized()?;
@@ -100,66 +104,68 @@ pub(crate) fn remember(app: &AppHandle) {
 }
 
 /// Returns `true` if a window is visible and focused.
-pub(crate) fn has_attention(app: &AppHandle) -> bool {
+pub(crate) fn has_focus(app: &AppHandle) -> bool {
     app.webview_windows()
         .into_values()
         .any(|window| window.is_visible().unwrap_or(false) && window.is_focused().unwrap_or(false))
 }
 
-/// Creates the first window at a place of the panel; without one, at the first page.
+/// Creates the main window at `location` of the panel; an empty one selects the first page.
 ///
 /// # Errors
 ///
 /// Errors of the window system.
-fn open(app: &AppHandle, place: &str) -> tauri::Result<WebviewWindow> {
-    let window = build(app, MAIN, place, preferences::read(app).window)?;
+fn open(app: &AppHandle, location: &str) -> tauri::Result<WebviewWindow> {
+    let window = build(app, MAIN_LABEL, location, preferences::read(app).window)?;
     let handle = app.clone();
     window.on_window_event(move |event| {
         if let WindowEvent::CloseRequested { api, .. } = event {
             api.prevent_close();
-            closing::requested(&handle);
+            closing::on_close_requested(&handle);
         }
     });
     Ok(window)
 }
 
-/// Creates a further window, for a place that a person opens beside the first one.
-fn open_further(app: &AppHandle, place: String) {
+/// Creates an additional window, for a link that the user opens in a new window.
+fn open_extra_window(app: &AppHandle, location: String) {
     /// Numbers the windows.
-    static OPENED: AtomicU32 = AtomicU32::new(0);
+    static WINDOW_COUNT: AtomicU32 = AtomicU32::new(0);
 
-    let label = format!("{FURTHER}{}", OPENED.fetch_add(1, Ordering::Relaxed));
+    let label = format!("{EXTRA_LABEL_PREFIX}{}", WINDOW_COUNT.fetch_add(1, Ordering::Relaxed));
     let app = app.clone();
-    // The first window waits for an answer, and on Windows no other can be created meanwhile.
+    // Create the window on another thread: the calling window waits for its handler to return, and
+    // on Windows no window can be created meanwhile.
     thread::spawn(move || {
-        if let Err(error) = build(&app, &label, &place, WindowSize::default()) {
-            tracing::warn!(%error, %place, "window could not be opened");
+        if let Err(error) = build(&app, &label, &location, WindowSize::default()) {
+            tracing::warn!(%error, place = %location, "window could not be opened");
         }
     });
 }
 
-/// Creates a window with a place of the panel.
+/// Creates a window that shows `location` of the panel.
 fn build(
     app: &AppHandle,
     label: &str,
-    place: &str,
+    location: &str,
     size: WindowSize,
 ) -> tauri::Result<WebviewWindow> {
     let core = app.state::<Core>();
     let title = core.title().to_owned();
-    let page = WebviewUrl::App(format!("index.html{place}").into());
+    let page = WebviewUrl::App(format!("index.html{location}").into());
     let opener = app.clone();
     let window = WebviewWindowBuilder::new(app, label, page)
         .title(title)
         .inner_size(size.width.into(), size.height.into())
         .maximized(size.maximized)
         .min_inner_size(360.0, 480.0)
-        // The page builds the addresses of agents from it; a browser knows its own port.
+        // The page needs the port to build the addresses of agents; in a browser it uses its own
+        // URL.
         .initialization_script(format!("globalThis.coveyPort = {};", core.port()))
         .on_navigation(is_panel)
         .on_new_window(move |url, _| {
             if is_panel(&url) {
-                open_further(&opener, format!("#{}", url.fragment().unwrap_or_default()));
+                open_extra_window(&opener, format!("#{}", url.fragment().unwrap_or_default()));
             } else if is_agent(&url)
                 && let Err(error) = desktop::open(url.as_str())
             {
@@ -204,7 +210,7 @@ fn configure(window: &WebviewWindow) -> tauri::Result<()> {
 
     window.with_webview(|view| {
         let view = view.inner();
-        if environment::has_nameless_language()
+        if environment::has_c_locale()
             && let Some(context) = view.context()
         {
             context.set_preferred_languages(&["en-US"]);
@@ -216,7 +222,7 @@ fn configure(window: &WebviewWindow) -> tauri::Result<()> {
     })
 }
 
-/// Other systems set a language, and [`crate::app`] reloads a crashed page.
+/// Does nothing: the corrections of the Linux version are specific to its web view.
 #[cfg(not(target_os = "linux"))]
 fn configure(_: &WebviewWindow) -> tauri::Result<()> {
     Ok(())
@@ -227,21 +233,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn window_stays_on_the_panel() {
-        let may = |text: &str| is_panel(&text.parse().unwrap());
+    fn navigation_is_restricted_to_the_panel() {
+        let is_allowed = |text: &str| is_panel(&text.parse().unwrap());
 
-        assert!(may("tauri://localhost/index.html#/computers"));
-        assert!(may("http://tauri.localhost/"));
-        assert!(!may("https://example.org/"));
-        assert!(!may("file:///etc/passwd"));
+        assert!(is_allowed("tauri://localhost/index.html#/computers"));
+        assert!(is_allowed("http://tauri.localhost/"));
+        assert!(!is_allowed("https://example.org/"));
+        assert!(!is_allowed("file:///etc/passwd"));
     }
 
     #[test]
     fn only_addresses_of_agents_open_in_the_browser() {
-        let may = |text: &str| is_agent(&text.parse().unwrap());
+        let is_allowed = |text: &str| is_agent(&text.parse().unwrap());
 
-        assert!(may("http://photos.localhost:4702/"));
-        assert!(!may("https://example.org/"));
-        assert!(!may("file:///etc/passwd"));
+        assert!(is_allowed("http://photos.localhost:4702/"));
+        assert!(!is_allowed("https://example.org/"));
+        assert!(!is_allowed("file:///etc/passwd"));
     }
 }

@@ -16,44 +16,46 @@ use crate::{consensus::await_full_voter_set, tasks::wait_for_all};
 
 const AGENTS: u32 = 15;
 const TASKS: u64 = 100;
-/// One in this many tasks is bad.
-const BAD: u64 = 10;
+/// One in this many tasks is bad, and crashes its agent.
+const BAD_TASK_PERIOD: u64 = 10;
 /// Shortest and longest task, in milliseconds.
-const LENGTHS: (u64, u64) = (100, 8_000);
+const DURATION_RANGE_MS: (u64, u64) = (100, 8_000);
 const TIMEOUT_MS: u64 = 10_000;
-/// Tasks that are begun before the node is lost, and before the urgent task comes.
-const LOSS: usize = 20;
-const URGENT: usize = 40;
-const PATIENCE: Duration = Duration::from_secs(60);
+/// Number of task starts after which a node is killed.
+const STARTS_BEFORE_LOSS: usize = 20;
+/// Number of task starts after which the urgent task is submitted.
+const STARTS_BEFORE_URGENT: usize = 40;
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 #[test]
 fn burst_completes_once_except_for_tasks_that_crash_agents() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
     await_full_voter_set(&cluster);
-    let begun = cluster.nodes[0].data().join("begun");
+    let starts_file = cluster.nodes[0].data().join("begun");
     for number in 0..AGENTS {
-        let spec = clerk(&format!("clerk-{number}"), &begun);
+        let spec = clerk(&format!("clerk-{number}"), &starts_file);
         drop(cluster.nodes[0].get("agent.start", &json!({ "spec": spec })));
     }
     let mut rng = SimRng::new(1, 0xb0);
-    let lengths = (0..TASKS).map(|_| LENGTHS.0 + rng.below(LENGTHS.1 - LENGTHS.0));
-    let burst: Vec<Value> = (0..).zip(lengths).map(|(number, ms)| task(number, ms)).collect();
+    let durations_ms = (0..TASKS)
+        .map(|_| DURATION_RANGE_MS.0 + rng.below(DURATION_RANGE_MS.1 - DURATION_RANGE_MS.0));
+    let burst: Vec<Value> = (0..).zip(durations_ms).map(|(number, ms)| task(number, ms)).collect();
     let start = Instant::now();
 
     let mut tasks = submit(&cluster, &burst);
-    await_begun(&begun, LOSS);
-    let lost = cluster.nodes[2].id().to_owned();
+    await_starts(&starts_file, STARTS_BEFORE_LOSS);
+    let lost_id = cluster.nodes[2].id().to_owned();
     cluster.nodes[2].kill();
-    await_begun(&begun, URGENT);
-    let mut urgent = task(TASKS, LENGTHS.0);
+    await_starts(&starts_file, STARTS_BEFORE_URGENT);
+    let mut urgent = task(TASKS, DURATION_RANGE_MS.0);
     urgent["priority"] = json!("high");
     tasks.extend(submit(&cluster, &[urgent]));
-    let known = read(&begun).len();
-    let ended = wait_for_all(&cluster.nodes[1], &tasks);
+    let starts_at_submission = read_starts(&starts_file).len();
+    let ended_tasks = wait_for_all(&cluster.nodes[1], &tasks);
 
     println!("{} tasks took {} ms", tasks.len(), start.elapsed().as_millis());
-    let begun = read(&begun);
-    for (number, task) in (0..).zip(&ended) {
+    let starts = read_starts(&starts_file);
+    for (number, task) in (0..).zip(&ended_tasks) {
         if is_bad(number) {
             assert_eq!(task["state"], "failed", "{task}");
             let reason = task["reason"].as_str().unwrap();
@@ -61,28 +63,33 @@ fn burst_completes_once_except_for_tasks_that_crash_agents() {
             continue;
         }
         assert_eq!((&task["state"], &task["value"]), (&json!("done"), &json!(number)), "{task}");
-        let times = begun.iter().filter(|begin| begin.number == number);
-        let (there, elsewhere): (Vec<_>, Vec<_>) = times.partition(|begin| begin.node == lost);
-        assert!(there.len() <= 1 && elsewhere.len() <= 1, "{number}: {there:?}, {elsewhere:?}");
+        let task_starts = starts.iter().filter(|task_start| task_start.number == number);
+        let (on_lost_node, elsewhere): (Vec<_>, Vec<_>) =
+            task_starts.partition(|task_start| task_start.node == lost_id);
+        assert!(
+            on_lost_node.len() <= 1 && elsewhere.len() <= 1,
+            "{number}: {on_lost_node:?}, {elsewhere:?}"
+        );
     }
-    // If an agent became free twice before the urgent task began, it was wrongly given another
-    // task.
-    let urgent = begun.iter().position(|begin| begin.number == TASKS).unwrap();
-    let before = begun[..urgent].iter().skip(known);
-    let agents: Vec<&str> = before.map(|begin| begin.agent.as_str()).collect();
+    // Between the submission of the urgent task and its start, each agent may start one task that
+    // was assigned already. A second start means that the agent was wrongly given an ordinary task.
+    let urgent_index = starts.iter().position(|task_start| task_start.number == TASKS).unwrap();
+    let starts_ahead_of_urgent = starts[..urgent_index].iter().skip(starts_at_submission);
+    let agents: Vec<&str> =
+        starts_ahead_of_urgent.map(|task_start| task_start.agent.as_str()).collect();
     assert_eq!(agents.iter().collect::<BTreeSet<_>>().len(), agents.len(), "{agents:?}");
 }
 
-/// Beginning of a task, as its agent noted it.
+/// Start of a task, as its agent logged it.
 #[derive(Debug)]
-struct Begin {
+struct TaskStart {
     number: u64,
     agent: String,
     node: String,
 }
 
 fn is_bad(number: u64) -> bool {
-    number % BAD == 3
+    number % BAD_TASK_PERIOD == 3
 }
 
 fn task(number: u64, ms: u64) -> Value {
@@ -93,30 +100,31 @@ fn task(number: u64, ms: u64) -> Value {
     })
 }
 
-/// Submits tasks; a refused submission accepted none of them.
+/// Submits tasks, and returns their ids. Retrying is safe, because a refused submission accepts no
+/// task.
 fn submit(cluster: &Cluster, tasks: &[Value]) -> Vec<u64> {
-    let (accepted, _) = eventually("the tasks are accepted", PATIENCE, || {
-        let asked = cluster.nodes[0].ask("task.submit", &json!({ "tasks": tasks }));
-        asked.map_err(|refused| refused.text)
+    let (response, _) = eventually("the tasks are accepted", TIMEOUT, || {
+        let result = cluster.nodes[0].ask("task.submit", &json!({ "tasks": tasks }));
+        result.map_err(|error| error.text)
     });
-    accepted["tasks"].as_array().unwrap().iter().map(|id| id.as_u64().unwrap()).collect()
+    response["tasks"].as_array().unwrap().iter().map(|id| id.as_u64().unwrap()).collect()
 }
 
-fn await_begun(begun: &Path, count: usize) {
-    eventually("some tasks are begun", PATIENCE, || {
-        let length = read(begun).len();
+fn await_starts(starts_file: &Path, count: usize) {
+    eventually("some tasks are begun", TIMEOUT, || {
+        let length = read_starts(starts_file).len();
         if length >= count { Ok(()) } else { Err(length.to_string()) }
     });
 }
 
-fn read(begun: &Path) -> Vec<Begin> {
-    let text = fs::read_to_string(begun).unwrap_or_default();
-    let begin = |line: &str| {
+fn read_starts(starts_file: &Path) -> Vec<TaskStart> {
+    let text = fs::read_to_string(starts_file).unwrap_or_default();
+    let parse_start = |line: &str| {
         let mut words = line.split(' ').map(str::to_owned);
         let mut word = || words.next().unwrap();
-        Begin { number: word().parse().unwrap(), agent: word(), node: word() }
+        TaskStart { number: word().parse().unwrap(), agent: word(), node: word() }
     };
     // A concurrent reader may see a partial last line.
-    let whole = text.rfind('\n').map_or("", |end| &text[..end]);
-    whole.lines().map(begin).collect()
+    let complete_lines = text.rfind('\n').map_or("", |end| &text[..end]);
+    complete_lines.lines().map(parse_start).collect()
 }

@@ -10,14 +10,14 @@ use std::{fs, path::Path, process::Command, time::Duration};
 use covey_cluster::{Lan, Node, builtin, eventually, pair};
 use serde_json::{Value, json};
 
-use crate::consensus::{add, read};
+use crate::consensus::{increment_counter, read_counter};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 #[test]
 fn data_folder_of_an_earlier_version_opens_with_everything_in_it() {
-    let kept = Path::new(env!("CARGO_MANIFEST_DIR")).join("compatibility");
-    for file in fs::read_dir(kept).unwrap() {
+    let archives = Path::new(env!("CARGO_MANIFEST_DIR")).join("compatibility");
+    for file in fs::read_dir(archives).unwrap() {
         let Some(lan) = Lan::new(1) else { return };
         let mut node = Node::new(&lan, 1, "ben", "");
         tar(&node, &["-xzf", file.unwrap().path().to_str().unwrap()]);
@@ -28,8 +28,8 @@ fn data_folder_of_an_earlier_version_opens_with_everything_in_it() {
     }
 }
 
-/// Commands that fill the archived node. It also starts agents and interacts with its peer.
-const LINES: [&str; 14] = [
+/// Command lines that fill the data folder. `BEN` stands for the id of the node.
+const FILL_COMMANDS: [&str; 14] = [
     r#"agent call tally add {"by":7}"#,
     r#"task submit --cap count add {"by":2} --wait"#,
     r#"task submit --cap absent read {"page":7}"#,
@@ -48,19 +48,20 @@ const LINES: [&str; 14] = [
 
 /// Fills the data folder of a node with every kind of data, and cuts its power. The other member of
 /// its cluster has left before.
-pub(crate) fn filled() -> Option<Node> {
+pub(crate) fn create_filled_node() -> Option<Node> {
     let lan = Lan::new(2)?;
     let settings = "event_days = 30000\nlabels = { room = \"attic\" }";
     let [mut ben, mut ada] = [Node::new(&lan, 1, "ben", settings), Node::new(&lan, 2, "ada", "")];
     ben.start();
     ada.start();
-    // This is archived when the node joins its peer's cluster.
-    eventually("it agrees with itself", PATIENCE, || add(&ben));
+    // This counter belongs to the node's own cluster, whose state is archived when the node joins
+    // its peer's cluster.
+    eventually("it agrees with itself", TIMEOUT, || increment_counter(&ben));
     pair(&ben, &ada);
     run(&ada, "node role ben admin");
     // The node stores its peer's addresses when it stops.
     run(&ben, "node stop");
-    ben.ended(PATIENCE);
+    ben.await_exit(TIMEOUT);
     ben.start();
 
     let mut tally = builtin("tally", "counter");
@@ -71,16 +72,16 @@ pub(crate) fn filled() -> Option<Node> {
         spec["class"] = json!("any_partition");
         drop(ben.get("agent.start", &json!({ "spec": spec, "pin": ben.id() })));
         let name = spec["name"].as_str()?;
-        eventually("its agents run", PATIENCE, || {
+        eventually("its agents run", TIMEOUT, || {
             let row = ben.agent(name);
             if row["phase"] == "running" { Ok(()) } else { Err(row.to_string()) }
         });
     }
-    for line in LINES {
+    for line in FILL_COMMANDS {
         run(&ben, &line.replace("BEN", ben.id()));
     }
     run(&ada, "counter add taps 5 --scope global");
-    eventually("it has what the other added", PATIENCE, || {
+    eventually("it has what the other added", TIMEOUT, || {
         let taps = run(&ben, "counter get taps");
         if taps["found"]["value"] == "9" { Ok(()) } else { Err(taps.to_string()) }
     });
@@ -92,19 +93,19 @@ pub(crate) fn filled() -> Option<Node> {
     run(&ben, "auction seal 2 7");
 
     run(&ada, "node stop");
-    ada.ended(PATIENCE);
-    eventually("it agrees without the other", PATIENCE, || add(&ben));
+    ada.await_exit(TIMEOUT);
+    eventually("it agrees without the other", TIMEOUT, || increment_counter(&ben));
     ben.kill();
     Some(ben)
 }
 
 /// Checks all data that [`filled`] put into a data folder.
 pub(crate) fn check(node: &Node) {
-    let (tally, _) = eventually("its agent goes on", PATIENCE, || {
+    let (tally, _) = eventually("its agent goes on", TIMEOUT, || {
         node.call("tally", "get", Duration::from_secs(1)).map_err(|error| error.text)
     });
     assert_eq!(tally["value"], 9);
-    eventually("it agrees with itself", PATIENCE, || match read(node) {
+    eventually("it agrees with itself", TIMEOUT, || match read_counter(node) {
         Ok(1) => Ok(()),
         other => Err(format!("{other:?}")),
     });
@@ -130,8 +131,8 @@ pub(crate) fn check(node: &Node) {
         ("ledger audit", "/faults", json!([])),
         ("auction show 1", "/bids", json!(1)),
     ] {
-        let answer = run(node, line);
-        assert_eq!(answer.pointer(pointer), Some(&expected), "{line}: {answer:#}");
+        let response = run(node, line);
+        assert_eq!(response.pointer(pointer), Some(&expected), "{line}: {response:#}");
     }
 
     let archive = run(node, "coordination archive")[0]["id"].clone();
@@ -143,7 +144,7 @@ pub(crate) fn check(node: &Node) {
         book.is_some_and(|book| book["state"] != "none_found"),
         "no address is known: {sources:#}"
     );
-    eventually("its sealed bid wins", PATIENCE, || {
+    eventually("its sealed bid wins", TIMEOUT, || {
         let auction = run(node, "auction show 2");
         let winner = &auction["outcome"]["sale"]["winner"];
         if *winner == format!("owner/{}", node.id()) { Ok(()) } else { Err(auction.to_string()) }
@@ -154,10 +155,10 @@ pub(crate) fn check(node: &Node) {
 }
 
 /// Archives the data folder of a stopped node, without the files of its process.
-pub(crate) fn keep(node: &Node, file: &Path) {
-    let left_out =
+pub(crate) fn archive_data_folder(node: &Node, file: &Path) {
+    let excludes =
         ["covey.db-shm", "control.json", "lock"].map(|name| format!("--exclude=./{name}"));
-    let mut arguments: Vec<&str> = left_out.iter().map(String::as_str).collect();
+    let mut arguments: Vec<&str> = excludes.iter().map(String::as_str).collect();
     arguments.extend(["--sparse", "-czf", file.to_str().unwrap(), "."]);
     tar(node, &arguments);
 }
@@ -171,5 +172,5 @@ fn tar(node: &Node, arguments: &[&str]) {
 /// Runs a command line whose arguments contain no spaces.
 #[track_caller]
 fn run(node: &Node, line: &str) -> Value {
-    node.does(&line.split(' ').collect::<Vec<_>>())
+    node.cli_ok(&line.split(' ').collect::<Vec<_>>())
 }

@@ -5,10 +5,11 @@ use std::time::{Duration, Instant};
 use covey_cluster::{Cluster, Node, eventually, rounds};
 use serde_json::{Value, json};
 
-/// A learner becomes a voter after 30 seconds.
-const PROBATION: Duration = Duration::from_secs(60);
-const PATIENCE: Duration = Duration::from_secs(30);
-/// Three seconds, doubled for unoptimised code on a busy machine.
+/// Time limit for a learner to become a voter: twice the probation of 30 seconds.
+const PROMOTION_TIMEOUT: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(30);
+/// Time limit of a failover: the expected three seconds, doubled for unoptimised code on a busy
+/// machine.
 const FAILOVER_BOUND: Duration = Duration::from_secs(6);
 
 /// The leader of five is killed. Writes continue, and no acknowledged write is lost.
@@ -16,31 +17,37 @@ const FAILOVER_BOUND: Duration = Duration::from_secs(6);
 fn writes_continue_after_the_leader_is_killed() {
     let Some(mut cluster) = Cluster::new(5, 0) else { return };
     await_full_voter_set(&cluster);
-    let mut acknowledged = 0;
+    let mut last_acknowledged = 0;
 
     for round in 1..=rounds() {
         for node in &cluster.nodes {
-            acknowledged += 1;
-            assert_eq!(add(node), Ok(acknowledged), "round {round}: {}", node.name());
+            last_acknowledged += 1;
+            assert_eq!(
+                increment_counter(node),
+                Ok(last_acknowledged),
+                "round {round}: {}",
+                node.name()
+            );
         }
         let leader = leader_of(&cluster.nodes[0]);
-        let lost = cluster.place_of(&leader);
-        let other = (lost + 1) % 5;
+        let leader_index = cluster.index_of(&leader);
+        let survivor_index = (leader_index + 1) % 5;
 
-        cluster.nodes[lost].kill();
-        let begun = Instant::now();
-        let (value, _) =
-            eventually("a write is acknowledged", FAILOVER_BOUND, || add(&cluster.nodes[other]));
+        cluster.nodes[leader_index].kill();
+        let killed_at = Instant::now();
+        let (value, _) = eventually("a write is acknowledged", FAILOVER_BOUND, || {
+            increment_counter(&cluster.nodes[survivor_index])
+        });
 
-        println!("round {round}: a write {} ms after the kill", begun.elapsed().as_millis());
+        println!("round {round}: a write {} ms after the kill", killed_at.elapsed().as_millis());
         // An unacknowledged write may have been applied nevertheless.
-        assert!(value > acknowledged, "round {round}: {value} after {acknowledged}");
-        acknowledged = value;
-        cluster.nodes[lost].start();
+        assert!(value > last_acknowledged, "round {round}: {value} after {last_acknowledged}");
+        last_acknowledged = value;
+        cluster.nodes[leader_index].start();
         cluster.await_all();
         await_voters(&cluster, 5);
-        let read = read(&cluster.nodes[lost]);
-        assert_eq!(read, Ok(acknowledged), "round {round}: the one that was lost reads it");
+        let result = read_counter(&cluster.nodes[leader_index]);
+        assert_eq!(result, Ok(last_acknowledged), "round {round}: the one that was lost reads it");
     }
 }
 
@@ -49,24 +56,24 @@ fn writes_continue_after_the_leader_is_killed() {
 fn requests_without_a_majority_fail_at_once() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
     await_full_voter_set(&cluster);
-    add(&cluster.nodes[0]).unwrap();
+    increment_counter(&cluster.nodes[0]).unwrap();
     cluster.nodes[1].kill();
     cluster.nodes[2].kill();
-    let left = &cluster.nodes[0];
-    await_reachable_voters(left, 1);
+    let survivor = &cluster.nodes[0];
+    await_reachable_voters(survivor, 1);
 
-    let begun = Instant::now();
-    let refused = left.ask("counter.add", &json!({ "counter": "hits", "by": 1 }));
-    let took = begun.elapsed();
+    let started_at = Instant::now();
+    let result = survivor.ask("counter.add", &json!({ "counter": "hits", "by": 1 }));
+    let elapsed = started_at.elapsed();
 
-    assert_eq!(refused.unwrap_err().code, "no_quorum");
-    // Its deadline is five seconds.
-    assert!(took < Duration::from_secs(3), "{took:?}");
+    assert_eq!(result.unwrap_err().code, "no_quorum");
+    // The request must fail well before its deadline of five seconds.
+    assert!(elapsed < Duration::from_secs(3), "{elapsed:?}");
     let names = json!({ "names": [{ "name": "printer" }] });
-    assert_eq!(left.get("name.register", &names)["outcomes"], json!([null]));
+    assert_eq!(survivor.get("name.register", &names)["outcomes"], json!([null]));
     cluster.nodes[1].start();
-    let left = &cluster.nodes[0];
-    let (value, _) = eventually("a majority is back", PATIENCE, || add(left));
+    let survivor = &cluster.nodes[0];
+    let (value, _) = eventually("a majority is back", TIMEOUT, || increment_counter(survivor));
     assert!(value >= 2, "{value}");
 }
 
@@ -74,18 +81,19 @@ fn requests_without_a_majority_fail_at_once() {
 #[test]
 fn two_nodes_survive_the_loss_of_the_learner() {
     let Some(mut cluster) = Cluster::new(2, 0) else { return };
-    let learns = |node: &Node| {
+    let check_is_learner = |node: &Node| {
         let group = group(node);
         if group["role"] == "learner" { Ok(()) } else { Err(group.to_string()) }
     };
-    eventually("the second learns", PATIENCE, || learns(&cluster.nodes[1]));
-    assert_eq!(add(&cluster.nodes[1]), Ok(1), "a learner hands a wish on");
+    eventually("the second learns", TIMEOUT, || check_is_learner(&cluster.nodes[1]));
+    assert_eq!(increment_counter(&cluster.nodes[1]), Ok(1), "a learner hands a wish on");
 
     cluster.nodes[1].kill();
 
-    assert_eq!(add(&cluster.nodes[0]), Ok(2));
+    assert_eq!(increment_counter(&cluster.nodes[0]), Ok(2));
     cluster.nodes[1].start();
-    let (value, _) = eventually("it reads what was written", PATIENCE, || read(&cluster.nodes[1]));
+    let (value, _) =
+        eventually("it reads what was written", TIMEOUT, || read_counter(&cluster.nodes[1]));
     assert_eq!(value, 2);
 }
 
@@ -94,119 +102,128 @@ fn two_nodes_survive_the_loss_of_the_learner() {
 #[test]
 fn two_nodes_recover_from_the_loss_of_the_voter() {
     let Some(mut cluster) = Cluster::of_admins(2) else { return };
-    eventually("the second learns", PATIENCE, || {
+    eventually("the second learns", TIMEOUT, || {
         let group = group(&cluster.nodes[1]);
         if group["role"] == "learner" { Ok(()) } else { Err(group.to_string()) }
     });
     for value in 1..=50 {
-        assert_eq!(add(&cluster.nodes[0]), Ok(value));
+        assert_eq!(increment_counter(&cluster.nodes[0]), Ok(value));
     }
     cluster.nodes[0].kill();
-    let left = &cluster.nodes[1];
-    await_reachable_voters(left, 0);
-    let refused = left.ask("counter.add", &json!({ "counter": "hits", "by": 1 }));
-    assert_eq!(refused.unwrap_err().code, "no_quorum");
+    let survivor = &cluster.nodes[1];
+    await_reachable_voters(survivor, 0);
+    let result = survivor.ask("counter.add", &json!({ "counter": "hits", "by": 1 }));
+    assert_eq!(result.unwrap_err().code, "no_quorum");
     let names = json!({ "names": [{ "name": "printer" }] });
-    assert_eq!(left.get("name.register", &names)["outcomes"], json!([null]));
+    assert_eq!(survivor.get("name.register", &names)["outcomes"], json!([null]));
 
-    let recovery = left.get("coordination.recovery", &json!({}));
+    let recovery = survivor.get("coordination.recovery", &json!({}));
     assert_eq!(recovery["lost"], json!([cluster.nodes[0].id()]), "{recovery}");
-    drop(left.get("coordination.recover", &json!({})));
+    drop(survivor.get("coordination.recover", &json!({})));
 
-    let (value, _) = eventually("it agrees alone", PATIENCE, || add(left));
+    let (value, _) = eventually("it agrees alone", TIMEOUT, || increment_counter(survivor));
     assert_eq!(value, 51, "nothing that was acknowledged is lost");
     cluster.nodes[0].start();
-    eventually("the old voter follows", PATIENCE, || match read(&cluster.nodes[0]) {
+    eventually("the old voter follows", TIMEOUT, || match read_counter(&cluster.nodes[0]) {
         Ok(51) => Ok(()),
         other => Err(format!("{other:?}")),
     });
-    assert_eq!(add(&cluster.nodes[0]), Ok(52));
+    assert_eq!(increment_counter(&cluster.nodes[0]), Ok(52));
     assert_eq!(group(&cluster.nodes[0])["role"], "learner");
 }
 
-/// The token of an expired lease is refused.
+/// The lock passes on when the lease of its killed holder expires. The expired token is refused.
 #[test]
 fn lock_passes_on_when_its_holder_is_killed() {
     let Some(mut cluster) = Cluster::new(2, 0) else { return };
-    eventually("the second is in the group", PATIENCE, || {
+    eventually("the second is in the group", TIMEOUT, || {
         let group = group(&cluster.nodes[1]);
         if group["leader"].is_string() { Ok(()) } else { Err(group.to_string()) }
     });
     let acquire = ["lock", "acquire", "door", "--lease", "3s"];
-    let first = cluster.nodes[1].does(&acquire)["token"].as_u64().unwrap();
+    let first_token = cluster.nodes[1].cli_ok(&acquire)["token"].as_u64().unwrap();
     for node in &cluster.nodes {
-        let refused = node.cli(&acquire);
-        assert_eq!(refused.code, Some(1), "another shell, also of this machine: {refused:#?}");
+        let second_acquire = node.cli(&acquire);
+        assert_eq!(
+            second_acquire.code,
+            Some(1),
+            "another shell, also of this machine: {second_acquire:#?}"
+        );
     }
-    let other = cluster.nodes[0].cli(&["lock", "release", "door", &first.to_string()]);
-    assert_eq!(other.code, Some(1), "only its holder gives it up: {other:#?}");
+    let foreign_release =
+        cluster.nodes[0].cli(&["lock", "release", "door", &first_token.to_string()]);
+    assert_eq!(foreign_release.code, Some(1), "only its holder gives it up: {foreign_release:#?}");
 
     cluster.nodes[1].kill();
-    let waiting = ["lock", "acquire", "door", "--lease", "3s", "--wait", "20s"];
-    let second = cluster.nodes[0].does(&waiting)["token"].as_u64().unwrap();
+    let waiting_acquire = ["lock", "acquire", "door", "--lease", "3s", "--wait", "20s"];
+    let second_token = cluster.nodes[0].cli_ok(&waiting_acquire)["token"].as_u64().unwrap();
 
-    assert!(second > first, "{second} after {first}");
-    let place = json!({ "kind": "lock", "name": "door" });
-    let stale = cluster.nodes[0].ask("lease.renew", &json!({ "lock": place, "token": first }));
-    assert_eq!(stale.unwrap_err().code, "coordination_rejected");
-    cluster.nodes[0].does(&["lock", "release", "door", &second.to_string()]);
-    assert_eq!(cluster.nodes[0].does(&["coordination"])["locks"], json!([]));
+    assert!(second_token > first_token, "{second_token} after {first_token}");
+    let lock_key = json!({ "kind": "lock", "name": "door" });
+    let stale_renewal =
+        cluster.nodes[0].ask("lease.renew", &json!({ "lock": lock_key, "token": first_token }));
+    assert_eq!(stale_renewal.unwrap_err().code, "coordination_rejected");
+    cluster.nodes[0].cli_ok(&["lock", "release", "door", &second_token.to_string()]);
+    assert_eq!(cluster.nodes[0].cli_ok(&["coordination"])["locks"], json!([]));
 }
 
-pub(crate) fn add(node: &Node) -> Result<u64, String> {
-    let added = node.ask("counter.add", &json!({ "counter": "hits", "by": 1 }));
-    value(&added.map_err(|error| error.to_string())?)
+/// Adds 1 to the counter `hits`, and returns the new value.
+pub(crate) fn increment_counter(node: &Node) -> Result<u64, String> {
+    let result = node.ask("counter.add", &json!({ "counter": "hits", "by": 1 }));
+    parse_counter_value(&result.map_err(|error| error.to_string())?)
 }
 
-pub(crate) fn read(node: &Node) -> Result<u64, String> {
-    let read = node.ask("counter.get", &json!({ "counter": "hits" }));
-    value(&read.map_err(|error| error.to_string())?["found"])
+/// Returns the value of the counter `hits`.
+pub(crate) fn read_counter(node: &Node) -> Result<u64, String> {
+    let result = node.ask("counter.get", &json!({ "counter": "hits" }));
+    parse_counter_value(&result.map_err(|error| error.to_string())?["found"])
 }
 
-fn value(answer: &Value) -> Result<u64, String> {
-    let text = answer["value"].as_str().unwrap_or_default();
-    text.parse().map_err(|_| answer.to_string())
+fn parse_counter_value(response: &Value) -> Result<u64, String> {
+    let text = response["value"].as_str().unwrap_or_default();
+    text.parse().map_err(|_| response.to_string())
 }
 
-/// Waits until the Raft group of a node reaches `count` voters. The group learns this later than
-/// the node's status does.
+/// Waits until the Raft group of a node reports `count` reachable voters. The group learns this
+/// later than the node's status does.
 pub(crate) fn await_reachable_voters(node: &Node, count: u64) {
-    eventually("the group learns whom it reaches", PATIENCE, || {
-        let seen = group(node)["voters_reachable"].clone();
-        if seen == count { Ok(()) } else { Err(seen.to_string()) }
+    eventually("the group learns whom it reaches", TIMEOUT, || {
+        let reachable_count = group(node)["voters_reachable"].clone();
+        if reachable_count == count { Ok(()) } else { Err(reachable_count.to_string()) }
     });
 }
 
+/// Returns the node's view of its Raft group.
 pub(crate) fn group(node: &Node) -> Value {
     node.get("coordination.get", &json!({}))["group"].clone()
 }
 
 pub(crate) fn leader_of(node: &Node) -> String {
-    let (leader, _) = eventually("there is a leader", PATIENCE, || {
+    let (leader, _) = eventually("there is a leader", TIMEOUT, || {
         let group = group(node);
         group["leader"].as_str().map(str::to_owned).ok_or_else(|| group.to_string())
     });
     leader
 }
 
-/// Waits until all nodes of a cluster vote, after a probation of a second instead of half a minute.
+/// Shortens the probation from 30 seconds to one, and waits until all nodes of the cluster vote.
 pub(crate) fn await_full_voter_set(cluster: &Cluster) {
-    eventually("the group agrees", PATIENCE, || {
-        let answer = cluster.nodes[0].cli(&["setting", "set", "voters.probation=1s"]);
-        if answer.code == Some(0) { Ok(()) } else { Err(format!("{answer:?}")) }
+    eventually("the group agrees", TIMEOUT, || {
+        let output = cluster.nodes[0].cli(&["setting", "set", "voters.probation=1s"]);
+        if output.code == Some(0) { Ok(()) } else { Err(format!("{output:?}")) }
     });
     await_voters(cluster, cluster.nodes.len());
 }
 
-/// Waits until so many vote, as every node has it.
+/// Waits until every node reports `count` voters and a leader.
 pub(crate) fn await_voters(cluster: &Cluster, count: usize) {
     for node in &cluster.nodes {
-        eventually("enough of them vote", PROBATION, || {
+        eventually("enough of them vote", PROMOTION_TIMEOUT, || {
             let group = group(node);
             let members = group["members"].as_array().cloned().unwrap_or_default();
-            let votes = |member: &&Value| member["role"] != "learner";
-            let enough = members.iter().filter(votes).count() == count;
-            if enough && group["leader"].is_string() { Ok(()) } else { Err(group.to_string()) }
+            let is_voter = |member: &&Value| member["role"] != "learner";
+            let has_enough = members.iter().filter(is_voter).count() == count;
+            if has_enough && group["leader"].is_string() { Ok(()) } else { Err(group.to_string()) }
         });
     }
 }

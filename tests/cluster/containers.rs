@@ -10,15 +10,16 @@ use covey_cluster::{Cluster, Lan, Node, Podman, eventually, processes_of};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
 
-use crate::services::{Address, ECHO, get, photos, rest};
+use crate::services::{Address, ECHO_PORT, get, photos, read_to_end};
 
 /// Podman takes seconds to start a container on a busy machine, and the node may wait for a restart.
-const PATIENCE: Duration = Duration::from_secs(90);
+const TIMEOUT: Duration = Duration::from_secs(90);
 
 #[test]
 fn container_is_reachable_on_every_node_and_ends_with_its_host_node() {
     let Some(mut cluster) = Cluster::new(2, 0) else { return };
-    // A start on the other node, which has no engine, is retried here.
+    // Only the first node has an engine. If the agent is placed on the other node, the start fails
+    // and is retried on the first.
     let podman = Podman::beside(&cluster.nodes[0]);
     let command = ["/busybox", "httpd", "-f", "-p", "${PORT}", "-h", "/www"];
     let spec = json!({
@@ -33,35 +34,39 @@ fn container_is_reachable_on_every_node_and_ends_with_its_host_node() {
         "limits": { "memory_mib": 1 << 20, "start_ms": 60_000, "stop_ms": 5_000 },
     });
     cluster.nodes[1].get("agent.start", &json!({ "spec": spec }));
-    opens(&cluster.nodes[1]);
+    await_page(&cluster.nodes[1]);
 
-    let killed = processes_of("notes", &cluster.nodes);
-    let pid = i32::try_from(killed[0].pid).ok().and_then(Pid::from_raw).unwrap();
+    let old_processes = processes_of("notes", &cluster.nodes);
+    let pid = i32::try_from(old_processes[0].pid).ok().and_then(Pid::from_raw).unwrap();
     kill_process(pid, Signal::KILL).unwrap();
-    eventually("the next container runs", PATIENCE, || {
-        let running = processes_of("notes", &cluster.nodes);
-        if running.is_empty() || running == killed { Err(format!("{running:?}")) } else { Ok(()) }
+    eventually("the next container runs", TIMEOUT, || {
+        let processes = processes_of("notes", &cluster.nodes);
+        if processes.is_empty() || processes == old_processes {
+            Err(format!("{processes:?}"))
+        } else {
+            Ok(())
+        }
     });
-    opens(&cluster.nodes[1]);
+    await_page(&cluster.nodes[1]);
 
     cluster.nodes[0].kill();
-    eventually("the container ends with its node", PATIENCE, || {
-        let running = processes_of("notes", &cluster.nodes);
-        if running.is_empty() { Ok(()) } else { Err(format!("{running:?}")) }
+    eventually("the container ends with its node", TIMEOUT, || {
+        let processes = processes_of("notes", &cluster.nodes);
+        if processes.is_empty() { Ok(()) } else { Err(format!("{processes:?}")) }
     });
     cluster.nodes[0].start();
-    opens(&cluster.nodes[1]);
+    await_page(&cluster.nodes[1]);
     assert_eq!(podman.count(), 1, "containers of earlier instances are removed");
 }
 
-fn opens(node: &Node) {
-    eventually("the page of the container opens", PATIENCE, || match get(node, "notes") {
+fn await_page(node: &Node) {
+    eventually("the page of the container opens", TIMEOUT, || match get(node, "notes") {
         Ok((200, page)) if page == Podman::PAGE => Ok(()),
-        answer => Err(format!("{answer:?}; {}", node.agent("notes"))),
+        result => Err(format!("{result:?}; {}", node.agent("notes"))),
     });
 }
 
-/// As in Compose, `photos:5432` leads to the agent.
+/// As in Docker Compose, a container reaches the agent `photos` under the host name `photos`.
 #[test]
 fn container_reaches_an_agent_by_name_wherever_the_agent_runs() {
     let Some(cluster) = Cluster::new(2, 1) else { return };
@@ -78,41 +83,49 @@ fn container_reaches_an_agent_by_name_wherever_the_agent_runs() {
     first.get("agent.start", &json!({ "spec": spec }));
 
     let port = Address::of(first, "photos").port();
-    let reaches = |home: &Node| {
-        runs_in_container(first, &format!("nc+photos+{ECHO}"), &format!("{} ping", home.id()));
+    let assert_reachable_on = |host_node: &Node| {
+        runs_in_container(
+            first,
+            &format!("nc+photos+{ECHO_PORT}"),
+            &format!("{} ping", host_node.id()),
+        );
         let page = format!("wget+-qO-+http://photos.localhost:{port}/");
-        runs_in_container(first, &page, home.id());
+        runs_in_container(first, &page, host_node.id());
     };
-    reaches(second);
-    first.does(&["agent", "move", "photos", first.name()]);
-    reaches(first);
-    no_other_machine_is_served(&cluster);
+    assert_reachable_on(second);
+    first.cli_ok(&["agent", "move", "photos", first.name()]);
+    assert_reachable_on(first);
+    assert_other_machines_are_not_served(&cluster);
 }
 
-/// Runs an applet in the container of the agent `web` until its output is as expected.
+/// Runs a busybox applet in the container of the agent `web` until a line of the output equals
+/// `output`.
 pub(crate) fn runs_in_container(node: &Node, applet: &str, output: &str) {
     let head = format!("GET /cgi-bin/run?{applet} HTTP/1.1\r\nConnection: close\r\n");
-    eventually(&format!("{applet} prints {output:?}"), PATIENCE, || {
-        let answer = Address::of(node, "web").exchange(&head, rest);
-        let answer = answer.map_err(|error| error.to_string())?;
-        // The body comes in chunks, between their lengths.
-        if answer.lines().any(|line| line == output) { Ok(()) } else { Err(answer) }
+    eventually(&format!("{applet} prints {output:?}"), TIMEOUT, || {
+        let response = Address::of(node, "web").exchange(&head, read_to_end);
+        let response = response.map_err(|error| error.to_string())?;
+        // The body has chunked encoding, so the output stands between lines with chunk lengths.
+        if response.lines().any(|line| line == output) { Ok(()) } else { Err(response) }
     });
 }
 
-/// A machine on the same network routes packets to the address at which containers are served.
-fn no_other_machine_is_served(cluster: &Cluster) {
+/// Checks that another machine of the LAN gets no response from the address that serves containers,
+/// even with a route to that address.
+fn assert_other_machines_are_not_served(cluster: &Cluster) {
     const STRANGER: u8 = 3;
 
-    let first = Lan::address(cluster.nodes[0].host());
-    cluster.lan.arrange(STRANGER, &format!("route add 10.88.0.0/16 via {first}\n"));
-    let answer = cluster.lan.inside(STRANGER, || {
-        let mut stream = TcpStream::connect(("10.88.0.1", ECHO))?;
+    let first_address = Lan::address(cluster.nodes[0].host());
+    cluster
+        .lan
+        .configure_interfaces(STRANGER, &format!("route add 10.88.0.0/16 via {first_address}\n"));
+    let response = cluster.lan.inside(STRANGER, || {
+        let mut stream = TcpStream::connect(("10.88.0.1", ECHO_PORT))?;
         stream.write_all(b"ping")?;
         stream.shutdown(Shutdown::Write)?;
         let mut text = String::new();
         stream.read_to_string(&mut text)?;
         io::Result::Ok(text)
     });
-    assert_eq!(answer.unwrap_or_default(), "");
+    assert_eq!(response.unwrap_or_default(), "");
 }

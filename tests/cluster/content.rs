@@ -12,48 +12,48 @@ use covey_cluster::{Caller, Cluster, Node, eventually};
 use serde_json::Value;
 use tar::{Archive, Builder, Header};
 
-const PATIENCE: Duration = Duration::from_secs(60);
-const SIZE: usize = 64 << 20;
-/// Number of the store's 256 folders that shows that some chunks have arrived.
-const SOME: usize = 8;
+const TIMEOUT: Duration = Duration::from_secs(60);
+const FILE_BYTES: usize = 64 << 20;
+/// Number of the store's 256 chunk folders whose existence shows that a transfer is under way.
+const FOLDERS_MID_TRANSFER: usize = 8;
 /// Bytes that are compared at once.
-const PART: usize = 1 << 20;
+const COMPARE_BYTES: usize = 1 << 20;
 
 #[test]
 fn files_arrive_although_their_source_is_killed_half_way() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
     let [source, holder, reader] = &mut cluster.nodes[..] else { panic!("three nodes") };
-    let file = StoredFile::new(&source.caller().unwrap(), SIZE, PATIENCE).unwrap();
-    drop(file.fetch(&holder.caller().unwrap(), PATIENCE).unwrap());
+    let file = StoredFile::new(&source.caller().unwrap(), FILE_BYTES, TIMEOUT).unwrap();
+    drop(file.fetch(&holder.caller().unwrap(), TIMEOUT).unwrap());
 
     let caller = reader.caller().unwrap();
-    let found = thread::scope(|scope| {
-        let reading = scope.spawn(|| file.fetch(&caller, PATIENCE));
-        eventually("a part has arrived", PATIENCE, || match folders(reader) {
-            count if count < SOME => Err(format!("{count} folders")),
+    let fetch_result = thread::scope(|scope| {
+        let fetch_thread = scope.spawn(|| file.fetch(&caller, TIMEOUT));
+        eventually("a part has arrived", TIMEOUT, || match count_chunk_folders(reader) {
+            count if count < FOLDERS_MID_TRANSFER => Err(format!("{count} folders")),
             _ => Ok(()),
         });
         source.kill();
-        reading.join().unwrap()
+        fetch_thread.join().unwrap()
     });
 
-    file.compare(found.unwrap());
+    file.compare(fetch_result.unwrap());
 }
 
-fn folders(node: &Node) -> usize {
+fn count_chunk_folders(node: &Node) -> usize {
     fs::read_dir(node.data().join("content")).unwrap().count()
 }
 
 /// File of random bytes in the content store.
 pub(crate) struct StoredFile {
     bytes: Vec<u8>,
-    /// Address of the file at each node.
+    /// Path of the file in the content API, equal on all nodes.
     pub(crate) address: String,
 }
 
 impl StoredFile {
     /// Stores a file at the node of `caller`.
-    pub(crate) fn new(caller: &Caller, size: usize, limit: Duration) -> io::Result<Self> {
+    pub(crate) fn new(caller: &Caller, size: usize, timeout: Duration) -> io::Result<Self> {
         let mut bytes = vec![0; size];
         File::open("/dev/urandom")?.read_exact(&mut bytes)?;
         let mut archive = Builder::new(Vec::new());
@@ -61,16 +61,16 @@ impl StoredFile {
         header.set_size(size as u64);
         header.set_mode(0o644);
         archive.append_data(&mut header, "file", &*bytes)?;
-        let stored = caller.content("POST", "tree", &archive.into_inner()?, limit)?;
-        let stored: Value = serde_json::from_reader(stored)?;
-        assert_eq!(stored["size"], size);
-        Ok(Self { bytes, address: format!("tree/{}", stored["id"].as_str().unwrap()) })
+        let response = caller.content("POST", "tree", &archive.into_inner()?, timeout)?;
+        let response: Value = serde_json::from_reader(response)?;
+        assert_eq!(response["size"], size);
+        Ok(Self { bytes, address: format!("tree/{}", response["id"].as_str().unwrap()) })
     }
 
     /// Fetches the file to the node of `caller`. The response is an archive, and begins once the
     /// whole file has arrived.
-    pub(crate) fn fetch(&self, caller: &Caller, limit: Duration) -> io::Result<TcpStream> {
-        caller.content("GET", &self.address, &[], limit)
+    pub(crate) fn fetch(&self, caller: &Caller, timeout: Duration) -> io::Result<TcpStream> {
+        caller.content("GET", &self.address, &[], timeout)
     }
 
     /// Checks that an archive contains this file.
@@ -78,8 +78,8 @@ impl StoredFile {
         let mut archive = Archive::new(archive);
         let mut file = archive.entries().unwrap().next().unwrap().unwrap();
         assert_eq!(file.size(), self.bytes.len() as u64);
-        let mut part = vec![0; PART];
-        for expected in self.bytes.chunks(PART) {
+        let mut part = vec![0; COMPARE_BYTES];
+        for expected in self.bytes.chunks(COMPARE_BYTES) {
             let part = &mut part[..expected.len()];
             file.read_exact(part).unwrap();
             assert!(part == expected, "the file has other bytes");

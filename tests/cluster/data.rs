@@ -1,4 +1,5 @@
-//! Data folders: the next node has all entries that the program reported before the last snapshot.
+//! Data folders: after a failover, the new node has all entries that the program reported before
+//! the last snapshot.
 
 use std::{
     fs,
@@ -9,18 +10,19 @@ use std::{
 use covey_cluster::{Cluster, Node, eventually, rounds_or};
 use serde_json::Value;
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const ROUNDS: u32 = 50;
-/// Rounds for each planned move.
-const PER_MOVE: u32 = 5;
-/// Entries before a fault; most rounds add some, so that the faults hit different moments.
-const ENTRIES: u32 = 100;
-const MORE_ENTRIES: u32 = 13;
-/// Rounds after which the number of entries is the same again.
-const CYCLE: u32 = 8;
-/// Precision of the age of a snapshot, in milliseconds: people see seconds, and a busy disk delays
-/// entries.
-const PRECISION: u64 = 3_000;
+/// Number of rounds from one planned move to the next.
+const ROUNDS_PER_MOVE: u32 = 5;
+/// Minimum number of entries before a fault.
+const MIN_ENTRIES: u32 = 100;
+/// Further entries for each round of a cycle, so that the faults hit different moments.
+const ENTRIES_STEP: u32 = 13;
+/// Number of rounds after which the number of entries returns to the minimum.
+const CYCLE_ROUNDS: u32 = 8;
+/// Tolerance for the reported age of a snapshot. People see the age in seconds, and a busy disk
+/// delays entries.
+const AGE_TOLERANCE_MS: u64 = 3_000;
 
 #[test]
 fn data_follows_a_program_that_moves_or_loses_its_node() {
@@ -32,96 +34,109 @@ pub(crate) fn follow_data(database: &str, rounds: u32) {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
     let scratch = tempfile::tempdir().unwrap();
     // This class does not wait for the return of a killed node.
-    let eager = ["--class", "any-partition"];
-    let journal = Journal::start(&cluster.nodes[0], "journal", database, &eager, scratch.path());
+    let class_option = ["--class", "any-partition"];
+    let journal =
+        Journal::start(&cluster.nodes[0], "journal", database, &class_option, scratch.path());
     let (mut instance, _) = journal.await_instance(0);
     for round in 0..rounds {
-        let entries = usize::try_from(ENTRIES + MORE_ENTRIES * (round % CYCLE)).unwrap();
-        if round.is_multiple_of(PER_MOVE) {
+        let entries = usize::try_from(MIN_ENTRIES + ENTRIES_STEP * (round % CYCLE_ROUNDS)).unwrap();
+        if round.is_multiple_of(ROUNDS_PER_MOVE) {
             journal.await_entries(entries);
-            instance = relocate(&cluster, &journal);
+            instance = move_program(&cluster, &journal);
         }
         journal.await_entries(entries);
-        instance = lose_node(&mut cluster, &journal, &instance);
+        instance = kill_host_node(&mut cluster, &journal, &instance);
     }
 }
 
-/// Moves the program, which loses no entry. Returns the first report of the new instance.
-fn relocate(cluster: &Cluster, journal: &Journal) -> Value {
-    let home = home(cluster);
-    let [next, asked] = [1, 2].map(|step| &cluster.nodes[(home + step) % 3]);
-    let before = journal.reports().len();
-    asked.does(&["agent", "move", "journal", next.name()]);
-    let (found, earlier) = journal.await_instance(before);
-    check(&found, last_entry(&earlier, u64::MAX));
-    // The preference for the node would bring the program back.
-    asked.does(&["agent", "move", "journal", "--anywhere"]);
-    found
+/// Moves the program, and checks that no entry is lost. Returns the first report of the new
+/// instance.
+fn move_program(cluster: &Cluster, journal: &Journal) -> Value {
+    let host_index = host_index_of(cluster);
+    let [target, caller] = [1, 2].map(|step| &cluster.nodes[(host_index + step) % 3]);
+    let report_count = journal.reports().len();
+    caller.cli_ok(&["agent", "move", "journal", target.name()]);
+    let (first_report, earlier_reports) = journal.await_instance(report_count);
+    check(&first_report, last_entry(&earlier_reports, u64::MAX));
+    // Removes the preference for the target node, which would bring the program back after a
+    // failover.
+    caller.cli_ok(&["agent", "move", "journal", "--anywhere"]);
+    first_report
 }
 
-/// Kills the node of the program, which continues from the last snapshot; the former files become a
-/// conflict. Returns the first report of the new instance.
-fn lose_node(cluster: &mut Cluster, journal: &Journal, instance: &Value) -> Value {
-    let lost = home(cluster);
-    let asked = (lost + 1) % 3;
-    let (copied, _) = eventually("a second node has a copy", PATIENCE, || {
-        let agent = cluster.nodes[asked].agent("journal");
-        let taken = agent["data"]["taken"].as_u64();
-        let is_safe = agent["data"]["nodes"].as_array().is_some_and(|nodes| !nodes.is_empty());
-        let copied = taken.filter(|taken| Some(*taken) > instance["ms"].as_u64());
-        copied.filter(|_| is_safe).ok_or_else(|| agent.to_string())
+/// Kills the node of the program, which continues from the last snapshot; the files on the killed
+/// node become a conflict.
+///
+/// `instance` is the first report of the running instance. Returns the first report of the new
+/// instance.
+fn kill_host_node(cluster: &mut Cluster, journal: &Journal, instance: &Value) -> Value {
+    let victim_index = host_index_of(cluster);
+    let observer_index = (victim_index + 1) % 3;
+    let (snapshot_ms, _) = eventually("a second node has a copy", TIMEOUT, || {
+        let agent = cluster.nodes[observer_index].agent("journal");
+        let taken_ms = agent["data"]["taken"].as_u64();
+        let is_replicated =
+            agent["data"]["nodes"].as_array().is_some_and(|nodes| !nodes.is_empty());
+        let snapshot_ms = taken_ms.filter(|taken_ms| Some(*taken_ms) > instance["ms"].as_u64());
+        snapshot_ms.filter(|_| is_replicated).ok_or_else(|| agent.to_string())
     });
-    let before = journal.reports().len();
-    cluster.nodes[lost].kill();
-    let (found, earlier) = journal.await_instance(before);
-    check(&found, last_entry(&earlier, copied));
-    // A successor without changes would give way to the node that returns.
+    let report_count = journal.reports().len();
+    cluster.nodes[victim_index].kill();
+    let (first_report, earlier_reports) = journal.await_instance(report_count);
+    check(&first_report, last_entry(&earlier_reports, snapshot_ms));
+    // The new instance must write an entry. If its data were unchanged, it would give way to the
+    // returning node, and no conflict would arise.
     journal.await_entries(1);
 
-    cluster.nodes[lost].start();
-    let lost = &cluster.nodes[lost];
-    let asked = &cluster.nodes[asked];
-    let last = last_entry(&earlier, u64::MAX);
-    // The last snapshot may have had every entry.
-    if found["file"].as_u64() < Some(last) {
-        journal.recovered(asked, last);
+    cluster.nodes[victim_index].start();
+    let victim = &cluster.nodes[victim_index];
+    let observer = &cluster.nodes[observer_index];
+    let last_written = last_entry(&earlier_reports, u64::MAX);
+    // There is a conflict only if the last snapshot lacked some entries.
+    if first_report["file"].as_u64() < Some(last_written) {
+        journal.take_conflict(observer, last_written);
     }
-    let events = asked.does(&["event", "query", "--kind", "data_restored"]);
+    let events = observer.cli_ok(&["event", "query", "--kind", "data_restored"]);
     let event = &events["events"][0];
-    assert_eq!(event["fact"]["node"], lost.id(), "{events}");
-    check_age(event, &found, &earlier);
+    assert_eq!(event["fact"]["node"], victim.id(), "{events}");
+    check_age(event, &first_report, &earlier_reports);
     cluster.await_all();
-    found
+    first_report
 }
 
-/// Returns the place of the program's node.
-fn home(cluster: &Cluster) -> usize {
-    let (home, _) = eventually("the program runs", PATIENCE, || {
+/// Returns the index of the program's node.
+fn host_index_of(cluster: &Cluster) -> usize {
+    let (node_id, _) = eventually("the program runs", TIMEOUT, || {
         let agent = cluster.nodes[0].agent("journal");
-        let runs = agent["phase"] == "running";
-        agent["node"].as_str().filter(|_| runs).map(str::to_owned).ok_or_else(|| agent.to_string())
+        let is_running = agent["phase"] == "running";
+        agent["node"]
+            .as_str()
+            .filter(|_| is_running)
+            .map(str::to_owned)
+            .ok_or_else(|| agent.to_string())
     });
-    cluster.place_of(&home)
+    cluster.index_of(&node_id)
 }
 
-/// Checks that an instance has found all entries up to `last`, in a file and in a sound database.
-pub(crate) fn check(found: &Value, last: u64) {
+/// Checks the first report of an instance: its file and its database hold all entries up to `last`,
+/// and the database is intact.
+pub(crate) fn check(first_report: &Value, last: u64) {
     assert!(last > 0);
-    assert_eq!(found["check"], "ok", "{found}");
-    for place in ["file", "database"] {
-        assert!(found[place].as_u64().unwrap() >= last, "{last} is not in {found}");
+    assert_eq!(first_report["check"], "ok", "{first_report}");
+    for store in ["file", "database"] {
+        assert!(first_report[store].as_u64().unwrap() >= last, "{last} is not in {first_report}");
     }
 }
 
 /// Checks the snapshot age that an event reports. It must match the last entry in the snapshot.
-fn check_age(event: &Value, found: &Value, earlier: &[Value]) {
+fn check_age(event: &Value, first_report: &Value, earlier_reports: &[Value]) {
     let is_in_copy = |report: &&Value| {
-        report["entry"].is_u64() && report["entry"].as_u64() <= found["file"].as_u64()
+        report["entry"].is_u64() && report["entry"].as_u64() <= first_report["file"].as_u64()
     };
-    let written = earlier.iter().rfind(is_in_copy).unwrap()["ms"].as_u64().unwrap();
-    let age = event["stamp"]["wall"].as_u64().unwrap() - written;
-    let reported = event["fact"]["age_ms"].as_u64().unwrap();
-    assert!(reported.abs_diff(age) < PRECISION, "{reported} ms instead of {age} ms");
+    let written_ms = earlier_reports.iter().rfind(is_in_copy).unwrap()["ms"].as_u64().unwrap();
+    let age = event["stamp"]["wall"].as_u64().unwrap() - written_ms;
+    let reported_age = event["fact"]["age_ms"].as_u64().unwrap();
+    assert!(reported_age.abs_diff(age) < AGE_TOLERANCE_MS, "{reported_age} ms instead of {age} ms");
 }
 
 /// Returns the last entry that an instance reported before the time `until`.
@@ -149,7 +164,7 @@ impl Journal {
         let file = folder.join(name);
         let start = ["start", name, "--keep-data", "--copy-every", "1s"];
         let program = ["--", "python3", "agents/journal.py", file.to_str().unwrap(), database];
-        node.does(&[&start[..], options, &program[..]].concat());
+        node.cli_ok(&[&start[..], options, &program[..]].concat());
         Self { name, file }
     }
 
@@ -157,7 +172,7 @@ impl Journal {
     pub(crate) fn with_defaults(node: &Node, database: &'static str, folder: &Path) -> Self {
         let file = folder.join(database);
         let program = ["python3", "agents/journal.py", file.to_str().unwrap(), database, "0.05"];
-        node.does(&[&["start", database, "--keep-data", "--"], &program[..]].concat());
+        node.cli_ok(&[&["start", database, "--keep-data", "--"], &program[..]].concat());
         Self { name: database, file }
     }
 
@@ -169,51 +184,58 @@ impl Journal {
 
     /// Waits for further entries; returns the number of reports.
     pub(crate) fn await_entries(&self, count: usize) -> usize {
-        let wanted = self.reports().len() + count;
-        let (count, _) = eventually("it writes", PATIENCE, || match self.reports().len() {
-            count if count < wanted => Err(count.to_string()),
+        let target_count = self.reports().len() + count;
+        let (count, _) = eventually("it writes", TIMEOUT, || match self.reports().len() {
+            count if count < target_count => Err(count.to_string()),
             count => Ok(count),
         });
         count
     }
 
-    /// Waits for an instance after the first `known` reports. Returns its first report, and all earlier
-    /// reports.
-    pub(crate) fn await_instance(&self, known: usize) -> (Value, Vec<Value>) {
-        let (found, _) = eventually("the next instance begins", PATIENCE, || {
+    /// Waits for a new instance among the reports after the first `skip`. Returns its first report,
+    /// and all earlier reports.
+    pub(crate) fn await_instance(&self, skip: usize) -> (Value, Vec<Value>) {
+        let (result, _) = eventually("the next instance begins", TIMEOUT, || {
             let mut reports = self.reports();
             let is_first = |report: &Value| report.get("check").is_some();
-            let at = reports.iter().skip(known).position(is_first);
-            let at = known + at.ok_or_else(|| reports.len().to_string())?;
-            let first = reports.swap_remove(at);
-            reports.truncate(at);
+            let index = reports.iter().skip(skip).position(is_first);
+            let index = skip + index.ok_or_else(|| reports.len().to_string())?;
+            let first = reports.swap_remove(index);
+            reports.truncate(index);
             Ok((first, reports))
         });
-        found
+        result
     }
 
-    /// Returns the ids of the snapshots without which the agent continues.
-    pub(crate) fn conflicts(&self, asked: &Node) -> Vec<String> {
-        let history = asked.does(&["data", "ls", self.name]);
-        let is_conflict =
-            |it: &&Value| it["standing"] == "conflict" || it["standing"] == "last_seconds";
+    /// Returns the ids of the conflicts: snapshots with changes that the running agent lacks.
+    pub(crate) fn conflicts(&self, node: &Node) -> Vec<String> {
+        let history = node.cli_ok(&["data", "ls", self.name]);
+        let is_conflict = |snapshot: &&Value| {
+            snapshot["standing"] == "conflict" || snapshot["standing"] == "last_seconds"
+        };
         let conflicts = history["snapshots"].as_array().unwrap().iter().filter(is_conflict);
         conflicts.map(|conflict| conflict["id"].as_str().unwrap().to_owned()).collect()
     }
 
-    /// Waits for a conflict with the entry `last`, and discards it. Returns the file with its entries.
-    pub(crate) fn recovered(&self, asked: &Node, last: u64) -> String {
-        let ((id, entries), _) = eventually("the former folder is listed", PATIENCE, || {
-            let id = self.conflicts(asked).pop().ok_or("no conflict")?;
+    /// Waits for a conflict that contains the entry `last`, and discards the conflict. Returns the
+    /// text of its file `entries`.
+    pub(crate) fn take_conflict(&self, node: &Node, last: u64) -> String {
+        let ((id, entries), _) = eventually("the former folder is listed", TIMEOUT, || {
+            let id = self.conflicts(node).pop().ok_or("no conflict")?;
             let scratch = tempfile::tempdir().unwrap();
             let folder = scratch.path().join("files");
-            // A later snapshot of that side may replace this one meanwhile.
-            drop(asked.cli(&["data", "get", self.name, &id, folder.to_str().unwrap()]));
+            // The command may fail, because a later snapshot of the same node may replace this
+            // conflict meanwhile. The next poll then tries again.
+            drop(node.cli(&["data", "get", self.name, &id, folder.to_str().unwrap()]));
             let entries = fs::read_to_string(folder.join("entries")).unwrap_or_default();
-            let found = entries.split_whitespace().last().and_then(|it| it.parse().ok());
-            if found >= Some(last) { Ok((id, entries)) } else { Err(format!("{found:?}")) }
+            let newest_entry = entries.split_whitespace().last().and_then(|word| word.parse().ok());
+            if newest_entry >= Some(last) {
+                Ok((id, entries))
+            } else {
+                Err(format!("{newest_entry:?}"))
+            }
         });
-        asked.does(&["data", "discard", self.name, &id]);
+        node.cli_ok(&["data", "discard", self.name, &id]);
         entries
     }
 }

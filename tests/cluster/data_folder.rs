@@ -5,7 +5,7 @@ use std::{fs, time::Duration};
 use covey_cluster::{Lan, Node};
 use serde_json::json;
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 #[test]
 fn second_node_reports_that_the_folder_is_in_use() {
@@ -17,7 +17,7 @@ fn second_node_reports_that_the_folder_is_in_use() {
 
     assert_eq!(second.code, Some(1), "{second:?}");
     assert!(second.stderr.contains("is used by another instance"), "{second:?}");
-    assert_eq!(node.does(&["status"])["name"], "a");
+    assert_eq!(node.cli_ok(&["status"])["name"], "a");
 }
 
 #[test]
@@ -41,9 +41,9 @@ fn damaged_store_stops_the_start_and_is_left_unchanged() {
     let Some(lan) = Lan::new(1) else { return };
     let mut node = Node::new(&lan, 1, "a", "");
     node.start();
-    node.does(&["start", "counter", "--builtin", "counter"]);
-    node.does(&["node", "stop"]);
-    assert_eq!(node.ended(PATIENCE), Some(0));
+    node.cli_ok(&["start", "counter", "--builtin", "counter"]);
+    node.cli_ok(&["node", "stop"]);
+    assert_eq!(node.await_exit(TIMEOUT), Some(0));
     let store = node.data().join("covey.db");
     assert!(!node.data().join("covey.db-wal").exists(), "a clean stop leaves one file");
     fs::write(&store, vec![0xa5; 64 * 1024]).unwrap();
@@ -61,14 +61,14 @@ fn node_keeps_its_identity_and_its_agents_over_a_clean_stop() {
     let mut node = Node::new(&lan, 1, "a", "");
     node.start();
     let id = node.id().to_owned();
-    node.does(&["start", "counter", "--builtin", "counter"]);
-    node.does(&["node", "stop"]);
-    assert_eq!(node.ended(PATIENCE), Some(0));
+    node.cli_ok(&["start", "counter", "--builtin", "counter"]);
+    node.cli_ok(&["node", "stop"]);
+    assert_eq!(node.await_exit(TIMEOUT), Some(0));
 
     node.start();
 
     assert_eq!(node.id(), id);
-    covey_cluster::eventually("its agent runs again", PATIENCE, || {
+    covey_cluster::eventually("its agent runs again", TIMEOUT, || {
         let agent = node.agent("counter");
         if agent["phase"] == "running" { Ok(()) } else { Err(agent.to_string()) }
     });

@@ -1,4 +1,5 @@
-//! Ordinary days on real nodes with real databases: no acknowledged entry is lost without a trace.
+//! Everyday faults on real nodes with real databases: every acknowledged entry stays in the data
+//! folder or in a listed conflict.
 
 use std::{
     collections::BTreeSet,
@@ -13,125 +14,145 @@ use serde_json::{Value, json};
 
 use crate::data::Journal;
 
-/// Time after the end of a fault within which every agent runs once.
-const RECOVERY: Duration = Duration::from_mins(5);
-/// Duration of a fault after which no agent with data is taken over yet, and of one after which it is.
-const BRIEF: Duration = Duration::from_secs(12);
-const LONG: Duration = Duration::from_secs(45);
+/// Time limit from the end of a fault until every agent has exactly one instance.
+const RECOVERY_TIMEOUT: Duration = Duration::from_mins(5);
+/// Duration of a fault that is too short for the takeover of an agent with data.
+const SHORT_FAULT: Duration = Duration::from_secs(12);
+/// Duration of a fault that is long enough for a takeover.
+const LONG_FAULT: Duration = Duration::from_secs(45);
 const DATABASES: [&str; 3] = ["sqlite", "postgresql", "redis"];
 
 /// `COVEY_FAULT_MINUTES` sets the duration, and `COVEY_SEED` the order of the faults.
 #[test]
 fn random_faults_lose_no_entry_and_repeat_no_job() {
     let Some(mut cluster) = Cluster::with_router(3) else { return };
-    let number = |name: &str| std::env::var(name).ok().and_then(|text| text.parse().ok());
-    let end = Instant::now() + Duration::from_mins(number("COVEY_FAULT_MINUTES").unwrap_or(5));
-    let mut rng = SimRng::new(number("COVEY_SEED").unwrap_or(1), 0);
+    let env_number = |name: &str| std::env::var(name).ok().and_then(|text| text.parse().ok());
+    let end = Instant::now() + Duration::from_mins(env_number("COVEY_FAULT_MINUTES").unwrap_or(5));
+    let mut rng = SimRng::new(env_number("COVEY_SEED").unwrap_or(1), 0);
     let scratch = tempfile::tempdir().unwrap();
     let start = |database| Journal::with_defaults(&cluster.nodes[0], database, scratch.path());
     let journals = DATABASES.map(start);
-    let mut given_up = BTreeSet::new();
+    let mut discarded_entries = BTreeSet::new();
     let jobs = scratch.path().join("jobs");
-    await_calm(&cluster, &journals);
+    await_stable(&cluster, &journals);
 
     for round in (0..1_000).take_while(|_| Instant::now() < end) {
-        let victim = holder(&cluster, journals[rng.index(journals.len())].name);
+        let victim = host_index_of(&cluster, journals[rng.index(journals.len())].name);
         let script = format!("echo {round} >> {}; sleep 6", jobs.display());
         drop(cluster.nodes[(victim + 1) % 3].cli(&["run", "--detach", "--", "sh", "-c", &script]));
-        let (fault, may_lose) = strike(&mut cluster, victim, &mut rng);
+        let (fault, may_lose) = inject_random_fault(&mut cluster, victim, &mut rng);
         eprintln!("{fault} of {}", cluster.nodes[victim].name());
-        await_calm(&cluster, &journals);
+        await_stable(&cluster, &journals);
 
         for journal in &journals {
-            let missing = settle_conflicts(&cluster, journal, &mut given_up);
-            assert!(may_lose || missing == 0, "{fault}: {missing} entries left {}", journal.name);
+            let missing_count = settle_conflicts(&cluster, journal, &mut discarded_entries);
+            assert!(
+                may_lose || missing_count == 0,
+                "{fault}: {missing_count} entries left {}",
+                journal.name
+            );
         }
     }
 
-    let begun = fs::read_to_string(jobs).unwrap();
-    assert_eq!(begun.lines().count(), begun.lines().collect::<BTreeSet<_>>().len(), "{begun}");
+    let job_starts = fs::read_to_string(jobs).unwrap();
+    assert_eq!(
+        job_starts.lines().count(),
+        job_starts.lines().collect::<BTreeSet<_>>().len(),
+        "{job_starts}"
+    );
 }
 
-/// The standby wakes before its network, and stays without it for longer than any wait.
+/// The standby resumes from sleep before its network is back, and stays without network for longer
+/// than any takeover wait.
 #[test]
-fn standby_that_wakes_alone_starts_nothing() {
+fn standby_that_resumes_without_network_starts_nothing() {
     let Some(cluster) = Cluster::with_router(2) else { return };
     let scratch = tempfile::tempdir().unwrap();
     let journals = [Journal::with_defaults(&cluster.nodes[0], "sqlite", scratch.path())];
-    await_calm(&cluster, &journals);
-    let standby = &cluster.nodes[1 - holder(&cluster, "sqlite")];
+    await_stable(&cluster, &journals);
+    let standby = &cluster.nodes[1 - host_index_of(&cluster, "sqlite")];
 
     standby.freeze();
     standby.unplug();
-    hold(BRIEF);
+    hold(SHORT_FAULT);
     standby.thaw();
-    hold(LONG + LONG);
+    hold(LONG_FAULT + LONG_FAULT);
     standby.plug();
 
-    await_calm(&cluster, &journals);
+    await_stable(&cluster, &journals);
     assert_eq!(instances(&journals[0]).len(), 1);
 }
 
-/// The file systems lose what was not synced, and the computer of the agent stays dead.
+/// Both computers lose power, and their file systems lose all unsynced writes. Only the standby
+/// starts again.
 #[test]
 fn person_continues_from_the_standby_after_a_power_cut() {
     let Some(mut cluster) = Cluster::with_router(2) else { return };
     cluster.nodes.iter_mut().for_each(Node::kill);
-    let volumes: Vec<Volume> = cluster.nodes.iter().map(|it| Volume::journaled(it, 400)).collect();
+    let volumes: Vec<Volume> =
+        cluster.nodes.iter().map(|node| Volume::journaled(node, 400)).collect();
     cluster.nodes.iter_mut().for_each(Node::start);
     let scratch = tempfile::tempdir().unwrap();
     let journals = [Journal::with_defaults(&cluster.nodes[0], "sqlite", scratch.path())];
-    await_calm(&cluster, &journals);
-    let lost = holder(&cluster, "sqlite");
+    await_stable(&cluster, &journals);
+    let holder_index = host_index_of(&cluster, "sqlite");
     let journal = &journals[0];
-    let known = journal.await_entries(300);
-    let copied = cluster.nodes[1 - lost].agent("sqlite")["data"]["taken"].as_u64();
+    let report_count = journal.await_entries(300);
+    let snapshot_ms = cluster.nodes[1 - holder_index].agent("sqlite")["data"]["taken"].as_u64();
 
     cluster.nodes.iter().for_each(Node::unplug);
     volumes.iter().for_each(Volume::cut_power);
     cluster.nodes.iter_mut().for_each(Node::kill);
-    eventually("the programs have ended", RECOVERY, || {
-        let left = processes_of("sqlite", &cluster.nodes);
-        left.is_empty().then_some(()).ok_or_else(|| format!("{left:?}"))
+    eventually("the programs have ended", RECOVERY_TIMEOUT, || {
+        let processes = processes_of("sqlite", &cluster.nodes);
+        processes.is_empty().then_some(()).ok_or_else(|| format!("{processes:?}"))
     });
-    volumes[1 - lost].remount();
-    let standby = &mut cluster.nodes[1 - lost];
+    volumes[1 - holder_index].remount();
+    let standby = &mut cluster.nodes[1 - holder_index];
     standby.plug();
     standby.start();
-    eventually("it waits for a person", RECOVERY, || {
-        let history = standby.does(&["data", "ls", "sqlite"]);
+    eventually("it waits for a person", RECOVERY_TIMEOUT, || {
+        let history = standby.cli_ok(&["data", "ls", "sqlite"]);
         history["wait"]["offer"].is_object().then_some(()).ok_or_else(|| history.to_string())
     });
     assert_eq!(instances(journal).len(), 1);
-    standby.does(&["data", "accept-loss", "sqlite"]);
+    standby.cli_ok(&["data", "accept-loss", "sqlite"]);
 
-    let (found, earlier) = journal.await_instance(known);
-    crate::data::check(&found, crate::data::last_entry(&earlier, copied.unwrap()));
+    let (first_report, earlier_reports) = journal.await_instance(report_count);
+    crate::data::check(
+        &first_report,
+        crate::data::last_entry(&earlier_reports, snapshot_ms.unwrap()),
+    );
 }
 
-/// Causes a fault and ends it. Returns its name, and `true` if it permits a takeover.
-fn strike(cluster: &mut Cluster, victim: usize, rng: &mut SimRng) -> (&'static str, bool) {
+/// Causes a random fault and ends it. Returns the name of the fault, and `true` if the fault
+/// permits a takeover.
+fn inject_random_fault(
+    cluster: &mut Cluster,
+    victim: usize,
+    rng: &mut SimRng,
+) -> (&'static str, bool) {
     let Cluster { lan, nodes } = cluster;
     let is_long = rng.chance(500);
     let node = &mut nodes[victim];
-    let time = if is_long { LONG } else { BRIEF };
+    let duration = if is_long { LONG_FAULT } else { SHORT_FAULT };
     match rng.below(8) {
         0 => {
             lan.stop_router(&[]);
-            hold(LONG);
+            hold(LONG_FAULT);
             lan.start_router();
             ("restart of the router", false)
         }
         1 => {
             node.unplug();
-            hold(time);
+            hold(duration);
             node.plug();
             ("lost link", is_long)
         }
         2 => {
             node.unplug();
             node.kill();
-            hold(time);
+            hold(duration);
             node.plug();
             node.start();
             ("power failure", is_long)
@@ -140,29 +161,29 @@ fn strike(cluster: &mut Cluster, victim: usize, rng: &mut SimRng) -> (&'static s
             let hosts = (1..=3).filter(|host| *host != node.host()).map(Lan::address);
             let hosts = hosts.map(|address| address.to_string()).collect::<Vec<_>>().join(", ");
             let rules = ["saddr", "daddr"].map(|end| format!("ip {end} {{ {hosts} }}"));
-            lan.shut(node.host(), &[&rules[0]], &[&rules[1]]);
-            hold(time);
-            lan.shut(node.host(), &[], &[]);
+            lan.drop_matching_packets(node.host(), &[&rules[0]], &[&rules[1]]);
+            hold(duration);
+            lan.drop_matching_packets(node.host(), &[], &[]);
             ("split beside the router", is_long)
         }
         4 => {
-            node.does(&["node", "stop"]);
-            node.ended(RECOVERY);
-            hold(BRIEF);
+            node.cli_ok(&["node", "stop"]);
+            node.await_exit(RECOVERY_TIMEOUT);
+            hold(SHORT_FAULT);
             node.start();
             ("shutdown", false)
         }
         5 => {
-            lan.lose(node.host(), 15);
-            hold(BRIEF);
-            lan.lose(node.host(), 0);
+            lan.set_packet_loss(node.host(), 15);
+            hold(SHORT_FAULT);
+            lan.set_packet_loss(node.host(), 0);
             ("packet loss", false)
         }
         6 => {
-            let others = [1, 2].map(|step| (victim + step) % 3);
-            others.iter().for_each(|other| nodes[*other].unplug());
+            let other_indexes = [1, 2].map(|step| (victim + step) % 3);
+            other_indexes.iter().for_each(|index| nodes[*index].unplug());
             await_data_problem(&nodes[victim]);
-            others.iter().for_each(|other| nodes[*other].plug());
+            other_indexes.iter().for_each(|index| nodes[*index].plug());
             // The others are cut off for longer than the takeover wait, too.
             ("absence of all but one", true)
         }
@@ -172,82 +193,96 @@ fn strike(cluster: &mut Cluster, victim: usize, rng: &mut SimRng) -> (&'static s
             for next in [1, 2, 0].map(|step| (victim + step) % 3) {
                 nodes[next].plug();
                 nodes[next].start();
-                hold(BRIEF);
+                hold(SHORT_FAULT);
             }
             ("power cut in the house", false)
         }
     }
 }
 
-/// Waits until a node reports that data is on its disk alone.
+/// Waits until a node reports data that exists only on its own disk.
 fn await_data_problem(node: &Node) {
-    let ((), took) = eventually("the risk is reported", RECOVERY, || {
+    let ((), elapsed) = eventually("the risk is reported", RECOVERY_TIMEOUT, || {
         let problems = node.get("status.get", &json!({}))["problems"].take();
-        let is_reported =
-            problems.as_array().into_iter().flatten().any(|it| it["kind"] == "data_unprotected");
+        let is_reported = problems
+            .as_array()
+            .into_iter()
+            .flatten()
+            .any(|problem| problem["kind"] == "data_unprotected");
         is_reported.then_some(()).ok_or_else(|| problems.to_string())
     });
-    eprintln!("the risk was reported after {took:?}");
+    eprintln!("the risk was reported after {elapsed:?}");
 }
 
-/// Waits until every agent runs once, writes, and has a snapshot on a second node; every instance has
-/// found a sound database.
-fn await_calm(cluster: &Cluster, journals: &[Journal]) {
+/// Waits until every agent has exactly one instance that writes, and a snapshot on a second node.
+/// Checks that every instance so far has found an intact database.
+fn await_stable(cluster: &Cluster, journals: &[Journal]) {
     for journal in journals {
-        eventually(&format!("{} runs once", journal.name), RECOVERY, || {
-            let before = journal.reports().len();
+        eventually(&format!("{} runs once", journal.name), RECOVERY_TIMEOUT, || {
+            let report_count = journal.reports().len();
             hold(Duration::from_secs(2));
             let agents: Vec<Value> =
-                cluster.nodes.iter().map(|it| it.agent(journal.name)).collect();
-            let is_calm = |agent: &Value| {
-                let is_copied = agent["data"]["nodes"].as_array().is_some_and(|it| !it.is_empty());
+                cluster.nodes.iter().map(|node| node.agent(journal.name)).collect();
+            let is_stable = |agent: &Value| {
+                let is_copied =
+                    agent["data"]["nodes"].as_array().is_some_and(|holders| !holders.is_empty());
                 agent["phase"] == "running" && agent["node"] == agents[0]["node"] && is_copied
             };
             let reports = journal.reports();
             let writers: BTreeSet<Option<u64>> =
-                reports[before..].iter().map(|report| report["epoch"].as_u64()).collect();
-            let runs = !processes_of(journal.name, &cluster.nodes).is_empty() && writers.len() == 1;
-            (runs && agents.iter().all(is_calm)).then_some(()).ok_or_else(|| format!("{agents:?}"))
+                reports[report_count..].iter().map(|report| report["epoch"].as_u64()).collect();
+            let has_one_writer =
+                !processes_of(journal.name, &cluster.nodes).is_empty() && writers.len() == 1;
+            (has_one_writer && agents.iter().all(is_stable))
+                .then_some(())
+                .ok_or_else(|| format!("{agents:?}"))
         });
-        instances(journal).iter().for_each(|first| assert_eq!(first["check"], "ok", "{first}"));
+        instances(journal)
+            .iter()
+            .for_each(|first_report| assert_eq!(first_report["check"], "ok", "{first_report}"));
     }
 }
 
 /// Waits until each acknowledged entry is in the folder or in a listed conflict, and discards the
-/// conflicts. Returns the number of entries that were in conflicts alone.
+/// conflicts. Returns the number of entries that were only in conflicts, and adds them to
+/// `discarded_entries`.
 fn settle_conflicts(
     cluster: &Cluster,
     journal: &Journal,
-    given_up: &mut BTreeSet<String>,
+    discarded_entries: &mut BTreeSet<String>,
 ) -> usize {
-    let asked = &cluster.nodes[0];
+    let node = &cluster.nodes[0];
     let name = journal.name;
     let line = |report: &Value| format!("{} {}", report["epoch"], report["entry"]);
-    let acknowledged: Vec<String> =
+    let acknowledged_entries: Vec<String> =
         journal.reports().iter().filter(|report| report["entry"].is_u64()).map(line).collect();
-    let ((missing, conflicts), _) = eventually("each entry is kept", RECOVERY, || {
-        let folder = cluster.nodes[holder(cluster, name)].data().join("data").join(name);
-        let present = entries(&folder.join("files"));
-        let is_missing = |it: &&String| !present.contains(*it) && !given_up.contains(*it);
-        let missing: BTreeSet<String> = acknowledged.iter().filter(is_missing).cloned().collect();
-        let conflicts = journal.conflicts(asked);
-        let mut listed = BTreeSet::new();
-        for id in &conflicts {
-            let scratch = tempfile::tempdir().unwrap();
-            let files = scratch.path().join("files");
-            asked.does(&["data", "get", name, id, files.to_str().unwrap()]);
-            listed.extend(entries(&files));
-        }
-        match missing.difference(&listed).count() {
-            0 => Ok((missing, conflicts)),
-            count => Err(format!("{count} entries of {name} are nowhere")),
-        }
-    });
+    let ((missing_entries, conflicts), _) =
+        eventually("each entry is kept", RECOVERY_TIMEOUT, || {
+            let folder = cluster.nodes[host_index_of(cluster, name)].data().join("data").join(name);
+            let folder_entries = entries(&folder.join("files"));
+            let is_missing = |entry: &&String| {
+                !folder_entries.contains(*entry) && !discarded_entries.contains(*entry)
+            };
+            let missing_entries: BTreeSet<String> =
+                acknowledged_entries.iter().filter(is_missing).cloned().collect();
+            let conflicts = journal.conflicts(node);
+            let mut conflict_entries = BTreeSet::new();
+            for id in &conflicts {
+                let scratch = tempfile::tempdir().unwrap();
+                let files = scratch.path().join("files");
+                node.cli_ok(&["data", "get", name, id, files.to_str().unwrap()]);
+                conflict_entries.extend(entries(&files));
+            }
+            match missing_entries.difference(&conflict_entries).count() {
+                0 => Ok((missing_entries, conflicts)),
+                count => Err(format!("{count} entries of {name} are nowhere")),
+            }
+        });
     for id in conflicts {
-        asked.does(&["data", "discard", name, &id]);
+        node.cli_ok(&["data", "discard", name, &id]);
     }
-    let count = missing.len();
-    given_up.extend(missing);
+    let count = missing_entries.len();
+    discarded_entries.extend(missing_entries);
     count
 }
 
@@ -261,10 +296,11 @@ fn instances(journal: &Journal) -> Vec<Value> {
     journal.reports().into_iter().filter(|report| report.get("check").is_some()).collect()
 }
 
-fn holder(cluster: &Cluster, name: &str) -> usize {
-    let (node, _) = eventually("the agent has a node", RECOVERY, || {
+/// Returns the index of the agent's node.
+fn host_index_of(cluster: &Cluster, name: &str) -> usize {
+    let (node, _) = eventually("the agent has a node", RECOVERY_TIMEOUT, || {
         let agent = cluster.nodes[0].agent(name);
         agent["node"].as_str().map(str::to_owned).ok_or_else(|| agent.to_string())
     });
-    cluster.place_of(&node)
+    cluster.index_of(&node)
 }

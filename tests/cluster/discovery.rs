@@ -5,7 +5,7 @@ use std::{fs, net::Ipv4Addr, time::Duration};
 use covey_cluster::{Cluster, Lan, Node, builtin, eventually, pair};
 use serde_json::{Value, json};
 
-const PATIENCE: Duration = Duration::from_secs(40);
+const TIMEOUT: Duration = Duration::from_secs(40);
 const KEY: &str = "join_key = \"3f9a1c77e0b24d58\"";
 
 /// Three to seven nodes start at the same instant with one key. They form one cluster, and none
@@ -20,8 +20,9 @@ fn nodes_started_at_the_same_instant_become_one_cluster() {
         nodes.iter_mut().for_each(Node::launch);
         nodes.iter_mut().for_each(Node::await_endpoint);
 
-        let (_, took) = eventually("all are one cluster", PATIENCE * 2, || whole(&nodes));
-        println!("{size} nodes: {} ms", took.as_millis());
+        let (_, elapsed) =
+            eventually("all are one cluster", TIMEOUT * 2, || check_one_cluster(&nodes));
+        println!("{size} nodes: {} ms", elapsed.as_millis());
     }
 }
 
@@ -30,23 +31,27 @@ fn nodes_started_at_the_same_instant_become_one_cluster() {
 #[test]
 fn node_of_another_cluster_is_reported_and_changes_nothing() {
     let Some(lan) = Lan::new(3) else { return };
-    let other = "join_key = \"another-key-of-sixteen\"";
-    let mut nodes = [(1, "a", KEY), (2, "b", KEY), (3, "stranger", other)]
+    let other_key = "join_key = \"another-key-of-sixteen\"";
+    let mut nodes = [(1, "a", KEY), (2, "b", KEY), (3, "stranger", other_key)]
         .map(|(host, name, settings)| Node::new(&lan, host, name, settings));
 
     nodes.iter_mut().for_each(Node::launch);
     nodes.iter_mut().for_each(Node::await_endpoint);
 
     let [a, b, stranger] = &nodes;
-    eventually("the two are one cluster", PATIENCE, || {
-        let both = [a, b].map(|node| status(node)["nodes_alive"].clone());
-        if both == [json!(2), json!(2)] { Ok(()) } else { Err(json!(both).to_string()) }
+    eventually("the two are one cluster", TIMEOUT, || {
+        let alive_counts = [a, b].map(|node| status(node)["nodes_alive"].clone());
+        if alive_counts == [json!(2), json!(2)] {
+            Ok(())
+        } else {
+            Err(json!(alive_counts).to_string())
+        }
     });
-    for (node, seen) in [(a, stranger), (stranger, a)] {
-        eventually("the other key is told of", PATIENCE, || {
+    for (node, peer) in [(a, stranger), (stranger, a)] {
+        eventually("the other key is told of", TIMEOUT, || {
             let pairing = node.get("pairing.get", &json!({}));
-            let near = pairing["nearby"].as_array().unwrap();
-            let row = near.iter().find(|row| row["node"] == seen.id()).cloned();
+            let nearby = pairing["nearby"].as_array().unwrap();
+            let row = nearby.iter().find(|row| row["node"] == peer.id()).cloned();
             let row = row.ok_or_else(|| pairing.to_string())?;
             if row["join_key"] == "other" { Ok(()) } else { Err(row.to_string()) }
         });
@@ -61,25 +66,33 @@ fn node_of_another_cluster_is_reported_and_changes_nothing() {
 fn rediscovered_member_is_reported_once() {
     let Some(lan) = Lan::new(2) else { return };
     let mut a = Node::new(&lan, 1, "a", "");
-    let also = format!("peers = [\"{}:{}\"]", Lan::address(1), Node::LOBBY_PORT);
-    let mut b = Node::new(&lan, 2, "b", &also);
+    let peers_setting = format!("peers = [\"{}:{}\"]", Lan::address(1), Node::LOBBY_PORT);
+    let mut b = Node::new(&lan, 2, "b", &peers_setting);
     a.start();
     b.start();
     pair(&b, &a);
 
-    eventually("it was found by its address, too", PATIENCE, || {
+    eventually("it was found by its address, too", TIMEOUT, || {
         let report = b.get("doctor.run", &json!({}));
-        let found = |kind: &str| {
+        let has_found = |kind: &str| {
             let sources = report["sources"].as_array().unwrap();
             sources.iter().any(|source| source["kind"] == kind && source["state"] == "found")
         };
-        if found("mdns") && found("address") { Ok(()) } else { Err(report["sources"].to_string()) }
+        if has_found("mdns") && has_found("address") {
+            Ok(())
+        } else {
+            Err(report["sources"].to_string())
+        }
     });
 
     for node in [&a, &b] {
         let events = node.get("event.query", &json!({ "kinds": ["member_up"] }));
-        let ups = events["events"].as_array().unwrap();
-        assert_eq!(ups.iter().filter(|event| event["origin"] == node.id()).count(), 1, "{events}");
+        let up_events = events["events"].as_array().unwrap();
+        assert_eq!(
+            up_events.iter().filter(|event| event["origin"] == node.id()).count(),
+            1,
+            "{events}"
+        );
     }
 }
 
@@ -89,11 +102,11 @@ fn lost_member_is_dialled_again_without_discovery() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
     let [a, b] = cluster.nodes.as_slice() else { panic!("two nodes") };
     for host in [1, 2] {
-        cluster.lan.shut(host, &["udp dport 5353"], &["udp dport 5353"]);
+        cluster.lan.drop_matching_packets(host, &["udp dport 5353"], &["udp dport 5353"]);
     }
 
     cluster.lan.unplug(2);
-    eventually("it is down", PATIENCE, || {
+    eventually("it is down", TIMEOUT, || {
         let row = a.member(b.id());
         if row["state"] == "down" { Ok(()) } else { Err(row.to_string()) }
     });
@@ -107,7 +120,7 @@ fn lost_member_is_dialled_again_without_discovery() {
 fn joining_by_address_works_where_multicast_is_blocked() {
     let Some(lan) = Lan::new(2) else { return };
     for host in [1, 2] {
-        lan.shut(host, &["udp dport 5353"], &["udp dport 5353"]);
+        lan.drop_matching_packets(host, &["udp dport 5353"], &["udp dport 5353"]);
     }
     let mut nodes =
         [(1, "host"), (2, "joiner")].map(|(host, name)| Node::new(&lan, host, name, ""));
@@ -115,17 +128,17 @@ fn joining_by_address_works_where_multicast_is_blocked() {
     nodes.iter_mut().for_each(Node::await_endpoint);
     let [host, joiner] = &nodes;
 
-    let shown = joiner.does(&["join", &format!("{}:{}", Lan::address(1), Node::LOBBY_PORT)]);
-    host.does(&["accept", shown["digits"].as_str().unwrap()]);
+    let code = joiner.cli_ok(&["join", &format!("{}:{}", Lan::address(1), Node::LOBBY_PORT)]);
+    host.cli_ok(&["accept", code["digits"].as_str().unwrap()]);
 
-    eventually("both are one cluster", PATIENCE, || whole(&nodes));
+    eventually("both are one cluster", TIMEOUT, || check_one_cluster(&nodes));
     // A member is alive a moment before its summary, which a placement needs, has arrived.
     let request = json!({ "spec": builtin("echo", "echo"), "pin": joiner.id() });
-    eventually("the joiner accepts an agent", PATIENCE, || {
+    eventually("the joiner accepts an agent", TIMEOUT, || {
         host.ask("agent.start", &request).map_err(|error| error.to_string())
     });
-    eventually("agents are called across", PATIENCE, || {
-        host.call("echo", "echo", PATIENCE).map_err(|error| error.text)
+    eventually("agents are called across", TIMEOUT, || {
+        host.call("echo", "echo", TIMEOUT).map_err(|error| error.text)
     });
 }
 
@@ -139,10 +152,11 @@ fn node_with_bad_seeds_runs_alone_and_reports_them() {
         Lan::address(9)
     );
     let mut node = Node::new(&lan, 1, "a", "");
-    // The harness sets the folder for local discovery. This node gets an invalid one.
+    // The harness sets `same_machine = false`. Replacing that line gives this node an invalid
+    // value.
     let file = node.data().join("covey.toml");
-    let stated = fs::read_to_string(&file).unwrap().replace("same_machine = false", &settings);
-    fs::write(&file, stated).unwrap();
+    let text = fs::read_to_string(&file).unwrap().replace("same_machine = false", &settings);
+    fs::write(&file, text).unwrap();
 
     node.start();
 
@@ -150,17 +164,17 @@ fn node_with_bad_seeds_runs_alone_and_reports_them() {
     for (target, words) in
         [("10.77.0.9", "nothing answers"), ("no address", "no address"), ("nowhere.test", "DNS")]
     {
-        eventually(&format!("{target} is reported"), PATIENCE, || {
-            let report = node.does(&["doctor"]);
+        eventually(&format!("{target} is reported"), TIMEOUT, || {
+            let report = node.cli_ok(&["doctor"]);
             let sources = report["sources"].as_array().unwrap();
             let row = sources.iter().find(|row| row["target"].as_str().unwrap().contains(target));
             let row = row.ok_or_else(|| report.to_string())?;
             let error = row["error"].as_str().unwrap_or_default();
-            let reported = row["state"] == "failing" && error.contains(words);
-            if reported { Ok(()) } else { Err(row.to_string()) }
+            let is_reported = row["state"] == "failing" && error.contains(words);
+            if is_reported { Ok(()) } else { Err(row.to_string()) }
         });
     }
-    let report = node.does(&["doctor"]);
+    let report = node.cli_ok(&["doctor"]);
     let checks = report["checks"].as_array().unwrap();
     let settings = checks.iter().find(|check| check["kind"] == "settings").unwrap();
     assert_eq!(settings["verdict"], "warn", "{settings}");
@@ -171,10 +185,10 @@ fn node_with_bad_seeds_runs_alone_and_reports_them() {
 #[test]
 fn address_of_a_worker_is_enough_to_join() {
     let Some(lan) = Lan::new(3) else { return };
-    let silent = format!("mdns = false\n{KEY}");
-    let boot =
-        |host| format!("{silent}\npeers = [\"{}:{}\"]", Lan::address(host), Node::LOBBY_PORT);
-    let settings = [silent.clone(), boot(1), boot(2)];
+    let without_mdns = format!("mdns = false\n{KEY}");
+    let with_seed =
+        |host| format!("{without_mdns}\npeers = [\"{}:{}\"]", Lan::address(host), Node::LOBBY_PORT);
+    let settings = [without_mdns.clone(), with_seed(1), with_seed(2)];
     let mut nodes: Vec<_> = (1..=3_u8)
         .zip(settings)
         .map(|(host, settings)| Node::new(&lan, host, &format!("n{host}"), &settings))
@@ -183,10 +197,10 @@ fn address_of_a_worker_is_enough_to_join() {
     for count in 1..=3 {
         nodes[count - 1].launch();
         nodes[count - 1].await_endpoint();
-        eventually("all so far are members", PATIENCE * 2, || whole(&nodes[..count]));
+        eventually("all so far are members", TIMEOUT * 2, || check_one_cluster(&nodes[..count]));
         if count == 2 {
-            nodes[0].does(&["node", "role", "n2", "worker"]);
-            eventually("the second is a worker", PATIENCE, || {
+            nodes[0].cli_ok(&["node", "role", "n2", "worker"]);
+            eventually("the second is a worker", TIMEOUT, || {
                 let role = nodes[1].get("status.get", &json!({}))["role"].clone();
                 if role == "worker" { Ok(()) } else { Err(role.to_string()) }
             });
@@ -199,11 +213,12 @@ fn address_of_a_worker_is_enough_to_join() {
 #[test]
 fn one_address_is_enough_to_reach_every_member() {
     let Some(lan) = Lan::new(4) else { return };
-    let silent = format!("mdns = false\n{KEY}");
-    let boot = format!("{silent}\npeers = [\"{}:{}\"]", Lan::address(1), Node::LOBBY_PORT);
+    let without_mdns = format!("mdns = false\n{KEY}");
+    let with_seed =
+        format!("{without_mdns}\npeers = [\"{}:{}\"]", Lan::address(1), Node::LOBBY_PORT);
     let mut nodes: Vec<_> = (1..=4_u8)
         .map(|host| {
-            let settings = if host == 1 { &silent } else { &boot };
+            let settings = if host == 1 { &without_mdns } else { &with_seed };
             Node::new(&lan, host, &format!("n{host}"), settings)
         })
         .collect();
@@ -211,8 +226,8 @@ fn one_address_is_enough_to_reach_every_member() {
     nodes.iter_mut().for_each(Node::launch);
     nodes.iter_mut().for_each(Node::await_endpoint);
 
-    eventually("all are connected to all", PATIENCE * 2, || whole(&nodes));
-    let report = nodes[3].does(&["doctor"]);
+    eventually("all are connected to all", TIMEOUT * 2, || check_one_cluster(&nodes));
+    let report = nodes[3].cli_ok(&["doctor"]);
     let sources = report["sources"].as_array().unwrap();
     let routing = sources.iter().find(|source| source["kind"] == "routing").unwrap();
     assert_eq!((&routing["state"], &routing["found"]), (&json!("found"), &json!(3)), "{routing}");
@@ -226,23 +241,23 @@ fn second_machine_with_the_same_identity_is_refused() {
     let mut first = Node::new(&lan, 1, "first", "");
     let mut copy = Node::new(&lan, 2, "copy", "");
     first.start();
-    // Starts later than the margin for a tie.
+    // The copy must start clearly later than the original, so that the two start times are no tie.
     covey_cluster::hold(Duration::from_secs(8));
     fs::copy(first.data().join("identity"), copy.data().join("identity")).unwrap();
 
     copy.launch();
 
-    assert_eq!(copy.ended(PATIENCE), Some(1), "{}", copy.log());
+    assert_eq!(copy.await_exit(TIMEOUT), Some(1), "{}", copy.log());
     assert!(copy.log().contains("duplicate identity"), "{}", copy.log());
     assert!(copy.log().contains(&Lan::address(1).to_string()), "{}", copy.log());
-    assert_eq!(first.does(&["status"])["node"], first.id());
-    eventually("the first one was warned", PATIENCE, || {
+    assert_eq!(first.cli_ok(&["status"])["node"], first.id());
+    eventually("the first one was warned", TIMEOUT, || {
         let status = status(&first);
         let problems = status["problems"].as_array().unwrap();
-        let reported = problems.iter().any(|problem| problem["kind"] == "duplicate_identity");
-        if reported { Ok(()) } else { Err(status.to_string()) }
+        let is_reported = problems.iter().any(|problem| problem["kind"] == "duplicate_identity");
+        if is_reported { Ok(()) } else { Err(status.to_string()) }
     });
-    let report = first.does(&["doctor"]);
+    let report = first.cli_ok(&["doctor"]);
     let checks = report["checks"].as_array().unwrap();
     let identity = checks.iter().find(|check| check["kind"] == "identity").unwrap();
     assert_eq!(identity["verdict"], "fail", "{identity}");
@@ -254,26 +269,29 @@ fn member_with_a_new_address_is_reached_there() {
     let Some(cluster) = Cluster::new(3, 0) else { return };
     let [a, b, c] = cluster.nodes.as_slice() else { panic!("three nodes") };
     drop(a.get("agent.start", &json!({ "spec": builtin("echo", "echo"), "pin": b.id() })));
-    eventually("the agent answers", PATIENCE, || {
-        a.call("echo", "echo", PATIENCE).map_err(|error| error.text)
+    eventually("the agent answers", TIMEOUT, || {
+        a.call("echo", "echo", TIMEOUT).map_err(|error| error.text)
     });
-    let moved = Ipv4Addr::new(10, 77, 0, 99);
+    let new_address = Ipv4Addr::new(10, 77, 0, 99);
 
-    cluster.lan.readdress(2, moved);
+    cluster.lan.readdress(2, new_address);
 
-    let (_, took) = eventually("all are connected at the new address", PATIENCE, || {
+    let (_, elapsed) = eventually("all are connected at the new address", TIMEOUT, || {
         for node in [a, c] {
             let row = node.member(b.id());
             let addresses = row["addresses"].to_string();
-            let there = row["state"] == "alive" && !row["link"].is_null();
-            if !(there && addresses.contains("10.77.0.99") && !addresses.contains("10.77.0.2/")) {
+            let is_connected = row["state"] == "alive" && !row["link"].is_null();
+            if !(is_connected
+                && addresses.contains("10.77.0.99")
+                && !addresses.contains("10.77.0.2/"))
+            {
                 return Err(row.to_string());
             }
         }
-        // The member is reached by a new connection, not by the dead one.
+        // A successful call shows that a new connection has replaced the dead connection.
         a.call("echo", "echo", Duration::from_secs(1)).map_err(|error| error.text)
     });
-    println!("recovered after {} ms", took.as_millis());
+    println!("recovered after {} ms", elapsed.as_millis());
     cluster.await_all();
     assert_eq!(status(b)["node"], b.id());
 }
@@ -283,10 +301,10 @@ fn status(node: &Node) -> Value {
 }
 
 /// Checks that all nodes see each other as alive members of one cluster.
-fn whole(nodes: &[Node]) -> Result<(), String> {
-    let all: Vec<Value> = nodes.iter().map(status).collect();
-    let one = |status: &Value| {
-        status["nodes_alive"] == nodes.len() && status["cluster"] == all[0]["cluster"]
+fn check_one_cluster(nodes: &[Node]) -> Result<(), String> {
+    let statuses: Vec<Value> = nodes.iter().map(status).collect();
+    let is_complete = |status: &Value| {
+        status["nodes_alive"] == nodes.len() && status["cluster"] == statuses[0]["cluster"]
     };
-    if all.iter().all(one) { Ok(()) } else { Err(json!(all).to_string()) }
+    if statuses.iter().all(is_complete) { Ok(()) } else { Err(json!(statuses).to_string()) }
 }

@@ -5,8 +5,8 @@ use std::{fs, os::unix::fs::symlink, path::Path};
 use covey_cluster::{Lan, Node, Podman};
 use serde_json::{Value, json};
 
-/// Substitutions that a reader makes in the documented commands, each with its reason.
-const INSTEAD: &[(&str, &str, &str)] = &[
+/// Substitutions in the documented commands: documented text, replacement, and reason.
+const SUBSTITUTIONS: &[(&str, &str, &str)] = &[
     ("cargo xtask", ": cargo xtask", "it builds and tests Covey itself"),
     ("covey node  ", ": covey node  ", "both nodes run by it already"),
     (
@@ -25,40 +25,44 @@ const INSTEAD: &[(&str, &str, &str)] = &[
     ("192.168.1.7", "$KITCHEN", "the address of the other computer"),
     ("accept 407915", "accept attic", "the node that asked"),
     ("covey barrier wait", "thrice covey barrier wait", "it returns when three wait"),
-    ("covey election observe", "heard 'covey node ls' covey election observe", ENDLESS),
-    ("covey event tail", "heard 'covey event append test.told' covey event tail", ENDLESS),
+    ("covey election observe", "heard 'covey node ls' covey election observe", REASON_ENDLESS),
+    ("covey event tail", "heard 'covey event append test.told' covey event tail", REASON_ENDLESS),
     (
         "covey variable watch",
         "heard 'covey variable set level $((RANDOM % 8 + 1))' covey variable watch",
-        ENDLESS,
+        REASON_ENDLESS,
     ),
     (
         "covey setting watch",
         "heard 'covey setting set logs.lines=$((RANDOM % 900 + 100))' covey setting watch",
-        ENDLESS,
+        REASON_ENDLESS,
     ),
-    ("covey session start", "ended covey session start", BY_LOAD),
-    ("covey session wait", "ended covey session wait", BY_LOAD),
-    ("auction bid 7", "auction bid $(auction english)", PRINTED),
-    ("auction accept 8", "auction accept $(auction dutch)", PRINTED),
-    ("auction seal 9", "auction seal $(auction vickrey)", PRINTED),
-    ("auction show 9", "auction show $(auction vickrey)", PRINTED),
-    ("question answer 3", "question answer $(question)", PRINTED),
-    ("diff 17 42", "diff 0 $(version)", PRINTED),
-    ("rollback 17", "rollback $(version)", PRINTED),
+    ("covey session start", "ended covey session start", REASON_LOAD),
+    ("covey session wait", "ended covey session wait", REASON_LOAD),
+    ("auction bid 7", "auction bid $(auction english)", REASON_PRINTED_NUMBER),
+    ("auction accept 8", "auction accept $(auction dutch)", REASON_PRINTED_NUMBER),
+    ("auction seal 9", "auction seal $(auction vickrey)", REASON_PRINTED_NUMBER),
+    ("auction show 9", "auction show $(auction vickrey)", REASON_PRINTED_NUMBER),
+    ("question answer 3", "question answer $(question)", REASON_PRINTED_NUMBER),
+    ("diff 17 42", "diff 0 $(version)", REASON_PRINTED_NUMBER),
+    ("rollback 17", "rollback $(version)", REASON_PRINTED_NUMBER),
     ("secret set API_TOKEN", "secret set API_TOKEN <<< 0123456789", "it is typed at a terminal"),
     ("--data-from my-notes", "--data-from $(notes)", "a folder that is there"),
     ("notes yesterday", "notes newest", "the test of backups moves the clock"),
     ("/mnt/backup", "backup", "a folder of the test"),
     ("covey data import", ": covey data import", "the test of backups has a new cluster"),
-    ("1795855512000", "$(covey coordination archive | awk 'NR == 2 { print $1 }')", PRINTED),
+    (
+        "1795855512000",
+        "$(covey coordination archive | awk 'NR == 2 { print $1 }')",
+        REASON_PRINTED_NUMBER,
+    ),
 ];
-const ENDLESS: &str = "it goes on until it is stopped";
-const BY_LOAD: &str = "delegates reject on a busy machine";
-const PRINTED: &str = "a number that was printed before";
+const REASON_ENDLESS: &str = "it goes on until it is stopped";
+const REASON_LOAD: &str = "delegates reject on a busy machine";
+const REASON_PRINTED_NUMBER: &str = "a number that was printed before";
 
 /// Prefixes of the lines that run on the second computer, each with its reason.
-const SECOND: &[(&str, &str)] = &[
+const SECOND_NODE_PREFIXES: &[(&str, &str)] = &[
     ("covey join", "it asks the first"),
     ("covey auction bid", "a seller does not bid"),
     ("covey auction accept", "a seller does not bid"),
@@ -67,7 +71,8 @@ const SECOND: &[(&str, &str)] = &[
     ("covey coordination replay", "it left a cluster when it joined"),
 ];
 
-const SHELL: &str = r#"
+/// Shell options, and the functions that the substitutions call.
+const SHELL_PRELUDE: &str = r#"
 set -eu -o pipefail
 exec 2>&1
 heard() { # runs what follows until it prints something, which the first argument brings about
@@ -104,34 +109,39 @@ fn command_lines_of_the_documents_run() {
     let [kitchen, attic] = &nodes;
     let _podman = Podman::beside(kitchen);
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-    let folder = reader(&root);
+    let folder = create_working_folder(&root);
     let address = format!("{}:{}", Lan::address(1), Node::LOBBY_PORT);
 
     // The state of a node is archived when it joins another cluster.
-    attic.does(&["variable", "set", "left", "behind"]);
+    attic.cli_ok(&["variable", "set", "left", "behind"]);
     for page in pages(&root) {
         let text = fs::read_to_string(root.join(&page)).unwrap();
-        for (line, second, typed) in blocks(&text) {
-            let node = if second { attic } else { kitchen };
-            let shown = INSTEAD.iter().fold(typed, |typed, (from, to, _)| typed.replace(from, to));
-            let script = format!("KITCHEN={address}\n{SHELL}{shown}");
+        for (line, is_on_second, commands) in blocks(&text) {
+            let node = if is_on_second { attic } else { kitchen };
+            let substituted_commands = SUBSTITUTIONS
+                .iter()
+                .fold(commands, |commands, (from, to, _)| commands.replace(from, to));
+            let script = format!("KITCHEN={address}\n{SHELL_PRELUDE}{substituted_commands}");
 
-            let (done, output) = node.shell(folder.path(), &script);
+            let (succeeded, output) = node.shell(folder.path(), &script);
 
-            assert!(done, "{page}:{line}, on {}:\n{output}", node.name());
+            assert!(succeeded, "{page}:{line}, on {}:\n{output}", node.name());
         }
         for agent in rows(kitchen, "agent.list") {
-            kitchen.does(&["agent", "rm", agent["id"].as_str().unwrap()]);
+            kitchen.cli_ok(&["agent", "rm", agent["id"].as_str().unwrap()]);
         }
-        kitchen.does(&["setting", "reset"]);
+        kitchen.cli_ok(&["setting", "reset"]);
     }
-    let earned = kitchen.does(&["ledger", "statement", "owner/attic"]);
-    let paid = |line: &Value| line["task"].is_u64() && line["change"].as_i64() > Some(0);
-    assert!(earned["lines"].as_array().unwrap().iter().any(paid), "work is paid: {earned}");
+    let statement = kitchen.cli_ok(&["ledger", "statement", "owner/attic"]);
+    let is_payment = |line: &Value| line["task"].is_u64() && line["change"].as_i64() > Some(0);
+    assert!(
+        statement["lines"].as_array().unwrap().iter().any(is_payment),
+        "work is paid: {statement}"
+    );
 }
 
 /// Creates the working folder of a reader, with the examples and the programs of the README.
-fn reader(root: &Path) -> tempfile::TempDir {
+fn create_working_folder(root: &Path) -> tempfile::TempDir {
     let folder = tempfile::tempdir().unwrap();
     symlink(root.join("examples").canonicalize().unwrap(), folder.path().join("examples")).unwrap();
     let page = fs::read_to_string(root.join("README.md")).unwrap();
@@ -153,8 +163,10 @@ fn pages(root: &Path) -> Vec<String> {
     pages
 }
 
-/// Extracts the shell input of a document, without the output. Each block has consecutive lines for
-/// one computer: its first line number, whether it runs on the second computer, and its text.
+/// Extracts the shell input of a document, without the output.
+///
+/// A block holds consecutive lines for one computer, as a tuple: the number of its first line,
+/// `true` if it runs on the second computer, and its text.
 fn blocks(text: &str) -> Vec<(usize, bool, String)> {
     let mut blocks: Vec<(usize, bool, String)> = Vec::new();
     let mut fence = "";
@@ -164,15 +176,17 @@ fn blocks(text: &str) -> Vec<(usize, bool, String)> {
             blocks.push((number, false, String::new()));
             continue;
         }
-        let typed = match fence {
+        let command = match fence {
             "sh" => line,
             "console" => line.strip_prefix("$ ").unwrap_or_default(),
             _ => "",
         };
-        let second = SECOND.iter().any(|(start, _)| typed.starts_with(start));
+        let is_on_second = SECOND_NODE_PREFIXES.iter().any(|(start, _)| command.starts_with(start));
         match blocks.last_mut() {
-            Some((_, same, block)) if *same == second => block.extend([typed, "\n"]),
-            _ => blocks.push((number, second, format!("{typed}\n"))),
+            Some((_, block_is_on_second, block)) if *block_is_on_second == is_on_second => {
+                block.extend([command, "\n"])
+            }
+            _ => blocks.push((number, is_on_second, format!("{command}\n"))),
         }
     }
     blocks.retain(|(_, _, block)| !block.trim().is_empty());

@@ -15,9 +15,10 @@ use serde_json::{Value, json};
 
 use crate::consensus::{await_full_voter_set, await_reachable_voters};
 
-const PATIENCE: Duration = Duration::from_secs(60);
-/// The lease of nine seconds (with a stop timeout of two), doubled for a busy machine.
-const TAKEN_OVER: Duration = Duration::from_secs(25);
+const TIMEOUT: Duration = Duration::from_secs(60);
+/// Time limit of a takeover: the lease of nine seconds and the stop timeout of two, doubled for a
+/// busy machine.
+const TAKEOVER_TIMEOUT: Duration = Duration::from_secs(25);
 /// Number of splits, and of each other fault.
 const SPLITS: u32 = 5;
 const FAULTS: u32 = 3;
@@ -31,25 +32,25 @@ fn old_instance_stops_before_the_new_one_starts() {
 
     let rounds = rounds_or(SPLITS);
     for round in 1..=rounds {
-        let lost = scenario.holder();
-        let begun = Instant::now();
-        let old = scenario.last().unwrap().pid;
-        let host = cluster.nodes[lost].host();
-        let others: Vec<u8> = (1..=3).filter(|other| *other != host).collect();
+        let victim_index = scenario.host_index();
+        let split_at = Instant::now();
+        let old_pid = scenario.last_heartbeat().unwrap().pid;
+        let host = cluster.nodes[victim_index].host();
+        let other_hosts: Vec<u8> = (1..=3).filter(|candidate| *candidate != host).collect();
 
-        cluster.lan.split(&[&[host], &others]);
-        scenario.await_other_than(old);
+        cluster.lan.split(&[&[host], &other_hosts]);
+        scenario.await_new_instance(old_pid);
         println!(
             "round {round}: it runs elsewhere {} ms after the split",
-            begun.elapsed().as_millis()
+            split_at.elapsed().as_millis()
         );
-        let refused = cluster.nodes[lost].ask(
+        let result = cluster.nodes[victim_index].ask(
             "agent.start",
             &json!({
                 "spec": keeper("another", &scenario.ledger),
             }),
         );
-        assert_eq!(refused.unwrap_err().code, "no_quorum", "round {round}");
+        assert_eq!(result.unwrap_err().code, "no_quorum", "round {round}");
         cluster.lan.heal();
         cluster.await_all();
 
@@ -68,32 +69,33 @@ fn node_frozen_past_its_lease_stops_the_agent() {
 
     let rounds = rounds_or(FAULTS);
     for round in 1..=rounds {
-        let lost = scenario.holder();
-        let old = scenario.last().unwrap();
+        let victim_index = scenario.host_index();
+        let old_heartbeat = scenario.last_heartbeat().unwrap();
 
-        cluster.nodes[lost].freeze();
-        scenario.await_other_than(old.pid);
+        cluster.nodes[victim_index].freeze();
+        scenario.await_new_instance(old_heartbeat.pid);
         scenario.assert_single_instance();
-        cluster.nodes[lost].thaw();
-        let fence = json!({ "lock": { "kind": "agent", "name": "keeper" }, "token": old.token });
+        cluster.nodes[victim_index].thaw();
+        let fence =
+            json!({ "lock": { "kind": "agent", "name": "keeper" }, "token": old_heartbeat.token });
         let request = json!({ "variable": "page", "value": "late", "fence": fence });
         cluster.await_all();
-        let (late, _) = eventually("it is told that it was fenced", PATIENCE, || {
-            match cluster.nodes[lost].ask("variable.set", &request) {
-                Err(refused) if refused.code == "coordination_rejected" => Ok(refused),
+        let (fencing_error, _) = eventually("it is told that it was fenced", TIMEOUT, || {
+            match cluster.nodes[victim_index].ask("variable.set", &request) {
+                Err(error) if error.code == "coordination_rejected" => Ok(error),
                 other => Err(format!("{other:?}")),
             }
         });
-        println!("round {round}: {}", late.text);
+        println!("round {round}: {}", fencing_error.text);
         hold(Duration::from_secs(2));
 
         scenario.assert_single_instance();
-        let written = cluster.nodes[lost].ask_within(
+        let write_result = cluster.nodes[victim_index].ask_within(
             "agent.call",
             &json!({ "name": "keeper", "method": "write", "params": format!("round {round}") }),
-            PATIENCE,
+            TIMEOUT,
         );
-        assert!(written.unwrap()["value"]["result"]["version"].is_u64(), "round {round}");
+        assert!(write_result.unwrap()["value"]["result"]["version"].is_u64(), "round {round}");
     }
     assert!(scenario.lifetimes().len() > rounds as usize, "{:?}", scenario.lifetimes());
 }
@@ -105,20 +107,20 @@ fn agent_of_a_killed_node_runs_elsewhere_once() {
     let mut scenario = Scenario::new(cluster);
 
     for _ in 0..rounds_or(FAULTS) {
-        let lost = scenario.holder();
-        let old = scenario.last().unwrap().pid;
+        let victim_index = scenario.host_index();
+        let old_pid = scenario.last_heartbeat().unwrap().pid;
 
-        scenario.cluster.nodes[lost].kill();
-        scenario.await_other_than(old);
-        scenario.cluster.nodes[lost].start();
+        scenario.cluster.nodes[victim_index].kill();
+        scenario.await_new_instance(old_pid);
+        scenario.cluster.nodes[victim_index].start();
         scenario.cluster.await_all();
 
         scenario.assert_single_instance();
     }
 }
 
-/// Of two nodes, only one votes. Without it, the other stops the agent and refuses a new one at
-/// once. A start that waits for the voter succeeds when it returns.
+/// Of two nodes, only one votes. Cut off from the voter, the learner stops the agent and refuses a
+/// new agent at once. A start that waits for a quorum succeeds when the voter returns.
 #[test]
 fn voter_of_two_nodes_runs_the_agent() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
@@ -126,33 +128,33 @@ fn voter_of_two_nodes_runs_the_agent() {
     cluster.run(&keeper("keeper", &ledger), Some(&cluster.nodes[1]));
     let scenario = Scenario { cluster, ledger };
     let cluster = &scenario.cluster;
-    let [voter, other] = &cluster.nodes[..] else { panic!("two nodes") };
-    let old = scenario.last().unwrap().pid;
+    let [voter, learner] = &cluster.nodes[..] else { panic!("two nodes") };
+    let old_pid = scenario.last_heartbeat().unwrap().pid;
     drop(voter.get("agent.move", &json!({ "name": "keeper", "to": null })));
 
     cluster.lan.split(&[&[1], &[2]]);
-    scenario.await_other_than(old);
+    scenario.await_new_instance(old_pid);
 
-    let from = voter.call("keeper", "where", PATIENCE).unwrap();
-    assert_eq!(from["node"], voter.id());
+    let response = voter.call("keeper", "where", TIMEOUT).unwrap();
+    assert_eq!(response["node"], voter.id());
     let start = |wait_ms: u64| {
         let spec = keeper("another", &voter.data().join("other-ledger"));
-        other.ask_within(
+        learner.ask_within(
             "agent.start",
             &json!({ "spec": spec, "wait_for_quorum_ms": wait_ms }),
-            PATIENCE,
+            TIMEOUT,
         )
     };
-    let begun = Instant::now();
+    let started_at = Instant::now();
     assert_eq!(start(0).unwrap_err().code, "no_quorum");
-    assert!(begun.elapsed() < Duration::from_secs(2), "{:?}", begun.elapsed());
-    let taken = thread::scope(|scope| {
-        let waits = scope.spawn(|| start(40_000));
+    assert!(started_at.elapsed() < Duration::from_secs(2), "{:?}", started_at.elapsed());
+    let result = thread::scope(|scope| {
+        let waiting_start = scope.spawn(|| start(40_000));
         hold(Duration::from_secs(1));
         cluster.lan.heal();
-        waits.join().unwrap()
+        waiting_start.join().unwrap()
     });
-    assert!(taken.is_ok(), "{taken:?}");
+    assert!(result.is_ok(), "{result:?}");
     scenario.assert_single_instance();
 }
 
@@ -161,57 +163,61 @@ fn voter_of_two_nodes_runs_the_agent() {
 #[test]
 fn start_waits_for_a_majority_until_its_timeout() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
-    let [_, other] = &cluster.nodes[..] else { panic!("two nodes") };
+    let [_, learner] = &cluster.nodes[..] else { panic!("two nodes") };
     // The node must know the voter in order to miss it.
-    eventually("it knows the voter", PATIENCE, || {
-        let group = other.get("coordination.get", &json!({}))["group"].clone();
+    eventually("it knows the voter", TIMEOUT, || {
+        let group = learner.get("coordination.get", &json!({}))["group"].clone();
         if group["role"] == "learner" { Ok(()) } else { Err(group.to_string()) }
     });
     cluster.lan.split(&[&[1], &[2]]);
-    await_reachable_voters(other, 0);
-    // The node learns of it a moment later.
+    await_reachable_voters(learner, 0);
+    // The node's state machine learns of the loss a moment after the Raft group.
     hold(Duration::from_secs(1));
-    let start = |more: &[&str]| {
-        let plain = ["start", "alone", "--builtin", "echo", "--class", "exclusive"];
-        other.cli(&[&plain, more].concat())
+    let start = |extra_arguments: &[&str]| {
+        let arguments = ["start", "alone", "--builtin", "echo", "--class", "exclusive"];
+        learner.cli(&[&arguments, extra_arguments].concat())
     };
 
-    let refused = start(&[]);
-    assert_eq!((refused.code, &refused.json["error"]["code"]), (Some(1), &json!("no_quorum")));
-    let taken = thread::scope(|scope| {
-        let waits = scope.spawn(|| start(&["--wait-for-quorum", "40s"]));
+    let immediate_output = start(&[]);
+    assert_eq!(
+        (immediate_output.code, &immediate_output.json["error"]["code"]),
+        (Some(1), &json!("no_quorum"))
+    );
+    let waiting_output = thread::scope(|scope| {
+        let waiting_start = scope.spawn(|| start(&["--wait-for-quorum", "40s"]));
         hold(Duration::from_secs(1));
-        assert!(!waits.is_finished(), "no voter is reachable");
+        assert!(!waiting_start.is_finished(), "no voter is reachable");
         cluster.lan.heal();
-        waits.join().unwrap()
+        waiting_start.join().unwrap()
     });
 
-    assert_eq!(taken.code, Some(0), "{taken:?}");
-    eventually("it runs", PATIENCE, || {
-        let agent = other.agent("alone");
+    assert_eq!(waiting_output.code, Some(0), "{waiting_output:?}");
+    eventually("it runs", TIMEOUT, || {
+        let agent = learner.agent("alone");
         if agent["phase"] == "running" { Ok(()) } else { Err(agent.to_string()) }
     });
     for node in &cluster.nodes {
-        let (lease, _) = eventually("its token and its lease are shown", PATIENCE, || {
+        let (lease, _) = eventually("its token and its lease are shown", TIMEOUT, || {
             let lease = node.cli(&["agent", "show", "alone"]).json["lease"].clone();
             if lease["remaining_ms"].is_u64() { Ok(lease) } else { Err(lease.to_string()) }
         });
         assert_eq!(lease["node"], node.agent("alone")["node"], "{lease}");
-        let [left, duration] =
+        let [remaining, duration] =
             ["remaining_ms", "lease_ms"].map(|field| lease[field].as_u64().unwrap());
-        assert!(left <= duration && lease["token"].as_u64() > Some(0), "{lease}");
+        assert!(remaining <= duration && lease["token"].as_u64() > Some(0), "{lease}");
     }
 }
 
 /// A cluster in which the agent `keeper` runs.
 struct Scenario {
     cluster: Cluster,
+    /// File to which all instances append their heartbeats.
     ledger: PathBuf,
 }
 
 /// A line of the ledger.
 #[derive(Clone, Copy, Debug)]
-struct Beat {
+struct Heartbeat {
     pid: u32,
     token: u64,
     at: Duration,
@@ -235,40 +241,45 @@ impl Scenario {
     }
 
     /// Returns the index of the agent's node, once all nodes agree on it.
-    fn holder(&self) -> usize {
-        let (node, _) = eventually("all know who runs it", PATIENCE, || {
-            let seen: Vec<Value> = self
+    fn host_index(&self) -> usize {
+        let (node, _) = eventually("all know who runs it", TIMEOUT, || {
+            let reported_nodes: Vec<Value> = self
                 .cluster
                 .nodes
                 .iter()
                 .map(|node| node.agent("keeper")["node"].clone())
                 .collect();
-            let one = seen[0].is_string() && seen.iter().all(|node| *node == seen[0]);
-            if one { Ok(seen[0].clone()) } else { Err(format!("{seen:?}")) }
+            let do_all_agree = reported_nodes[0].is_string()
+                && reported_nodes.iter().all(|node| *node == reported_nodes[0]);
+            if do_all_agree {
+                Ok(reported_nodes[0].clone())
+            } else {
+                Err(format!("{reported_nodes:?}"))
+            }
         });
-        self.cluster.place_of(node.as_str().unwrap())
+        self.cluster.index_of(node.as_str().unwrap())
     }
 
     /// Returns the complete lines. A concurrent reader may see a partial last line.
-    fn beats(&self) -> Vec<Beat> {
+    fn heartbeats(&self) -> Vec<Heartbeat> {
         let text = fs::read_to_string(&self.ledger).unwrap();
-        let whole = text.rfind('\n').map_or("", |end| &text[..end]);
-        let beat = |line: &str| {
+        let complete_lines = text.rfind('\n').map_or("", |end| &text[..end]);
+        let parse_heartbeat = |line: &str| {
             let mut words = line.split(' ').skip(1);
             let mut number = || words.next().unwrap().parse::<u64>().unwrap();
             let pid = u32::try_from(number()).unwrap();
-            Beat { pid, token: number(), at: Duration::from_nanos(number()) }
+            Heartbeat { pid, token: number(), at: Duration::from_nanos(number()) }
         };
-        whole.lines().map(beat).collect()
+        complete_lines.lines().map(parse_heartbeat).collect()
     }
 
-    fn last(&self) -> Option<Beat> {
-        self.beats().last().copied()
+    fn last_heartbeat(&self) -> Option<Heartbeat> {
+        self.heartbeats().last().copied()
     }
 
-    fn await_other_than(&self, old: u32) {
-        eventually("another one runs", TAKEN_OVER, || match self.last() {
-            Some(beat) if beat.pid != old => Ok(()),
+    fn await_new_instance(&self, old_pid: u32) {
+        eventually("another one runs", TAKEOVER_TIMEOUT, || match self.last_heartbeat() {
+            Some(beat) if beat.pid != old_pid => Ok(()),
             beat => Err(format!("{beat:?}")),
         });
     }
@@ -276,7 +287,7 @@ impl Scenario {
     /// Every process that ran, in the order of their first beats.
     fn lifetimes(&self) -> Vec<Lifetime> {
         let mut lifetimes: Vec<Lifetime> = Vec::new();
-        for Beat { pid, token, at } in self.beats() {
+        for Heartbeat { pid, token, at } in self.heartbeats() {
             match lifetimes.iter_mut().find(|lifetime| lifetime.pid == pid) {
                 Some(lifetime) => lifetime.to = lifetime.to.max(at),
                 None => lifetimes.push(Lifetime { pid, token, from: at, to: at }),

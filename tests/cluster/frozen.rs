@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use covey_cluster::{Cluster, eventually, processes_of, test_program};
 
-/// Seven seconds of silence, doubled for a busy machine.
-const TAKEN_OVER: Duration = Duration::from_secs(13);
-const PATIENCE: Duration = Duration::from_secs(30);
+/// Time limit of a takeover: seven seconds of silence, about doubled for a busy machine.
+const TAKEOVER_TIMEOUT: Duration = Duration::from_secs(13);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 #[test]
 fn frozen_node_is_replaced_and_its_instance_stops_when_it_resumes() {
@@ -14,49 +14,59 @@ fn frozen_node_is_replaced_and_its_instance_stops_when_it_resumes() {
     let [first, second, third] = cluster.nodes.as_slice() else { panic!("three nodes") };
     cluster.run(&test_program("pupil", &[]), None);
     drop(first.get("agent.move", &serde_json::json!({ "name": "pupil", "to": third.id() })));
-    // A node that does not know the new instance may start another one as soon as the agent may run
-    // anywhere.
-    for (place, node) in cluster.nodes.iter().enumerate() {
-        eventually(&format!("{} hears it on the third", node.name()), PATIENCE, || {
-            answers_from(&cluster, place, third.id())
+    // All nodes must know the instance on the third node before the preference is removed.
+    // Otherwise a node might start a second instance.
+    for (index, node) in cluster.nodes.iter().enumerate() {
+        eventually(&format!("{} hears it on the third", node.name()), TIMEOUT, || {
+            check_responder(&cluster, index, third.id())
         });
     }
     drop(first.get("agent.move", &serde_json::json!({ "name": "pupil", "to": null })));
-    let stale = processes_of("pupil", &cluster.nodes);
+    let stale_processes = processes_of("pupil", &cluster.nodes);
 
     third.freeze();
-    for (place, node) in [(0, first), (1, second)] {
-        eventually(
-            &format!("{} hears it elsewhere", node.name()),
-            TAKEN_OVER,
-            || match answers_from(&cluster, place, third.id()) {
+    for (index, node) in [(0, first), (1, second)] {
+        eventually(&format!("{} hears it elsewhere", node.name()), TAKEOVER_TIMEOUT, || {
+            match check_responder(&cluster, index, third.id()) {
                 Ok(()) => Err("the frozen node answered".to_owned()),
-                Err(other) if [first.id(), second.id()].contains(&other.as_str()) => Ok(()),
-                Err(other) => Err(other),
-            },
-        );
+                Err(responder_or_error)
+                    if [first.id(), second.id()].contains(&responder_or_error.as_str()) =>
+                {
+                    Ok(())
+                }
+                Err(responder_or_error) => Err(responder_or_error),
+            }
+        });
     }
     assert_eq!(processes_of("pupil", &cluster.nodes).len(), 2, "the frozen copy and its successor");
     third.thaw();
 
     cluster.await_all();
-    let (left, _) = eventually("one copy is left", PATIENCE, || {
+    let (remaining_process, _) = eventually("one copy is left", TIMEOUT, || {
         match processes_of("pupil", &cluster.nodes).as_slice() {
-            [one] => Ok(one.clone()),
-            several => Err(format!("{several:?}")),
+            [process] => Ok(process.clone()),
+            processes => Err(format!("{processes:?}")),
         }
     });
-    assert!(!stale.contains(&left), "the stale copy won: {left:?}");
+    assert!(
+        !stale_processes.contains(&remaining_process),
+        "the stale copy won: {remaining_process:?}"
+    );
     for node in &cluster.nodes {
-        assert_eq!(node.agent("pupil")["node"], left.node.as_str(), "as {} sees it", node.name());
+        assert_eq!(
+            node.agent("pupil")["node"],
+            remaining_process.node.as_str(),
+            "as {} sees it",
+            node.name()
+        );
     }
 }
 
-/// Checks that the agent answers the node at `place` from the node `id`. The error names the actual
+/// Checks that the agent answers the node at `index` from the node `id`. The error names the actual
 /// node, or the failure.
-fn answers_from(cluster: &Cluster, place: usize, id: &str) -> Result<(), String> {
-    let answer = cluster.nodes[place].call("pupil", "where", Duration::from_millis(500));
-    let answer = answer.map_err(|error| error.text)?;
-    let from = answer["node"].as_str().unwrap();
-    if from == id { Ok(()) } else { Err(from.to_owned()) }
+fn check_responder(cluster: &Cluster, index: usize, id: &str) -> Result<(), String> {
+    let response = cluster.nodes[index].call("pupil", "where", Duration::from_millis(500));
+    let response = response.map_err(|error| error.text)?;
+    let responder = response["node"].as_str().unwrap();
+    if responder == id { Ok(()) } else { Err(responder.to_owned()) }
 }

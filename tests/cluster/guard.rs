@@ -12,111 +12,116 @@ use serde_json::{Value, json};
 
 use crate::consensus::{await_voters, leader_of};
 
-const PATIENCE: Duration = Duration::from_secs(30);
-/// A second, and at once.
+const TIMEOUT: Duration = Duration::from_secs(30);
+/// Cluster-wide rate limit, in requests per second.
 const RATE: u64 = 40;
+/// Number of requests that the limit admits at once.
 const BURST: u64 = 10;
 /// Duration of the load.
-const SPAN: Duration = Duration::from_secs(9);
+const LOAD_DURATION: Duration = Duration::from_secs(9);
 
-/// The nodes admit at most the burst plus the rate over the duration and one more second. They also
-/// admit a fair part of that.
+/// Together, the nodes admit at most the burst, plus the rate for the duration and for one more
+/// second. They admit at least half of what the rate allows.
 #[test]
-fn nodes_keep_a_rate_together_though_their_leader_dies() {
+fn cluster_wide_rate_limit_holds_although_the_leader_dies() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
-    set(&cluster.nodes[0], "voters.probation=1s");
+    set_setting(&cluster.nodes[0], "voters.probation=1s");
     await_voters(&cluster, 3);
-    set(
+    set_setting(
         &cluster.nodes[0],
         &format!("rates.rules=counter.get {RATE}/s burst {BURST} cluster together"),
     );
     for node in &cluster.nodes {
-        eventually("it has the rule", PATIENCE, || {
+        eventually("it has the rule", TIMEOUT, || {
             let rates = node.get("guard.get", &json!({}))["rates"].clone();
             if rates[0]["burst"] == BURST { Ok(()) } else { Err(rates.to_string()) }
         });
     }
-    let leader = cluster.place_of(&leader_of(&cluster.nodes[0]));
-    let passed = Mutex::new(Vec::new());
+    let leader = cluster.index_of(&leader_of(&cluster.nodes[0]));
+    let admissions = Mutex::new(Vec::new());
 
-    let begun = Instant::now();
-    let places = cluster.nodes.iter_mut().enumerate();
-    let (doomed, others): (Vec<_>, Vec<_>) = places.partition(|(place, _)| *place == leader);
+    let started_at = Instant::now();
+    let indexed_nodes = cluster.nodes.iter_mut().enumerate();
+    let (leaders, followers): (Vec<_>, Vec<_>) =
+        indexed_nodes.partition(|(index, _)| *index == leader);
     thread::scope(|scope| {
-        let passed = &passed;
-        for (_, node) in others {
-            scope.spawn(move || ask_on(node, passed, begun + SPAN));
+        let admissions = &admissions;
+        for (_, node) in followers {
+            scope.spawn(move || send_until(node, admissions, started_at + LOAD_DURATION));
         }
-        for (_, node) in doomed {
+        for (_, node) in leaders {
             scope.spawn(move || {
-                ask_on(node, passed, begun + SPAN / 3);
+                send_until(node, admissions, started_at + LOAD_DURATION / 3);
                 node.kill();
             });
         }
     });
-    let took = begun.elapsed();
+    let elapsed = started_at.elapsed();
 
-    let passed = u64::try_from(passed.into_inner().unwrap().len()).unwrap();
-    let worth = RATE * u64::try_from(took.as_millis()).unwrap() / 1_000;
-    let most = BURST + worth + RATE;
-    println!("{passed} passed in {} ms, of {most} at most", took.as_millis());
-    assert!(passed <= most, "{passed} in {took:?}");
-    // There is a leader for at least two thirds of the time, and all returned tokens are requested.
-    assert!(passed >= worth / 2, "{passed} in {took:?}");
+    let admissions = u64::try_from(admissions.into_inner().unwrap().len()).unwrap();
+    let allowance = RATE * u64::try_from(elapsed.as_millis()).unwrap() / 1_000;
+    let max_admissions = BURST + allowance + RATE;
+    println!("{admissions} passed in {} ms, of {max_admissions} at most", elapsed.as_millis());
+    assert!(admissions <= max_admissions, "{admissions} in {elapsed:?}");
+    // There is a leader for at least two thirds of the time, and the callers use up every refilled
+    // token.
+    assert!(admissions >= allowance / 2, "{admissions} in {elapsed:?}");
 }
 
 /// Failed calls on one node open the breaker on all nodes, until one node resets it.
 #[test]
 fn breaker_opens_for_all_nodes_and_is_reset_on_all() {
     let Some(cluster) = Cluster::new(3, 0) else { return };
-    let [first, second, third] = [0, 1, 2].map(|place| &cluster.nodes[place]);
+    let [first, second, third] = [0, 1, 2].map(|index| &cluster.nodes[index]);
     let spec = json!({ "name": "sleeper", "runtime": { "kind": "builtin", "agent": "echo" } });
     first.get("agent.start", &json!({ "spec": spec }));
-    eventually("all reach it", PATIENCE, || {
-        let reached = [first, second, third].map(|node| node.ask("agent.call", &well()).is_ok());
-        if reached == [true; 3] { Ok(()) } else { Err(format!("{reached:?}")) }
+    eventually("all reach it", TIMEOUT, || {
+        let successes =
+            [first, second, third].map(|node| node.ask("agent.call", &echo_call()).is_ok());
+        if successes == [true; 3] { Ok(()) } else { Err(format!("{successes:?}")) }
     });
-    set(first, "breakers.recovery=1h");
+    set_setting(first, "breakers.recovery=1h");
     for node in [first, second, third] {
-        eventually("it follows", PATIENCE, || {
+        eventually("it follows", TIMEOUT, || {
             let list = node.get("setting.list", &json!({}))["settings"].clone();
-            let set =
+            let is_set =
                 list.as_array().into_iter().flatten().any(|setting| {
                     setting["key"] == "breakers.recovery" && setting["value"] == "1h"
                 });
-            if set { Ok(()) } else { Err("not yet".to_owned()) }
+            if is_set { Ok(()) } else { Err("not yet".to_owned()) }
         });
     }
 
     let failures = fail_until_refused(second);
     assert!((20..=30).contains(&failures), "{failures} failed");
     for node in [first, third] {
-        let (error, took) = eventually("it is told", PATIENCE, || {
-            node.ask("agent.call", &well()).err().ok_or_else(|| "it passed".to_owned())
+        let (error, elapsed) = eventually("it is told", TIMEOUT, || {
+            node.ask("agent.call", &echo_call()).err().ok_or_else(|| "it passed".to_owned())
         });
-        println!("{} is told within {} ms", node.name(), took.as_millis());
+        println!("{} is told within {} ms", node.name(), elapsed.as_millis());
         assert_eq!(error.code, "guard_rejected", "{error}");
     }
-    let open = third.get("guard.get", &json!({}))["gates"][0]["breaker"].clone();
-    assert_eq!((&open["phase"], &open["by"]), (&json!("open"), &json!(second.id())));
+    let breaker = third.get("guard.get", &json!({}))["gates"][0]["breaker"].clone();
+    assert_eq!((&breaker["phase"], &breaker["by"]), (&json!("open"), &json!(second.id())));
 
-    third.does(&["guard", "reset", "sleeper"]);
+    third.cli_ok(&["guard", "reset", "sleeper"]);
 
     for node in [first, second, third] {
-        eventually("calls pass", PATIENCE, || {
-            node.ask("agent.call", &well()).map_err(|error| error.to_string())
+        eventually("calls pass", TIMEOUT, || {
+            node.ask("agent.call", &echo_call()).map_err(|error| error.to_string())
         });
     }
-    eventually("each turn is told once", PATIENCE, || {
+    eventually("each turn is told once", TIMEOUT, || {
         let query = json!({ "kinds": ["breaker_changed"] });
         let events = first.get("event.query", &query)["events"].clone();
-        let reported = events.as_array().into_iter().flatten();
-        let reported: Vec<_> =
-            reported.map(|event| (&event["origin"], &event["fact"]["to"])).collect();
-        let once =
+        let transitions = events.as_array().into_iter().flatten();
+        let transitions: Vec<_> =
+            transitions.map(|event| (&event["origin"], &event["fact"]["to"])).collect();
+        let expected_transitions =
             [(third, "reset"), (second, "opened")].map(|(node, to)| (json!(node.id()), json!(to)));
-        let once: Vec<_> = once.iter().map(|(node, to)| (node, to)).collect();
-        if reported == once { Ok(()) } else { Err(events.to_string()) }
+        let expected_transitions: Vec<_> =
+            expected_transitions.iter().map(|(node, to)| (node, to)).collect();
+        if transitions == expected_transitions { Ok(()) } else { Err(events.to_string()) }
     });
 }
 
@@ -125,22 +130,22 @@ fn breaker_opens_for_all_nodes_and_is_reset_on_all() {
 #[test]
 fn rate_that_is_reset_on_one_node_is_refilled_on_all() {
     let Some(cluster) = Cluster::new(3, 0) else { return };
-    let [first, second, third] = [0, 1, 2].map(|place| &cluster.nodes[place]);
+    let [first, second, third] = [0, 1, 2].map(|index| &cluster.nodes[index]);
     let rules = "counter.get 1/h cluster together; decision.get 1/h together";
-    set(first, &format!("rates.rules={rules}"));
-    let all = [first, second, third];
-    for node in all {
-        eventually("it has the rules", PATIENCE, || {
+    set_setting(first, &format!("rates.rules={rules}"));
+    let nodes = [first, second, third];
+    for node in nodes {
+        eventually("it has the rules", TIMEOUT, || {
             let rates = rates_of(node);
             if rates.as_array().map(Vec::len) == Some(2) { Ok(()) } else { Err(rates.to_string()) }
         });
     }
     let use_up = || {
-        eventually("the rate of the cluster is used up", PATIENCE, || {
-            let passed = all.map(|node| asks(node, "counter.get"));
-            if passed == [false; 3] { Ok(()) } else { Err(format!("{passed:?}")) }
+        eventually("the rate of the cluster is used up", TIMEOUT, || {
+            let admissions = nodes.map(|node| is_admitted(node, "counter.get"));
+            if admissions == [false; 3] { Ok(()) } else { Err(format!("{admissions:?}")) }
         });
-        all.map(|node| [asks(node, "decision.get"), asks(node, "decision.get")])
+        nodes.map(|node| [is_admitted(node, "decision.get"), is_admitted(node, "decision.get")])
     };
     assert_eq!(use_up(), [[true, false]; 3]);
     for rate in rates_of(second).as_array().unwrap() {
@@ -150,23 +155,23 @@ fn rate_that_is_reset_on_one_node_is_refilled_on_all() {
     }
     assert_eq!(rates_of(second)[0]["cluster_remaining"], 0);
 
-    third.does(&["guard", "reset-rate", "counter.get"]);
-    third.does(&["guard", "reset-rate", "decision.get"]);
+    third.cli_ok(&["guard", "reset-rate", "counter.get"]);
+    third.cli_ok(&["guard", "reset-rate", "decision.get"]);
 
-    for node in all {
+    for node in nodes {
         eventually("the rate is reset", Duration::from_secs(2), || {
-            if asks(node, "decision.get") { Ok(()) } else { Err(rates_of(node).to_string()) }
+            if is_admitted(node, "decision.get") { Ok(()) } else { Err(rates_of(node).to_string()) }
         });
     }
     eventually("so does the cluster's", Duration::from_secs(2), || {
-        if asks(first, "counter.get") { Ok(()) } else { Err(rates_of(first).to_string()) }
+        if is_admitted(first, "counter.get") { Ok(()) } else { Err(rates_of(first).to_string()) }
     });
-    assert!(!asks(second, "counter.get"), "it was one for all");
-    eventually("it is told who did it", PATIENCE, || {
+    assert!(!is_admitted(second, "counter.get"), "it was one for all");
+    eventually("it is told who did it", TIMEOUT, || {
         let events =
             first.get("event.query", &json!({ "kinds": ["rate_reset"] }))["events"].clone();
-        let by = events[0]["actor"] == third.id() && events[1]["actor"] == third.id();
-        if by { Ok(()) } else { Err(events.to_string()) }
+        let is_by_third = events[0]["actor"] == third.id() && events[1]["actor"] == third.id();
+        if is_by_third { Ok(()) } else { Err(events.to_string()) }
     });
 }
 
@@ -175,9 +180,9 @@ fn rates_of(node: &Node) -> Value {
 }
 
 /// Returns `true` if the rate limit admits a request.
-fn asks(node: &Node, command: &str) -> bool {
-    let named = if command == "counter.get" { "counter" } else { "question" };
-    match node.ask(command, &json!({ named: "hits", "stale": true })) {
+fn is_admitted(node: &Node, command: &str) -> bool {
+    let name_field = if command == "counter.get" { "counter" } else { "question" };
+    match node.ask(command, &json!({ name_field: "hits", "stale": true })) {
         Ok(_) => true,
         Err(error) => {
             assert_eq!(error.code, "guard_rejected", "{error}");
@@ -186,16 +191,17 @@ fn asks(node: &Node, command: &str) -> bool {
     }
 }
 
-fn well() -> Value {
+fn echo_call() -> Value {
     json!({ "name": "sleeper", "method": "echo" })
 }
 
 /// Makes calls that time out until one is refused, and returns the number that failed.
 fn fail_until_refused(node: &Node) -> usize {
     let params = json!({ "ms": 600_000 });
-    let late = json!({ "name": "sleeper", "method": "sleep", "params": params, "timeout_ms": 20 });
+    let slow_call =
+        json!({ "name": "sleeper", "method": "sleep", "params": params, "timeout_ms": 20 });
     for failures in 0..100 {
-        let error = node.ask("agent.call", &late).unwrap_err();
+        let error = node.ask("agent.call", &slow_call).unwrap_err();
         if error.code == "guard_rejected" {
             return failures;
         }
@@ -205,19 +211,19 @@ fn fail_until_refused(node: &Node) -> usize {
 }
 
 /// Sends requests continuously until `end`, and records the time of each admitted one.
-fn ask_on(node: &Node, passed: &Mutex<Vec<Instant>>, end: Instant) {
-    let read = json!({ "counter": "hits", "stale": true });
+fn send_until(node: &Node, admissions: &Mutex<Vec<Instant>>, end: Instant) {
+    let request = json!({ "counter": "hits", "stale": true });
     while Instant::now() < end {
-        match node.ask("counter.get", &read) {
-            Ok(_) => passed.lock().unwrap().push(Instant::now()),
+        match node.ask("counter.get", &request) {
+            Ok(_) => admissions.lock().unwrap().push(Instant::now()),
             Err(error) => assert_eq!(error.code, "guard_rejected", "{error}"),
         }
     }
 }
 
-fn set(node: &Node, setting: &str) {
-    eventually("the group agrees", PATIENCE, || {
-        let answer = node.cli(&["setting", "set", setting]);
-        if answer.code == Some(0) { Ok(()) } else { Err(format!("{answer:?}")) }
+fn set_setting(node: &Node, setting: &str) {
+    eventually("the group agrees", TIMEOUT, || {
+        let output = node.cli(&["setting", "set", setting]);
+        if output.code == Some(0) { Ok(()) } else { Err(format!("{output:?}")) }
     });
 }

@@ -9,7 +9,7 @@ use std::{
 use covey_cluster::{Lan, eventually};
 
 #[test]
-fn hosts_hear_each_other_unless_a_cable_is_cut_or_the_network_is_split() {
+fn hosts_reach_each_other_unless_a_cable_is_cut_or_the_network_is_split() {
     let Some(lan) = Lan::new(3) else { return };
     let [one, two, three] = [1, 2, 3].map(|number| host(&lan, number));
 
@@ -17,15 +17,15 @@ fn hosts_hear_each_other_unless_a_cable_is_cut_or_the_network_is_split() {
     lan.unplug(2);
     assert_eq!(receives(&one, [&two, &three]), [false, true]);
     lan.plug(2);
-    eventually("the cable is mended", Duration::from_secs(5), || reconnected(&one, &two));
+    eventually("the cable is mended", Duration::from_secs(5), || check_reachable(&one, &two));
     lan.split(&[&[1], &[2, 3]]);
     assert_eq!(receives(&one, [&two, &three]), [false, false]);
     assert_eq!(receives(&two, [&three]), [true]);
     lan.heal();
-    eventually("the split is healed", Duration::from_secs(5), || reconnected(&one, &two));
-    lan.lose(1, 100);
+    eventually("the split is healed", Duration::from_secs(5), || check_reachable(&one, &two));
+    lan.set_packet_loss(1, 100);
     assert_eq!(receives(&one, [&two]), [false]);
-    lan.lose(1, 0);
+    lan.set_packet_loss(1, 0);
     assert_eq!(receives(&one, [&two]), [true]);
 }
 
@@ -38,7 +38,7 @@ fn multicast_reaches_every_other_host() {
         host.socket.join_multicast_v4(&group, &Lan::address(host.number)).unwrap();
     }
 
-    // A port forwards a moment after its cable is plugged in.
+    // A port of the switch starts forwarding a moment after its cable is plugged in.
     for host in [two, three] {
         eventually("multicast arrives", Duration::from_secs(5), || {
             one.socket
@@ -76,15 +76,16 @@ fn host(lan: &Lan, number: u8) -> Host {
     Host { number, socket }
 }
 
-/// Returns for each of `others` whether it receives a datagram from `from`.
-fn receives<const N: usize>(from: &Host, others: [&Host; N]) -> [bool; N] {
-    others.map(|other| {
+/// Sends a datagram from `sender` to each of `receivers`, and returns `true` for each that receives
+/// it.
+fn receives<const N: usize>(sender: &Host, receivers: [&Host; N]) -> [bool; N] {
+    receivers.map(|receiver| {
         // A send that the system refuses counts as not received.
-        let _refused = from.socket.send_to(b"hear", (Lan::address(other.number), PORT));
-        other.socket.recv(&mut [0; 16]).is_ok()
+        let _result = sender.socket.send_to(b"hear", (Lan::address(receiver.number), PORT));
+        receiver.socket.recv(&mut [0; 16]).is_ok()
     })
 }
 
-fn reconnected(one: &Host, other: &Host) -> Result<(), String> {
-    if receives(one, [other]) == [true] { Ok(()) } else { Err("nothing arrives".to_owned()) }
+fn check_reachable(sender: &Host, receiver: &Host) -> Result<(), String> {
+    if receives(sender, [receiver]) == [true] { Ok(()) } else { Err("nothing arrives".to_owned()) }
 }

@@ -10,7 +10,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use covey_cluster::{Caller, Cluster, Refused, eventually, hold, rounds};
+use covey_cluster::{Caller, Cluster, ErrorResponse, eventually, hold, rounds};
 use covey_sim::{
     linear::{CounterOp, History, LockOp, LockRet, OpResult, Operation, VariableOp, VariableRet},
     rng::SimRng,
@@ -20,18 +20,18 @@ use serde_json::{Value, json};
 use crate::consensus::{await_full_voter_set, await_voters, leader_of};
 
 /// Clients of one node.
-const CLIENTS: usize = 2;
+const CLIENTS_PER_NODE: usize = 2;
 /// Objects of each kind.
 const OBJECTS: u64 = 2;
 /// Time without faults before and after each fault.
-const CALM: Duration = Duration::from_secs(2);
+const FAULT_FREE_TIME: Duration = Duration::from_secs(2);
 /// Duration of a fault: long enough to elect another leader.
-const FAULT: Duration = Duration::from_secs(4);
-/// One second longer than a node's timeout for the Raft group.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(6);
-/// Longer than a round, so that no lease expires.
+const FAULT_DURATION: Duration = Duration::from_secs(4);
+/// Timeout of a request: one second longer than a node's own timeout for the Raft group.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(6);
+/// Lease of the locks: longer than a round, so that no lease expires.
 const LEASE: Duration = Duration::from_mins(10);
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 #[test]
 fn client_histories_are_linearizable_under_faults() {
@@ -40,18 +40,18 @@ fn client_histories_are_linearizable_under_faults() {
 
     for round in 1..=rounds().max(2) {
         await_voters(&cluster, 3);
-        let shared = Arc::new(Shared::new(round, &cluster));
-        let clients = shared.clients();
-        hold(CALM);
+        let shared = Arc::new(RoundState::new(round, &cluster));
+        let clients = shared.spawn_clients();
+        hold(FAULT_FREE_TIME);
 
-        let fault = strike(round, &mut cluster, &shared);
+        let fault = inject_fault(round, &mut cluster, &shared);
 
-        hold(CALM);
+        hold(FAULT_FREE_TIME);
         shared.stopped.store(true, Ordering::Relaxed);
         clients.into_iter().for_each(|client| client.join().unwrap());
         cluster.await_all();
         for node in 0..cluster.nodes.len() {
-            eventually("it reads", PATIENCE, || shared.read_all(node));
+            eventually("it reads", TIMEOUT, || shared.read_all(node));
         }
         let history = shared.history.lock().unwrap();
         let answered = history.answered();
@@ -62,13 +62,13 @@ fn client_histories_are_linearizable_under_faults() {
 }
 
 /// Injects one fault, and ends it.
-fn strike(round: u32, cluster: &mut Cluster, shared: &Shared) -> &'static str {
-    let leader = cluster.place_of(&leader_of(&cluster.nodes[0]));
-    let others: Vec<usize> = (0..3).filter(|node| *node != leader).collect();
+fn inject_fault(round: u32, cluster: &mut Cluster, shared: &RoundState) -> &'static str {
+    let leader = cluster.index_of(&leader_of(&cluster.nodes[0]));
+    let followers: Vec<usize> = (0..3).filter(|node| *node != leader).collect();
     match round % 5 {
         0 => {
             for node in 0..3 {
-                shared.leave(node);
+                shared.disconnect(node);
                 cluster.nodes[node].kill();
             }
             for node in 0..3 {
@@ -76,66 +76,66 @@ fn strike(round: u32, cluster: &mut Cluster, shared: &Shared) -> &'static str {
             }
             for node in 0..3 {
                 cluster.nodes[node].await_endpoint();
-                shared.reach(node, cluster);
+                shared.reconnect(node, cluster);
             }
             "all killed"
         }
         1 => {
-            shared.leave(leader);
+            shared.disconnect(leader);
             cluster.nodes[leader].kill();
-            hold(FAULT);
+            hold(FAULT_DURATION);
             cluster.nodes[leader].start();
-            shared.reach(leader, cluster);
+            shared.reconnect(leader, cluster);
             "the leader killed"
         }
         2 => {
             cluster.nodes[leader].freeze();
-            hold(FAULT);
+            hold(FAULT_DURATION);
             cluster.nodes[leader].thaw();
             "the leader frozen"
         }
         3 => {
             let host = |node: usize| cluster.nodes[node].host();
-            cluster.lan.split(&[&[host(leader)], &[host(others[0]), host(others[1])]]);
-            hold(FAULT);
+            cluster.lan.split(&[&[host(leader)], &[host(followers[0]), host(followers[1])]]);
+            hold(FAULT_DURATION);
             cluster.lan.heal();
             "the leader cut off"
         }
         _ => {
-            shared.leave(others[0]);
-            cluster.nodes[others[0]].kill();
+            shared.disconnect(followers[0]);
+            cluster.nodes[followers[0]].kill();
             cluster.nodes[leader].freeze();
-            hold(FAULT);
+            hold(FAULT_DURATION);
             cluster.nodes[leader].thaw();
-            cluster.nodes[others[0]].start();
-            shared.reach(others[0], cluster);
+            cluster.nodes[followers[0]].start();
+            shared.reconnect(followers[0], cluster);
             "a follower killed while the leader was frozen"
         }
     }
 }
 
 /// State that the clients of a round share.
-struct Shared {
+struct RoundState {
     round: u32,
-    begun: Instant,
+    started_at: Instant,
     history: Mutex<History>,
     /// Client of each node; `None` while the node is killed.
     callers: Vec<Mutex<Option<Caller>>>,
     stopped: AtomicBool,
 }
 
-impl Shared {
+impl RoundState {
     fn new(round: u32, cluster: &Cluster) -> Self {
         let callers = cluster.nodes.iter().map(|node| Mutex::new(node.caller())).collect();
         let (history, stopped) = Default::default();
-        Self { round, begun: Instant::now(), history, callers, stopped }
+        Self { round, started_at: Instant::now(), history, callers, stopped }
     }
 
-    fn leave(&self, node: usize) {
+    fn disconnect(&self, node: usize) {
         *self.callers[node].lock().unwrap() = None;
     }
 
-    fn reach(&self, node: usize, cluster: &Cluster) {
+    fn reconnect(&self, node: usize, cluster: &Cluster) {
         *self.callers[node].lock().unwrap() = cluster.nodes[node].caller();
     }
 
@@ -144,18 +144,18 @@ impl Shared {
         caller.unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    fn clients(self: &Arc<Self>) -> Vec<JoinHandle<()>> {
+    fn spawn_clients(self: &Arc<Self>) -> Vec<JoinHandle<()>> {
         let start = |number: usize| {
             let shared = Arc::clone(self);
             let node = number % self.callers.len();
             let client = Client::new(shared, node, number);
             std::thread::spawn(move || client.run())
         };
-        (0..CLIENTS * self.callers.len()).map(start).collect()
+        (0..CLIENTS_PER_NODE * self.callers.len()).map(start).collect()
     }
 
     fn now(&self) -> u64 {
-        u64::try_from(self.begun.elapsed().as_micros()).unwrap()
+        u64::try_from(self.started_at.elapsed().as_micros()).unwrap()
     }
 
     fn object(&self, object: u64) -> String {
@@ -171,13 +171,13 @@ impl Shared {
         session: usize,
     ) -> Option<OpResult> {
         let (command, arguments) = request_for(object, operation, session);
-        let place = self.history.lock().unwrap().begin(self.now(), object, operation);
-        let result = match caller.ask(command, &arguments, ANSWER_TIMEOUT) {
-            Ok(answer) => Some(parse_result(operation, &answer)),
-            Err(refused) => denied(operation, &refused),
+        let call_id = self.history.lock().unwrap().begin(self.now(), object, operation);
+        let result = match caller.ask(command, &arguments, RESPONSE_TIMEOUT) {
+            Ok(response) => Some(parse_result(operation, &response)),
+            Err(error) => result_of_error(operation, &error),
         };
         if let Some(result) = &result {
-            self.history.lock().unwrap().end(self.now(), &place, operation, result.clone());
+            self.history.lock().unwrap().end(self.now(), &call_id, operation, result.clone());
         }
         result
     }
@@ -201,34 +201,38 @@ impl Shared {
 
 /// Client on a node that sends one request after another.
 struct Client {
-    site: Arc<Shared>,
+    shared: Arc<RoundState>,
     node: usize,
     number: usize,
     rng: SimRng,
     writes: u64,
+    /// Object and fencing token of the lock that this client holds.
     token: Option<(u64, u64)>,
+    /// Last version of a variable that this client has seen; used for conditional writes.
     version: u64,
 }
 
 impl Client {
     /// Pause between two requests, in milliseconds. It keeps the history small enough for the
     /// checker.
-    const PAUSE: (u64, u64) = (10, 80);
+    const PAUSE_RANGE_MS: (u64, u64) = (10, 80);
 
-    fn new(shared: Arc<Shared>, node: usize, number: usize) -> Self {
+    fn new(shared: Arc<RoundState>, node: usize, number: usize) -> Self {
         let rng = SimRng::new(shared.round.into(), number.try_into().unwrap());
         let (writes, token, version) = Default::default();
-        Self { site: shared, node, number, rng, writes, token, version }
+        Self { shared, node, number, rng, writes, token, version }
     }
 
     fn run(mut self) {
-        while !self.site.stopped.load(Ordering::Relaxed) {
-            hold(Duration::from_millis(self.rng.micros(Self::PAUSE.0, Self::PAUSE.1)));
-            let Some(caller) = self.site.caller(self.node) else { continue };
+        while !self.shared.stopped.load(Ordering::Relaxed) {
+            hold(Duration::from_millis(
+                self.rng.micros(Self::PAUSE_RANGE_MS.0, Self::PAUSE_RANGE_MS.1),
+            ));
+            let Some(caller) = self.shared.caller(self.node) else { continue };
             let object = self.rng.below(OBJECTS);
-            let operation = self.wants(object);
-            let name = self.site.object(object);
-            match self.site.ask(&caller, &name, &operation, self.number) {
+            let operation = self.random_operation(object);
+            let name = self.shared.object(object);
+            match self.shared.ask(&caller, &name, &operation, self.number) {
                 Some(OpResult::Lock(LockRet::Held(token))) => self.token = Some((object, token)),
                 Some(OpResult::Lock(LockRet::Freed)) => self.token = None,
                 Some(OpResult::Variable(
@@ -241,12 +245,16 @@ impl Client {
         }
     }
 
-    fn wants(&mut self, object: u64) -> Operation {
+    fn random_operation(&mut self, object: u64) -> Operation {
         self.writes += 1;
+        // The value is unique across clients, so that the checker can match reads with writes.
         let value = u64::try_from(self.number).unwrap() * 1_000_000 + self.writes;
         let expected = self.rng.chance(500).then_some(self.version);
         let lease = u64::try_from(LEASE.as_micros()).unwrap();
-        let token = self.token.filter(|(of, _)| *of == object).map(|(_, token)| token);
+        let token = self
+            .token
+            .filter(|(locked_object, _)| *locked_object == object)
+            .map(|(_, token)| token);
         match (self.rng.below(9), token) {
             (0..=1, _) => Operation::Counter(CounterOp::Add(i64::try_from(value).unwrap())),
             (2, _) => Operation::Counter(CounterOp::Read),
@@ -269,8 +277,8 @@ fn request_for(object: &str, operation: &Operation, session: usize) -> (&'static
         Operation::Lock(LockOp::Acquire { .. }) => {
             let lease = u64::try_from(LEASE.as_millis()).unwrap();
             let session = format!("s{session}");
-            let place = lock(object);
-            ("lease.acquire", json!({ "lock": place, "session": session, "lease_ms": lease }))
+            let lock_key = lock(object);
+            ("lease.acquire", json!({ "lock": lock_key, "session": session, "lease_ms": lease }))
         }
         Operation::Lock(LockOp::Renew { token, .. }) => {
             ("lease.renew", json!({ "lock": lock(object), "token": token }))
@@ -284,8 +292,8 @@ fn request_for(object: &str, operation: &Operation, session: usize) -> (&'static
         Operation::Counter(CounterOp::Read) => ("counter.get", json!({ "counter": object })),
         Operation::Variable(VariableOp::Write { value, expected }) => {
             let value = value.to_string();
-            let set = json!({ "variable": object, "value": value, "expected": expected });
-            ("variable.set", set)
+            let arguments = json!({ "variable": object, "value": value, "expected": expected });
+            ("variable.set", arguments)
         }
         Operation::Variable(VariableOp::Read) => ("variable.get", json!({ "variable": object })),
         Operation::Lock(_) | Operation::Variable(_) => panic!("nobody asks for {operation:?}"),
@@ -296,32 +304,36 @@ fn lock(object: &str) -> Value {
     json!({ "kind": "lock", "name": object })
 }
 
-fn parse_result(operation: &Operation, answer: &Value) -> OpResult {
-    let number = |field: &str| answer[field].as_u64().unwrap_or_else(|| panic!("{answer}"));
+fn parse_result(operation: &Operation, response: &Value) -> OpResult {
+    let number = |field: &str| response[field].as_u64().unwrap_or_else(|| panic!("{response}"));
     match operation {
         Operation::Lock(LockOp::Acquire { .. }) => OpResult::Lock(LockRet::Held(number("token"))),
         Operation::Lock(LockOp::Renew { token, .. }) => OpResult::Lock(LockRet::Held(*token)),
         Operation::Lock(_) => OpResult::Lock(LockRet::Freed),
-        Operation::Counter(CounterOp::Read) => OpResult::Counter(text(&answer["found"], "value")),
-        Operation::Counter(_) => OpResult::Counter(text(answer, "value")),
+        Operation::Counter(CounterOp::Read) => {
+            OpResult::Counter(parse_field(&response["found"], "value"))
+        }
+        Operation::Counter(_) => OpResult::Counter(parse_field(response, "value")),
         Operation::Variable(VariableOp::Read) => {
-            let found = &answer["found"];
-            let version = found["version"].as_u64();
-            OpResult::Variable(VariableRet::Was(version.map(|at| (text(found, "value"), at))))
+            let variable = &response["found"];
+            let version = variable["version"].as_u64();
+            OpResult::Variable(VariableRet::Was(
+                version.map(|variable_version| (parse_field(variable, "value"), variable_version)),
+            ))
         }
         Operation::Variable(_) => OpResult::Variable(VariableRet::Wrote(number("version"))),
     }
 }
 
 /// Returns the result that an error implies; `None` if the request may have been applied.
-fn denied(operation: &Operation, refused: &Refused) -> Option<OpResult> {
-    match refused.code.as_str() {
+fn result_of_error(operation: &Operation, error: &ErrorResponse) -> Option<OpResult> {
+    match error.code.as_str() {
         "no_quorum" | "no_leader" => Some(OpResult::Undone),
         "coordination_rejected" => {
-            Some(coordination_result(operation, &serde_json::from_str(&refused.text).unwrap()))
+            Some(coordination_result(operation, &serde_json::from_str(&error.text).unwrap()))
         }
         "no_answer" | "unreachable_node" | "read_only" | "stopping" => None,
-        _ => panic!("{operation:?}: {refused}"),
+        _ => panic!("{operation:?}: {error}"),
     }
 }
 
@@ -342,7 +354,7 @@ fn coordination_result(operation: &Operation, body: &Value) -> OpResult {
     }
 }
 
-fn text<T: std::str::FromStr>(answer: &Value, field: &str) -> T {
-    let text = answer[field].as_str().unwrap_or_default();
-    text.parse().ok().unwrap_or_else(|| panic!("{field} of {answer}"))
+fn parse_field<T: std::str::FromStr>(response: &Value, field: &str) -> T {
+    let text = response[field].as_str().unwrap_or_default();
+    text.parse().ok().unwrap_or_else(|| panic!("{field} of {response}"))
 }

@@ -9,47 +9,47 @@ use std::{
 use covey_cluster::{Cluster, Lan, Node, eventually, site};
 use serde_json::json;
 
-use crate::services::{Address, PATIENCE, start};
+use crate::services::{Address, TIMEOUT, start};
 
 #[test]
 fn pages_and_grpc_calls_pass_over_http_2() {
     const PHONE: u8 = 3;
 
     let Some(cluster) = Cluster::new(2, 1) else { return };
-    let [home, other] = &*cluster.nodes else { panic!("two nodes") };
+    let [host_node, other_node] = &*cluster.nodes else { panic!("two nodes") };
     let mut photos = site("photos");
     photos["ports"] = json!([{ "reach": "lan" }]);
     start(&cluster, &photos);
     let runtime = json!({ "kind": "program", "command": ["node", script("grpc.mjs")] });
     let echo = json!({ "name": "echo", "runtime": runtime, "ports": [{}] });
-    home.get("agent.start", &json!({ "spec": echo, "pin": home.id() }));
-    eventually("the other node knows the agent", PATIENCE, || {
-        let row = other.agent("echo");
+    host_node.get("agent.start", &json!({ "spec": echo, "pin": host_node.id() }));
+    eventually("the other node knows the agent", TIMEOUT, || {
+        let row = other_node.agent("echo");
         if row["phase"] == "running" { Ok(()) } else { Err(row.to_string()) }
     });
 
-    for node in [home, other] {
+    for node in [host_node, other_node] {
         for check in ["pages", "uploads", "calls"] {
-            assert!(at_gateway(node, check).wait().unwrap().success(), "{check}");
+            assert!(start_check_at_gateway(node, check).wait().unwrap().success(), "{check}");
         }
     }
-    let on_lan = format!("{}:4703", Lan::address(home.host()));
-    let mut phone = cluster.lan.inside(PHONE, || client(&on_lan, "stranger"));
+    let lan_address = format!("{}:4703", Lan::address(host_node.host()));
+    let mut phone = cluster.lan.inside(PHONE, || start_client(&lan_address, "stranger"));
     assert!(phone.wait().unwrap().success());
 
-    let mut caller = at_gateway(other, "loss");
+    let mut caller = start_check_at_gateway(other_node, "loss");
     BufReader::new(caller.stdout.take().unwrap()).read_line(&mut String::new()).unwrap();
-    home.unplug();
+    host_node.unplug();
     assert!(caller.wait().unwrap().success(), "the open call ends, and the next is answered");
 }
 
 /// Starts a check of `http2.mjs` at the gateway of a node.
-fn at_gateway(node: &Node, check: &str) -> Child {
+fn start_check_at_gateway(node: &Node, check: &str) -> Child {
     let gateway = format!("127.0.0.1:{}", Address::of(node, "photos").port());
-    node.lan().inside(node.host(), || client(&gateway, check))
+    node.lan().inside(node.host(), || start_client(&gateway, check))
 }
 
-fn client(address: &str, check: &str) -> Child {
+fn start_client(address: &str, check: &str) -> Child {
     let mut node = Command::new("node");
     node.args([&script("http2.mjs"), address, check]).stdout(Stdio::piped()).spawn().unwrap()
 }

@@ -7,13 +7,13 @@ use serde_json::{Value, json};
 
 use crate::jobs::shell;
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const IMAGES: usize = 200;
-/// Images of the first call.
-const FIRST: usize = 150;
+/// Number of images that the first call converts.
+const FIRST_CALL_IMAGES: usize = 150;
 
-/// Makes the images, and converts them on this computer alone.
-const PREPARE: &str = "
+/// Creates the images, and converts them locally as the reference.
+const PREPARE_SCRIPT: &str = "
 set -e
 /usr/bin/convert -size 64x64 $(yes plasma: | head -n COUNT) +adjoin %03d.png
 mkdir ../local
@@ -21,46 +21,50 @@ for image in *.png; do /usr/bin/convert $image -strip ../local/${image%png}jpg; 
 ";
 
 /// Converts an image, and prints the result. After the first fifty, jobs wait for the new computer.
-const JOB: &str = "/usr/bin/convert {} -strip {.}.jpg && \
+const JOB_SCRIPT: &str = "/usr/bin/convert {} -strip {.}.jpg && \
                    until [ {#} -le 50 ] || [ -e SCRATCH/joined ]; do sleep 0.1; done && \
                    echo {} >> SCRATCH/converted && cat {.}.jpg";
 
 #[test]
 fn images_are_converted_once_although_one_computer_is_lost_and_one_joins() {
     let Some(mut cluster) = Cluster::new(3, 1) else { return };
-    let mut joining = Node::new(&cluster.lan, 4, "d", "programs = \"cluster\"");
-    joining.start();
+    let mut joiner = Node::new(&cluster.lan, 4, "d", "programs = \"cluster\"");
+    joiner.start();
     let scratch = tempfile::tempdir().unwrap();
     let folder = scratch.path().join("images");
     fs::create_dir(&folder).unwrap();
-    let [caller, _, lost] = &mut cluster.nodes[..] else { panic!("three nodes") };
+    let [caller, _, victim] = &mut cluster.nodes[..] else { panic!("three nodes") };
     let caller = &*caller;
-    shell(caller, &folder, &PREPARE.replace("COUNT", &IMAGES.to_string()));
+    shell(caller, &folder, &PREPARE_SCRIPT.replace("COUNT", &IMAGES.to_string()));
 
     thread::scope(|scope| {
-        let converting = scope.spawn(|| convert(caller, &folder, FIRST));
-        await_job(caller, lost);
-        lost.kill();
-        pair(&joining, caller);
-        await_job(caller, &joining);
+        let conversion = scope.spawn(|| convert(caller, &folder, FIRST_CALL_IMAGES));
+        await_job(caller, victim);
+        victim.kill();
+        pair(&joiner, caller);
+        await_job(caller, &joiner);
         fs::write(scratch.path().join("joined"), "").unwrap();
-        converting.join().unwrap();
+        conversion.join().unwrap();
     });
 
-    let converted = || {
+    let converted_count = || {
         let lines = fs::read_to_string(scratch.path().join("converted")).unwrap();
         lines.lines().count()
     };
-    let before = converted();
+    let count_before = converted_count();
     shell(caller, &folder, "rm *.jpg");
     convert(caller, &folder, IMAGES);
-    assert_eq!(converted() - before, IMAGES - FIRST, "what has succeeded is not repeated");
+    assert_eq!(
+        converted_count() - count_before,
+        IMAGES - FIRST_CALL_IMAGES,
+        "what has succeeded is not repeated"
+    );
 }
 
-/// Converts the first `count` images on all computers. Checks that the outputs, in order, and the fetched
-/// files are those of this computer alone.
+/// Converts the first `count` images on all computers. Checks that the outputs, in order, and the
+/// fetched files equal the local reference.
 fn convert(node: &Node, folder: &Path, count: usize) {
-    let job = JOB.replace("SCRATCH", &folder.parent().unwrap().display().to_string());
+    let job = JOB_SCRIPT.replace("SCRATCH", &folder.parent().unwrap().display().to_string());
     let images = format!("ls *.png | head -n {count}");
     let script = format!(
         "set -e
@@ -73,10 +77,14 @@ fn convert(node: &Node, folder: &Path, count: usize) {
 }
 
 /// Waits until a job runs on a node.
-fn await_job(asked: &Node, node: &Node) {
-    eventually(&format!("{} runs a job", node.name()), PATIENCE, || {
-        let jobs = asked.get("job.list", &json!({ "limit": 1_000 }));
-        let is_there = |job: &Value| job["state"] == "running" && job["node"] == node.id();
-        if jobs.as_array().unwrap().iter().any(is_there) { Ok(()) } else { Err(jobs.to_string()) }
+fn await_job(observer: &Node, node: &Node) {
+    eventually(&format!("{} runs a job", node.name()), TIMEOUT, || {
+        let jobs = observer.get("job.list", &json!({ "limit": 1_000 }));
+        let runs_on_node = |job: &Value| job["state"] == "running" && job["node"] == node.id();
+        if jobs.as_array().unwrap().iter().any(runs_on_node) {
+            Ok(())
+        } else {
+            Err(jobs.to_string())
+        }
     });
 }

@@ -11,22 +11,23 @@ use std::{
 use covey_cluster::{Cluster, Lan, Node, builtin, eventually};
 use serde_json::json;
 
-/// Allowed growth of a node under a flood. Non-members may hold 256 handshakes and 128 connections,
-/// each with a Noise buffer of 64 KiB, which makes 24 MiB. The observed growth is below 1 MiB.
-const GROWTH_KIB: u64 = 24 * 1024;
+/// Maximum memory growth of a node under a flood. Non-members may hold 256 handshakes and 128
+/// connections, each with a Noise buffer of 64 KiB, which makes 24 MiB. The observed growth is
+/// below 1 MiB.
+const MAX_GROWTH_KIB: u64 = 24 * 1024;
 /// The host that is no member.
 const STRANGER: u8 = 4;
-/// Maximum latency of a call between two members while both are flooded.
+/// Maximum latency of a call between two members while one of them is flooded.
 const CALL_BOUND: Duration = Duration::from_secs(5);
 /// Timeout of steps without a specific bound.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 #[test]
 fn garbage_leaves_memory_bounded_and_members_unaffected() {
-    under_attack(|lan, node| {
+    check_under_attack(|lan, node| {
         lan.inside(STRANGER, || {
             for number in 0..1_000_u32 {
-                send_raw(at(node, either_port(number)), &junk(number));
+                send_raw(socket_address(node, either_port(number)), &junk(number));
             }
         });
     });
@@ -34,7 +35,7 @@ fn garbage_leaves_memory_bounded_and_members_unaffected() {
 
 #[test]
 fn oversized_frames_leave_memory_bounded_and_members_unaffected() {
-    under_attack(|lan, node| {
+    check_under_attack(|lan, node| {
         lan.inside(STRANGER, || {
             for number in 0..200_u32 {
                 let port = either_port(number);
@@ -43,7 +44,7 @@ fn oversized_frames_leave_memory_bounded_and_members_unaffected() {
                 let mut bytes = b"\x13/multistream/1.0.0\n".to_vec();
                 bytes.extend([0xff, 0xff, 0xff, 0xff, 0x0f]);
                 bytes.resize(256 * 1024, 0xa5);
-                send_raw(at(node, port), &bytes);
+                send_raw(socket_address(node, port), &bytes);
             }
         });
     });
@@ -51,40 +52,40 @@ fn oversized_frames_leave_memory_bounded_and_members_unaffected() {
 
 #[test]
 fn half_open_connections_leave_memory_bounded_and_members_unaffected() {
-    under_attack(|lan, node| {
+    check_under_attack(|lan, node| {
         lan.inside(STRANGER, || {
             let connect = |number: u32| {
                 let port = either_port(number);
-                TcpStream::connect_timeout(&at(node, port), PATIENCE).unwrap()
+                TcpStream::connect_timeout(&socket_address(node, port), TIMEOUT).unwrap()
             };
             // The connections stay open and silent until the node has closed each.
-            let held: Vec<_> = (0..1_000).map(connect).collect();
-            held.iter().for_each(await_end);
+            let connections: Vec<_> = (0..1_000).map(connect).collect();
+            connections.iter().for_each(await_close);
         });
     });
 }
 
-/// Three members whose agents call each other without a pause while a stranger on the same network
-/// does `attack` to one of them.
-fn under_attack(attack: impl Fn(&Lan, &Node)) {
+/// Runs `attack` against one of three members, while a second member calls an agent on the first
+/// without a pause. Checks that memory stays bounded and that no member is suspected.
+fn check_under_attack(attack: impl Fn(&Lan, &Node)) {
     let Some(cluster) = Cluster::new(3, 1) else { return };
     let [target, caller, _] = cluster.nodes.as_slice() else { panic!("three nodes") };
     let spec = builtin("echo", "echo");
     drop(target.get("agent.start", &json!({ "spec": spec, "pin": target.id() })));
     // A node that does not know the agent yet reports it as unknown.
     for node in &cluster.nodes {
-        eventually(&format!("it answers {}", node.name()), PATIENCE, || {
+        eventually(&format!("it answers {}", node.name()), TIMEOUT, || {
             node.call("echo", "echo", CALL_BOUND).map_err(|error| error.text)
         });
     }
-    let before = target.reset_peak();
-    let over = AtomicBool::new(false);
+    let kib_before = target.reset_peak();
+    let should_stop = AtomicBool::new(false);
     let calls = AtomicU32::new(0);
 
     let slowest = thread::scope(|scope| {
-        let calling = scope.spawn(|| {
+        let caller_thread = scope.spawn(|| {
             let mut slowest = Duration::ZERO;
-            while !over.load(Ordering::Relaxed) {
+            while !should_stop.load(Ordering::Relaxed) {
                 let start = Instant::now();
                 caller.call("echo", "echo", CALL_BOUND).unwrap();
                 slowest = slowest.max(start.elapsed());
@@ -93,15 +94,15 @@ fn under_attack(attack: impl Fn(&Lan, &Node)) {
             slowest
         });
         attack(&cluster.lan, target);
-        over.store(true, Ordering::Relaxed);
-        calling.join().unwrap()
+        should_stop.store(true, Ordering::Relaxed);
+        caller_thread.join().unwrap()
     });
 
-    let highest = target.peak_memory_kib();
-    let grown = highest.saturating_sub(before);
+    let peak_kib = target.peak_memory_kib();
+    let growth_kib = peak_kib.saturating_sub(kib_before);
     let calls = calls.into_inner();
-    println!("grew by {grown} KiB; {calls} calls, the slowest {} ms", slowest.as_millis());
-    assert!(grown < GROWTH_KIB, "grew from {before} KiB to {highest} KiB");
+    println!("grew by {growth_kib} KiB; {calls} calls, the slowest {} ms", slowest.as_millis());
+    assert!(growth_kib < MAX_GROWTH_KIB, "grew from {kib_before} KiB to {peak_kib} KiB");
     assert!(calls > 0);
     for node in &cluster.nodes {
         let status = node.get("status.get", &json!({}));
@@ -116,7 +117,7 @@ fn either_port(number: u32) -> u16 {
     if number.is_multiple_of(2) { Node::LOBBY_PORT } else { Node::FABRIC_PORT }
 }
 
-fn at(node: &Node, port: u16) -> SocketAddr {
+fn socket_address(node: &Node, port: u16) -> SocketAddr {
     SocketAddr::from((Lan::address(node.host()), port))
 }
 
@@ -128,28 +129,29 @@ fn send_raw(address: SocketAddr, bytes: &[u8]) {
     stream.set_write_timeout(Some(Duration::from_millis(50))).unwrap();
     stream.set_read_timeout(Some(Duration::from_millis(5))).unwrap();
     if stream.write_all(bytes).is_ok() {
-        let mut answer = [0; 64];
+        let mut response = [0; 64];
         // The node decides whether and how the connection ends.
-        let _ended = stream.read(&mut answer);
+        let _result = stream.read(&mut response);
     }
 }
 
 /// Reads until the other side ends the connection, in whatever way.
-fn await_end(mut stream: &TcpStream) {
+fn await_close(mut stream: &TcpStream) {
     let start = Instant::now();
-    stream.set_read_timeout(Some(PATIENCE)).unwrap();
-    while stream.read(&mut [0; 64]).is_ok_and(|taken| taken > 0) {}
-    assert!(start.elapsed() < PATIENCE, "it is held without a word for {PATIENCE:?}");
+    stream.set_read_timeout(Some(TIMEOUT)).unwrap();
+    while stream.read(&mut [0; 64]).is_ok_and(|count| count > 0) {}
+    assert!(start.elapsed() < TIMEOUT, "it is held without a word for {TIMEOUT:?}");
 }
 
 /// Returns up to 1,200 bytes of garbage. Some begin like the messages of a real peer.
 fn junk(number: u32) -> Vec<u8> {
-    // Knuth's multiplicative hash spreads the numbers; the same junk each time.
-    let spread = |at: u32| number.wrapping_add(at).wrapping_mul(2_654_435_761).to_be_bytes()[0];
-    let start: &[u8] = match number % 3 {
+    // Knuth's multiplicative hash gives bytes that look random, but are the same in every run.
+    let pseudo_random_byte =
+        |index: u32| number.wrapping_add(index).wrapping_mul(2_654_435_761).to_be_bytes()[0];
+    let prefix: &[u8] = match number % 3 {
         0 => b"\x13/multistream/1.0.0\n",
         1 => b"\x13/multistream/1.0.0\n\x07/noise\n\x00\x20",
         _ => b"",
     };
-    start.iter().copied().chain((0..number % 1_150).map(spread)).collect()
+    prefix.iter().copied().chain((0..number % 1_150).map(pseudo_random_byte)).collect()
 }

@@ -18,23 +18,23 @@ fn nodes_with_one_join_key_become_one_cluster() {
         node.launch_with(&["--join-key-file", key.to_str().unwrap()]);
     }
     nodes.iter_mut().for_each(Node::await_endpoint);
-    // The nodes admit each other automatically, and refuse requests meanwhile. Afterwards the node
-    // is a member.
-    let first = format!("{}:{}", Lan::address(1), Node::LOBBY_PORT);
+    // The nodes admit each other automatically, and refuse join requests meanwhile. `covey join`
+    // must succeed both during that time and afterwards.
+    let first_address = format!("{}:{}", Lan::address(1), Node::LOBBY_PORT);
     for _ in 0..2 {
-        nodes[1].does(&["join", &first]);
+        nodes[1].cli_ok(&["join", &first_address]);
     }
 
-    let cluster = |node: &Node| node.get("status.get", &json!({}));
+    let status_of = |node: &Node| node.get("status.get", &json!({}));
     eventually("all are in one cluster", Duration::from_secs(60), || {
-        let all: Vec<Value> = nodes.iter().map(cluster).collect();
-        let one = all
-            .iter()
-            .all(|status| status["nodes_alive"] == 3 && status["cluster"] == all[0]["cluster"]);
-        if one { Ok(()) } else { Err(json!(all).to_string()) }
+        let statuses: Vec<Value> = nodes.iter().map(status_of).collect();
+        let is_one_cluster = statuses.iter().all(|status| {
+            status["nodes_alive"] == 3 && status["cluster"] == statuses[0]["cluster"]
+        });
+        if is_one_cluster { Ok(()) } else { Err(json!(statuses).to_string()) }
     });
     // After the loss of any node, another one can admit computers and recover the cluster.
-    let mut roles = nodes.map(|node| cluster(&node)["role"].as_str().unwrap().to_owned());
+    let mut roles = nodes.map(|node| status_of(&node)["role"].as_str().unwrap().to_owned());
     roles.sort();
     assert_eq!(roles, ["admin", "admin", "operator"]);
 }
@@ -49,16 +49,16 @@ fn join_succeeds_by_any_route_and_reports_existing_membership() {
     nodes.iter_mut().for_each(Node::await_endpoint);
     let address = format!("{}:{}", Lan::address(1), Node::LOBBY_PORT);
 
-    let joined = nodes[1].cli(&["join", &address]);
+    let first_join = nodes[1].cli(&["join", &address]);
 
-    assert_eq!(joined.code, Some(0), "{joined:?}");
-    assert!(!joined.stderr.contains("already a member"), "{joined:?}");
-    let admin = nodes.iter().find(|node| node.does(&["status"])["role"] == "admin").unwrap();
-    let invite = admin.does(&["node", "invite"]);
+    assert_eq!(first_join.code, Some(0), "{first_join:?}");
+    assert!(!first_join.stderr.contains("already a member"), "{first_join:?}");
+    let admin = nodes.iter().find(|node| node.cli_ok(&["status"])["role"] == "admin").unwrap();
+    let invite = admin.cli_ok(&["node", "invite"]);
     for target in [&address, invite["link"].as_str().unwrap()] {
-        let again = nodes[1].cli(&["join", target]);
-        assert_eq!(again.code, Some(0), "{again:?}");
-        assert!(again.stderr.contains("already a member"), "{again:?}");
+        let second_join = nodes[1].cli(&["join", target]);
+        assert_eq!(second_join.code, Some(0), "{second_join:?}");
+        assert!(second_join.stderr.contains("already a member"), "{second_join:?}");
     }
 }
 
@@ -66,10 +66,10 @@ fn join_succeeds_by_any_route_and_reports_existing_membership() {
 fn node_with_another_join_key_stays_outside() {
     let Some(lan) = Lan::new(3) else { return };
     let key = |key: &str| format!("join_key = {key:?}");
-    let ours = key("3f9a1c77e0b24d58");
+    let shared_key = key("3f9a1c77e0b24d58");
     let mut nodes = [
-        Node::new(&lan, 1, "a", &ours),
-        Node::new(&lan, 2, "b", &ours),
+        Node::new(&lan, 1, "a", &shared_key),
+        Node::new(&lan, 2, "b", &shared_key),
         Node::new(&lan, 3, "stranger", &key("another-key-of-sixteen")),
     ];
 
@@ -78,13 +78,17 @@ fn node_with_another_join_key_stays_outside() {
 
     let status = |node: &Node| node.get("status.get", &json!({}));
     eventually("those with the key are members", Duration::from_secs(60), || {
-        let alive = (&status(&nodes[0])["nodes_alive"], &status(&nodes[1])["nodes_alive"]);
-        if alive == (&json!(2), &json!(2)) { Ok(()) } else { Err(format!("{alive:?}")) }
+        let alive_counts = (&status(&nodes[0])["nodes_alive"], &status(&nodes[1])["nodes_alive"]);
+        if alive_counts == (&json!(2), &json!(2)) {
+            Ok(())
+        } else {
+            Err(format!("{alive_counts:?}"))
+        }
     });
     eventually("the stranger tried and was seen", Duration::from_secs(30), || {
-        let seen = nodes[2].get("pairing.get", &json!({}));
-        let near = seen["nearby"].as_array().map_or(0, Vec::len);
-        if near == 2 { Ok(()) } else { Err(seen.to_string()) }
+        let pairing = nodes[2].get("pairing.get", &json!({}));
+        let nearby_count = pairing["nearby"].as_array().map_or(0, Vec::len);
+        if nearby_count == 2 { Ok(()) } else { Err(pairing.to_string()) }
     });
     assert_eq!(status(&nodes[2])["nodes_known"], 1);
     assert_eq!(status(&nodes[0])["nodes_known"], 2);

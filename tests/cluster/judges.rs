@@ -1,4 +1,5 @@
-//! Reviews and panels over language models, with budgets, and the loss of a model and of the steward.
+//! Sessions of the protocols `review` and `panel` with language models: budgets, and the loss of a
+//! model and of the steward.
 
 use std::{
     fs::{self, File},
@@ -16,7 +17,7 @@ use crate::{
     sessions::{accepted_responses, await_agents},
 };
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const NAMES: [&str; 3] = ["ada", "ben", "cal"];
 /// Models of the participants, with their prices in credits for 1,000 tokens.
 const MODELS: [(&str, u64); 3] = [("quick", 10), ("slow", 20), ("frail", 30)];
@@ -25,7 +26,8 @@ const TEXTS: [&str; 3] = ["short 1: 0 2: 80 3: 70", "long 1: 50 2: 0 3: 100", "f
 /// Budget of a session in credits.
 const BUDGET: u64 = 150;
 
-/// A model fails half way, and the steward of both sessions is killed while another model still thinks.
+/// A model fails half way, and the steward of both sessions is killed while another model has not
+/// responded yet.
 #[test]
 fn review_and_panel_keep_their_budgets_although_a_model_and_the_steward_are_lost() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
@@ -52,16 +54,16 @@ fn review_and_panel_keep_their_budgets_although_a_model_and_the_steward_are_lost
         let dissent = json!({ "ben": TEXTS[1] });
         let result = json!({
             "text": TEXTS[0], "author": "ada", "dissent": dissent, "tokens": 200,
-            // 1 for the proposal, 2 for an objection, and the share of 149 that was reserved for
-            // `cal`.
+            // 1 credit for the proposal, 2 for the objection, and the part of the remaining 149
+            // credits that was reserved for the failed `cal`.
             "cost_thousandths": 1_000 + 2_000 + 149_000 / 50 * 30,
         });
         check(&cluster, &review, &result, 3, &file);
         let dissent = json!({ "ada": format!("prefers ben: {}", TEXTS[0]) });
         let result = json!({
             "text": TEXTS[2], "author": "cal", "dissent": dissent, "tokens": 500,
-            // 6 for the answers, 3 for two judgements, and the share of 144 that was reserved for
-            // `cal`.
+            // 6 credits for the answers, 3 for two judgements, and the part of the remaining 144
+            // credits that was reserved for the failed `cal`.
             "cost_thousandths": 6_000 + 3_000 + 144_000 / 60 * 30,
         });
         check(&cluster, &panel, &result, 6, &file);
@@ -79,18 +81,19 @@ fn start_models(cluster: &Cluster, file: &Path) {
         let spec = json!({ "name": name, "runtime": runtime, "ports": [{ "speaks": "openai" }] });
         node.get("agent.start", &json!({ "spec": spec, "pin": node.id() }));
     }
-    for (place, node) in [first, first, second].into_iter().enumerate() {
+    for (index, node) in [first, first, second].into_iter().enumerate() {
         let url = format!("http://localhost:{}/v1", Address::of(node, "").port());
-        let (model, price) = MODELS[place];
-        let spec = author(NAMES[place], url.as_str(), model, TEXTS[place], price);
+        let (model, price) = MODELS[index];
+        let spec = author(NAMES[index], url.as_str(), model, TEXTS[index], price);
         node.get("agent.start", &json!({ "spec": spec, "pin": node.id() }));
     }
     await_agents(cluster, &NAMES);
     for node in [first, second] {
-        eventually("all models are known", PATIENCE, || {
+        eventually("all models are known", TIMEOUT, || {
             let models = node.get("model.list", &json!({}))["models"].clone();
-            let known = models.as_array().unwrap().iter().filter(|row| row["node"].is_string());
-            if known.count() == MODELS.len() { Ok(()) } else { Err(models.to_string()) }
+            let served_models =
+                models.as_array().unwrap().iter().filter(|row| row["node"].is_string());
+            if served_models.count() == MODELS.len() { Ok(()) } else { Err(models.to_string()) }
         });
     }
 }
@@ -99,7 +102,8 @@ fn start_models(cluster: &Cluster, file: &Path) {
 /// slow model waits for.
 fn start_session(cluster: &Cluster, protocol: &str, gate: &Path) -> (Value, PathBuf) {
     let [first, _, steward] = &*cluster.nodes else { panic!("three nodes") };
-    // The steward depends on the id, so that one of three sessions has the right one.
+    // The steward depends on the session id, so about one session in three gets the wanted steward.
+    // Sessions with another steward are cancelled.
     let attempt = |number: u32| {
         let gate = gate.with_extension(number.to_string());
         let mut options = json!({ "credits": BUDGET.to_string() });
@@ -111,9 +115,9 @@ fn start_session(cluster: &Cluster, protocol: &str, gate: &Path) -> (Value, Path
             "participants": NAMES, "options": options, "answer_timeout_ms": 50_000,
         });
         let session = first.get("session.start", &start)["session"].clone();
-        let asked = json!({ "session": session });
-        let (relay, _) = eventually("the first answer is in the log", PATIENCE, || {
-            let view = first.get("session.get", &asked);
+        let request = json!({ "session": session });
+        let (relay, _) = eventually("the first answer is in the log", TIMEOUT, || {
+            let view = first.get("session.get", &request);
             accepted_responses(&view)
                 .first()
                 .map(|note| note["submitted_by"].clone())
@@ -122,7 +126,7 @@ fn start_session(cluster: &Cluster, protocol: &str, gate: &Path) -> (Value, Path
         if relay == steward.id() {
             return Some((session, gate));
         }
-        first.get("session.cancel", &asked);
+        first.get("session.cancel", &request);
         File::create(gate).unwrap();
         None
     };
@@ -138,21 +142,22 @@ fn check(
     file: &Path,
 ) {
     let wait = json!({ "session": session, "wait_ms": 50_000 });
-    for node in cluster.nodes.iter().filter(|node| node.runs()) {
-        let view = node.ask_within("session.wait", &wait, PATIENCE).unwrap();
+    for node in cluster.nodes.iter().filter(|node| node.is_running()) {
+        let view = node.ask_within("session.wait", &wait, TIMEOUT).unwrap();
         assert_eq!(view["text"], *result, "{}: {view}", node.name());
     }
-    let given = fs::read_to_string(file.with_extension("given")).unwrap();
+    let model_log = fs::read_to_string(file.with_extension("given")).unwrap();
     let gate = gate.to_str().unwrap();
-    let given: Vec<Value> = given
+    let model_log: Vec<Value> = model_log
         .lines()
         .filter(|line| line.contains(gate))
         .map(|line| serde_json::from_str(line).unwrap())
         .collect();
-    assert_eq!(given.len(), answers, "no model is asked twice: {given:?}");
+    assert_eq!(model_log.len(), answers, "no model is asked twice: {model_log:?}");
     let price = |model: &Value| MODELS.iter().find(|(name, _)| model == name).unwrap().1;
-    let spent: u64 = given.iter().map(|it| it[1].as_u64().unwrap() * price(&it[0])).sum();
+    let actual_cost: u64 =
+        model_log.iter().map(|entry| entry[1].as_u64().unwrap() * price(&entry[0])).sum();
     let cost = result["cost_thousandths"].as_u64().unwrap();
-    assert!(spent <= cost, "{spent} of {cost}: {given:?}");
+    assert!(actual_cost <= cost, "{actual_cost} of {cost}: {model_log:?}");
     assert!(cost <= BUDGET * 1_000, "{cost}");
 }

@@ -20,17 +20,17 @@ fn three_nodes_see_each_other_within_three_seconds_of_start() {
             if nearby.len() == 2 { Ok(()) } else { Err(format!("{nearby:?}")) }
         });
     }
-    let took = start.elapsed();
+    let elapsed = start.elapsed();
 
-    println!("all three see all three {} ms after the first start", took.as_millis());
-    assert!(took < Duration::from_secs(3), "{took:?}");
+    println!("all three see all three {} ms after the first start", elapsed.as_millis());
+    assert!(elapsed < Duration::from_secs(3), "{elapsed:?}");
     for node in &nodes {
-        let others = nodes.iter().filter(|other| other.id() != node.id());
-        let mut expected: Vec<_> = others.map(|other| other.name().to_owned()).collect();
-        let mut seen = nearby(node);
+        let peers = nodes.iter().filter(|peer| peer.id() != node.id());
+        let mut expected: Vec<_> = peers.map(|peer| peer.name().to_owned()).collect();
+        let mut nearby_names = nearby(node);
         expected.sort();
-        seen.sort();
-        assert_eq!(seen, expected);
+        nearby_names.sort();
+        assert_eq!(nearby_names, expected);
     }
 }
 
@@ -46,27 +46,30 @@ fn accepted_node_is_a_member_within_two_seconds() {
     });
 
     drop(joiner.get("pairing.request", &json!({ "node": host.id() })));
-    let (code, _) = eventually("both show a code", Duration::from_secs(10), || {
-        let asks = pairing(&joiner);
-        let asked = pairing(&host);
-        match (code(&asks["own_request"]), code(&asked["requests"][0])) {
-            (Some(one), Some(other)) => Ok((one, other)),
-            _ => Err(format!("{asks} {asked}")),
+    let (codes, _) = eventually("both show a code", Duration::from_secs(10), || {
+        let joiner_pairing = pairing(&joiner);
+        let host_pairing = pairing(&host);
+        match (
+            confirmation_code(&joiner_pairing["own_request"]),
+            confirmation_code(&host_pairing["requests"][0]),
+        ) {
+            (Some(joiner_code), Some(host_code)) => Ok((joiner_code, host_code)),
+            _ => Err(format!("{joiner_pairing} {host_pairing}")),
         }
     });
     drop(host.get("pairing.accept", &json!({ "node": joiner.id(), "role": "operator" })));
-    let clicked = Instant::now();
+    let accepted_at = Instant::now();
     for node in [&host, &joiner] {
         eventually("both see two alive", Duration::from_secs(30), || {
             let status = node.get("status.get", &json!({}));
             if status["nodes_alive"] == 2 { Ok(()) } else { Err(status.to_string()) }
         });
     }
-    let took = clicked.elapsed();
+    let elapsed = accepted_at.elapsed();
 
-    assert_eq!(code.0, code.1);
-    println!("a member {} ms after the click", took.as_millis());
-    assert!(took < Duration::from_secs(2), "{took:?}");
+    assert_eq!(codes.0, codes.1);
+    println!("a member {} ms after the click", elapsed.as_millis());
+    assert!(elapsed < Duration::from_secs(2), "{elapsed:?}");
     let host = host.get("status.get", &json!({}));
     let joiner = joiner.get("status.get", &json!({}));
     assert_eq!(host["cluster"], joiner["cluster"]);
@@ -85,17 +88,17 @@ fn refused_node_stays_outside_and_is_notified() {
     });
     drop(joiner.get("pairing.request", &json!({ "node": host.id() })));
     eventually("the host is asked", Duration::from_secs(10), || {
-        code(&pairing(&host)["requests"][0]).ok_or_else(|| pairing(&host).to_string())
+        confirmation_code(&pairing(&host)["requests"][0]).ok_or_else(|| pairing(&host).to_string())
     });
 
     drop(host.get("pairing.refuse", &json!({ "node": joiner.id() })));
 
     eventually("the joiner is told", Duration::from_secs(5), || {
-        let asks = pairing(&joiner);
-        if asks["own_request"]["phase"]["kind"] == "refused" {
+        let joiner_pairing = pairing(&joiner);
+        if joiner_pairing["own_request"]["phase"]["kind"] == "refused" {
             Ok(())
         } else {
-            Err(asks.to_string())
+            Err(joiner_pairing.to_string())
         }
     });
     assert_eq!(host.get("status.get", &json!({}))["nodes_known"], 1);
@@ -110,28 +113,31 @@ fn codes_differ_with_a_man_in_the_middle() {
     let mut nodes = names.map(|(host, name)| Node::new(&lan, host, name, ""));
     nodes.iter_mut().for_each(Node::launch);
     nodes.iter_mut().for_each(Node::await_endpoint);
-    let [host, as_joiner, as_host, joiner] = &nodes;
-    for node in [joiner, as_joiner] {
+    let [host, fake_joiner, fake_host, joiner] = &nodes;
+    for node in [joiner, fake_joiner] {
         eventually("all see all", Duration::from_secs(10), || {
             if nearby(node).len() == 3 { Ok(()) } else { Err(format!("{:?}", nearby(node))) }
         });
     }
 
-    drop(joiner.get("pairing.request", &json!({ "node": as_host.id() })));
-    drop(as_joiner.get("pairing.request", &json!({ "node": host.id() })));
+    drop(joiner.get("pairing.request", &json!({ "node": fake_host.id() })));
+    drop(fake_joiner.get("pairing.request", &json!({ "node": host.id() })));
 
     let (codes, _) = eventually("both ends show a code", Duration::from_secs(10), || {
-        let asks = pairing(joiner);
-        let asked = pairing(host);
-        match (code(&asks["own_request"]), code(&asked["requests"][0])) {
-            (Some(one), Some(other)) => Ok((one, other)),
-            _ => Err(format!("{asks} {asked}")),
+        let joiner_pairing = pairing(joiner);
+        let host_pairing = pairing(host);
+        match (
+            confirmation_code(&joiner_pairing["own_request"]),
+            confirmation_code(&host_pairing["requests"][0]),
+        ) {
+            (Some(joiner_code), Some(host_code)) => Ok((joiner_code, host_code)),
+            _ => Err(format!("{joiner_pairing} {host_pairing}")),
         }
     });
-    let asks = pairing(joiner);
-    let asked = pairing(host);
+    let joiner_pairing = pairing(joiner);
+    let host_pairing = pairing(host);
     assert_eq!(
-        (&asks["own_request"]["name"], &asked["requests"][0]["name"]),
+        (&joiner_pairing["own_request"]["name"], &host_pairing["requests"][0]["name"]),
         (&json!("host"), &json!("joiner"))
     );
     assert_ne!(codes.0, codes.1);
@@ -140,16 +146,16 @@ fn codes_differ_with_a_man_in_the_middle() {
 #[test]
 fn node_without_multicast_is_found_by_its_address() {
     let Some(lan) = Lan::new(2) else { return };
-    let mut silent = Node::new(&lan, 1, "silent", "mdns = false");
+    let mut listener = Node::new(&lan, 1, "silent", "mdns = false");
     let settings = format!("mdns = false\npeers = [\"{}:{}\"]", Lan::address(1), Node::LOBBY_PORT);
     let mut dialer = Node::new(&lan, 2, "dialer", &settings);
 
-    silent.start();
+    listener.start();
     dialer.start();
 
-    for (node, other) in [(&dialer, "silent"), (&silent, "dialer")] {
+    for (node, peer_name) in [(&dialer, "silent"), (&listener, "dialer")] {
         eventually("they see each other", Duration::from_secs(15), || {
-            if nearby(node) == [other] { Ok(()) } else { Err(format!("{:?}", nearby(node))) }
+            if nearby(node) == [peer_name] { Ok(()) } else { Err(format!("{:?}", nearby(node))) }
         });
     }
 }
@@ -161,21 +167,21 @@ fn invite_link_admits_once_without_a_person() {
         .map(|(host, name)| Node::new(&lan, host, name, ""));
     nodes.iter_mut().for_each(Node::launch);
     nodes.iter_mut().for_each(Node::await_endpoint);
-    let [host, guest, late] = &nodes;
+    let [host, guest, latecomer] = &nodes;
 
-    let made = host.does(&["node", "invite", "--role", "worker"]);
-    let link = made["link"].as_str().unwrap();
-    let first = guest.cli(&["join", link]);
-    let second = late.cli(&["join", link]);
+    let invite = host.cli_ok(&["node", "invite", "--role", "worker"]);
+    let link = invite["link"].as_str().unwrap();
+    let first_join = guest.cli(&["join", link]);
+    let second_join = latecomer.cli(&["join", link]);
 
-    assert_eq!(first.code, Some(0), "{first:?}");
-    assert_eq!(second.code, Some(1), "{second:?}");
-    let status = guest.does(&["status"]);
+    assert_eq!(first_join.code, Some(0), "{first_join:?}");
+    assert_eq!(second_join.code, Some(1), "{second_join:?}");
+    let status = guest.cli_ok(&["status"]);
     assert_eq!((&status["role"], &status["nodes_known"]), (&json!("worker"), &json!(2)));
-    assert_eq!(host.does(&["status"])["cluster"], status["cluster"]);
-    assert_eq!(late.does(&["status"])["nodes_known"], 1);
-    let refused = guest.cli(&["start", "echo", "--builtin", "echo"]);
-    assert_eq!(refused.code, Some(1), "a worker starts nothing: {refused:?}");
+    assert_eq!(host.cli_ok(&["status"])["cluster"], status["cluster"]);
+    assert_eq!(latecomer.cli_ok(&["status"])["nodes_known"], 1);
+    let start_output = guest.cli(&["start", "echo", "--builtin", "echo"]);
+    assert_eq!(start_output.code, Some(1), "a worker starts nothing: {start_output:?}");
 }
 
 fn pairing(node: &Node) -> Value {
@@ -189,8 +195,8 @@ fn nearby(node: &Node) -> Vec<String> {
     rows.iter().map(|row| row["name"].as_str().unwrap().to_owned()).collect()
 }
 
-/// Returns the confirmation code, once the screen shows one.
-fn code(shown: &Value) -> Option<(String, Value)> {
-    let digits = shown["digits"].as_str().filter(|digits| digits.len() == 6)?;
-    (shown["words"].as_array()?.len() == 4).then(|| (digits.to_owned(), shown["words"].clone()))
+/// Returns the digits and the words of the confirmation code, once the request shows a code.
+fn confirmation_code(request: &Value) -> Option<(String, Value)> {
+    let digits = request["digits"].as_str().filter(|digits| digits.len() == 6)?;
+    (request["words"].as_array()?.len() == 4).then(|| (digits.to_owned(), request["words"].clone()))
 }

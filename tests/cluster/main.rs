@@ -1,6 +1,6 @@
 //! Whole-system tests: real nodes as processes, on networks with cuts, partitions and floods.
 //!
-//! The tests need network namespaces: see the head of the harness.
+//! The tests need network namespaces; the crate documentation of `covey_cluster` has the details.
 
 #[cfg(test)]
 mod alerts;

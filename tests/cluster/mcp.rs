@@ -5,7 +5,7 @@ use std::{path::Path, slice, thread, time::Duration};
 use covey_cluster::{Cluster, eventually, processes_of};
 
 /// Longer than a server takes to start on another node.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 #[test]
 fn assistant_calls_a_tool_while_its_server_moves_restarts_and_loses_its_node() {
@@ -13,27 +13,33 @@ fn assistant_calls_a_tool_while_its_server_moves_restarts_and_loses_its_node() {
     let folder = tempfile::tempdir().unwrap();
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let spec = root.join("../../examples/agents/mcp/agent.json");
-    let [home, second, other] = &mut *cluster.nodes else { panic!("three nodes") };
-    home.does(&["start", "--spec", spec.to_str().unwrap(), "--on", "a"]);
+    let [host_node, second, assistant_node] = &mut *cluster.nodes else { panic!("three nodes") };
+    host_node.cli_ok(&["start", "--spec", spec.to_str().unwrap(), "--on", "a"]);
     let script = format!("exec 2>&1; python3 {}", root.join("agents/assistant.py").display());
 
     thread::scope(|scope| {
-        let assistant = scope.spawn(|| other.shell(folder.path(), &script));
-        let answers_from = |place: &str| {
-            eventually(&format!("{place} answers"), PATIENCE, || {
-                let has_come = folder.path().join(place).exists() || assistant.is_finished();
-                if has_come { Ok(()) } else { Err(String::new()) }
+        let assistant = scope.spawn(|| assistant_node.shell(folder.path(), &script));
+        // The assistant creates the file `place-N` when the Nth node has answered a call.
+        let await_marker = |marker: &str| {
+            eventually(&format!("{marker} answers"), TIMEOUT, || {
+                let has_appeared = folder.path().join(marker).exists() || assistant.is_finished();
+                if has_appeared { Ok(()) } else { Err(String::new()) }
             });
         };
-        answers_from("place-1");
-        home.does(&["agent", "move", "dice", "b"]);
-        answers_from("place-2");
-        let server = |node| processes_of("dice", slice::from_ref(node)).first().map(|it| it.pid);
-        let before = server(second);
-        home.does(&["agent", "restart", "dice"]);
-        eventually("the server has restarted", PATIENCE, || {
-            let now = server(second);
-            if now.is_some() && now != before { Ok(()) } else { Err(format!("{now:?}")) }
+        await_marker("place-1");
+        host_node.cli_ok(&["agent", "move", "dice", "b"]);
+        await_marker("place-2");
+        let server_pid =
+            |node| processes_of("dice", slice::from_ref(node)).first().map(|process| process.pid);
+        let old_pid = server_pid(second);
+        host_node.cli_ok(&["agent", "restart", "dice"]);
+        eventually("the server has restarted", TIMEOUT, || {
+            let new_pid = server_pid(second);
+            if new_pid.is_some() && new_pid != old_pid {
+                Ok(())
+            } else {
+                Err(format!("{new_pid:?}"))
+            }
         });
         second.kill();
 

@@ -5,9 +5,9 @@ use std::time::Duration;
 use covey_cluster::{Cluster, eventually, messenger};
 use serde_json::{Value, json};
 
-use crate::{questions::first_answer_counts_or_the_default, traces::request_is_one_trace};
+use crate::{questions::check_first_answer_or_default_counts, traces::request_is_one_trace};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const NAMES: [&str; 3] = ["m1", "m2", "m3"];
 
 /// One agent on each of three nodes. They call and notify each other, publish and subscribe.
@@ -15,26 +15,29 @@ const NAMES: [&str; 3] = ["m1", "m2", "m3"];
 fn agents_on_three_nodes_send_each_other_messages() {
     let Some(cluster) = cluster_with_agents() else { return };
 
-    let called = ask(&cluster, 0, "agent.call", &json!({ "name": "m3", "method": "who" }));
-    assert_eq!(called["result"]["value"], "m3");
-    let foreign = json!({ "name": "m3", "method": "who", "session": "m2" });
-    assert!(ask(&cluster, 0, "agent.call", &foreign)["error"]["code"].is_i64(), "not its own name");
+    let call_response = ask(&cluster, 0, "agent.call", &json!({ "name": "m3", "method": "who" }));
+    assert_eq!(call_response["result"]["value"], "m3");
+    let impersonating_call = json!({ "name": "m3", "method": "who", "session": "m2" });
+    assert!(
+        ask(&cluster, 0, "agent.call", &impersonating_call)["error"]["code"].is_i64(),
+        "not its own name"
+    );
 
     for number in 0..100 {
         let notice = json!({ "name": "m2", "method": "note", "params": number });
         let response = ask(&cluster, 0, "agent.notify", &notice);
         assert_eq!(response["result"]["node"], cluster.nodes[1].id());
     }
-    let kept = received(&cluster, 1);
-    assert_eq!(kept, json!((0..100).collect::<Vec<_>>()), "in their order, each once");
+    let notices = received_messages(&cluster, 1);
+    assert_eq!(notices, json!((0..100).collect::<Vec<_>>()), "in their order, each once");
 
-    let all = json!({ "capabilities": ["hear"], "method": "who" });
-    let outcomes = cluster.nodes[2].get("agent.broadcast", &all);
-    let reported: Vec<_> =
-        outcomes.as_array().unwrap().iter().map(|it| &it["answer"]["value"]).collect();
-    assert_eq!(reported, NAMES.map(Value::from).iter().collect::<Vec<_>>());
+    let broadcast = json!({ "capabilities": ["hear"], "method": "who" });
+    let outcomes = cluster.nodes[2].get("agent.broadcast", &broadcast);
+    let responders: Vec<_> =
+        outcomes.as_array().unwrap().iter().map(|outcome| &outcome["answer"]["value"]).collect();
+    assert_eq!(responders, NAMES.map(Value::from).iter().collect::<Vec<_>>());
 
-    first_answer_counts_or_the_default(&cluster);
+    check_first_answer_or_default_counts(&cluster);
     request_is_one_trace(&cluster);
 }
 
@@ -48,10 +51,13 @@ fn call_with_an_idempotency_key_runs_once_through_any_node() {
         assert_eq!(node.get("agent.call", &call("one"))["value"], 1);
     }
     assert_eq!(cluster.nodes[2].get("agent.call", &call("two"))["value"], 2);
-    let other = json!({ "name": "m2", "method": "note", "params": 7, "key": "one" });
-    assert_eq!(cluster.nodes[0].ask("agent.call", &other).unwrap_err().code, "key_reused");
+    let conflicting_call = json!({ "name": "m2", "method": "note", "params": 7, "key": "one" });
+    assert_eq!(
+        cluster.nodes[0].ask("agent.call", &conflicting_call).unwrap_err().code,
+        "key_reused"
+    );
 
-    assert_eq!(received(&cluster, 1), json!(["one", "two"]));
+    assert_eq!(received_messages(&cluster, 1), json!(["one", "two"]));
 }
 
 /// Subscribers receive messages from every node; a lost agent is no longer subscribed, and its next
@@ -59,38 +65,38 @@ fn call_with_an_idempotency_key_runs_once_through_any_node() {
 #[test]
 fn subscribers_on_all_nodes_receive_a_publication() {
     let Some(mut cluster) = cluster_with_agents() else { return };
-    for place in 0..3 {
-        ask(&cluster, place, "topic.subscribe", &json!({ "topic": "news" }));
+    for index in 0..3 {
+        ask(&cluster, index, "topic.subscribe", &json!({ "topic": "news" }));
     }
     await_subscribers(&cluster, 3);
 
-    let publish = |cluster: &Cluster, place: usize, body: u32| {
+    let publish = |cluster: &Cluster, index: usize, body: u32| {
         let request = json!({ "topic": "news", "body": body });
-        ask(cluster, place, "topic.publish", &request)["result"].clone()
+        ask(cluster, index, "topic.publish", &request)["result"].clone()
     };
-    for (place, body) in [(0, 1), (1, 2), (2, 3)] {
-        assert_eq!(publish(&cluster, place, body), json!({ "delivered": 3, "failed": [] }));
+    for (index, body) in [(0, 1), (1, 2), (2, 3)] {
+        assert_eq!(publish(&cluster, index, body), json!({ "delivered": 3, "failed": [] }));
     }
-    for place in 0..3 {
-        let bodies: Vec<_> = received(&cluster, place)
+    for index in 0..3 {
+        let bodies: Vec<_> = received_messages(&cluster, index)
             .as_array()
             .unwrap()
             .iter()
-            .map(|it| it["body"].clone())
+            .map(|message| message["body"].clone())
             .collect();
         assert_eq!(bodies, [1, 2, 3].map(Value::from));
     }
-    assert_eq!(received(&cluster, 0)[1]["from"], "m2");
+    assert_eq!(received_messages(&cluster, 0)[1]["from"], "m2");
 
     ask(&cluster, 0, "event.subscribe", &json!({ "kinds": ["shop."] }));
     for kind in ["bank.paid", "shop.order"] {
         ask(&cluster, 1, "event.append", &json!({ "events": [{ "type": kind }] }));
     }
-    eventually("it hears of the event", PATIENCE, || {
-        let event_kind = received(&cluster, 0)[3]["fact"].clone();
-        let is_it =
+    eventually("it hears of the event", TIMEOUT, || {
+        let event_kind = received_messages(&cluster, 0)[3]["fact"].clone();
+        let is_expected =
             (&event_kind["type"], &event_kind["source"]) == (&json!("shop.order"), &json!("m2"));
-        if is_it { Ok(()) } else { Err(event_kind.to_string()) }
+        if is_expected { Ok(()) } else { Err(event_kind.to_string()) }
     });
     let agents = ask(&cluster, 0, "agent.list", &json!({}))["result"].clone();
     assert_eq!(agents.as_array().map(Vec::len), Some(3), "{agents}");
@@ -108,23 +114,23 @@ pub(crate) fn cluster_with_agents() -> Option<Cluster> {
     Some(cluster)
 }
 
-/// Lets the agent at `place` send a request to its node, and returns the response.
-fn ask(cluster: &Cluster, place: usize, method: &str, params: &Value) -> Value {
-    let asked = json!({ "method": method, "params": params });
-    let call = json!({ "name": NAMES[place], "method": "ask", "params": asked });
-    cluster.nodes[place].get("agent.call", &call)["value"].clone()
+/// Lets the agent at `index` send a request to its node, and returns the response.
+fn ask(cluster: &Cluster, index: usize, method: &str, params: &Value) -> Value {
+    let request = json!({ "method": method, "params": params });
+    let call = json!({ "name": NAMES[index], "method": "ask", "params": request });
+    cluster.nodes[index].get("agent.call", &call)["value"].clone()
 }
 
-fn received(cluster: &Cluster, place: usize) -> Value {
-    cluster.nodes[place].call(NAMES[place], "heard", PATIENCE).unwrap()["value"].clone()
+fn received_messages(cluster: &Cluster, index: usize) -> Value {
+    cluster.nodes[index].call(NAMES[index], "heard", TIMEOUT).unwrap()["value"].clone()
 }
 
 fn await_subscribers(cluster: &Cluster, count: usize) {
-    for node in cluster.nodes.iter().filter(|node| node.runs()) {
-        eventually("they are subscribed", PATIENCE, || {
+    for node in cluster.nodes.iter().filter(|node| node.is_running()) {
+        eventually("they are subscribed", TIMEOUT, || {
             let members = node.get("group.members", &json!({ "group": "topic/news" }));
-            let there = members.as_array().unwrap().len();
-            if there == count { Ok(()) } else { Err(members.to_string()) }
+            let member_count = members.as_array().unwrap().len();
+            if member_count == count { Ok(()) } else { Err(members.to_string()) }
         });
     }
 }

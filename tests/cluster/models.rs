@@ -13,10 +13,10 @@ use serde_json::{Value, json};
 
 use crate::{
     secrets::{VALUE, assert_hidden},
-    services::{Address, rest},
+    services::{Address, read_to_end},
 };
 
-const PATIENCE: Duration = Duration::from_secs(35);
+const TIMEOUT: Duration = Duration::from_secs(35);
 
 /// Model server with the arguments FILE PORT MODEL…. A stream continues until its client leaves.
 /// The first server that is asked to die does so before its response; FILE remembers the death.
@@ -88,11 +88,12 @@ class Server(http.server.BaseHTTPRequestHandler):
 http.server.ThreadingHTTPServer(("127.0.0.1", int(port)), Server).serve_forever()
 "#;
 
-/// Server that a person started, ended with the test.
+/// Server process that no node manages; killed on drop.
 pub(crate) struct ForeignServer(pub(crate) Child);
 
 impl Drop for ForeignServer {
     fn drop(&mut self) {
+        // The process may have ended already.
         drop(self.0.kill());
         drop(self.0.wait());
     }
@@ -103,70 +104,77 @@ fn chat_streams_from_another_computer_survives_a_lost_server_and_wakes_a_lost_co
     let Some(mut cluster) = Cluster::new(2, 0) else { return };
     let [first, second] = &mut *cluster.nodes else { panic!("two nodes") };
     let folder = tempfile::tempdir().unwrap();
-    let died = folder.path().join("died");
-    let died = died.to_str().unwrap();
-    let server = ["-c", SERVER, died, "11434", "remote", "both"];
+    let death_marker = folder.path().join("died");
+    let death_marker = death_marker.to_str().unwrap();
+    let server = ["-c", SERVER, death_marker, "11434", "remote", "both"];
     let spawn = || Command::new("python3").args(server).stderr(Stdio::null()).spawn().unwrap();
     let _server = ForeignServer(first.lan().inside(first.host(), spawn));
-    let command = ["python3", "-c", SERVER, died, "${PORT}", "both"];
+    let command = ["python3", "-c", SERVER, death_marker, "${PORT}", "both"];
     let runtime = json!({ "kind": "program", "command": command });
     let spec = json!({ "name": "own", "runtime": runtime, "ports": [{ "speaks": "openai" }] });
     second.get("agent.start", &json!({ "spec": spec, "pin": second.id() }));
 
-    eventually("the server is found", PATIENCE, || {
-        let known = first.get("model.list", &json!({}));
-        if known["offers"][0]["port"] == 11_434 { Ok(()) } else { Err(known.to_string()) }
+    eventually("the server is found", TIMEOUT, || {
+        let listing = first.get("model.list", &json!({}));
+        if listing["offers"][0]["port"] == 11_434 { Ok(()) } else { Err(listing.to_string()) }
     });
-    first.does(&["import", "--running", "--yes"]);
+    first.cli_ok(&["import", "--running", "--yes"]);
     await_models(second, 3);
 
     let chat = json!({ "model": "remote", "stream": true });
-    let begun = ask(second, &chat, three_events);
-    assert!(begun.unwrap().starts_with("HTTP/1.1 200 "));
-    let ((), took) = eventually("the server notices that its client has left", PATIENCE, || {
+    let first_events = ask(second, &chat, three_events);
+    assert!(first_events.unwrap().starts_with("HTTP/1.1 200 "));
+    let ((), elapsed) = eventually("the server notices that its client has left", TIMEOUT, || {
         let request = "GET /left HTTP/1.1\r\nConnection: close\r\n";
-        let left = Address::of(second, "ollama").exchange(request, rest).unwrap();
-        if left.ends_with("\r\n\r\n1") { Ok(()) } else { Err(left) }
+        let disconnect_report =
+            Address::of(second, "ollama").exchange(request, read_to_end).unwrap();
+        if disconnect_report.ends_with("\r\n\r\n1") { Ok(()) } else { Err(disconnect_report) }
     });
-    println!("the server notices after {} ms that its client has left", took.as_millis());
+    println!("the server notices after {} ms that its client has left", elapsed.as_millis());
 
     let content = |text: &str| json!([{ "role": "user", "content": text }]);
-    let answer = ask(second, &json!({ "model": "both", "messages": content("die") }), rest);
-    assert!(answer.unwrap().contains("alive"));
-    assert!(fs::exists(died).unwrap(), "one server was lost with the request");
-    let unknown = ask(second, &json!({ "model": "none", "messages": content("hi") }), rest);
-    assert!(unknown.unwrap().contains("model_not_found"));
+    let response =
+        ask(second, &json!({ "model": "both", "messages": content("die") }), read_to_end);
+    assert!(response.unwrap().contains("alive"));
+    assert!(fs::exists(death_marker).unwrap(), "one server was lost with the request");
+    let unknown_response =
+        ask(second, &json!({ "model": "none", "messages": content("hi") }), read_to_end);
+    assert!(unknown_response.unwrap().contains("model_not_found"));
     let uses = second.get("model.list", &json!({}))["uses"].clone();
-    let is_counted =
-        |used: &Value| used["usage"]["input_tokens"] == 3 && used["user"]["program"] == "test";
+    let is_counted = |usage_row: &Value| {
+        usage_row["usage"]["input_tokens"] == 3 && usage_row["user"]["program"] == "test"
+    };
     assert!(uses.as_array().unwrap().iter().any(is_counted), "{uses}");
 
     first.kill();
-    wakes_for_a_model(first, second);
+    check_wake_on_lan(first, second);
 }
 
-/// Requests the model `remote` of a lost computer, and waits for the magic packet there. Its node reads
-/// the names of interfaces from `/sys`, so this machine needs an `eth0` as well.
-fn wakes_for_a_model(lost: &Node, awake: &Node) {
+/// Requests the model `remote` of a lost computer, and waits for the wake-on-LAN packet on that
+/// computer.
+///
+/// Nodes read the names of interfaces from `/sys`, so the machine that runs the test needs an
+/// `eth0` as well.
+fn check_wake_on_lan(lost_node: &Node, awake_node: &Node) {
     let listen = || UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 9)).unwrap();
-    let card = lost.lan().inside(lost.host(), listen);
-    card.set_read_timeout(Some(PATIENCE)).unwrap();
-    eventually("the computer is lost", PATIENCE, || {
-        let state = awake.member(lost.id())["state"].clone();
+    let socket = lost_node.lan().inside(lost_node.host(), listen);
+    socket.set_read_timeout(Some(TIMEOUT)).unwrap();
+    eventually("the computer is lost", TIMEOUT, || {
+        let state = awake_node.member(lost_node.id())["state"].clone();
         if state == "down" { Ok(()) } else { Err(state.to_string()) }
     });
 
     let mut packet = [0; 256];
     let mut length = 0;
-    let asked = ask(awake, &json!({ "model": "remote" }), |_| {
-        length = card.recv(&mut packet)?;
+    let result = ask(awake_node, &json!({ "model": "remote" }), |_| {
+        length = socket.recv(&mut packet)?;
         Ok(String::new())
     });
-    asked.unwrap();
+    result.unwrap();
 
     assert_eq!(packet[..length], [[0xff; 6].to_vec(), packet[6..12].repeat(16)].concat());
-    let again = awake.cli(&["node", "wake", lost.name()]);
-    assert_eq!(again.json["error"]["reason"], "too_soon", "{again:?}");
+    let second_wake = awake_node.cli(&["node", "wake", lost_node.name()]);
+    assert_eq!(second_wake.json["error"]["reason"], "too_soon", "{second_wake:?}");
 }
 
 #[test]
@@ -176,35 +184,36 @@ fn hosted_api_serves_every_computer_and_its_key_stays_secret() {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("key"), VALUE).unwrap();
     fs::write(folder.path().join("header"), format!("Authorization: Bearer {VALUE}")).unwrap();
-    let died = folder.path().join("died");
-    let server = ["-c", SERVER, died.to_str().unwrap(), "9000", "hosted"];
+    let death_marker = folder.path().join("died");
+    let server = ["-c", SERVER, death_marker.to_str().unwrap(), "9000", "hosted"];
     let spawn = || {
         let mut python = Command::new("python3");
         python.args(server).env("KEY", VALUE).stderr(Stdio::null()).spawn().unwrap()
     };
     let _server = ForeignServer(first.lan().inside(first.host(), spawn));
-    let has_left = |clients: &str| {
-        let left = "curl --silent --noproxy '*' --header @header http://127.0.0.1:9000/left";
-        let (_, printed) = first.shell(folder.path(), left);
-        if printed == clients { Ok(()) } else { Err(printed) }
+    let check_disconnect_count = |clients: &str| {
+        let curl = "curl --silent --noproxy '*' --header @header http://127.0.0.1:9000/left";
+        let (_, stdout) = first.shell(folder.path(), curl);
+        if stdout == clients { Ok(()) } else { Err(stdout) }
     };
-    eventually("the API listens", PATIENCE, || has_left("0"));
-    let place = format!("--on {} --url http://127.0.0.1:9000/v1", first.name());
-    let start = format!("covey start hosted {place} --secret API_TOKEN 2>&1");
+    eventually("the API listens", TIMEOUT, || check_disconnect_count("0"));
+    let options = format!("--on {} --url http://127.0.0.1:9000/v1", first.name());
+    let start = format!("covey start hosted {options} --secret API_TOKEN 2>&1");
     let script = format!("covey secret set API_TOKEN < key && {start}");
-    let (is_started, printed) = first.shell(folder.path(), &script);
-    assert!(is_started && !printed.contains(VALUE), "{printed}");
+    let (is_started, stdout) = first.shell(folder.path(), &script);
+    assert!(is_started && !stdout.contains(VALUE), "{stdout}");
 
-    eventually("the other computer knows the model", PATIENCE, || {
+    eventually("the other computer knows the model", TIMEOUT, || {
         let models = second.get("model.list", &json!({}))["models"].clone();
         if models[0]["node"] == first.id() { Ok(()) } else { Err(models.to_string()) }
     });
     let messages = json!([{ "role": "user", "content": "hi" }]);
-    let answer = ask(second, &json!({ "model": "hosted", "messages": messages }), rest).unwrap();
-    assert!(answer.contains("alive"), "{answer}");
-    let begun = ask(second, &json!({ "model": "hosted", "stream": true }), three_events);
-    assert!(begun.unwrap().starts_with("HTTP/1.1 200 "));
-    eventually("the API notices that its client has left", PATIENCE, || has_left("1"));
+    let response =
+        ask(second, &json!({ "model": "hosted", "messages": messages }), read_to_end).unwrap();
+    assert!(response.contains("alive"), "{response}");
+    let first_events = ask(second, &json!({ "model": "hosted", "stream": true }), three_events);
+    assert!(first_events.unwrap().starts_with("HTTP/1.1 200 "));
+    eventually("the API notices that its client has left", TIMEOUT, || check_disconnect_count("1"));
 
     for (command, arguments) in [
         ("agent.list", json!({})),
@@ -231,29 +240,29 @@ pub(crate) fn three_events(stream: &mut TcpStream) -> io::Result<String> {
     Ok(text)
 }
 
-/// Waits until a node knows `count` models, of which each server adds its own.
+/// Waits until a node lists `count` models. A model counts once for each server that offers it.
 pub(crate) fn await_models(node: &Node, count: usize) {
-    eventually("the servers are known", PATIENCE, || {
+    eventually("the servers are known", TIMEOUT, || {
         let models = node.get("model.list", &json!({}))["models"].clone();
-        let known = models.as_array().unwrap().iter().filter(|row| row["node"].is_string());
-        if known.count() == count { Ok(()) } else { Err(models.to_string()) }
+        let served_models = models.as_array().unwrap().iter().filter(|row| row["node"].is_string());
+        if served_models.count() == count { Ok(()) } else { Err(models.to_string()) }
     });
 }
 
-/// Sends a chat to the models of a node, and leaves the answer to `work`.
+/// Sends a chat request to the model API of a node, and passes the connection to `read_response`.
 pub(crate) fn ask(
     node: &Node,
     chat: &Value,
-    work: impl FnOnce(&mut TcpStream) -> io::Result<String> + Send,
+    read_response: impl FnOnce(&mut TcpStream) -> io::Result<String> + Send,
 ) -> io::Result<String> {
     let port = Address::of(node, "").port();
     let body = chat.to_string();
     node.lan().inside(node.host(), || {
         let mut stream = TcpStream::connect((Ipv4Addr::LOCALHOST, port))?;
-        stream.set_read_timeout(Some(PATIENCE))?;
+        stream.set_read_timeout(Some(TIMEOUT))?;
         let head = "POST /v1/chat/completions HTTP/1.1\r\nUser-Agent: test/1\r\nConnection: close";
         let length = body.len();
         write!(stream, "{head}\r\nHost: localhost\r\nContent-Length: {length}\r\n\r\n{body}")?;
-        work(&mut stream)
+        read_response(&mut stream)
     })
 }

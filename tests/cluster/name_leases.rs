@@ -12,14 +12,16 @@ use serde_json::json;
 
 use crate::consensus::await_full_voter_set;
 
-const PATIENCE: Duration = Duration::from_secs(60);
-/// Covers the lease of six seconds, its expiry by a possibly new leader, and a busy machine.
-const FREE: Duration = Duration::from_secs(25);
-/// Well before the lease of six seconds expires. A start takes one of these seconds.
-const EARLY: Duration = Duration::from_secs(4);
-/// A holder releases its names a second before its lease ends. Half of that is a margin for a busy
-/// machine.
-const APART: Duration = Duration::from_millis(500);
+const TIMEOUT: Duration = Duration::from_secs(60);
+/// Time limit until the name is free. Covers the lease of six seconds, its expiry by a possibly new
+/// leader, and a busy machine.
+const EXPIRY_TIMEOUT: Duration = Duration::from_secs(25);
+/// Time limit for a release after a restart: well before the lease of six seconds expires. The
+/// start itself takes one second.
+const EARLY_RELEASE_BOUND: Duration = Duration::from_secs(4);
+/// Minimum time between the release of a name and its next grant. A holder releases its names a
+/// second before its lease ends; half of that is a margin for a busy machine.
+const MIN_HOLDER_GAP: Duration = Duration::from_millis(500);
 const NAME: &str = "desk/printer";
 /// Rounds of the full run, with each node as the holder in turn.
 const ROUNDS: u32 = 3;
@@ -30,61 +32,69 @@ fn partitioned_holder_releases_the_name_before_it_is_granted_again() {
     let Some(cluster) = consensus_cluster() else { return };
 
     for round in 0..rounds_or(ROUNDS) as usize {
-        let lost = round % 3;
-        let other = (round + 1) % 3;
-        let first = granted(&cluster, lost);
-        let before = Instant::now();
+        let old_holder = round % 3;
+        let new_holder = (round + 1) % 3;
+        let first_token = await_grant(&cluster, old_holder);
+        let cut_at = Instant::now();
 
-        cluster.nodes[lost].unplug();
-        let granted = AtomicBool::new(false);
-        let (last, second, at) = thread::scope(|scope| {
-            // Records the start of the last request to which the node responded that it holds the
-            // name.
+        cluster.nodes[old_holder].unplug();
+        let is_granted = AtomicBool::new(false);
+        let (last_held_at, second_token, granted_at) = thread::scope(|scope| {
+            // Returns the start time of the last look-up in which the old holder still reported
+            // that it holds the name.
             let watch = scope.spawn(|| {
-                let mut last = before;
-                while !granted.load(Ordering::Relaxed) {
-                    let asked = Instant::now();
-                    if holds(&cluster, lost, lost).is_some() {
-                        last = asked;
+                let mut last_held_at = cut_at;
+                while !is_granted.load(Ordering::Relaxed) {
+                    let asked_at = Instant::now();
+                    if reported_token(&cluster, old_holder, old_holder).is_some() {
+                        last_held_at = asked_at;
                     }
                     hold(Duration::from_millis(10));
                 }
-                last
+                last_held_at
             });
-            let (second, _) = eventually("another is granted it", FREE, || claim(&cluster, other));
-            let at = Instant::now();
-            granted.store(true, Ordering::Relaxed);
-            (watch.join().unwrap(), second, at)
+            let (second_token, _) =
+                eventually("another is granted it", EXPIRY_TIMEOUT, || claim(&cluster, new_holder));
+            let granted_at = Instant::now();
+            is_granted.store(true, Ordering::Relaxed);
+            (watch.join().unwrap(), second_token, granted_at)
         });
 
         println!(
             "round {round}: let go {} ms after the cut, granted {} ms after that",
-            (last - before).as_millis(),
-            (at - last).as_millis()
+            (last_held_at - cut_at).as_millis(),
+            (granted_at - last_held_at).as_millis()
         );
-        assert!(second > first, "round {round}: {first}, then {second}");
-        assert!(last + APART < at, "round {round}: {:?}", at - last);
-        assert_eq!(holds(&cluster, lost, lost), None, "round {round}");
-        eventually("it holds the others to be down", PATIENCE, || {
-            let alive = cluster.nodes[lost].get("status.get", &json!({}))["nodes_alive"].clone();
+        assert!(second_token > first_token, "round {round}: {first_token}, then {second_token}");
+        assert!(
+            last_held_at + MIN_HOLDER_GAP < granted_at,
+            "round {round}: {:?}",
+            granted_at - last_held_at
+        );
+        assert_eq!(reported_token(&cluster, old_holder, old_holder), None, "round {round}");
+        eventually("it holds the others to be down", TIMEOUT, || {
+            let alive =
+                cluster.nodes[old_holder].get("status.get", &json!({}))["nodes_alive"].clone();
             if alive == 1 { Ok(()) } else { Err(alive.to_string()) }
         });
-        // It learns the reachable voters ten times a second; until then there is no leader.
-        let (took, _) = eventually("a claim is refused for want of a majority", FREE, || {
-            let begun = Instant::now();
-            match register(&cluster, lost, "desk/other") {
-                Err(code) if code == "no_quorum" => Ok(begun.elapsed()),
-                other => Err(format!("{other:?}")),
-            }
-        });
-        assert!(took < Duration::from_secs(1), "round {round}: {took:?}");
+        // The node refreshes its reachable voters ten times a second. Until then, the error is
+        // `no_leader`.
+        let (elapsed, _) =
+            eventually("a claim is refused for want of a majority", EXPIRY_TIMEOUT, || {
+                let started_at = Instant::now();
+                match register(&cluster, old_holder, "desk/other") {
+                    Err(code) if code == "no_quorum" => Ok(started_at.elapsed()),
+                    other => Err(format!("{other:?}")),
+                }
+            });
+        assert!(elapsed < Duration::from_secs(1), "round {round}: {elapsed:?}");
 
-        cluster.nodes[lost].plug();
+        cluster.nodes[old_holder].plug();
         cluster.await_all();
-        eventually("it hears who holds the name", PATIENCE, || {
-            holds(&cluster, lost, other).ok_or_else(|| "not yet".to_owned())
+        eventually("it hears who holds the name", TIMEOUT, || {
+            reported_token(&cluster, old_holder, new_holder).ok_or_else(|| "not yet".to_owned())
         });
-        release(&cluster, other);
+        release(&cluster, new_holder);
     }
 }
 
@@ -95,32 +105,33 @@ fn frozen_holder_has_lost_the_name_when_it_resumes() {
     let Some(cluster) = consensus_cluster() else { return };
 
     for round in 0..rounds_or(ROUNDS) as usize {
-        let lost = round % 3;
-        let other = (round + 1) % 3;
-        let first = granted(&cluster, lost);
+        let old_holder = round % 3;
+        let new_holder = (round + 1) % 3;
+        let first_token = await_grant(&cluster, old_holder);
 
-        cluster.nodes[lost].freeze();
-        let (second, _) = eventually("another is granted it", FREE, || claim(&cluster, other));
-        cluster.nodes[lost].thaw();
-        let held = holds(&cluster, lost, lost);
+        cluster.nodes[old_holder].freeze();
+        let (second_token, _) =
+            eventually("another is granted it", EXPIRY_TIMEOUT, || claim(&cluster, new_holder));
+        cluster.nodes[old_holder].thaw();
+        let stale_token = reported_token(&cluster, old_holder, old_holder);
 
-        assert!(second > first, "round {round}: {first}, then {second}");
-        assert_eq!(held, None, "round {round}");
+        assert!(second_token > first_token, "round {round}: {first_token}, then {second_token}");
+        assert_eq!(stale_token, None, "round {round}");
         cluster.await_all();
-        eventually("it hears who holds the name", PATIENCE, || {
-            holds(&cluster, lost, other).ok_or_else(|| "not yet".to_owned())
+        eventually("it hears who holds the name", TIMEOUT, || {
+            reported_token(&cluster, old_holder, new_holder).ok_or_else(|| "not yet".to_owned())
         });
-        let now = cluster.nodes[lost].get(
+        let lookup = cluster.nodes[old_holder].get(
             "name.lookup",
             &json!({
                 "name": NAME, "linearizable": true,
             }),
         );
         assert_eq!(
-            (&now["node"], &now["token"]),
-            (&json!(cluster.nodes[other].id()), &json!(second))
+            (&lookup["node"], &lookup["token"]),
+            (&json!(cluster.nodes[new_holder].id()), &json!(second_token))
         );
-        release(&cluster, other);
+        release(&cluster, new_holder);
     }
 }
 
@@ -128,54 +139,55 @@ fn frozen_holder_has_lost_the_name_when_it_resumes() {
 #[test]
 fn names_of_a_killed_node_are_free_after_its_restart() {
     let Some(mut cluster) = consensus_cluster() else { return };
-    let first = granted(&cluster, 2);
+    let first_token = await_grant(&cluster, 2);
 
     cluster.nodes[2].kill();
     cluster.nodes[2].start();
-    let (second, took) = eventually("another is granted it", FREE, || claim(&cluster, 0));
+    let (second_token, elapsed) =
+        eventually("another is granted it", EXPIRY_TIMEOUT, || claim(&cluster, 0));
 
-    println!("granted {} ms after the start", took.as_millis());
-    assert!(took < EARLY, "{took:?}");
-    assert!(second > first, "{first}, then {second}");
+    println!("granted {} ms after the start", elapsed.as_millis());
+    assert!(elapsed < EARLY_RELEASE_BOUND, "{elapsed:?}");
+    assert!(second_token > first_token, "{first_token}, then {second_token}");
 }
 
 /// Returns three voters with a namespace that uses the consensus backend.
 fn consensus_cluster() -> Option<Cluster> {
     let cluster = Cluster::new(3, 0)?;
     await_full_voter_set(&cluster);
-    cluster.nodes[0].does(&["name", "namespace", "set", "desk", "consensus"]);
-    eventually("every node hears of it", PATIENCE, || {
-        let kept = |node: &covey_cluster::Node| {
+    cluster.nodes[0].cli_ok(&["name", "namespace", "set", "desk", "consensus"]);
+    eventually("every node hears of it", TIMEOUT, || {
+        let has_namespace = |node: &covey_cluster::Node| {
             let namespaces = node.get("namespace.list", &json!({}));
-            let all = namespaces.as_array().cloned().unwrap_or_default();
-            all.iter().any(|it| it["id"] == "desk" && it["backend"] == "consensus")
+            let rows = namespaces.as_array().cloned().unwrap_or_default();
+            rows.iter().any(|row| row["id"] == "desk" && row["backend"] == "consensus")
         };
-        if cluster.nodes.iter().all(kept) { Ok(()) } else { Err("not yet".to_owned()) }
+        if cluster.nodes.iter().all(has_namespace) { Ok(()) } else { Err("not yet".to_owned()) }
     });
     Some(cluster)
 }
 
 /// Lets a node acquire the name, and returns the token.
-fn granted(cluster: &Cluster, node: usize) -> u64 {
-    eventually("it is granted the name", PATIENCE, || claim(cluster, node)).0
+fn await_grant(cluster: &Cluster, node: usize) -> u64 {
+    eventually("it is granted the name", TIMEOUT, || claim(cluster, node)).0
 }
 
 fn claim(cluster: &Cluster, node: usize) -> Result<u64, String> {
     let token = register(cluster, node, NAME)?;
-    assert_eq!(token, holds(cluster, node, node), "the token is that of the name");
+    assert_eq!(token, reported_token(cluster, node, node), "the token is that of the name");
     token.ok_or_else(|| "granted, and not there".to_owned())
 }
 
 /// Returns the token, or the error code.
 fn register(cluster: &Cluster, node: usize, name: &str) -> Result<Option<u64>, String> {
     let request = json!({ "names": [{ "name": name }] });
-    let reply = cluster.nodes[node].ask_within("name.register", &request, PATIENCE);
-    let reply = reply.map_err(|refused| refused.code)?;
-    let refused = &reply["outcomes"][0];
-    if refused.is_null() {
+    let reply = cluster.nodes[node].ask_within("name.register", &request, TIMEOUT);
+    let reply = reply.map_err(|error| error.code)?;
+    let outcome = &reply["outcomes"][0];
+    if outcome.is_null() {
         return Ok(reply["tokens"][0].as_u64());
     }
-    Err(refused["code"].as_str().unwrap_or("no code").to_owned())
+    Err(outcome["code"].as_str().unwrap_or("no code").to_owned())
 }
 
 fn release(cluster: &Cluster, node: usize) {
@@ -183,8 +195,8 @@ fn release(cluster: &Cluster, node: usize) {
 }
 
 /// Returns the token under which `holder` holds the name, as `node` reports it.
-fn holds(cluster: &Cluster, node: usize, holder: usize) -> Option<u64> {
-    let found = cluster.nodes[node].get("name.lookup", &json!({ "name": NAME }));
-    let is_it = found["node"] == cluster.nodes[holder].id();
-    found["token"].as_u64().filter(|_| is_it)
+fn reported_token(cluster: &Cluster, node: usize, holder: usize) -> Option<u64> {
+    let lookup = cluster.nodes[node].get("name.lookup", &json!({ "name": NAME }));
+    let is_holder = lookup["node"] == cluster.nodes[holder].id();
+    lookup["token"].as_u64().filter(|_| is_holder)
 }

@@ -10,18 +10,18 @@ use serde_json::{Value, json};
 use crate::consensus::await_full_voter_set;
 
 /// Longest time for which a report may be wrong.
-const BOUND: Duration = Duration::from_secs(30);
+const ACCURACY_BOUND: Duration = Duration::from_secs(30);
 /// All traffic between members passes these ports, in both directions.
-const FABRIC: [&str; 2] = ["tcp dport 4101", "tcp sport 4101"];
-const LOBBY: [&str; 2] = ["tcp dport 4100", "tcp sport 4100"];
+const FABRIC_RULES: [&str; 2] = ["tcp dport 4101", "tcp sport 4101"];
+const LOBBY_RULES: [&str; 2] = ["tcp dport 4100", "tcp sport 4100"];
 
 /// State of one host.
 #[derive(Clone, Copy, Debug, Default)]
 struct Host {
     unplugged: bool,
     killed: bool,
-    /// Its ports that are shut.
-    shut: Ports,
+    /// Ports that the firewall of the host blocks.
+    blocked: Ports,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -45,25 +45,28 @@ fn reported_network_state_is_accurate_within_30_seconds() {
     for round in 0..rounds_or(ROUNDS) {
         let mut rng = SimRng::new(u64::from(round), 0x7207);
         for _ in 0..=rng.below(2) {
-            let place = usize::try_from(rng.below(3)).unwrap();
-            change(&mut cluster, place, &mut hosts[place], rng.below(4));
+            let index = usize::try_from(rng.below(3)).unwrap();
+            toggle_fault(&mut cluster, index, &mut hosts[index], rng.below(4));
         }
 
-        let (_, took) = eventually(&format!("round {round}: {hosts:?}"), BOUND, || {
-            panels.iter_mut().enumerate().try_for_each(|(me, panel)| {
-                let reported = ActualNetwork::of(&cluster.nodes, &hosts, me).compare(panel);
-                reported.map_err(|untrue| format!("{} says {untrue}", cluster.nodes[me].name()))
+        let (_, elapsed) = eventually(&format!("round {round}: {hosts:?}"), ACCURACY_BOUND, || {
+            panels.iter_mut().enumerate().try_for_each(|(own_index, panel)| {
+                let comparison =
+                    ActualNetwork::new(&cluster.nodes, &hosts, own_index).compare(panel);
+                comparison.map_err(|mismatch| {
+                    format!("{} says {mismatch}", cluster.nodes[own_index].name())
+                })
             })
         });
-        println!("round {round}: true after {} ms: {hosts:?}", took.as_millis());
+        println!("round {round}: true after {} ms: {hosts:?}", elapsed.as_millis());
     }
 }
 
 /// Injects a fault on a host, or repairs it if it is present.
-fn change(cluster: &mut Cluster, place: usize, host: &mut Host, what: u64) {
+fn toggle_fault(cluster: &mut Cluster, index: usize, host: &mut Host, fault: u64) {
     let lan = cluster.lan.clone();
-    let node = &mut cluster.nodes[place];
-    match what {
+    let node = &mut cluster.nodes[index];
+    match fault {
         0 => {
             host.unplugged = !host.unplugged;
             if host.unplugged { node.unplug() } else { node.plug() }
@@ -72,15 +75,15 @@ fn change(cluster: &mut Cluster, place: usize, host: &mut Host, what: u64) {
             host.killed = !host.killed;
             if host.killed { node.kill() } else { node.start() }
         }
-        more => {
-            let broken = if more == 2 { Ports::Fabric } else { Ports::Both };
-            host.shut = if host.shut == Ports::None { broken } else { Ports::None };
-            let rules = match host.shut {
+        port_fault => {
+            let ports = if port_fault == 2 { Ports::Fabric } else { Ports::Both };
+            host.blocked = if host.blocked == Ports::None { ports } else { Ports::None };
+            let rules = match host.blocked {
                 Ports::None => Vec::new(),
-                Ports::Fabric => FABRIC.to_vec(),
-                Ports::Both => [FABRIC, LOBBY].concat(),
+                Ports::Fabric => FABRIC_RULES.to_vec(),
+                Ports::Both => [FABRIC_RULES, LOBBY_RULES].concat(),
             };
-            lan.shut(node.host(), &rules, &[]);
+            lan.drop_matching_packets(node.host(), &rules, &[]);
         }
     }
 }
@@ -88,20 +91,20 @@ fn change(cluster: &mut Cluster, place: usize, host: &mut Host, what: u64) {
 /// Actual state of the network around one node.
 struct ActualNetwork<'a> {
     node: &'a Node,
-    here: Host,
-    others: Vec<(&'a Node, Host)>,
+    own_host: Host,
+    peers: Vec<(&'a Node, Host)>,
 }
 
 impl<'a> ActualNetwork<'a> {
-    fn of(nodes: &'a [Node], hosts: &[Host], me: usize) -> Self {
-        let mut others: Vec<(&Node, Host)> = nodes.iter().zip(hosts.iter().copied()).collect();
-        let (node, here) = others.remove(me);
-        Self { node, here, others }
+    fn new(nodes: &'a [Node], hosts: &[Host], own_index: usize) -> Self {
+        let mut peers: Vec<(&Node, Host)> = nodes.iter().zip(hosts.iter().copied()).collect();
+        let (node, own_host) = peers.remove(own_index);
+        Self { node, own_host, peers }
     }
 
     /// Compares all reports of the node with the actual state. The error is the first wrong one.
     fn compare(&self, panel: &mut Panel) -> Result<(), String> {
-        if self.here.killed {
+        if self.own_host.killed {
             let link = panel.read()["link"].clone();
             return if link == "Live" { Err("its panel is live".to_owned()) } else { Ok(()) };
         }
@@ -110,82 +113,92 @@ impl<'a> ActualNetwork<'a> {
         self.compare_panel(&panel.read())
     }
 
-    fn is_audible(&self, other: Host) -> bool {
-        !other.killed && !other.unplugged && !self.here.unplugged
+    /// Returns `true` if multicast of the peer reaches this node, whatever ports are blocked.
+    fn is_audible(&self, peer: Host) -> bool {
+        !peer.killed && !peer.unplugged && !self.own_host.unplugged
     }
 
-    fn is_connected(&self, other: Host) -> bool {
-        self.is_audible(other) && [self.here.shut, other.shut] == [Ports::None; 2]
+    fn is_connected(&self, peer: Host) -> bool {
+        self.is_audible(peer) && [self.own_host.blocked, peer.blocked] == [Ports::None; 2]
     }
 
-    fn lost(&self) -> impl Iterator<Item = &'a Node> {
-        self.others.iter().filter(|(_, host)| !self.is_connected(*host)).map(|(node, _)| *node)
+    fn lost_peers(&self) -> impl Iterator<Item = &'a Node> {
+        self.peers.iter().filter(|(_, host)| !self.is_connected(*host)).map(|(node, _)| *node)
     }
 
-    /// Returns `true` if a majority answers.
+    /// Returns `true` if a linearizable read succeeds, which needs a majority.
     fn has_majority(&self) -> bool {
-        let ask = json!({ "counter": "visits", "scope": "cluster" });
-        self.node.ask("counter.get", &ask).is_ok()
+        let request = json!({ "counter": "visits", "scope": "cluster" });
+        self.node.ask("counter.get", &request).is_ok()
     }
 
     fn compare_status(&self) -> Result<(), String> {
         let status = self.node.get("status.get", &json!({}));
         let problems = status["problems"].as_array().unwrap();
-        let reports = |kind: &str| problems.iter().any(|problem| problem["kind"] == kind);
-        let down = |node: &Node| {
-            let mut down = problems.iter().filter(|problem| problem["kind"] == "node_down");
-            down.any(|problem| problem["subject"]["node"] == node.id())
+        let has_problem = |kind: &str| problems.iter().any(|problem| problem["kind"] == kind);
+        let is_reported_down = |node: &Node| {
+            let mut down_problems =
+                problems.iter().filter(|problem| problem["kind"] == "node_down");
+            down_problems.any(|problem| problem["subject"]["node"] == node.id())
         };
-        let alive = self.others.len() + 1 - self.lost().count();
+        let alive_count = self.peers.len() + 1 - self.lost_peers().count();
         // A node that is cut off states nothing about the others.
-        let connections = if reports("cut_off") {
-            alive == 1 && !reports("node_down")
+        let are_connections_correct = if has_problem("cut_off") {
+            alive_count == 1 && !has_problem("node_down")
         } else {
-            self.others.iter().all(|(node, host)| down(node) != self.is_connected(*host))
+            self.peers.iter().all(|(node, host)| is_reported_down(node) != self.is_connected(*host))
         };
-        let right = status["nodes_alive"] == alive
-            && connections
-            && reports("no_quorum") != self.has_majority();
-        if right { Ok(()) } else { Err(status.to_string()) }
+        let is_correct = status["nodes_alive"] == alive_count
+            && are_connections_correct
+            && has_problem("no_quorum") != self.has_majority();
+        if is_correct { Ok(()) } else { Err(status.to_string()) }
     }
 
     fn compare_doctor(&self) -> Result<(), String> {
-        let report = self.node.does(&["doctor"]);
+        let report = self.node.cli_ok(&["doctor"]);
         let check = |kind: &str| {
             let checks = report["checks"].as_array().unwrap();
             checks.iter().find(|check| check["kind"] == kind).unwrap().clone()
         };
-        let bad = |check: &Value| check["verdict"] == "warn" || check["verdict"] == "fail";
-        let any = |is: &dyn Fn(Host) -> bool| self.others.iter().any(|(_, host)| is(*host));
+        let is_failing = |check: &Value| check["verdict"] == "warn" || check["verdict"] == "fail";
+        let any_peer =
+            |predicate: &dyn Fn(Host) -> bool| self.peers.iter().any(|(_, host)| predicate(*host));
         // Reachable nodes probe this node's ports, and get no response if their own ports are
-        // blocked.
-        let fabric_alone = |other: Host| {
-            let shut = [self.here.shut, other.shut];
-            self.is_audible(other) && shut.contains(&Ports::Fabric) && !shut.contains(&Ports::Both)
+        // blocked. A blocked port on either side therefore shows in this node's checks.
+        let is_only_fabric_blocked = |peer: Host| {
+            let blocked = [self.own_host.blocked, peer.blocked];
+            self.is_audible(peer)
+                && blocked.contains(&Ports::Fabric)
+                && !blocked.contains(&Ports::Both)
         };
-        let heard_alone = |other: Host| {
-            self.is_audible(other) && [self.here.shut, other.shut].contains(&Ports::Both)
+        let is_only_audible = |peer: Host| {
+            self.is_audible(peer) && [self.own_host.blocked, peer.blocked].contains(&Ports::Both)
         };
         let statements = [
-            ("interface", self.here.unplugged),
-            ("members", self.lost().next().is_some()),
-            ("firewall", any(&fabric_alone)),
-            ("one_way", any(&heard_alone)),
+            ("interface", self.own_host.unplugged),
+            ("members", self.lost_peers().next().is_some()),
+            ("firewall", any_peer(&is_only_fabric_blocked)),
+            ("one_way", any_peer(&is_only_audible)),
         ];
         for (kind, expected) in statements {
-            if bad(&check(kind)) != expected {
+            if is_failing(&check(kind)) != expected {
                 return Err(check(kind).to_string());
             }
         }
         let one_way = check("one_way");
-        let names =
+        let is_named =
             |node: &Node| one_way["evidence"].to_string().contains(&format!("“{}”", node.name()));
-        if bad(&one_way) && self.others.iter().any(|(node, host)| names(node) != heard_alone(*host))
+        if is_failing(&one_way)
+            && self.peers.iter().any(|(node, host)| is_named(node) != is_only_audible(*host))
         {
             return Err(one_way.to_string());
         }
         let multicast = check("multicast");
-        if bad(&multicast) && !self.here.unplugged { Err(multicast.to_string()) } else { Ok(()) }
+        if is_failing(&multicast) && !self.own_host.unplugged {
+            Err(multicast.to_string())
+        } else {
+            Ok(())
+        }
     }
 
     /// Compares the first page of the panel and its status bar.
@@ -196,11 +209,11 @@ impl<'a> ActualNetwork<'a> {
             .iter()
             .map(|line| line.as_str().unwrap())
             .collect();
-        let reports = |words: &str| problems.iter().any(|line| line.starts_with(words));
-        let all = self.others.len() + 1;
-        let lost = self.lost().count();
-        let cut_off = reports("This computer is cut off");
-        let right = |(node, host): &(&Node, Host)| {
+        let has_problem = |words: &str| problems.iter().any(|line| line.starts_with(words));
+        let node_count = self.peers.len() + 1;
+        let lost_count = self.lost_peers().count();
+        let cut_off = has_problem("This computer is cut off");
+        let is_peer_shown_correctly = |(node, host): &(&Node, Host)| {
             let name = node.name();
             let connected = self.is_connected(*host);
             let offline = problems.iter().any(|line| {
@@ -214,23 +227,25 @@ impl<'a> ActualNetwork<'a> {
         let count = match problems.len() {
             0 => "no problems".to_owned(),
             1 => "1 problem".to_owned(),
-            more => format!("{more} problems"),
+            problem_count => format!("{problem_count} problems"),
         };
-        let headline = match all - lost {
+        let headline = match node_count - lost_count {
             _ if cut_off => "Only this computer is reachable".to_owned(),
-            1 => format!("1 of {all} computers is reachable"),
-            alive if alive == all => format!("All {all} computers are reachable"),
-            alive => format!("{alive} of {all} computers are reachable"),
+            1 => format!("1 of {node_count} computers is reachable"),
+            alive_count if alive_count == node_count => {
+                format!("All {node_count} computers are reachable")
+            }
+            alive_count => format!("{alive_count} of {node_count} computers are reachable"),
         };
         let statements = [
             panel["link"] == "Live",
-            !cut_off || lost + 1 == all,
+            !cut_off || lost_count + 1 == node_count,
             bar.starts_with("Cut off") == cut_off,
-            bar.contains(&format!("peers {}/{}", all - 1 - lost, all - 1)),
+            bar.contains(&format!("peers {}/{}", node_count - 1 - lost_count, node_count - 1)),
             bar.ends_with(&count),
             panel["headline"] == headline,
-            self.others.iter().all(right),
-            reports("No majority") != self.has_majority(),
+            self.peers.iter().all(is_peer_shown_correctly),
+            has_problem("No majority") != self.has_majority(),
         ];
         if statements == [true; 8] { Ok(()) } else { Err(format!("{statements:?}: {panel}")) }
     }

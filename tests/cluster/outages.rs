@@ -12,7 +12,7 @@ use std::{
 use covey_cluster::{Cluster, Node, eventually, rounds_or, site};
 use serde_json::json;
 
-use crate::services::{Address, ECHO, PATIENCE, get, photos, rest};
+use crate::services::{Address, ECHO_PORT, TIMEOUT, get, photos, read_to_end};
 
 /// Rounds of the full run; the standard run makes one.
 const ROUNDS: u32 = 20;
@@ -23,7 +23,8 @@ const SERVICES: [&str; 2] = ["photos", "films"];
 const CLIENTS: usize = 10;
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// Injects and ends a fault on the first node. The second node runs the clients.
+/// Injects and ends a fault. The arguments are the cluster, the index of the affected node, and the
+/// index of the node that runs the clients.
 type Outage = fn(&mut Cluster, usize, usize);
 
 const OUTAGES: [(&str, Outage); 3] = [("kill", kill), ("cut cable", cut), ("drain", drain)];
@@ -40,67 +41,76 @@ fn no_request_fails_while_a_service_moves_or_loses_its_node() {
     }
 
     for round in 0..rounds_or(ROUNDS) {
-        for (word, outage) in OUTAGES {
-            let (at, client) = places(&cluster);
-            for (word, event) in [("move", relocate as Outage), (word, outage)] {
-                let longest = while_asked(&mut cluster, client, |all| event(all, at, client));
-                let [one, two] = longest.map(|longest| longest.as_millis());
-                println!("round {round}, {word}: answers within {one} ms, of two copies {two} ms");
+        for (label, outage) in OUTAGES {
+            let (victim, client) = victim_and_client(&cluster);
+            for (label, event) in [("move", relocate as Outage), (label, outage)] {
+                let longest_waits = with_request_load(&mut cluster, client, |cluster| {
+                    event(cluster, victim, client)
+                });
+                let [single_ms, replicated_ms] = longest_waits.map(|wait| wait.as_millis());
+                println!(
+                    "round {round}, {label}: answers within {single_ms} ms, of two copies {replicated_ms} ms"
+                );
             }
         }
     }
 }
 
-/// Returns a node with a replica of `films` and without `photos`, and the node without a replica.
-fn places(cluster: &Cluster) -> (usize, usize) {
-    let asked = &cluster.nodes[0];
-    let ((photos, copies), _) = eventually("two nodes run copies", PATIENCE, || {
-        let copies = [home(asked, "films.1")?, home(asked, "films.2")?];
-        if copies[0] == copies[1] {
-            Err(copies.concat())
+/// Returns the indexes of a node with a replica of `films` and without `photos`, and of the node
+/// without a replica.
+fn victim_and_client(cluster: &Cluster) -> (usize, usize) {
+    let caller = &cluster.nodes[0];
+    let ((photos, replica_hosts), _) = eventually("two nodes run copies", TIMEOUT, || {
+        let replica_hosts =
+            [responding_node(caller, "films.1")?, responding_node(caller, "films.2")?];
+        if replica_hosts[0] == replica_hosts[1] {
+            Err(replica_hosts.concat())
         } else {
-            Ok((home(asked, "photos")?, copies))
+            Ok((responding_node(caller, "photos")?, replica_hosts))
         }
     });
-    let [photos, one, other] = [&photos, &copies[0], &copies[1]].map(|id| cluster.place_of(id));
-    let client = 3 - one - other;
+    let [photos, first_host, second_host] =
+        [&photos, &replica_hosts[0], &replica_hosts[1]].map(|id| cluster.index_of(id));
+    // The three indexes add up to 3.
+    let client = 3 - first_host - second_host;
     for service in SERVICES {
-        eventually("the node of the clients has a route", PATIENCE, || {
-            home(&cluster.nodes[client], service)
+        eventually("the node of the clients has a route", TIMEOUT, || {
+            responding_node(&cluster.nodes[client], service)
         });
     }
-    (if one == photos { other } else { one }, client)
+    (if first_host == photos { second_host } else { first_host }, client)
 }
 
-/// Sends requests from the node `client` during `event`; fails if one fails. Returns the longest
-/// time to an answer of each service.
-fn while_asked(
+/// Sends requests from the node `client` during `event`, and panics if a request fails. Returns the
+/// longest response time of each service.
+fn with_request_load(
     cluster: &mut Cluster,
     client: usize,
     event: impl FnOnce(&mut Cluster),
 ) -> [Duration; 2] {
-    let over = AtomicBool::new(false);
+    let should_stop = AtomicBool::new(false);
     let addresses = SERVICES.map(|service| Address::of(&cluster.nodes[client], service));
-    let ask = |address: &Address| {
-        let mut longest = Duration::ZERO;
-        while !over.load(Ordering::Relaxed) {
-            let begun = Instant::now();
+    let run_client = |address: &Address| {
+        let mut longest_wait = Duration::ZERO;
+        while !should_stop.load(Ordering::Relaxed) {
+            let started_at = Instant::now();
             let (status, body) = address.get().unwrap();
             assert_eq!(status, 200, "{body}");
-            longest = longest.max(begun.elapsed());
+            longest_wait = longest_wait.max(started_at.elapsed());
             thread::sleep(PAUSE);
         }
-        longest
+        longest_wait
     };
     thread::scope(|scope| {
         let clients = addresses.each_ref().map(|address| {
-            let clients = (0..CLIENTS).map(|_| scope.spawn(move || ask(address)));
+            let clients = (0..CLIENTS).map(|_| scope.spawn(move || run_client(address)));
             clients.collect::<Vec<_>>()
         });
-        // The clients end also if the event fails.
-        let ended = catch_unwind(AssertUnwindSafe(|| event(cluster)));
-        over.store(true, Ordering::Relaxed);
-        if let Err(panic) = ended {
+        // A panic of the event is caught so that the clients stop; otherwise the scope would never
+        // end.
+        let result = catch_unwind(AssertUnwindSafe(|| event(cluster)));
+        should_stop.store(true, Ordering::Relaxed);
+        if let Err(panic) = result {
             resume_unwind(panic);
         }
         clients
@@ -109,76 +119,74 @@ fn while_asked(
 }
 
 fn relocate(cluster: &mut Cluster, to: usize, client: usize) {
-    let asked = &cluster.nodes[client];
+    let caller = &cluster.nodes[client];
     let to = &cluster.nodes[to];
-    asked.does(&["agent", "move", "photos", to.name()]);
-    eventually("it has moved", PATIENCE, || {
-        let home = home(asked, "photos")?;
-        if home == to.id() { Ok(()) } else { Err(home) }
+    caller.cli_ok(&["agent", "move", "photos", to.name()]);
+    eventually("it has moved", TIMEOUT, || {
+        let responder = responding_node(caller, "photos")?;
+        if responder == to.id() { Ok(()) } else { Err(responder) }
     });
-    // The preference for the node would bring it back after each outage.
-    asked.does(&["agent", "move", "photos", "--anywhere"]);
-    echoes(cluster, to.id());
+    // Removes the preference for the node, which would bring the service back after each outage.
+    caller.cli_ok(&["agent", "move", "photos", "--anywhere"]);
+    assert_tcp_echo(cluster, to.id());
 }
 
-fn kill(cluster: &mut Cluster, at: usize, client: usize) {
-    cluster.nodes[at].kill();
-    leaves(&cluster.nodes[client], cluster.nodes[at].id());
-    cluster.nodes[at].start();
+fn kill(cluster: &mut Cluster, victim: usize, client: usize) {
+    cluster.nodes[victim].kill();
+    await_failover(&cluster.nodes[client], cluster.nodes[victim].id());
+    cluster.nodes[victim].start();
     cluster.await_all();
 }
 
-fn cut(cluster: &mut Cluster, at: usize, client: usize) {
-    cluster.nodes[at].unplug();
-    leaves(&cluster.nodes[client], cluster.nodes[at].id());
-    cluster.nodes[at].plug();
+fn cut(cluster: &mut Cluster, victim: usize, client: usize) {
+    cluster.nodes[victim].unplug();
+    await_failover(&cluster.nodes[client], cluster.nodes[victim].id());
+    cluster.nodes[victim].plug();
     cluster.await_all();
 }
 
-fn drain(cluster: &mut Cluster, at: usize, client: usize) {
-    let asked = &cluster.nodes[client];
-    let drained = &cluster.nodes[at];
-    asked.does(&["node", "drain", drained.name()]);
-    eventually("the node is drained", PATIENCE, || {
-        let row = asked.member(drained.id());
+fn drain(cluster: &mut Cluster, victim: usize, client: usize) {
+    let caller = &cluster.nodes[client];
+    let drained_node = &cluster.nodes[victim];
+    caller.cli_ok(&["node", "drain", drained_node.name()]);
+    eventually("the node is drained", TIMEOUT, || {
+        let row = caller.member(drained_node.id());
         if row["scheduling"]["drain"]["remaining"] == 0 { Ok(()) } else { Err(row.to_string()) }
     });
-    leaves(asked, drained.id());
-    asked.does(&["node", "uncordon", drained.name()]);
+    await_failover(caller, drained_node.id());
+    caller.cli_ok(&["node", "uncordon", drained_node.name()]);
 }
 
-/// Waits until `photos` answers from another node than `from`.
-fn leaves(asked: &Node, from: &str) {
-    eventually("it answers from another node", PATIENCE, || {
-        let home = home(asked, "photos")?;
-        if home == from { Err(home) } else { Ok(()) }
+/// Waits until `photos` answers from another node than `old_host`.
+fn await_failover(caller: &Node, old_host: &str) {
+    eventually("it answers from another node", TIMEOUT, || {
+        let responder = responding_node(caller, "photos")?;
+        if responder == old_host { Err(responder) } else { Ok(()) }
     });
 }
 
 /// Returns the id of the node from which a service answers.
-fn home(asked: &Node, service: &str) -> Result<String, String> {
-    match get(asked, service) {
-        Ok((200, home)) => Ok(home),
-        answer => Err(format!("{service}: {answer:?}")),
+fn responding_node(caller: &Node, service: &str) -> Result<String, String> {
+    match get(caller, service) {
+        Ok((200, node_id)) => Ok(node_id),
+        response => Err(format!("{service}: {response:?}")),
     }
 }
 
-/// Checks that `photos` on `home` answers at the same TCP port of every node, also after the client
+/// Checks that `photos` on `host_id` answers at the same TCP port of every node, also after the client
 /// has closed its half of the connection.
-fn echoes(cluster: &Cluster, home: &str) {
+fn assert_tcp_echo(cluster: &Cluster, host_id: &str) {
     let ask = || {
-        let mut stream = TcpStream::connect((Ipv4Addr::LOCALHOST, ECHO))?;
-        stream.set_read_timeout(Some(PATIENCE))?;
+        let mut stream = TcpStream::connect((Ipv4Addr::LOCALHOST, ECHO_PORT))?;
+        stream.set_read_timeout(Some(TIMEOUT))?;
         stream.write_all(b"ping")?;
         stream.shutdown(Shutdown::Write)?;
-        rest(&mut stream)
+        read_to_end(&mut stream)
     };
     for node in &cluster.nodes {
-        eventually("its TCP port answers", PATIENCE, || {
-            match node.lan().inside(node.host(), ask) {
-                Ok(answer) if answer == format!("{home} ping") => Ok(()),
-                answer => Err(format!("{answer:?}")),
-            }
+        eventually("its TCP port answers", TIMEOUT, || match node.lan().inside(node.host(), ask) {
+            Ok(response) if response == format!("{host_id} ping") => Ok(()),
+            response => Err(format!("{response:?}")),
         });
     }
 }

@@ -14,7 +14,8 @@ pub(crate) struct TcpServer<'a> {
     pub(crate) client: (&'a str, &'a str),
 }
 
-/// Sends each line back. PostgreSQL, which takes a minute to install, has its test in `servers`.
+/// Echo server, which stands in for a database. PostgreSQL takes a minute to install, and is tested
+/// in `servers`.
 const ECHO: &str = r#"python3 -c '
 from socketserver import *;
 TCPServer.allow_reuse_address = True;
@@ -73,15 +74,15 @@ pub(crate) fn open_everywhere(server: &TcpServer<'_>) {
             "shows": Podman::PAGE,
         },
     ]);
-    for (place, node) in cluster.nodes.iter().enumerate() {
+    for (index, node) in cluster.nodes.iter().enumerate() {
         let mut browser = Command::new("node");
         browser.arg(scripts.join("support/services.mjs")).arg(node.panel());
-        browser.arg(services.to_string()).args((place == 0).then_some("start"));
-        let ended = cluster.lan.inside(node.host(), || browser.status()).unwrap();
-        assert!(ended.success(), "the browser of {} fails", node.name());
+        browser.arg(services.to_string()).args((index == 0).then_some("start"));
+        let status = cluster.lan.inside(node.host(), || browser.status()).unwrap();
+        assert!(status.success(), "the browser of {} fails", node.name());
 
-        let (client, answer) = server.client;
+        let (client, expected_output) = server.client;
         let (_, output) = node.shell(Path::new("/"), client);
-        assert_eq!(output.trim(), answer, "on {}", node.name());
+        assert_eq!(output.trim(), expected_output, "on {}", node.name());
     }
 }

@@ -5,58 +5,62 @@ use std::time::Duration;
 use covey_cluster::{Cluster, Node, eventually, processes_of, test_program};
 use serde_json::{Value, json};
 
-const PATIENCE: Duration = Duration::from_secs(40);
+const TIMEOUT: Duration = Duration::from_secs(40);
 
 #[test]
 fn name_claimed_on_both_sides_has_one_holder_after_healing() {
     let Some(cluster) = Cluster::new(3, 0) else { return };
     let [left, middle, right] = cluster.nodes.as_slice() else { panic!("three nodes") };
-    let mut eager = test_program("pupil", &[]);
-    eager["class"] = json!("any_partition");
-    cluster.run(&eager, None);
+    let mut spec = test_program("pupil", &[]);
+    spec["class"] = json!("any_partition");
+    cluster.run(&spec, None);
 
     cluster.lan.split(&[&[1], &[2, 3]]);
-    eventually("each side holds the other to be down", PATIENCE, || {
-        down(left, right).and(down(left, middle)).and(down(middle, left)).and(down(right, left))
+    eventually("each side holds the other to be down", TIMEOUT, || {
+        check_down(left, right)
+            .and(check_down(left, middle))
+            .and(check_down(middle, left))
+            .and(check_down(right, left))
     });
     for node in [left, right] {
         let outcome = node.get("name.register", &json!({ "names": [{ "name": "printer" }] }));
         assert_eq!(outcome["outcomes"], json!([null]), "{}", node.name());
     }
-    eventually("the agent runs on both sides", PATIENCE, || {
+    eventually("the agent runs on both sides", TIMEOUT, || {
         match processes_of("pupil", &cluster.nodes).as_slice() {
             [_, _] => Ok(()),
             other => Err(format!("{other:?}")),
         }
     });
-    let answers = [left, middle, right].map(|node| {
-        node.call("pupil", "where", PATIENCE).unwrap()["node"].as_str().unwrap().to_owned()
+    let responders = [left, middle, right].map(|node| {
+        node.call("pupil", "where", TIMEOUT).unwrap()["node"].as_str().unwrap().to_owned()
     });
-    assert_eq!(answers[0], left.id(), "the left side answers itself");
-    assert_eq!(answers[1], answers[2], "the right side agrees");
+    assert_eq!(responders[0], left.id(), "the left side answers itself");
+    assert_eq!(responders[1], responders[2], "the right side agrees");
     cluster.lan.heal();
 
     cluster.await_all();
-    let (holder, _) = eventually("all name one holder", PATIENCE, || {
+    let (holder, _) = eventually("all name one holder", TIMEOUT, || {
         let holders: Vec<_> = cluster.nodes.iter().map(|node| holder(node, "printer")).collect();
-        let one = !holders[0].is_null() && holders.iter().all(|holder| *holder == holders[0]);
-        if one { Ok(holders[0].clone()) } else { Err(json!(holders).to_string()) }
+        let has_one_holder =
+            !holders[0].is_null() && holders.iter().all(|holder| *holder == holders[0]);
+        if has_one_holder { Ok(holders[0].clone()) } else { Err(json!(holders).to_string()) }
     });
     assert!(holder == left.id() || holder == right.id(), "{holder}");
-    let (survivor, _) = eventually("one copy is left", PATIENCE, || {
+    let (survivor, _) = eventually("one copy is left", TIMEOUT, || {
         match processes_of("pupil", &cluster.nodes).as_slice() {
-            [one] => Ok(one.clone()),
-            several => Err(format!("{several:?}")),
+            [process] => Ok(process.clone()),
+            processes => Err(format!("{processes:?}")),
         }
     });
     for node in &cluster.nodes {
         let what = format!("{} hears the winner", node.name());
-        eventually(&what, PATIENCE, || {
-            let answer = node.call("pupil", "where", Duration::from_secs(1));
-            let answer = answer.map_err(|error| error.text)?;
-            let of = (&answer["node"], &answer["value"]["pid"]);
+        eventually(&what, TIMEOUT, || {
+            let response = node.call("pupil", "where", Duration::from_secs(1));
+            let response = response.map_err(|error| error.text)?;
+            let responder = (&response["node"], &response["value"]["pid"]);
             let winner = (&json!(survivor.node), &json!(survivor.pid));
-            if of == winner { Ok(()) } else { Err(answer.to_string()) }
+            if responder == winner { Ok(()) } else { Err(response.to_string()) }
         });
         assert_eq!(node.agent("pupil")["node"], survivor.node.as_str());
     }
@@ -68,8 +72,8 @@ fn name_claimed_first_stays_with_its_holder() {
     let [left, middle, right] = cluster.nodes.as_slice() else { panic!("three nodes") };
 
     cluster.lan.split(&[&[1], &[2], &[3]]);
-    eventually("all are alone", PATIENCE, || {
-        down(left, right).and(down(middle, left)).and(down(right, middle))
+    eventually("all are alone", TIMEOUT, || {
+        check_down(left, right).and(check_down(middle, left)).and(check_down(right, middle))
     });
     for node in [right, left, middle] {
         drop(node.get("name.register", &json!({ "names": [{ "name": "first" }] })));
@@ -78,15 +82,15 @@ fn name_claimed_first_stays_with_its_holder() {
 
     cluster.await_all();
     for node in &cluster.nodes {
-        eventually("the first one holds it", PATIENCE, || {
+        eventually("the first one holds it", TIMEOUT, || {
             let holder = holder(node, "first");
             if holder == right.id() { Ok(()) } else { Err(holder.to_string()) }
         });
     }
 }
 
-fn down(node: &Node, other: &Node) -> Result<(), String> {
-    let row = node.member(other.id());
+fn check_down(node: &Node, peer: &Node) -> Result<(), String> {
+    let row = node.member(peer.id());
     if row["state"] == "down" { Ok(()) } else { Err(format!("{}: {row}", node.name())) }
 }
 

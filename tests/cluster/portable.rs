@@ -1,4 +1,5 @@
-//! A laptop in a café, computers that leave, and announcements of logind, which `python3-dbusmock` imitates.
+//! A laptop in a foreign network, computers that leave the cluster, and sleep and shutdown signals
+//! of logind, which `python3-dbusmock` imitates.
 
 use std::{
     io::{self, BufRead as _, BufReader, Read as _, Write as _},
@@ -13,43 +14,46 @@ use serde_json::{Value, json};
 
 use crate::services::resolve;
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const DESKTOP: u8 = 1;
 const LAPTOP: u8 = 2;
 const STRANGER: u8 = 3;
 const HOME_ROUTER: u8 = 4;
 const CAFE_ROUTER: u8 = 5;
 
-/// The café has the subnet of the home, and its router the same address. The laptop sleeps without an
-/// announcement, and the stranger connects before its node runs again.
+/// The café has the same subnet and the same router address as the home. The laptop sleeps without
+/// a signal from logind, and the stranger connects before the laptop's node runs again.
 #[test]
 fn laptop_that_wakes_in_a_cafe_serves_no_stranger() {
     let Some(lan) = Lan::new(CAFE_ROUTER) else { return };
     lan.split(&[&[CAFE_ROUTER]]);
     lan.readdress(CAFE_ROUTER, Lan::address(HOME_ROUTER));
     for host in [DESKTOP, LAPTOP] {
-        lan.arrange(host, &format!("route add default via {}\n", Lan::address(HOME_ROUTER)));
+        lan.configure_interfaces(
+            host,
+            &format!("route add default via {}\n", Lan::address(HOME_ROUTER)),
+        );
     }
-    let [desktop, laptop] = household(&lan, |_| {});
-    let mut album = shared("album");
+    let [desktop, laptop] = start_paired_nodes(&lan, |_| {});
+    let mut album = lan_service("album");
     album["data"] = json!({});
     start(&desktop, &album, &laptop);
     start(&desktop, &site("bot"), &laptop);
     start(&desktop, &site("mail"), &desktop);
     let address = Lan::address(LAPTOP);
-    until("a guest at home opens the album", || opens(&lan, address));
+    until("a guest at home opens the album", || is_album_open(&lan, address));
     until("the laptop knows the mail", || laptop.agent("mail")["phase"] == "running");
 
     laptop.freeze();
     lan.unplug(LAPTOP);
     lan.split(&[&[LAPTOP, STRANGER, CAFE_ROUTER]]);
     lan.plug(LAPTOP);
-    let (early, _) = eventually("the kernel accepts the stranger", PATIENCE, || {
+    let (early_connection, _) = eventually("the kernel accepts the stranger", TIMEOUT, || {
         request(&lan, address).map_err(|error| error.to_string())
     });
     laptop.thaw();
 
-    assert_eq!(answer(early), "");
+    assert_eq!(read_response(early_connection), "");
     until("the laptop is away", || status(&laptop)["away"] == true);
     assert_eq!(request(&lan, address).unwrap_err().kind(), io::ErrorKind::ConnectionRefused);
     assert!(lan.inside(STRANGER, || resolve("album")).is_err());
@@ -58,8 +62,8 @@ fn laptop_that_wakes_in_a_cafe_serves_no_stranger() {
             && laptop.member(desktop.id())["state"] != "alive"
     });
     assert_eq!(laptop.agent("album")["phase"], "running");
-    let unconfirmed = laptop.cli(&["stop", "mail"]);
-    assert_eq!(unconfirmed.code, Some(1), "{unconfirmed:?}");
+    let unconfirmed_stop = laptop.cli(&["stop", "mail"]);
+    assert_eq!(unconfirmed_stop.code, Some(1), "{unconfirmed_stop:?}");
     assert_eq!(laptop.agent("mail")["should_run"], true);
     assert!(laptop.shell(&laptop.data(), "echo y | covey restart mail").0);
 
@@ -67,7 +71,7 @@ fn laptop_that_wakes_in_a_cafe_serves_no_stranger() {
     lan.heal();
     lan.unplug(CAFE_ROUTER);
     lan.plug(LAPTOP);
-    until("the album is open at home again", || opens(&lan, address));
+    until("the album is open at home again", || is_album_open(&lan, address));
     assert_eq!(status(&laptop)["away"], Value::Null);
 }
 
@@ -77,35 +81,36 @@ fn fixed_computer_serves_another_network_once_a_person_names_it() {
     let Some(lan) = Lan::new(STRANGER) else { return };
     let mut desktop = Node::new(&lan, DESKTOP, "desktop", "");
     desktop.start();
-    start(&desktop, &shared("album"), &desktop);
-    until("a guest at home opens the album", || opens(&lan, Lan::address(DESKTOP)));
+    start(&desktop, &lan_service("album"), &desktop);
+    until("a guest at home opens the album", || is_album_open(&lan, Lan::address(DESKTOP)));
 
-    let [moved, neighbour] = [DESKTOP, STRANGER].map(|host| Ipv4Addr::new(10, 78, 0, host));
+    let [new_address, neighbour] = [DESKTOP, STRANGER].map(|host| Ipv4Addr::new(10, 78, 0, host));
     lan.readdress(STRANGER, neighbour);
-    lan.readdress(DESKTOP, moved);
+    lan.readdress(DESKTOP, new_address);
 
-    assert!(!opens(&lan, moved));
+    assert!(!is_album_open(&lan, new_address));
     until("a problem says so", || status(&desktop).to_string().contains("unknown_network"));
-    desktop.does(&["node", "home"]);
+    desktop.cli_ok(&["node", "home"]);
     desktop.kill();
     desktop.start();
-    until("the new home is kept", || opens(&lan, moved));
-    desktop.does(&["node", "home", "--forget"]);
-    assert!(!opens(&lan, moved));
+    until("the new home is kept", || is_album_open(&lan, new_address));
+    desktop.cli_ok(&["node", "home", "--forget"]);
+    assert!(!is_album_open(&lan, new_address));
 }
 
 #[test]
 fn logind_waits_for_the_hand_over_and_for_jobs() {
     let Some(lan) = Lan::new(LAPTOP) else { return };
     let mut logind = None;
-    let [desktop, mut laptop] = household(&lan, |laptop| logind = Some(Logind::start(laptop)));
+    let [desktop, mut laptop] =
+        start_paired_nodes(&lan, |laptop| logind = Some(Logind::start(laptop)));
     let logind = logind.unwrap();
     start(&desktop, &site("bot"), &laptop);
     until("the node holds its locks", || logind.has_lock("sleep") && logind.has_lock("shutdown"));
 
-    let job = laptop.does(&["run", "--detach", "--on", "laptop", "--", "sleep", "600"]);
+    let job = laptop.cli_ok(&["run", "--detach", "--on", "laptop", "--", "sleep", "600"]);
     until("the job blocks idle sleep", || logind.has_lock("idle"));
-    laptop.does(&["job", "cancel", &job["job"].to_string()]);
+    laptop.cli_ok(&["job", "cancel", &job["job"].to_string()]);
     until("the block ends with the job", || !logind.has_lock("idle"));
 
     logind.announce("PrepareForSleep", "true");
@@ -120,7 +125,7 @@ fn logind_waits_for_the_hand_over_and_for_jobs() {
     start(&desktop, &site("late"), &laptop);
 
     logind.announce("PrepareForShutdown", "true");
-    assert_eq!(laptop.ended(PATIENCE), Some(0));
+    assert_eq!(laptop.await_exit(TIMEOUT), Some(0));
     until("the desktop has taken over", || {
         desktop.member(laptop.id())["state"] == "left"
             && desktop.agent("late")["node"] == desktop.id()
@@ -131,29 +136,33 @@ fn logind_waits_for_the_hand_over_and_for_jobs() {
 #[test]
 fn computers_hand_their_data_over_before_they_leave_or_are_removed() {
     let Some(cluster) = Cluster::of_admins(3) else { return };
-    let [first, leaving, removed] = &*cluster.nodes else { panic!("three nodes") };
+    let [first, leaving_node, removed_node] = &*cluster.nodes else { panic!("three nodes") };
     let script = r#"echo "$COVEY_NODE" >>"$COVEY_DATA/log"; cat "$COVEY_DATA/log"
         trap 'echo "stop-$COVEY_NODE" >>"$COVEY_DATA/log"; exit' TERM; sleep 600 & wait"#;
-    let options = ["start", "diary", "--keep-data", "--copy-every", "1h", "--on", leaving.name()];
-    first.does(&[&options[..], &["--", "sh", "-c", script]].concat());
-    let has_found = |node: &Node| {
+    let options =
+        ["start", "diary", "--keep-data", "--copy-every", "1h", "--on", leaving_node.name()];
+    first.cli_ok(&[&options[..], &["--", "sh", "-c", script]].concat());
+    let has_last_write_of = |node: &Node| {
         let logs = first.get("agent.logs", &json!({ "name": "diary" }));
         logs.to_string().contains(&format!("stop-{}", node.id()))
     };
-    first.does(&["node", "cordon", first.name()]);
-    until("the cordon is known", || leaving.member(first.id())["scheduling"]["cordoned"] == true);
+    first.cli_ok(&["node", "cordon", first.name()]);
+    until("the cordon is known", || {
+        leaving_node.member(first.id())["scheduling"]["cordoned"] == true
+    });
 
-    leaving.does(&["node", "leave"]);
-    until("the next instance has the last write", || has_found(leaving));
-    first.does(&["node", "uncordon", first.name()]);
+    leaving_node.cli_ok(&["node", "leave"]);
+    until("the next instance has the last write", || has_last_write_of(leaving_node));
+    first.cli_ok(&["node", "uncordon", first.name()]);
     until("it runs", || first.agent("diary")["phase"] == "running");
-    first.does(&["node", "revoke", removed.name()]);
+    first.cli_ok(&["node", "revoke", removed_node.name()]);
 
     assert_eq!(first.agent("diary")["node"], first.id());
-    until("the third instance has the last write", || has_found(removed));
+    until("the third instance has the last write", || has_last_write_of(removed_node));
 }
 
-/// Private system bus of a node, with a logind that grants half a minute.
+/// Private system bus of a node, with a mock logind that lets inhibitor locks delay sleep for half
+/// a minute.
 struct Logind {
     address: String,
     processes: Vec<Child>,
@@ -165,8 +174,9 @@ impl Logind {
         let mut bus = Command::new("dbus-daemon");
         bus.args(["--session", "--nofork", "--print-address", "--address", &logind.address]);
         logind.processes.push(bus.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap());
-        let listens = logind.processes[0].stdout.as_mut().unwrap();
-        BufReader::new(listens).read_line(&mut String::new()).unwrap();
+        // The bus prints its address once it listens.
+        let bus_output = logind.processes[0].stdout.as_mut().unwrap();
+        BufReader::new(bus_output).read_line(&mut String::new()).unwrap();
         let mut mock = Command::new("/usr/bin/python3");
         mock.args(["-m", "dbusmock", "--system", "--template", "logind"]);
         mock.env("DBUS_SYSTEM_BUS_ADDRESS", &logind.address).stdout(Stdio::null());
@@ -184,8 +194,8 @@ impl Logind {
         locks.contains(&format!("('{what}', 'Covey'"))
     }
 
-    fn announce(&self, signal: &str, begins: &str) {
-        let arguments = [Self::MANAGER, signal, "b", &format!("[<{begins}>]")];
+    fn announce(&self, signal: &str, is_starting: &str) {
+        let arguments = [Self::MANAGER, signal, "b", &format!("[<{is_starting}>]")];
         self.call(Self::MOCK, "EmitSignal", &arguments).unwrap();
     }
 
@@ -209,8 +219,9 @@ impl Drop for Logind {
     }
 }
 
-/// Returns a desktop and a laptop that are paired; `prepare` gets the laptop before its start.
-fn household(lan: &Arc<Lan>, prepare: impl FnOnce(&Node)) -> [Node; 2] {
+/// Starts a desktop and a laptop, and pairs them. `prepare` is called with the laptop before its
+/// start.
+fn start_paired_nodes(lan: &Arc<Lan>, prepare: impl FnOnce(&Node)) -> [Node; 2] {
     let mut nodes = [
         Node::new(lan, DESKTOP, "desktop", ""),
         Node::new(lan, LAPTOP, "laptop", "portable = true"),
@@ -222,19 +233,20 @@ fn household(lan: &Arc<Lan>, prepare: impl FnOnce(&Node)) -> [Node; 2] {
     nodes
 }
 
-/// Starts an agent of the user of `owner`, and waits until it runs on the node `on`.
-fn start(owner: &Node, spec: &Value, on: &Node) {
-    eventually("the node accepts the agent", PATIENCE, || {
-        let start = json!({ "spec": spec, "pin": on.id() });
+/// Starts an agent through the node `owner`, and waits until the agent runs on `host_node`.
+fn start(owner: &Node, spec: &Value, host_node: &Node) {
+    eventually("the node accepts the agent", TIMEOUT, || {
+        let start = json!({ "spec": spec, "pin": host_node.id() });
         owner.ask("agent.start", &start).map_err(|error| error.text)
     });
     until("the agent runs", || {
         let agent = owner.agent(spec["name"].as_str().unwrap());
-        agent["phase"] == "running" && agent["node"] == on.id()
+        agent["phase"] == "running" && agent["node"] == host_node.id()
     });
 }
 
-fn shared(name: &str) -> Value {
+/// Returns the specification of a web service that is open to the LAN.
+fn lan_service(name: &str) -> Value {
     let mut spec = site(name);
     spec["ports"] = json!([{ "reach": "lan" }]);
     spec
@@ -244,27 +256,28 @@ fn status(node: &Node) -> Value {
     node.get("status.get", &json!({}))
 }
 
-fn until(what: &str, mut holds: impl FnMut() -> bool) {
-    eventually(what, PATIENCE, || holds().then_some(()).ok_or_else(String::new));
+fn until(what: &str, mut condition: impl FnMut() -> bool) {
+    eventually(what, TIMEOUT, || condition().then_some(()).ok_or_else(String::new));
 }
 
 /// Sends the stranger's request for the album.
 fn request(lan: &Lan, to: Ipv4Addr) -> io::Result<TcpStream> {
     lan.inside(STRANGER, || {
         let mut stream = TcpStream::connect((to, 4_703))?;
-        stream.set_read_timeout(Some(PATIENCE))?;
+        stream.set_read_timeout(Some(TIMEOUT))?;
         stream.write_all(b"GET / HTTP/1.1\r\nHost: album.local\r\nConnection: close\r\n\r\n")?;
         Ok(stream)
     })
 }
 
-fn answer(mut stream: TcpStream) -> String {
-    let mut answer = String::new();
+fn read_response(mut stream: TcpStream) -> String {
+    let mut response = String::new();
     // A refused connection ends with a reset.
-    drop(stream.read_to_string(&mut answer));
-    answer
+    drop(stream.read_to_string(&mut response));
+    response
 }
 
-fn opens(lan: &Lan, to: Ipv4Addr) -> bool {
-    request(lan, to).is_ok_and(|stream| answer(stream).starts_with("HTTP/1.1 200 "))
+/// Returns `true` if the stranger can open the album at the address `to`.
+fn is_album_open(lan: &Lan, to: Ipv4Addr) -> bool {
+    request(lan, to).is_ok_and(|stream| read_response(stream).starts_with("HTTP/1.1 200 "))
 }

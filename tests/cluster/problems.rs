@@ -1,11 +1,12 @@
-//! Failures in the background are problems, and commands that would lose data are refused.
+//! Failures in the background are reported as problems, and commands that would lose data are
+//! refused.
 
 use std::{fs, time::Duration};
 
 use covey_cluster::{Cluster, Node, eventually};
 use serde_json::Value;
 
-const PATIENCE: Duration = Duration::from_secs(90);
+const TIMEOUT: Duration = Duration::from_secs(90);
 /// Program that has a file larger than the quota while the file `$0` exists.
 const WRITER: &str = r#"cd "$COVEY_DATA"; echo note >note
     while sleep 0.2; do
@@ -17,42 +18,47 @@ const WRITER: &str = r#"cd "$COVEY_DATA"; echo note >note
 #[test]
 fn failing_snapshots_are_a_problem_and_keep_the_agent_with_its_data() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
-    let [home, other] = [&cluster.nodes[0], &cluster.nodes[1]];
+    let [host_node, other_node] = [&cluster.nodes[0], &cluster.nodes[1]];
     let scratch = tempfile::tempdir().unwrap();
     let flag = scratch.path().join("flag");
-    home.does(&["setting", "set", "content.quota=16"]);
-    let start = ["start", "notes", "--keep-data", "--on", home.name(), "--", "sh", "-c", WRITER];
-    home.does(&[&start[..], &[flag.to_str().unwrap()]].concat());
+    host_node.cli_ok(&["setting", "set", "content.quota=16"]);
+    let start =
+        ["start", "notes", "--keep-data", "--on", host_node.name(), "--", "sh", "-c", WRITER];
+    host_node.cli_ok(&[&start[..], &[flag.to_str().unwrap()]].concat());
 
     fs::write(&flag, "").unwrap();
 
-    for node in [home, other] {
-        eventually("snapshots fail", PATIENCE, || problem(node, "snapshot_failing"));
+    for node in [host_node, other_node] {
+        eventually("snapshots fail", TIMEOUT, || problem(node, "snapshot_failing"));
     }
-    assert_eq!(other.cli(&["status"]).code, Some(5));
+    assert_eq!(other_node.cli(&["status"]).code, Some(5));
     for (node, line) in [
-        (other, &["agent", "move", "notes", other.name()][..]),
-        (other, &["agent", "rm", "notes"]),
-        (other, &["node", "drain", home.name()]),
-        (home, &["node", "stop"]),
+        (other_node, &["agent", "move", "notes", other_node.name()][..]),
+        (other_node, &["agent", "rm", "notes"]),
+        (other_node, &["node", "drain", host_node.name()]),
+        (host_node, &["node", "stop"]),
     ] {
-        let refused = node.cli(line);
-        let found = (refused.code, refused.json["error"]["code"].as_str());
-        assert_eq!(found, (Some(1), Some("data_at_risk")), "{line:?}: {refused:?}");
+        let output = node.cli(line);
+        let outcome = (output.code, output.json["error"]["code"].as_str());
+        assert_eq!(outcome, (Some(1), Some("data_at_risk")), "{line:?}: {output:?}");
     }
-    let preview = other.does(&["node", "what-if", home.name()]);
+    let preview = other_node.cli_ok(&["node", "what-if", host_node.name()]);
     assert!(preview[0]["waiting"].to_string().contains("Data at risk"), "{preview}");
-    let forced = other.cli(&["agent", "move", "notes", other.name(), "--force"]);
-    assert!(forced.code == Some(1) && forced.stderr.contains("did not move"), "{forced:?}");
+    let forced_move = other_node.cli(&["agent", "move", "notes", other_node.name(), "--force"]);
+    assert!(
+        forced_move.code == Some(1) && forced_move.stderr.contains("did not move"),
+        "{forced_move:?}"
+    );
 
     fs::remove_file(&flag).unwrap();
-    home.does(&["agent", "move", "notes", "--anywhere"]);
-    eventually("the problem ends with its cause", PATIENCE, || {
-        problem(other, "snapshot_failing").map_or(Ok(()), |open| Err(open.to_string()))
+    host_node.cli_ok(&["agent", "move", "notes", "--anywhere"]);
+    eventually("the problem ends with its cause", TIMEOUT, || {
+        problem(other_node, "snapshot_failing")
+            .map_or(Ok(()), |open_problem| Err(open_problem.to_string()))
     });
-    other.does(&["node", "drain", home.name()]);
-    let agent = other.agent("notes");
-    assert!(agent["node"] == other.id() && agent["phase"] == "running", "{agent}");
+    other_node.cli_ok(&["node", "drain", host_node.name()]);
+    let agent = other_node.agent("notes");
+    assert!(agent["node"] == other_node.id() && agent["phase"] == "running", "{agent}");
 }
 
 #[test]
@@ -62,23 +68,24 @@ fn failed_schedule_is_a_problem_until_its_remedy_succeeds() {
     let scratch = tempfile::tempdir().unwrap();
     let share = scratch.path().join("share");
     let command = ["--", "test", "-e", share.to_str().unwrap()];
-    node.does(&[&["schedule", "add", "backup", "0 0 29 2 *"][..], &command].concat());
+    node.cli_ok(&[&["schedule", "add", "backup", "0 0 29 2 *"][..], &command].concat());
 
-    node.does(&["schedule", "run", "backup"]);
+    node.cli_ok(&["schedule", "run", "backup"]);
 
-    let (failed, _) = eventually("it fails", PATIENCE, || problem(node, "schedule_failed"));
+    let (failure, _) = eventually("it fails", TIMEOUT, || problem(node, "schedule_failed"));
     assert_eq!(node.cli(&["status"]).code, Some(5));
     fs::write(&share, "").unwrap();
-    let remedy = failed["remedies"][1]["line"].as_str().unwrap();
-    node.does(&remedy.split(' ').skip(1).collect::<Vec<_>>());
-    eventually("the problem ends", PATIENCE, || {
-        problem(node, "schedule_failed").map_or(Ok(()), |open| Err(open.to_string()))
+    let remedy = failure["remedies"][1]["line"].as_str().unwrap();
+    node.cli_ok(&remedy.split(' ').skip(1).collect::<Vec<_>>());
+    eventually("the problem ends", TIMEOUT, || {
+        problem(node, "schedule_failed")
+            .map_or(Ok(()), |open_problem| Err(open_problem.to_string()))
     });
 }
 
 /// Returns the open problem of a kind.
 fn problem(node: &Node, kind: &str) -> Result<Value, String> {
     let problems = node.get("status.get", &serde_json::json!({}))["problems"].take();
-    let found = problems.as_array().unwrap().iter().find(|problem| problem["kind"] == kind);
-    found.cloned().ok_or_else(|| problems.to_string())
+    let open_problem = problems.as_array().unwrap().iter().find(|problem| problem["kind"] == kind);
+    open_problem.cloned().ok_or_else(|| problems.to_string())
 }

@@ -5,67 +5,67 @@ use std::time::Duration;
 use covey_cluster::{Cluster, Node, builtin, eventually, processes_of, test_program};
 use serde_json::{Value, json};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 #[test]
 fn cluster_that_lost_all_power_comes_back_as_it_was() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
     cluster.run(&test_program("pupil", &[]), None);
     drop(cluster.nodes[1].get("agent.start", &json!({ "spec": builtin("parked", "echo") })));
-    eventually("the other runs", PATIENCE, || phase(&cluster.nodes[2], "parked", "running"));
+    eventually("the other runs", TIMEOUT, || check_phase(&cluster.nodes[2], "parked", "running"));
     drop(cluster.nodes[2].get("agent.stop", &json!({ "name": "parked" })));
-    eventually("the other is stopped everywhere", PATIENCE, || {
-        cluster.nodes.iter().try_for_each(|node| wanted(node, "parked", false))
+    eventually("the other is stopped everywhere", TIMEOUT, || {
+        cluster.nodes.iter().try_for_each(|node| check_should_run(node, "parked", false))
     });
     let ids: Vec<_> = cluster.nodes.iter().map(|node| node.id().to_owned()).collect();
     let epoch = processes_of("pupil", &cluster.nodes)[0].epoch;
 
     cluster.nodes.iter_mut().for_each(Node::kill);
-    eventually("nothing runs", PATIENCE, || {
+    eventually("nothing runs", TIMEOUT, || {
         match processes_of("pupil", &cluster.nodes).as_slice() {
             [] => Ok(()),
-            left => Err(format!("{left:?}")),
+            remaining => Err(format!("{remaining:?}")),
         }
     });
     cluster.nodes.iter_mut().for_each(Node::launch);
     cluster.nodes.iter_mut().for_each(Node::await_endpoint);
 
-    let again: Vec<_> = cluster.nodes.iter().map(|node| node.id().to_owned()).collect();
-    assert_eq!(again, ids);
+    let ids_after_restart: Vec<_> = cluster.nodes.iter().map(|node| node.id().to_owned()).collect();
+    assert_eq!(ids_after_restart, ids);
     cluster.await_all();
     for node in &cluster.nodes {
-        eventually("the agent answers again", PATIENCE, || {
+        eventually("the agent answers again", TIMEOUT, || {
             node.call("pupil", "where", Duration::from_secs(1)).map_err(|error| error.text)
         });
-        wanted(node, "parked", false).unwrap();
+        check_should_run(node, "parked", false).unwrap();
         assert_eq!(node.get("status.get", &json!({}))["nodes_known"], 3);
         let events = node.get("event.query", &json!({ "limit": 1000 }));
         for (kind, count) in [("member_admitted", 2), ("agent_start_requested", 2)] {
-            let found = count_of(&events, kind);
-            assert!(found >= count, "{} has {found} {kind}: {events}", node.name());
+            let event_count = count_events(&events, kind);
+            assert!(event_count >= count, "{} has {event_count} {kind}: {events}", node.name());
         }
     }
     // Nodes that start at the same moment may each start the agent before they discover each other.
-    let (left, _) = eventually("one copy is left", PATIENCE, || {
+    let (survivor, _) = eventually("one copy is left", TIMEOUT, || {
         match processes_of("pupil", &cluster.nodes).as_slice() {
-            [one] => Ok(one.clone()),
-            other => Err(format!("{other:?}")),
+            [process] => Ok(process.clone()),
+            processes => Err(format!("{processes:?}")),
         }
     });
-    assert!(left.epoch > epoch, "{left:?} is no later life than {epoch}");
+    assert!(survivor.epoch > epoch, "{survivor:?} is no later life than {epoch}");
 }
 
-fn phase(node: &Node, agent: &str, phase: &str) -> Result<(), String> {
+fn check_phase(node: &Node, agent: &str, phase: &str) -> Result<(), String> {
     let row = node.agent(agent);
     if row["phase"] == phase { Ok(()) } else { Err(row.to_string()) }
 }
 
-fn wanted(node: &Node, agent: &str, wanted: bool) -> Result<(), String> {
+fn check_should_run(node: &Node, agent: &str, should_run: bool) -> Result<(), String> {
     let row = node.agent(agent);
-    if row["should_run"] == wanted { Ok(()) } else { Err(format!("{}: {row}", node.name())) }
+    if row["should_run"] == should_run { Ok(()) } else { Err(format!("{}: {row}", node.name())) }
 }
 
-fn count_of(page: &Value, kind: &str) -> usize {
+fn count_events(page: &Value, kind: &str) -> usize {
     let events = page["events"].as_array().unwrap();
     events.iter().filter(|event| event["fact"]["kind"] == kind).count()
 }

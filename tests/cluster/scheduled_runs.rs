@@ -7,8 +7,8 @@ use serde_json::json;
 
 use crate::consensus::await_full_voter_set;
 
-/// The lease of a run, doubled for a busy machine.
-const PATIENCE: Duration = Duration::from_mins(4);
+/// Timeout of each wait: the duration of a run's lease, doubled for a busy machine.
+const TIMEOUT: Duration = Duration::from_mins(4);
 
 #[test]
 fn run_whose_computer_loses_its_network_never_runs_twice_at_once() {
@@ -16,7 +16,7 @@ fn run_whose_computer_loses_its_network_never_runs_twice_at_once() {
     await_full_voter_set(&cluster);
     let folder = tempfile::tempdir().unwrap();
     let path = |name: &str| folder.path().join(name).display().to_string();
-    let starts = |name: &str, count: usize| {
+    let read_starts = |name: &str, count: usize| {
         let text = fs::read_to_string(path(name)).unwrap_or_default();
         let lines: Vec<String> = text.lines().map(str::to_owned).collect();
         if lines.len() == count { Ok(lines) } else { Err(text) }
@@ -27,22 +27,23 @@ fn run_whose_computer_loses_its_network_never_runs_twice_at_once() {
     let first = &cluster.nodes[0];
     let backup = path("backup");
     let once = path("once");
-    first.does(&["schedule", "add", "backup", "0 2 29 2 *", "--", "sh", "-c", script, &backup]);
-    first.does(&["schedule", "run", "backup"]);
-    let (begun, _) = eventually("the run begins", PATIENCE, || starts("backup", 1));
-    let lost = &cluster.nodes[cluster.place_of(&begun[0])];
-    first.does(&["run", "--detach", "--on", lost.id(), "--", "sh", "-c", script, &once]);
-    eventually("the job begins", PATIENCE, || starts("once", 1));
+    first.cli_ok(&["schedule", "add", "backup", "0 2 29 2 *", "--", "sh", "-c", script, &backup]);
+    first.cli_ok(&["schedule", "run", "backup"]);
+    let (start_nodes, _) = eventually("the run begins", TIMEOUT, || read_starts("backup", 1));
+    let lost_node = &cluster.nodes[cluster.index_of(&start_nodes[0])];
+    first.cli_ok(&["run", "--detach", "--on", lost_node.id(), "--", "sh", "-c", script, &once]);
+    eventually("the job begins", TIMEOUT, || read_starts("once", 1));
 
-    lost.unplug();
+    lost_node.unplug();
 
-    let (begun, took) = eventually("the run begins again", PATIENCE, || starts("backup", 2));
-    println!("the run began again after {} s", took.as_secs());
-    assert_ne!(cluster.nodes[cluster.place_of(&begun[1])].id(), lost.id());
-    lost.plug();
-    eventually("the lost computer knows the new attempt", PATIENCE, || {
-        let job = lost.ask("job.get", &json!({ "job": 1 })).map_err(|error| error.text)?;
-        if job["node"] == *begun[1] { Ok(()) } else { Err(job.to_string()) }
+    let (start_nodes, elapsed) =
+        eventually("the run begins again", TIMEOUT, || read_starts("backup", 2));
+    println!("the run began again after {} s", elapsed.as_secs());
+    assert_ne!(cluster.nodes[cluster.index_of(&start_nodes[1])].id(), lost_node.id());
+    lost_node.plug();
+    eventually("the lost computer knows the new attempt", TIMEOUT, || {
+        let job = lost_node.ask("job.get", &json!({ "job": 1 })).map_err(|error| error.text)?;
+        if job["node"] == *start_nodes[1] { Ok(()) } else { Err(job.to_string()) }
     });
-    assert!(starts("backup", 2).is_ok() && starts("once", 1).is_ok());
+    assert!(read_starts("backup", 2).is_ok() && read_starts("once", 1).is_ok());
 }

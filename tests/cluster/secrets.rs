@@ -9,7 +9,7 @@ use std::{
 use covey_cluster::{Cluster, Node, eventually};
 use serde_json::{Value, json};
 
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 pub(crate) const VALUE: &str = "correct-horse-battery-staple";
 /// SHA-256 hash of [`VALUE`].
 const DIGEST: &str = "87cbebfeebc05f7c54ac9336c4b4bbec831227a641951a4bde7edd56020f8590";
@@ -19,20 +19,20 @@ fn program_has_its_secret_on_every_node_and_the_value_appears_nowhere_else() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("token"), format!("{VALUE}\n")).unwrap();
-    let home = cluster.nodes[0].id().to_owned();
+    let first_id = cluster.nodes[0].id().to_owned();
 
     let set = "covey secret set API_TOKEN < token 2>&1";
-    let (is_set, printed) = cluster.nodes[0].shell(folder.path(), set);
-    assert!(is_set, "{printed}");
-    cluster.run(&reader(), Some(&cluster.nodes[0]));
-    let answer = cluster.nodes[1].call("reader", "digest", PATIENCE).unwrap();
-    assert_eq!((&answer["value"], &answer["node"]), (&json!(DIGEST), &json!(home)));
+    let (is_set, set_output) = cluster.nodes[0].shell(folder.path(), set);
+    assert!(is_set, "{set_output}");
+    cluster.run(&reader_spec(), Some(&cluster.nodes[0]));
+    let response = cluster.nodes[1].call("reader", "digest", TIMEOUT).unwrap();
+    assert_eq!((&response["value"], &response["node"]), (&json!(DIGEST), &json!(first_id)));
 
     cluster.nodes[0].kill();
-    eventually("another node runs the program with the secret", PATIENCE, || {
-        match cluster.nodes[1].call("reader", "digest", PATIENCE) {
-            Ok(answer) if answer["value"] == DIGEST && answer["node"] != home => Ok(()),
-            answer => Err(format!("{answer:?}")),
+    eventually("another node runs the program with the secret", TIMEOUT, || {
+        match cluster.nodes[1].call("reader", "digest", TIMEOUT) {
+            Ok(response) if response["value"] == DIGEST && response["node"] != first_id => Ok(()),
+            response => Err(format!("{response:?}")),
         }
     });
 
@@ -43,7 +43,7 @@ fn program_has_its_secret_on_every_node_and_the_value_appears_nowhere_else() {
     assert!(events.contains("secret_set"), "{events}");
     let agents = get("agent.list", json!({}));
     let secrets = get("secret.list", json!({}));
-    for output in [printed, log, events, agents, secrets] {
+    for output in [set_output, log, events, agents, secrets] {
         assert!(!output.contains(VALUE), "{output}");
     }
     assert_hidden(&cluster.nodes);
@@ -52,25 +52,30 @@ fn program_has_its_secret_on_every_node_and_the_value_appears_nowhere_else() {
 /// Asserts that no log, file or command line contains [`VALUE`].
 pub(crate) fn assert_hidden(nodes: &[Node]) {
     assert!(nodes.iter().all(|node| !node.log().contains(VALUE)));
-    let data = nodes.iter().map(Node::data).flat_map(|folder| files(&folder));
+    let data = nodes.iter().map(Node::data).flat_map(|folder| list_files(&folder));
     let processes = fs::read_dir("/proc").unwrap().flatten();
     let paths = data.chain(processes.map(|process| process.path().join("cmdline")));
-    assert_eq!(paths.filter(|path| reveals(path)).collect::<Vec<_>>(), [""; 0].map(PathBuf::from));
+    assert_eq!(
+        paths.filter(|path| contains_secret(path)).collect::<Vec<_>>(),
+        [""; 0].map(PathBuf::from)
+    );
 }
 
-/// A program that answers with the hash of its secret, and writes the secret to its log.
-fn reader() -> Value {
+/// Returns the specification of a program that responds with the hash of its secret, and writes the
+/// secret to its log.
+fn reader_spec() -> Value {
     let command = json!(["python3", "-c", include_str!("agents/reader.py")]);
     let runtime = json!({ "kind": "program", "stdio": "json_rpc", "command": command });
     json!({ "name": "reader", "runtime": runtime, "secrets": ["API_TOKEN"] })
 }
 
-/// All files below a folder; running nodes may delete some meanwhile.
-fn files(folder: &Path) -> Vec<PathBuf> {
+/// Lists all files below a folder. Errors are ignored, because running nodes may delete files
+/// meanwhile.
+fn list_files(folder: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
-    entries.flat_map(|path| if path.is_dir() { files(&path) } else { vec![path] }).collect()
+    entries.flat_map(|path| if path.is_dir() { list_files(&path) } else { vec![path] }).collect()
 }
 
-fn reveals(path: &Path) -> bool {
+fn contains_secret(path: &Path) -> bool {
     String::from_utf8_lossy(&fs::read(path).unwrap_or_default()).contains(VALUE)
 }

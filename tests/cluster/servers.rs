@@ -23,27 +23,30 @@ use crate::{
     traces::{export_to, spans_of_request},
 };
 
-/// Twice the start time of the slowest server.
-const PATIENCE: Duration = Duration::from_secs(90);
+/// Timeout of each wait: twice the start time of the slowest server.
+const TIMEOUT: Duration = Duration::from_secs(90);
 /// Timeout of one response. A request waits at most 30 seconds for its agent.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(35);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(35);
 
-/// Agents, each with a request and a part of the answer. Without a request, it is `GET /`.
-const ANSWERS: [(&str, &str, &str); 9] = [
+/// Probe of each server: agent name, request, and expected part of the response. An empty request
+/// stands for `GET /`.
+const PROBES: [(&str, &str, &str); 9] = [
     ("files", "", "SimpleHTTP"),
     ("site", "", "Caddy"),
     ("shop", "", "Jetty"),
     ("web", "", "nginx"),
     ("tiny", "", "hello from a file"),
-    // A start of a session, version 3.0, without the name of a user.
+    // PostgreSQL startup message of protocol version 3.0, without a user name.
     ("db", "\0\0\0\u{9}\0\u{3}\0\0\0", "no PostgreSQL user name"),
     ("cache", "PING\r\n", "+PONG"),
     ("stubborn", "", "SimpleHTTP"),
     ("slow", "", "Node Exporter"),
 ];
 
-/// PostgreSQL refuses to run as root, as the nodes do here.
-const INIT: &str = r#"
+/// Script that creates a database in the current folder, and prints the command that starts
+/// PostgreSQL. Both run as the user `postgres`: the nodes run as root here, which PostgreSQL
+/// refuses.
+const POSTGRES_INIT_SCRIPT: &str = r#"
 set -eu
 as_postgres="setpriv --reuid postgres --regid postgres --clear-groups"
 bin=$(ls -d /usr/lib/postgresql/*/bin | tail -n 1)
@@ -78,7 +81,7 @@ services:
     expose: ["5432"]
 "#;
 
-/// Compose files in the form in which projects write them; their plans are in the same folders.
+/// Compose files as real projects write them. Their folders also contain the expected import plans.
 const PROJECTS: [&str; 5] = [
     "photos/compose.yaml",
     "workflows/compose.yaml",
@@ -90,35 +93,35 @@ const PROJECTS: [&str; 5] = [
 #[test]
 fn services_of_compose_files_answer_and_reach_their_database_wherever_it_runs() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
-    let engines = [0, 1].map(|place| Podman::beside(&cluster.nodes[place]));
-    reach_their_database(&cluster);
+    let engines = [0, 1].map(|index| Podman::beside(&cluster.nodes[index]));
+    check_services_reach_database(&cluster);
     for agent in ["web", "worker", "db"] {
-        cluster.nodes[0].does(&["agent", "rm", agent]);
+        cluster.nodes[0].cli_ok(&["agent", "rm", agent]);
     }
     for project in PROJECTS {
-        answer_once_imported(&cluster, &engines, project);
+        check_imported_project(&cluster, &engines, project);
     }
 }
 
-/// Imports a copy of the file as its plan demands. All services with a port answer on the other
-/// node, too.
-fn answer_once_imported(cluster: &Cluster, engines: &[Podman], project: &str) {
+/// Imports a copy of the compose file, after creating the secrets, folders and images that its plan
+/// requires. Checks that every service with a port responds on the second node.
+fn check_imported_project(cluster: &Cluster, engines: &[Podman], project: &str) {
     let first = &cluster.nodes[0];
     let files = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../node-core/cli/src/import/tests");
     let (name, file) = project.split_once('/').unwrap();
     let copy = tempfile::tempdir().unwrap();
-    let copied = Command::new("cp").arg("-r").arg(files.join(name)).arg(copy.path()).status();
-    assert!(copied.unwrap().success(), "{name}");
+    let copy_status = Command::new("cp").arg("-r").arg(files.join(name)).arg(copy.path()).status();
+    assert!(copy_status.unwrap().success(), "{name}");
     let folder = copy.path().join(name);
     let path = folder.join(file);
     let import = ["import", path.to_str().unwrap()];
-    let plan = first.does(&[&import[..], &["--plan"]].concat());
+    let plan = first.cli_ok(&[&import[..], &["--plan"]].concat());
     let agents = plan["agents"].as_array().unwrap();
     for note in plan["notes"].as_array().unwrap() {
         let command = note["text"].as_str().and_then(|text| text.split('`').nth(1));
         if let Some(command) = command.filter(|command| command.starts_with("covey secret ")) {
-            let (done, output) = first.shell(&folder, &format!("exec 2>&1\n{command}"));
-            assert!(done, "{command}: {output}");
+            let (is_success, output) = first.shell(&folder, &format!("exec 2>&1\n{command}"));
+            assert!(is_success, "{command}: {output}");
         }
     }
     let containers = agents.iter().map(|agent| &agent["spec"]["runtime"]);
@@ -133,43 +136,43 @@ fn answer_once_imported(cluster: &Cluster, engines: &[Podman], project: &str) {
         engine.provide(&images);
     }
 
-    first.does(&[&import[..], &["--yes"]].concat());
+    first.cli_ok(&[&import[..], &["--yes"]].concat());
 
     let name = |agent: &Value| agent["spec"]["name"].as_str().unwrap().to_owned();
     let is_server =
-        |agent: &&Value| agent["spec"]["ports"].as_array().is_some_and(|it| !it.is_empty());
+        |agent: &&Value| agent["spec"]["ports"].as_array().is_some_and(|ports| !ports.is_empty());
     for agent in agents.iter().filter(is_server).map(name) {
         let get = format!("GET / HTTP/1.1\r\nHost: {agent}.localhost\r\nConnection: close\r\n\r\n");
-        eventually(&format!("{agent} of {project} answers"), PATIENCE, || {
-            match answer(&cluster.nodes[1], &agent, get.as_str(), Podman::PAGE) {
-                Ok(answer) if answer.contains(Podman::PAGE) => Ok(()),
-                answer => Err(format!("{answer:?}")),
+        eventually(&format!("{agent} of {project} answers"), TIMEOUT, || {
+            match send_request(&cluster.nodes[1], &agent, get.as_str(), Podman::PAGE) {
+                Ok(response) if response.contains(Podman::PAGE) => Ok(()),
+                response => Err(format!("{response:?}")),
             }
         });
     }
     for agent in agents.iter().map(name) {
-        first.does(&["agent", "rm", &agent]);
+        first.cli_ok(&["agent", "rm", &agent]);
     }
 }
 
-fn reach_their_database(cluster: &Cluster) {
+fn check_services_reach_database(cluster: &Cluster) {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("compose.yaml");
     fs::write(&file, COMPOSE).unwrap();
     let first = &cluster.nodes[0];
 
-    first.does(&["import", file.to_str().unwrap(), "--yes"]);
+    first.cli_ok(&["import", file.to_str().unwrap(), "--yes"]);
 
     for home in &cluster.nodes {
-        first.does(&["agent", "move", "db", home.name()]);
-        eventually("the database runs there", PATIENCE, || {
+        first.cli_ok(&["agent", "move", "db", home.name()]);
+        eventually("the database runs there", TIMEOUT, || {
             let row = first.agent("db");
             let runs = row["phase"] == "running" && row["node"] == home.id();
             if runs { Ok(()) } else { Err(row.to_string()) }
         });
         runs_in_container(first, "nc+db+5432", "row 7");
     }
-    eventually("the worker reads, too", PATIENCE, || {
+    eventually("the worker reads, too", TIMEOUT, || {
         let log = first.get("agent.logs", &json!({ "name": "worker" })).to_string();
         if log.contains("row 7") { Ok(()) } else { Err(log) }
     });
@@ -179,7 +182,7 @@ fn reach_their_database(cluster: &Cluster) {
 fn postgresql_started_in_the_panel_opens_on_every_computer() {
     let data = tempfile::tempdir().unwrap();
     open_everywhere(&TcpServer {
-        command: &format!("{} -D . -p 5432 -k ''", postgres(data.path())),
+        command: &format!("{} -D . -p 5432 -k ''", init_postgres(data.path())),
         folder: data.path(),
         client: ("psql -h localhost -p 5432 -U postgres -Atc 'select 6 * 7'", "42"),
     });
@@ -191,10 +194,11 @@ fn data_follows_postgresql() {
 }
 
 /// Makes a database in `data`. Returns the command that starts PostgreSQL.
-fn postgres(data: &Path) -> String {
-    let made = Command::new("sh").args(["-c", INIT]).current_dir(data).output().unwrap();
-    assert!(made.status.success(), "{made:?}");
-    String::from_utf8(made.stdout).unwrap().trim().to_owned()
+fn init_postgres(data: &Path) -> String {
+    let output =
+        Command::new("sh").args(["-c", POSTGRES_INIT_SCRIPT]).current_dir(data).output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    String::from_utf8(output.stdout).unwrap().trim().to_owned()
 }
 
 #[test]
@@ -207,37 +211,42 @@ fn servers_run_unchanged_restart_and_move() {
     fs::write(folder.path().join("nginx.conf"), rest.split_once("```").unwrap().0).unwrap();
     fs::write(folder.path().join("index.html"), "hello from a file").unwrap();
     let data = tempfile::tempdir().unwrap();
-    let postgres = format!("-- {}", postgres(data.path()));
-    let instead = [("/srv/db", data.path().to_str().unwrap()), ("-- postgres", postgres.as_str())];
+    let postgres = format!("-- {}", init_postgres(data.path()));
+    let replacements =
+        [("/srv/db", data.path().to_str().unwrap()), ("-- postgres", postgres.as_str())];
 
     let first = &cluster.nodes[0];
     let lines = command_lines(&page);
     let agents: Vec<_> = lines.iter().filter_map(|line| line.split(' ').nth(2)).collect();
-    assert_eq!(agents, ANSWERS.map(|(agent, ..)| agent), "each server has an answer");
+    assert_eq!(agents, PROBES.map(|(agent, ..)| agent), "each server has an answer");
     for line in lines {
-        let typed = instead.iter().fold(line.to_owned(), |line, (from, to)| line.replace(from, to));
-        let (done, output) = first.shell(folder.path(), &format!("exec 2>&1\n{typed}"));
-        assert!(done, "{line}:\n{output}");
+        let command_line =
+            replacements.iter().fold(line.to_owned(), |line, (from, to)| line.replace(from, to));
+        let (is_success, output) =
+            first.shell(folder.path(), &format!("exec 2>&1\n{command_line}"));
+        assert!(is_success, "{line}:\n{output}");
     }
-    let homes = agents.iter().map(|agent| runs(&cluster, agent, |_| true)).collect::<Vec<_>>();
+    let instances =
+        agents.iter().map(|agent| await_instance(&cluster, agent, |_| true)).collect::<Vec<_>>();
 
     for agent in &agents {
-        first.does(&["agent", "restart", agent]);
+        first.cli_ok(&["agent", "restart", agent]);
     }
-    for (agent, (_, before)) in agents.iter().zip(&homes) {
-        runs(&cluster, agent, |(_, since)| since != before);
+    for (agent, (_, before)) in agents.iter().zip(&instances) {
+        await_instance(&cluster, agent, |(_, since)| since != before);
     }
 
-    let other = |home: &str| &cluster.nodes[1 - cluster.place_of(home)];
-    for (agent, (home, _)) in agents.iter().zip(&homes) {
-        first.does(&["agent", "move", agent, other(home).name()]);
+    let other_node = |node_id: &str| &cluster.nodes[1 - cluster.index_of(node_id)];
+    for (agent, (node_id, _)) in agents.iter().zip(&instances) {
+        first.cli_ok(&["agent", "move", agent, other_node(node_id).name()]);
     }
-    for (agent, (home, _)) in agents.iter().zip(&homes) {
-        runs(&cluster, agent, |(node, _)| node == other(home).id());
+    for (agent, (node_id, _)) in agents.iter().zip(&instances) {
+        await_instance(&cluster, agent, |(node, _)| node == other_node(node_id).id());
     }
 }
 
-/// Installs Rotel, a collector of another project. Prints its program.
+/// Script that installs Rotel, a third-party OpenTelemetry collector, and prints the path of its
+/// program.
 pub(crate) const COLLECTOR: &str = "
 set -eu
 python3 -m venv .
@@ -250,18 +259,18 @@ ls \"$PWD\"/lib/python*/site-packages/rotel/rotel-agent
 fn traces_arrive_at_an_opentelemetry_collector() {
     let Some(cluster) = cluster_with_agents() else { return };
     let folder = tempfile::tempdir().unwrap();
-    let made = Command::new("sh").args(["-c", COLLECTOR]).current_dir(&folder).output().unwrap();
-    assert!(made.status.success(), "{made:?}");
-    let program = String::from_utf8(made.stdout).unwrap();
+    let output = Command::new("sh").args(["-c", COLLECTOR]).current_dir(&folder).output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    let program = String::from_utf8(output.stdout).unwrap();
     let options = "--exporter blackhole --debug-log traces --debug-log-verbosity detailed";
     let start = format!("{} start --pid-file pid {options}", program.trim());
     let line = ["start", "collector", "--tcp", "4318", "--"];
-    cluster.nodes[0].does(&[&line[..], &start.split(' ').collect::<Vec<_>>()].concat());
+    cluster.nodes[0].cli_ok(&[&line[..], &start.split(' ').collect::<Vec<_>>()].concat());
     export_to(&cluster, "http://127.0.0.1:4318");
 
     let ids = spans_of_request(&cluster);
 
-    eventually("the collector has logged every span", PATIENCE, || {
+    eventually("the collector has logged every span", TIMEOUT, || {
         let request = json!({ "name": "collector", "lines": 1_000 });
         let log = cluster.nodes[0].get("agent.logs", &request).to_string();
         let missing: Vec<_> = ids.iter().filter(|id| !log.contains(*id)).collect();
@@ -269,56 +278,59 @@ fn traces_arrive_at_an_opentelemetry_collector() {
     });
 }
 
-/// Command lines in the table of the page.
+/// Returns the `covey start` command lines from the table in `page`.
 fn command_lines(page: &str) -> Vec<&str> {
     let rows = page.lines().filter(|line| line.starts_with('|'));
     rows.filter_map(|row| row.split('`').find(|code| code.starts_with("covey start "))).collect()
 }
 
-/// Waits until an instance of the agent that `is_meant` accepts runs, and answers on every node.
-/// Returns the id of its node, and the time of its start.
-fn runs(
+/// Waits until an instance of the agent runs that `is_expected` accepts, and until the agent
+/// responds on every node.
+///
+/// Returns the id of the instance's node and its start time, the same pair that `is_expected`
+/// receives.
+fn await_instance(
     cluster: &Cluster,
     agent: &str,
-    is_meant: impl Fn(&(String, String)) -> bool,
+    is_expected: impl Fn(&(String, String)) -> bool,
 ) -> (String, String) {
-    let (instance, _) = eventually(&format!("{agent} runs"), PATIENCE, || {
+    let (instance, _) = eventually(&format!("{agent} runs"), TIMEOUT, || {
         let row = cluster.nodes[0].agent(agent);
         let node = row["node"].as_str().unwrap_or_default().to_owned();
         let instance = (node, row["since"].to_string());
-        let runs = row["phase"] == "running" && is_meant(&instance);
-        if runs { Ok(instance) } else { Err(row.to_string()) }
+        let is_running = row["phase"] == "running" && is_expected(&instance);
+        if is_running { Ok(instance) } else { Err(row.to_string()) }
     });
-    let &(_, request, part) = ANSWERS.iter().find(|(name, ..)| *name == agent).unwrap();
+    let &(_, request, part) = PROBES.iter().find(|(name, ..)| *name == agent).unwrap();
     let get = format!("GET / HTTP/1.1\r\nHost: {agent}.localhost\r\nConnection: close\r\n\r\n");
     let request: &str = if request.is_empty() { &get } else { request };
     for node in &cluster.nodes {
-        eventually(&format!("{agent} answers on {}", node.name()), PATIENCE, || {
-            match answer(node, agent, request, part) {
-                Ok(answer) if answer.contains(part) => Ok(()),
-                answer => Err(format!("{answer:?}")),
-            }
+        eventually(&format!("{agent} answers on {}", node.name()), TIMEOUT, || match send_request(
+            node, agent, request, part,
+        ) {
+            Ok(response) if response.contains(part) => Ok(()),
+            response => Err(format!("{response:?}")),
         });
     }
     instance
 }
 
-/// Sends a request to the address of the agent, and reads until the expected part has come.
-fn answer(node: &Node, agent: &str, request: &str, part: &str) -> io::Result<String> {
-    let url = node.does(&["url", agent]);
+/// Sends a request to the address of the agent, and reads until the response contains `part`.
+fn send_request(node: &Node, agent: &str, request: &str, part: &str) -> io::Result<String> {
+    let url = node.cli_ok(&["url", agent]);
     let port = url["url"].as_str().and_then(|url| url.rsplit(':').next()?.parse::<u16>().ok());
     node.lan().inside(node.host(), || {
         let mut stream = TcpStream::connect((Ipv4Addr::LOCALHOST, port.unwrap()))?;
-        stream.set_read_timeout(Some(ANSWER_TIMEOUT))?;
+        stream.set_read_timeout(Some(RESPONSE_TIMEOUT))?;
         stream.write_all(request.as_bytes())?;
-        let mut answer = String::new();
+        let mut response = String::new();
         let mut bytes = [0; 4_096];
-        while !answer.contains(part) {
+        while !response.contains(part) {
             match stream.read(&mut bytes)? {
                 0 => break,
-                length => answer.push_str(&String::from_utf8_lossy(&bytes[..length])),
+                length => response.push_str(&String::from_utf8_lossy(&bytes[..length])),
             }
         }
-        Ok(answer)
+        Ok(response)
     })
 }

@@ -20,18 +20,18 @@ use crate::consensus::{await_full_voter_set, leader_of};
 
 /// Balance of the submitter, and maximum price of a task.
 const FUNDS: u64 = 1_000_000;
-const MOST: u64 = 20;
+const MAX_PRICE: u64 = 20;
 
-const PATIENCE: Duration = Duration::from_secs(60);
-/// Long enough for a busy machine to repeat the lost tasks.
-const ALL_DONE: Duration = Duration::from_secs(180);
+const TIMEOUT: Duration = Duration::from_secs(60);
+/// Timeout for all tasks to end; long enough for a busy machine to retry the lost tasks.
+const COMPLETION_TIMEOUT: Duration = Duration::from_secs(180);
 const AGENTS: usize = 6;
-const A_SECOND: u64 = 12;
-/// Tasks that a follower submits, and reads at once.
-const READ: usize = 200;
+const TASKS_PER_SECOND: u64 = 12;
+/// Number of tasks that are submitted at a follower and read back at once.
+const READ_BACK_TASKS: usize = 200;
 
 /// Returns the duration of the kill phase, which the environment may extend.
-fn span() -> Duration {
+fn kill_phase_duration() -> Duration {
     let configured = env::var("COVEY_TASKS_SECONDS").ok().and_then(|text| text.parse().ok());
     Duration::from_secs(configured.unwrap_or(30))
 }
@@ -47,14 +47,14 @@ fn no_task_is_lost_or_done_twice_while_agents_die_every_second() {
         spec["capabilities"] = json!(["paid", "unpaid"]);
         drop(cluster.nodes[0].get("agent.start", &json!({ "spec": spec })));
     }
-    let begun = Instant::now();
+    let started_at = Instant::now();
     let mut tasks = Vec::new();
-    let mut killed = 0;
-    let mut lost = false;
-    let payer = by_auction(&cluster);
+    let mut kills = 0;
+    let mut is_node_killed = false;
+    let payer = set_up_auction(&cluster);
 
-    while begun.elapsed() < span() {
-        let second = Instant::now();
+    while started_at.elapsed() < kill_phase_duration() {
+        let round_started_at = Instant::now();
         let entry_node = &cluster.nodes[0];
         let first = u64::try_from(tasks.len()).unwrap();
         let task_request = |number: u64| {
@@ -64,65 +64,71 @@ fn no_task_is_lost_or_done_twice_while_agents_die_every_second() {
             });
             if number.is_multiple_of(2) {
                 task_request["capabilities"] = json!(["paid"]);
-                task_request["pay"] = json!(MOST);
+                task_request["pay"] = json!(MAX_PRICE);
                 task_request["check"] = json!({ "required": ["did"] });
             }
             task_request
         };
-        let requests: Vec<Value> = (0..A_SECOND).map(task_request).collect();
-        let accepted = entry_node.get("task.submit", &json!({ "tasks": requests }));
-        tasks.extend(accepted["tasks"].as_array().unwrap().iter().map(|id| id.as_u64().unwrap()));
+        let requests: Vec<Value> = (0..TASKS_PER_SECOND).map(task_request).collect();
+        let response = entry_node.get("task.submit", &json!({ "tasks": requests }));
+        tasks.extend(response["tasks"].as_array().unwrap().iter().map(|id| id.as_u64().unwrap()));
         for node in &cluster.nodes[..2] {
             node.get("task.get", &json!({ "task": tasks.last() }));
         }
-        killed += usize::from(kill_one_at_work(&cluster, killed));
-        if !lost && begun.elapsed() > span() / 2 {
+        kills += usize::from(kill_busy_agent(&cluster, kills));
+        if !is_node_killed && started_at.elapsed() > kill_phase_duration() / 2 {
             cluster.nodes[2].kill();
             cluster.nodes[2].start();
-            lost = true;
+            is_node_killed = true;
         }
-        thread::sleep(Duration::from_secs(1).saturating_sub(second.elapsed()));
+        thread::sleep(Duration::from_secs(1).saturating_sub(round_started_at.elapsed()));
     }
 
-    let ended = wait_for_all(&cluster.nodes[1], &tasks);
-    let attempts: u64 = ended.iter().map(|task| task["attempt"].as_u64().unwrap()).sum();
-    println!("{} tasks, {killed} agents killed, {attempts} attempts", tasks.len());
-    for task in &ended {
+    let ended_tasks = wait_for_all(&cluster.nodes[1], &tasks);
+    let attempts: u64 = ended_tasks.iter().map(|task| task["attempt"].as_u64().unwrap()).sum();
+    println!("{} tasks, {kills} agents killed, {attempts} attempts", tasks.len());
+    for task in &ended_tasks {
         assert_eq!(task["state"], "done", "{task}");
     }
-    assert!(killed > 10 && attempts > ended.len() as u64, "{killed} killed, {attempts} attempts");
-    let written = keys(&effects);
-    assert_eq!(written.len(), tasks.len(), "as many effects as tasks");
-    assert!(written.values().all(|times| *times == 1), "{written:?}");
-    check_ledger(&cluster, &payer, &ended);
+    assert!(
+        kills > 10 && attempts > ended_tasks.len() as u64,
+        "{kills} killed, {attempts} attempts"
+    );
+    let writes_by_key = count_writes(&effects);
+    assert_eq!(writes_by_key.len(), tasks.len(), "as many effects as tasks");
+    assert!(writes_by_key.values().all(|times| *times == 1), "{writes_by_key:?}");
+    check_ledger(&cluster, &payer, &ended_tasks);
 }
 
 /// Submits tasks at a follower, and reads each at once. Regression: a follower reported such a task
 /// as unknown.
 fn check_reads_at_a_follower(cluster: &Cluster) {
-    let leader = cluster.place_of(&leader_of(&cluster.nodes[0]));
+    let leader = cluster.index_of(&leader_of(&cluster.nodes[0]));
     let follower = &cluster.nodes[(leader + 1) % cluster.nodes.len()];
     let submission = json!({ "tasks": [{ "capabilities": ["unknown"], "method": "work" }] });
-    let begun = Instant::now();
+    let started_at = Instant::now();
     let mut tasks = Vec::new();
-    for _ in 0..READ {
+    for _ in 0..READ_BACK_TASKS {
         let task = follower.get("task.submit", &submission)["tasks"][0].clone();
-        let read = follower.get("task.get", &json!({ "task": task }));
-        let waited = follower.get("task.wait", &json!({ "tasks": [task], "wait_ms": 0 }));
-        assert_eq!((&read["task"], &waited["tasks"][0]["task"]), (&task, &task));
+        let get_response = follower.get("task.get", &json!({ "task": task }));
+        let wait_response = follower.get("task.wait", &json!({ "tasks": [task], "wait_ms": 0 }));
+        assert_eq!((&get_response["task"], &wait_response["tasks"][0]["task"]), (&task, &task));
         tasks.push(task);
     }
-    println!("{READ} tasks submitted and read in {} ms", begun.elapsed().as_millis());
-    let cancelled = follower.get("task.cancel", &json!({ "tasks": tasks }));
-    assert_eq!(cancelled["tasks"], json!(tasks));
+    println!(
+        "{READ_BACK_TASKS} tasks submitted and read in {} ms",
+        started_at.elapsed().as_millis()
+    );
+    let cancel_response = follower.get("task.cancel", &json!({ "tasks": tasks }));
+    assert_eq!(cancel_response["tasks"], json!(tasks));
 }
 
 /// Kills an agent that has a task, a different one each `turn`. Returns `false` if none had a task
 /// within a second.
-fn kill_one_at_work(cluster: &Cluster, turn: usize) -> bool {
+fn kill_busy_agent(cluster: &Cluster, turn: usize) -> bool {
     let processes = all_processes(&cluster.nodes);
-    let begun = Instant::now();
-    while begun.elapsed() < Duration::from_secs(1) {
+    let started_at = Instant::now();
+    while started_at.elapsed() < Duration::from_secs(1) {
         let running = cluster.nodes[0].get("task.list", &json!({ "state": "running" }));
         let running = running["tasks"].as_array().unwrap();
         let agent =
@@ -139,7 +145,7 @@ fn kill_one_at_work(cluster: &Cluster, turn: usize) -> bool {
 
 /// Gives the submitter credits, and selects the auction strategy for paid tasks. Returns the
 /// submitter's account.
-fn by_auction(cluster: &Cluster) -> String {
+fn set_up_auction(cluster: &Cluster) -> String {
     let entry_node = &cluster.nodes[0];
     let payer = format!("owner/{}", entry_node.id());
     entry_node.get("ledger.issue", &json!({ "to": payer, "amount": FUNDS }));
@@ -148,58 +154,62 @@ fn by_auction(cluster: &Cluster) -> String {
 }
 
 /// Checks that every paid task was paid exactly its price, once, and that the rest was refunded.
-fn check_ledger(cluster: &Cluster, payer: &str, ended: &[Value]) {
+fn check_ledger(cluster: &Cluster, payer: &str, ended_tasks: &[Value]) {
     let entry_node = &cluster.nodes[1];
     let audit = entry_node.get("ledger.audit", &json!({}));
     assert_eq!(audit["faults"], json!([]), "{audit}");
     assert_eq!(audit["held"], 0, "{audit}");
-    let mut paid = BTreeMap::<u64, Vec<u64>>::new();
-    let mut to_others = 0;
+    let mut payments_by_task = BTreeMap::<u64, Vec<u64>>::new();
+    let mut paid_to_others = 0;
     let mut after = 0;
     loop {
         let page = entry_node.get("ledger.export", &json!({ "after": after, "limit": 5_000 }));
         let page = page.as_array().unwrap();
         let Some(last) = page.last() else { break };
         after = last["posting"].as_u64().unwrap();
-        for posting in page.iter().filter(|it| it["reason"].get("captured").is_some()) {
+        for posting in page.iter().filter(|posting| posting["reason"].get("captured").is_some()) {
             let amount = posting["amount"].as_u64().unwrap();
-            paid.entry(posting["task"].as_u64().unwrap()).or_default().push(amount);
-            to_others += if posting["credit"] == payer { 0 } else { amount };
+            payments_by_task.entry(posting["task"].as_u64().unwrap()).or_default().push(amount);
+            paid_to_others += if posting["credit"] == payer { 0 } else { amount };
         }
     }
-    let pays = |task: &&Value| task["queue"] == "paid";
-    assert_eq!((paid.len(), paid.len() * 2), (ended.iter().filter(pays).count(), ended.len()));
-    for task in ended.iter().filter(pays) {
+    let is_paid = |task: &&Value| task["queue"] == "paid";
+    assert_eq!(
+        (payments_by_task.len(), payments_by_task.len() * 2),
+        (ended_tasks.iter().filter(is_paid).count(), ended_tasks.len())
+    );
+    for task in ended_tasks.iter().filter(is_paid) {
         let price = task["price"].as_u64().unwrap();
-        assert!((1..=MOST).contains(&price), "{task}");
-        assert_eq!(paid[&task["task"].as_u64().unwrap()], [price], "{task}");
+        assert!((1..=MAX_PRICE).contains(&price), "{task}");
+        assert_eq!(payments_by_task[&task["task"].as_u64().unwrap()], [price], "{task}");
     }
-    let left = entry_node.get("ledger.statement", &json!({ "account": payer }))["balance"].clone();
-    assert_eq!(left, FUNDS - to_others, "what others earned is gone, and no more");
+    let balance =
+        entry_node.get("ledger.statement", &json!({ "account": payer }))["balance"].clone();
+    assert_eq!(balance, FUNDS - paid_to_others, "what others earned is gone, and no more");
 }
 
 /// Waits until every task has ended, and returns them.
 pub(crate) fn wait_for_all(entry_node: &Node, tasks: &[u64]) -> Vec<Value> {
-    let mut ended = Vec::new();
-    for some in tasks.chunks(500) {
-        let (views, _) = eventually("all tasks are over", ALL_DONE, || {
-            let wait = json!({ "tasks": some, "wait_ms": 20_000 });
+    let mut ended_tasks = Vec::new();
+    for batch in tasks.chunks(500) {
+        let (views, _) = eventually("all tasks are over", COMPLETION_TIMEOUT, || {
+            let wait = json!({ "tasks": batch, "wait_ms": 20_000 });
             let views =
-                entry_node.ask_within("task.wait", &wait, PATIENCE).map_err(|error| error.text)?;
+                entry_node.ask_within("task.wait", &wait, TIMEOUT).map_err(|error| error.text)?;
             let views = views["tasks"].as_array().cloned().unwrap_or_default();
-            let open = |view: &&Value| view["state"] == "queued" || view["state"] == "running";
-            match views.iter().find(open) {
+            let is_open = |view: &&Value| view["state"] == "queued" || view["state"] == "running";
+            match views.iter().find(is_open) {
                 Some(view) => Err(view.to_string()),
                 None => Ok(views),
             }
         });
-        ended.extend(views);
+        ended_tasks.extend(views);
     }
-    ended
+    ended_tasks
 }
 
 /// Returns the number of writes of each key.
-fn keys(effects: &Path) -> BTreeMap<String, u32> {
+fn count_writes(effects: &Path) -> BTreeMap<String, u32> {
     let mut keys = BTreeMap::new();
     for line in fs::read_to_string(effects).unwrap().lines() {
         let (key, _) = line.split_once('\t').unwrap();

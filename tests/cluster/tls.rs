@@ -18,10 +18,10 @@ use crate::{
     models::{self, ForeignServer, ask, three_events},
     secrets::VALUE,
     servers::COLLECTOR,
-    services::rest,
+    services::read_to_end,
 };
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const FILES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tls");
 
 const NODE_HOST: u8 = 1;
@@ -32,7 +32,7 @@ const MAIL_USER: &str = "ann@example.org";
 const MAIL_PASSWORD: &str = "p@ss:word/7";
 const TRACE: &str = "4bf92f3577b34da6a3ce929d0e0e4736";
 
-/// Ports of nginx with a bad certificate, each with a part of the message.
+/// Ports at which nginx serves a bad certificate, each with a part of the expected error message.
 const BAD_CERTIFICATES: [(u16, &str); 3] = [
     (8_001, "no authority that this computer trusts"),
     (8_002, "for a different host name"),
@@ -40,61 +40,61 @@ const BAD_CERTIFICATES: [(u16, &str); 3] = [
 ];
 
 #[test]
-fn servers_are_reached_directly_if_no_proxy_lists_them() {
-    let Some(scene) = Scene::new(&Lan::address(SERVER_HOST).to_string()) else { return };
+fn servers_listed_in_no_proxy_are_reached_directly() {
+    let Some(fixture) = TlsFixture::new(&Lan::address(SERVER_HOST).to_string()) else { return };
 
-    scene.reaches_all_servers();
+    fixture.assert_reaches_all_servers();
 
-    scene.assert_requests_came_from(NODE_HOST);
+    fixture.assert_requests_came_from(NODE_HOST);
 }
 
 #[test]
 fn requests_pass_the_proxy_and_email_does_not() {
-    let Some(scene) = Scene::new("other.example") else { return };
+    let Some(fixture) = TlsFixture::new("other.example") else { return };
 
-    scene.reaches_all_servers();
+    fixture.assert_reaches_all_servers();
 
-    scene.assert_requests_came_from(PROXY_HOST);
-    let log = scene.read("proxy.log");
+    fixture.assert_requests_came_from(PROXY_HOST);
+    let log = fixture.read("proxy.log");
     assert!(log.contains(":443") && !log.contains(":465") && !log.contains(":587"), "{log}");
 }
 
 #[test]
 fn bad_certificates_are_refused_with_their_reason() {
-    let Some(scene) = Scene::new("other.example") else { return };
+    let Some(fixture) = TlsFixture::new("other.example") else { return };
     let address = Lan::address(SERVER_HOST);
 
     for (port, reason) in BAD_CERTIFICATES {
         let origin = format!("https://{address}:{port}");
-        scene.set("traces.endpoint", &origin);
-        eventually("the log has the reason", PATIENCE, || {
-            scene.make_span();
-            let log = scene.node.log();
+        fixture.set("traces.endpoint", &origin);
+        eventually("the log has the reason", TIMEOUT, || {
+            fixture.make_span();
+            let log = fixture.node.log();
             let is_reason = |line: &str| line.contains("spans were not") && line.contains(reason);
             log.lines().any(is_reason).then_some(()).ok_or(log)
         });
 
-        assert_contains(&scene.notify(&format!("{origin}/hook")), reason);
+        assert_contains(&fixture.notify(&format!("{origin}/hook")), reason);
 
-        let (is_started, output) = scene.start_api(&format!("api{port}"), &origin);
+        let (is_started, output) = fixture.start_api(&format!("api{port}"), &origin);
         assert!(!is_started && output.contains(reason), "{output}");
     }
-    assert_contains(&scene.mail("smtps", ":8465"), "no authority that this computer trusts");
-    assert_contains(&scene.mail("smtp", ":8587"), "for a different host name");
-    assert_contains(&scene.mail("smtp", ":25"), "STARTTLS");
+    assert_contains(&fixture.mail("smtps", ":8465"), "no authority that this computer trusts");
+    assert_contains(&fixture.mail("smtp", ":8587"), "for a different host name");
+    assert_contains(&fixture.mail("smtp", ":25"), "STARTTLS");
 
-    assert_eq!(scene.read("access.log"), "");
-    assert!(!scene.read("mail.log").contains("Subject"));
+    assert_eq!(fixture.read("access.log"), "");
+    assert!(!fixture.read("mail.log").contains("Subject"));
 }
 
 /// A node, and servers on two other hosts.
-struct Scene {
+struct TlsFixture {
     node: Node,
     _servers: Vec<ForeignServer>,
     folder: TempDir,
 }
 
-impl Scene {
+impl TlsFixture {
     /// Starts servers, proxy and node. The node uses the proxy, except for the hosts in `no_proxy`.
     fn new(no_proxy: &str) -> Option<Self> {
         let lan = Lan::new(3)?;
@@ -113,9 +113,9 @@ impl Scene {
         Some(Self { node, _servers: servers, folder })
     }
 
-    fn reaches_all_servers(&self) {
+    fn assert_reaches_all_servers(&self) {
         let origin = format!("https://{}", Lan::address(SERVER_HOST));
-        self.uses_hosted_api(&origin);
+        self.assert_uses_hosted_api(&origin);
 
         assert_eq!(self.notify(&format!("{origin}/hook")), Value::Null);
         assert_contains(&self.notify(&format!("{origin}/moved")), "307");
@@ -135,29 +135,30 @@ impl Scene {
         assert!(!self.node.log().contains(MAIL_PASSWORD));
 
         self.set("traces.endpoint", &origin);
-        eventually("the collector has logged the trace", PATIENCE, || {
+        eventually("the collector has logged the trace", TIMEOUT, || {
             self.make_span();
             let log = self.read("collector.log");
             log.contains(TRACE).then_some(()).ok_or(log)
         });
     }
 
-    fn uses_hosted_api(&self, origin: &str) {
+    fn assert_uses_hosted_api(&self, origin: &str) {
         let (is_started, output) = self.start_api("hosted", origin);
         assert!(is_started, "{output}");
-        eventually("the node knows the model", PATIENCE, || {
+        eventually("the node knows the model", TIMEOUT, || {
             let models = self.node.get("model.list", &json!({}))["models"].clone();
             if models[0].is_object() { Ok(()) } else { Err(models.to_string()) }
         });
 
         let messages = json!([{ "role": "user", "content": "hi" }]);
-        let response = ask(&self.node, &json!({ "model": "hosted", "messages": messages }), rest);
+        let response =
+            ask(&self.node, &json!({ "model": "hosted", "messages": messages }), read_to_end);
         assert!(response.as_ref().is_ok_and(|text| text.contains("alive")), "{response:?}");
-        // The stream has no end, so its events arrive only if nothing collects the body.
+        // The stream never ends, so its events arrive only if no hop buffers the whole body.
         let stream = ask(&self.node, &json!({ "model": "hosted", "stream": true }), three_events);
         assert!(stream.unwrap().starts_with("HTTP/1.1 200 "));
         // nginx logs a request at its end.
-        eventually("the stream is cancelled", PATIENCE, || {
+        eventually("the stream is cancelled", TIMEOUT, || {
             let log = self.read("access.log");
             (log.matches("/v1/chat/completions").count() == 2).then_some(()).ok_or(log)
         });
@@ -179,13 +180,14 @@ impl Scene {
         self.node.shell(self.folder.path(), &script)
     }
 
-    /// Sends a test to a destination, and returns the error; null on success.
+    /// Sends a test alert to `target`, and returns the error; null on success.
     fn notify(&self, target: &str) -> Value {
         self.set("alerts.notify", target);
         self.node.get("alert.test", &json!({}))[0]["error"].clone()
     }
 
-    /// Sends a test by email, through the server with this scheme and this text after its host.
+    /// Sends a test alert by email, and returns the error. `scheme` and `suffix` are the parts of
+    /// the SMTP server's URL before the credentials and after the host.
     fn mail(&self, scheme: &str, suffix: &str) -> Value {
         let host = Lan::address(SERVER_HOST);
         self.set("alerts.smtp", &format!("{scheme}://{MAIL_USER}:{MAIL_PASSWORD}@{host}{suffix}"));
@@ -199,7 +201,7 @@ impl Scene {
     }
 
     fn set(&self, key: &str, value: &str) {
-        self.node.does(&["setting", "set", &format!("{key}={value}")]);
+        self.node.cli_ok(&["setting", "set", &format!("{key}={value}")]);
     }
 
     fn read(&self, file: &str) -> String {
@@ -236,7 +238,7 @@ fn start_servers(lan: &Arc<Lan>, folder: &TempDir) -> Vec<ForeignServer> {
         command.args(["-c", &format!("exec {line} 2>&1")]).current_dir(folder).stdout(log);
         command.env("SERVER", models::SERVER).env("KEY", VALUE);
         let server = ForeignServer(lan.inside(host, || command.spawn().unwrap()));
-        eventually(&format!("{name} listens"), PATIENCE, || {
+        eventually(&format!("{name} listens"), TIMEOUT, || {
             let stream = lan.inside(host, || TcpStream::connect((Ipv4Addr::LOCALHOST, port)));
             stream.map_err(|error| format!("{error}: {:?}", fs::read_to_string(&path)))
         });

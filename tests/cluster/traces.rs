@@ -10,22 +10,22 @@ use std::{
 use covey_cluster::{Cluster, Lan, Node, eventually, front};
 use serde_json::{Value, json};
 
-use crate::services::{Address, rest};
+use crate::services::{Address, read_to_end};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const TRACE: &str = "4bf92f3577b34da6a3ce929d0e0e4736";
-/// Span of the client.
-const CLIENT: &str = "00f067aa0ba902b7";
+/// Id of the client's span, which is the parent of the root span.
+const CLIENT_SPAN: &str = "00f067aa0ba902b7";
 
-/// Sends a request through the cluster, and receives its spans.
+/// Sends a request through the cluster, and checks that a collector receives all of its spans.
 pub(crate) fn request_is_one_trace(cluster: &Cluster) {
-    let collector = collector(cluster);
+    let collector = open_collector(cluster);
     let ids = spans_of_request(cluster);
-    let mut exported = BTreeSet::new();
-    eventually("the collector has every span", PATIENCE, || {
+    let mut exported_ids = BTreeSet::new();
+    eventually("the collector has every span", TIMEOUT, || {
         let (stream, _) = collector.accept().map_err(|error| error.to_string())?;
-        exported.extend(received(&stream));
-        if exported == ids { Ok(()) } else { Err(format!("{exported:?}")) }
+        exported_ids.extend(receive_span_ids(&stream));
+        if exported_ids == ids { Ok(()) } else { Err(format!("{exported_ids:?}")) }
     });
 }
 
@@ -34,16 +34,16 @@ pub(crate) fn request_is_one_trace(cluster: &Cluster) {
 pub(crate) fn spans_of_request(cluster: &Cluster) -> BTreeSet<String> {
     let first = &cluster.nodes[0];
     first.get("agent.start", &json!({ "spec": front("front"), "pin": first.id() }));
-    eventually("the service runs", PATIENCE, || {
+    eventually("the service runs", TIMEOUT, || {
         let agent = first.agent("front");
         if agent["phase"] == "running" { Ok(()) } else { Err(agent.to_string()) }
     });
 
-    let context = format!("traceparent: 00-{TRACE}-{CLIENT}-01");
+    let context = format!("traceparent: 00-{TRACE}-{CLIENT_SPAN}-01");
     let head = format!("GET /shop?key=secret HTTP/1.1\r\nConnection: close\r\n{context}\r\n");
-    let answer = Address::of(first, "front").exchange(&head, rest).unwrap();
+    let response = Address::of(first, "front").exchange(&head, read_to_end).unwrap();
 
-    assert!(answer.starts_with("HTTP/1.1 200 ") && !answer.contains("error"), "{answer}");
+    assert!(response.starts_with("HTTP/1.1 200 ") && !response.contains("error"), "{response}");
     let expected = [
         ("GET /shop", ""),
         ("agent.call ask", "GET /shop"),
@@ -51,7 +51,7 @@ pub(crate) fn spans_of_request(cluster: &Cluster) -> BTreeSet<String> {
         ("agent.call who", "agent.call ask"),
         ("task", "GET /shop"),
     ];
-    let (spans, _) = eventually("every step is known", PATIENCE, || {
+    let (spans, _) = eventually("every step is known", TIMEOUT, || {
         let view = cluster.nodes[2].get("trace.get", &json!({ "trace": TRACE }));
         let spans = view["spans"].as_array().unwrap().clone();
         if spans.len() == expected.len() { Ok(spans) } else { Err(view.to_string()) }
@@ -60,15 +60,15 @@ pub(crate) fn spans_of_request(cluster: &Cluster) -> BTreeSet<String> {
         spans.iter().map(|span| (name(span), parent(span, &spans))).collect();
     links.sort_unstable();
     assert_eq!(links, expected);
-    assert_eq!((&spans[0]["parent"], &spans[0]["node"]), (&json!(CLIENT), &json!(first.id())));
-    let asked = spans.iter().find(|span| span["agent"] == "m2").unwrap();
-    assert_eq!(asked["node"], cluster.nodes[1].id());
+    assert_eq!((&spans[0]["parent"], &spans[0]["node"]), (&json!(CLIENT_SPAN), &json!(first.id())));
+    let m2_span = spans.iter().find(|span| span["agent"] == "m2").unwrap();
+    assert_eq!(m2_span["node"], cluster.nodes[1].id());
 
     spans.iter().map(|span| span["id"].as_str().unwrap().to_owned()).collect()
 }
 
 /// Opens a collector on the host of the first node, to which all nodes send their spans.
-fn collector(cluster: &Cluster) -> TcpListener {
+fn open_collector(cluster: &Cluster) -> TcpListener {
     let first = &cluster.nodes[0];
     let listen = || TcpListener::bind((Ipv4Addr::UNSPECIFIED, 0));
     let collector = first.lan().inside(first.host(), listen).unwrap();
@@ -80,22 +80,24 @@ fn collector(cluster: &Cluster) -> TcpListener {
 
 /// Sets the collector of all nodes.
 pub(crate) fn export_to(cluster: &Cluster, endpoint: &str) {
-    cluster.nodes[0].does(&["setting", "set", &format!("traces.endpoint={endpoint}")]);
-    let knows = |node: &Node| node.get("setting.list", &json!({})).to_string().contains(endpoint);
+    cluster.nodes[0].cli_ok(&["setting", "set", &format!("traces.endpoint={endpoint}")]);
+    let has_endpoint =
+        |node: &Node| node.get("setting.list", &json!({})).to_string().contains(endpoint);
     for node in &cluster.nodes {
-        eventually("it knows the collector", PATIENCE, || {
-            if knows(node) { Ok(()) } else { Err(String::new()) }
+        eventually("it knows the collector", TIMEOUT, || {
+            if has_endpoint(node) { Ok(()) } else { Err(String::new()) }
         });
     }
 }
 
-/// Returns the ids of the spans of the trace in one request, and accepts them.
-fn received(stream: &TcpStream) -> Vec<String> {
-    stream.set_read_timeout(Some(PATIENCE)).unwrap();
+/// Reads one export request from `stream`, acknowledges it, and returns the ids of the spans that
+/// belong to `TRACE`.
+fn receive_span_ids(stream: &TcpStream) -> Vec<String> {
+    stream.set_read_timeout(Some(TIMEOUT)).unwrap();
     let mut reader = BufReader::new(stream);
     let mut line = String::new();
     let mut length = 0;
-    // The line after the head contains only its line ending.
+    // The head ends with an empty line, which has only the two bytes of its line ending.
     while reader.read_line(&mut line).unwrap() > 2 {
         if let Some(value) = line.to_lowercase().strip_prefix("content-length:") {
             length = value.trim().parse().unwrap();
@@ -108,7 +110,8 @@ fn received(stream: &TcpStream) -> Vec<String> {
     stream.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}").unwrap();
     let document: Value = serde_json::from_slice(&body).unwrap();
     let resources = document["resourceSpans"].as_array().unwrap().iter();
-    let spans = resources.flat_map(|of| of["scopeSpans"][0]["spans"].as_array().unwrap());
+    let spans =
+        resources.flat_map(|resource| resource["scopeSpans"][0]["spans"].as_array().unwrap());
     let spans = spans.filter(|span| span["traceId"] == TRACE);
     spans.map(|span| span["spanId"].as_str().unwrap().to_owned()).collect()
 }
@@ -121,5 +124,5 @@ fn name(span: &Value) -> &str {
 
 /// Returns the name of the parent span; empty for a root.
 fn parent<'a>(span: &Value, spans: &'a [Value]) -> &'a str {
-    spans.iter().find(|other| other["id"] == span["parent"]).map_or("", name)
+    spans.iter().find(|candidate| candidate["id"] == span["parent"]).map_or("", name)
 }

@@ -12,46 +12,46 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::{
-    consensus::{group, read},
+    consensus::{group, read_counter},
     jobs::shell,
     services::get,
 };
 
-/// The guaranteed two minutes, doubled for a busy machine.
-const PATIENCE: Duration = Duration::from_mins(4);
+/// Timeout of each wait: the guaranteed two minutes for a takeover, doubled for a busy machine.
+const TIMEOUT: Duration = Duration::from_mins(4);
 
 #[test]
 fn survivor_continues_and_the_other_rejoins_with_everything_recorded_once() {
     let Some(mut home) = Home::new() else { return };
     home.add_schedule("ticks", "run");
 
-    for (lost, kept) in [(0, 1), (1, 0)] {
-        let lost_node = &home.cluster.nodes[lost];
-        let survivor = &home.cluster.nodes[kept];
+    for (lost_index, survivor_index) in [(0, 1), (1, 0)] {
+        let lost_node = &home.cluster.nodes[lost_index];
+        let survivor = &home.cluster.nodes[survivor_index];
         lost_node.unplug();
         let name = lost_node.name().to_owned();
         let id = survivor.id().to_owned();
-        home.cluster.nodes[lost].kill();
+        home.cluster.nodes[lost_index].kill();
 
-        let took = home.await_runs("ticks", &id, 2);
-        println!("{name} lost: two scheduled runs on the survivor after {} s", took.as_secs());
-        let survivor = &home.cluster.nodes[kept];
-        eventually("the service answers", PATIENCE, || match get(survivor, "photos") {
+        let elapsed = home.await_runs("ticks", &id, 2);
+        println!("{name} lost: two scheduled runs on the survivor after {} s", elapsed.as_secs());
+        let survivor = &home.cluster.nodes[survivor_index];
+        eventually("the service answers", TIMEOUT, || match get(survivor, "photos") {
             Ok((200, node)) if node == id => Ok(()),
-            other => Err(format!("{other:?}")),
+            response => Err(format!("{response:?}")),
         });
         home.run_jobs(survivor);
-        if lost == 0 {
+        if lost_index == 0 {
             assert_eq!(acquire(survivor, "other").unwrap_err(), "no_quorum");
             let problems = survivor.get("status.get", &json!({}))["problems"].to_string();
             assert!(problems.contains("Jobs and schedules continue"), "{problems}");
-            home.restart(kept);
-            home.run_jobs(&home.cluster.nodes[kept]);
+            home.restart(survivor_index);
+            home.run_jobs(&home.cluster.nodes[survivor_index]);
             home.await_runs("ticks", &id, 1);
         }
 
-        home.cluster.nodes[lost].plug();
-        home.cluster.nodes[lost].start();
+        home.cluster.nodes[lost_index].plug();
+        home.cluster.nodes[lost_index].start();
 
         home.await_records();
         home.assert_each_time_ran_once("ticks");
@@ -68,21 +68,21 @@ fn computers_that_lose_each_other_hold_no_lock_and_no_exclusive_agent_twice() {
     let ledger = home.folder.path().join("ledger");
     drop(learner.get("agent.start", &json!({ "spec": keeper("keeper", &ledger) })));
     let instances = || processes_of("keeper", &home.cluster.nodes);
-    eventually("the exclusive agent runs", PATIENCE, || instances().pop().ok_or_else(String::new));
+    eventually("the exclusive agent runs", TIMEOUT, || instances().pop().ok_or_else(String::new));
     acquire(learner, "door").unwrap();
 
     home.cluster.lan.separate(&[voter.host(), learner.host()]);
 
-    eventually("the exclusive agent runs at the voter", PATIENCE, || match &instances()[..] {
-        [only] if only.node == voter.id() => Ok(()),
+    eventually("the exclusive agent runs at the voter", TIMEOUT, || match &instances()[..] {
+        [instance] if instance.node == voter.id() => Ok(()),
         [] | [_] => Err("elsewhere".to_owned()),
-        several => panic!("{several:?}"),
+        duplicates => panic!("{duplicates:?}"),
     });
     home.await_runs("both", learner.id(), 2);
-    let at_learner = home.runs("one", learner.id());
+    let runs_at_learner = home.count_runs("one", learner.id());
     home.await_runs("one", voter.id(), 2);
     home.await_runs("both", voter.id(), 2);
-    assert_eq!(home.runs("one", learner.id()), at_learner);
+    assert_eq!(home.count_runs("one", learner.id()), runs_at_learner);
     assert_eq!(instances().len(), 1);
     assert!(acquire(voter, "door").is_err(), "the lease of the learner runs");
     acquire(voter, "window").unwrap();
@@ -107,23 +107,24 @@ struct Home {
 impl Home {
     fn new() -> Option<Self> {
         let cluster = Cluster::with_router(2)?;
-        eventually("the group agrees", PATIENCE, || read(&cluster.nodes[1]));
+        eventually("the group agrees", TIMEOUT, || read_counter(&cluster.nodes[1]));
         drop(cluster.nodes[0].get("agent.start", &json!({ "spec": site("photos") })));
         for node in &cluster.nodes {
-            eventually("the service answers", PATIENCE, || match get(node, "photos") {
+            eventually("the service answers", TIMEOUT, || match get(node, "photos") {
                 Ok((200, _)) => Ok(()),
-                other => Err(format!("{other:?}")),
+                response => Err(format!("{response:?}")),
             });
         }
         Some(Self { cluster, folder: tempfile::tempdir().unwrap() })
     }
 
-    /// Adds a schedule on the voter, with a script that only this computer has.
-    fn add_schedule(&self, name: &str, alone: &str) {
+    /// Adds a schedule on the voter, with a script that only the voter has. `alone_policy` is the
+    /// value of `--alone`.
+    fn add_schedule(&self, name: &str, alone_policy: &str) {
         let script = format!("echo $COVEY_JOB $COVEY_NODE >> {}", self.path(name).display());
         let add = format!(
             "echo '{script}' > tick.sh && \
-             covey schedule add {name} '*/5 * * * * *' --alone {alone} --send tick.sh -- sh tick.sh"
+             covey schedule add {name} '*/5 * * * * *' --alone {alone_policy} --send tick.sh -- sh tick.sh"
         );
         shell(&self.cluster.nodes[0], self.folder.path(), &add);
         self.await_runs(name, "", 3);
@@ -132,16 +133,16 @@ impl Home {
     /// Runs a job and a map, and checks their output and exit codes.
     fn run_jobs(&self, node: &Node) {
         let record = format!("echo $COVEY_JOB $COVEY_NODE >> {}", self.path("jobs").display());
-        eventually("jobs are accepted", PATIENCE, || {
-            let answer = node.cli(&["run", "--", "true"]);
-            if answer.code == Some(0) { Ok(()) } else { Err(answer.stderr) }
+        eventually("jobs are accepted", TIMEOUT, || {
+            let output = node.cli(&["run", "--", "true"]);
+            if output.code == Some(0) { Ok(()) } else { Err(output.stderr) }
         });
         let script = format!(
             "covey run -- sh -c '{record}; echo out; exit 3' || echo $?; \
              covey map -- sh -c '{record}; echo $0' ::: 1 2 3"
         );
         assert_eq!(shell(node, self.folder.path(), &script), ["out", "3", "1", "2", "3"]);
-        assert!(!node.does(&["job", "ls"]).as_array().unwrap().is_empty());
+        assert!(!node.cli_ok(&["job", "ls"]).as_array().unwrap().is_empty());
     }
 
     fn restart(&mut self, node: usize) {
@@ -149,35 +150,40 @@ impl Home {
         self.cluster.nodes[node].start();
     }
 
-    /// Waits for further runs of a schedule on the computers whose ids begin with `node`.
-    fn await_runs(&self, schedule: &str, node: &str, more: usize) -> Duration {
-        let before = self.runs(schedule, node);
-        let has_run = || self.runs(schedule, node) >= before + more;
-        let list = || self.cluster.nodes.iter().map(Node::log).collect::<Vec<_>>().join("\n");
-        eventually("the schedule runs", PATIENCE, || has_run().then_some(()).ok_or_else(list)).1
+    /// Waits for `more` further runs of a schedule on the computers whose ids begin with
+    /// `id_prefix`, and returns the time taken. The empty prefix matches both computers.
+    fn await_runs(&self, schedule: &str, id_prefix: &str, more: usize) -> Duration {
+        let before = self.count_runs(schedule, id_prefix);
+        let has_run = || self.count_runs(schedule, id_prefix) >= before + more;
+        let all_logs = || self.cluster.nodes.iter().map(Node::log).collect::<Vec<_>>().join("\n");
+        eventually("the schedule runs", TIMEOUT, || has_run().then_some(()).ok_or_else(all_logs)).1
     }
 
-    fn runs(&self, schedule: &str, node: &str) -> usize {
-        starts(&self.path(schedule)).iter().filter(|(_, at)| at.starts_with(node)).count()
+    fn count_runs(&self, schedule: &str, id_prefix: &str) -> usize {
+        read_starts(&self.path(schedule))
+            .iter()
+            .filter(|(_, node_id)| node_id.starts_with(id_prefix))
+            .count()
     }
 
-    /// Waits until both computers list every program that has begun, each as a job of its own.
+    /// Waits until both computers list a separate job for every program that has started.
     fn await_records(&self) {
-        let begun = starts(&self.path("jobs"));
-        let numbers: BTreeSet<u64> = begun.iter().map(|(job, _)| *job).collect();
-        assert_eq!(numbers.len(), begun.len(), "a job began twice: {begun:?}");
-        let runs = ["ticks", "both", "one"].map(|schedule| starts(&self.path(schedule))).concat();
+        let job_starts = read_starts(&self.path("jobs"));
+        let numbers: BTreeSet<u64> = job_starts.iter().map(|(job, _)| *job).collect();
+        assert_eq!(numbers.len(), job_starts.len(), "a job began twice: {job_starts:?}");
+        let runs =
+            ["ticks", "both", "one"].map(|schedule| read_starts(&self.path(schedule))).concat();
         for node in &self.cluster.nodes {
-            eventually("all jobs are recorded", PATIENCE, || {
+            eventually("all jobs are recorded", TIMEOUT, || {
                 let jobs = node.ask("job.list", &json!({ "limit": 1_000 }));
                 let jobs = jobs.map_err(|error| error.text)?.as_array().cloned().unwrap();
-                let listed = |number: u64| jobs.iter().find(|job| job["job"] == number);
-                let is_done = |number| listed(number).is_some_and(|job| job["state"] == "done");
+                let find_job = |number: u64| jobs.iter().find(|job| job["job"] == number);
+                let is_done = |number| find_job(number).is_some_and(|job| job["state"] == "done");
                 let is_command = |job: &&Value| job["spec"]["command"][1] == "-c";
                 let is_complete = numbers.iter().copied().all(is_done)
                     && jobs.iter().filter(is_command).count() == numbers.len()
-                    && runs.iter().all(|(number, _)| listed(*number).is_some());
-                if is_complete { Ok(()) } else { Err(format!("{begun:?} {runs:?} {jobs:?}")) }
+                    && runs.iter().all(|(number, _)| find_job(*number).is_some());
+                if is_complete { Ok(()) } else { Err(format!("{job_starts:?} {runs:?} {jobs:?}")) }
             });
         }
     }
@@ -186,7 +192,7 @@ impl Home {
     fn assert_each_time_ran_once(&self, schedule: &str) {
         self.await_runs(schedule, "", 2);
         for node in &self.cluster.nodes {
-            let runs = node.does(&["schedule", "show", schedule])["runs"].clone();
+            let runs = node.cli_ok(&["schedule", "show", schedule])["runs"].clone();
             let runs = runs.as_array().unwrap();
             let times: BTreeSet<_> = runs.iter().map(|run| run["planned"].as_u64()).collect();
             assert_eq!(times.len(), runs.len(), "{runs:#?}");
@@ -199,7 +205,7 @@ impl Home {
 }
 
 /// Returns the job number and the computer of each program that has written to a file.
-fn starts(file: &Path) -> Vec<(u64, String)> {
+fn read_starts(file: &Path) -> Vec<(u64, String)> {
     let text = fs::read_to_string(file).unwrap_or_default();
     let start = |line: &str| {
         let (job, node) = line.split_once(' ')?;

@@ -15,23 +15,23 @@ use serde_json::{Value, json};
 
 use crate::{
     compatibility,
-    consensus::{add, await_full_voter_set},
+    consensus::{await_full_voter_set, increment_counter},
 };
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 #[test]
 fn two_versions_work_in_one_cluster() {
-    let next = next();
+    let next = next_program();
     let Some(lan) = Lan::new(3) else { return };
     let settings = "programs = \"cluster\"";
     let mut nodes =
         [(1, "a"), (2, "b"), (3, "c")].map(|(host, name)| Node::new(&lan, host, name, settings));
-    nodes[0].update(Some(&next));
-    nodes[2].update(Some(&next));
+    nodes[0].set_program(Some(&next));
+    nodes[2].set_program(Some(&next));
     nodes.iter_mut().for_each(Node::start);
     pair(&nodes[1], &nodes[0]);
-    drop(nodes[0].does(&["node", "role", "b", "admin"]));
+    drop(nodes[0].cli_ok(&["node", "role", "b", "admin"]));
     pair(&nodes[2], &nodes[1]);
     let mut cluster = Cluster { lan, nodes: nodes.into() };
     cluster.await_all();
@@ -41,21 +41,21 @@ fn two_versions_work_in_one_cluster() {
     }
     await_full_voter_set(&cluster);
     for (count, node) in (1..).zip(&cluster.nodes) {
-        assert_eq!(add(node), Ok(count), "{}", node.name());
+        assert_eq!(increment_counter(node), Ok(count), "{}", node.name());
     }
-    drop(cluster.nodes[0].does(&["lock", "acquire", "door", "--session", "one"]));
-    let refused = cluster.nodes[1].cli(&["lock", "acquire", "door", "--session", "other"]);
-    assert_eq!(refused.code, Some(1), "{refused:?}");
+    drop(cluster.nodes[0].cli_ok(&["lock", "acquire", "door", "--session", "one"]));
+    let output = cluster.nodes[1].cli(&["lock", "acquire", "door", "--session", "other"]);
+    assert_eq!(output.code, Some(1), "{output:?}");
 
-    passes_through_the_older(&mut cluster, 0, 2);
-    passes_through_the_older(&mut cluster, 2, 0);
+    check_relay_through_older_node(&mut cluster, 0, 2);
+    check_relay_through_older_node(&mut cluster, 2, 0);
     let older = &mut cluster.nodes[1];
     stop(older);
-    older.update(Some(&next));
+    older.set_program(Some(&next));
     older.start();
-    refuses_later_format(older, &next);
+    check_later_format_is_refused(older, &next);
     cluster.await_all();
-    assert_eq!(add(&cluster.nodes[1]), Ok(4));
+    assert_eq!(increment_counter(&cluster.nodes[1]), Ok(4));
 
     assert!(cluster.nodes[1].log().contains("message left out"), "no other kind of message came");
     for node in &cluster.nodes {
@@ -66,43 +66,44 @@ fn two_versions_work_in_one_cluster() {
     }
 }
 
-/// `from` publishes data that only the next version knows, and is gone when `to` returns.
-fn passes_through_the_older(cluster: &mut Cluster, from: usize, to: usize) {
+/// Checks that data which only the next version knows passes through the older node: `from`
+/// publishes the data while `to` is down, and is down itself when `to` returns.
+fn check_relay_through_older_node(cluster: &mut Cluster, from: usize, to: usize) {
     let agent = format!("diver-{from}");
     let skill = format!("dive-{from}");
     let mut spec = builtin(&agent, "echo");
     spec["skills"] = json!([skill]);
     let origin = cluster.nodes[from].id().to_owned();
-    let last = |node: &Node| last_tide(node, &origin);
-    let before = last(&cluster.nodes[from]);
+    let last_seq = |node: &Node| last_tide_seq(node, &origin);
+    let before = last_seq(&cluster.nodes[from]);
     cluster.nodes[to].kill();
     cluster.nodes[from].kill();
 
     cluster.nodes[from].start();
     drop(cluster.nodes[from].get("agent.start", &json!({ "spec": spec })));
-    let (reported, _) = eventually("its start is logged", PATIENCE, || {
-        let last = last(&cluster.nodes[from]);
-        if last > before { Ok(last) } else { Err(format!("{last:?}")) }
+    let (reported_seq, _) = eventually("its start is logged", TIMEOUT, || {
+        let last_seq = last_seq(&cluster.nodes[from]);
+        if last_seq > before { Ok(last_seq) } else { Err(format!("{last_seq:?}")) }
     });
-    let arrives = |node: &Node, capabilities: Value| {
-        eventually(&format!("{} has both", node.name()), PATIENCE, || {
-            let last = last(node);
+    let await_arrival = |node: &Node, capabilities: Value| {
+        eventually(&format!("{} has both", node.name()), TIMEOUT, || {
+            let last_seq = last_seq(node);
             let row = node.agent(&agent);
-            let has_both = last == reported && row["capabilities"] == capabilities;
-            if has_both { Ok(()) } else { Err(format!("{last:?}, {row}")) }
+            let has_both = last_seq == reported_seq && row["capabilities"] == capabilities;
+            if has_both { Ok(()) } else { Err(format!("{last_seq:?}, {row}")) }
         });
     };
-    arrives(&cluster.nodes[1], json!([]));
+    await_arrival(&cluster.nodes[1], json!([]));
     cluster.nodes[from].kill();
     cluster.nodes[to].start();
 
-    arrives(&cluster.nodes[to], json!([skill]));
+    await_arrival(&cluster.nodes[to], json!([skill]));
     cluster.nodes[from].start();
     cluster.await_all();
 }
 
 /// Returns the number of the last tide event from `origin`.
-fn last_tide(node: &Node, origin: &str) -> Option<u64> {
+fn last_tide_seq(node: &Node, origin: &str) -> Option<u64> {
     let page = node.get("event.query", &json!({ "limit": 1000 }));
     let events = page["events"].as_array()?.iter();
     let tides = events.filter(|event| event["fact"]["kind"] == "tide_turned");
@@ -111,38 +112,39 @@ fn last_tide(node: &Node, origin: &str) -> Option<u64> {
 
 #[test]
 fn data_folder_opens_with_the_next_version_and_no_longer_with_this_one() {
-    let next = next();
-    let Some(mut node) = compatibility::filled() else { return };
-    compatibility::keep(&node, &next.with_file_name("kept.tar.gz"));
+    let next = next_program();
+    let Some(mut node) = compatibility::create_filled_node() else { return };
+    compatibility::archive_data_folder(&node, &next.with_file_name("kept.tar.gz"));
 
-    node.update(Some(&next));
+    node.set_program(Some(&next));
     node.start();
     compatibility::check(&node);
 
-    refuses_later_format(&mut node, &next);
+    check_later_format_is_refused(&mut node, &next);
     compatibility::check(&node);
 }
 
 fn stop(node: &mut Node) {
-    drop(node.does(&["node", "stop"]));
-    assert_eq!(node.ended(PATIENCE), Some(0));
+    drop(node.cli_ok(&["node", "stop"]));
+    assert_eq!(node.await_exit(TIMEOUT), Some(0));
 }
 
-/// This version refuses the data folder of the next one, and changes nothing in it.
-fn refuses_later_format(node: &mut Node, next: &Path) {
+/// Checks that this version refuses the data folder of the next one, and that the next one still
+/// starts with the folder.
+fn check_later_format_is_refused(node: &mut Node, next: &Path) {
     stop(node);
-    node.update(None);
+    node.set_program(None);
 
-    let refused = node.cli(&["node"]);
+    let output = node.cli(&["node"]);
 
-    assert_eq!(refused.code, Some(1), "{refused:?}");
-    assert!(refused.stderr.contains("start the Covey that wrote it"), "{refused:?}");
-    node.update(Some(next));
+    assert_eq!(output.code, Some(1), "{output:?}");
+    assert!(output.stderr.contains("start the Covey that wrote it"), "{output:?}");
+    node.set_program(Some(next));
     node.start();
 }
 
 /// The program of the next version.
-fn next() -> PathBuf {
+fn next_program() -> PathBuf {
     let next = std::env::var_os("COVEY_NEXT").map(PathBuf::from);
     next.expect("COVEY_NEXT names no program: run `cargo xtask test versions`")
 }

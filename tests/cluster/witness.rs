@@ -5,16 +5,16 @@ use std::time::Duration;
 use covey_cluster::{Cluster, Lan, Node, eventually};
 use serde_json::json;
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const ECHO: &str = "icmp type echo-request";
 const TCP: &str = "ip protocol tcp";
 const UDP: &str = "ip protocol udp";
 
 #[test]
 fn every_kind_of_reply_makes_the_router_a_witness() {
-    for dropped in [[TCP, UDP], [ECHO, UDP], [ECHO, TCP]] {
+    for drop_rules in [[TCP, UDP], [ECHO, UDP], [ECHO, TCP]] {
         let Some(lan) = Lan::with_router(1) else { return };
-        lan.shut_router(&dropped);
+        lan.drop_packets_at_router(&drop_rules);
         let allow_echo = || std::fs::write("/proc/sys/net/ipv4/ping_group_range", "0 0");
         lan.inside(1, allow_echo).unwrap();
 
@@ -39,7 +39,7 @@ fn host_of_a_virtual_machine_is_no_witness() {
 }
 
 pub(crate) fn await_witness(node: &Node, witness: &str) {
-    eventually(&format!("the witness is {witness}"), PATIENCE, || {
+    eventually(&format!("the witness is {witness}"), TIMEOUT, || {
         let status = node.get("status.get", &json!({}));
         if status["witness"] == witness { Ok(()) } else { Err(status.to_string()) }
     });

@@ -1,4 +1,5 @@
-//! Steps of a workflow have their effects once, and undo them in reverse, while nodes are killed.
+//! While nodes are killed, each step of a workflow takes effect once, and the steps are undone in
+//! reverse order.
 
 use std::{
     collections::BTreeMap,
@@ -16,15 +17,16 @@ use crate::consensus::await_full_voter_set;
 const ROUNDS: u32 = 20;
 /// Time until the next node is killed: an election plus a few steps.
 const KILL_INTERVAL: Duration = Duration::from_secs(3);
-const PATIENCE: Duration = Duration::from_secs(180);
-/// With the list and the steps for its elements, there are 50 steps.
+const TIMEOUT: Duration = Duration::from_secs(180);
+/// Size of the grid of steps. With the steps `list` and `many`, the workflow has 50 steps.
 const LAYERS: usize = 4;
 const COLUMNS: usize = 12;
-/// The only step whose condition does not hold, and the one that fails after all others.
-const SKIPPED: &str = "s2-0";
-const FAILS: &str = "s4-11";
+/// The only step whose condition does not hold.
+const SKIPPED_STEP: &str = "s2-0";
+/// The step that fails after all others have run.
+const FAILING_STEP: &str = "s4-11";
 /// Appends the key of the job and a text to a file, unless an earlier attempt has done so.
-const EFFECT: &str = r#"sleep 0.1; flock "$1" sh -c \
+const EFFECT_SCRIPT: &str = r#"sleep 0.1; flock "$1" sh -c \
 'grep -q "^$COVEY_JOB " "$0" || echo "$COVEY_JOB $1" >> "$0"' "$1" "$2""#;
 
 #[test]
@@ -34,10 +36,10 @@ fn effects_of_a_workflow_are_undone_in_reverse_while_nodes_are_killed() {
     let folder = tempfile::tempdir().unwrap();
     for round in 0..rounds_or(ROUNDS) {
         let effects = folder.path().join(round.to_string());
-        // Under the key, a repetition starts no other workflow.
+        // The idempotency key keeps a retry from starting a second workflow.
         let key = format!("round-{round}");
         let workflow = json!({ "name": "release", "steps": steps(&effects), "key": key });
-        eventually("the workflow starts", PATIENCE, || {
+        eventually("the workflow starts", TIMEOUT, || {
             cluster.nodes[0].ask("workflow.start", &workflow).map_err(|error| error.text)
         });
         // Every other workflow is stopped half way; the others fail at their last step.
@@ -46,17 +48,22 @@ fn effects_of_a_workflow_are_undone_in_reverse_while_nodes_are_killed() {
         let view = await_end(&mut cluster, is_stopped.then_some(effects.as_path()));
 
         let reason = view["workflow"]["reason"].as_str().unwrap();
-        let expected =
-            if is_stopped { "cancelled".to_owned() } else { format!("step {FAILS}: exit code 1") };
+        let expected = if is_stopped {
+            "cancelled".to_owned()
+        } else {
+            format!("step {FAILING_STEP}: exit code 1")
+        };
         assert_eq!(reason, expected, "{view}");
-        check(&fs::read_to_string(&effects).unwrap(), is_stopped);
+        check_effects(&fs::read_to_string(&effects).unwrap(), is_stopped);
     }
 }
 
-/// Steps in layers: each needs two of the layer before. Every third one can be undone.
+/// Returns the steps, arranged in layers. Each step depends on two steps of the previous layer, and
+/// every third step can be undone.
 fn steps(effects: &Path) -> Value {
-    let program =
-        |what: String| json!(["sh", "-c", EFFECT, "sh", effects.display().to_string(), what]);
+    let program = |effect: String| {
+        json!(["sh", "-c", EFFECT_SCRIPT, "sh", effects.display().to_string(), effect])
+    };
     let mut steps = json!({
         "list": { "run": "seq 10" },
         "many": {
@@ -69,11 +76,15 @@ fn steps(effects: &Path) -> Value {
         let name = name(layer, column);
         let needs = match layer {
             1 => vec!["many".to_owned()],
-            _ if name == FAILS => (0..COLUMNS - 1).map(|other| self::name(layer, other)).collect(),
-            _ => [column, (column + 1) % COLUMNS].map(|other| self::name(layer - 1, other)).into(),
+            _ if name == FAILING_STEP => {
+                (0..COLUMNS - 1).map(|needed_column| self::name(layer, needed_column)).collect()
+            }
+            _ => [column, (column + 1) % COLUMNS]
+                .map(|needed_column| self::name(layer - 1, needed_column))
+                .into(),
         };
         let mut step = json!({ "needs": needs, "run": program(format!("do {name} -")) });
-        if name == FAILS {
+        if name == FAILING_STEP {
             step["run"] = json!("exit 1");
         } else if column.is_multiple_of(3) {
             step["undo"] = json!({ "run": program(format!("undo {name} -")) });
@@ -90,22 +101,25 @@ fn name(layer: usize, column: usize) -> String {
     format!("s{layer}-{column}")
 }
 
-/// Kills a node every few seconds until the workflow has ended, and returns the workflow. With a file
-/// of effects, cancels the workflow once half of them are there.
+/// Kills a node every few seconds until the workflow has ended, and returns the workflow. If the
+/// file `effects` is given, cancels the workflow once half of the effects are written.
 fn await_end(cluster: &mut Cluster, mut effects: Option<&Path>) -> Value {
-    let begun = Instant::now();
+    let started_at = Instant::now();
     let mut victim = 0;
     loop {
-        let killed = Instant::now();
+        let killed_at = Instant::now();
         cluster.nodes[victim].kill();
         cluster.nodes[victim].start();
         victim = (victim + 1) % cluster.nodes.len();
         let entry_node = &cluster.nodes[victim];
-        while killed.elapsed() < KILL_INTERVAL {
+        while killed_at.elapsed() < KILL_INTERVAL {
             let lines = effects.and_then(|effects| fs::read_to_string(effects).ok());
-            let is_half = lines.is_some_and(|lines| lines.lines().count() > LAYERS * COLUMNS / 2);
+            let is_half_done =
+                lines.is_some_and(|lines| lines.lines().count() > LAYERS * COLUMNS / 2);
             let name = json!({ "name": "release" });
-            if is_half && entry_node.ask_within("workflow.cancel", &name, KILL_INTERVAL).is_ok() {
+            if is_half_done
+                && entry_node.ask_within("workflow.cancel", &name, KILL_INTERVAL).is_ok()
+            {
                 effects = None;
             }
             let get = json!({ "name": "release", "wait_ms": 100 });
@@ -116,7 +130,7 @@ fn await_end(cluster: &mut Cluster, mut effects: Option<&Path>) -> Value {
             }
         }
         assert!(
-            begun.elapsed() < PATIENCE,
+            started_at.elapsed() < TIMEOUT,
             "no end: {}",
             entry_node.get("workflow.list", &json!({}))
         );
@@ -124,32 +138,45 @@ fn await_end(cluster: &mut Cluster, mut effects: Option<&Path>) -> Value {
 }
 
 /// Checks the lines that the programs have written, in their order.
-fn check(lines: &str, is_stopped: bool) {
-    let mut places = BTreeMap::<&str, Vec<usize>>::new();
-    for (place, line) in lines.lines().enumerate() {
+fn check_effects(lines: &str, is_stopped: bool) {
+    let mut positions = BTreeMap::<&str, Vec<usize>>::new();
+    for (position, line) in lines.lines().enumerate() {
         let (_, effect) = line.split_once(' ').unwrap();
-        places.entry(effect).or_default().push(place);
+        positions.entry(effect).or_default().push(position);
     }
-    let twice: Vec<_> = places.iter().filter(|(_, places)| places.len() > 1).collect();
-    assert!(twice.is_empty(), "{twice:?} in\n{lines}");
-    let place = |effect: &str| places.get(effect).map(|places| places[0]);
+    let duplicates: Vec<_> =
+        positions.iter().filter(|(_, positions)| positions.len() > 1).collect();
+    assert!(duplicates.is_empty(), "{duplicates:?} in\n{lines}");
+    let position = |effect: &str| positions.get(effect).map(|positions| positions[0]);
     let elements = (1..=10).map(|item| format!("many {item}"));
-    let others = (1..=LAYERS).flat_map(|l| (0..COLUMNS).map(move |c| format!("{} -", name(l, c))));
-    for part in elements.chain(others) {
-        let is_left_out = [SKIPPED, FAILS].iter().any(|name| part == format!("{name} -"));
-        let done = place(&format!("do {part}"));
-        let undone = place(&format!("undo {part}"));
-        assert!(!is_left_out || done.is_none(), "{part} in\n{lines}");
-        assert!(is_stopped || is_left_out || done.is_some(), "{part} is missing in\n{lines}");
-        let column: usize = part.split(['-', ' ']).nth(1).and_then(|it| it.parse().ok()).unwrap();
+    let grid_steps =
+        (1..=LAYERS).flat_map(|l| (0..COLUMNS).map(move |c| format!("{} -", name(l, c))));
+    for part in elements.chain(grid_steps) {
+        let is_left_out =
+            [SKIPPED_STEP, FAILING_STEP].iter().any(|name| part == format!("{name} -"));
+        let done_position = position(&format!("do {part}"));
+        let undo_position = position(&format!("undo {part}"));
+        assert!(!is_left_out || done_position.is_none(), "{part} in\n{lines}");
+        assert!(
+            is_stopped || is_left_out || done_position.is_some(),
+            "{part} is missing in\n{lines}"
+        );
+        let column: usize =
+            part.split(['-', ' ']).nth(1).and_then(|text| text.parse().ok()).unwrap();
         let can_undo = part.starts_with("many") || column.is_multiple_of(3);
-        assert!(done.is_none() || !can_undo || undone > done, "{part} remains in\n{lines}");
+        assert!(
+            done_position.is_none() || !can_undo || undo_position > done_position,
+            "{part} remains in\n{lines}"
+        );
     }
-    // Each layer needs the one before in the same column.
+    // Each step depends on the step of the previous layer in its column, so a column must be undone
+    // from the last layer to the first.
     for column in (0..COLUMNS).step_by(3) {
-        let undone = (1..=LAYERS).filter_map(|l| place(&format!("undo {} -", name(l, column))));
-        let first = (1..=10).filter_map(|item| place(&format!("undo many {item}"))).min();
-        let order: Vec<usize> = first.into_iter().chain(undone).collect();
+        let undo_position =
+            (1..=LAYERS).filter_map(|l| position(&format!("undo {} -", name(l, column))));
+        let first_undo_position =
+            (1..=10).filter_map(|item| position(&format!("undo many {item}"))).min();
+        let order: Vec<usize> = first_undo_position.into_iter().chain(undo_position).collect();
         assert!(
             order.is_sorted_by(|later, earlier| later > earlier),
             "{column}: {order:?}\n{lines}"

@@ -13,34 +13,34 @@ use covey_types::{
     certificate::Role,
 };
 
-use crate::harness::{all_run, each_seed, name, place, settle, setup, want};
+use crate::harness::{all_run, each_seed, machine_of, name, settle, setup, start_agent};
 
 const SOON: Duration = Duration::from_secs(8);
-/// Bytes in the folder.
-const WRITTEN: u64 = 100;
+/// Number of calls that `write` makes; each adds one byte to the folder.
+const WRITE_COUNT: u64 = 100;
 
 /// After a power failure, the node without a replica is back first.
 #[test]
 fn agent_waits_for_the_nodes_with_its_folder_for_every_seed() {
     each_seed("data::agent_waits", 0..200, |seed| {
-        let (mut world, agent) = writing(seed, PartitionClass::default());
+        let (mut world, agent) = cluster_with_written_agent(seed, PartitionClass::default());
         // A snapshot is taken each second, and published once another node has it.
         world.run_for(Duration::from_secs(5));
         let has_copy = |index: usize| versions(&world, &agent)[index].is_some();
-        let alone = (0..3).find(|index| !has_copy(*index)).unwrap();
+        let machine_without_copy = (0..3).find(|index| !has_copy(*index)).unwrap();
 
         (0..3).for_each(|index| world.power_off(index));
-        world.boot(alone);
+        world.boot(machine_without_copy);
         world.run_for(Duration::from_secs(60));
-        let early = world.copies(&agent);
+        let early_copies = world.copies(&agent);
         world.boot_all();
         settle(&mut world, Duration::from_secs(40))?;
 
-        let found = (early.len(), world.count(&agent));
-        if found == (0, Some(WRITTEN)) {
+        let actual = (early_copies.len(), world.count(&agent));
+        if actual == (0, Some(WRITE_COUNT)) {
             return Ok(());
         }
-        Err(Violation::new("waits for its folder", format!("{found:?}")))
+        Err(Violation::new("waits for its folder", format!("{actual:?}")))
     });
 }
 
@@ -48,14 +48,19 @@ fn agent_waits_for_the_nodes_with_its_folder_for_every_seed() {
 #[test]
 fn waiting_agent_is_a_problem_and_protects_its_holder_for_every_seed() {
     each_seed("data::waiting_agent_is", 0..10, |seed| {
-        let (mut world, agent) = writing(seed, PartitionClass::default());
+        let (mut world, agent) = cluster_with_written_agent(seed, PartitionClass::default());
         world.run_for(Duration::from_secs(5));
-        let holder = place(&world, &agent);
-        let asked = (holder + 1) % 3;
+        let holder = machine_of(&world, &agent);
+        let observer = (holder + 1) % 3;
         let retire = Operation::Retire(world.id(holder));
+        // Returns whether the open problem offers a snapshot (`None` without a problem), and the
+        // number of agents whose data the holder's retirement would endanger.
         let state = |world: &World| {
-            let node = world.node(asked).unwrap();
-            let wait = node.problems().into_iter().find(|it| it.kind == ProblemKind::DataWaiting);
+            let node = world.node(observer).unwrap();
+            let wait = node
+                .problems()
+                .into_iter()
+                .find(|problem| problem.kind == ProblemKind::DataWaiting);
             let offers_snapshot = wait.map(|wait| wait.remedies[0].snapshot_taken.is_some());
             (offers_snapshot, node.data_at_stake(&retire).len())
         };
@@ -64,23 +69,23 @@ fn waiting_agent_is_a_problem_and_protects_its_holder_for_every_seed() {
         (0..3).for_each(|index| world.power_off(index));
         (0..3).filter(|index| *index != holder).for_each(|index| world.boot(index));
         world.run_for(Duration::from_secs(60));
-        let waiting = state(&world);
+        let while_waiting = state(&world);
         world.boot_all();
         settle(&mut world, Duration::from_secs(60))?;
         world.run_for(SOON);
 
-        let found = [before, waiting, state(&world)];
-        if found == [(None, 0), (Some(true), 1), (None, 0)] {
+        let actual = [before, while_waiting, state(&world)];
+        if actual == [(None, 0), (Some(true), 1), (None, 0)] {
             return Ok(());
         }
-        Err(Violation::new("waiting is a problem", format!("{found:?}")))
+        Err(Violation::new("waiting is a problem", format!("{actual:?}")))
     });
 }
 
 #[test]
 fn reported_risk_outlasts_the_stop_of_its_agent() {
-    let (mut world, agent) = writing(0, PartitionClass::default());
-    let holder = place(&world, &agent);
+    let (mut world, agent) = cluster_with_written_agent(0, PartitionClass::default());
+    let holder = machine_of(&world, &agent);
     let has_risk =
         |world: &World| world.node(holder).unwrap().data_status(&agent).unwrap().risk.is_some();
     world.run_for(SOON);
@@ -97,7 +102,7 @@ fn reported_risk_outlasts_the_stop_of_its_agent() {
 #[test]
 fn last_computer_with_a_stopped_agent_is_protected_for_every_seed() {
     each_seed("data::last_computer", 0..10, |seed| {
-        let (mut world, agent) = writing(seed, PartitionClass::default());
+        let (mut world, agent) = cluster_with_written_agent(seed, PartitionClass::default());
         drop(world.ask(0, Command::StopAgent { name: agent }));
         world.run_for(SOON);
         let retire = Operation::Retire(world.id(0));
@@ -113,7 +118,8 @@ fn last_computer_with_a_stopped_agent_is_protected_for_every_seed() {
         let mut problems = node.problems();
         problems.retain(|problem| problem.kind == ProblemKind::DataUnprotected);
         let is_notice = matches!(&problems[..], [problem] if problem.is_notice());
-        let at_stake = [retire, Operation::Stop].map(|it| node.data_at_stake(&it).len());
+        let at_stake =
+            [retire, Operation::Stop].map(|operation| node.data_at_stake(&operation).len());
         if is_notice && at_stake == [1, 0] {
             return Ok(());
         }
@@ -125,8 +131,8 @@ fn last_computer_with_a_stopped_agent_is_protected_for_every_seed() {
 #[test]
 fn exclusive_agent_takes_its_folder_along_for_every_seed() {
     each_seed("data::exclusive_agent_takes", 0..200, |seed| {
-        let (mut world, agent) = writing(seed, PartitionClass::Exclusive);
-        let to = (place(&world, &agent) + 1) % 3;
+        let (mut world, agent) = cluster_with_written_agent(seed, PartitionClass::Exclusive);
+        let to = (machine_of(&world, &agent) + 1) % 3;
         let pin = Some(world.id(to));
 
         drop(world.ask(0, Command::MoveAgent { name: agent.clone(), to: pin }));
@@ -134,17 +140,17 @@ fn exclusive_agent_takes_its_folder_along_for_every_seed() {
             matches!(world.copies(&agent)[..], [(at, _)] if at == to)
                 && world.count(&agent).is_some()
         };
-        let moved = world.run_until(Duration::from_secs(20), has_moved);
+        let is_moved = world.run_until(Duration::from_secs(20), has_moved);
 
-        let found = (moved, world.count(&agent));
-        if found == (true, Some(WRITTEN)) {
+        let actual = (is_moved, world.count(&agent));
+        if actual == (true, Some(WRITE_COUNT)) {
             return Ok(());
         }
-        Err(Violation::new("takes its folder along", format!("{found:?}")))
+        Err(Violation::new("takes its folder along", format!("{actual:?}")))
     });
 }
 
-/// The second machine is a worker that runs the programs of its own user alone.
+/// The second machine is a worker that runs only the programs of its own user.
 #[test]
 fn replicas_stay_on_nodes_that_may_run_the_agent_for_every_seed() {
     each_seed("data::replicas_stay_on_nodes", 0..50, |seed| {
@@ -159,34 +165,40 @@ fn replicas_stay_on_nodes_that_may_run_the_agent_for_every_seed() {
 
         let may_read = |index| world.node(0).unwrap().may_read_data(&agent, world.id(index));
         let has_copy = versions(&world, &agent).map(|version| version.is_some());
-        let found = [has_copy, [0, 1, 2].map(may_read)];
-        if found == [[true, false, true]; 2] {
+        let actual = [has_copy, [0, 1, 2].map(may_read)];
+        if actual == [[true, false, true]; 2] {
             return Ok(());
         }
-        Err(Violation::new("copies stay", format!("{found:?}")))
+        Err(Violation::new("copies stay", format!("{actual:?}")))
     });
 }
 
 #[test]
 fn next_node_gets_the_replicas_that_do_not_fit_for_every_seed() {
     each_seed("data::next_node_gets", 0..50, |seed| {
-        let (mut world, agent) = writing(seed, PartitionClass::default());
+        let (mut world, agent) = cluster_with_written_agent(seed, PartitionClass::default());
         world.run_for(Duration::from_secs(5));
-        let home = place(&world, &agent);
+        let home = machine_of(&world, &agent);
         let before = versions(&world, &agent);
         let is_backup = |index: &usize| *index != home && before[*index].is_some();
-        let full = (0..3).find(is_backup).unwrap();
+        let full_machine = (0..3).find(is_backup).unwrap();
 
-        world.full.insert(full);
+        world.full.insert(full_machine);
         assert!(world.call(0, &agent).is_some(), "seed {seed}");
         world.run_for(Duration::from_secs(5));
 
         let after = versions(&world, &agent);
-        let next = 3 - home - full;
-        if after[home] > before[home] && after[next] == after[home] && after[full] == before[full] {
+        let third_machine = 3 - home - full_machine;
+        if after[home] > before[home]
+            && after[third_machine] == after[home]
+            && after[full_machine] == before[full_machine]
+        {
             return Ok(());
         }
-        Err(Violation::new("next node gets the copies", format!("{full}: {before:?} {after:?}")))
+        Err(Violation::new(
+            "next node gets the copies",
+            format!("{full_machine}: {before:?} {after:?}"),
+        ))
     });
 }
 
@@ -194,7 +206,7 @@ fn next_node_gets_the_replicas_that_do_not_fit_for_every_seed() {
 #[test]
 fn newest_snapshot_on_two_nodes_is_known_for_every_seed() {
     each_seed("data::newest_snapshot_on_two", 0..50, |seed| {
-        let (mut world, agent) = writing(seed, PartitionClass::default());
+        let (mut world, agent) = cluster_with_written_agent(seed, PartitionClass::default());
         world.slow_copies = Some(Duration::from_millis(1_500));
 
         for _ in 0..10 {
@@ -202,11 +214,11 @@ fn newest_snapshot_on_two_nodes_is_known_for_every_seed() {
             world.run_for(Duration::from_secs(1));
         }
 
-        let known = world.agent(0, &agent).and_then(|agent| agent.data).map(|data| data.size);
-        if known >= Some(WRITTEN + 5) {
+        let known_size = world.agent(0, &agent).and_then(|agent| agent.data).map(|data| data.size);
+        if known_size >= Some(WRITE_COUNT + 5) {
             return Ok(());
         }
-        Err(Violation::new("newest copy is known", format!("{known:?}")))
+        Err(Violation::new("newest copy is known", format!("{known_size:?}")))
     });
 }
 
@@ -214,35 +226,39 @@ fn newest_snapshot_on_two_nodes_is_known_for_every_seed() {
 #[test]
 fn standby_continues_after_a_loss_that_it_saw_for_every_seed() {
     each_seed("data::standby_continues", 0..100, |seed| {
-        let (mut world, agent) = writing(seed, PartitionClass::default());
+        let (mut world, agent) = cluster_with_written_agent(seed, PartitionClass::default());
         world.run_for(Duration::from_secs(5));
 
-        world.power_off(place(&world, &agent));
+        world.power_off(machine_of(&world, &agent));
         world.run_for(Duration::from_secs(28));
-        let early = world.count(&agent);
+        let early_count = world.count(&agent);
         world.run_for(Duration::from_secs(7));
 
-        expect("continues after the wait", (early, world.count(&agent)), (None, Some(WRITTEN)))
+        expect(
+            "continues after the wait",
+            (early_count, world.count(&agent)),
+            (None, Some(WRITE_COUNT)),
+        )
     });
 }
 
 #[test]
 fn person_starts_an_agent_whose_loss_nobody_saw_for_every_seed() {
     each_seed("data::person_starts", 0..50, |seed| {
-        let (mut world, agent) = writing(seed, PartitionClass::default());
+        let (mut world, agent) = cluster_with_written_agent(seed, PartitionClass::default());
         world.run_for(Duration::from_secs(5));
-        let holder = place(&world, &agent);
-        let other = (holder + 1) % 3;
+        let holder = machine_of(&world, &agent);
+        let survivor = (holder + 1) % 3;
         (0..3).for_each(|index| world.power_off(index));
         (0..3).filter(|index| *index != holder).for_each(|index| world.boot(index));
         world.run_for(Duration::from_secs(90));
-        let wait = world.node(other).unwrap().data_status(&agent).and_then(|status| status.wait);
+        let wait = world.node(survivor).unwrap().data_status(&agent).and_then(|status| status.wait);
         let offer = wait.map(|wait| (wait.holder, wait.offer.map(|offer| offer.files.size)));
 
-        drop(world.ask(other, Command::AcceptDataLoss { name: agent.clone() }));
+        drop(world.ask(survivor, Command::AcceptDataLoss { name: agent.clone() }));
         world.run_for(Duration::from_secs(5));
 
-        let expected = (Some((world.id(holder), Some(WRITTEN))), Some(WRITTEN));
+        let expected = (Some((world.id(holder), Some(WRITE_COUNT))), Some(WRITE_COUNT));
         expect("starts from the offer", (offer, world.count(&agent)), expected)
     });
 }
@@ -251,9 +267,9 @@ fn person_starts_an_agent_whose_loss_nobody_saw_for_every_seed() {
 #[test]
 fn agent_whose_snapshots_fail_stays_with_its_data_for_every_seed() {
     each_seed("data::agent_whose_snapshots", 0..50, |seed| {
-        let (mut world, agent) = writing(seed, PartitionClass::default());
+        let (mut world, agent) = cluster_with_written_agent(seed, PartitionClass::default());
         world.run_for(Duration::from_secs(5));
-        let holder = place(&world, &agent);
+        let holder = machine_of(&world, &agent);
         let node = world.id(holder);
         let to = Some(world.id((holder + 1) % 3));
         world.full.insert(holder);
@@ -262,61 +278,62 @@ fn agent_whose_snapshots_fail_stays_with_its_data_for_every_seed() {
         drop(world.ask(0, Command::MoveAgent { name: agent.clone(), to }));
         drop(world.ask(0, Command::Drain { node, deadline: Duration::from_secs(5) }));
         world.run_for(Duration::from_secs(15));
-        let stayed = (place(&world, &agent), world.count(&agent));
+        let after_drain = (machine_of(&world, &agent), world.count(&agent));
         world.command(holder, Command::Leave);
         world.run_for(Duration::from_secs(20));
         world.kill(holder);
         world.run_for(Duration::from_secs(90));
 
-        expect("stays", (stayed, world.count(&agent)), ((holder, Some(WRITTEN + 1)), None))
+        expect("stays", (after_drain, world.count(&agent)), ((holder, Some(WRITE_COUNT + 1)), None))
     });
 }
 
 #[test]
 fn data_of_a_stopped_agent_leaves_drained_nodes_for_every_seed() {
     each_seed("data::data_of_a_stopped", 0..50, |seed| {
-        let (mut world, agent) = writing(seed, PartitionClass::default());
+        let (mut world, agent) = cluster_with_written_agent(seed, PartitionClass::default());
         drop(world.ask(0, Command::StopAgent { name: agent.clone() }));
         world.run_for(Duration::from_secs(5));
         let before = versions(&world, &agent);
         let holders: Vec<usize> = (0..3).filter(|index| before[*index].is_some()).collect();
         let third = 3 - holders[0] - holders[1];
 
-        for keeper in holders {
-            let node = world.id(keeper);
+        for holder in holders {
+            let node = world.id(holder);
             let deadline = Duration::from_secs(5);
             drop(world.ask(third, Command::Drain { node, deadline }));
             world.run_for(Duration::from_secs(5));
-            world.power_off(keeper);
+            world.power_off(holder);
         }
         world.run_for(Duration::from_secs(15));
         drop(world.ask(third, Command::ResumeAgent { name: agent.clone() }));
         world.run_for(Duration::from_secs(5));
 
-        expect("continues on the third node", world.count(&agent), Some(WRITTEN))
+        expect("continues on the third node", world.count(&agent), Some(WRITE_COUNT))
     });
 }
 
 #[test]
 fn agent_of_a_removed_name_begins_empty_for_every_seed() {
     each_seed("data::agent_of_a_removed", 0..50, |seed| {
-        let (mut world, agent) = writing(seed, PartitionClass::default());
+        let (mut world, agent) = cluster_with_written_agent(seed, PartitionClass::default());
 
         world.command(0, Command::RemoveAgent { name: agent.clone() });
         world.run_for(Duration::from_secs(12 * (seed % 2)));
-        want(&mut world, 0, spec(&agent, PartitionClass::default()));
+        start_agent(&mut world, 0, spec(&agent, PartitionClass::default()));
         world.run_for(Duration::from_secs(10));
 
         let status = world.node(0).unwrap().data_status(&agent).unwrap_or_default();
-        let earlier: Vec<u64> = status.earlier.iter().map(|it| it.snapshot.files.size).collect();
-        expect("begins empty", (world.count(&agent), earlier), (Some(0), vec![WRITTEN]))
+        let earlier_sizes: Vec<u64> =
+            status.earlier.iter().map(|old_set| old_set.snapshot.files.size).collect();
+        expect("begins empty", (world.count(&agent), earlier_sizes), (Some(0), vec![WRITE_COUNT]))
     });
 }
 
 #[test]
 fn joining_agent_of_the_same_name_replaces_no_data_for_every_seed() {
     each_seed("data::joining_agent", 0..50, |seed| {
-        let (mut world, agent) = writing(seed, PartitionClass::default());
+        let (mut world, agent) = cluster_with_written_agent(seed, PartitionClass::default());
         let node = world.id(2);
         let deadline = Duration::from_secs(5);
         drop(world.ask(0, Command::Drain { node, deadline }));
@@ -324,7 +341,7 @@ fn joining_agent_of_the_same_name_replaces_no_data_for_every_seed() {
         drop(world.ask(0, Command::Cordon { node, on: false }));
         world.command(2, Command::LeaveCluster);
         world.run_for(Duration::from_secs(20));
-        want(&mut world, 2, spec(&agent, PartitionClass::default()));
+        start_agent(&mut world, 2, spec(&agent, PartitionClass::default()));
         world.run_for(Duration::from_secs(10));
         assert_eq!(world.call(2, &agent), Some(1), "seed {seed}");
 
@@ -334,22 +351,22 @@ fn joining_agent_of_the_same_name_replaces_no_data_for_every_seed() {
         world.run_for(Duration::from_secs(10));
 
         let status = world.node(0).unwrap().data_status(&agent).unwrap_or_default();
-        let found = (place(&world, &agent), world.count(&agent), status.earlier.len());
-        expect("keeps the data of the cluster", found, (2, Some(WRITTEN), 1))
+        let actual = (machine_of(&world, &agent), world.count(&agent), status.earlier.len());
+        expect("keeps the data of the cluster", actual, (2, Some(WRITE_COUNT), 1))
     });
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "callers build both values in place")]
 fn expect<T: PartialEq + std::fmt::Debug>(
     rule: &'static str,
-    found: T,
+    actual: T,
     expected: T,
 ) -> Result<(), Violation> {
-    if found == expected { Ok(()) } else { Err(Violation::new(rule, format!("{found:?}"))) }
+    if actual == expected { Ok(()) } else { Err(Violation::new(rule, format!("{actual:?}"))) }
 }
 
 /// Returns a cluster of three with an agent that has written to its folder.
-fn writing(seed: u64, class: PartitionClass) -> (World, Name) {
+fn cluster_with_written_agent(seed: u64, class: PartitionClass) -> (World, Name) {
     let mut world = cluster(seed);
     let agent = write(&mut world, class);
     (world, agent)
@@ -370,9 +387,9 @@ fn versions(world: &World, agent: &Name) -> [Option<u64>; 3] {
 /// Starts an agent, which writes to its folder.
 fn write(world: &mut World, class: PartitionClass) -> Name {
     let agent = name("notes");
-    want(world, 0, spec(&agent, class));
+    start_agent(world, 0, spec(&agent, class));
     assert!(all_run(world, std::slice::from_ref(&agent), SOON), "seed {}: it runs", world.seed());
-    for _ in 0..WRITTEN {
+    for _ in 0..WRITE_COUNT {
         assert!(world.call(0, &agent).is_some(), "seed {}", world.seed());
     }
     agent

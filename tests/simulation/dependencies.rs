@@ -19,7 +19,8 @@ use covey_types::{
 };
 
 use crate::harness::{
-    all_run, each_seed, name, place, run_agent, settle, setup, starts, waiting, want,
+    all_run, each_seed, machine_of, name, run_agent, settle, setup, start_agent, starts,
+    waiting_reasons,
 };
 
 const SOON: Duration = Duration::from_secs(5);
@@ -30,23 +31,24 @@ fn agent_starts_once_its_dependencies_run() {
         let mut world = World::cluster(setup(seed, 3));
         let db = name("db");
         let web = name("web");
-        want(&mut world, 1, needing(&web, &db, OnLoss::Ignore));
+        start_agent(&mut world, 1, spec_depending_on(&web, &db, OnLoss::Ignore));
         world.run_for(Duration::from_secs(2));
-        assert_eq!(waiting(&world, &web).unwrap()[0], "waits for db, which does not exist");
+        assert_eq!(waiting_reasons(&world, &web).unwrap()[0], "waits for db, which does not exist");
         assert_eq!(world.copies(&web), []);
 
-        want(&mut world, 2, workload::spec(db.clone()));
+        start_agent(&mut world, 2, workload::spec(db.clone()));
 
         assert!(all_run(&mut world, &[db.clone(), web.clone()], SOON), "seed {seed}");
-        let at = |name: &Name| world.starts.iter().find(|start| start.name == *name).unwrap().at;
-        assert!(at(&db) < at(&web));
+        let start_time =
+            |name: &Name| world.starts.iter().find(|start| start.name == *name).unwrap().at;
+        assert!(start_time(&db) < start_time(&web));
         Ok(())
     });
 }
 
 #[test]
 fn lost_dependency_triggers_the_configured_reaction() {
-    for (loss, meanwhile, instances) in
+    for (loss, copies_during_loss, expected_starts) in
         [(OnLoss::Ignore, 1, 1), (OnLoss::Stop, 0, 2), (OnLoss::Restart, 1, 2)]
     {
         for seed in 0..5 {
@@ -54,17 +56,17 @@ fn lost_dependency_triggers_the_configured_reaction() {
             let db = name("db");
             let web = name("web");
             run_agent(&mut world, 0, &db);
-            want(&mut world, 1, needing(&web, &db, loss));
+            start_agent(&mut world, 1, spec_depending_on(&web, &db, loss));
             assert!(all_run(&mut world, std::slice::from_ref(&web), SOON));
 
             world.ask(2, Command::StopAgent { name: db.clone() });
             world.run_for(Duration::from_secs(2));
-            assert_eq!(world.copies(&web).len(), meanwhile, "seed {seed} {loss:?}");
+            assert_eq!(world.copies(&web).len(), copies_during_loss, "seed {seed} {loss:?}");
             world.ask(0, Command::RestartAgent { name: db.clone() });
             world.run_for(Duration::from_secs(2));
 
             assert!(all_run(&mut world, &[db, web.clone()], SOON), "seed {seed} {loss:?}");
-            assert_eq!(starts(&world, &web), instances, "seed {seed} {loss:?}");
+            assert_eq!(starts(&world, &web), expected_starts, "seed {seed} {loss:?}");
         }
     }
 }
@@ -75,30 +77,30 @@ fn dependency_cycle_is_refused() {
     let a = name("a");
     let b = name("b");
     let c = name("c");
-    want(&mut world, 0, needing(&a, &b, OnLoss::Stop));
+    start_agent(&mut world, 0, spec_depending_on(&a, &b, OnLoss::Stop));
     let mut near = workload::spec(b.clone());
     near.placement.near = vec![c.clone()];
-    want(&mut world, 0, near);
+    start_agent(&mut world, 0, near);
 
-    let spec = Box::new(needing(&c, &a, OnLoss::Ignore));
-    let refused = world.ask(0, Command::StartAgent { spec, pin: None, replace: false });
+    let spec = Box::new(spec_depending_on(&c, &a, OnLoss::Ignore));
+    let reply = world.ask(0, Command::StartAgent { spec, pin: None, replace: false });
 
     let path = vec![c.clone(), a, b, c];
-    assert_eq!(refused, Some(Err(CommandError::Spec(SpecError::Cycle { path }))));
+    assert_eq!(reply, Some(Err(CommandError::Spec(SpecError::Cycle { path }))));
 }
 
 /// The parked agent is reported, and all others keep running.
 #[test]
 fn flapping_agent_is_parked_alone() {
     let mut world = World::cluster(setup(1, 3));
-    let others: Vec<_> = (0..9).map(|n| name(&format!("agent-{n}"))).collect();
-    for other in &others {
-        run_agent(&mut world, 0, other);
+    let healthy_agents: Vec<_> = (0..9).map(|n| name(&format!("agent-{n}"))).collect();
+    for agent in &healthy_agents {
+        run_agent(&mut world, 0, agent);
     }
     let flapping = name("flapping");
     let mut spec = workload::spec(flapping.clone());
     spec.restart.max_restarts = 3;
-    want(&mut world, 0, spec);
+    start_agent(&mut world, 0, spec);
 
     for _ in 0..100 {
         world.run_for(Duration::from_millis(100));
@@ -108,9 +110,13 @@ fn flapping_agent_is_parked_alone() {
     }
 
     assert_eq!(world.agent(1, &flapping).unwrap().phase, Some(AgentPhase::Failed));
-    let reason = waiting(&world, &flapping).unwrap();
+    let reason = waiting_reasons(&world, &flapping).unwrap();
     assert_eq!(reason, ["keeps crashing: starts again about twice a minute"]);
-    assert!(others.iter().all(|it| starts(&world, it) == 1 && world.copies(it).len() == 1));
+    assert!(
+        healthy_agents
+            .iter()
+            .all(|healthy| starts(&world, healthy) == 1 && world.copies(healthy).len() == 1)
+    );
 }
 
 /// Temporary agents never restart, transient agents only after a failure. An ended agent holds no
@@ -126,10 +132,10 @@ fn temporary_and_transient_agents_end_by_their_policy() {
         let agent = name("job");
         let mut spec = workload::spec(agent.clone());
         spec.restart.policy = policy;
-        want(&mut world, 0, spec);
+        start_agent(&mut world, 0, spec);
         assert!(all_run(&mut world, std::slice::from_ref(&agent), SOON));
 
-        let holder = place(&world, &agent);
+        let holder = machine_of(&world, &agent);
         world.crash_agent(holder, &agent);
         world.run_for(Duration::from_secs(5));
 
@@ -137,35 +143,36 @@ fn temporary_and_transient_agents_end_by_their_policy() {
         for index in 0..3 {
             let view = world.agent(index, &agent).unwrap();
             assert_eq!(view.phase, Some(phase), "{policy:?}");
-            let named = world.route(index, &agent).is_some();
+            let has_route = world.route(index, &agent).is_some();
             assert_eq!(
-                (view.should_run, named),
+                (view.should_run, has_route),
                 (phase == AgentPhase::Running, phase == AgentPhase::Running)
             );
         }
     }
 }
 
-/// A losing instance takes along all names, group memberships and dependent agents. Child
-/// processes: see `grandchildren_die_with_the_agent`.
+/// An instance that loses its name also loses its other names and group memberships, and its
+/// dependent agents restart. For child processes, see `grandchildren_die_with_the_agent`.
 #[test]
 fn losing_instance_takes_its_tree_along_for_every_seed() {
     each_seed("dependencies::losing_instance_takes_its", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 4));
         let db = name("db");
         let web = name("web");
-        for spec in [workload::spec(db.clone()), needing(&web, &db, OnLoss::Restart)] {
-            want(&mut world, 1, AgentSpec { class: PartitionClass::AnyPartition, ..spec });
+        for spec in [workload::spec(db.clone()), spec_depending_on(&web, &db, OnLoss::Restart)] {
+            start_agent(&mut world, 1, AgentSpec { class: PartitionClass::AnyPartition, ..spec });
         }
-        let runs = all_run(&mut world, &[db.clone(), web.clone()], SOON);
-        let first = world.copies(&db)[0].0;
-        hang_on(&mut world, first, &db);
-        let cut = world.isolate(&[first]);
-        let twice = |world: &World| [&db, &web].iter().all(|it| world.copies(it).len() == 2);
-        let split = world.run_until(Duration::from_secs(15), twice);
+        let is_running = all_run(&mut world, &[db.clone(), web.clone()], SOON);
+        let first_holder = world.copies(&db)[0].0;
+        hold_name_and_join_group(&mut world, first_holder, &db);
+        let cut = world.isolate(&[first_holder]);
+        let both_run_twice =
+            |world: &World| [&db, &web].iter().all(|agent| world.copies(agent).len() == 2);
+        let was_split = world.run_until(Duration::from_secs(15), both_run_twice);
         world.run_for(Duration::from_secs(3));
         for (machine, _) in world.copies(&db) {
-            hang_on(&mut world, machine, &db);
+            hold_name_and_join_group(&mut world, machine, &db);
         }
 
         world.restore_link(cut);
@@ -173,7 +180,7 @@ fn losing_instance_takes_its_tree_along_for_every_seed() {
         settle(&mut world, Duration::from_secs(20))?;
         let (holder, epoch) = world.copies(&db)[0];
         let id = world.id(holder);
-        let whole = (0..4).all(|index| {
+        let is_consistent = (0..4).all(|index| {
             let registry = world.node(index).unwrap().registry();
             let names = (0..4).map(|machine| name(&format!("queue-{machine}")));
             let mut owners = names.filter_map(|queue| registry.owner(&queue));
@@ -181,16 +188,16 @@ fn losing_instance_takes_its_tree_along_for_every_seed() {
             owners.all(|owner| owner.node == id)
                 && members.iter().all(|member| (member.node, member.epoch) == (id, epoch))
         });
-        if runs && split && whole && world.copies(&web)[0].1 > epoch {
+        if is_running && was_split && is_consistent && world.copies(&web)[0].1 > epoch {
             return Ok(());
         }
-        let found = format!("{runs} {split} {whole} {:?}", world.copies(&web));
-        Err(Violation::new("whole tree", found))
+        let details = format!("{is_running} {was_split} {is_consistent} {:?}", world.copies(&web));
+        Err(Violation::new("whole tree", details))
     });
 }
 
 /// Makes an agent hold a name and join a group.
-fn hang_on(world: &mut World, machine: usize, agent: &Name) {
+fn hold_name_and_join_group(world: &mut World, machine: usize, agent: &Name) {
     let names = vec![(name(&format!("queue-{machine}")), Metadata::new())];
     let hold = NameCommand::RegisterFor { holder: agent.clone(), names };
     world.ask(machine, Command::Name(hold));
@@ -207,7 +214,7 @@ fn dependent_agents_recover_for_every_seed() {
     each_seed("dependencies::dependent_agents_recover_for", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 4));
         for spec in related_agents(seed) {
-            want(&mut world, 0, spec);
+            start_agent(&mut world, 0, spec);
         }
         let kinds = [
             Fault::Kill,
@@ -230,7 +237,7 @@ fn related_agents(seed: u64) -> Vec<AgentSpec> {
     let mut specs = vec![workload::spec(name("db"))];
     let strategies =
         [PlacementStrategy::Spread, PlacementStrategy::LeastLoaded, PlacementStrategy::Random];
-    let mut web = needing(&name("web"), &name("db"), OnLoss::Stop);
+    let mut web = spec_depending_on(&name("web"), &name("db"), OnLoss::Stop);
     web.placement.strategy = strategies[usize::try_from(seed % 3).unwrap()];
     specs.push(web);
     let strategy =
@@ -243,7 +250,7 @@ fn related_agents(seed: u64) -> Vec<AgentSpec> {
     if seed.is_multiple_of(3) {
         specs.push(AgentSpec { replicas: 3, ..workload::spec(name("copy")) });
     }
-    let mut cache = needing(&name("cache"), &name("web"), OnLoss::Restart);
+    let mut cache = spec_depending_on(&name("cache"), &name("web"), OnLoss::Restart);
     cache.placement.apart = vec![name("db")];
     if seed.is_multiple_of(5) {
         cache.class = PartitionClass::MajorityOnly;
@@ -252,7 +259,7 @@ fn related_agents(seed: u64) -> Vec<AgentSpec> {
     specs
 }
 
-fn needing(agent: &Name, on: &Name, loss: OnLoss) -> AgentSpec {
+fn spec_depending_on(agent: &Name, on: &Name, loss: OnLoss) -> AgentSpec {
     let depends_on = vec![Dependency { on: on.clone(), loss }];
     AgentSpec { depends_on, ..workload::spec(agent.clone()) }
 }

@@ -43,9 +43,9 @@ fn replicated_event_survives_the_loss_of_its_node() {
             return Err(Violation::new("copies", format!("{receipt:?}")));
         }
         for index in 1..3 {
-            let held = world.machine(index).disk.event_extents.get(&receipt.origin);
-            if held.is_none_or(|held| held.last < receipt.first + 2) {
-                return Err(Violation::new("survives", format!("n{index} holds {held:?}")));
+            let range = world.machine(index).disk.event_extents.get(&receipt.origin);
+            if range.is_none_or(|range| range.last < receipt.first + 2) {
+                return Err(Violation::new("survives", format!("n{index} holds {range:?}")));
             }
         }
         Ok(())
@@ -60,9 +60,13 @@ fn event_on_an_isolated_node_reports_one_replica() {
         world.power_off(2);
         world.run_for(Duration::from_secs(12));
 
-        let alone = receipt(&mut world, 0, 1, EventClass::Replicated)?;
+        let isolated_receipt = receipt(&mut world, 0, 1, EventClass::Replicated)?;
 
-        if alone.copies == 1 { Ok(()) } else { Err(Violation::new("alone", format!("{alone:?}"))) }
+        if isolated_receipt.copies == 1 {
+            Ok(())
+        } else {
+            Err(Violation::new("alone", format!("{isolated_receipt:?}")))
+        }
     });
 }
 
@@ -94,7 +98,7 @@ fn events_of_one_batch_stay_together_on_every_disk() {
                 world.command(index, report(1 + (round * 37) % 250, class));
             }
             world.run_for(Duration::from_millis(333));
-            invariant::events::whole(&world)?;
+            invariant::events::check_whole_batches(&world)?;
         }
 
         world.heal();
@@ -105,7 +109,8 @@ fn events_of_one_batch_stay_together_on_every_disk() {
 #[test]
 fn returning_member_continues_after_the_deleted_events() {
     each_seed("events::returning_member_continues_after", 0..200, |seed| {
-        let mut world = World::cluster(kept(seed, 3, Duration::from_hours(1), 20_000));
+        let mut world =
+            World::cluster(setup_with_retention(seed, 3, Duration::from_hours(1), 20_000));
         receipt(&mut world, 0, 10, EventClass::Local)?;
         world.run_for(Duration::from_secs(3));
         world.power_off(2);
@@ -117,13 +122,13 @@ fn returning_member_continues_after_the_deleted_events() {
         world.boot(2);
 
         settle(&mut world, Duration::from_secs(30))?;
-        within(&world, 20_000)
+        check_disk_usage(&world, 20_000)
     });
 }
 
 #[test]
 fn new_member_fetches_the_retained_events() {
-    let mut world = World::cluster(kept(1, 2, Duration::from_hours(1), 20_000));
+    let mut world = World::cluster(setup_with_retention(1, 2, Duration::from_hours(1), 20_000));
     world.power_off(1);
     world.run_for(Duration::from_secs(10));
     for _ in 0..5 {
@@ -131,13 +136,13 @@ fn new_member_fetches_the_retained_events() {
     }
     world.run_for(Duration::from_secs(70));
 
-    // Not replicated yet, so the events exceed the limit.
+    // The events are not replicated yet, so retention keeps them although they exceed the limit.
     assert!(world.machine(0).disk.event_bytes() > 20_000);
     world.boot(1);
     world.run_for(Duration::from_secs(70));
 
     settle(&mut world, Duration::from_secs(30)).unwrap();
-    within(&world, 20_000).unwrap();
+    check_disk_usage(&world, 20_000).unwrap();
 }
 
 #[test]
@@ -155,12 +160,14 @@ fn flapping_node_causes_few_events_with_correct_totals() {
 
         let witness = world.id(0);
         let flapping = world.id(2);
-        let falls = world.machine(0).disk.events.iter().filter(|event| {
-            let fell = |node| event.origin == witness && node == flapping;
-            matches!(event.fact.known(), EventKind::MemberDown { node, .. } if fell(*node))
+        let down_events = world.machine(0).disk.events.iter().filter(|event| {
+            let is_about_flapping = |node| event.origin == witness && node == flapping;
+            matches!(event.fact.known(), EventKind::MemberDown { node, .. } if is_about_flapping(*node))
         });
-        let times = |event: &Arc<EventRecord>| event.fact.repeats().map_or(1, |it| it.times);
-        let (events, times) = falls.fold((0, 0), |(n, sum), it| (n + 1, sum + times(it)));
+        let count_of =
+            |event: &Arc<EventRecord>| event.fact.repeats().map_or(1, |repeats| repeats.times);
+        let (events, times) =
+            down_events.fold((0, 0), |(n, sum), event| (n + 1, sum + count_of(event)));
         if events > 12 || times != 20 {
             return Err(Violation::new("few", format!("{times} falls in {events} events")));
         }
@@ -175,8 +182,8 @@ fn day_of_churn_loses_no_retained_event() {
     let age = Duration::from_hours(hours) / 4;
     each_seed("events::day_of_churn", 0..2, |seed| {
         let bytes = 400_000;
-        let mut world = World::cluster(kept(seed, 3, age, bytes));
-        let mut asked: Vec<Ticket> = Vec::new();
+        let mut world = World::cluster(setup_with_retention(seed, 3, age, bytes));
+        let mut tickets: Vec<Ticket> = Vec::new();
         for minute in 0..hours * 60 {
             let index = usize::try_from((seed + minute * 7) % 3).unwrap();
             if minute % 20 == 5 {
@@ -187,7 +194,7 @@ fn day_of_churn_loses_no_retained_event() {
             if world.node(index).is_some() {
                 let class =
                     if minute % 2 == 0 { EventClass::Replicated } else { EventClass::Local };
-                asked.push(world.command(index, report(1 + minute % 4, class)));
+                tickets.push(world.command(index, report(1 + minute % 4, class)));
             }
             world.run_for(Duration::from_secs(60));
             if minute % 20 == 19 {
@@ -195,28 +202,33 @@ fn day_of_churn_loses_no_retained_event() {
                     invariant::events::check(world)?;
                     invariant::converged::check(world)
                 })?;
-                within(&world, bytes)?;
+                check_disk_usage(&world, bytes)?;
                 recent_events_exist(&world, age, bytes)?;
             }
         }
-        let reported = asked
+        let acknowledged = tickets
             .into_iter()
             .filter(|ticket| matches!(world.reply(*ticket), Some(Ok(CommandOutcome::Reported(_)))));
-        let reported = reported.count();
-        let known = world.oracle.reported().len();
-        if reported < 1_000 * usize::try_from(hours).unwrap() / 24 || reported != known {
-            return Err(Violation::new("told", format!("{reported} of {known}")));
+        let acknowledged = acknowledged.count();
+        let oracle_count = world.oracle.reported().len();
+        if acknowledged < 1_000 * usize::try_from(hours).unwrap() / 24
+            || acknowledged != oracle_count
+        {
+            return Err(Violation::new("told", format!("{acknowledged} of {oracle_count}")));
         }
         Ok(())
     });
 }
 
 /// Checks that no disk exceeds the limit by more than a tenth.
-fn within(world: &World, bytes: u64) -> Result<(), Violation> {
+fn check_disk_usage(world: &World, bytes: u64) -> Result<(), Violation> {
     for machine in world.machines() {
-        let taken = machine.disk.event_bytes();
-        if taken > bytes + bytes / 10 {
-            return Err(Violation::new("size", format!("n{} keeps {taken} bytes", machine.index)));
+        let used_bytes = machine.disk.event_bytes();
+        if used_bytes > bytes + bytes / 10 {
+            return Err(Violation::new(
+                "size",
+                format!("n{} keeps {used_bytes} bytes", machine.index),
+            ));
         }
     }
     Ok(())
@@ -225,24 +237,24 @@ fn within(world: &World, bytes: u64) -> Result<(), Violation> {
 /// Checks that acknowledged events within the retention age are on every disk with room for them.
 fn recent_events_exist(world: &World, age: Duration, bytes: u64) -> Result<(), Violation> {
     // Some minutes of tolerance for the retention interval, clock offsets and clock jumps.
-    let young = world.now().saturating_sub(age) + Duration::from_mins(5);
+    let oldest_required = world.now().saturating_sub(age) + Duration::from_mins(5);
     for machine in world.machines() {
         let disk = &machine.disk;
-        let full = disk.event_bytes() > bytes - bytes / 10;
+        let is_full = disk.event_bytes() > bytes - bytes / 10;
         for (at, receipt) in world.oracle.reported() {
             let at = Duration::from_millis(at.0.saturating_sub(World::EPOCH_MS));
-            let held = disk.event_extents.get(&receipt.origin);
-            let gone = held.is_none_or(|held| held.first > receipt.first);
-            if gone && at > young && !full {
-                let found = format!("n{} holds {held:?} and lost {receipt:?}", machine.index);
-                return Err(Violation::new("young", found));
+            let range = disk.event_extents.get(&receipt.origin);
+            let is_deleted = range.is_none_or(|range| range.first > receipt.first);
+            if is_deleted && at > oldest_required && !is_full {
+                let details = format!("n{} holds {range:?} and lost {receipt:?}", machine.index);
+                return Err(Violation::new("young", details));
             }
         }
     }
     Ok(())
 }
 
-fn kept(seed: u64, machines: usize, age: Duration, bytes: u64) -> Setup {
+fn setup_with_retention(seed: u64, machines: usize, age: Duration, bytes: u64) -> Setup {
     Setup { retention: Retention { age, bytes }, ..setup(seed, machines) }
 }
 

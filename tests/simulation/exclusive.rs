@@ -9,40 +9,44 @@ use covey_types::{
     agent::{AgentSpec, PartitionClass},
 };
 
-use crate::harness::{all_run, each_seed, name, place, settle, setup, want};
+use crate::harness::{all_run, each_seed, machine_of, name, settle, setup, start_agent};
 
 const SOON: Duration = Duration::from_secs(8);
 /// Duration of a lease, plus the agent's stop timeout and some retries.
-const TAKE_OVER: Duration = Duration::from_secs(25);
+const TAKEOVER_TIMEOUT: Duration = Duration::from_secs(25);
 
 /// Under any partitions, freezes and kills, of any length.
 #[test]
 fn exclusive_agent_never_runs_twice_for_every_seed() {
     each_seed("exclusive::exclusive_agent_never_runs", 0..1_000, |seed| {
-        let (mut world, agent) = started(seed, 5);
+        let (mut world, agent) = cluster_with_running_agent(seed, 5);
         let mut rng = SimRng::new(seed, 11);
 
         for _ in 0..3 {
             let side: Vec<_> = (0..5).filter(|_| rng.chance(400)).collect();
             let cut = world.isolate(&side);
-            let frozen = rng.index(5);
-            let killed = rng.index(5);
+            let frozen_machine = rng.index(5);
+            let killed_machine = rng.index(5);
             if rng.chance(500) {
-                world.freeze(frozen);
+                world.freeze(frozen_machine);
             }
             if rng.chance(300) {
-                world.kill(killed);
+                world.kill(killed_machine);
             }
             let span = Duration::from_micros(rng.log_micros(500_000, 30_000_000));
-            once_for(&mut world, &agent, span)?;
-            world.thaw(frozen);
+            run_checking_single_instance(&mut world, &agent, span)?;
+            world.thaw(frozen_machine);
             world.restore_link(cut);
-            world.boot(killed);
-            once_for(&mut world, &agent, Duration::from_millis(rng.below(6_000)))?;
+            world.boot(killed_machine);
+            run_checking_single_instance(
+                &mut world,
+                &agent,
+                Duration::from_millis(rng.below(6_000)),
+            )?;
         }
         settle(&mut world, Duration::from_secs(40))?;
-        let one = world.copies(&agent).len() == 1;
-        if one {
+        let has_one_instance = world.copies(&agent).len() == 1;
+        if has_one_instance {
             Ok(())
         } else {
             Err(Violation::new("it runs again", format!("{:?}", world.copies(&agent))))
@@ -53,13 +57,13 @@ fn exclusive_agent_never_runs_twice_for_every_seed() {
 #[test]
 fn majority_starts_the_agent_after_the_minority_stopped_it() {
     each_seed("exclusive::majority_starts_the_agent", 0..1_000, |seed| {
-        let (mut world, agent) = started(seed, 3);
-        let holder = place(&world, &agent);
+        let (mut world, agent) = cluster_with_running_agent(seed, 3);
+        let holder = machine_of(&world, &agent);
 
         world.isolate(&[holder]);
-        let end = world.now() + TAKE_OVER;
+        let end = world.now() + TAKEOVER_TIMEOUT;
         while world.now() < end && world.copies(&agent).iter().all(|(at, _)| *at == holder) {
-            once_for(&mut world, &agent, Duration::from_millis(50))?;
+            run_checking_single_instance(&mut world, &agent, Duration::from_millis(50))?;
         }
 
         let copies = world.copies(&agent);
@@ -68,17 +72,17 @@ fn majority_starts_the_agent_after_the_minority_stopped_it() {
     });
 }
 
-/// Independent of where the agent ran before.
+/// The result does not depend on where the agent ran before.
 #[test]
 fn voter_side_of_two_nodes_runs_the_agent() {
     each_seed("exclusive::voter_side_of_two", 0..1_000, |seed| {
-        let (mut world, agent) = started(seed, 2);
+        let (mut world, agent) = cluster_with_running_agent(seed, 2);
 
         world.isolate(&[0]);
-        once_for(&mut world, &agent, TAKE_OVER)?;
+        run_checking_single_instance(&mut world, &agent, TAKEOVER_TIMEOUT)?;
 
         assert_eq!(world.copies(&agent).len(), 1, "seed {seed}");
-        assert_eq!(place(&world, &agent), 0, "seed {seed}: the first machine votes");
+        assert_eq!(machine_of(&world, &agent), 0, "seed {seed}: the first machine votes");
         Ok(())
     });
 }
@@ -98,13 +102,17 @@ fn start_on_a_minority_is_refused_until_the_majority_is_back() {
             replace: false,
         };
 
-        let refused = world.ask(0, start(&agent));
+        let minority_reply = world.ask(0, start(&agent));
         world.restore_link(cut);
         world.run_for(SOON);
-        let taken = world.ask(0, start(&agent));
+        let majority_reply = world.ask(0, start(&agent));
 
-        assert_eq!(refused, Some(Err(CommandError::NoQuorum { have: 1, need: 2 })), "seed {seed}");
-        assert!(matches!(taken, Some(Ok(_))), "seed {seed}: {taken:?}");
+        assert_eq!(
+            minority_reply,
+            Some(Err(CommandError::NoQuorum { have: 1, need: 2 })),
+            "seed {seed}"
+        );
+        assert!(matches!(majority_reply, Some(Ok(_))), "seed {seed}: {majority_reply:?}");
         assert!(all_run(&mut world, std::slice::from_ref(&agent), SOON), "seed {seed}");
         Ok(())
     });
@@ -114,28 +122,28 @@ fn start_on_a_minority_is_refused_until_the_majority_is_back() {
 #[test]
 fn agent_that_is_moved_starts_as_soon_as_it_has_stopped() {
     each_seed("exclusive::agent_that_is_moved", 0..1_000, |seed| {
-        let (mut world, agent) = started(seed, 3);
-        let to = (place(&world, &agent) + 1) % 3;
+        let (mut world, agent) = cluster_with_running_agent(seed, 3);
+        let to = (machine_of(&world, &agent) + 1) % 3;
         let pin = Some(world.id(to));
 
         drop(world.ask(0, Command::MoveAgent { name: agent.clone(), to: pin }));
         let end = world.now() + Duration::from_secs(5);
         while world.now() < end && world.copies(&agent).iter().all(|(at, _)| *at != to) {
-            once_for(&mut world, &agent, Duration::from_millis(50))?;
+            run_checking_single_instance(&mut world, &agent, Duration::from_millis(50))?;
         }
 
-        assert_eq!(place(&world, &agent), to, "seed {seed}");
+        assert_eq!(machine_of(&world, &agent), to, "seed {seed}");
         Ok(())
     });
 }
 
 /// Returns a cluster with a Raft group and a running agent.
-fn started(seed: u64, machines: usize) -> (World, Name) {
+fn cluster_with_running_agent(seed: u64, machines: usize) -> (World, Name) {
     let mut world = World::cluster(setup(seed, machines));
     world.found_group();
     world.run_for(Duration::from_secs(1));
     let agent = name("ledger");
-    want(&mut world, 0, exclusive(&agent));
+    start_agent(&mut world, 0, exclusive(&agent));
     assert!(all_run(&mut world, std::slice::from_ref(&agent), SOON), "seed {seed}: it runs");
     (world, agent)
 }
@@ -145,7 +153,11 @@ fn exclusive(agent: &Name) -> AgentSpec {
 }
 
 /// Runs for `span` and checks that the agent never has two instances.
-fn once_for(world: &mut World, agent: &Name, span: Duration) -> Result<(), Violation> {
+fn run_checking_single_instance(
+    world: &mut World,
+    agent: &Name,
+    span: Duration,
+) -> Result<(), Violation> {
     let end = world.now() + span;
     while world.now() < end {
         world.run_for(Duration::from_millis(20));

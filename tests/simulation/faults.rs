@@ -13,9 +13,9 @@ use covey_sim::{
 use crate::harness::{each_seed, run_while, settle, settle_to, setup};
 
 /// Duration of the faults.
-const STORM: Duration = Duration::from_secs(30);
+const FAULT_DURATION: Duration = Duration::from_secs(30);
 /// Time to recover: six seconds of a stale view, dial backoff, and ten rounds of anti-entropy.
-const SETTLE: Duration = Duration::from_secs(30);
+const SETTLE_TIMEOUT: Duration = Duration::from_secs(30);
 /// Maximum stream messages per second of five settled nodes: heartbeats and echoes in each of the
 /// 20 directions, and one anti-entropy exchange per node and second.
 const QUIET_MESSAGES_PER_S: u64 = 600;
@@ -48,7 +48,7 @@ fn cluster_settles_without_a_member_that_never_comes_back() {
         world.run_for(Duration::from_secs(10));
 
         // A node that was cut off at that moment gives the member a minute to return.
-        settle_to(&mut world, SETTLE + Duration::from_mins(1), |world| {
+        settle_to(&mut world, SETTLE_TIMEOUT + Duration::from_mins(1), |world| {
             invariant::converged::check(world)?;
             invariant::one_winner::check(world)?;
             invariant::one_instance::check(world)
@@ -62,7 +62,7 @@ fn settled_cluster_is_quiet() {
         let mut world = World::cluster(setup(seed, 5));
         world.start_workload(Workload::new(seed));
         world.run_for(Duration::from_secs(10));
-        settle(&mut world, SETTLE)?;
+        settle(&mut world, SETTLE_TIMEOUT)?;
 
         let before = world.sent;
         world.run_for(Duration::from_secs(10));
@@ -81,8 +81,8 @@ pub(crate) fn storm(seed: u64, machines: usize, kinds: &[Fault]) -> Result<(), V
     let mut world = World::cluster(setup);
     world.start_workload(Workload::new(seed));
     world.start_faults(Faults::new(seed, kinds));
-    run_while(&mut world, STORM, invariant::contiguous::check)?;
+    run_while(&mut world, FAULT_DURATION, invariant::contiguous::check)?;
     world.heal();
 
-    settle(&mut world, SETTLE)
+    settle(&mut world, SETTLE_TIMEOUT)
 }

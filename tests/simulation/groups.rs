@@ -14,7 +14,9 @@ use covey_types::{
     agent::{AgentPhase, AgentSpec, GroupStrategy, SupervisionGroup},
 };
 
-use crate::harness::{all_run, each_seed, name, place, settle, setup, starts, waiting, want};
+use crate::harness::{
+    all_run, each_seed, machine_of, name, settle, setup, start_agent, starts, waiting_reasons,
+};
 
 const SOON: Duration = Duration::from_secs(5);
 
@@ -27,13 +29,13 @@ fn exit_restarts_the_siblings_that_the_strategy_selects() {
     ] {
         for seed in 0..10 {
             let (mut world, members) = group(seed, strategy);
-            let holder = place(&world, &members[1]);
+            let holder = machine_of(&world, &members[1]);
 
             world.crash_agent(holder, &members[1]);
             world.run_for(Duration::from_secs(2));
 
             assert!(all_run(&mut world, &members, SOON), "seed {seed} {strategy:?}");
-            let counts: Vec<_> = members.iter().map(|it| starts(&world, it)).collect();
+            let counts: Vec<_> = members.iter().map(|member| starts(&world, member)).collect();
             assert_eq!(counts, expected, "seed {seed} {strategy:?}");
         }
     }
@@ -43,15 +45,15 @@ fn exit_restarts_the_siblings_that_the_strategy_selects() {
 fn node_loss_counts_as_an_exit_of_its_agents() {
     each_seed("groups::node_loss_counts_as", 0..1_000, |seed| {
         let (mut world, members) = group(seed, GroupStrategy::OneForAll);
-        let holder = place(&world, &members[0]);
-        let before: Vec<_> = members.iter().map(|it| world.copies(it)[0].1).collect();
+        let holder = machine_of(&world, &members[0]);
+        let old_epochs: Vec<_> = members.iter().map(|agent| world.copies(agent)[0].1).collect();
 
         world.kill(holder);
         world.run_for(Duration::from_secs(3));
 
         assert!(all_run(&mut world, &members, SOON), "seed {seed}");
-        for (member, old) in members.iter().zip(before) {
-            assert!(world.copies(member)[0].1 > old, "seed {seed}: {member} ran on");
+        for (member, old_epoch) in members.iter().zip(old_epochs) {
+            assert!(world.copies(member)[0].1 > old_epoch, "seed {seed}: {member} ran on");
         }
         Ok(())
     });
@@ -61,9 +63,10 @@ fn node_loss_counts_as_an_exit_of_its_agents() {
 fn members_start_in_their_order() {
     each_seed("groups::members_start_in_their_order", 0..1_000, |seed| {
         let (world, members) = group(seed, GroupStrategy::RestForOne);
-        let first = |name: &Name| world.starts.iter().find(|start| start.name == *name).unwrap().at;
-        let at: Vec<_> = members.iter().map(first).collect();
-        assert!(at.is_sorted(), "seed {seed}: {at:?}");
+        let first_start_time =
+            |name: &Name| world.starts.iter().find(|start| start.name == *name).unwrap().at;
+        let start_times: Vec<_> = members.iter().map(first_start_time).collect();
+        assert!(start_times.is_sorted(), "seed {seed}: {start_times:?}");
         Ok(())
     });
 }
@@ -75,11 +78,11 @@ fn parked_sibling_stops_those_that_need_it_until_a_person_restarts_it() {
     for (order, member) in (0..).zip(&members) {
         let mut spec = member_of(member, GroupStrategy::RestForOne, order);
         spec.restart.max_restarts = 1;
-        want(&mut world, 0, spec);
+        start_agent(&mut world, 0, spec);
     }
     assert!(all_run(&mut world, &members, SOON));
     for _ in 0..2 {
-        let holder = place(&world, &members[1]);
+        let holder = machine_of(&world, &members[1]);
         world.crash_agent(holder, &members[1]);
         world.run_for(Duration::from_secs(2));
     }
@@ -87,7 +90,7 @@ fn parked_sibling_stops_those_that_need_it_until_a_person_restarts_it() {
     assert_eq!(world.agent(0, &members[1]).unwrap().phase, Some(AgentPhase::Failed));
     assert_eq!(world.copies(&members[0]).len(), 1);
     assert_eq!(world.copies(&members[2]), []);
-    let reason = waiting(&world, &members[2]).unwrap();
+    let reason = waiting_reasons(&world, &members[2]).unwrap();
     assert_eq!(reason[0], "b of its group keeps crashing");
     world.ask(2, Command::RestartAgent { name: members[1].clone() });
     assert!(all_run(&mut world, &members, SOON));
@@ -106,17 +109,18 @@ fn groups_stabilize_for_every_seed() {
         world.run_for(Duration::from_secs(6));
         world.heal();
         settle(&mut world, Duration::from_secs(30))?;
-        let before = world.starts.len();
+        let start_count = world.starts.len();
 
         world.run_for(Duration::from_secs(3));
 
-        let rest =
-            world.starts.len() == before && members.iter().all(|it| world.copies(it).len() == 1);
-        if rest {
+        let is_stable = world.starts.len() == start_count
+            && members.iter().all(|member| world.copies(member).len() == 1);
+        if is_stable {
             return Ok(());
         }
-        let found = format!("{:?}", world.starts.iter().skip(before).collect::<Vec<_>>());
-        Err(Violation::new("groups rest", found))
+        let late_starts =
+            format!("{:?}", world.starts.iter().skip(start_count).collect::<Vec<_>>());
+        Err(Violation::new("groups rest", late_starts))
     });
 }
 

@@ -27,9 +27,9 @@ pub(crate) fn each_seed(
     seeds: Range<u64>,
     test: impl Fn(u64) -> Result<(), Violation> + Sync,
 ) {
-    if let Some((seed, why)) = failure(seeds, sample_span(), test) {
+    if let Some((seed, reason)) = find_failure(seeds, sample_span(), test) {
         panic!(
-            "seed {seed}: {why}\nreplay: COVEY_SEED={seed} cargo test \
+            "seed {seed}: {reason}\nreplay: COVEY_SEED={seed} cargo test \
              -p covey-sim --test simulation {topic}"
         );
     }
@@ -40,16 +40,17 @@ pub(crate) fn first_failure(
     seeds: Range<u64>,
     test: impl Fn(u64) -> Result<(), Violation> + Sync,
 ) -> Option<(u64, String)> {
-    failure(seeds, None, test)
+    find_failure(seeds, None, test)
 }
 
-/// Returns the first failure, but starts no further seed after `span`.
-fn failure(
+/// Returns the lowest failing seed with its reason. No further seed is started once `span` has
+/// passed.
+fn find_failure(
     seeds: Range<u64>,
     span: Option<Duration>,
     test: impl Fn(u64) -> Result<(), Violation> + Sync,
 ) -> Option<(u64, String)> {
-    let seeds = chosen().unwrap_or(seeds);
+    let seeds = seeds_from_env().unwrap_or(seeds);
     let next = AtomicU64::new(seeds.start);
     let is_over = Arc::new(AtomicBool::new(false));
     if let Some(span) = span {
@@ -69,8 +70,8 @@ fn failure(
                     if seed >= seeds.end || is_late {
                         break;
                     }
-                    if let Err(why) = outcome(seed, &test) {
-                        failures.lock().unwrap().push((seed, why));
+                    if let Err(reason) = run_seed(seed, &test) {
+                        failures.lock().unwrap().push((seed, reason));
                     }
                 }
             });
@@ -91,7 +92,7 @@ fn sample_span() -> Option<Duration> {
 }
 
 /// Seeds in `COVEY_SEED`: one, or a range such as `1000..9000`.
-fn chosen() -> Option<Range<u64>> {
+fn seeds_from_env() -> Option<Range<u64>> {
     let text = std::env::var("COVEY_SEED").ok()?;
     let number = |text: &str| text.parse::<u64>().expect("COVEY_SEED is a number or a range");
     Some(match text.split_once("..") {
@@ -100,7 +101,7 @@ fn chosen() -> Option<Range<u64>> {
     })
 }
 
-fn outcome(seed: u64, test: impl Fn(u64) -> Result<(), Violation>) -> Result<(), String> {
+fn run_seed(seed: u64, test: impl Fn(u64) -> Result<(), Violation>) -> Result<(), String> {
     match catch_unwind(AssertUnwindSafe(|| test(seed))) {
         Ok(result) => result.map_err(|violation| violation.to_string()),
         Err(panic) => {
@@ -177,7 +178,7 @@ pub(crate) fn run_agent(world: &mut World, index: usize, name: &Name) -> usize {
 }
 
 /// Requests the start of an agent, and waits for the acknowledgement.
-pub(crate) fn want(world: &mut World, index: usize, spec: AgentSpec) {
+pub(crate) fn start_agent(world: &mut World, index: usize, spec: AgentSpec) {
     let start = Command::StartAgent { spec: Box::new(spec), pin: None, replace: false };
     assert_eq!(world.ask(index, start), Some(Ok(CommandOutcome::Done)));
 }
@@ -187,25 +188,27 @@ pub(crate) fn all_run(world: &mut World, names: &[Name], limit: Duration) -> boo
     world.run_until(limit, |world| names.iter().all(|name| runs_everywhere(world, name)))
 }
 
-/// Machine of an agent.
-pub(crate) fn place(world: &World, name: &Name) -> usize {
+/// Returns the machine that runs an agent.
+pub(crate) fn machine_of(world: &World, name: &Name) -> usize {
     world.copies(name)[0].0
 }
 
-/// Number of starts of an agent.
+/// Returns the number of starts of an agent.
 pub(crate) fn starts(world: &World, name: &Name) -> usize {
     world.starts.iter().filter(|start| start.name == *name).count()
 }
 
-/// Reasons that keep an agent from running, if all live nodes report the same.
-pub(crate) fn waiting(world: &World, name: &Name) -> Option<Vec<String>> {
-    let mut reported = world.live().map(|(index, _)| world.agent(index, name).map(|it| it.waiting));
-    let first = reported.next()?;
-    if reported.all(|other| other == first) { first } else { None }
+/// Returns the reasons that keep an agent from running; `None` unless all live nodes report the
+/// same.
+pub(crate) fn waiting_reasons(world: &World, name: &Name) -> Option<Vec<String>> {
+    let mut reports =
+        world.live().map(|(index, _)| world.agent(index, name).map(|view| view.waiting));
+    let first = reports.next()?;
+    if reports.all(|other| other == first) { first } else { None }
 }
 
-/// Returns `true` if an agent has one instance, and every live node knows the state and the route:
-/// both are replicated separately.
+/// Returns `true` if an agent has one instance, and every live node knows both its status and its
+/// route, which are replicated separately.
 pub(crate) fn runs_everywhere(world: &World, name: &Name) -> bool {
     let [(holder, _)] = world.copies(name)[..] else { return false };
     let id = world.id(holder);

@@ -8,11 +8,13 @@ use covey_types::{
     agent::{AgentSpec, PartitionClass},
 };
 
-use crate::harness::{all_run, each_seed, name, place, settle, setup, waiting, want};
+use crate::harness::{
+    all_run, each_seed, machine_of, name, settle, setup, start_agent, waiting_reasons,
+};
 
 const SOON: Duration = Duration::from_secs(5);
 /// Failure detection, the grace period of the agent, and the delay of the host.
-const TAKE_OVER: Duration = Duration::from_secs(20);
+const TAKEOVER_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The minority stops the agent before the majority starts it, in any partition of any length.
 #[test]
@@ -20,7 +22,7 @@ fn agent_never_runs_on_both_sides_for_every_seed() {
     each_seed("majority::agent_never_runs_on_both", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 5));
         let agent = name("ledger");
-        want(&mut world, 0, majority_only(&agent));
+        start_agent(&mut world, 0, majority_only(&agent));
         let runs = all_run(&mut world, std::slice::from_ref(&agent), SOON);
         expect("it runs", &world, &agent, runs)?;
         let mut rng = SimRng::new(seed, 9);
@@ -46,18 +48,18 @@ fn majority_takes_over_and_minority_reports_why_it_stopped() {
     each_seed("majority::majority_takes_over_and", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 5));
         let agent = name("ledger");
-        want(&mut world, 0, majority_only(&agent));
+        start_agent(&mut world, 0, majority_only(&agent));
         assert!(all_run(&mut world, std::slice::from_ref(&agent), SOON));
-        let holder = place(&world, &agent);
+        let holder = machine_of(&world, &agent);
         let side = [holder, (holder + 1) % 5];
 
         world.isolate(&side);
         let stopped =
             world.run_until(Duration::from_secs(9), |world| world.copies(&agent).is_empty());
         assert!(stopped, "seed {seed}: {:?}", world.copies(&agent));
-        let moved = world.run_until(TAKE_OVER, |world| world.copies(&agent).len() == 1);
+        let moved = world.run_until(TAKEOVER_TIMEOUT, |world| world.copies(&agent).len() == 1);
 
-        assert!(moved && !side.contains(&place(&world, &agent)), "seed {seed}");
+        assert!(moved && !side.contains(&machine_of(&world, &agent)), "seed {seed}");
         let reason = world.agent(holder, &agent).unwrap().waiting;
         assert_eq!(reason[0], "runs only with a majority: 2 of 5 members are reachable");
         Ok(())
@@ -70,9 +72,9 @@ fn failed_agent_gets_no_further_attempt_in_a_minority() {
     let agent = name("ledger");
     let mut spec = majority_only(&agent);
     spec.restart.max_restarts = 0;
-    want(&mut world, 0, spec);
+    start_agent(&mut world, 0, spec);
     assert!(all_run(&mut world, std::slice::from_ref(&agent), SOON));
-    let holder = place(&world, &agent);
+    let holder = machine_of(&world, &agent);
     world.crash_agent(holder, &agent);
     world.run_for(Duration::from_secs(1));
 
@@ -88,7 +90,7 @@ fn two_members_that_are_split_both_stop() {
     each_seed("majority::two_members_that_are", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 2));
         let agent = name("ledger");
-        want(&mut world, 0, majority_only(&agent));
+        start_agent(&mut world, 0, majority_only(&agent));
         assert!(all_run(&mut world, std::slice::from_ref(&agent), SOON));
 
         let cut = world.isolate(&[0]);
@@ -108,9 +110,9 @@ fn certain_death_skips_the_waiting_period() {
     each_seed("majority::certain_death_skips_the", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 3));
         let agent = name("ledger");
-        want(&mut world, 0, majority_only(&agent));
+        start_agent(&mut world, 0, majority_only(&agent));
         assert!(all_run(&mut world, std::slice::from_ref(&agent), SOON));
-        let holder = place(&world, &agent);
+        let holder = machine_of(&world, &agent);
 
         world.kill(holder);
 
@@ -122,14 +124,14 @@ fn certain_death_skips_the_waiting_period() {
     });
 }
 
-/// The reason is reported.
+/// The node reports why the agent waits.
 #[test]
 fn start_on_a_minority_waits() {
     let mut world = World::cluster(setup(1, 3));
     let cut = world.isolate(&[0]);
     world.run_for(Duration::from_secs(9));
     let agent = name("ledger");
-    want(&mut world, 0, majority_only(&agent));
+    start_agent(&mut world, 0, majority_only(&agent));
     world.run_for(Duration::from_secs(5));
     assert_eq!(world.copies(&agent), []);
     let reason = world.agent(0, &agent).unwrap().waiting;
@@ -138,7 +140,7 @@ fn start_on_a_minority_waits() {
     world.restore_link(cut);
 
     assert!(all_run(&mut world, std::slice::from_ref(&agent), Duration::from_secs(15)));
-    assert_eq!(waiting(&world, &agent), Some(Vec::new()));
+    assert_eq!(waiting_reasons(&world, &agent), Some(Vec::new()));
 }
 
 fn majority_only(agent: &Name) -> AgentSpec {

@@ -20,10 +20,10 @@ fn killed_node_is_down_within_a_tenth_of_a_second() {
 
         world.kill(2);
 
-        let seen = world.run_until(Duration::from_millis(100), |world| {
+        let is_down = world.run_until(Duration::from_millis(100), |world| {
             [0, 1].iter().all(|index| state(world, *index, 2) == Some(NodeState::Down))
         });
-        assert!(seen, "seed {seed}: {:?} {:?}", state(&world, 0, 2), state(&world, 1, 2));
+        assert!(is_down, "seed {seed}: {:?} {:?}", state(&world, 0, 2), state(&world, 1, 2));
         Ok(())
     });
 }
@@ -32,16 +32,16 @@ fn killed_node_is_down_within_a_tenth_of_a_second() {
 fn unplugged_node_is_down_only_after_the_silence() {
     each_seed("membership::unplugged_node_is_down", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 3));
-        let before = world.now();
+        let start = world.now();
 
         world.isolate(&[2]);
 
-        let seen = world.run_until(Duration::from_secs(9), |world| {
+        let is_down = world.run_until(Duration::from_secs(9), |world| {
             [0, 1].iter().all(|index| state(world, *index, 2) == Some(NodeState::Down))
         });
-        assert!(seen, "seed {seed}: {:?} {:?}", state(&world, 0, 2), state(&world, 1, 2));
-        let after = world.now() - before;
-        assert!(after >= Duration::from_secs(5), "seed {seed}: down after {after:?}");
+        assert!(is_down, "seed {seed}: {:?} {:?}", state(&world, 0, 2), state(&world, 1, 2));
+        let elapsed = world.now() - start;
+        assert!(elapsed >= Duration::from_secs(5), "seed {seed}: down after {elapsed:?}");
         Ok(())
     });
 }
@@ -53,12 +53,12 @@ fn one_pulled_cable_among_three_takes_nobody_down() {
 
         world.cut(vec![(1, 2), (2, 1)]);
 
-        let fell = world.run_until(Duration::from_secs(15), |world| {
+        let is_any_down = world.run_until(Duration::from_secs(15), |world| {
             [(1, 2), (2, 1), (0, 1), (0, 2)]
                 .iter()
                 .any(|(index, other)| state(world, *index, *other) == Some(NodeState::Down))
         });
-        assert!(!fell, "seed {seed}");
+        assert!(!is_any_down, "seed {seed}");
         Ok(())
     });
 }
@@ -86,10 +86,10 @@ fn revoked_node_is_removed_everywhere() {
         let result = world.ask(0, Command::Revoke { node });
 
         assert!(matches!(result, Some(Ok(_))), "{result:?}");
-        let out = world.run_until(Duration::from_secs(5), |world| {
+        let is_removed = world.run_until(Duration::from_secs(5), |world| {
             [0, 1, 2].iter().all(|index| state(world, *index, 3).is_none())
         });
-        assert!(out, "seed {seed}");
+        assert!(is_removed, "seed {seed}");
         world.kill(3);
         world.boot(3);
         world.run_for(Duration::from_secs(5));
@@ -116,10 +116,11 @@ fn second_admin_continues_after_the_founder_is_lost_and_revoked() {
             members.into_iter().map(|(node, role, _)| (node, role)).collect::<BTreeMap<_, _>>()
         })
     };
-    let both = BTreeMap::from([(operator, Role::Admin), (admin, Role::Admin)]);
-    let known = world
-        .run_until(Duration::from_secs(5), |world| roles(world).iter().all(|roles| *roles == both));
-    assert!(known, "{:?}", roles(&world));
+    let expected_roles = BTreeMap::from([(operator, Role::Admin), (admin, Role::Admin)]);
+    let is_known = world.run_until(Duration::from_secs(5), |world| {
+        roles(world).iter().all(|roles| *roles == expected_roles)
+    });
+    assert!(is_known, "{:?}", roles(&world));
 }
 
 #[test]
@@ -130,14 +131,14 @@ fn lowered_role_applies_also_after_a_restart() {
 
     assert_eq!(world.ask(2, demote), Some(Ok(CommandOutcome::Done)));
 
-    let refused = Some(Err(CommandError::Forbidden { required_role: Role::Admin }));
+    let forbidden = Some(Err(CommandError::Forbidden { required_role: Role::Admin }));
     let role = |world: &World| world.node(0).and_then(|node| node.role_of(founder));
     assert!(world.run_until(Duration::from_secs(5), |w| role(w) == Some(Role::Operator)));
-    assert_eq!(world.ask(0, Command::Revoke { node: admin }), refused);
+    assert_eq!(world.ask(0, Command::Revoke { node: admin }), forbidden);
     world.kill(0);
     world.boot(0);
     assert!(world.run_until(Duration::from_secs(5), World::one_cluster));
-    assert_eq!(world.ask(0, Command::Revoke { node: operator }), refused);
+    assert_eq!(world.ask(0, Command::Revoke { node: operator }), forbidden);
     assert_eq!(world.node(1).map(|node| node.members().count()), Some(3), "whom it let in stays");
 }
 
@@ -152,7 +153,7 @@ fn node_revoked_behind_a_split_is_out_once_it_heals() {
 
         world.restore_link(cut);
 
-        let out = world.run_until(Duration::from_secs(10), |world| {
+        let is_removed = world.run_until(Duration::from_secs(10), |world| {
             [0, 1, 2].iter().all(|index| {
                 state(world, *index, 3).is_none()
                     && [0, 1, 2]
@@ -160,7 +161,7 @@ fn node_revoked_behind_a_split_is_out_once_it_heals() {
                         .all(|other| state(world, *index, *other) == Some(NodeState::Alive))
             })
         });
-        assert!(out, "seed {seed}");
+        assert!(is_removed, "seed {seed}");
         Ok(())
     });
 }
@@ -196,24 +197,25 @@ fn clock_ten_minutes_ahead_is_named_and_harms_nobody() {
         world.ask(2, workload::start(name("ahead"), false));
         world.run_for(Duration::from_secs(3));
 
-        let late = name("late");
-        let result = world.ask(0, workload::start(late.clone(), false));
+        let late_agent = name("late");
+        let result = world.ask(0, workload::start(late_agent.clone(), false));
 
         assert_eq!(result, Some(Ok(CommandOutcome::Done)), "seed {seed}");
         world.run_for(Duration::from_secs(3));
-        for agent in [&agent, &late] {
+        for agent in [&agent, &late_agent] {
             assert_eq!(world.copies(agent).len(), 1, "seed {seed}: {agent}");
         }
         let node = world.id(2);
         let problems = world.node(0).unwrap().status().problems;
-        let named = problems.iter().any(|problem| {
+        let is_reported = problems.iter().any(|problem| {
             problem.kind == ProblemKind::ClockAhead && problem.subject.node() == Some(node)
         });
-        assert!(named, "seed {seed}: {problems:?}");
+        assert!(is_reported, "seed {seed}: {problems:?}");
         Ok(())
     });
 }
 
+/// Returns the state of machine `other` in the view of machine `index`.
 fn state(world: &World, index: usize, other: usize) -> Option<NodeState> {
     world.sees(index, other).map(|view| view.state)
 }
@@ -233,12 +235,12 @@ fn sees(world: &World, other: usize) -> Vec<(usize, Option<NodeState>)> {
 
 /// Checks that no node was ever reported as down, according to the events on all disks.
 fn check_no_node_down(world: &World) -> Result<(), Violation> {
-    let fell = |kind: &EventKind| matches!(kind, EventKind::MemberDown { .. });
+    let is_down_event = |kind: &EventKind| matches!(kind, EventKind::MemberDown { .. });
     let disks = world.machines().iter().map(|machine| &machine.disk.events);
-    let found: Vec<_> = disks.flatten().filter(|event| fell(&event.fact)).collect();
-    expect(&found, found.is_empty())
+    let down_events: Vec<_> = disks.flatten().filter(|event| is_down_event(&event.fact)).collect();
+    expect(&down_events, down_events.is_empty())
 }
 
-fn expect(found: &dyn Debug, holds: bool) -> Result<(), Violation> {
-    if holds { Ok(()) } else { Err(Violation::new("membership", format!("{found:?}"))) }
+fn expect(details: &dyn Debug, holds: bool) -> Result<(), Violation> {
+    if holds { Ok(()) } else { Err(Violation::new("membership", format!("{details:?}"))) }
 }

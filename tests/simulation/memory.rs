@@ -11,9 +11,9 @@ mod tests {
     #[global_allocator]
     static HEAP: PeakAlloc = PeakAlloc;
 
-    /// Number of restarts until every bounded cache is full: two thousand events, at about two per
+    /// Number of restarts that fill every bounded cache: two thousand events, at about two per
     /// restart.
-    const FILL: u32 = 1_000;
+    const WARM_UP_RESTARTS: u32 = 1_000;
 
     /// Only the newest events of an earlier incarnation remain.
     #[test]
@@ -22,15 +22,15 @@ mod tests {
         world.rest();
         world.boot_all();
         world.run_for(Duration::from_secs(5));
-        restart(&mut world, FILL);
-        let base = weigh(&mut world);
+        restart(&mut world, WARM_UP_RESTARTS);
+        let baseline = measure_heap(&mut world);
 
         let is_sampled = std::env::var_os("COVEY_SEED_SECONDS").is_some();
-        restart(&mut world, if is_sampled { FILL } else { 2 * FILL });
+        restart(&mut world, if is_sampled { WARM_UP_RESTARTS } else { 2 * WARM_UP_RESTARTS });
 
-        let now = weigh(&mut world);
-        let share = if is_sampled { 40 } else { 20 };
-        assert!(now < base + base / share, "{now} bytes after {base}");
+        let usage = measure_heap(&mut world);
+        let tolerance_divisor = if is_sampled { 40 } else { 20 };
+        assert!(usage < baseline + baseline / tolerance_divisor, "{usage} bytes after {baseline}");
     }
 
     fn restart(world: &mut World, times: u32) {
@@ -42,18 +42,18 @@ mod tests {
         }
     }
 
-    /// Returns the bytes that the end of the first machine's process frees, and restarts it.
-    fn weigh(world: &mut World) -> usize {
+    /// Kills and restarts the first machine, and returns the heap bytes that its process held.
+    fn measure_heap(world: &mut World) -> usize {
         // Waits until the last restart has completed and its events have arrived.
         world.run_for(Duration::from_secs(30));
-        let mut weight = 0;
+        let mut freed_bytes = 0;
         world.kill_with(0, |process| {
             let before = HEAP.current_usage();
             drop(process);
-            weight = before.saturating_sub(HEAP.current_usage());
+            freed_bytes = before.saturating_sub(HEAP.current_usage());
         });
         world.boot(0);
         world.run_for(Duration::from_secs(5));
-        weight
+        freed_bytes
     }
 }

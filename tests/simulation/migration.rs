@@ -28,21 +28,21 @@ use crate::harness::{each_seed, name, runs_everywhere, settle, setup};
 #[test]
 fn moved_agent_keeps_its_count_and_pauses_only_briefly() {
     each_seed("migration::moved_agent_keeps_its_count", 0..1_000, |seed| {
-        let (mut world, agent) = counting(seed, 3);
+        let (mut world, agent) = cluster_with_counter(seed, 3);
         let holder = holder_of(&world, &agent);
         let to = (holder + 1) % 3;
         let target = Some(world.id(to));
         world.command(holder, Command::MoveAgent { name: agent.clone(), to: target });
 
         let mut calls = 100;
-        let mut gap = 0;
-        let mut last = 0;
+        let mut longest_gap_ms = 0;
+        let mut last_answer_ms = 0;
         for step in 0..1_000 {
             world.run_for(Duration::from_millis(1));
             if world.call(2, &agent).is_some() {
                 calls += 1;
-                gap = gap.max(step - last);
-                last = step;
+                longest_gap_ms = longest_gap_ms.max(step - last_answer_ms);
+                last_answer_ms = step;
             }
         }
 
@@ -50,34 +50,35 @@ fn moved_agent_keeps_its_count_and_pauses_only_briefly() {
         assert_eq!(holder_of(&world, &agent), to, "seed {seed}");
         assert_eq!(world.count(&agent), Some(calls), "seed {seed}");
         // Up to 50 ms for pending calls, 20 ms to restore the state, and the network latency.
-        assert!(gap < 120, "seed {seed}: no answer for {gap} ms");
-        let lost = events(&world, holder, |kind| matches!(kind, EventKind::ClaimLost { .. }));
-        assert_eq!(lost, 0, "seed {seed}");
+        assert!(longest_gap_ms < 120, "seed {seed}: no answer for {longest_gap_ms} ms");
+        let lost_claims =
+            count_events(&world, holder, |kind| matches!(kind, EventKind::ClaimLost { .. }));
+        assert_eq!(lost_claims, 0, "seed {seed}");
         Ok(())
     });
 }
 
 #[test]
 fn stopped_agent_resumes_with_its_count() {
-    let (mut world, agent) = counting(3, 3);
+    let (mut world, agent) = cluster_with_counter(3, 3);
     world.run_for(Duration::from_secs(2));
     let name = agent.clone();
     world.ask(0, Command::StopAgent { name: name.clone() });
     assert!(world.run_until(Duration::from_secs(20), |world| world.copies(&agent).is_empty()));
 
-    let resumed = world.ask(1, Command::ResumeAgent { name });
+    let reply = world.ask(1, Command::ResumeAgent { name });
 
-    assert_eq!(resumed, Some(Ok(CommandOutcome::Done)));
+    assert_eq!(reply, Some(Ok(CommandOutcome::Done)));
     assert!(world.run_until(Duration::from_secs(20), |world| runs_everywhere(world, &agent)));
     assert_eq!(world.count(&agent), Some(100));
 }
 
-/// One instance remains, with at least the state that two nodes kept.
+/// One instance remains, with a state at least as new as the snapshot that two nodes stored.
 #[test]
 fn hand_off_with_a_kill_at_any_step_leaves_one_instance_for_every_seed() {
     each_seed("migration::hand_off_with", 0..1_000, |seed| {
         let machines = [3, 4, 5][usize::try_from(seed % 3).unwrap()];
-        let (mut world, agent) = counting(seed, machines);
+        let (mut world, agent) = cluster_with_counter(seed, machines);
         world.run_for(Duration::from_millis(2_500));
         let source = holder_of(&world, &agent);
         let target = (source + 1) % machines;
@@ -106,7 +107,7 @@ fn hand_off_with_a_kill_at_any_step_leaves_one_instance_for_every_seed() {
         settle(&mut world, Duration::from_secs(20))?;
         // A side of the partition without a snapshot starts with an empty state, and the later
         // instance wins.
-        if cut.is_some() { Ok(()) } else { at_least(&world, &agent, 100) }
+        if cut.is_some() { Ok(()) } else { check_count_at_least(&world, &agent, 100) }
     });
 }
 
@@ -115,7 +116,7 @@ fn hand_off_with_a_kill_at_any_step_leaves_one_instance_for_every_seed() {
 #[test]
 fn failed_hand_off_leaves_the_agent_running_with_its_count() {
     each_seed("migration::failed_hand_off_leaves_the", 0..1_000, |seed| {
-        let (mut world, agent) = counting(seed, 3);
+        let (mut world, agent) = cluster_with_counter(seed, 3);
         let holder = holder_of(&world, &agent);
         let to = (holder + 1) % 3;
         world.bad_states = if seed % 2 == 0 { 1_000 } else { 400 };
@@ -128,31 +129,31 @@ fn failed_hand_off_leaves_the_agent_running_with_its_count() {
             calls += u64::from(world.call(2, &agent).is_some());
         }
 
-        let failed =
-            events(&world, holder, |kind| matches!(kind, EventKind::HandOverFailed { .. }));
-        assert!(failed == 1 || seed % 2 == 1, "no state was taken, and nobody was told");
-        let stays = if failed == 1 { holder } else { to };
+        let failure_count =
+            count_events(&world, holder, |kind| matches!(kind, EventKind::HandOverFailed { .. }));
+        assert!(failure_count == 1 || seed % 2 == 1, "no state was taken, and nobody was told");
+        let expected_holder = if failure_count == 1 { holder } else { to };
         assert_eq!(world.copies(&agent).len(), 1, "seed {seed}");
-        assert_eq!(holder_of(&world, &agent), stays, "seed {seed}");
+        assert_eq!(holder_of(&world, &agent), expected_holder, "seed {seed}");
         assert_eq!(world.count(&agent), Some(calls), "seed {seed}");
         assert_eq!(world.agent(2, &agent).unwrap().phase, Some(AgentPhase::Running), "seed {seed}");
         Ok(())
     });
 }
 
-/// The count is at least the newest on another node's disk.
+/// The count is at least that of the newest snapshot on another node's disk.
 #[test]
 fn crashed_agent_resumes_from_the_newest_snapshot_for_every_seed() {
     each_seed("migration::crashed_agent", 0..1_000, |seed| {
         let machines = [3, 4, 5][usize::try_from(seed % 3).unwrap()];
-        let (mut world, agent) = counting(seed, machines);
+        let (mut world, agent) = cluster_with_counter(seed, machines);
         for _ in 0..3 {
             for _ in 0..seed * 37 % 150 {
                 world.run_for(Duration::from_millis(10));
                 world.call(0, &agent);
             }
             let holder = holder_of(&world, &agent);
-            let newest = newest_elsewhere(&world, &agent, holder);
+            let newest = newest_count_elsewhere(&world, &agent, holder);
 
             world.kill(holder);
 
@@ -161,10 +162,10 @@ fn crashed_agent_resumes_from_the_newest_snapshot_for_every_seed() {
             if !runs {
                 return Err(Violation::new("arrangement", format!("{:?}", world.copies(&agent))));
             }
-            at_least(&world, &agent, newest)?;
+            check_count_at_least(&world, &agent, newest)?;
             world.boot(holder);
             settle(&mut world, Duration::from_secs(20))?;
-            at_least(&world, &agent, newest)?;
+            check_count_at_least(&world, &agent, newest)?;
         }
         Ok(())
     });
@@ -173,7 +174,7 @@ fn crashed_agent_resumes_from_the_newest_snapshot_for_every_seed() {
 #[test]
 fn snapshots_survive_a_full_shutdown() {
     each_seed("migration::snapshots_survive_a_full", 0..1_000, |seed| {
-        let (mut world, agent) = counting(seed, 4);
+        let (mut world, agent) = cluster_with_counter(seed, 4);
         world.run_for(Duration::from_millis(2_500));
 
         (0..4).for_each(|index| world.power_off(index));
@@ -181,7 +182,7 @@ fn snapshots_survive_a_full_shutdown() {
         world.boot_all();
 
         settle(&mut world, Duration::from_secs(20))?;
-        at_least(&world, &agent, 100)
+        check_count_at_least(&world, &agent, 100)
     });
 }
 
@@ -189,7 +190,7 @@ fn snapshots_survive_a_full_shutdown() {
 #[test]
 fn two_nodes_keep_the_snapshot() {
     each_seed("migration::two_nodes_keep_the_snapshot", 0..200, |seed| {
-        let (mut world, agent) = counting(seed, 5);
+        let (mut world, agent) = cluster_with_counter(seed, 5);
         let holder = holder_of(&world, &agent);
         world.kill(holder);
         world.run_for(Duration::from_secs(3));
@@ -210,34 +211,37 @@ fn two_nodes_keep_the_snapshot() {
 #[test]
 fn state_of_the_losing_instance_is_offered_to_the_winner_once_for_every_seed() {
     each_seed("migration::state_of_the_losing", 0..1_000, |seed| {
-        let (mut world, agent) = counting(seed, 5);
+        let (mut world, agent) = cluster_with_counter(seed, 5);
         let loser = holder_of(&world, &agent);
         let cut = world.isolate(&[loser]);
-        let both = world.run_until(Duration::from_secs(10), |world| running(world, &agent) == 2);
+        let ran_twice =
+            world.run_until(Duration::from_secs(10), |world| running_count(world, &agent) == 2);
         for _ in 0..=seed % 7 {
             world.call(loser, &agent);
         }
         // By then both sides have detected the partition, and the isolated instance will lose.
         world.run_for(Duration::from_micros(3_000_000 + seed * 6_131 % 1_000_000));
-        let counted = world.machine(loser).process.as_ref().and_then(|it| it.host.count(&agent));
+        let loser_count =
+            world.machine(loser).process.as_ref().and_then(|process| process.host.count(&agent));
         world.restore_link(cut);
 
         settle(&mut world, Duration::from_secs(20))?;
-        let offered = world.merges.iter().filter(|it| Some(it.count) == counted);
-        // Every other instance that ran has lost.
-        let once = offered.count() == 1 && world.merges.len() < world.starts.len();
-        if both && once {
+        let offers = world.merges.iter().filter(|merge| Some(merge.count) == loser_count);
+        // Every instance but the winner has lost and may offer one state, so there are fewer merges
+        // than starts.
+        let is_offered_once = offers.count() == 1 && world.merges.len() < world.starts.len();
+        if ran_twice && is_offered_once {
             return Ok(());
         }
-        let found = format!("{:?} of {:?}, not {counted:?}", world.merges, world.starts);
-        Err(Violation::new("offered once", found))
+        let details = format!("{:?} of {:?}, not {loser_count:?}", world.merges, world.starts);
+        Err(Violation::new("offered once", details))
     });
 }
 
 /// A restart by a person discards the state.
 #[test]
 fn restart_by_a_user_discards_the_state() {
-    let (mut world, agent) = counting(1, 3);
+    let (mut world, agent) = cluster_with_counter(1, 3);
     world.run_for(Duration::from_millis(2_500));
 
     world.ask(1, Command::RestartAgent { name: agent.clone() });
@@ -253,8 +257,8 @@ fn drained_node_hands_over_each_agent_as_soon_as_it_is_ready() {
         let mut world = World::cluster(setup(seed, 3));
         let agents: Vec<_> = (0..12).map(|n| name(&format!("agent-{n}"))).collect();
         for (n, agent) in agents.iter().enumerate() {
-            let slow = if n < 3 { 5_000 } else { 500 };
-            world.slow_calls.insert(agent.clone(), Duration::from_millis(slow));
+            let call_ms = if n < 3 { 5_000 } else { 500 };
+            world.slow_calls.insert(agent.clone(), Duration::from_millis(call_ms));
             start_on(&mut world, stateful(agent), 1);
         }
         let mut calls = BTreeMap::new();
@@ -266,18 +270,22 @@ fn drained_node_hands_over_each_agent_as_soon_as_it_is_ready() {
         let deadline = Duration::from_secs(60);
         assert_eq!(world.ask(0, Command::Drain { node, deadline }), Some(Ok(CommandOutcome::Done)));
 
-        let mut left = Vec::new();
+        let mut remaining_counts = Vec::new();
         for _ in 0..1_200 {
             world.run_for(Duration::from_millis(10));
             for agent in &agents {
-                assert!(running(&world, agent) <= 1, "seed {seed}: {agent} runs twice");
+                assert!(running_count(&world, agent) <= 1, "seed {seed}: {agent} runs twice");
                 *calls.get_mut(agent).unwrap() += u64::from(world.call(2, agent).is_some());
             }
-            left.push(held_by(&world, 1));
+            remaining_counts.push(agent_count_on(&world, 1));
         }
         // Nine quick agents, eight at a time, with the slow ones among them.
-        assert!(left[200] <= 3, "seed {seed}: {} agents are left after 2 s", left[200]);
-        assert_eq!(left.last(), Some(&0), "seed {seed}");
+        assert!(
+            remaining_counts[200] <= 3,
+            "seed {seed}: {} agents are left after 2 s",
+            remaining_counts[200]
+        );
+        assert_eq!(remaining_counts.last(), Some(&0), "seed {seed}");
         for agent in &agents {
             assert_eq!(world.count(agent), Some(calls[agent]), "seed {seed}: {agent}");
         }
@@ -307,15 +315,15 @@ fn drain_stops_what_is_left_at_its_deadline() {
 
         world.ask(0, Command::Drain { node, deadline: Duration::from_secs(6) });
         world.run_for(Duration::from_secs(2));
-        assert_eq!(held_by(&world, 1), 1, "seed {seed}: the plain one is gone at once");
+        assert_eq!(agent_count_on(&world, 1), 1, "seed {seed}: the plain one is gone at once");
         // The clocks of two nodes differ by at most two seconds.
         world.run_for(Duration::from_secs(6));
         world.bad_states = 0;
         world.run_for(Duration::from_secs(3));
 
-        assert_eq!(held_by(&world, 1), 0, "seed {seed}");
+        assert_eq!(agent_count_on(&world, 1), 0, "seed {seed}");
         assert_eq!(world.count(&stuck), Some(5), "seed {seed}");
-        assert_eq!(running(&world, &plain), 1, "seed {seed}");
+        assert_eq!(running_count(&world, &plain), 1, "seed {seed}");
         Ok(())
     });
 }
@@ -327,46 +335,46 @@ fn draining_node_takes_no_names_and_no_agents_until_it_is_uncordoned() {
     world.ask(0, Command::Drain { node, deadline: Duration::from_secs(5) });
     world.run_for(Duration::from_secs(1));
 
-    let refused = world.ask(1, crate::harness::register(&name("printer")));
+    let draining_reply = world.ask(1, crate::harness::register(&name("printer")));
     for n in 0..20 {
         start(&mut world, stateful(&name(&format!("agent-{n}"))));
     }
 
-    assert_eq!(refused, Some(Err(NameError::Draining.into())));
-    assert_eq!(held_by(&world, 1), 0);
+    assert_eq!(draining_reply, Some(Err(NameError::Draining.into())));
+    assert_eq!(agent_count_on(&world, 1), 0);
     assert_eq!(world.ask(2, Command::Cordon { node, on: false }), Some(Ok(CommandOutcome::Done)));
     world.run_for(Duration::from_secs(1));
     assert!(world.sees(0, 1).unwrap().scheduling.is_none());
-    let done = world.ask(1, crate::harness::register(&name("printer")));
-    assert_eq!(done, Some(Ok(CommandOutcome::Names(vec![Ok(())]))));
+    let uncordoned_reply = world.ask(1, crate::harness::register(&name("printer")));
+    assert_eq!(uncordoned_reply, Some(Ok(CommandOutcome::Names(vec![Ok(())]))));
 }
 
 /// No count is lost, the node is reported as left at once, and no alert is raised.
 #[test]
 fn node_that_leaves_hands_its_agents_over_first() {
     for seed in 0..30 {
-        let (mut world, agent) = counting(seed, 3);
+        let (mut world, agent) = cluster_with_counter(seed, 3);
         let holder = holder_of(&world, &agent);
-        let others: Vec<_> = (0..3).filter(|index| *index != holder).collect();
+        let peers: Vec<_> = (0..3).filter(|index| *index != holder).collect();
         let ticket = world.command(holder, Command::Leave);
         let mut calls = 100;
-        let mut replied = None;
+        let mut reply_step = None;
         for step in 0..3_000 {
             world.run_for(Duration::from_millis(1));
-            calls += u64::from(world.call(others[0], &agent).is_some());
-            if replied.is_none() && world.reply(ticket).is_some() {
-                replied = Some(step);
+            calls += u64::from(world.call(peers[0], &agent).is_some());
+            if reply_step.is_none() && world.reply(ticket).is_some() {
+                reply_step = Some(step);
             }
         }
 
-        assert!(replied.is_some_and(|step| step < 1_000), "seed {seed}: {replied:?}");
+        assert!(reply_step.is_some_and(|step| step < 1_000), "seed {seed}: {reply_step:?}");
         assert_eq!(world.count(&agent), Some(calls), "seed {seed}");
-        for index in others {
+        for index in peers {
             assert_eq!(world.sees(index, holder).unwrap().state, NodeState::Left, "seed {seed}");
-            let alarm = |kind: &EventKind| {
+            let is_alarm = |kind: &EventKind| {
                 matches!(kind, EventKind::MemberDown { .. } | EventKind::MemberSuspected { .. })
             };
-            assert_eq!(events(&world, index, alarm), 0, "seed {seed}");
+            assert_eq!(count_events(&world, index, is_alarm), 0, "seed {seed}");
         }
     }
 }
@@ -379,10 +387,10 @@ fn node_without_agents_leaves_at_once() {
     assert_eq!(world.ask(2, Command::Leave), Some(Ok(CommandOutcome::Done)));
 
     assert!(world.now() - before < Duration::from_millis(100));
-    let left = world.run_until(Duration::from_secs(1), |world| {
+    let has_left = world.run_until(Duration::from_secs(1), |world| {
         (0..2).all(|index| world.sees(index, 2).unwrap().state == NodeState::Left)
     });
-    assert!(left);
+    assert!(has_left);
 }
 
 /// A newcomer receives a share of the agents with state hand-off and `redistribute`, two at a
@@ -406,37 +414,37 @@ fn newcomer_gets_its_share_and_nothing_else_for_every_seed() {
                 before.insert(agent.clone(), (holder_of(&world, &agent), count));
             }
         }
-        let starts = world.starts.len();
+        let start_count = world.starts.len();
 
         world.boot(3);
         for _ in 0..1_000 {
             world.run_for(Duration::from_millis(15));
-            let mut on_their_way = BTreeMap::<usize, usize>::new();
+            let mut moving_counts = BTreeMap::<usize, usize>::new();
             for (agent, (holder, _)) in &before {
-                let arrives = world.agent(0, agent).is_some_and(|view| view.moving_to.is_some());
-                *on_their_way.entry(*holder).or_default() += usize::from(arrives);
+                let is_moving = world.agent(0, agent).is_some_and(|view| view.moving_to.is_some());
+                *moving_counts.entry(*holder).or_default() += usize::from(is_moving);
             }
             // Allows two agents whose exit is not known here yet, and one that is about to start.
-            if on_their_way.values().any(|count| *count > 3) {
-                return Err(Violation::new("two at a time", format!("{on_their_way:?}")));
+            if moving_counts.values().any(|count| *count > 3) {
+                return Err(Violation::new("two at a time", format!("{moving_counts:?}")));
             }
         }
 
         let newcomer = world.id(3);
-        let mut moved = 0;
+        let mut moved_count = 0;
         for (agent, (holder, count)) in &before {
-            let places = world.node(0).unwrap().explain(agent).unwrap();
-            let mapped =
-                places.candidates[0].node == newcomer && agent.as_str().ends_with("true-true");
-            let expected = if mapped { 3 } else { *holder };
-            moved += usize::from(mapped);
+            let explanation = world.node(0).unwrap().explain(agent).unwrap();
+            let belongs_to_newcomer =
+                explanation.candidates[0].node == newcomer && agent.as_str().ends_with("true-true");
+            let expected = if belongs_to_newcomer { 3 } else { *holder };
+            moved_count += usize::from(belongs_to_newcomer);
             if holder_of(&world, agent) != expected || world.count(agent) != Some(*count) {
-                let found = (world.copies(agent), world.count(agent), expected, count);
-                return Err(Violation::new("share", format!("{agent}: {found:?}")));
+                let details = (world.copies(agent), world.count(agent), expected, count);
+                return Err(Violation::new("share", format!("{agent}: {details:?}")));
             }
         }
-        if world.starts.len() - starts != moved {
-            return Err(Violation::new("share", format!("{moved} moved, more were started")));
+        if world.starts.len() - start_count != moved_count {
+            return Err(Violation::new("share", format!("{moved_count} moved, more were started")));
         }
         Ok(())
     });
@@ -460,21 +468,21 @@ fn planned_moves_even_the_cluster_out_at_their_rate() {
     let start = Command::Rebalance(Rebalance::Start { moves, interval });
     assert_eq!(world.ask(0, start), Some(Ok(CommandOutcome::Done)));
     world.run_for(Duration::from_millis(3_500));
-    let done = |world: &World| {
+    let done_count = |world: &World| {
         let plan = world.node(2).unwrap().rebalance().unwrap();
         plan.moves.iter().filter(|step| step.state == MoveState::Done).count()
     };
     // One at once, then one per second; the clocks of the nodes differ by up to a second each way.
-    assert!((2..=6).contains(&done(&world)), "{} are done", done(&world));
+    assert!((2..=6).contains(&done_count(&world)), "{} are done", done_count(&world));
     assert_eq!(world.ask(1, Command::Rebalance(Rebalance::Pause)), Some(Ok(CommandOutcome::Done)));
     world.run_for(Duration::from_secs(1));
-    let paused = done(&world);
+    let done_at_pause = done_count(&world);
     world.run_for(Duration::from_secs(20));
-    assert_eq!(done(&world), paused);
+    assert_eq!(done_count(&world), done_at_pause);
     world.ask(1, Command::Rebalance(Rebalance::Resume));
     world.run_for(Duration::from_secs(15));
-    assert_eq!(done(&world), 8);
-    assert_eq!([0, 1, 2].map(|index| held_by(&world, index)), [4, 4, 4]);
+    assert_eq!(done_count(&world), 8);
+    assert_eq!([0, 1, 2].map(|index| agent_count_on(&world, index)), [4, 4, 4]);
     assert_eq!(world.node(0).unwrap().preview_rebalance(), RebalancePreview::default());
 }
 
@@ -505,11 +513,11 @@ fn restart_by_plan(seed: u64) {
     world.ask(0, Command::Rebalance(Rebalance::Start { moves: preview.moves, interval }));
     world.run_for(Duration::from_secs(20));
 
-    assert_eq!([0, 1, 2].map(|index| held_by(&world, index)), [2, 2, 2]);
+    assert_eq!([0, 1, 2].map(|index| agent_count_on(&world, index)), [2, 2, 2]);
     let plan = world.node(0).unwrap().rebalance().unwrap();
     assert!(plan.moves.iter().all(|step| step.state == MoveState::Done), "{plan:?}");
-    let left_pinned = world.node(0).unwrap().agents().iter().any(|agent| agent.pin.is_some());
-    assert!(!left_pinned);
+    let is_any_pinned = world.node(0).unwrap().agents().iter().any(|agent| agent.pin.is_some());
+    assert!(!is_any_pinned);
 }
 
 #[test]
@@ -527,25 +535,25 @@ fn aborted_plan_moves_nothing_more() {
     world.ask(2, Command::Rebalance(Rebalance::Abort));
 
     world.run_for(Duration::from_secs(100));
-    assert_eq!(held_by(&world, 1), 5);
-    let refused = world.ask(2, Command::Rebalance(Rebalance::Resume));
-    assert_eq!(refused, Some(Err(CommandError::NoPlan)));
+    assert_eq!(agent_count_on(&world, 1), 5);
+    let reply = world.ask(2, Command::Rebalance(Rebalance::Resume));
+    assert_eq!(reply, Some(Err(CommandError::NoPlan)));
 }
 
 /// Agents migrate under all faults.
 #[test]
 fn migrating_agents_survive_every_fault_for_every_seed() {
-    each_seed("migration::migrating_agents_survive_every", 0..1_000, move_about);
+    each_seed("migration::migrating_agents_survive_every", 0..1_000, move_agents_under_faults);
 }
 
-/// A leaving node sends a state to a target that never runs the agent. Until the leaver's report
-/// expires, the other nodes trust it.
+/// A leaving node sends a state to a target that never runs the agent. The other nodes trust the
+/// leaver's forwarding record until it expires.
 #[test]
 fn agent_of_a_failed_hand_off_starts_once_the_report_of_its_source_expires() {
-    move_about(800).unwrap();
+    move_agents_under_faults(800).unwrap();
 }
 
-fn move_about(seed: u64) -> Result<(), Violation> {
+fn move_agents_under_faults(seed: u64) -> Result<(), Violation> {
     let first = usize::try_from(seed).unwrap_or(0);
     let machines = 3 + first % 3;
     let mut setup = setup(seed, machines);
@@ -575,15 +583,15 @@ fn move_about(seed: u64) -> Result<(), Violation> {
     settle(&mut world, ForwardingRecord::LIFETIME + Duration::from_secs(5))
 }
 
-fn at_least(world: &World, agent: &Name, least: u64) -> Result<(), Violation> {
+fn check_count_at_least(world: &World, agent: &Name, min_count: u64) -> Result<(), Violation> {
     match world.count(agent) {
-        Some(count) if count >= least => Ok(()),
-        count => Err(Violation::new("never older", format!("{agent}: {count:?}, not {least}"))),
+        Some(count) if count >= min_count => Ok(()),
+        count => Err(Violation::new("never older", format!("{agent}: {count:?}, not {min_count}"))),
     }
 }
 
 /// Newest count of an agent on the disks of other machines.
-fn newest_elsewhere(world: &World, agent: &Name, holder: usize) -> u64 {
+fn newest_count_elsewhere(world: &World, agent: &Name, holder: usize) -> u64 {
     let others = world.live().filter(|(index, _)| *index != holder);
     let counts = others.filter_map(|(index, _)| {
         Some(count_of(&world.machine(index).disk.snapshots.get(agent)?.state))
@@ -592,22 +600,20 @@ fn newest_elsewhere(world: &World, agent: &Name, holder: usize) -> u64 {
 }
 
 /// Number of running instances of an agent.
-fn running(world: &World, agent: &Name) -> usize {
+fn running_count(world: &World, agent: &Name) -> usize {
     let instances = world.live().flat_map(|(_, process)| process.host.instances());
-    instances
-        .filter(|(name, _, boot_count)| *name == agent && *boot_count == InstanceState::Running)
-        .count()
+    instances.filter(|(name, _, state)| *name == agent && *state == InstanceState::Running).count()
 }
 
 /// Number of agents on a node, as the first node reports.
-fn held_by(world: &World, index: usize) -> usize {
+fn agent_count_on(world: &World, index: usize) -> usize {
     let id = world.id(index);
     let agents = world.node(0).unwrap().agents();
     agents.iter().filter(|agent| agent.node == Some(id)).count()
 }
 
 /// Returns a cluster with a stateful agent that has handled a hundred messages.
-fn counting(seed: u64, machines: usize) -> (World, Name) {
+fn cluster_with_counter(seed: u64, machines: usize) -> (World, Name) {
     let mut world = World::cluster(setup(seed, machines));
     let agent = name("counter");
     start(&mut world, stateful(&agent));
@@ -643,6 +649,6 @@ fn holder_of(world: &World, agent: &Name) -> usize {
     world.copies(agent)[0].0
 }
 
-fn events(world: &World, index: usize, which: impl Fn(&EventKind) -> bool) -> usize {
-    world.machine(index).disk.events.iter().filter(|event| which(&event.fact)).count()
+fn count_events(world: &World, index: usize, is_match: impl Fn(&EventKind) -> bool) -> usize {
+    world.machine(index).disk.events.iter().filter(|event| is_match(&event.fact)).count()
 }

@@ -17,9 +17,10 @@ use covey_types::{Name, name_claim::NameBackend};
 use crate::harness::{each_seed, first_failure, name, register, settle_to, setup};
 
 /// Maximum time until the names of a dead node are free: its lease, and some retries.
-const FREE: Duration = Duration::from_secs(15);
-/// Polling interval. Far below the second by which a node's lease ends before the group's.
-const LOOK: Duration = Duration::from_millis(20);
+const RELEASE_TIMEOUT: Duration = Duration::from_secs(15);
+/// Polling interval. It is far shorter than the margin of one second by which a node's lease ends
+/// before the group's.
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Under any partitions, freezes, suspensions, kills and clock jumps.
 #[test]
@@ -35,20 +36,20 @@ fn name_never_has_two_holders_for_every_seed() {
 fn majority_is_granted_the_name_after_the_minority_released_it() {
     each_seed("name_leases::majority_is_granted_the", 0..1_000, |seed| {
         let mut scenario = Scenario::new(seed, 3);
-        let one = scenario.names[0].clone();
-        let first = scenario.granted(0, &one);
+        let leased_name = scenario.names[0].clone();
+        let first_token = scenario.acquire(0, &leased_name);
 
         let cut = scenario.world.isolate(&[0]);
-        let end = scenario.world.now() + FREE;
-        let mut second = None;
-        while scenario.world.now() < end && second.is_none() {
-            scenario.world.command(1, register(&one));
+        let end = scenario.world.now() + RELEASE_TIMEOUT;
+        let mut second_token = None;
+        while scenario.world.now() < end && second_token.is_none() {
+            scenario.world.command(1, register(&leased_name));
             scenario.watch(Duration::from_millis(200))?;
-            second = scenario.world.believed_token(1, &one);
+            second_token = scenario.world.believed_token(1, &leased_name);
         }
         scenario.world.restore_link(cut);
 
-        assert!(second > first, "seed {seed}: {first:?}, then {second:?}");
+        assert!(second_token > first_token, "seed {seed}: {first_token:?}, then {second_token:?}");
         scenario.recover_and_check()
     });
 }
@@ -58,17 +59,17 @@ fn majority_is_granted_the_name_after_the_minority_released_it() {
 fn frozen_node_has_lost_the_name_when_it_resumes() {
     each_seed("name_leases::frozen_node_has_lost", 0..1_000, |seed| {
         let mut scenario = Scenario::new(seed, 3);
-        let one = scenario.names[0].clone();
-        let first = scenario.granted(0, &one);
+        let leased_name = scenario.names[0].clone();
+        let first_token = scenario.acquire(0, &leased_name);
 
         scenario.world.freeze(0);
-        scenario.watch(FREE)?;
-        let second = scenario.granted(1, &one);
+        scenario.watch(RELEASE_TIMEOUT)?;
+        let second_token = scenario.acquire(1, &leased_name);
         scenario.world.thaw(0);
         scenario.watch(Duration::from_secs(5))?;
 
-        assert!(second > first, "seed {seed}: {first:?}, then {second:?}");
-        assert_eq!(scenario.world.believed_token(0, &one), None, "seed {seed}");
+        assert!(second_token > first_token, "seed {seed}: {first_token:?}, then {second_token:?}");
+        assert_eq!(scenario.world.believed_token(0, &leased_name), None, "seed {seed}");
         scenario.recover_and_check()
     });
 }
@@ -78,16 +79,16 @@ fn frozen_node_has_lost_the_name_when_it_resumes() {
 fn later_incarnation_of_a_node_holds_no_names_and_blocks_none() {
     each_seed("name_leases::later_incarnation_of_a", 0..1_000, |seed| {
         let mut scenario = Scenario::new(seed, 3);
-        let one = scenario.names[0].clone();
-        scenario.granted(2, &one);
+        let leased_name = scenario.names[0].clone();
+        scenario.acquire(2, &leased_name);
 
         scenario.world.kill(2);
         scenario.world.boot(2);
-        let free = scenario
-            .world
-            .run_until(Duration::from_secs(3), |world| world.name_leases().get(&one).is_none());
+        let is_free = scenario.world.run_until(Duration::from_secs(3), |world| {
+            world.name_leases().get(&leased_name).is_none()
+        });
 
-        assert!(free, "seed {seed}: {:?}", scenario.world.name_leases().get(&one));
+        assert!(is_free, "seed {seed}: {:?}", scenario.world.name_leases().get(&leased_name));
         scenario.recover_and_check()
     });
 }
@@ -96,50 +97,51 @@ fn later_incarnation_of_a_node_holds_no_names_and_blocks_none() {
 fn minority_is_refused_at_once() {
     each_seed("name_leases::minority_is_refused", 0..200, |seed| {
         let mut scenario = Scenario::new(seed, 3);
-        let one = scenario.names[0].clone();
-        let other = scenario.names[1].clone();
-        scenario.granted(0, &one);
+        let leased_name = scenario.names[0].clone();
+        let other_name = scenario.names[1].clone();
+        scenario.acquire(0, &leased_name);
         let cut = scenario.world.isolate(&[0]);
         scenario.watch(Duration::from_secs(10))?;
 
-        let begun = scenario.world.now();
-        let refused = scenario.world.ask(0, register(&other));
-        let took = scenario.world.now() - begun;
-        let gone = scenario.world.believed_token(0, &one);
+        let start = scenario.world.now();
+        let reply = scenario.world.ask(0, register(&other_name));
+        let elapsed = scenario.world.now() - start;
+        let token = scenario.world.believed_token(0, &leased_name);
         scenario.world.restore_link(cut);
 
-        let why = CommandError::NoQuorum { have: 1, need: 2 };
-        assert_eq!(refused, Some(Ok(CommandOutcome::Names(vec![Err(why)]))), "seed {seed}");
-        assert!(took < Duration::from_millis(50), "seed {seed}: {took:?}");
-        assert_eq!(gone, None, "seed {seed}");
+        let error = CommandError::NoQuorum { have: 1, need: 2 };
+        assert_eq!(reply, Some(Ok(CommandOutcome::Names(vec![Err(error)]))), "seed {seed}");
+        assert!(elapsed < Duration::from_millis(50), "seed {seed}: {elapsed:?}");
+        assert_eq!(token, None, "seed {seed}");
         scenario.recover_and_check()
     });
 }
 
-/// Replicated names are submitted to the Raft group: of two holders in a partition, one loses.
+/// A switch to `consensus` submits the replicated names to the Raft group, and a switch back
+/// releases them there.
 #[test]
 fn names_switch_to_consensus_and_back() {
     each_seed("name_leases::names_switch_to_consensus", 0..300, |seed| {
         let mut scenario = Scenario::new(seed, 3);
-        scenario.keep(NameBackend::Replicated);
+        scenario.set_backend(NameBackend::Replicated);
         let names = scenario.names.clone();
         for (machine, name) in names.iter().enumerate().take(3) {
-            let done = scenario.world.ask(machine, register(name));
-            assert_eq!(done, Some(Ok(CommandOutcome::Names(vec![Ok(())]))), "seed {seed}");
+            let reply = scenario.world.ask(machine, register(name));
+            assert_eq!(reply, Some(Ok(CommandOutcome::Names(vec![Ok(())]))), "seed {seed}");
         }
 
-        scenario.keep(NameBackend::Consensus);
+        scenario.set_backend(NameBackend::Consensus);
         scenario.watch(Duration::from_secs(5))?;
-        let held: Vec<bool> = (0..3)
+        let is_granted: Vec<bool> = (0..3)
             .map(|machine| scenario.world.believed_token(machine, &names[machine]).is_some())
             .collect();
         scenario.recover_and_check()?;
-        scenario.keep(NameBackend::Replicated);
+        scenario.set_backend(NameBackend::Replicated);
         scenario.watch(Duration::from_secs(5))?;
 
-        assert_eq!(held, [true; 3], "seed {seed}");
-        let left = scenario.world.name_leases().iter().count();
-        assert_eq!(left, 0, "seed {seed}: the group keeps none");
+        assert_eq!(is_granted, [true; 3], "seed {seed}");
+        let lease_count = scenario.world.name_leases().iter().count();
+        assert_eq!(lease_count, 0, "seed {seed}: the group keeps none");
         for (machine, name) in names.iter().enumerate().take(3) {
             let owner = scenario.world.node(0).and_then(|node| node.registry().owner(name));
             let (node, token) = owner.map(|owner| (owner.node, owner.token)).unzip();
@@ -155,21 +157,21 @@ fn names_switch_to_consensus_and_back() {
 
 #[test]
 fn holder_that_ignores_its_lease_is_found() {
-    let found = first_failure(0..20, |seed| {
+    let failure = first_failure(0..20, |seed| {
         let mut scenario = Scenario::new(seed, 5);
         scenario.world.plant(Planted::EndlessLease);
         scenario.run_faults(seed)
     });
 
-    assert!(found.is_some_and(|(_, why)| why.starts_with("one holder")));
+    assert!(failure.is_some_and(|(_, reason)| reason.starts_with("one holder")));
 }
 
 /// A cluster with a Raft group that manages the default namespace.
 struct Scenario {
     world: World,
     names: Vec<Name>,
-    /// Last observed holder of each name, with incarnation and token.
-    last: BTreeMap<Name, (usize, u64, u64)>,
+    /// Last observed holder of each name, as (machine, incarnation, token).
+    last_holders: BTreeMap<Name, (usize, u64, u64)>,
 }
 
 impl Scenario {
@@ -178,25 +180,25 @@ impl Scenario {
         world.found_group();
         world.run_for(Duration::from_secs(1));
         let names = ["a", "b", "c"].map(name).to_vec();
-        let mut scenario = Self { world, names, last: BTreeMap::new() };
-        scenario.keep(NameBackend::Consensus);
+        let mut scenario = Self { world, names, last_holders: BTreeMap::new() };
+        scenario.set_backend(NameBackend::Consensus);
         scenario
     }
 
-    fn keep(&mut self, backend: NameBackend) {
+    fn set_backend(&mut self, backend: NameBackend) {
         let namespace = "default".to_owned();
-        let set = Command::Name(NameCommand::SetBackend { namespace, backend });
-        assert_eq!(self.world.ask(0, set), Some(Ok(CommandOutcome::Done)));
-        let all = self.world.run_until(Duration::from_secs(5), |world| {
-            world.live().all(|(_, it)| it.node.registry().backend("default") == backend)
+        let command = Command::Name(NameCommand::SetBackend { namespace, backend });
+        assert_eq!(self.world.ask(0, command), Some(Ok(CommandOutcome::Done)));
+        let is_applied = self.world.run_until(Duration::from_secs(5), |world| {
+            world.live().all(|(_, process)| process.node.registry().backend("default") == backend)
         });
-        assert!(all, "every node hears what keeps the names");
+        assert!(is_applied, "every node hears what keeps the names");
     }
 
     /// Registers a name on a machine, with retries, and returns the token.
-    fn granted(&mut self, machine: usize, name: &Name) -> Option<u64> {
+    fn acquire(&mut self, machine: usize, name: &Name) -> Option<u64> {
         let mut token = None;
-        let end = self.world.now() + FREE;
+        let end = self.world.now() + RELEASE_TIMEOUT;
         while token.is_none() && self.world.now() < end {
             drop(self.world.ask(machine, register(name)));
             token = self.world.believed_token(machine, name);
@@ -211,7 +213,7 @@ impl Scenario {
         for _ in 0..3 {
             let side: Vec<_> = (0..5).filter(|_| rng.chance(400)).collect();
             let cut = self.world.isolate(&side);
-            let [frozen, killed, asleep, jumps] = [(); 4].map(|()| rng.index(5));
+            let [frozen, killed, sleeper, skewed] = [(); 4].map(|()| rng.index(5));
             if rng.chance(500) {
                 self.world.freeze(frozen);
             }
@@ -221,38 +223,38 @@ impl Scenario {
             let sleeps = rng.chance(300);
             let clock_paused = rng.chance(500);
             if sleeps {
-                self.world.sleep(asleep, rng.chance(500));
+                self.world.sleep(sleeper, rng.chance(500));
             }
             if rng.chance(500) {
                 let ms = i64::try_from(rng.below(60_000)).unwrap_or(0) - 30_000;
-                self.world.jump_clock(jumps, ms);
+                self.world.jump_clock(skewed, ms);
             }
             let span = Duration::from_micros(rng.log_micros(500_000, 30_000_000));
-            self.want_all(&mut rng, span)?;
+            self.register_randomly(&mut rng, span)?;
             self.world.thaw(frozen);
             if sleeps {
-                self.world.wake_up(asleep, clock_paused);
+                self.world.wake_up(sleeper, clock_paused);
             }
             self.world.restore_link(cut);
             self.world.boot(killed);
             let span = Duration::from_millis(rng.below(6_000));
-            self.want_all(&mut rng, span)?;
+            self.register_randomly(&mut rng, span)?;
         }
         Ok(())
     }
 
     /// Registers and releases random names.
-    fn want_all(&mut self, rng: &mut SimRng, span: Duration) -> Result<(), Violation> {
+    fn register_randomly(&mut self, rng: &mut SimRng, span: Duration) -> Result<(), Violation> {
         let end = self.world.now() + span;
         while self.world.now() < end {
             let machine = rng.index(5);
-            let some = self.names[rng.index(3)].clone();
+            let chosen_name = self.names[rng.index(3)].clone();
             let command = match rng.below(4) {
-                0 => Command::Deregister { names: vec![some] },
+                0 => Command::Deregister { names: vec![chosen_name] },
                 1 => Command::Register {
                     names: self.names.iter().map(|name| (name.clone(), BTreeMap::new())).collect(),
                 },
-                _ => register(&some),
+                _ => register(&chosen_name),
             };
             self.world.command(machine, command);
             self.watch(Duration::from_micros(rng.log_micros(20_000, 1_000_000)))?;
@@ -264,15 +266,16 @@ impl Scenario {
     fn watch(&mut self, span: Duration) -> Result<(), Violation> {
         let end = self.world.now() + span;
         while self.world.now() < end {
-            self.world.run_for(LOOK);
+            self.world.run_for(POLL_INTERVAL);
             for (name, (machine, token)) in one_holder::check_now(&self.world, &self.names)? {
                 let boot_count = self.world.machine(machine).disk.incarnation.0;
-                let now = (machine, boot_count, token);
-                let last = self.last.insert(name.clone(), now);
-                let grows = last.is_none_or(|last| last == now || last.2 < token);
-                if !grows {
-                    let found = format!("{name} is held as {now:?} after {last:?}");
-                    return Err(Violation::new("tokens grow", found));
+                let holder = (machine, boot_count, token);
+                let last_holder = self.last_holders.insert(name.clone(), holder);
+                let has_grown = last_holder
+                    .is_none_or(|last_holder| last_holder == holder || last_holder.2 < token);
+                if !has_grown {
+                    let details = format!("{name} is held as {holder:?} after {last_holder:?}");
+                    return Err(Violation::new("tokens grow", details));
                 }
             }
         }
@@ -288,12 +291,15 @@ impl Scenario {
             invariant::watched::check(world)?;
             one_holder::check(world)
         })?;
-        let held: BTreeSet<Name> =
+        let held_names: BTreeSet<Name> =
             self.world.name_leases().iter().map(|(name, _)| name.clone()).collect();
-        for one in self.names.clone().into_iter().filter(|name| !held.contains(name)) {
-            let done = self.world.ask(1, register(&one));
-            if done != Some(Ok(CommandOutcome::Names(vec![Ok(())]))) {
-                return Err(Violation::new("a free name is granted", format!("{one}: {done:?}")));
+        for free_name in self.names.clone().into_iter().filter(|name| !held_names.contains(name)) {
+            let reply = self.world.ask(1, register(&free_name));
+            if reply != Some(Ok(CommandOutcome::Names(vec![Ok(())]))) {
+                return Err(Violation::new(
+                    "a free name is granted",
+                    format!("{free_name}: {reply:?}"),
+                ));
             }
         }
         Ok(())

@@ -18,7 +18,7 @@ use covey_types::{
 
 use crate::{
     harness::{each_seed, name, register, run_agent, settle, settle_to, setup},
-    pairing::asked,
+    pairing::world_with_join_request,
 };
 
 /// The error names the owner.
@@ -27,15 +27,16 @@ fn taken_name_is_refused_on_every_node_for_every_seed() {
     each_seed("names::taken_name", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 3));
         let name = name("printer");
-        let first = usize::try_from(seed % 3).unwrap();
-        claim(&mut world, first, &name)?;
-        let seen = world.run_until(Duration::from_secs(1), |world| {
+        let owner_machine = usize::try_from(seed % 3).unwrap();
+        claim(&mut world, owner_machine, &name)?;
+        let is_seen = world.run_until(Duration::from_secs(1), |world| {
             (0..3).all(|index| world.route(index, &name).is_some())
         });
-        expect("every node sees it", seen)?;
+        expect("every node sees it", is_seen)?;
 
-        for index in (0..3).filter(|index| *index != first) {
-            let refusal = CommandError::NameTaken { name: name.clone(), owner: world.id(first) };
+        for index in (0..3).filter(|index| *index != owner_machine) {
+            let refusal =
+                CommandError::NameTaken { name: name.clone(), owner: world.id(owner_machine) };
             let outcome = world.ask(index, register(&name));
             expect(
                 "the owner is told",
@@ -56,21 +57,21 @@ fn names_of_a_crashed_agent_are_released_everywhere_for_every_seed() {
         let names = (0..20).map(|n| (name(&format!("queue-{n}")), Metadata::new())).collect();
         let command = NameCommand::RegisterFor { holder: agent.clone(), names };
         let outcome = world.ask(machine, Command::Name(command));
-        let held = matches!(&outcome, Some(Ok(CommandOutcome::Names(all))) if all.iter().all(Result::is_ok));
-        expect("all are held", held)?;
-        let seen = world.run_until(Duration::from_secs(1), |world| {
+        let are_held = matches!(&outcome, Some(Ok(CommandOutcome::Names(results))) if results.iter().all(Result::is_ok));
+        expect("all are held", are_held)?;
+        let are_seen = world.run_until(Duration::from_secs(1), |world| {
             all_nodes(world, |w, i| held_for(w, i, &agent) == 20)
         });
-        expect("all are seen", seen)?;
+        expect("all are seen", are_seen)?;
 
         world.crash_agent(machine, &agent);
 
-        let gone = world.run_until(Duration::from_secs(1), |world| {
+        let are_gone = world.run_until(Duration::from_secs(1), |world| {
             all_nodes(world, |w, i| held_for(w, i, &agent) == 0)
         });
-        expect("all are gone", gone)?;
-        let routes = (0..3).all(|index| world.route(index, &name("queue-7")).is_none());
-        expect("no route is left", routes)
+        expect("all are gone", are_gone)?;
+        let has_no_route = (0..3).all(|index| world.route(index, &name("queue-7")).is_none());
+        expect("no route is left", has_no_route)
     });
 }
 
@@ -79,7 +80,7 @@ fn names_of_a_crashed_agent_are_released_everywhere_for_every_seed() {
 #[test]
 fn joined_clusters_have_one_winner_for_every_seed() {
     each_seed("names::joined_clusters", 0..1_000, |seed| {
-        let (mut world, request) = asked(seed);
+        let (mut world, request) = world_with_join_request(seed);
         let name = name("printer");
         for index in [0, 1] {
             let value = Metadata::from([("of".to_owned(), index.to_string().into())]);
@@ -96,17 +97,17 @@ fn joined_clusters_have_one_winner_for_every_seed() {
             return Err(Violation::new("arrangement", "nobody".into()));
         };
         let loser = 1 - winner;
-        let lost = world.node(loser).unwrap().recent_events().any(|event| {
-            matches!(&event.fact, EventKind::ClaimLost { name: lost, winner: to, lost: ours, won, .. }
-                if *lost == name && *to == world.id(winner)
-                    && ours.get("of") == Some(&loser.to_string().into())
+        let is_loss_reported = world.node(loser).unwrap().recent_events().any(|event| {
+            matches!(&event.fact, EventKind::ClaimLost { name: lost_name, winner: winner_id, lost: lost_metadata, won, .. }
+                if *lost_name == name && *winner_id == world.id(winner)
+                    && lost_metadata.get("of") == Some(&loser.to_string().into())
                     && won.get("of") == Some(&winner.to_string().into()))
         });
-        expect("the loser is told", lost)?;
+        expect("the loser is told", is_loss_reported)?;
         let (changes, _) = world.node(loser).unwrap().registry().changes().after(0, "printer");
         let conflicts = changes.iter().filter(|change| {
-            matches!(&change.change, ChangeKind::Conflict { winner: won, .. }
-                if won.node == world.id(winner))
+            matches!(&change.change, ChangeKind::Conflict { winner: winning_claim, .. }
+                if winning_claim.node == world.id(winner))
         });
         expect("the conflict is told once", conflicts.count() == 1)
     });
@@ -126,21 +127,22 @@ pub(crate) fn take_over(seed: u64, count: usize) -> Result<(), Violation> {
     world.run_for(Duration::from_secs(1));
 
     world.kill(2);
-    let gone = world.run_until(Duration::from_secs(3), |world| world.route(0, &names[0]).is_none());
-    expect("the node is known to be down", gone)?;
-    let (ours, theirs) = names.split_at(count / 2);
-    claim_all(&mut world, 0, ours)?;
-    claim_all(&mut world, 1, theirs)?;
+    let is_gone =
+        world.run_until(Duration::from_secs(3), |world| world.route(0, &names[0]).is_none());
+    expect("the node is known to be down", is_gone)?;
+    let (first_half, second_half) = names.split_at(count / 2);
+    claim_all(&mut world, 0, first_half)?;
+    claim_all(&mut world, 1, second_half)?;
     world.boot(2);
 
     settle(&mut world, Duration::from_secs(10))?;
     let owners = [world.id(0), world.id(1)];
-    for (half, owner) in [ours, theirs].into_iter().zip(owners) {
+    for (half, owner) in [first_half, second_half].into_iter().zip(owners) {
         for index in 0..3 {
-            let held = half
+            let held_names = half
                 .iter()
                 .filter(|name| world.route(index, name).is_some_and(|route| route.node == owner));
-            expect("every name is held", held.count() == half.len())?;
+            expect("every name is held", held_names.count() == half.len())?;
         }
     }
     Ok(())
@@ -155,21 +157,21 @@ fn names_of_a_node_that_was_away_come_back_for_every_seed() {
         claim_all(&mut world, 2, &names)?;
         world.run_for(Duration::from_secs(1));
         let cut = world.isolate(&[2]);
-        let gone =
+        let are_gone =
             world.run_until(Duration::from_secs(10), |world| world.route(0, &names[0]).is_none());
-        expect("the node is held to be down", gone)?;
+        expect("the node is held to be down", are_gone)?;
 
         world.restore_link(cut);
 
         let id = world.id(2);
-        let back = world.run_until(Duration::from_secs(5), |world| {
+        let are_back = world.run_until(Duration::from_secs(5), |world| {
             all_nodes(world, |world, index| {
                 names
                     .iter()
                     .all(|name| world.route(index, name).is_some_and(|route| route.node == id))
             })
         });
-        expect("the names are back", back)
+        expect("the names are back", are_back)
     });
 }
 
@@ -200,8 +202,8 @@ fn group_has_equal_members_everywhere_for_every_seed() {
         settle_to(&mut world, Duration::from_secs(15), |world| {
             invariant::converged::check(world).and_then(|()| invariant::watched::check(world))
         })?;
-        let left = all_nodes(&world, |world, index| members(world, index, &group) == 1);
-        expect("one is left", left)
+        let has_one_member = all_nodes(&world, |world, index| members(world, index, &group) == 1);
+        expect("one is left", has_one_member)
     });
 }
 
@@ -214,24 +216,27 @@ fn wait_ends_on_a_registration_anywhere_for_every_seed() {
             let timeout = Duration::from_secs(seconds);
             Command::Name(NameCommand::WaitFor { name, timeout })
         };
-        let printer = world.command(0, wait(name("printer"), 5));
-        let nobody = world.command(0, wait(name("nobody"), 2));
-        let begun = world.now();
+        let printer_ticket = world.command(0, wait(name("printer"), 5));
+        let unanswered_ticket = world.command(0, wait(name("nobody"), 2));
+        let start = world.now();
         world.run_for(Duration::from_secs(1));
 
         claim(&mut world, 2, &name("printer"))?;
 
         world.run_for(Duration::from_millis(200));
-        let owner = match world.reply(printer) {
+        let owner = match world.reply(printer_ticket) {
             Some(Ok(CommandOutcome::Name(NameOutcome::Owner(owner)))) => Some(owner.node),
             _ => None,
         };
         expect("the wait ends with the owner", owner == Some(world.id(2)))?;
-        world.run_for(begun + Duration::from_millis(1_999) - world.now());
-        expect("the other waits", world.reply(nobody).is_none())?;
+        world.run_for(start + Duration::from_millis(1_999) - world.now());
+        expect("the other waits", world.reply(unanswered_ticket).is_none())?;
         world.run_for(Duration::from_millis(5));
         let timed_out = NameError::TimedOut { name: name("nobody") };
-        expect("the other ends in time", world.reply(nobody) == Some(Err(timed_out.into())))
+        expect(
+            "the other ends in time",
+            world.reply(unanswered_ticket) == Some(Err(timed_out.into())),
+        )
     });
 }
 
@@ -241,9 +246,10 @@ fn namespace_is_cleaned_up_everywhere_for_every_seed() {
     each_seed("names::namespace_is_cleaned_up", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 3));
         for index in 0..3 {
-            for space in ["test", "shop"] {
-                claim(&mut world, index, &name(&format!("{space}/printer-{index}")))?;
-                world.ask(index, workload::start(name(&format!("{space}/till-{index}")), false));
+            for namespace in ["test", "shop"] {
+                claim(&mut world, index, &name(&format!("{namespace}/printer-{index}")))?;
+                world
+                    .ask(index, workload::start(name(&format!("{namespace}/till-{index}")), false));
             }
             join(&mut world, index, &name("test/group"), None)?;
         }
@@ -259,11 +265,15 @@ fn namespace_is_cleaned_up_everywhere_for_every_seed() {
         settle(&mut world, Duration::from_secs(15))?;
         for index in 0..3 {
             let node = world.node(index).unwrap();
-            let left: BTreeSet<String> =
+            let remaining_names: BTreeSet<String> =
                 node.registry().owners().map(|(name, _)| name.to_string()).collect();
-            let kept = (0..3).flat_map(|n| [format!("shop/printer-{n}"), format!("shop/till-{n}")]);
-            if left != kept.collect() {
-                return Err(Violation::new("cleaned up", format!("n{index} has {left:?}")));
+            let expected_names =
+                (0..3).flat_map(|n| [format!("shop/printer-{n}"), format!("shop/till-{n}")]);
+            if remaining_names != expected_names.collect() {
+                return Err(Violation::new(
+                    "cleaned up",
+                    format!("n{index} has {remaining_names:?}"),
+                ));
             }
             expect("nobody is in the group", members(&world, index, &name("test/group")) == 0)?;
             expect("no agent is known", node.agents().len() == 3)?;
@@ -308,11 +318,11 @@ fn metadata_is_replicated_everywhere() {
 fn local_names_stay_on_their_node() {
     let mut world = World::cluster(setup(1, 3));
     let printer = name("desk/printer");
-    let keep = |backend| {
+    let set_backend = |backend| {
         let namespace = "desk".to_owned();
         Command::Name(NameCommand::SetBackend { namespace, backend })
     };
-    world.ask(0, keep(NameBackend::Local));
+    world.ask(0, set_backend(NameBackend::Local));
     world.run_for(Duration::from_secs(1));
     claim(&mut world, 0, &printer).unwrap();
     claim(&mut world, 1, &printer).unwrap();
@@ -323,7 +333,7 @@ fn local_names_stay_on_their_node() {
     assert_eq!(routes, [Some(world.id(0)), Some(world.id(1)), None]);
 
     // Once replicated, the two claims conflict, and one wins.
-    world.ask(2, keep(NameBackend::Replicated));
+    world.ask(2, set_backend(NameBackend::Replicated));
     settle(&mut world, Duration::from_secs(5)).unwrap();
     assert_eq!(world.route(2, &printer).map(|route| route.node), Some(world.id(0)));
 }
@@ -333,9 +343,9 @@ fn leaving_node_takes_no_names() {
     let mut world = World::cluster(setup(1, 3));
     world.ask(1, Command::Leave);
 
-    let refused = world.ask(1, register(&name("printer")));
+    let reply = world.ask(1, register(&name("printer")));
 
-    assert_eq!(refused, Some(Err(NameError::Draining.into())));
+    assert_eq!(reply, Some(Err(NameError::Draining.into())));
 }
 
 fn all_nodes(world: &World, holds: impl Fn(&World, usize) -> bool) -> bool {
@@ -371,9 +381,8 @@ fn claim(world: &mut World, index: usize, name: &Name) -> Result<(), Violation> 
 fn claim_all(world: &mut World, index: usize, names: &[Name]) -> Result<(), Violation> {
     let names = names.iter().map(|name| (name.clone(), Metadata::new())).collect();
     let outcome = world.ask(index, Command::Register { names });
-    let done =
-        matches!(&outcome, Some(Ok(CommandOutcome::Names(all))) if all.iter().all(Result::is_ok));
-    expect("all are registered", done)
+    let are_registered = matches!(&outcome, Some(Ok(CommandOutcome::Names(results))) if results.iter().all(Result::is_ok));
+    expect("all are registered", are_registered)
 }
 
 fn expect(what: &'static str, holds: bool) -> Result<(), Violation> {

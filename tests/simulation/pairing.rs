@@ -15,21 +15,21 @@ fn nodes_alone_find_each_other_within_three_seconds() {
     let mut world = World::new(setup(1, 3));
     world.boot_all();
 
-    let found = world.run_until(Duration::from_secs(3), |world| {
+    let has_found_peers = world.run_until(Duration::from_secs(3), |world| {
         world.live().all(|(_, process)| process.node.pairing().nearby.len() == 2)
     });
 
-    assert!(found);
+    assert!(has_found_peers);
 }
 
 #[test]
 fn both_screens_show_the_same_code() {
     for seed in 0..50 {
-        let (world, request) = asked(seed);
+        let (world, request) = world_with_join_request(seed);
 
-        let ask = world.node(1).unwrap().pairing().own_request.unwrap();
-        assert_eq!(ask.digits.as_ref(), Some(&request.digits));
-        assert_eq!(ask.words, request.words);
+        let own_request = world.node(1).unwrap().pairing().own_request.unwrap();
+        assert_eq!(own_request.digits.as_ref(), Some(&request.digits));
+        assert_eq!(own_request.words, request.words);
         assert_eq!((request.digits.len(), request.words.len()), (6, 4));
     }
 }
@@ -37,7 +37,7 @@ fn both_screens_show_the_same_code() {
 #[test]
 fn accepted_node_is_a_member_within_two_seconds() {
     for seed in 0..50 {
-        let (mut world, request) = asked(seed);
+        let (mut world, request) = world_with_join_request(seed);
 
         world.command(0, Command::Accept { node: request.node, role: Role::Operator });
 
@@ -45,8 +45,8 @@ fn accepted_node_is_a_member_within_two_seconds() {
         assert_eq!(world.node(1).unwrap().status().role, Role::Operator);
         assert_eq!(world.node(0).unwrap().cluster(), world.node(1).unwrap().cluster());
         let nodes = world.node(1).unwrap().nodes();
-        let this = nodes.iter().find(|node| node.this).unwrap();
-        assert_eq!(this.certified_by, Some(world.id(0)));
+        let joiner = nodes.iter().find(|node| node.this).unwrap();
+        assert_eq!(joiner.certified_by, Some(world.id(0)));
     }
 }
 
@@ -54,22 +54,22 @@ fn accepted_node_is_a_member_within_two_seconds() {
 fn request_reaches_every_admin_and_any_of_them_accepts() {
     let mut world = World::new(setup(1, 3));
     world.boot_all();
-    let second = ask(&mut world);
-    world.command(0, Command::Accept { node: second.node, role: Role::Admin });
+    let request = ask(&mut world);
+    world.command(0, Command::Accept { node: request.node, role: Role::Admin });
     world.run_for(Duration::from_secs(3));
-    let first = world.id(0);
-    let third = world.id(2);
-    world.command(2, Command::Ask { peer: first });
+    let first_id = world.id(0);
+    let third_id = world.id(2);
+    world.command(2, Command::Ask { peer: first_id });
 
-    let shown = world.run_until(Duration::from_secs(5), |world| {
+    let is_shown = world.run_until(Duration::from_secs(5), |world| {
         !world.node(1).unwrap().pairing().requests.is_empty()
     });
 
     let requests = |index: usize| world.node(index).unwrap().pairing().requests;
-    assert!(shown, "{:?}", requests(0));
+    assert!(is_shown, "{:?}", requests(0));
     assert_eq!(requests(1)[0].digits, requests(0)[0].digits);
-    let accepted = world.ask(1, Command::Accept { node: third, role: Role::Operator });
-    assert_eq!(accepted, Some(Ok(CommandOutcome::Done)));
+    let reply = world.ask(1, Command::Accept { node: third_id, role: Role::Operator });
+    assert_eq!(reply, Some(Ok(CommandOutcome::Done)));
     assert!(world.run_until(Duration::from_secs(5), World::one_cluster));
 }
 
@@ -84,9 +84,9 @@ fn member_joins_no_other_cluster_before_it_left_its_own() {
     let cluster = |world: &World, index: usize| world.node(index).unwrap().cluster();
     assert_eq!(cluster(&world, 1), cluster(&world, 0));
 
-    let refused = world.ask(1, Command::Ask { peer: stranger });
+    let reply = world.ask(1, Command::Ask { peer: stranger });
 
-    assert_eq!(refused, Some(Err(CommandError::Pairing(Refusal::Member))));
+    assert_eq!(reply, Some(Err(CommandError::Pairing(Refusal::Member))));
     assert_eq!(world.ask(1, Command::LeaveCluster), Some(Ok(CommandOutcome::Done)));
     assert_ne!(cluster(&world, 1), cluster(&world, 0));
     world.run_for(Duration::from_secs(10));
@@ -98,7 +98,7 @@ fn member_joins_no_other_cluster_before_it_left_its_own() {
 
 #[test]
 fn refused_node_stays_outside() {
-    let (mut world, request) = asked(1);
+    let (mut world, request) = world_with_join_request(1);
 
     world.command(0, Command::Refuse { node: request.node });
 
@@ -109,7 +109,7 @@ fn refused_node_stays_outside() {
 
 #[test]
 fn request_ends_by_itself() {
-    let (mut world, _) = asked(1);
+    let (mut world, _) = world_with_join_request(1);
 
     world.run_for(Duration::from_secs(125));
 
@@ -169,7 +169,7 @@ fn member_admitted_by_an_admin_is_known_to_all() {
 #[test]
 fn pairing_succeeds_over_a_bad_radio_link() {
     for seed in 0..50 {
-        let (mut world, request) = asked(seed);
+        let (mut world, request) = world_with_join_request(seed);
         world.network.link_quality = covey_sim::network::LinkQuality::STORM;
 
         world.command(0, Command::Accept { node: request.node, role: Role::Operator });
@@ -182,7 +182,7 @@ fn pairing_succeeds_over_a_bad_radio_link() {
 #[test]
 fn joiner_whose_answer_was_lost_asks_again_and_is_let_in() {
     for seed in 0..20 {
-        let (mut world, request) = asked(seed);
+        let (mut world, request) = world_with_join_request(seed);
         let cut = world.isolate(&[1]);
         let accept = Command::Accept { node: request.node, role: Role::Operator };
         world.command(0, accept.clone());
@@ -193,13 +193,13 @@ fn joiner_whose_answer_was_lost_asks_again_and_is_let_in() {
         });
         let host = world.id(0);
 
-        let again = world.ask(1, Command::Ask { peer: host });
+        let reply = world.ask(1, Command::Ask { peer: host });
 
-        assert_eq!(again, Some(Ok(CommandOutcome::Done)), "seed {seed}");
-        let shown = world.run_until(Duration::from_secs(5), |world| {
+        assert_eq!(reply, Some(Ok(CommandOutcome::Done)), "seed {seed}");
+        let is_shown = world.run_until(Duration::from_secs(5), |world| {
             !world.node(0).unwrap().pairing().requests.is_empty() || world.one_cluster()
         });
-        assert!(shown, "seed {seed}");
+        assert!(is_shown, "seed {seed}");
         world.command(0, accept);
         let joined = world.run_until(Duration::from_secs(10), |world| {
             world.node(1).unwrap().cluster() == world.node(0).unwrap().cluster()
@@ -212,7 +212,7 @@ fn joiner_whose_answer_was_lost_asks_again_and_is_let_in() {
 #[test]
 fn host_that_dies_before_it_answers_leaves_the_joiner_alone() {
     for seed in 0..20 {
-        let (mut world, request) = asked(seed);
+        let (mut world, request) = world_with_join_request(seed);
         world.kill(0);
         world.run_for(Duration::from_secs(30));
         world.boot(0);
@@ -220,19 +220,21 @@ fn host_that_dies_before_it_answers_leaves_the_joiner_alone() {
         assert_eq!(world.node(1).unwrap().nodes().len(), 1, "seed {seed}");
         let host = world.id(0);
 
-        let again = world.ask(1, Command::Ask { peer: host });
+        let reply = world.ask(1, Command::Ask { peer: host });
 
-        assert!(matches!(again, Some(Ok(_))), "seed {seed}: {again:?}");
-        let shown = world.run_until(Duration::from_secs(5), |world| {
+        assert!(matches!(reply, Some(Ok(_))), "seed {seed}: {reply:?}");
+        let is_shown = world.run_until(Duration::from_secs(5), |world| {
             let requests = world.node(0).unwrap().pairing().requests;
             requests.iter().any(|r| r.node == request.node)
         });
-        assert!(shown, "seed {seed}");
+        assert!(is_shown, "seed {seed}");
     }
 }
 
 /// Returns two nodes and the join request of the second, as the first shows it.
-pub(crate) fn asked(seed: u64) -> (World, covey_types::node_summary::RequestView) {
+pub(crate) fn world_with_join_request(
+    seed: u64,
+) -> (World, covey_types::node_summary::RequestView) {
     let mut world = World::new(setup(seed, 2));
     world.boot_all();
     let request = ask(&mut world);
@@ -246,9 +248,9 @@ pub(crate) fn ask(world: &mut World) -> covey_types::node_summary::RequestView {
     world.run_until(Duration::from_secs(3), |w| !w.node(1).unwrap().pairing().nearby.is_empty());
     world.command(1, Command::Ask { peer: host });
     let shown = world.run_until(Duration::from_secs(3), |world| {
-        let ask = world.node(1).unwrap().pairing().own_request;
+        let own_request = world.node(1).unwrap().pairing().own_request;
         !world.node(0).unwrap().pairing().requests.is_empty()
-            && ask.is_some_and(|ask| ask.digits.is_some())
+            && own_request.is_some_and(|own_request| own_request.digits.is_some())
     });
     assert!(shown, "seed {seed}: no request");
     world.node(0).unwrap().pairing().requests.remove(0)

@@ -17,8 +17,8 @@ use covey_types::{
 };
 
 use crate::harness::{
-    all_run, each_seed, name, place, run_agent, runs_everywhere, settle, setup, starts, waiting,
-    want,
+    all_run, each_seed, machine_of, name, run_agent, runs_everywhere, settle, setup, start_agent,
+    starts, waiting_reasons,
 };
 
 const SOON: Duration = Duration::from_secs(5);
@@ -37,25 +37,26 @@ fn agent_is_placed_by_its_strategy() {
         ] {
             let mut world = World::cluster(setup(seed, 4));
             let agent = name("counter");
-            want(&mut world, 1, placed(&agent, strategy));
+            start_agent(&mut world, 1, spec_with_strategy(&agent, strategy));
 
             assert!(
                 all_run(&mut world, std::slice::from_ref(&agent), SOON),
                 "seed {seed} {strategy:?}"
             );
-            let holder = place(&world, &agent);
+            let holder = machine_of(&world, &agent);
             assert_eq!(world.route(1, &agent).map(|route| route.node), Some(world.id(holder)));
             if strategy == PlacementStrategy::Rendezvous {
-                let explained = world.node(1).unwrap().explain(&agent).unwrap();
-                assert_eq!(explained.candidates[0].node, world.id(holder));
-                assert!(explained.candidates[0].hosts);
+                let explanation = world.node(1).unwrap().explain(&agent).unwrap();
+                assert_eq!(explanation.candidates[0].node, world.id(holder));
+                assert!(explanation.candidates[0].hosts);
             }
         }
         Ok(())
     });
 }
 
-/// Nodes ask according to their load at the start of the agent.
+/// The ask of a node follows its load, so the winner has the lowest ask either before or after the
+/// start of the agent.
 #[test]
 fn lowest_ask_gets_the_agent() {
     each_seed("placement::lowest_ask_gets_the_agent", 0..50, |seed| {
@@ -66,14 +67,17 @@ fn lowest_ask_gets_the_agent() {
             world.node(1).unwrap().nodes().into_iter().map(|node| (node.id, node.ask)).collect()
         };
         let before = asks(&world);
-        want(&mut world, 1, placed(&agent, PlacementStrategy::Auction));
+        start_agent(&mut world, 1, spec_with_strategy(&agent, PlacementStrategy::Auction));
         assert!(all_run(&mut world, std::slice::from_ref(&agent), SOON), "seed {seed}");
 
         let after = asks(&world);
-        let holder = world.id(place(&world, &agent));
-        let lowest =
+        let holder = world.id(machine_of(&world, &agent));
+        let has_lowest_ask =
             |asks: &BTreeMap<NodeId, Option<Ask>>| asks[&holder] == *asks.values().min().unwrap();
-        assert!(lowest(&before) || lowest(&after), "seed {seed}: {before:?} {after:?}");
+        assert!(
+            has_lowest_ask(&before) || has_lowest_ask(&after),
+            "seed {seed}: {before:?} {after:?}"
+        );
         Ok(())
     });
 }
@@ -89,15 +93,15 @@ fn placement_is_deterministic_on_every_node() {
     let best = |index: usize, agent: &Name| {
         world.node(index).unwrap().explain(agent).unwrap().candidates[0].node
     };
-    let first: Vec<_> = agents.iter().map(|agent| best(0, agent)).collect();
+    let first_choices: Vec<_> = agents.iter().map(|agent| best(0, agent)).collect();
 
     for index in 0..4 {
-        for ask in 0..1_000 {
-            assert_eq!(best(index, &agents[ask % 10]), first[ask % 10]);
+        for round in 0..1_000 {
+            assert_eq!(best(index, &agents[round % 10]), first_choices[round % 10]);
         }
     }
 
-    assert!(first.iter().any(|place| *place != first[0]), "{first:?}");
+    assert!(first_choices.iter().any(|choice| *choice != first_choices[0]), "{first_choices:?}");
 }
 
 /// Nodes that disagree on the members reject a start, or start the agent at most once per node.
@@ -113,33 +117,35 @@ pub(crate) fn start_amid_disagreement(seed: u64) -> Result<(), Violation> {
     let mut rng = SimRng::new(seed, 9);
     let sides: Vec<_> = (0..5).map(|_| rng.below(3)).collect();
     let pairs = (0..5).flat_map(|from| (0..5).map(move |to| (from, to)));
-    let apart = |(from, to): &(usize, usize)| {
+    let is_cut = |(from, to): &(usize, usize)| {
         if seed.is_multiple_of(2) { sides[*from] != sides[*to] } else { rng.chance(400) }
     };
-    let cut = pairs.filter(|(from, to)| from != to).filter(apart).collect();
+    let cut = pairs.filter(|(from, to)| from != to).filter(is_cut).collect();
     let cut = world.cut(cut);
     // Some nodes have detected the cuts by then, others have not.
     world.run_for(Duration::from_micros(rng.micros(6_000_000, 12_000_000)));
     let agents: Vec<_> = (0..10).map(|n| name(&format!("agent-{n}"))).collect();
     let mut start =
         |agent: &Name| world.command(rng.index(5), workload::start(agent.clone(), false));
-    let asked: Vec<_> = agents.iter().map(&mut start).collect();
-    let again = start(&agents[0]);
+    let tickets: Vec<_> = agents.iter().map(&mut start).collect();
+    let duplicate_start = start(&agents[0]);
     world.run_for(Duration::from_micros(rng.micros(1_000, 6_000_000)));
-    let apart = world.starts.len();
+    let starts_before_heal = world.starts.len();
     world.restore_link(cut);
 
     settle(&mut world, Duration::from_secs(30))?;
-    let again = world.reply(again);
-    let taken = again == Some(Err(CommandError::AgentExists { name: agents[0].clone() }));
-    let mut answers = asked.into_iter().map(|ticket| world.reply(ticket));
-    let done = answers.all(|answer| answer == Some(Ok(CommandOutcome::Done)));
-    if !done || !(taken || again == Some(Ok(CommandOutcome::Done))) {
-        return Err(Violation::new("run or refused", format!("{again:?}")));
+    let duplicate_start = world.reply(duplicate_start);
+    let is_refused =
+        duplicate_start == Some(Err(CommandError::AgentExists { name: agents[0].clone() }));
+    let mut answers = tickets.into_iter().map(|ticket| world.reply(ticket));
+    let are_accepted = answers.all(|answer| answer == Some(Ok(CommandOutcome::Done)));
+    if !are_accepted || !(is_refused || duplicate_start == Some(Ok(CommandOutcome::Done))) {
+        return Err(Violation::new("run or refused", format!("{duplicate_start:?}")));
     }
     for agent in &agents {
-        let instances = |starts: &[Start]| starts.iter().filter(|it| it.name == *agent).count();
-        let (before, after) = world.starts.split_at(apart);
+        let instances =
+            |starts: &[Start]| starts.iter().filter(|record| record.name == *agent).count();
+        let (before, after) = world.starts.split_at(starts_before_heal);
         if instances(before) > 5 || instances(after) > 3 {
             return Err(Violation::new("three moves", format!("{agent}: {:?}", world.starts)));
         }
@@ -156,19 +162,19 @@ fn shares_fit_weights_and_caps_hold() {
     let mut world = World::cluster(setup);
     let agents: Vec<_> = (0..1_000).map(|n| name(&format!("agent-{n}"))).collect();
     for (n, agent) in agents.iter().enumerate() {
-        let spec = placed(agent, PlacementStrategy::Spread);
+        let spec = spec_with_strategy(agent, PlacementStrategy::Spread);
         let start = Command::StartAgent { spec: Box::new(spec), pin: None, replace: false };
         world.command(n % 4, start);
     }
 
-    let all = world.run_until(Duration::from_secs(20), |world| {
-        assert!(on_each(world)[3] <= 30, "{:?}", on_each(world));
+    let are_running = world.run_until(Duration::from_secs(20), |world| {
+        assert!(agents_per_machine(world)[3] <= 30, "{:?}", agents_per_machine(world));
         world.running().len() == 1_000
     });
 
-    assert!(all, "{} run", world.running().len());
+    assert!(are_running, "{} run", world.running().len());
     world.run_for(Duration::from_secs(3));
-    let counts = on_each(&world);
+    let counts = agents_per_machine(&world);
     for (count, share) in counts.iter().zip([970 / 7, 970 * 2 / 7, 970 * 4 / 7, 30]) {
         assert!(count.abs_diff(share) * 10 <= share, "{counts:?}");
     }
@@ -188,17 +194,17 @@ fn cap_holds_for_every_strategy() {
         let mut world = World::cluster(setup);
         let agents: Vec<_> = (0..60).map(|n| name(&format!("agent-{n}"))).collect();
         for (n, agent) in agents.iter().enumerate() {
-            let spec = placed(agent, strategy);
+            let spec = spec_with_strategy(agent, strategy);
             let start = Command::StartAgent { spec: Box::new(spec), pin: None, replace: false };
             world.command(n % 3, start);
         }
 
-        let all = world.run_until(Duration::from_secs(20), |world| {
-            let counts = on_each(world);
+        let are_running = world.run_until(Duration::from_secs(20), |world| {
+            let counts = agents_per_machine(world);
             assert!(counts[1] <= 5 && counts[2] == 0, "{strategy:?} {counts:?}");
             agents.iter().all(|agent| runs_everywhere(world, agent))
         });
-        assert!(all, "{strategy:?}: {:?}", on_each(&world));
+        assert!(are_running, "{strategy:?}: {:?}", agents_per_machine(&world));
     }
 }
 
@@ -208,21 +214,24 @@ fn unplaceable_agent_reports_why_and_starts_when_it_fits() {
     let agent = name("camera");
     let mut spec = workload::spec(agent.clone());
     spec.placement.capabilities = vec!["lens".to_owned()];
-    want(&mut world, 0, spec);
+    start_agent(&mut world, 0, spec);
     world.run_for(Duration::from_secs(3));
 
-    let explained = world.node(2).unwrap().explain(&agent).unwrap();
+    let explanation = world.node(2).unwrap().explain(&agent).unwrap();
     assert!(
-        explained.candidates.iter().all(|it| it.excluded == ["lacks the capability lens"]),
-        "{explained:?}"
+        explanation
+            .candidates
+            .iter()
+            .all(|candidate| candidate.excluded == ["lacks the capability lens"]),
+        "{explanation:?}"
     );
-    assert_eq!(waiting(&world, &agent), Some(vec!["no eligible node".to_owned()]));
+    assert_eq!(waiting_reasons(&world, &agent), Some(vec!["no eligible node".to_owned()]));
     let labels = BTreeMap::from([("lens".to_owned(), "wide".to_owned())]);
     world.ask(2, Command::SetLabels { labels });
 
     assert!(all_run(&mut world, std::slice::from_ref(&agent), SOON));
-    assert_eq!(place(&world, &agent), 2);
-    assert_eq!(waiting(&world, &agent), Some(Vec::new()));
+    assert_eq!(machine_of(&world, &agent), 2);
+    assert_eq!(waiting_reasons(&world, &agent), Some(Vec::new()));
 }
 
 #[test]
@@ -230,15 +239,12 @@ fn pinned_agent_waits_for_its_node() {
     let mut world = World::cluster(setup(1, 3));
     let agent = name("printer");
     let start = |pin| Command::StartAgent {
-        spec: Box::new(placed(&name("printer"), PlacementStrategy::Pinned)),
+        spec: Box::new(spec_with_strategy(&name("printer"), PlacementStrategy::Pinned)),
         pin,
         replace: false,
     };
-    let refused = world.ask(0, start(None));
-    assert!(
-        matches!(refused, Some(Err(CommandError::Spec(SpecError::Needs { .. })))),
-        "{refused:?}"
-    );
+    let reply = world.ask(0, start(None));
+    assert!(matches!(reply, Some(Err(CommandError::Spec(SpecError::Needs { .. })))), "{reply:?}");
     let pin = Some(world.id(2));
     assert_eq!(world.ask(0, start(pin)), Some(Ok(CommandOutcome::Done)));
     assert!(all_run(&mut world, std::slice::from_ref(&agent), SOON));
@@ -247,11 +253,11 @@ fn pinned_agent_waits_for_its_node() {
     world.run_for(Duration::from_secs(10));
 
     assert_eq!(world.copies(&agent), []);
-    let reason = waiting(&world, &agent).unwrap_or_default().concat();
+    let reason = waiting_reasons(&world, &agent).unwrap_or_default().concat();
     assert!(reason.contains("only on machine 2"), "{reason}");
     world.boot(2);
     assert!(all_run(&mut world, std::slice::from_ref(&agent), Duration::from_secs(10)));
-    assert_eq!(place(&world, &agent), 2);
+    assert_eq!(machine_of(&world, &agent), 2);
 }
 
 #[test]
@@ -265,24 +271,24 @@ fn affinity_and_anti_affinity_hold() {
         apart.placement.apart = vec![a.clone()];
         let mut near = workload::spec(c.clone());
         near.placement.near = vec![b.clone()];
-        want(&mut world, 2, near);
+        start_agent(&mut world, 2, near);
         world.run_for(Duration::from_secs(1));
-        let reason = waiting(&world, &c).unwrap_or_default();
+        let reason = waiting_reasons(&world, &c).unwrap_or_default();
         assert_eq!(reason, ["waits for b, which does not exist", "no eligible node"]);
-        want(&mut world, 0, apart);
-        want(&mut world, 1, workload::spec(a.clone()));
+        start_agent(&mut world, 0, apart);
+        start_agent(&mut world, 1, workload::spec(a.clone()));
 
         for round in 0..3 {
             assert!(
                 all_run(&mut world, &[a.clone(), b.clone(), c.clone()], Duration::from_secs(10)),
                 "seed {seed} round {round}: {:?} {:?} {:?}",
-                waiting(&world, &a),
-                waiting(&world, &b),
-                waiting(&world, &c)
+                waiting_reasons(&world, &a),
+                waiting_reasons(&world, &b),
+                waiting_reasons(&world, &c)
             );
-            assert_ne!(place(&world, &a), place(&world, &b), "seed {seed} round {round}");
-            assert_eq!(place(&world, &b), place(&world, &c), "seed {seed} round {round}");
-            let holder = place(&world, &b);
+            assert_ne!(machine_of(&world, &a), machine_of(&world, &b), "seed {seed} round {round}");
+            assert_eq!(machine_of(&world, &b), machine_of(&world, &c), "seed {seed} round {round}");
+            let holder = machine_of(&world, &b);
             world.kill(holder);
             world.run_for(Duration::from_secs(3));
             world.boot(holder);
@@ -299,7 +305,11 @@ fn next_steward_places_what_the_last_one_did_not() {
         for round in 0..3 {
             let agent = name(&format!("agent-{round}"));
             world.kill(round);
-            want(&mut world, (round + 1) % 3, placed(&agent, PlacementStrategy::Spread));
+            start_agent(
+                &mut world,
+                (round + 1) % 3,
+                spec_with_strategy(&agent, PlacementStrategy::Spread),
+            );
             assert!(all_run(&mut world, &[agent], Duration::from_secs(3)), "seed {seed}");
             world.boot(round);
             settle(&mut world, Duration::from_secs(15)).unwrap();
@@ -324,8 +334,8 @@ fn only_the_agents_of_a_dead_node_move() {
         world.boot(3);
         settle(&mut world, Duration::from_secs(15)).unwrap();
 
-        let joined: Vec<_> = agents.iter().map(|agent| world.copies(agent)).collect();
-        assert_eq!(before, joined, "seed {seed}");
+        let after_join: Vec<_> = agents.iter().map(|agent| world.copies(agent)).collect();
+        assert_eq!(before, after_join, "seed {seed}");
         world.kill(1);
         assert!(all_run(&mut world, &agents, SOON), "seed {seed}");
         for (agent, old) in agents.iter().zip(&before) {
@@ -344,18 +354,18 @@ fn six_hundred_agents_survive_a_kill() {
         for (n, agent) in agents.iter().enumerate() {
             world.command(n % 3, workload::start(agent.clone(), false));
         }
-        let all = |world: &mut World| {
+        let wait_for_all = |world: &mut World| {
             world.run_until(Duration::from_secs(5), |world| {
-                on_each(world).iter().sum::<usize>() == 600
+                agents_per_machine(world).iter().sum::<usize>() == 600
                     && agents.iter().all(|agent| world.route(0, agent).is_some())
             })
         };
-        assert!(all(&mut world), "{:?}", on_each(&world));
+        assert!(wait_for_all(&mut world), "{:?}", agents_per_machine(&world));
 
         world.kill(2);
         world.run_for(Duration::from_secs(1));
 
-        assert!(all(&mut world), "seed {seed}: {:?}", on_each(&world));
+        assert!(wait_for_all(&mut world), "seed {seed}: {:?}", agents_per_machine(&world));
         for agent in &agents {
             let [(holder, epoch)] = world.copies(agent)[..] else {
                 panic!("seed {seed}: {agent} runs as {:?}", world.copies(agent))
@@ -375,7 +385,7 @@ fn list_is_whole_while_a_member_is_out_of_reach() {
     for agent in &agents {
         let mut spec = workload::spec(agent.clone());
         spec.placement.strategy = PlacementStrategy::Spread;
-        want(&mut world, 0, spec);
+        start_agent(&mut world, 0, spec);
     }
     assert!(all_run(&mut world, &agents, SOON));
 
@@ -386,7 +396,7 @@ fn list_is_whole_while_a_member_is_out_of_reach() {
     assert_eq!(node.agents().len(), 9);
     let suspect = world.sees(0, 2).unwrap();
     assert_eq!(suspect.state, covey_core::node::NodeState::Suspect);
-    assert_eq!(node.agents().iter().filter(|it| it.node == Some(suspect.id)).count(), 3);
+    assert_eq!(node.agents().iter().filter(|view| view.node == Some(suspect.id)).count(), 3);
 }
 
 /// The fail-over targets match those predicted before the loss.
@@ -399,14 +409,18 @@ fn predicted_failover_target_is_the_one_chosen() {
             run_agent(&mut world, 0, agent);
         }
         let id = world.id(3);
-        let foretold = world.node(1).unwrap().failover_targets(id).unwrap();
-        assert_eq!(foretold.len(), on_each(&world)[3]);
+        let predictions = world.node(1).unwrap().failover_targets(id).unwrap();
+        assert_eq!(predictions.len(), agents_per_machine(&world)[3]);
 
         world.kill(3);
 
         assert!(all_run(&mut world, &agents, SOON), "seed {seed}");
-        for refuge in foretold {
-            assert_eq!(refuge.to, Some(world.id(place(&world, &refuge.agent))), "seed {seed}");
+        for prediction in predictions {
+            assert_eq!(
+                prediction.to,
+                Some(world.id(machine_of(&world, &prediction.agent))),
+                "seed {seed}"
+            );
         }
         Ok(())
     });
@@ -422,10 +436,10 @@ fn agent_stopped_from_any_node_stays_stopped() {
 
         world.ask(index, Command::StopAgent { name: agent.clone() });
 
-        let gone = world.run_until(Duration::from_secs(3), |world| {
+        let is_gone = world.run_until(Duration::from_secs(3), |world| {
             world.copies(&agent).is_empty() && (0..3).all(|n| world.route(n, &agent).is_none())
         });
-        assert!(gone);
+        assert!(is_gone);
         world.kill(holder);
         world.boot(holder);
         world.run_for(Duration::from_secs(10));
@@ -441,22 +455,22 @@ fn refused_start_leaves_nothing() {
     let before = world.machine(0).disk.shared.clone();
 
     let start = Command::StartAgent { spec: Box::new(spec), pin: None, replace: false };
-    let refused = world.ask(0, start);
+    let reply = world.ask(0, start);
 
-    assert!(matches!(refused, Some(Err(CommandError::Spec(_)))), "{refused:?}");
+    assert!(matches!(reply, Some(Err(CommandError::Spec(_)))), "{reply:?}");
     world.run_for(Duration::from_secs(1));
     assert!(world.machines().iter().all(|machine| machine.disk.shared.len() == before.len()));
     assert_eq!(world.machine(0).disk.shared, before);
     invariant::one_instance::check(&world).unwrap();
 }
 
-fn placed(name: &Name, strategy: PlacementStrategy) -> AgentSpec {
+fn spec_with_strategy(name: &Name, strategy: PlacementStrategy) -> AgentSpec {
     let placement = Placement { strategy, ..Placement::default() };
     AgentSpec { placement, ..workload::spec(name.clone()) }
 }
 
 /// Actual number of agents on each machine.
-fn on_each(world: &World) -> Vec<usize> {
+fn agents_per_machine(world: &World) -> Vec<usize> {
     let mut counts = vec![0; world.machines().len()];
     for (index, process) in world.live() {
         counts[index] = process.host.instances().count();

@@ -17,33 +17,33 @@ const SEEDS: Range<u64> = 0..10;
 
 #[test]
 fn missing_repair_breaks_convergence() {
-    let found =
+    let failure =
         first_failure(SEEDS, |seed| storm(seed, Planted::NoRepair, invariant::converged::check));
 
-    assert!(found.is_some());
+    assert!(failure.is_some());
 }
 
 #[test]
 fn surviving_loser_violates_one_instance() {
-    let found = first_failure(SEEDS, |seed| {
+    let failure = first_failure(SEEDS, |seed| {
         storm(seed, Planted::LoserRunsOn, invariant::one_instance::check)
     });
 
-    assert!(found.is_some());
+    assert!(failure.is_some());
 }
 
 #[test]
 fn early_acknowledgement_breaks_durability() {
-    let found = first_failure(SEEDS, |seed| {
+    let failure = first_failure(SEEDS, |seed| {
         storm(seed, Planted::EarlyAcknowledgement, invariant::durable::check)
     });
 
-    assert!(found.is_some());
+    assert!(failure.is_some());
 }
 
 #[test]
 fn range_that_skips_changes_breaks_contiguity() {
-    let found = first_failure(SEEDS, |seed| {
+    let failure = first_failure(SEEDS, |seed| {
         let mut setup = setup(seed, 3);
         setup.link_quality = LinkQuality::STORM;
         let mut world = World::cluster(setup);
@@ -53,16 +53,16 @@ fn range_that_skips_changes_breaks_contiguity() {
         run_while(&mut world, Duration::from_secs(10), invariant::contiguous::check)
     });
 
-    assert!(found.is_some_and(|(_, why)| why.starts_with("contiguous")));
+    assert!(failure.is_some_and(|(_, reason)| reason.starts_with("contiguous")));
 }
 
 #[test]
 fn cleanup_by_a_later_incarnation_violates_one_winner() {
-    let found = first_failure(SEEDS, |seed| {
+    let failure = first_failure(SEEDS, |seed| {
         storm(seed, Planted::StaleCleanup, invariant::one_winner::check)
     });
 
-    assert!(found.is_some());
+    assert!(failure.is_some());
 }
 
 fn storm(seed: u64, planted: Planted, property: invariant::Invariant) -> Result<(), Violation> {

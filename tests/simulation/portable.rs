@@ -13,20 +13,20 @@ use covey_types::{
     network::NetworkId,
 };
 
-use crate::harness::{all_run, each_seed, name, place, setup, starts, want};
+use crate::harness::{all_run, each_seed, machine_of, name, setup, start_agent, starts};
 
 const DESKTOP: usize = 0;
 const PI: usize = 1;
 const LAPTOP: usize = 2;
-/// Routers; all use the same subnet.
+/// Ids of routers, here and below. All routers use the same subnet.
 const HOME: u8 = 1;
 const CAFE: u8 = 2;
 const NEW_ROUTER: u8 = 3;
 const SOON: Duration = Duration::from_secs(20);
 /// Longer than every wait before a takeover.
 const AFTERNOON: Duration = Duration::from_mins(7);
-/// Delay that logind grants, less a reserve.
-const LIMIT: Duration = Duration::from_millis(4_500);
+/// Time for a hand-over before a sleep: the delay that logind grants, less a reserve.
+const HAND_OVER_TIMEOUT: Duration = Duration::from_millis(4_500);
 
 #[test]
 fn laptop_is_the_last_choice_for_agents_of_others() {
@@ -38,14 +38,14 @@ fn laptop_is_the_last_choice_for_agents_of_others() {
             let mut spec = workload::spec(agent.clone());
             spec.placement.strategy = strategy;
             spec.handoff = Handoff { state: true, ..Handoff::default() };
-            want(&mut world, DESKTOP, spec);
+            start_agent(&mut world, DESKTOP, spec);
         }
         assert!(all_run(&mut world, &names, SOON));
         assert!(names.iter().all(|agent| world.call(DESKTOP, agent).is_some()));
         world.run_for(SOON);
 
         let laptop = world.node(LAPTOP).unwrap();
-        assert!(names.iter().all(|agent| place(&world, agent) != LAPTOP));
+        assert!(names.iter().all(|agent| machine_of(&world, agent) != LAPTOP));
         assert!(names.iter().all(|agent| laptop.snapshot_version(agent).is_none()));
         assert!(laptop.preview_rebalance().moves.iter().all(|step| step.to != laptop.id()));
 
@@ -53,7 +53,7 @@ fn laptop_is_the_last_choice_for_agents_of_others() {
             run(&mut world, DESKTOP, |world| Command::Cordon { node: world.id(index), on: true });
         }
         start(&mut world, DESKTOP, workload::spec(name("late")), None);
-        assert_eq!(place(&world, &name("late")), LAPTOP);
+        assert_eq!(machine_of(&world, &name("late")), LAPTOP);
     });
 }
 
@@ -70,13 +70,14 @@ fn laptop_in_a_cafe_runs_only_what_belongs_there() {
         connect(&mut world, LAPTOP, CAFE);
         world.run_for(AFTERNOON);
 
-        let on_laptop =
-            |world: &World| [&bot, &own_bot, &guest, &tool, &notes].map(|it| runs(world, it));
+        let on_laptop = |world: &World| {
+            [&bot, &own_bot, &guest, &tool, &notes].map(|agent| runs_on_laptop(world, agent))
+        };
         assert_eq!(on_laptop(&world), [false, false, false, true, true]);
         assert_eq!([&bot, &own_bot].map(|agent| starts(&world, agent)), [1, 1]);
         assert_eq!(starts(&world, &notes), 1, "it is not taken over");
-        want(&mut world, LAPTOP, workload::spec(name("fresh")));
-        assert!(world.run_until(SOON, |world| runs(world, &name("fresh"))));
+        start_agent(&mut world, LAPTOP, workload::spec(name("fresh")));
+        assert!(world.run_until(SOON, |world| runs_on_laptop(world, &name("fresh"))));
 
         world.restore_link(cut);
         connect(&mut world, LAPTOP, HOME);
@@ -99,13 +100,13 @@ fn laptop_behind_a_tunnel_is_away_and_gets_no_agent() {
 
 #[test]
 fn lack_of_a_network_changes_nothing() {
-    let mut world = home(0);
+    let mut world = home_cluster(0);
     let guest = start(&mut world, DESKTOP, workload::spec(name("guest")), Some(LAPTOP));
 
     world.send_input(LAPTOP, Input::Networks(Vec::new()));
     world.send_input(LAPTOP, Input::Networks(vec![NetworkId { router: None, ..network(HOME) }]));
     world.run_for(SOON);
-    assert!(!is_away(&world, LAPTOP) && runs(&world, &guest));
+    assert!(!is_away(&world, LAPTOP) && runs_on_laptop(&world, &guest));
 
     connect(&mut world, LAPTOP, CAFE);
     world.run_for(SOON);
@@ -135,7 +136,7 @@ fn replaced_router_becomes_home_once_a_fixed_member_is_met() {
 
 #[test]
 fn two_laptops_make_no_home_until_a_person_names_it() {
-    let mut world = home(0);
+    let mut world = home_cluster(0);
     run(&mut world, PI, |_| Command::SetPortable { portable: Some(true) });
     world.run_for(SOON);
 
@@ -152,23 +153,23 @@ fn two_laptops_make_no_home_until_a_person_names_it() {
 
 #[test]
 fn desktop_in_an_unknown_network_reports_its_closed_agents() {
-    let mut world = home(0);
+    let mut world = home_cluster(0);
     let ports = vec![Port { reach: PortReach::Lan, ..Port::default() }];
     let spec = AgentSpec { data: None, ports, ..with_data("album") };
     let album = start(&mut world, PI, spec, Some(DESKTOP));
     let has_problem = |world: &World| {
         let problems = world.node(DESKTOP).unwrap().status().problems;
         let name = network(NEW_ROUTER).to_string();
-        problems
-            .iter()
-            .any(|it| it.kind == ProblemKind::UnknownNetwork && it.detail.contains(&name))
+        problems.iter().any(|problem| {
+            problem.kind == ProblemKind::UnknownNetwork && problem.detail.contains(&name)
+        })
     };
 
     connect(&mut world, DESKTOP, NEW_ROUTER);
     world.run_for(SOON);
 
     assert!(has_problem(&world) && !is_away(&world, DESKTOP));
-    assert_eq!(place(&world, &album), DESKTOP);
+    assert_eq!(machine_of(&world, &album), DESKTOP);
     run(&mut world, DESKTOP, |_| Command::SetHome { home: true });
     assert!(!has_problem(&world));
 }
@@ -179,24 +180,25 @@ fn agents_leave_before_a_sleep_with_their_last_writes() {
         let notes = start(&mut world, LAPTOP, with_data("notes"), Some(LAPTOP));
         let mut spec = workload::spec(name("clock"));
         spec.placement.strategy = PlacementStrategy::Pinned;
-        let pinned = start(&mut world, DESKTOP, spec, Some(LAPTOP));
+        let pinned_agent = start(&mut world, DESKTOP, spec, Some(LAPTOP));
         let mail = start(&mut world, DESKTOP, with_data("mail"), Some(LAPTOP));
         run(&mut world, DESKTOP, |_| Command::MoveAgent { name: mail.clone(), to: None });
         world.run_for(SOON);
-        let written = (0..10).filter_map(|_| world.call(DESKTOP, &mail)).last();
+        let last_count = (0..10).filter_map(|_| world.call(DESKTOP, &mail)).last();
 
         run(&mut world, LAPTOP, |_| Command::HandOver {
             before: HandOverReason::Sleep,
-            limit: LIMIT,
+            limit: HAND_OVER_TIMEOUT,
         });
-        let stayed = [&notes, &pinned, &mail].map(|agent| runs(&world, agent));
+        let is_on_laptop =
+            [&notes, &pinned_agent, &mail].map(|agent| runs_on_laptop(&world, agent));
         world.send_input(LAPTOP, Input::Suspending);
         world.run_for(Duration::from_millis(100));
         world.sleep(LAPTOP, false);
         world.run_for(SOON);
 
-        assert_eq!(stayed, [true, true, false]);
-        assert_eq!((world.count(&mail), written), (Some(10), Some(10)));
+        assert_eq!(is_on_laptop, [true, true, false]);
+        assert_eq!((world.count(&mail), last_count), (Some(10), Some(10)));
         let laptop = world.sees(DESKTOP, LAPTOP).unwrap();
         assert_eq!((laptop.state, laptop.scheduling), (NodeState::Sleeping, None));
         world.wake_up(LAPTOP, true);
@@ -219,7 +221,7 @@ fn agent_that_travels_waits_for_a_laptop_that_was_shut_down() {
         world.boot(LAPTOP);
 
         assert!(all_run(&mut world, std::slice::from_ref(&notes), SOON));
-        assert_eq!((place(&world, &notes), world.count(&notes)), (LAPTOP, Some(1)));
+        assert_eq!((machine_of(&world, &notes), world.count(&notes)), (LAPTOP, Some(1)));
     });
 }
 
@@ -228,8 +230,10 @@ fn node_accepts_agents_again_after_a_cancelled_sleep() {
     for_seeds("portable::node_accepts_agents", |mut world| {
         start(&mut world, DESKTOP, workload::spec(name("guest")), Some(LAPTOP));
 
-        let ticket = world
-            .command(LAPTOP, Command::HandOver { before: HandOverReason::Sleep, limit: LIMIT });
+        let ticket = world.command(
+            LAPTOP,
+            Command::HandOver { before: HandOverReason::Sleep, limit: HAND_OVER_TIMEOUT },
+        );
         world.run_for(Duration::from_millis(1));
         world.send_input(LAPTOP, Input::Resumed);
         world.run_for(SOON);
@@ -243,32 +247,32 @@ fn node_accepts_agents_again_after_a_cancelled_sleep() {
 #[test]
 fn node_hands_agents_of_others_over_before_its_departure() {
     for_seeds("portable::node_hands_agents", |mut world| {
-        let own = start(&mut world, PI, workload::spec(name("own")), Some(PI));
+        let own_agent = start(&mut world, PI, workload::spec(name("own")), Some(PI));
         let mail = start(&mut world, DESKTOP, with_data("mail"), Some(PI));
-        let written = (0..10).filter_map(|_| world.call(DESKTOP, &mail)).last();
+        let last_count = (0..10).filter_map(|_| world.call(DESKTOP, &mail)).last();
 
         run(&mut world, PI, |_| Command::HandOver {
             before: HandOverReason::Departure,
             limit: SOON,
         });
-        assert_eq!(place(&world, &own), PI);
+        assert_eq!(machine_of(&world, &own_agent), PI);
         run(&mut world, PI, |_| Command::LeaveCluster);
         world.run_for(SOON);
 
-        assert_eq!(place(&world, &mail), DESKTOP);
-        assert_eq!((world.count(&mail), written), (Some(10), Some(10)));
+        assert_eq!(machine_of(&world, &mail), DESKTOP);
+        assert_eq!((world.count(&mail), last_count), (Some(10), Some(10)));
     });
 }
 
 fn for_seeds(topic: &str, test: impl Fn(World) + Sync) {
     each_seed(topic, 0..20, |seed| {
-        test(home(seed));
+        test(home_cluster(seed));
         Ok(())
     });
 }
 
 /// Returns two fixed computers and a laptop in their home network.
-fn home(seed: u64) -> World {
+fn home_cluster(seed: u64) -> World {
     let mut world = World::cluster(setup(seed, 3));
     world.found_group();
     for index in [DESKTOP, PI, LAPTOP] {
@@ -308,7 +312,7 @@ fn with_data(agent: &str) -> AgentSpec {
 }
 
 /// Returns `true` if the agent has an instance on the laptop.
-fn runs(world: &World, agent: &Name) -> bool {
+fn runs_on_laptop(world: &World, agent: &Name) -> bool {
     world.copies(agent).iter().any(|(index, _)| *index == LAPTOP)
 }
 

@@ -40,8 +40,8 @@ fn agent_started_on_both_sides_runs_once_for_every_seed() {
             let result = world.ask(index, workload::start(name.clone(), false));
             expect(&result, matches!(result, Some(Ok(CommandOutcome::Done))))?;
         }
-        let twice = world.run_until(Duration::from_secs(2), |w| w.copies(&name).len() == 2);
-        expect(&world.copies(&name), twice)?;
+        let runs_twice = world.run_until(Duration::from_secs(2), |w| w.copies(&name).len() == 2);
+        expect(&world.copies(&name), runs_twice)?;
 
         world.restore_link(cut);
 
@@ -59,8 +59,8 @@ fn agent_that_survives_on_both_sides_runs_once_after_healing() {
         settle(&mut world, Duration::from_secs(5))?;
         let holder = world.copies(&name).first().map_or(0, |(holder, _)| *holder);
         let cut = world.isolate(&[holder, (holder + 1) % 5]);
-        let twice = world.run_until(Duration::from_secs(10), |w| w.copies(&name).len() == 2);
-        expect(&world.copies(&name), twice)?;
+        let runs_twice = world.run_until(Duration::from_secs(10), |w| w.copies(&name).len() == 2);
+        expect(&world.copies(&name), runs_twice)?;
 
         world.restore_link(cut);
 
@@ -75,11 +75,11 @@ fn name_of_another_node_is_refused_until_it_is_released() {
     claim(&mut world, 0, &name).unwrap();
     world.run_for(Duration::from_secs(1));
 
-    let taken = world.ask(1, register(&name));
+    let reply = world.ask(1, register(&name));
 
     let owner = world.id(0);
     let refusal = CommandError::NameTaken { name: name.clone(), owner };
-    assert_eq!(taken, Some(Ok(CommandOutcome::Names(vec![Err(refusal)]))));
+    assert_eq!(reply, Some(Ok(CommandOutcome::Names(vec![Err(refusal)]))));
     world.ask(0, covey_core::Command::Deregister { names: vec![name.clone()] });
     world.run_for(Duration::from_secs(1));
     claim(&mut world, 1, &name).unwrap();
@@ -111,10 +111,11 @@ fn split(seed: u64) -> (World, u64) {
 
 fn claim(world: &mut World, index: usize, name: &Name) -> Result<(), Violation> {
     let result = world.ask(index, register(name));
-    let done = matches!(&result, Some(Ok(CommandOutcome::Names(names))) if names == &[Ok(())]);
-    expect(&result, done)
+    let is_registered =
+        matches!(&result, Some(Ok(CommandOutcome::Names(names))) if names == &[Ok(())]);
+    expect(&result, is_registered)
 }
 
-fn expect(found: &dyn std::fmt::Debug, holds: bool) -> Result<(), Violation> {
-    if holds { Ok(()) } else { Err(Violation::new("arrangement", format!("{found:?}"))) }
+fn expect(details: &dyn std::fmt::Debug, holds: bool) -> Result<(), Violation> {
+    if holds { Ok(()) } else { Err(Violation::new("arrangement", format!("{details:?}"))) }
 }

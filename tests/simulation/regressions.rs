@@ -6,12 +6,12 @@ use covey_core::{Command, node::NodeState};
 use covey_sim::World;
 use covey_types::certificate::Role;
 
-use crate::{membership::failure, pairing::asked, rolling};
+use crate::{membership::failure, pairing::world_with_join_request, rolling};
 
 /// The joiner gave up after two lost responses, although it had been accepted.
 #[test]
 fn joiner_outlasts_a_network_that_is_gone_for_twelve_seconds() {
-    let (mut world, request) = asked(46);
+    let (mut world, request) = world_with_join_request(46);
     let cut = world.isolate(&[1]);
     world.command(0, Command::Accept { node: request.node, role: Role::Operator });
     world.run_for(Duration::from_secs(12));
@@ -38,7 +38,7 @@ fn node_that_left_is_seen_in_its_next_incarnation() {
 /// not confirm them again.
 #[test]
 fn node_whose_last_heartbeat_came_after_the_refusals_is_dead_in_time() {
-    failure::killed(350).unwrap();
+    failure::kill_and_detect(350).unwrap();
 }
 
 /// A heartbeat arrived before the new records of the node, so its older claims from before the
@@ -58,12 +58,12 @@ fn node_sends_heartbeats_right_after_a_short_sleep() {
 
         world.wake_up(1, seed % 2 == 0);
 
-        let speaks = |world: &World| {
+        let is_heard = |world: &World| {
             [0, 2].iter().all(|index| {
                 world.sees(*index, 1).is_some_and(|view| view.state == NodeState::Resuming)
             })
         };
-        assert!(world.run_until(Duration::from_secs(3), speaks), "seed {seed}");
+        assert!(world.run_until(Duration::from_secs(3), is_heard), "seed {seed}");
     }
 }
 
@@ -74,8 +74,8 @@ fn agent_does_not_bounce_while_a_partition_heals() {
     crate::placement::start_amid_disagreement(741).unwrap();
 }
 
-/// The acknowledgement of a snapshot was lost. Each later rejection implied that the node had the
-/// snapshot, but was answered by sending it again.
+/// The acknowledgement of a snapshot was lost. The receiver rejected each repetition because it had
+/// the snapshot already, and the sender answered each rejection by sending the snapshot again.
 #[test]
 fn node_reevaluates_when_a_snapshot_is_acknowledged() {
     rolling::restart(206).unwrap();

@@ -10,7 +10,7 @@ use covey_types::{
 };
 
 use crate::harness::{
-    all_run, each_seed, name, place, runs_everywhere, settle, setup, starts, want,
+    all_run, each_seed, machine_of, name, runs_everywhere, settle, setup, start_agent, starts,
 };
 
 const SOON: Duration = Duration::from_secs(5);
@@ -19,14 +19,14 @@ const SOON: Duration = Duration::from_secs(5);
 fn replicas_are_spread_and_scale_up_and_down() {
     each_seed("replicas::replicas_are_spread_and", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 3));
-        want(&mut world, 0, replicated("web", 6));
+        start_agent(&mut world, 0, replicated("web", 6));
         assert!(all_run(&mut world, &names("web", 6), SOON), "seed {seed}");
         assert_eq!(shares(&world, 6), [2, 2, 2], "seed {seed}");
         assert_eq!(world.node(1).unwrap().agents().len(), 6);
 
         scale(&mut world, "web", 2);
-        let fewer = world.run_until(SOON, |world| world.running().len() == 2);
-        assert!(fewer, "seed {seed}: {:?}", world.running());
+        let is_scaled_down = world.run_until(SOON, |world| world.running().len() == 2);
+        assert!(is_scaled_down, "seed {seed}: {:?}", world.running());
         assert_eq!(world.node(2).unwrap().agents().len(), 2);
 
         scale(&mut world, "web", 9);
@@ -50,22 +50,23 @@ fn replicas_are_spread_and_scale_up_and_down() {
 fn replicas_on_one_node_move_apart_once_another_is_free() {
     each_seed("replicas::replicas_on_one_node_move", 0..100, |seed| {
         let mut world = World::cluster(setup(seed, 3));
-        let all = names("web", 2);
-        want(&mut world, 0, replicated("web", 2));
-        assert!(all_run(&mut world, &all, SOON), "seed {seed}");
+        let replicas = names("web", 2);
+        start_agent(&mut world, 0, replicated("web", 2));
+        assert!(all_run(&mut world, &replicas, SOON), "seed {seed}");
 
         world.kill(1);
         world.kill(2);
-        let alone = |world: &World| all.iter().all(|name| world.copies(name).len() == 1);
-        assert!(world.run_until(SOON * 4, alone), "seed {seed}");
+        let all_run_once =
+            |world: &World| replicas.iter().all(|name| world.copies(name).len() == 1);
+        assert!(world.run_until(SOON * 4, all_run_once), "seed {seed}");
         world.boot(1);
         world.boot(2);
-        apart(&mut world, seed);
+        wait_until_apart(&mut world, seed);
 
         let cut = world.cut(vec![(0, 1), (1, 0), (0, 2), (2, 0)]);
         world.run_for(SOON * 4);
         world.restore_link(cut);
-        apart(&mut world, seed);
+        wait_until_apart(&mut world, seed);
         Ok(())
     });
 }
@@ -82,7 +83,7 @@ fn replicas_are_spread_over_the_values_of_a_label() {
     spec.placement.strategy = PlacementStrategy::Spread;
     spec.placement.spread_by = Some("room".to_owned());
 
-    want(&mut world, 0, spec);
+    start_agent(&mut world, 0, spec);
 
     assert!(all_run(&mut world, &names("web", 4), SOON));
     assert_eq!(shares(&world, 4)[3], 2, "{:?}", shares(&world, 4));
@@ -91,51 +92,57 @@ fn replicas_are_spread_over_the_values_of_a_label() {
 #[test]
 fn one_replica_is_stopped_restarted_and_crashed_alone() {
     let mut world = World::cluster(setup(1, 3));
-    want(&mut world, 0, replicated("web", 3));
-    let all = names("web", 3);
-    assert!(all_run(&mut world, &all, SOON));
+    start_agent(&mut world, 0, replicated("web", 3));
+    let replicas = names("web", 3);
+    assert!(all_run(&mut world, &replicas, SOON));
 
-    world.ask(1, Command::StopAgent { name: all[1].clone() });
-    assert!(world.run_until(SOON, |world| world.copies(&all[1]).is_empty()));
-    world.ask(2, Command::RestartAgent { name: all[1].clone() });
-    assert!(all_run(&mut world, &all, SOON));
-    let holder = place(&world, &all[2]);
-    world.crash_agent(holder, &all[2]);
+    world.ask(1, Command::StopAgent { name: replicas[1].clone() });
+    assert!(world.run_until(SOON, |world| world.copies(&replicas[1]).is_empty()));
+    world.ask(2, Command::RestartAgent { name: replicas[1].clone() });
+    assert!(all_run(&mut world, &replicas, SOON));
+    let holder = machine_of(&world, &replicas[2]);
+    world.crash_agent(holder, &replicas[2]);
     world.run_for(Duration::from_secs(1));
-    assert!(all_run(&mut world, &all, SOON));
+    assert!(all_run(&mut world, &replicas, SOON));
 
-    assert_eq!(all.iter().map(|it| starts(&world, it)).collect::<Vec<_>>(), [1, 2, 2]);
+    assert_eq!(
+        replicas.iter().map(|replica_name| starts(&world, replica_name)).collect::<Vec<_>>(),
+        [1, 2, 2]
+    );
     world.ask(0, Command::RestartAgent { name: name("web") });
     world.run_for(Duration::from_secs(1));
-    assert!(all_run(&mut world, &all, SOON));
-    assert_eq!(all.iter().map(|it| starts(&world, it)).collect::<Vec<_>>(), [2, 3, 3]);
-    let refused = world.ask(0, Command::RemoveAgent { name: all[0].clone() });
+    assert!(all_run(&mut world, &replicas, SOON));
+    assert_eq!(
+        replicas.iter().map(|replica_name| starts(&world, replica_name)).collect::<Vec<_>>(),
+        [2, 3, 3]
+    );
+    let reply = world.ask(0, Command::RemoveAgent { name: replicas[0].clone() });
     let replica = SpecError::Replica { of: name("web") };
-    assert_eq!(refused, Some(Err(CommandError::Spec(replica))));
+    assert_eq!(reply, Some(Err(CommandError::Spec(replica))));
 }
 
 #[test]
 fn names_of_replicas_are_taken_and_must_be_free() {
     let mut world = World::cluster(setup(1, 2));
-    want(&mut world, 0, replicated("web", 2));
-    want(&mut world, 0, workload::spec(name("db.2")));
+    start_agent(&mut world, 0, replicated("web", 2));
+    start_agent(&mut world, 0, workload::spec(name("db.2")));
 
-    let inside = start(&mut world, workload::spec(name("web.2")));
-    let over = start(&mut world, replicated("db", 3));
-    let beside = start(&mut world, workload::spec(name("web.3")));
+    let replica_name_reply = start(&mut world, workload::spec(name("web.2")));
+    let agent_name_reply = start(&mut world, replicated("db", 3));
+    let free_name_reply = start(&mut world, workload::spec(name("web.3")));
 
-    assert_eq!(inside, Err(CommandError::AgentExists { name: name("web.2") }));
-    assert_eq!(over, Err(CommandError::AgentExists { name: name("db.2") }));
-    assert_eq!(beside, Ok(CommandOutcome::Done));
+    assert_eq!(replica_name_reply, Err(CommandError::AgentExists { name: name("web.2") }));
+    assert_eq!(agent_name_reply, Err(CommandError::AgentExists { name: name("db.2") }));
+    assert_eq!(free_name_reply, Ok(CommandOutcome::Done));
 }
 
 /// Waits until the two replicas of `web` run on different nodes, and stay there.
-fn apart(world: &mut World, seed: u64) {
-    let all = names("web", 2);
+fn wait_until_apart(world: &mut World, seed: u64) {
+    let replicas = names("web", 2);
     for _ in 0..2 {
-        let apart = |world: &World| shares(world, 2).into_iter().max() == Some(1);
-        let all_run = |world: &World| all.iter().all(|name| runs_everywhere(world, name));
-        let reached = world.run_until(SOON * 8, |world| all_run(world) && apart(world));
+        let are_apart = |world: &World| shares(world, 2).into_iter().max() == Some(1);
+        let all_run = |world: &World| replicas.iter().all(|name| runs_everywhere(world, name));
+        let reached = world.run_until(SOON * 8, |world| all_run(world) && are_apart(world));
         assert!(reached, "seed {seed}: {:?}", world.running());
         world.run_for(SOON * 2);
     }
@@ -165,7 +172,7 @@ fn names(base: &str, copies: u32) -> Vec<Name> {
 fn shares(world: &World, copies: u32) -> Vec<u32> {
     let mut shares = vec![0; world.machines().len()];
     for name in names("web", copies) {
-        shares[place(world, &name)] += 1;
+        shares[machine_of(world, &name)] += 1;
     }
     shares
 }

@@ -38,13 +38,13 @@ fn replicas_of_one_version_are_equal_under_faults_for_every_seed() {
 fn name_removed_during_a_split_does_not_come_back() {
     each_seed("replication::name_removed", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 3));
-        let gone = names("gone", Shard::MAX_REMOVALS + 500);
-        let kept = names("kept", 20);
-        register(&mut world, 0, &gone);
-        register(&mut world, 0, &kept);
+        let removed_names = names("gone", Shard::MAX_REMOVALS + 500);
+        let retained_names = names("kept", 20);
+        register(&mut world, 0, &removed_names);
+        register(&mut world, 0, &retained_names);
         settle(&mut world, Duration::from_secs(10))?;
         let cut = world.isolate(&[2]);
-        for batch in gone.chunks(1_000) {
+        for batch in removed_names.chunks(1_000) {
             world.ask(0, Command::Deregister { names: batch.to_vec() });
         }
         world.run_for(Duration::from_secs(8));
@@ -53,11 +53,11 @@ fn name_removed_during_a_split_does_not_come_back() {
 
         settle(&mut world, Duration::from_secs(20))?;
         let owner = |name: &Name| world.route(2, name).map(|route| route.node);
-        let back = gone.iter().find(|name| owner(name).is_some());
-        let lost = kept.iter().find(|name| owner(name) != Some(world.id(0)));
-        match (back, lost) {
+        let resurrected_name = removed_names.iter().find(|name| owner(name).is_some());
+        let lost_name = retained_names.iter().find(|name| owner(name) != Some(world.id(0)));
+        match (resurrected_name, lost_name) {
             (None, None) => Ok(()),
-            found => Err(Violation::new("removal", format!("came back, were lost: {found:?}"))),
+            pair => Err(Violation::new("removal", format!("came back, were lost: {pair:?}"))),
         }
     });
 }
@@ -65,18 +65,18 @@ fn name_removed_during_a_split_does_not_come_back() {
 /// Bytes on the wire, including all protocol overhead.
 #[test]
 fn ten_idle_nodes_with_ten_thousand_names_send_little() {
-    let mut world = measured(1, 10);
+    let mut world = measured_cluster(1, 10);
     for index in 0..10 {
         register(&mut world, index, &names(&format!("n{index}"), 1_000));
     }
-    assert!(world.run_until(Duration::from_secs(20), one_fingerprint));
+    assert!(world.run_until(Duration::from_secs(20), has_converged));
     world.run_for(Duration::from_secs(5));
-    let before = world.traffic_by_node();
+    let before = world.total_traffic();
 
     world.run_for(Duration::from_secs(30));
 
-    let sent = world.traffic_by_node() - before;
-    let rate = (sent.repair.bytes + sent.gossip.bytes) / (30 * 10);
+    let traffic = world.total_traffic() - before;
+    let rate = (traffic.repair.bytes + traffic.gossip.bytes) / (30 * 10);
     assert!(rate < 3_000, "{rate} bytes a second a node");
 }
 
@@ -85,42 +85,43 @@ fn ten_idle_nodes_with_ten_thousand_names_send_little() {
 fn slow_network_repairs_what_a_node_missed() {
     each_seed("replication::slow_network", 0..20, |seed| {
         let mut world = World::cluster(setup(seed, 3));
-        let missed = name("missed");
+        let missed_agent = name("missed");
         world.kill(2);
-        world.ask(0, workload::start(missed.clone(), false));
+        world.ask(0, workload::start(missed_agent.clone(), false));
         world.run_for(Duration::from_secs(20));
         world.network.slow_down(Duration::from_millis(1_200));
 
         world.boot(2);
 
-        if world.run_until(Duration::from_mins(2), |world| world.agent(2, &missed).is_some()) {
+        if world.run_until(Duration::from_mins(2), |world| world.agent(2, &missed_agent).is_some())
+        {
             return Ok(());
         }
-        Err(Violation::new("repair", format!("n2 does not know {missed}")))
+        Err(Violation::new("repair", format!("n2 does not know {missed_agent}")))
     });
 }
 
 /// The partitioned member receives the thousand changes, not the twenty thousand older names.
 #[test]
 fn returning_node_gets_the_changes() {
-    let mut world = measured(1, 3);
+    let mut world = measured_cluster(1, 3);
     register(&mut world, 0, &names("before", 20_000));
-    assert!(world.run_until(Duration::from_secs(30), one_fingerprint));
+    assert!(world.run_until(Duration::from_secs(30), has_converged));
     let cut = world.isolate(&[2]);
     world.run_for(Duration::from_secs(10));
-    let missed = names("missed", 1_000);
-    register(&mut world, 0, &missed);
+    let missed_names = names("missed", 1_000);
+    register(&mut world, 0, &missed_names);
     world.run_for(Duration::from_secs(2));
-    let before = world.traffic_by_node();
+    let before = world.total_traffic();
 
     world.restore_link(cut);
-    assert!(world.run_until(Duration::from_secs(10), one_fingerprint));
+    assert!(world.run_until(Duration::from_secs(10), has_converged));
 
-    let sent = world.traffic_by_node() - before;
+    let traffic = world.total_traffic() - before;
     let id = world.id(0);
-    let size: usize = missed.iter().map(|name| size_of_claim(&world, id, name)).sum();
-    let sent = usize::try_from(sent.repair.bytes + sent.gossip.bytes).unwrap();
-    assert!(sent < 2 * size, "{sent} bytes for changes of {size}");
+    let size: usize = missed_names.iter().map(|name| size_of_claim(&world, id, name)).sum();
+    let sent_bytes = usize::try_from(traffic.repair.bytes + traffic.gossip.bytes).unwrap();
+    assert!(sent_bytes < 2 * size, "{sent_bytes} bytes for changes of {size}");
 }
 
 fn size_of_claim(world: &World, node: NodeId, name: &Name) -> usize {
@@ -131,7 +132,7 @@ fn size_of_claim(world: &World, node: NodeId, name: &Name) -> usize {
 }
 
 /// Returns a measured cluster without pairing and workload.
-fn measured(seed: u64, machines: usize) -> World {
+fn measured_cluster(seed: u64, machines: usize) -> World {
     let mut world = World::grown(Setup { measured: true, ..Setup::new(seed, machines) });
     world.rest();
     world.boot_all();
@@ -141,10 +142,10 @@ fn measured(seed: u64, machines: usize) -> World {
     world
 }
 
-fn one_fingerprint(world: &World) -> bool {
-    let mut prints = world.live().map(|(_, process)| process.node.fingerprint());
-    let first = prints.next();
-    prints.all(|print| Some(print) == first)
+fn has_converged(world: &World) -> bool {
+    let mut fingerprints = world.live().map(|(_, process)| process.node.fingerprint());
+    let first = fingerprints.next();
+    fingerprints.all(|fingerprint| Some(fingerprint) == first)
 }
 
 fn names(prefix: &str, count: usize) -> Vec<Name> {
@@ -155,7 +156,9 @@ fn register(world: &mut World, index: usize, names: &[Name]) {
     for batch in names.chunks(1_000) {
         let names = batch.iter().map(|name| (name.clone(), Default::default())).collect();
         let result = world.ask(index, Command::Register { names });
-        let all = |outcomes: &Vec<Result<(), _>>| outcomes.iter().all(Result::is_ok);
-        assert!(matches!(result, Some(Ok(CommandOutcome::Names(outcomes))) if all(&outcomes)));
+        let are_all_ok = |outcomes: &Vec<Result<(), _>>| outcomes.iter().all(Result::is_ok);
+        assert!(
+            matches!(result, Some(Ok(CommandOutcome::Names(outcomes))) if are_all_ok(&outcomes))
+        );
     }
 }

@@ -16,9 +16,9 @@ fn cluster_that_was_off_runs_its_agents_again() {
         for (index, agent) in agents.iter().enumerate() {
             run_agent(&mut world, index, agent);
         }
-        let stopped = name("stopped");
-        run_agent(&mut world, 3, &stopped);
-        let result = world.ask(4, Command::StopAgent { name: stopped.clone() });
+        let stopped_agent = name("stopped");
+        run_agent(&mut world, 3, &stopped_agent);
+        let result = world.ask(4, Command::StopAgent { name: stopped_agent.clone() });
         assert_eq!(result, Some(Ok(CommandOutcome::Done)));
         settle(&mut world, Duration::from_secs(10))?;
 
@@ -32,10 +32,20 @@ fn cluster_that_was_off_runs_its_agents_again() {
                 return Err(Violation::new("restart", format!("{agent} does not run")));
             }
         }
-        let wanted = |kind: &EventKind| matches!(kind, EventKind::AgentStartRequested { .. });
-        let known = world.machine(0).disk.events.iter().filter(|event| wanted(&event.fact)).count();
-        if known != 4 {
-            return Err(Violation::new("restart", format!("{known} of 4 wishes are known")));
+        let is_start_request =
+            |kind: &EventKind| matches!(kind, EventKind::AgentStartRequested { .. });
+        let request_count = world
+            .machine(0)
+            .disk
+            .events
+            .iter()
+            .filter(|event| is_start_request(&event.fact))
+            .count();
+        if request_count != 4 {
+            return Err(Violation::new(
+                "restart",
+                format!("{request_count} of 4 wishes are known"),
+            ));
         }
         Ok(())
     });

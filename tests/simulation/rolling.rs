@@ -9,16 +9,16 @@ use covey_types::{
     agent::{AgentSpec, Handoff},
 };
 
-use crate::harness::{all_run, each_seed, name, settle, setup, want};
+use crate::harness::{all_run, each_seed, name, settle, setup, start_agent};
 
 const COUNTERS: usize = 12;
 /// Overloaded machine: one message in ten is lost.
-const BUSY: LinkQuality =
+const BUSY_LINK: LinkQuality =
     LinkQuality { loss: 100, duplication: 50, spikes: 20, ..LinkQuality::CALM };
 /// Maximum time until a changed count is replicated.
-const COPIED: Duration = Duration::from_secs(2);
+const REPLICATION_TIME: Duration = Duration::from_secs(2);
 /// Maximum duration of a graceful leave.
-const LEAVE: Duration = Duration::from_secs(15);
+const LEAVE_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Under loss of gossip, no agent that was handed over is started again from an older snapshot.
 #[test]
@@ -29,19 +29,19 @@ fn rolling_restart_keeps_every_count_for_every_seed() {
 /// Restarts every node in turn and checks every count.
 pub(crate) fn restart(seed: u64) -> Result<(), Violation> {
     let mut setup = setup(seed, 4);
-    setup.link_quality = if seed.is_multiple_of(3) { LinkQuality::FAIR } else { BUSY };
+    setup.link_quality = if seed.is_multiple_of(3) { LinkQuality::FAIR } else { BUSY_LINK };
     let mut world = World::cluster(setup);
     let counters: Vec<Name> = (0..COUNTERS).map(|n| name(&format!("counter-{n}"))).collect();
     for counter in &counters {
         let handoff = Handoff { state: true, ..Handoff::default() };
-        want(&mut world, 0, AgentSpec { handoff, ..workload::spec(counter.clone()) });
+        start_agent(&mut world, 0, AgentSpec { handoff, ..workload::spec(counter.clone()) });
     }
     assert!(all_run(&mut world, &counters, Duration::from_secs(20)));
     let mut counts = BTreeMap::new();
 
     for index in 0..4 {
         let ticket = world.command(index, Command::Leave);
-        let end = world.now() + LEAVE;
+        let end = world.now() + LEAVE_TIMEOUT;
         while world.reply(ticket).is_none() {
             call_all(&mut world, &counters, &mut counts)?;
             if world.now() > end {
@@ -56,7 +56,7 @@ pub(crate) fn restart(seed: u64) -> Result<(), Violation> {
     }
     // The nodes must first replicate the last counts and acknowledge the snapshots. An
     // acknowledgement may be lost, too.
-    world.run_for(COPIED);
+    world.run_for(REPLICATION_TIME);
     settle(&mut world, Duration::from_secs(20))?;
     call_all(&mut world, &counters, &mut counts)
 }
@@ -73,8 +73,9 @@ fn call_all(
         if let Some(answer) = world.call(live[turn % live.len()], counter) {
             *count += 1;
             if answer != *count {
-                let why = format!("{counter} is at {answer}, not {count}, at {:?}", world.now());
-                return Err(Violation::new("no count is lost", why));
+                let details =
+                    format!("{counter} is at {answer}, not {count}, at {:?}", world.now());
+                return Err(Violation::new("no count is lost", details));
             }
         }
     }

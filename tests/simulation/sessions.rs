@@ -1,10 +1,9 @@
 //! Sessions with a steward that is killed at every step: the log decides, not the steward.
 //!
 //! A single log replaces the Raft group. The seed decides the lag at which a node applies the log
-//! and
-//! learns of other nodes, so there may be two stewards for a while, or none. Agents answer at
-//! random,
-//! but repeat the answer for the same key until they restart; messages and proposals may be lost.
+//! and learns of other nodes, so there may be two stewards for a while, or none. Agents answer at
+//! random, but repeat the answer for the same key until they restart. Messages and proposals may be
+//! lost.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -20,9 +19,10 @@ use crate::harness::{each_seed, first_failure, name};
 
 const NODES: usize = 3;
 const AGENTS: [&str; 5] = ["a", "b", "c", "d", "e"];
+/// One millisecond in nanoseconds, the unit of the clock.
 const MS: u64 = 1_000_000;
 /// Maximum number of steps. A session that needs more counts as stuck.
-const MOST_STEPS: usize = 2_000;
+const MAX_STEPS: usize = 2_000;
 
 /// All nodes see the same end, and no accepted answer is lost or counts twice. Each seed
 /// covers one protocol.
@@ -31,9 +31,9 @@ fn session_ends_once_whichever_step_its_steward_is_killed_at_for_every_seed() {
     each_seed("sessions::session_ends_once", 0..500, |seed| {
         let protocols = ["vote", "weighted", "contract_net", "allocation"];
         let protocol = protocols[usize::try_from(seed % 4).unwrap_or(0)];
-        let mut whole = Scenario::new(seed, protocol, Planted::Nothing);
-        whole.run(None)?;
-        for step in 0..whole.steps {
+        let mut uninterrupted_run = Scenario::new(seed, protocol, Planted::Nothing);
+        uninterrupted_run.run(None)?;
+        for step in 0..uninterrupted_run.steps {
             Scenario::new(seed, protocol, Planted::Nothing).run(Some(step))?;
         }
         Ok(())
@@ -42,11 +42,11 @@ fn session_ends_once_whichever_step_its_steward_is_killed_at_for_every_seed() {
 
 #[test]
 fn steward_that_restarts_instead_of_continuing_is_detected() {
-    let found = first_failure(0..50, |seed| {
+    let failure = first_failure(0..50, |seed| {
         (0..40).try_for_each(|step| Scenario::new(seed, "vote", Planted::Restart).run(Some(step)))
     });
 
-    assert!(found.is_some());
+    assert!(failure.is_some());
 }
 
 /// Planted bug that the test must detect.
@@ -60,17 +60,19 @@ enum Planted {
 /// State of a node.
 #[derive(Default)]
 struct Node {
-    copy: Sessions,
+    /// Sessions as this node has applied them.
+    sessions: Sessions,
     /// Number of applied log entries.
-    taken: usize,
+    applied_count: usize,
     up: bool,
     /// Nodes that this node reports as alive.
     reachable: BTreeSet<usize>,
     /// Participants asked since the start of the process, by round.
     asked: BTreeSet<(u32, Name)>,
-    heard: Vec<(u32, ParticipantResponse)>,
+    /// Responses received and not yet proposed, with their rounds.
+    inbox: Vec<(u32, ParticipantResponse)>,
     /// Set while the node considers itself the steward.
-    leads: bool,
+    is_steward: bool,
 }
 
 /// Message in flight.
@@ -89,11 +91,11 @@ struct Scenario {
     session: u64,
     clock: u64,
     in_flight: VecDeque<InFlight>,
-    /// Responses of each agent by key, since the last restart.
-    answer: BTreeMap<(usize, u32), String>,
+    /// Answer of each agent in each round, by (agent, round), since the agent's last restart.
+    cached_answers: BTreeMap<(usize, u32), String>,
     boot_counts: [u64; 5],
-    /// Acknowledged answers.
-    taken: Vec<(u32, Name, String)>,
+    /// Acknowledged answers, as (round, agent, answer).
+    acknowledged: Vec<(u32, Name, String)>,
     planted: Planted,
     steps: usize,
 }
@@ -110,9 +112,9 @@ impl Scenario {
             session: 1,
             clock: MS,
             in_flight: VecDeque::new(),
-            answer: BTreeMap::new(),
+            cached_answers: BTreeMap::new(),
             boot_counts: [1; 5],
-            taken: Vec::new(),
+            acknowledged: Vec::new(),
             planted,
             steps: 0,
         };
@@ -124,16 +126,16 @@ impl Scenario {
         scenario
     }
 
-    /// Runs until all nodes know the result. Kills the steward after `kill` steps, and restarts it
+    /// Runs until all nodes know the result. Kills the steward after `kill_step` steps, and restarts it
     /// later.
-    fn run(&mut self, kill: Option<usize>) -> Result<(), Violation> {
-        let mut back = None;
-        while self.steps < MOST_STEPS && !self.all_know() {
-            if kill == Some(self.steps) {
-                back = Some(self.kill());
+    fn run(&mut self, kill_step: Option<usize>) -> Result<(), Violation> {
+        let mut killed_node = None;
+        while self.steps < MAX_STEPS && !self.has_ended_everywhere() {
+            if kill_step == Some(self.steps) {
+                killed_node = Some(self.kill());
             }
-            if let Some(node) = back
-                && kill.is_some_and(|kill| self.steps == kill + 60)
+            if let Some(node) = killed_node
+                && kill_step.is_some_and(|kill_step| self.steps == kill_step + 60)
             {
                 self.boot(node);
             }
@@ -151,37 +153,37 @@ impl Scenario {
         match self.rng.below(4) {
             0 | 1 => self.run_steward(node),
             2 => {
-                let place = self.rng.index(self.in_flight.len());
-                if let Some(one) = self.in_flight.remove(place)
+                let position = self.rng.index(self.in_flight.len());
+                if let Some(message) = self.in_flight.remove(position)
                     && !self.rng.chance(100)
                 {
-                    self.arrive(one);
+                    self.deliver(message);
                 }
             }
             _ => {
-                self.follow(node);
+                self.apply_log(node);
                 if self.rng.chance(20) {
                     // The new instance chooses its answers again.
                     let agent = self.rng.index(AGENTS.len());
                     self.boot_counts[agent] += 1;
-                    self.answer.retain(|(who, _), _| *who != agent);
+                    self.cached_answers.retain(|(answering_agent, _), _| *answering_agent != agent);
                 }
             }
         }
     }
 
     /// Applies some log entries on a node, and may update the node's view of the cluster.
-    fn follow(&mut self, node: usize) {
+    fn apply_log(&mut self, node: usize) {
         if !self.nodes[node].up {
             return;
         }
-        let upto = self.log.len();
-        let from = self.nodes[node].taken;
-        let more = self.rng.index(upto - from + 1);
-        for (mark, command) in &self.log[from..from + more] {
-            drop(self.nodes[node].copy.apply(*mark, command.clone(), &mut Vec::new()));
+        let log_len = self.log.len();
+        let from = self.nodes[node].applied_count;
+        let batch_len = self.rng.index(log_len - from + 1);
+        for (context, command) in &self.log[from..from + batch_len] {
+            drop(self.nodes[node].sessions.apply(*context, command.clone(), &mut Vec::new()));
         }
-        self.nodes[node].taken += more;
+        self.nodes[node].applied_count += batch_len;
         if self.rng.chance(300) {
             self.nodes[node].reachable = (0..NODES).filter(|other| self.nodes[*other].up).collect();
         }
@@ -190,39 +192,49 @@ impl Scenario {
     /// Acts for a node that considers itself the steward: asks participants, submits answers, and
     /// reports the time.
     fn run_steward(&mut self, node: usize) {
-        self.follow(node);
-        let here = &self.nodes[node];
-        // The steward is the first visible node, from the session's position on.
-        let leads = here.up && here.reachable.iter().min() == Some(&node);
-        let begins = leads && !std::mem::replace(&mut self.nodes[node].leads, leads);
-        if !leads {
+        self.apply_log(node);
+        let state = &self.nodes[node];
+        // The steward is the reachable node with the lowest index.
+        let is_steward = state.up && state.reachable.iter().min() == Some(&node);
+        let has_become_steward =
+            is_steward && !std::mem::replace(&mut self.nodes[node].is_steward, is_steward);
+        if !is_steward {
             return;
         }
-        let Some(session) = self.nodes[node].copy.get(self.session).cloned() else { return };
+        let Some(session) = self.nodes[node].sessions.get(self.session).cloned() else { return };
         if session.end.is_some() {
             return;
         }
-        if self.planted == Planted::Restart && begins && !session.journal.is_empty() && node > 0 {
+        if self.planted == Planted::Restart
+            && has_become_steward
+            && !session.journal.is_empty()
+            && node > 0
+        {
             self.session += 1_000;
             self.commit(node, SessionCommand::Start(Box::new(session.plan)));
             return;
         }
         let round = session.round;
-        for place in session.places.iter().filter(|place| place.state == ParticipantState::Awaited)
+        for participant in session
+            .places
+            .iter()
+            .filter(|participant| participant.state == ParticipantState::Awaited)
         {
-            if self.nodes[node].asked.insert((round, place.agent.clone())) || self.rng.chance(50) {
-                let to = AGENTS.iter().position(|agent| *agent == place.agent.as_str());
+            if self.nodes[node].asked.insert((round, participant.agent.clone()))
+                || self.rng.chance(50)
+            {
+                let to = AGENTS.iter().position(|agent| *agent == participant.agent.as_str());
                 let question = InFlight::Question { to: to.unwrap_or(0), from: node, round };
                 self.in_flight.push_back(question);
             }
         }
-        let received: Vec<ParticipantResponse> = std::mem::take(&mut self.nodes[node].heard)
+        let responses: Vec<ParticipantResponse> = std::mem::take(&mut self.nodes[node].inbox)
             .into_iter()
-            .filter(|(of, _)| *of == round)
-            .map(|(_, received)| received)
+            .filter(|(response_round, _)| *response_round == round)
+            .map(|(_, response)| response)
             .collect();
-        if !received.is_empty() {
-            let command = SessionCommand::Hear { session: self.session, round, heard: received };
+        if !responses.is_empty() {
+            let command = SessionCommand::Hear { session: self.session, round, heard: responses };
             self.in_flight.push_back(InFlight::Proposal { from: node, command });
         }
         if self.clock >= session.round_deadline {
@@ -231,13 +243,15 @@ impl Scenario {
         }
     }
 
-    fn arrive(&mut self, one: InFlight) {
-        match one {
+    fn deliver(&mut self, message: InFlight) {
+        match message {
             InFlight::Question { to, from, round } => {
                 let session = self.committed.get(self.session).cloned();
-                let Some(session) = session.filter(|it| it.round == round) else { return };
-                let fresh = self.produce_answer(&session);
-                let word = self.answer.entry((to, round)).or_insert(fresh).clone();
+                let Some(session) = session.filter(|current| current.round == round) else {
+                    return;
+                };
+                let new_answer = self.produce_answer(&session);
+                let word = self.cached_answers.entry((to, round)).or_insert(new_answer).clone();
                 let boot_count = self.boot_counts[to];
                 self.in_flight.push_back(InFlight::Answer {
                     to: from,
@@ -252,7 +266,7 @@ impl Scenario {
                 let node = NodeId([9; 32]);
                 let response = ParticipantAnswer::Word { epoch, node, word, seal: None };
                 let received = ParticipantResponse { agent: name(AGENTS[agent]), answer: response };
-                self.nodes[to].heard.push((round, received));
+                self.nodes[to].inbox.push((round, received));
             }
             // A proposal in flight arrives even if its proposer was killed, and perhaps twice.
             InFlight::Proposal { from, command } => {
@@ -285,26 +299,27 @@ impl Scenario {
             self.log.len() as u64 + 10_000
         };
         let actor = NodeId([u8::try_from(by).unwrap_or(0); 32]);
-        let mark = SessionContext { revision, actor, at: Wall(self.clock / MS), clock: self.clock };
+        let context =
+            SessionContext { revision, actor, at: Wall(self.clock / MS), clock: self.clock };
         let before = self.responses();
-        drop(self.committed.apply(mark, command.clone(), &mut self.events));
-        self.log.push((mark, command));
+        drop(self.committed.apply(context, command.clone(), &mut self.events));
+        self.log.push((context, command));
         let after = self.responses();
-        self.taken.extend(after.into_iter().skip(before.len()));
+        self.acknowledged.extend(after.into_iter().skip(before.len()));
     }
 
     fn responses(&self) -> Vec<(u32, Name, String)> {
         let journal = self.committed.get(self.session).map(|session| session.journal.clone());
-        let response = journal.into_iter().flatten().filter_map(|note| {
+        let answers = journal.into_iter().flatten().filter_map(|note| {
             let JournalEvent::Said { agent, word, .. } = note.what else { return None };
             Some((note.round, agent, word))
         });
-        response.collect()
+        answers.collect()
     }
 
     /// Kills the node that considers itself the steward, else the first.
     fn kill(&mut self) -> usize {
-        let leader = (0..NODES).find(|node| self.nodes[*node].leads && self.nodes[*node].up);
+        let leader = (0..NODES).find(|node| self.nodes[*node].is_steward && self.nodes[*node].up);
         let node = leader.unwrap_or(0);
         self.nodes[node].up = false;
         node
@@ -313,43 +328,51 @@ impl Scenario {
     /// Restarts a node with its disk.
     fn boot(&mut self, node: usize) {
         let old = std::mem::take(&mut self.nodes[node]);
-        let sees = (0..NODES).collect();
-        self.nodes[node] =
-            Node { copy: old.copy, taken: old.taken, up: true, reachable: sees, ..Node::default() };
+        let reachable_nodes = (0..NODES).collect();
+        self.nodes[node] = Node {
+            sessions: old.sessions,
+            applied_count: old.applied_count,
+            up: true,
+            reachable: reachable_nodes,
+            ..Node::default()
+        };
     }
 
-    fn all_know(&self) -> bool {
-        let over = |sessions: &Sessions| {
+    fn has_ended_everywhere(&self) -> bool {
+        let has_ended = |sessions: &Sessions| {
             sessions.get(self.session).is_some_and(|session| session.end.is_some())
         };
-        over(&self.committed)
-            && self.nodes.iter().filter(|node| node.up).all(|node| over(&node.copy))
+        has_ended(&self.committed)
+            && self.nodes.iter().filter(|node| node.up).all(|node| has_ended(&node.sessions))
     }
 
     fn check(&self) -> Result<(), Violation> {
-        let wrong = |what: &str| Err(Violation::new("one end", what.to_owned()));
-        let Some(session) = self.committed.get(self.session) else { return wrong("it is lost") };
+        let violation = |what: &str| Err(Violation::new("one end", what.to_owned()));
+        let Some(session) = self.committed.get(self.session) else {
+            return violation("it is lost");
+        };
         let Some(SessionEnd::Finished { .. } | SessionEnd::NoQuorum { .. } | SessionEnd::Expired) =
             &session.end
         else {
-            return wrong(&format!("it ended with {:?}", session.end));
+            return violation(&format!("it ended with {:?}", session.end));
         };
         for node in self.nodes.iter().filter(|node| node.up) {
-            if node.copy.get(self.session).map(|copy| &copy.end) != Some(&session.end) {
-                return wrong("another end on one node");
+            if node.sessions.get(self.session).map(|copy| &copy.end) != Some(&session.end) {
+                return violation("another end on one node");
             }
         }
-        if self.responses() != self.taken {
-            return wrong("words that were taken are not those that are there");
+        if self.responses() != self.acknowledged {
+            return violation("words that were taken are not those that are there");
         }
-        let mut speakers: Vec<_> = self.taken.iter().map(|(round, who, _)| (round, who)).collect();
+        let mut speakers: Vec<_> =
+            self.acknowledged.iter().map(|(round, agent, _)| (round, agent)).collect();
         speakers.sort();
         speakers.dedup();
-        if speakers.len() != self.taken.len() {
-            return wrong("a word counts twice");
+        if speakers.len() != self.acknowledged.len() {
+            return violation("a word counts twice");
         }
         if self.events.len() != 2 {
-            return wrong(&format!("{} events are logged", self.events.len()));
+            return violation(&format!("{} events are logged", self.events.len()));
         }
         Ok(())
     }

@@ -9,7 +9,7 @@ use covey_types::{
     agent::{AgentPhase, AgentSpec, ExitReason, Port, PortProtocol, Program, Runtime},
 };
 
-use crate::harness::{each_seed, name, run_agent, runs_everywhere, settle, setup, want};
+use crate::harness::{each_seed, name, run_agent, runs_everywhere, settle, setup, start_agent};
 
 const ROUNDS: usize = 10;
 
@@ -24,7 +24,7 @@ fn agent_of_a_killed_node_runs_elsewhere_within_a_second() {
 
             let moved = world.run_until(Duration::from_secs(1), |w| runs_everywhere(w, &agent));
 
-            assert!(moved, "seed {seed} round {round}: {:?}", seen(&world, &agent));
+            assert!(moved, "seed {seed} round {round}: {:?}", describe_agent(&world, &agent));
             world.boot(holder);
             settle(&mut world, Duration::from_secs(15)).unwrap();
             holder = world.copies(&agent)[0].0;
@@ -50,33 +50,37 @@ fn moves_before_a_loss(seed: u64) {
     }
     for round in 0..ROUNDS {
         let victim = round % 3;
-        let pause = (seed * 131 + round as u64 * 977) % 1_500;
+        let pause_ms = (seed * 131 + round as u64 * 977) % 1_500;
         for agent in &agents {
             let to = Some(world.id(victim));
             world.command(victim, Command::MoveAgent { name: agent.clone(), to });
         }
-        let there = world.run_until(Duration::from_secs(10), |world| {
+        let have_arrived = world.run_until(Duration::from_secs(10), |world| {
             agents
                 .iter()
                 .all(|agent| runs_everywhere(world, agent) && world.copies(agent)[0].0 == victim)
         });
-        assert!(there, "seed {seed} round {round}: {:?}", seen(&world, &agents[0]));
+        assert!(
+            have_arrived,
+            "seed {seed} round {round}: {:?}",
+            describe_agent(&world, &agents[0])
+        );
         for agent in &agents {
             world.command(victim, Command::MoveAgent { name: agent.clone(), to: None });
         }
-        world.run_for(Duration::from_millis(pause));
+        world.run_for(Duration::from_millis(pause_ms));
 
         world.kill(victim);
 
         let moved = world.run_until(Duration::from_secs(1), |world| {
             agents.iter().all(|agent| runs_everywhere(world, agent))
         });
-        assert!(moved, "seed {seed} round {round}: {:?}", seen(&world, &agents[0]));
+        assert!(moved, "seed {seed} round {round}: {:?}", describe_agent(&world, &agents[0]));
         world.boot(victim);
-        let back = world.run_until(Duration::from_secs(15), |world| {
+        let has_converged = world.run_until(Duration::from_secs(15), |world| {
             world.live().count() == 3 && invariant::converged::check(world).is_ok()
         });
-        assert!(back, "seed {seed} round {round}: the copies differ");
+        assert!(has_converged, "seed {seed} round {round}: the copies differ");
     }
 }
 
@@ -100,7 +104,7 @@ fn agent_behind_a_pulled_cable_runs_elsewhere_within_eight_seconds() {
                 world.copies(&agent).iter().any(|(machine, _)| *machine != holder)
             });
 
-            assert!(moved, "seed {seed} round {round}: {:?}", seen(&world, &agent));
+            assert!(moved, "seed {seed} round {round}: {:?}", describe_agent(&world, &agent));
             world.run_for(Duration::from_secs(2));
             world.restore_link(cut);
             settle(&mut world, Duration::from_secs(15)).unwrap();
@@ -123,10 +127,10 @@ fn last_node_standing_runs_every_agent() {
 
         // A single node of five is more likely cut off than the last survivor, so it waits a minute
         // for the others.
-        let all = world.run_until(Duration::from_secs(62), |world| {
+        let are_running = world.run_until(Duration::from_secs(62), |world| {
             agents.iter().all(|agent| world.copies(agent).len() == 1)
         });
-        assert!(all, "seed {seed}: {:?}", world.running());
+        assert!(are_running, "seed {seed}: {:?}", world.running());
         Ok(())
     });
 }
@@ -140,13 +144,13 @@ fn hundred_agents_start_and_survive_a_kill() {
         world.command(index % 4, workload::start(agent.clone(), false));
     }
 
-    let all =
+    let are_running =
         world.run_until(Duration::from_secs(3), |w| agents.iter().all(|a| runs_everywhere(w, a)));
-    assert!(all, "{} run", world.running().len());
+    assert!(are_running, "{} run", world.running().len());
     world.kill(3);
-    let all =
+    let are_running =
         world.run_until(Duration::from_secs(1), |w| agents.iter().all(|a| runs_everywhere(w, a)));
-    assert!(all, "{} run", world.running().len());
+    assert!(are_running, "{} run", world.running().len());
 }
 
 #[test]
@@ -158,7 +162,7 @@ fn blip_restarts_nothing_and_moves_nothing() {
             for agent in &agents {
                 run_agent(&mut world, 0, agent);
             }
-            let before = world.starts.clone();
+            let old_starts = world.starts.clone();
             for round in 0..ROUNDS {
                 let cut = world.isolate(&[round % 3]);
                 world.run_for(blip);
@@ -166,7 +170,7 @@ fn blip_restarts_nothing_and_moves_nothing() {
                 world.run_for(Duration::from_secs(8));
             }
 
-            assert_eq!(world.starts, before, "seed {seed} blip {blip:?}");
+            assert_eq!(world.starts, old_starts, "seed {seed} blip {blip:?}");
             settle(&mut world, Duration::from_secs(10)).unwrap();
         }
         Ok(())
@@ -179,7 +183,7 @@ fn freeze_of_two_seconds_moves_nothing() {
         let mut world = World::cluster(setup(seed, 3));
         let agent = name("counter");
         let holder = run_agent(&mut world, 0, &agent);
-        let before = world.starts.clone();
+        let old_starts = world.starts.clone();
 
         for _ in 0..ROUNDS {
             world.freeze(holder);
@@ -188,7 +192,7 @@ fn freeze_of_two_seconds_moves_nothing() {
             world.run_for(Duration::from_secs(8));
         }
 
-        assert_eq!(world.starts, before, "seed {seed}");
+        assert_eq!(world.starts, old_starts, "seed {seed}");
         Ok(())
     });
 }
@@ -204,7 +208,8 @@ fn long_freeze_ends_with_one_instance() {
         world.run_for(Duration::from_secs(20));
         world.thaw(holder);
 
-        settle(&mut world, Duration::from_secs(15)).unwrap_or_else(|why| panic!("{seed}: {why}"));
+        settle(&mut world, Duration::from_secs(15))
+            .unwrap_or_else(|violation| panic!("{seed}: {violation}"));
         Ok(())
     });
 }
@@ -243,22 +248,22 @@ fn restart_count_and_last_exit_follow_an_agent_to_its_next_node() {
         crash(&mut world);
         crash(&mut world);
 
-        let other = (holder + 1) % 3;
-        world.ask(0, Command::MoveAgent { name: agent.clone(), to: Some(world.id(other)) });
+        let next_holder = (holder + 1) % 3;
+        world.ask(0, Command::MoveAgent { name: agent.clone(), to: Some(world.id(next_holder)) });
         world.run_for(Duration::from_secs(5));
         crash(&mut world);
-        world.kill(other);
+        world.kill(next_holder);
         world.run_for(Duration::from_secs(5));
 
-        let asked = (0..3).find(|index| *index != other).unwrap();
-        let view = world.agent(asked, &agent).unwrap();
+        let observer = (0..3).find(|index| *index != next_holder).unwrap();
+        let view = world.agent(observer, &agent).unwrap();
         assert_eq!((view.phase, view.restarts), (Some(AgentPhase::Running), 3), "seed {seed}");
         assert_eq!(view.last_exit.unwrap().reason, ExitReason::Exited { code: 1 });
         for _ in 0..3 {
             crash(&mut world);
         }
         assert_eq!(
-            world.agent(asked, &agent).unwrap().phase,
+            world.agent(observer, &agent).unwrap().phase,
             Some(AgentPhase::Failed),
             "seed {seed}"
         );
@@ -276,7 +281,11 @@ fn agent_runs_on_the_node_that_has_its_program() {
         world.command(0, workload::start(agent.clone(), false));
 
         let runs = world.run_until(Duration::from_secs(2), |world| runs_everywhere(world, &agent));
-        assert!(runs && world.copies(&agent)[0].0 == 2, "seed {seed}: {:?}", seen(&world, &agent));
+        assert!(
+            runs && world.copies(&agent)[0].0 == 2,
+            "seed {seed}: {:?}",
+            describe_agent(&world, &agent)
+        );
         assert_eq!(world.agent(0, &agent).unwrap().restarts, 0);
         assert!(world.starts.iter().filter(|start| start.name == agent).count() <= 3);
         Ok(())
@@ -314,18 +323,20 @@ fn restarted_agent_has_a_new_handle_under_the_same_name() {
         let mut world = World::cluster(setup(seed, 3));
         let agent = name("counter");
         let holder = run_agent(&mut world, 0, &agent);
-        let old = world.copies(&agent)[0].1;
+        let old_epoch = world.copies(&agent)[0].1;
 
         world.crash_agent(holder, &agent);
 
         world.run_for(Duration::from_secs(2));
-        let [(_, new)] = world.copies(&agent)[..] else { panic!("{:?}", seen(&world, &agent)) };
-        assert!(new > old, "seed {seed}");
+        let [(_, new_epoch)] = world.copies(&agent)[..] else {
+            panic!("{:?}", describe_agent(&world, &agent))
+        };
+        assert!(new_epoch > old_epoch, "seed {seed}");
         for index in 0..3 {
             let route = world.route(index, &agent).unwrap();
-            assert_eq!((route.node, route.epoch), (world.id(holder), new), "seed {seed}");
+            assert_eq!((route.node, route.epoch), (world.id(holder), new_epoch), "seed {seed}");
             let owner = world.node(index).unwrap().registry().owner(&agent).unwrap();
-            assert_eq!(owner.epoch, new, "seed {seed}");
+            assert_eq!(owner.epoch, new_epoch, "seed {seed}");
         }
         Ok(())
     });
@@ -335,32 +346,32 @@ fn restarted_agent_has_a_new_handle_under_the_same_name() {
 #[test]
 fn slow_starts_delay_no_other_agent() {
     let mut world = World::cluster(setup(1, 3));
-    let names = |word: &str| (0..20).map(|n| name(&format!("{word}-{n}"))).collect::<Vec<_>>();
+    let names = |prefix: &str| (0..20).map(|n| name(&format!("{prefix}-{n}"))).collect::<Vec<_>>();
     let slow = names("slow");
     let quick = names("quick");
     for (index, agent) in slow.iter().enumerate() {
         world.slow_starts.insert(agent.clone(), Duration::from_secs(60));
         world.command(index % 3, workload::start(agent.clone(), false));
     }
-    let starting = |world: &World, agent: &Name| {
+    let is_starting = |world: &World, agent: &Name| {
         (0..3).all(|index| {
             world.agent(index, agent).is_some_and(|view| view.phase == Some(AgentPhase::Starting))
         })
     };
-    let all = |world: &World| slow.iter().all(|agent| starting(world, agent));
-    assert!(world.run_until(Duration::from_secs(2), all));
+    let are_all_starting = |world: &World| slow.iter().all(|agent| is_starting(world, agent));
+    assert!(world.run_until(Duration::from_secs(2), are_all_starting));
 
     for (index, agent) in quick.iter().enumerate() {
         world.command(index % 3, workload::start(agent.clone(), false));
     }
 
-    let runs = |world: &World| quick.iter().all(|agent| runs_everywhere(world, agent));
-    assert!(world.run_until(Duration::from_secs(1), runs), "{:?}", world.running());
-    assert!(all(&world));
+    let are_quick_running = |world: &World| quick.iter().all(|agent| runs_everywhere(world, agent));
+    assert!(world.run_until(Duration::from_secs(1), are_quick_running), "{:?}", world.running());
+    assert!(are_all_starting(&world));
     assert_eq!(world.node(2).unwrap().agents().len(), 40);
-    let stopped = world.command(0, Command::StopAgent { name: slow[0].clone() });
+    let stop_ticket = world.command(0, Command::StopAgent { name: slow[0].clone() });
     world.run_for(Duration::from_millis(100));
-    assert_eq!(world.reply(stopped), Some(Ok(CommandOutcome::Done)));
+    assert_eq!(world.reply(stop_ticket), Some(Ok(CommandOutcome::Done)));
 }
 
 #[test]
@@ -397,7 +408,7 @@ fn moved_agent_runs_where_it_was_moved() {
         let moved = world.run_until(Duration::from_secs(5), |world| {
             runs_everywhere(world, &agent) && world.copies(&agent)[0].0 == to
         });
-        assert!(moved, "seed {seed}: {:?}", seen(&world, &agent));
+        assert!(moved, "seed {seed}: {:?}", describe_agent(&world, &agent));
         Ok(())
     });
 }
@@ -432,20 +443,24 @@ fn nodes_on_one_computer_leave_the_tcp_ports_of_their_agents_alone() {
         ports: vec![port],
         ..workload::spec(agent.clone())
     };
-    want(&mut world, 0, spec);
+    start_agent(&mut world, 0, spec);
 
     for (home, listening) in [(0, [false, false, true]), (2, [true, true, false])] {
         let to = Some(world.id(home));
         world.ask(0, Command::MoveAgent { name: agent.clone(), to });
         let runs =
             |world: &World| runs_everywhere(world, &agent) && world.copies(&agent)[0].0 == home;
-        assert!(world.run_until(Duration::from_secs(10), runs), "{:?}", seen(&world, &agent));
+        assert!(
+            world.run_until(Duration::from_secs(10), runs),
+            "{:?}",
+            describe_agent(&world, &agent)
+        );
         let listeners = world.live().map(|(_, process)| !process.listeners.is_empty());
         assert_eq!(listeners.collect::<Vec<_>>(), listening, "the agent runs on {home}");
     }
 }
 
-fn seen(world: &World, agent: &Name) -> impl std::fmt::Debug {
+fn describe_agent(world: &World, agent: &Name) -> impl std::fmt::Debug {
     let views = world
         .live()
         .map(|(index, _)| (index, world.agent(index, agent).map(|view| (view.phase, view.node))));

@@ -10,11 +10,11 @@ use covey_types::{
     agent::{AgentSpec, DataFolder, PartitionClass, Program, Runtime},
 };
 
-use crate::harness::{all_run, each_seed, name, place, settle, setup, starts};
+use crate::harness::{all_run, each_seed, machine_of, name, settle, setup, starts};
 
 const SOON: Duration = Duration::from_secs(12);
-/// Bytes that the agent with data writes before a fault.
-const WRITTEN: u64 = 10;
+/// Number of one-byte writes of the agent with data before a fault.
+const WRITE_COUNT: u64 = 10;
 
 #[test]
 fn restart_of_the_router_starts_nothing_for_every_seed() {
@@ -22,9 +22,9 @@ fn restart_of_the_router_starts_nothing_for_every_seed() {
         let machines = [2, 3, 5][usize::try_from(seed % 3).unwrap()];
         let mut home = Home::new(seed, machines, Gateway::Router);
         // In every second run, all nodes except the agents' node share a switch.
-        let wired: Vec<usize> = (1..machines).filter(|_| seed % 2 == 0).collect();
+        let switched_machines: Vec<usize> = (1..machines).filter(|_| seed % 2 == 0).collect();
 
-        home.world.stop_router(&wired);
+        home.world.stop_router(&switched_machines);
         for _ in 0..100 {
             home.world.run_for(Duration::from_secs(1));
             assert!(home.world.call(0, &home.notes).is_some());
@@ -33,7 +33,7 @@ fn restart_of_the_router_starts_nothing_for_every_seed() {
         settle(&mut home.world, Duration::from_secs(30))?;
 
         assert_eq!(home.starts(), [1, 1]);
-        assert_eq!(home.world.count(&home.notes), Some(WRITTEN + 100));
+        assert_eq!(home.world.count(&home.notes), Some(WRITE_COUNT + 100));
         Ok(())
     });
 }
@@ -113,12 +113,12 @@ fn majority_without_its_router_waits_five_minutes() {
 
 #[test]
 fn only_a_long_gap_or_another_router_hides_a_loss() {
-    let is_seen = |gap: u64, is_replaced: bool| {
+    let is_seen = |gap_secs: u64, is_replaced: bool| {
         let mut home = Home::new(0, 2, Gateway::Router);
         home.world.power_off(0);
         home.world.run_for(Duration::from_secs(10));
         home.world.unplug(1);
-        home.world.run_for(Duration::from_secs(gap));
+        home.world.run_for(Duration::from_secs(gap_secs));
         if is_replaced {
             home.world.replace_router();
         }
@@ -165,11 +165,11 @@ fn announced_loss_counts_until_this_node_is_cut_off() {
     home.world.send_input(0, Input::Suspending);
     home.world.run_for(Duration::from_millis(100));
     home.world.sleep(0, false);
-    let announced = home.loss();
+    let loss_before_cut = home.loss();
     home.world.stop_router(&[]);
     home.world.run_for(SOON);
 
-    assert_eq!([announced, home.loss()], [Some(Loss::Announced), Some(Loss::Unseen)]);
+    assert_eq!([loss_before_cut, home.loss()], [Some(Loss::Announced), Some(Loss::Unseen)]);
 }
 
 #[test]
@@ -179,12 +179,12 @@ fn first_node_after_a_power_cut_waits_for_the_others() {
 
     home.world.boot(1);
     home.world.run_for(Duration::from_secs(30));
-    let alone = home.world.copies(&home.bot);
-    let asked = name("asked");
-    home.start_on(workload::spec(asked), 1);
+    let copies_while_alone = home.world.copies(&home.bot);
+    let new_agent = name("asked");
+    home.start_on(workload::spec(new_agent), 1);
     home.world.boot_all();
 
-    assert_eq!(alone, []);
+    assert_eq!(copies_while_alone, []);
     assert!(all_run(&mut home.world, &[home.bot.clone(), home.notes.clone()], SOON));
 }
 
@@ -211,7 +211,7 @@ impl Home {
             data: Some(DataFolder::default()),
             ..workload::spec(home.notes.clone())
         });
-        for _ in 0..WRITTEN {
+        for _ in 0..WRITE_COUNT {
             assert!(home.world.call(0, &home.notes).is_some());
         }
         home.world.run_for(SOON);
@@ -228,10 +228,10 @@ impl Home {
         let start = Command::StartAgent { spec: Box::new(spec), pin, replace: false };
         assert!(self.world.ask(index, start).is_some_and(|result| result.is_ok()));
         assert!(all_run(&mut self.world, std::slice::from_ref(&name), SOON), "{name} runs");
-        assert_eq!(place(&self.world, &name), index);
+        assert_eq!(machine_of(&self.world, &name), index);
     }
 
-    /// Returns the numbers of starts of the agents without and with data.
+    /// Returns how often each agent was started: first `bot`, which has no data, then `notes`.
     pub(crate) fn starts(&self) -> [usize; 2] {
         [&self.bot, &self.notes].map(|name| starts(&self.world, name))
     }
@@ -241,12 +241,12 @@ impl Home {
         self.starts()
     }
 
-    /// Returns the evidence of machine 1 about machine 0.
+    /// Returns the evidence that machine 1 has for the loss of machine 0.
     fn loss(&self) -> Option<Loss> {
         self.world.node(1)?.loss(self.world.id(0))
     }
 
-    /// Returns the reasons for which an agent waits at machine 1.
+    /// Returns the reasons why an agent does not start yet, in the view of machine 1.
     fn reason(&self, name: &Name) -> String {
         self.world.agent(1, name).map(|agent| agent.waiting.join("; ")).unwrap_or_default()
     }

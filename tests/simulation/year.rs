@@ -1,6 +1,8 @@
-//! A year at home: the faults of ordinary days, one after the other, without the quiet time between them.
+//! Simulates a year of a home cluster: ordinary faults, one after the other, without the quiet time
+//! between them.
 //!
-//! Programs sync what they acknowledge; a power cut loses the records of a node that were not synced.
+//! Programs sync every write that they acknowledge. A power cut loses those records of a node that
+//! were not synced.
 
 use std::{collections::BTreeSet, time::Duration};
 
@@ -10,19 +12,23 @@ use covey_types::{Name, agent::PartitionClass, network::NetworkId};
 
 use crate::{
     data::spec,
-    harness::{all_run, each_seed, first_failure, is_sampled, name, setup, want},
+    harness::{all_run, each_seed, first_failure, is_sampled, name, setup, start_agent},
 };
 
-/// Faults in a year: one a week.
+/// Number of simulated days, each with one fault: one for every week of the year.
 const DAYS: usize = 52;
-/// Faults of a sampled run.
+/// Number of simulated days in a sampled run.
 const SAMPLED_DAYS: usize = 6;
-/// Silence from which a takeover is due: its wait, less the heartbeat before the fault.
-const TAKEOVER_WAIT: u64 = 29;
-/// Time within which a risk is reported: a minute, and the intervals of snapshots and of this test.
+/// Absence of a machine after which a takeover may happen, in seconds.
+///
+/// This is the takeover wait less one second, because the silence counts from the last heartbeat
+/// before the fault.
+const TAKEOVER_WAIT_SECS: u64 = 29;
+/// Time within which a node must report a risk: a minute, plus the snapshot interval and the
+/// polling interval of this test.
 const REPORT_TIME: Duration = Duration::from_secs(65);
 
-/// Delay of a sleep that logind grants, less a reserve.
+/// Time by which logind lets a program delay a sleep, less a reserve.
 const SLEEP_DELAY: Duration = Duration::from_millis(4_500);
 /// Hardware address of the router in a café, as a repeated byte.
 const CAFE: u8 = u8::MAX;
@@ -52,16 +58,17 @@ fn last_quarter_of_the_seeds_loses_nothing() {
 fn histories_of_a_replaced_holder_lose_nothing_for_every_seed() {
     each_seed("year::histories", 0..100, |seed| {
         let mut home = Home::new(seed, PartitionClass::default());
-        home.day(("standby wakes before the holder dies", Home::standby_wakes_late))?;
-        home.day(("replaced computer starts first", Home::replaced_starts_first))
+        home.run_day(("standby wakes before the holder dies", Home::standby_wakes_late))?;
+        home.run_day(("replaced computer starts first", Home::replaced_starts_first))
     });
 }
 
-/// The class `any_partition` takes over whenever a member is missed.
+/// The class `any_partition` takes over whenever a member is unreachable, which loses writes. The
+/// checks of this file must detect that loss.
 #[test]
-fn takeover_without_evidence_is_found() {
+fn write_loss_from_a_takeover_without_evidence_is_detected() {
     let failure = first_failure(0..8, |seed| {
-        Home::new(seed, PartitionClass::AnyPartition).day(("router", Home::router_restarts))
+        Home::new(seed, PartitionClass::AnyPartition).run_day(("router", Home::router_restarts))
     });
 
     assert!(failure.is_some_and(|(_, text)| text.contains("leaves only with its computer")));
@@ -72,24 +79,25 @@ fn year(seed: u64) -> Result<(), Violation> {
     let mut home = Home::new(seed, PartitionClass::default());
     (0..days).try_for_each(|_| {
         let fault = FAULTS[home.rng.index(FAULTS.len())];
-        home.day(fault)
+        home.run_day(fault)
     })
 }
 
+/// Title of a fault, and the function that injects the fault.
 type Fault = (&'static str, fn(&mut Home));
 
 const FAULTS: &[Fault] = &[
     ("router restarts", Home::router_restarts),
     ("gap of the Wi-Fi", Home::wifi_gap),
-    ("laptop travels", Home::travels),
-    ("laptop sleeps", Home::sleeps),
-    ("computer dies", Home::dies),
+    ("laptop travels", Home::laptop_travels),
+    ("laptop sleeps", Home::laptop_sleeps),
+    ("computer dies", Home::computer_dies),
     ("evening", Home::evening),
     ("power cut", Home::power_cut),
     ("wrong clock", Home::wrong_clock),
     ("full disk", Home::full_disk),
     ("members lose each other", Home::split),
-    ("move", Home::moves),
+    ("move", Home::agent_moves),
     ("computer leaves and joins", Home::leaves_and_joins),
     ("standby wakes before the holder dies", Home::standby_wakes_late),
     ("replaced computer starts first", Home::replaced_starts_first),
@@ -98,18 +106,21 @@ const FAULTS: &[Fault] = &[
 struct Home {
     world: World,
     rng: SimRng,
-    /// Agents with data; the second writes when it starts, as a database does.
+    /// Agents with a data folder. The second writes to its folder when it starts, as a database
+    /// does.
     agents: [Name; 2],
     web: Name,
-    /// Machines that were lost or cut off today, for longer than the takeover wait.
+    /// Machines that were off or unreachable for longer than the takeover wait during the current
+    /// day.
     lost: BTreeSet<usize>,
-    /// Writes that a person has given up.
+    /// Indices of the writes that were discarded with a conflict.
     discarded: BTreeSet<usize>,
-    /// Per agent: a machine with a write that is on no other disk, the write, and the start of that.
+    /// For each agent, a write that is on one disk only: its machine, its index, and the time at
+    /// which the test first noticed the write.
     uncopied: [Option<(usize, usize, Duration)>; 2],
-    /// `false` while nobody uses the agents.
+    /// `true` while clients call the agents.
     is_busy: bool,
-    /// `false` if the gateway is a member, so that the own link is the witness.
+    /// `false` if the gateway is a member. The witness of a machine is then its link, not a router.
     has_router: bool,
     /// Portable machine, which announces its sleep and joins other networks.
     laptop: Option<usize>,
@@ -144,9 +155,9 @@ impl Home {
         let web = name("web");
         world.writing_at_start.insert(agents[1].clone());
         for agent in &agents {
-            want(&mut world, 0, spec(agent, class));
+            start_agent(&mut world, 0, spec(agent, class));
         }
-        want(&mut world, 0, workload::spec(web.clone()));
+        start_agent(&mut world, 0, workload::spec(web.clone()));
         assert!(all_run(&mut world, &agents, Duration::from_secs(20)), "seed {seed}: they run");
         let lost = BTreeSet::new();
         let discarded = BTreeSet::new();
@@ -167,11 +178,11 @@ impl Home {
         }
     }
 
-    /// Lives through a fault, ends it, and checks the data.
-    fn day(&mut self, (title, fault): Fault) -> Result<(), Violation> {
+    /// Injects a fault, ends the fault, and checks the data of the agents.
+    fn run_day(&mut self, (title, fault): Fault) -> Result<(), Violation> {
         self.lost.clear();
         self.is_busy = true;
-        self.pass(8);
+        self.run_seconds(8);
         self.is_busy = self.rng.chance(700);
         fault(self);
         self.world.start_router();
@@ -179,65 +190,73 @@ impl Home {
         self.machines().for_each(|machine| self.world.plug(machine));
         self.world.heal();
         self.machines().for_each(|machine| self.world.send_input(machine, network(self.router)));
-        let checked = self.recover().and_then(|()| self.check_data());
-        let checked = self.violation.take().map_or(checked, Err);
-        checked
+        let result = self.recover().and_then(|()| self.check_data());
+        let result = self.violation.take().map_or(result, Err);
+        result
             .map_err(|violation| Violation::new("a year at home", format!("{title}: {violation}")))
     }
 
-    /// Waits until every agent has run once, undisturbed, for some seconds.
+    /// Waits until every agent has had exactly one instance for twelve seconds without a restart,
+    /// and no data is at risk.
     fn recover(&mut self) -> Result<(), Violation> {
-        let mut calm = 0;
+        let mut stable_seconds = 0;
         let mut starts = 0;
         for _ in 0..300 {
-            self.pass(1);
+            self.run_seconds(1);
             let runs_once = |agent| crate::harness::runs_everywhere(&self.world, agent);
             let all_run = self.agents.iter().chain([&self.web]).all(runs_once);
-            calm = if all_run && starts == self.world.starts.len() { calm + 1 } else { 0 };
+            stable_seconds =
+                if all_run && starts == self.world.starts.len() { stable_seconds + 1 } else { 0 };
             starts = self.world.starts.len();
-            if calm >= 12 && self.agents.iter().all(|agent| self.is_safe(agent)) {
+            if stable_seconds >= 12 && self.agents.iter().all(|agent| self.is_safe(agent)) {
                 return Ok(());
             }
         }
-        let state = |agent| {
-            let waiting = self.world.agent(0, agent).map(|it| it.waiting);
-            let status = self.node(0).data_status(agent).map(|it| (it.risk, it.wait.is_some()));
+        let describe = |agent| {
+            let waiting = self.world.agent(0, agent).map(|view| view.waiting);
+            let status =
+                self.node(0).data_status(agent).map(|data| (data.risk, data.wait.is_some()));
             format!("{agent} on {:?}: {waiting:?} {status:?}", self.world.copies(agent))
         };
-        let states: Vec<String> = self.agents.iter().chain([&self.web]).map(state).collect();
+        let states: Vec<String> = self.agents.iter().chain([&self.web]).map(describe).collect();
         Err(Violation::new("every agent runs once, with a second copy", states.join("; ")))
     }
 
-    /// Returns `true` if no folder lacks its snapshot, and no snapshot its second copy.
+    /// Returns `true` if the agent's folder has a current snapshot, and that snapshot has a second
+    /// copy.
     fn is_safe(&self, agent: &Name) -> bool {
         self.node(0).data_status(agent).is_some_and(|status| status.risk.is_none())
     }
 
-    /// Checks that each missing write may be missing, and is listed; a person then discards it.
+    /// Checks each acknowledged write that the agent's folder lacks: a conflict must list the
+    /// write, and its machine must have been lost. Then discards the conflicts, as a person would.
     fn check_data(&mut self) -> Result<(), Violation> {
         for agent in self.agents.clone() {
-            let kept = self.world.folder(self.holder_of(&agent), &agent);
+            let folder = self.world.folder(self.holder_of(&agent), &agent);
             let conflicts = self.node(0).data_status(&agent).unwrap_or_default().conflicts;
-            let sides: Vec<Vec<usize>> =
-                conflicts.iter().map(|it| self.world.writes_in(&it.snapshot)).collect();
-            let present: BTreeSet<usize> = kept.iter().copied().collect();
+            let conflict_writes: Vec<Vec<usize>> =
+                conflicts.iter().map(|conflict| self.world.writes_in(&conflict.snapshot)).collect();
+            let folder_writes: BTreeSet<usize> = folder.iter().copied().collect();
             for (index, write) in self.world.writes().iter().enumerate() {
-                let is_known = present.contains(&index) || self.discarded.contains(&index);
+                let is_known = folder_writes.contains(&index) || self.discarded.contains(&index);
                 if write.name != agent || !write.is_acknowledged || is_known {
                     continue;
                 }
-                let Some(side) = sides.iter().find(|side| side.contains(&index)) else {
+                let Some(writes) = conflict_writes.iter().find(|writes| writes.contains(&index))
+                else {
                     return Err(Violation::new("a missing write is listed", format!("{write:?}")));
                 };
                 if !self.lost.contains(&write.machine) {
                     let rule = "a write leaves only with its computer";
                     return Err(Violation::new(rule, format!("{write:?}")));
                 }
-                if kept.first().is_none_or(|last| side.contains(last)) {
+                if folder.first().is_none_or(|last| writes.contains(last)) {
                     return Err(Violation::new("changes prevail", format!("{write:?}")));
                 }
             }
-            self.discarded.extend(sides.concat().into_iter().filter(|it| !present.contains(it)));
+            self.discarded.extend(
+                conflict_writes.concat().into_iter().filter(|index| !folder_writes.contains(index)),
+            );
             for conflict in conflicts {
                 let name = agent.clone();
                 let id = conflict.snapshot.id();
@@ -247,12 +266,13 @@ impl Home {
         Ok(())
     }
 
-    /// Lets seconds pass, in which clients on any machine write.
-    fn pass(&mut self, seconds: u64) {
+    /// Runs the world for `seconds`. Each second, a client on a random machine calls each agent, if
+    /// `is_busy`.
+    fn run_seconds(&mut self, seconds: u64) {
         for _ in 0..seconds {
             self.world.run_for(Duration::from_secs(1));
             for (number, agent) in self.agents.clone().iter().enumerate() {
-                let from = self.any();
+                let from = self.random_machine();
                 if self.is_busy && self.is_awake(from) {
                     let _count = self.world.call(from, agent);
                 }
@@ -261,29 +281,33 @@ impl Home {
         }
     }
 
-    /// Checks that the node of a running agent reports a write that stays on its disk alone.
+    /// Checks that the node of a running agent reports a risk if a write stays on its disk alone
+    /// for longer than `REPORT_TIME`.
     fn check_report(&mut self, number: usize, agent: &Name) {
         let world = &self.world;
         let now = self.world.now();
         let copies = world.copies(agent);
-        let runs_on = |machine| self.is_awake(machine) && copies.iter().any(|it| it.0 == machine);
-        // Later writes of an agent descend from earlier ones, unless a conflict separates them.
+        let runs_on =
+            |machine| self.is_awake(machine) && copies.iter().any(|copy| copy.0 == machine);
+        // A snapshot whose last write is this one or a later one contains the write, unless a
+        // conflict separates the two.
         let is_copied = |machine, write: usize| {
             self.machines().filter(|other| *other != machine).any(|other| {
                 let catalog = world.catalog(other, agent);
                 catalog.tips().any(|tip| tip.files.count > write as u64)
             })
         };
-        let open = |(machine, write, _): &(usize, usize, Duration)| {
+        let is_at_risk = |(machine, write, _): &(usize, usize, Duration)| {
             runs_on(*machine) && !is_copied(*machine, *write)
         };
-        let latest = || {
+        let latest_write = || {
             let (index, write) =
-                world.writes().iter().enumerate().rfind(|(_, it)| it.name == *agent)?;
-            Some((write.machine, index, now)).filter(open)
+                world.writes().iter().enumerate().rfind(|(_, write)| write.name == *agent)?;
+            Some((write.machine, index, now)).filter(is_at_risk)
         };
-        let uncopied = self.uncopied[number].filter(open).or_else(latest);
-        if let Some((machine, write, _)) = uncopied.filter(|it| now - it.2 > REPORT_TIME)
+        let uncopied = self.uncopied[number].filter(is_at_risk).or_else(latest_write);
+        if let Some((machine, write, _)) =
+            uncopied.filter(|(_, _, since)| now - *since > REPORT_TIME)
             && self.node(machine).data_status(agent).is_none_or(|status| status.risk.is_none())
         {
             let text = format!("write {write} of {agent} on machine {machine}");
@@ -298,61 +322,62 @@ impl Home {
             self.world.replace_router();
             self.router += 1;
         }
-        let is_long = self.pass_between(20, 180) >= TAKEOVER_WAIT;
+        let is_long = self.run_between(20, 180) >= TAKEOVER_WAIT_SECS;
         if is_long && !self.has_router && self.machines().len() == 2 {
-            // Both keep their link and lose each other.
+            // The two machines keep their links but do not reach each other, so each may take over.
             self.lost.extend(self.machines());
         }
     }
 
     fn wifi_gap(&mut self) {
-        let machine = self.victim();
+        let machine = self.pick_victim();
         self.world.unplug(machine);
-        self.pass_between(3, 15);
+        self.run_between(3, 15);
     }
 
-    fn travels(&mut self) {
-        let machine = self.victim();
+    fn laptop_travels(&mut self) {
+        let machine = self.pick_victim();
         self.world.unplug(machine);
         if self.laptop == Some(machine) {
             self.world.send_input(machine, network(CAFE));
         }
-        self.pass_without(machine, 40, 120);
+        self.run_while_absent(machine, 40, 120);
     }
 
-    /// The laptop wakes before its Wi-Fi.
-    fn sleeps(&mut self) {
-        let machine = self.victim();
+    /// Puts a machine to sleep. The machine wakes up before its Wi-Fi is connected again.
+    fn laptop_sleeps(&mut self) {
+        let machine = self.pick_victim();
         if self.laptop == Some(machine) {
             let before = HandOverReason::Sleep;
             drop(self.world.ask(machine, Command::HandOver { before, limit: SLEEP_DELAY }));
         }
         self.world.sleep(machine, self.rng.chance(500));
-        self.pass_without(machine, 10, 90);
+        self.run_while_absent(machine, 10, 90);
         self.world.unplug(machine);
         self.world.wake_up(machine, self.rng.chance(500));
-        self.pass_without(machine, 0, 40);
-        // The two absences count as one.
+        self.run_while_absent(machine, 0, 40);
+        // The sleep and the time without Wi-Fi may together exceed the takeover wait.
         self.lost.insert(machine);
     }
 
-    fn dies(&mut self) {
-        let machine = self.victim();
+    fn computer_dies(&mut self) {
+        let machine = self.pick_victim();
         self.world.power_off(machine);
-        self.pass_without(machine, 40, 90);
+        self.run_while_absent(machine, 40, 90);
     }
 
+    /// Shuts all computers down gracefully, one after the other, and starts them again.
     fn evening(&mut self) {
-        for machine in self.shuffled() {
+        for machine in self.shuffled_machines() {
             let ticket = self.world.command(machine, Command::Leave);
             for _ in 0..60 {
-                self.pass(1);
+                self.run_seconds(1);
                 if self.world.reply(ticket).is_some() {
                     break;
                 }
             }
             self.world.kill(machine);
-            self.pass_between(1, 8);
+            self.run_between(1, 8);
             self.world.power_off(machine);
         }
         self.morning(None);
@@ -363,82 +388,85 @@ impl Home {
         self.morning(None);
     }
 
-    /// Starts all computers, a week later, in any order.
+    /// Starts all computers a week later: `first` if given, then the others in random order.
     fn morning(&mut self, first: Option<usize>) {
         self.machines().for_each(|machine| self.world.jump_clock(machine, 7 * 86_400_000));
-        for machine in first.into_iter().chain(self.shuffled()) {
+        for machine in first.into_iter().chain(self.shuffled_machines()) {
             self.world.boot(machine);
-            self.pass_between(0, 80);
+            self.run_between(0, 80);
         }
     }
 
-    /// The agent starts once under a clock that is two hours ahead.
+    /// Restarts an agent once on a machine whose clock is two hours ahead, then corrects the clock.
     fn wrong_clock(&mut self) {
-        let machine = self.any();
+        let machine = self.random_machine();
         let agent = self.agents[0].clone();
         self.move_to(&agent, machine);
-        self.pass(5);
+        self.run_seconds(5);
         self.world.jump_clock(machine, 7_200_000);
-        self.pass(25);
+        self.run_seconds(25);
         self.world.crash_agent(machine, &agent);
-        self.pass(10);
+        self.run_seconds(10);
         self.world.jump_clock(machine, -7_200_000);
-        self.pass(70);
-        self.moves();
+        self.run_seconds(70);
+        self.agent_moves();
     }
 
     fn full_disk(&mut self) {
-        let machine = self.victim();
+        let machine = self.pick_victim();
         self.world.full.insert(machine);
-        self.pass_between(5, 80);
-        self.moves();
+        self.run_between(5, 80);
+        self.agent_moves();
     }
 
     fn split(&mut self) {
-        let machine = self.victim();
+        let machine = self.pick_victim();
         self.world.isolate(&[machine]);
-        self.pass_without(machine, 40, 120);
+        self.run_while_absent(machine, 40, 120);
         if self.machines().len() == 2 {
-            // Each is half of the members, and cut off from the other.
+            // Each machine is half of the cluster and cut off from the other, so each may take
+            // over.
             self.lost.extend(self.machines());
         }
     }
 
-    fn moves(&mut self) {
+    fn agent_moves(&mut self) {
         let agent = self.agents[self.rng.index(2)].clone();
-        let machine = self.any();
+        let machine = self.random_machine();
         self.move_to(&agent, machine);
-        self.pass(10);
+        self.run_seconds(10);
         drop(self.world.ask(0, Command::MoveAgent { name: agent, to: None }));
     }
 
-    /// Its user first waits until no data is on this computer alone, as the command line does.
+    /// Drains a computer, lets it leave the cluster, and pairs it again. Like the command line, the
+    /// test does not let a computer leave that holds the only copy of some data.
     fn leaves_and_joins(&mut self) {
         let machine = 1 + self.rng.index(self.machines().len() - 1);
         let node = self.world.id(machine);
         drop(self.world.ask(0, Command::Drain { node, deadline: Duration::from_mins(1) }));
-        self.pass(20);
+        self.run_seconds(20);
         if self.node(machine).data_only_on(node).is_empty() {
             self.world.command(machine, Command::LeaveCluster);
-            self.pass(20);
+            self.run_seconds(20);
             self.world.pair_all();
         }
         drop(self.world.ask(0, Command::Cordon { node, on: false }));
     }
 
-    /// Nothing may start from the snapshot that the standby had before its sleep.
+    /// Wakes the standbys shortly before the holder dies. No standby may take over from the stale
+    /// snapshot that it had before its sleep.
     fn standby_wakes_late(&mut self) {
         let holder = self.holder();
-        let wait = self.rng.below(4_000);
-        let others: Vec<usize> = self.machines().filter(|machine| *machine != holder).collect();
-        others.iter().for_each(|machine| self.world.sleep(*machine, false));
+        let wait_ms = self.rng.below(4_000);
+        let standbys: Vec<usize> = self.machines().filter(|machine| *machine != holder).collect();
+        standbys.iter().for_each(|machine| self.world.sleep(*machine, false));
         self.is_busy = true;
-        self.pass(100);
+        self.run_seconds(100);
         let asleep_until = self.world.now();
-        others.iter().for_each(|machine| self.world.wake_up(*machine, true));
-        self.world.run_for(Duration::from_millis(wait));
+        standbys.iter().for_each(|machine| self.world.wake_up(*machine, true));
+        self.world.run_for(Duration::from_millis(wait_ms));
         self.world.power_off(holder);
-        self.pass(90);
+        self.run_seconds(90);
         self.lost.extend(self.machines());
         let agent = &self.agents[0];
         let is_late = |write: &usize| {
@@ -446,7 +474,7 @@ impl Home {
             write.machine == holder && write.at + REPORT_TIME > asleep_until
         };
         let has_written = (0..self.world.writes().len())
-            .any(|it| is_late(&it) && self.world.writes()[it].name == *agent);
+            .any(|index| is_late(&index) && self.world.writes()[index].name == *agent);
         for (machine, _) in self.world.copies(agent) {
             if has_written && !self.world.folder(machine, agent).iter().any(is_late) {
                 let text = format!("{agent} runs on machine {machine}");
@@ -455,19 +483,20 @@ impl Home {
         }
     }
 
-    /// The successor, to which a person agreed if need be, keeps the writes of its week.
+    /// Replaces a dead holder, accepting the loss of data if necessary, and later starts the former
+    /// holder first. The writes of the successor must survive.
     fn replaced_starts_first(&mut self) {
-        let replaced = self.holder();
-        self.world.power_off(replaced);
-        self.pass_without(replaced, 45, 60);
-        let other = (replaced + 1) % self.machines().len();
+        let former_holder = self.holder();
+        self.world.power_off(former_holder);
+        self.run_while_absent(former_holder, 45, 60);
+        let survivor = (former_holder + 1) % self.machines().len();
         for name in self.agents.clone() {
-            drop(self.world.ask(other, Command::AcceptDataLoss { name }));
+            drop(self.world.ask(survivor, Command::AcceptDataLoss { name }));
         }
         self.is_busy = true;
-        self.pass(30);
+        self.run_seconds(30);
         self.machines().for_each(|machine| self.world.power_off(machine));
-        self.morning(Some(replaced));
+        self.morning(Some(former_holder));
     }
 
     fn move_to(&mut self, agent: &Name, machine: usize) {
@@ -475,21 +504,25 @@ impl Home {
         drop(self.world.ask(0, Command::MoveAgent { name: agent.clone(), to }));
     }
 
-    fn pass_between(&mut self, least: u64, most: u64) -> u64 {
-        let seconds = least + self.rng.below(most - least + 1);
-        self.pass(seconds);
+    /// Runs the world for a random number of seconds, and returns that number.
+    fn run_between(&mut self, min_secs: u64, max_secs: u64) -> u64 {
+        let seconds = min_secs + self.rng.below(max_secs - min_secs + 1);
+        self.run_seconds(seconds);
         seconds
     }
 
-    fn pass_without(&mut self, machine: usize, least: u64, most: u64) {
-        if self.pass_between(least, most) >= TAKEOVER_WAIT {
+    /// Runs the world for a random number of seconds while `machine` is absent, and marks the
+    /// machine as lost if the absence was long enough for a takeover.
+    fn run_while_absent(&mut self, machine: usize, min_secs: u64, max_secs: u64) {
+        if self.run_between(min_secs, max_secs) >= TAKEOVER_WAIT_SECS {
             self.lost.insert(machine);
         }
     }
 
-    /// Returns the machine of the first agent, or any.
-    fn victim(&mut self) -> usize {
-        if self.rng.chance(600) { self.holder() } else { self.any() }
+    /// Picks the machine that a fault hits: mostly the holder of the first agent, otherwise a
+    /// random one.
+    fn pick_victim(&mut self) -> usize {
+        if self.rng.chance(600) { self.holder() } else { self.random_machine() }
     }
 
     fn holder(&self) -> usize {
@@ -500,13 +533,13 @@ impl Home {
         self.world.copies(agent).first().map_or(0, |(machine, _)| *machine)
     }
 
-    fn any(&mut self) -> usize {
+    fn random_machine(&mut self) -> usize {
         self.rng.index(self.machines().len())
     }
 
-    fn shuffled(&mut self) -> Vec<usize> {
-        let mut left: Vec<usize> = self.machines().collect();
-        self.machines().map(|_| left.swap_remove(self.rng.index(left.len()))).collect()
+    fn shuffled_machines(&mut self) -> Vec<usize> {
+        let mut remaining: Vec<usize> = self.machines().collect();
+        self.machines().map(|_| remaining.swap_remove(self.rng.index(remaining.len()))).collect()
     }
 
     fn machines(&self) -> std::ops::Range<usize> {
@@ -522,7 +555,8 @@ impl Home {
     }
 }
 
-/// Returns the report of a network whose router has the given hardware address.
+/// Returns the input that reports a network whose router has the byte `router`, repeated, as its
+/// hardware address.
 fn network(router: u8) -> Input {
     Input::Networks(vec![NetworkId::new([192, 168, 1, 0].into(), 24, Some([router; 6]))])
 }

@@ -12,11 +12,12 @@ pub(crate) fn exists() -> bool {
     places::root().join("tests/bench/Cargo.toml").exists()
 }
 
-/// Simulated area, which needs neither network nor node.
+/// Name of the benchmark area that runs in the simulator, and needs neither a network nor a node.
 const SCALE: &str = "scale";
-/// Option that installs programs of other projects, and measures them in turns with the nodes.
+/// Option that installs comparable programs of other projects, and measures them alternately with
+/// Covey.
 const PEERS: &str = "--peers";
-/// Python package of the peer for models.
+/// Python package of `LiteLLM`, with which the model gateway is compared.
 const LITELLM: &str = "litellm[proxy]==1.108.22";
 
 /// Measures the given areas, or all; with `--json`, one object per line, and with `--peers` also other
@@ -24,16 +25,17 @@ const LITELLM: &str = "litellm[proxy]==1.108.22";
 pub(crate) fn bench(arguments: &[String]) -> Result<(), Failure> {
     redirect_output();
     let areas = arguments.iter().filter(|argument| !argument.starts_with("--"));
-    let (scale, others): (Vec<&String>, Vec<&String>) = areas.partition(|area| *area == SCALE);
-    if !scale.is_empty() || others.is_empty() {
+    let (scale_areas, other_areas): (Vec<&String>, Vec<&String>) =
+        areas.partition(|area| *area == SCALE);
+    if !scale_areas.is_empty() || other_areas.is_empty() {
         measure_scale(arguments)?;
     }
-    if !scale.is_empty() && others.is_empty() {
+    if !scale_areas.is_empty() && other_areas.is_empty() {
         return Ok(());
     }
     let with_peers = arguments.iter().any(|argument| argument == PEERS);
-    let is_own = |argument: &&String| ![SCALE, PEERS].contains(&argument.as_str());
-    let arguments: Vec<&String> = arguments.iter().filter(is_own).collect();
+    let is_for_benchmark = |argument: &&String| ![SCALE, PEERS].contains(&argument.as_str());
+    let arguments: Vec<&String> = arguments.iter().filter(is_for_benchmark).collect();
     packages::ensure(packages::BUILD)?;
     packages::ensure(packages::TEST)?;
     let peers = with_peers.then(install_peers).transpose()?;
@@ -43,10 +45,10 @@ pub(crate) fn bench(arguments: &[String]) -> Result<(), Failure> {
     cargo().words("build --release --workspace --bins").run()?;
     let bench = places::target().join("release/covey-bench");
     // The benchmark runs scripts with this Node.js.
-    let measure = javascript::js(&bench.to_string_lossy())?.args(&arguments);
+    let command = javascript::js(&bench.to_string_lossy())?.args(&arguments);
     match peers {
-        Some(folder) => measure.arg(PEERS).arg(folder).run_redirected(),
-        None => measure.run_redirected(),
+        Some(folder) => command.arg(PEERS).arg(folder).run_redirected(),
+        None => command.run_redirected(),
     }
 }
 

@@ -49,8 +49,8 @@ pub(crate) fn bundle(arguments: &[String]) -> Result<(), Failure> {
 /// Builds and packs the command line and the app; returns the packages.
 pub(crate) fn make(profile: Profile) -> Result<Vec<PathBuf>, Failure> {
     let release: &[&str] = if profile == Profile::Release { &["--release"] } else { &[] };
-    // A single call with the features of the whole workspace: the bundler would compile the
-    // dependencies again.
+    // Build all programs in one call, with the features of the whole workspace. A build by the
+    // bundler would compile the dependencies again.
     let build =
         cargo().words("build --workspace --bin covey --bin covey-guard --bin covey-desktop");
     build.args(release).run()?;
@@ -70,11 +70,11 @@ pub(crate) fn make(profile: Profile) -> Result<Vec<PathBuf>, Failure> {
         .folder("src-tauri")
         .run()?;
     let folder = places::target().join(profile.folder()).join("bundle");
-    let mut made = Vec::new();
-    for ending in [".deb", ".rpm", ".dmg", ".msi"] {
-        made.extend(files::below(&folder, ending)?);
+    let mut package_paths = Vec::new();
+    for extension in [".deb", ".rpm", ".dmg", ".msi"] {
+        package_paths.extend(files::below(&folder, extension)?);
     }
-    Ok(made)
+    Ok(package_paths)
 }
 
 /// Copies the command line and the guard of programs to the place configured for the bundler.
@@ -89,7 +89,7 @@ fn stage(profile: Profile) -> Result<(), Failure> {
     if cfg!(target_os = "linux") { stage_help(&folder) } else { Ok(()) }
 }
 
-/// Has the command line in `folder` write its manual pages and completion scripts beside itself.
+/// Runs the `covey` binary in `folder` to generate the manual pages and completion scripts there.
 fn stage_help(folder: &Path) -> Result<(), Failure> {
     let covey = || cmd("env").arg(folder.join("covey"));
     let pages = folder.join("man1");

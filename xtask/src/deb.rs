@@ -10,7 +10,7 @@ use crate::{
 };
 
 /// Files that the package installs, besides icons.
-const HOLDS: [&str; 9] = [
+const EXPECTED_FILES: [&str; 9] = [
     "usr/bin/covey",
     "usr/bin/covey-guard",
     "usr/bin/covey-desktop",
@@ -23,53 +23,55 @@ const HOLDS: [&str; 9] = [
 ];
 
 /// Parts of the desktop entry by which a desktop opens links of Covey.
-const LINKS: [&str; 2] = ["MimeType=x-scheme-handler/covey;", "%u"];
+const LINK_HANDLER_PARTS: [&str; 2] = ["MimeType=x-scheme-handler/covey;", "%u"];
 
 /// Library of the tray. The app loads this library at run time, so no linker lists the dependency.
-const LOADED: &str = "libayatana-appindicator3-1";
+const TRAY_LIBRARY: &str = "libayatana-appindicator3-1";
 
 /// Builds the package, unpacks it, compares linked libraries with declared dependencies, and tests
 /// the window.
 pub(crate) fn check() -> Result<(), Failure> {
-    let made = bundle::make(Profile::Debug)?;
-    let Some(package) = made.iter().find(|path| path.extension().is_some_and(|e| e == "deb"))
+    let packages = bundle::make(Profile::Debug)?;
+    let Some(package) = packages.iter().find(|path| path.extension().is_some_and(|e| e == "deb"))
     else {
         return Err(Failure::Missing("the bundler made no .deb".to_owned()));
     };
-    let unpacked = places::target().join("unpacked");
-    if unpacked.exists() {
-        fs::remove_dir_all(&unpacked).map_err(|source| io_failure(&unpacked, source))?;
+    let unpack_folder = places::target().join("unpacked");
+    if unpack_folder.exists() {
+        fs::remove_dir_all(&unpack_folder).map_err(|source| io_failure(&unpack_folder, source))?;
     }
-    cmd("dpkg-deb").arg("-x").arg(package).arg(&unpacked).run()?;
+    cmd("dpkg-deb").arg("-x").arg(package).arg(&unpack_folder).run()?;
 
-    let declared = cmd("dpkg-deb").arg("-f").arg(package).arg("Depends").read()?;
-    print_line(&format!("  Depends: {}", declared.trim()));
-    let mut lines = findings(&unpacked, &declared)?;
-    let recommended = cmd("dpkg-deb").arg("-f").arg(package).arg("Recommends").read()?;
-    if !recommended.contains(LOADED) {
-        lines.push(format!("the package does not recommend {LOADED}"));
+    let depends_field = cmd("dpkg-deb").arg("-f").arg(package).arg("Depends").read()?;
+    print_line(&format!("  Depends: {}", depends_field.trim()));
+    let mut lines = findings(&unpack_folder, &depends_field)?;
+    let recommends_field = cmd("dpkg-deb").arg("-f").arg(package).arg("Recommends").read()?;
+    if !recommends_field.contains(TRAY_LIBRARY) {
+        lines.push(format!("the package does not recommend {TRAY_LIBRARY}"));
     }
     if !lines.is_empty() {
         return Err(Failure::Findings { check: "package", lines });
     }
-    cmd("env").arg(unpacked.join("usr/bin/covey")).arg("--version").run()?;
-    javascript::test_window(&unpacked.join("usr/bin/covey-desktop"))
+    cmd("env").arg(unpack_folder.join("usr/bin/covey")).arg("--version").run()?;
+    javascript::test_window(&unpack_folder.join("usr/bin/covey-desktop"))
 }
 
-fn findings(unpacked: &Path, declared: &str) -> Result<Vec<String>, Failure> {
+/// Returns one line for each missing file, missing part of the desktop entry, and undeclared
+/// library.
+fn findings(unpack_folder: &Path, depends_field: &str) -> Result<Vec<String>, Failure> {
     let mut lines = Vec::new();
-    for file in HOLDS.iter().filter(|file| !unpacked.join(file).is_file()) {
+    for file in EXPECTED_FILES.iter().filter(|file| !unpack_folder.join(file).is_file()) {
         lines.push(format!("the package does not hold /{file}"));
     }
-    let entry = fs::read_to_string(unpacked.join("usr/share/applications/Covey.desktop"));
+    let entry = fs::read_to_string(unpack_folder.join("usr/share/applications/Covey.desktop"));
     let entry = entry.unwrap_or_default();
-    for part in LINKS.iter().filter(|part| !entry.contains(**part)) {
+    for part in LINK_HANDLER_PARTS.iter().filter(|part| !entry.contains(**part)) {
         lines.push(format!("the desktop entry lacks {part}, so links of Covey do not open"));
     }
-    let provided = depends::closure(declared)?;
-    for program in files::below(&unpacked.join("usr/bin"), "")? {
+    let installed_packages = depends::closure(depends_field)?;
+    for program in files::below(&unpack_folder.join("usr/bin"), "")? {
         for (library, package) in depends::libraries(&program)? {
-            if !provided.contains(&package) {
+            if !installed_packages.contains(&package) {
                 let program = program.display();
                 lines
                     .push(format!("{program} links {library} of {package}, which is not declared"));

@@ -17,24 +17,24 @@ pub(crate) fn closure(declared: &str) -> Result<BTreeSet<String>, Failure> {
 
 /// Shared libraries that a program links, with the package of each.
 pub(crate) fn libraries(program: &Path) -> Result<Vec<(String, String)>, Failure> {
-    let mut found = Vec::new();
+    let mut libraries = Vec::new();
     for line in cmd("ldd").arg(program).read()?.lines() {
         // `libfoo.so.1 => /lib/libfoo.so.1 (0x0000)`; the vDSO and the loader have no arrow.
         let Some((name, rest)) = line.split_once(" => ") else { continue };
-        let place = rest.split(" (").next().unwrap_or(rest);
-        let package = owner(place).unwrap_or_else(|| format!("no package ({place})"));
-        found.push((name.trim().to_owned(), package));
+        let path = rest.split(" (").next().unwrap_or(rest);
+        let package = owner(path).unwrap_or_else(|| format!("no package ({path})"));
+        libraries.push((name.trim().to_owned(), package));
     }
-    Ok(found)
+    Ok(libraries)
 }
 
-/// Package that installed a file. dpkg lists either the resolved path, or the path from before
-/// `/lib` became a link to `/usr/lib`.
-fn owner(place: &str) -> Option<String> {
-    let real = fs::canonicalize(place).ok()?.to_string_lossy().into_owned();
-    let before = real.strip_prefix("/usr").map(str::to_owned);
-    [Some(real), before].into_iter().flatten().find_map(|place| {
-        let answer = cmd("dpkg-query").args(&["-S", &place]).answer()?;
+/// Returns the package that installed a file. dpkg may list the file under its resolved path, or
+/// under the path without `/usr`, from before `/lib` became a link to `/usr/lib`.
+fn owner(path: &str) -> Option<String> {
+    let resolved_path = fs::canonicalize(path).ok()?.to_string_lossy().into_owned();
+    let legacy_path = resolved_path.strip_prefix("/usr").map(str::to_owned);
+    [Some(resolved_path), legacy_path].into_iter().flatten().find_map(|path| {
+        let answer = cmd("dpkg-query").args(&["-S", &path]).try_read()?;
         answer.split(':').next().map(str::to_owned)
     })
 }

@@ -13,7 +13,7 @@ use crate::{
 /// Returns the files below `folder` that end with `ending`, sorted, without hidden folders and
 /// `node_modules`.
 pub(crate) fn below(folder: &Path, ending: &str) -> Result<Vec<PathBuf>, Failure> {
-    let mut found = Vec::new();
+    let mut paths = Vec::new();
     let mut folders = vec![folder.to_path_buf()];
     while let Some(folder) = folders.pop() {
         for entry in fs::read_dir(&folder).map_err(|source| io_failure(&folder, source))? {
@@ -22,12 +22,12 @@ pub(crate) fn below(folder: &Path, ending: &str) -> Result<Vec<PathBuf>, Failure
             if path.is_dir() && !name.starts_with('.') && name != "node_modules" {
                 folders.push(path);
             } else if name.ends_with(ending) {
-                found.push(path);
+                paths.push(path);
             }
         }
     }
-    found.sort();
-    Ok(found)
+    paths.sort();
+    Ok(paths)
 }
 
 /// Files that git tracks or would track, relative to the root of the tree.

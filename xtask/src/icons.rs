@@ -13,11 +13,12 @@ use crate::{
 /// Sizes of the application icon; 1024 is for the macOS bundle.
 const SIZES: [u32; 8] = [16, 32, 48, 64, 128, 256, 512, 1024];
 
-/// Sizes that the tree keeps as files; the other sizes go into the bundles.
-const KEPT: [u32; 3] = [32, 128, 512];
+/// Sizes that are stored as PNG files in the tree; the other sizes exist only in `icon.ico` and
+/// `icon.icns`.
+const PNG_FILE_SIZES: [u32; 3] = [32, 128, 512];
 
-/// Size of a tray icon: 64 pixels serve a panel of 22 at three times the scale.
-const TRAY: u32 = 64;
+/// Side of a tray icon in pixels: about enough for a desktop panel of 22 pixels at a scale of 3.
+const TRAY_ICON_SIZE: u32 = 64;
 
 /// States of the tray icon, with the style sheet of each.
 const STATES: [(&str, &str); 4] = [
@@ -34,25 +35,26 @@ pub(crate) fn icons(_: &[String]) -> Result<(), Failure> {
     let scratch = places::target().join("icons");
     fs::create_dir_all(&scratch).map_err(|source| io_failure(&scratch, source))?;
 
-    let mut drawn = Vec::new();
+    let mut images = Vec::new();
     for size in SIZES {
         let file = scratch.join(format!("{size}.png"));
         draw(&folder, "", size, &file, &scratch)?;
         let picture = fs::read(&file).map_err(|source| io_failure(&file, source))?;
-        if KEPT.contains(&size) {
+        if PNG_FILE_SIZES.contains(&size) {
             write(&folder.join(format!("{size}x{size}.png")), &picture)?;
         }
-        drawn.push((size, picture));
+        images.push((size, picture));
     }
     for (state, style) in STATES {
-        draw(&folder, style, TRAY, &folder.join(format!("tray-{state}.png")), &scratch)?;
+        draw(&folder, style, TRAY_ICON_SIZE, &folder.join(format!("tray-{state}.png")), &scratch)?;
     }
-    write(&folder.join("icon.ico"), &pictures::ico(&drawn))?;
-    write(&folder.join("icon.icns"), &pictures::icns(&drawn))?;
+    write(&folder.join("icon.ico"), &pictures::ico(&images))?;
+    write(&folder.join("icon.icns"), &pictures::icns(&images))?;
     print_line(&format!("  the icons are in {}", folder.display()));
     Ok(())
 }
 
+/// Renders `covey.svg` of `folder` into the PNG `file`, with the style sheet `style` applied.
 fn draw(folder: &Path, style: &str, size: u32, file: &Path, scratch: &Path) -> Result<(), Failure> {
     let sheet = scratch.join("style.css");
     write(&sheet, style.as_bytes())?;

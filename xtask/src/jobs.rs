@@ -1,8 +1,7 @@
 //! Test runner: each test in a separate process, several in parallel, with the duration of each.
 //!
-//! libtest reports no durations on a stable toolchain and has no groups: tests with a bound in time
-//! run
-//! alone here, the rest in parallel.
+//! libtest reports no durations on a stable toolchain, and cannot group tests. This runner lets
+//! tests that depend on timing run alone, and the rest in parallel.
 
 use std::{
     fs::{self, File},
@@ -21,11 +20,12 @@ use crate::{
     shell::{Cmd, Failure, io_failure, print_line},
 };
 
-/// Timeout of a test, ten times the duration of the longest: a hanging test must not block the run.
-const LIMIT: Duration = Duration::from_secs(30 * 60);
+/// Timeout of a test, so that a hanging test does not block the run. The longest test takes a tenth
+/// of this time.
+const TEST_TIMEOUT: Duration = Duration::from_secs(30 * 60);
 
-/// Text before the reason for which a test checks nothing on this machine.
-const SKIPPED: &str = "SKIPPED: ";
+/// Prefix of the output line in which a test reports why it is skipped on this machine.
+const SKIP_MARKER: &str = "SKIPPED: ";
 
 /// A test and the command that runs it.
 #[derive(Debug)]
@@ -34,9 +34,9 @@ pub(crate) struct Job {
     pub(crate) command: Command,
 }
 
-/// A test that passed.
+/// Duration of a test that passed.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Timed {
+pub(crate) struct TestDuration {
     pub(crate) time: Duration,
     pub(crate) name: String,
 }
@@ -47,18 +47,18 @@ pub(crate) struct Timed {
 ///
 /// Compile errors, test binaries that cannot be run, and a folder without tests: the package may have
 /// moved.
-pub(crate) fn built_by(call: Cmd, folders: &[&str]) -> Result<Vec<Job>, Failure> {
+pub(crate) fn build_and_list(call: Cmd, folders: &[&str]) -> Result<Vec<Job>, Failure> {
     let messages =
         call.words("--no-run --message-format=json-render-diagnostics").read_messages()?;
-    let binaries: Vec<Binary> = messages.lines().filter_map(Binary::of_message).collect();
+    let binaries: Vec<Binary> = messages.lines().filter_map(Binary::from_message).collect();
     let mut jobs = Vec::new();
     for folder in folders {
         let manifest = places::root().join(folder).join("Cargo.toml");
-        let before = jobs.len();
+        let previous_count = jobs.len();
         for binary in binaries.iter().filter(|binary| binary.manifest == manifest) {
             jobs.extend(binary.tests()?);
         }
-        if jobs.len() == before {
+        if jobs.len() == previous_count {
             let lines = vec![format!("{folder} has none")];
             return Err(Failure::Findings { check: "tests", lines });
         }
@@ -75,19 +75,21 @@ struct Binary {
 }
 
 impl Binary {
-    /// Parses a message of cargo; `None` for everything but a test binary.
-    fn of_message(line: &str) -> Option<Self> {
-        let text = |key: &str| {
+    /// Parses a JSON message of cargo. Returns `None` unless the message describes a test binary.
+    fn from_message(line: &str) -> Option<Self> {
+        let string_field = |key: &str| {
             let (_, rest) = line.split_once(&format!("\"{key}\":\""))?;
             rest.split_once('"').map(|(value, _)| value.to_owned())
         };
-        // The name of the target follows its kind; the package has an id and no name here.
-        let target = text("name")?;
+        // The first `name` in the message is that of the target, because the package appears only
+        // with its id.
+        let target = string_field("name")?;
+        // `features` follows the profile, whose `test` is `true` only for a test binary.
         line.contains("\"test\":true},\"features\"").then_some(())?;
         Some(Self {
             target,
-            path: text("executable")?.into(),
-            manifest: text("manifest_path")?.into(),
+            path: string_field("executable")?.into(),
+            manifest: string_field("manifest_path")?.into(),
         })
     }
 
@@ -109,7 +111,8 @@ impl Binary {
         Ok(tests.map(job).collect())
     }
 
-    /// Command with the working directory and the variable that `cargo test` sets.
+    /// Returns a command for the binary, with the working directory and the `CARGO_MANIFEST_DIR`
+    /// that `cargo test` would set.
     fn command(&self) -> Command {
         let mut command = Command::new(&self.path);
         let folder = self.manifest.parent().unwrap_or(Path::new("."));
@@ -118,52 +121,53 @@ impl Binary {
     }
 }
 
-/// Runs all `jobs`, `places` in parallel, even if some fail.
+/// Runs all `jobs` on `parallelism` threads, and continues after a failure. Returns the durations
+/// of the tests that passed.
 ///
 /// # Errors
 ///
 /// Names of the failed tests; their output was printed.
-pub(crate) fn run(jobs: Vec<Job>, places: usize) -> Result<Vec<Timed>, Failure> {
+pub(crate) fn run(jobs: Vec<Job>, parallelism: usize) -> Result<Vec<TestDuration>, Failure> {
     let queue = Mutex::new(jobs.into_iter());
-    let next = || queue.lock().unwrap_or_else(PoisonError::into_inner).next();
-    let passed = Mutex::new(Vec::new());
-    let failed = Mutex::new(Vec::new());
-    let skipped = Mutex::new(Vec::new());
-    let place = |number: usize| {
-        while let Some(job) = next() {
+    let next_job = || queue.lock().unwrap_or_else(PoisonError::into_inner).next();
+    let passed_tests = Mutex::new(Vec::new());
+    let failed_names = Mutex::new(Vec::new());
+    let skip_reasons = Mutex::new(Vec::new());
+    let run_worker = |number: usize| {
+        while let Some(job) = next_job() {
             let name = job.name.clone();
             let start = Instant::now();
             let result = job.run(number);
             let time = start.elapsed();
             match result {
-                Ok(None) => push(&passed, Timed { time, name }),
-                Ok(Some(reason)) => push(&skipped, reason),
-                Err(why) => {
+                Ok(None) => push(&passed_tests, TestDuration { time, name }),
+                Ok(Some(reason)) => push(&skip_reasons, reason),
+                Err(output) => {
                     print_line(&format!(
-                        "\nFAILED {name} after {:.1} s\n{why}",
+                        "\nFAILED {name} after {:.1} s\n{output}",
                         time.as_secs_f64()
                     ));
-                    push(&failed, name);
+                    push(&failed_names, name);
                 }
             }
         }
     };
     thread::scope(|scope| {
-        for number in 0..places {
-            scope.spawn(move || place(number));
+        for number in 0..parallelism {
+            scope.spawn(move || run_worker(number));
         }
     });
-    let failed = failed.into_inner().unwrap_or_else(PoisonError::into_inner);
-    let passed = passed.into_inner().unwrap_or_else(PoisonError::into_inner);
-    print_line(&format!("{} passed, {} failed", passed.len(), failed.len()));
-    let skipped = skipped.into_inner().unwrap_or_else(PoisonError::into_inner);
-    if let Some(reason) = skipped.first() {
-        print_line(&format!("{} skipped: {reason}", skipped.len()));
+    let failed_names = failed_names.into_inner().unwrap_or_else(PoisonError::into_inner);
+    let passed_tests = passed_tests.into_inner().unwrap_or_else(PoisonError::into_inner);
+    print_line(&format!("{} passed, {} failed", passed_tests.len(), failed_names.len()));
+    let skip_reasons = skip_reasons.into_inner().unwrap_or_else(PoisonError::into_inner);
+    if let Some(reason) = skip_reasons.first() {
+        print_line(&format!("{} skipped: {reason}", skip_reasons.len()));
     }
-    if failed.is_empty() {
-        Ok(passed)
+    if failed_names.is_empty() {
+        Ok(passed_tests)
     } else {
-        Err(Failure::Findings { check: "failed tests", lines: failed })
+        Err(Failure::Findings { check: "failed tests", lines: failed_names })
     }
 }
 
@@ -172,39 +176,42 @@ fn push<T>(list: &Mutex<Vec<T>>, value: T) {
 }
 
 impl Job {
-    /// Runs the test to its end. Returns the reason if it was skipped, and its output as the error on
-    /// failure.
-    fn run(mut self, place: usize) -> Result<Option<String>, String> {
+    /// Runs the test to its end. Returns the reason if the test was skipped, and `None` if it
+    /// passed. The error of a failed test contains its output.
+    fn run(mut self, worker: usize) -> Result<Option<String>, String> {
         static COUNT: AtomicUsize = AtomicUsize::new(0);
 
         let number = COUNT.fetch_add(1, Ordering::Relaxed);
         let log =
-            places::target().join(format!("test-{place}-{}-{number}.log", std::process::id()));
-        let ended = File::create(&log).and_then(|file| {
-            let other = file.try_clone()?;
-            let mut child = self.command.stdin(Stdio::null()).stdout(file).stderr(other).spawn()?;
+            places::target().join(format!("test-{worker}-{}-{number}.log", std::process::id()));
+        let result = File::create(&log).and_then(|file| {
+            let stderr_file = file.try_clone()?;
+            let mut child =
+                self.command.stdin(Stdio::null()).stdout(file).stderr(stderr_file).spawn()?;
             wait(&mut child)
         });
         let output = fs::read(&log).unwrap_or_default();
         let output = String::from_utf8_lossy(&output);
-        let _left = fs::remove_file(&log);
-        match ended {
+        let _removal = fs::remove_file(&log);
+        match result {
             Ok(Some(status)) if status.success() => {
-                let reason = output.lines().find_map(|line| line.split_once(SKIPPED));
+                let reason = output.lines().find_map(|line| line.split_once(SKIP_MARKER));
                 Ok(reason.map(|(_, reason)| reason.to_owned()))
             }
             Ok(Some(status)) => Err(format!("{output}\n{status}")),
-            Ok(None) => Err(format!("{output}\nit was ended after {} min", LIMIT.as_secs() / 60)),
+            Ok(None) => {
+                Err(format!("{output}\nit was ended after {} min", TEST_TIMEOUT.as_secs() / 60))
+            }
             Err(error) => Err(format!("it did not start: {error}")),
         }
     }
 }
 
-/// Waits for the process to end; `None` if the process was killed at [`LIMIT`].
+/// Waits for the process to end; `None` if the process was killed at [`TEST_TIMEOUT`].
 fn wait(child: &mut Child) -> std::io::Result<Option<ExitStatus>> {
     let start = Instant::now();
     let mut pause = Duration::from_millis(1);
-    while start.elapsed() < LIMIT {
+    while start.elapsed() < TEST_TIMEOUT {
         if let Some(status) = child.try_wait()? {
             return Ok(Some(status));
         }
@@ -229,16 +236,16 @@ mod tests {
             manifest: "/a/Cargo.toml".into(),
         };
 
-        assert_eq!(Binary::of_message(message), Some(binary));
+        assert_eq!(Binary::from_message(message), Some(binary));
         assert_eq!(
-            Binary::of_message(&message.replace("true},\"features", "false},\"features")),
+            Binary::from_message(&message.replace("true},\"features", "false},\"features")),
             None
         );
-        assert_eq!(Binary::of_message(r#"{"reason":"build-finished","success":true}"#), None);
+        assert_eq!(Binary::from_message(r#"{"reason":"build-finished","success":true}"#), None);
     }
 
     #[test]
-    fn each_job_is_run_once_and_one_that_fails_fails_the_run() {
+    fn each_job_runs_once_and_a_failed_job_fails_the_run() {
         let job = |name: &str| Job { name: name.to_owned(), command: Command::new(name) };
         let passed = run(vec![job("true"), job("true"), job("true")], 2).unwrap();
         assert_eq!(passed.len(), 3);
@@ -249,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn skipped_test_is_no_passed_one() {
+    fn skipped_test_reports_its_reason() {
         let mut command = Command::new("echo");
         command.arg("SKIPPED: there is no network");
         let job = Job { name: "echo".to_owned(), command };

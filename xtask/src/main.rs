@@ -1,10 +1,8 @@
 //! `cargo xtask run | test | bundle | icons`: each task installs all that a fresh machine needs.
 //!
-//! The tasks use the standard library alone, so the first build on a new machine takes seconds.
-//! System
-//! packages are installed if the user may do so, else the task prints the command; npm packages
-//! come
-//! from the lock files; nothing else is downloaded.
+//! The tasks use only the standard library, so the first build on a new machine takes seconds. A
+//! task installs system packages if the user has the right to, and otherwise prints the command.
+//! npm packages come from the lock files. Nothing else is downloaded.
 
 mod bench;
 mod bundle;

@@ -1,4 +1,4 @@
-//! System packages: installs missing packages, or prints the command if the user may not.
+//! System packages: installs missing packages, or prints the command if the user lacks the rights.
 
 use crate::shell::{Failure, cmd, print_line};
 
@@ -61,7 +61,7 @@ pub(crate) const SERVERS: &[&str] = &[
     "vde-wirefilter",
 ];
 
-/// Programs that the benchmark measures beside Covey, and the installer of a further one.
+/// Programs that the benchmark compares with Covey. `python3-venv` is needed to install `LiteLLM`.
 pub(crate) const PEERS: &[&str] = &["nginx", "parallel", "python3-venv", "restic"];
 
 /// Packages for rendering the icons.
@@ -69,8 +69,8 @@ pub(crate) const ICONS: &[&str] = &["librsvg2-bin"];
 
 /// Installs the `packages` that are missing, on systems with apt.
 ///
-/// Other systems are left to the compiler: macOS and Windows include the web view, and other
-/// distributions name these packages differently.
+/// Elsewhere nothing is installed, and the build reports any missing library: macOS and Windows
+/// include the web view, and other distributions name these packages differently.
 pub(crate) fn ensure(packages: &[&str]) -> Result<(), Failure> {
     if !cfg!(target_os = "linux") {
         return Ok(());
@@ -82,7 +82,7 @@ pub(crate) fn ensure(packages: &[&str]) -> Result<(), Failure> {
         ));
         return Ok(());
     }
-    let missing: Vec<&str> = packages.iter().copied().filter(|name| !installed(name)).collect();
+    let missing: Vec<&str> = packages.iter().copied().filter(|name| !is_installed(name)).collect();
     if missing.is_empty() {
         return Ok(());
     }
@@ -90,17 +90,17 @@ pub(crate) fn ensure(packages: &[&str]) -> Result<(), Failure> {
 }
 
 /// Returns `true` if dpkg reports the package, or a package that provides it, as installed.
-fn installed(package: &str) -> bool {
+fn is_installed(package: &str) -> bool {
     cmd("dpkg-query")
         .args(&["-W", "-f=${db:Status-Status}", package])
-        .answer()
+        .try_read()
         .is_some_and(|status| status.contains("installed") && !status.contains("not-installed"))
 }
 
 fn install(missing: &[&str]) -> Result<(), Failure> {
-    let root = cmd("id").arg("-u").answer().is_some_and(|id| id == "0");
-    let sudo = !root && cmd("sudo").args(&["-n", "true"]).succeeds();
-    if !root && !sudo {
+    let is_root = cmd("id").arg("-u").try_read().is_some_and(|id| id == "0");
+    let uses_sudo = !is_root && cmd("sudo").args(&["-n", "true"]).succeeds();
+    if !is_root && !uses_sudo {
         return Err(Failure::Missing(format!(
             "these system packages are missing, and this user may not install them; run\n\n  \
              sudo apt-get install -y --no-install-recommends {}\n\nand then the same task again",
@@ -112,7 +112,7 @@ fn install(missing: &[&str]) -> Result<(), Failure> {
         missing.len()
     ));
     let apt = || {
-        let call = if sudo { cmd("sudo").words("-n env") } else { cmd("env") };
+        let call = if uses_sudo { cmd("sudo").words("-n env") } else { cmd("env") };
         // Waits for a concurrent installation instead of failing at once.
         call.words("DEBIAN_FRONTEND=noninteractive apt-get -qq -o DPkg::Lock::Timeout=900")
     };

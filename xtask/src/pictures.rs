@@ -1,22 +1,24 @@
 //! Two container formats for PNG images: `.ico` for Windows, `.icns` for macOS.
 
-/// Encodes `.ico`: a directory entry of 16 bytes per image, then the images. Sizes up to 256.
+/// Encodes an `.ico` file: a directory entry of 16 bytes per image, then the images. `pictures`
+/// holds pairs of size and PNG bytes; sizes above 256 are left out.
 pub(crate) fn ico(pictures: &[(u32, Vec<u8>)]) -> Vec<u8> {
-    let fitting: Vec<_> = pictures.iter().filter(|(size, _)| *size <= 256).collect();
+    let small_pictures: Vec<_> = pictures.iter().filter(|(size, _)| *size <= 256).collect();
     let mut out = vec![0, 0, 1, 0];
-    let count = u16::try_from(fitting.len()).unwrap_or(u16::MAX);
+    let count = u16::try_from(small_pictures.len()).unwrap_or(u16::MAX);
     out.extend(count.to_le_bytes());
     let mut offset = 6 + 16 * u32::from(count);
-    for (size, bytes) in &fitting {
+    for (size, bytes) in &small_pictures {
         let length = length(bytes);
-        // A side of 256 is written as 0; 1 plane of 32 bits.
+        // The format writes a side of 256 as 0. The entry declares 1 colour plane and 32 bits per
+        // pixel.
         let side = u8::try_from(*size).unwrap_or(0);
         out.extend([side, side, 0, 0, 1, 0, 32, 0]);
         out.extend(length.to_le_bytes());
         out.extend(offset.to_le_bytes());
         offset = offset.saturating_add(length);
     }
-    for (_, bytes) in &fitting {
+    for (_, bytes) in &small_pictures {
         out.extend(bytes);
     }
     out
@@ -36,7 +38,7 @@ pub(crate) fn icns(pictures: &[(u32, Vec<u8>)]) -> Vec<u8> {
     ];
     let mut body = Vec::new();
     for (size, kind) in TYPES {
-        if let Some((_, bytes)) = pictures.iter().find(|(have, _)| *have == size) {
+        if let Some((_, bytes)) = pictures.iter().find(|(picture_size, _)| *picture_size == size) {
             body.extend(kind);
             body.extend((length(bytes).saturating_add(8)).to_be_bytes());
             body.extend(bytes);

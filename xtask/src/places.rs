@@ -5,8 +5,9 @@ use std::{env, path::PathBuf};
 /// Root of the source tree that cargo was run in. With a shared target folder, this program may
 /// have been built in another tree.
 pub(crate) fn root() -> PathBuf {
-    let built = || env!("CARGO_MANIFEST_DIR").into();
-    let manifest = env::var_os("CARGO_MANIFEST_DIR").map_or_else(built, PathBuf::from);
+    let compile_time_folder = || env!("CARGO_MANIFEST_DIR").into();
+    let manifest =
+        env::var_os("CARGO_MANIFEST_DIR").map_or_else(compile_time_folder, PathBuf::from);
     manifest.parent().unwrap_or(&manifest).to_path_buf()
 }
 

@@ -11,8 +11,7 @@ use crate::{
 /// headless node, which prints the address of its panel. `options` go to the app.
 ///
 /// Uses the dev profile, like the tests, so one build serves both; numerical hot spots are
-/// optimised in
-/// that profile. A release build takes some forty minutes more.
+/// optimised in that profile. A release build takes some forty minutes more.
 pub(crate) fn run(options: &[String]) -> Result<(), Failure> {
     let options: &[String] = match options {
         [dashes, rest @ ..] if dashes == "--" => rest,
@@ -22,8 +21,8 @@ pub(crate) fn run(options: &[String]) -> Result<(), Failure> {
     print_line("system packages");
     packages::ensure(if headless { packages::BUILD_HEADLESS } else { packages::BUILD })?;
     build_panel()?;
-    // Features of the whole workspace, as in every check: `-p` alone would compile the dependencies
-    // a second time.
+    // The build uses `--workspace`, like every check. With `-p`, the features would differ, and the
+    // dependencies would be compiled a second time.
     if headless {
         print_line("no display: a headless node, with the panel in any browser of this machine");
         cargo().words("build --workspace --bin covey --bin covey-guard").run()?;
@@ -43,14 +42,14 @@ pub(crate) fn build_panel() -> Result<(), Failure> {
     print_line("the panel");
     let ui = places::root().join("ui");
     let dist = ui.join("dist");
-    let written = |path: &Path| fs::metadata(path).and_then(|meta| meta.modified()).ok();
-    // The placeholder page for a missing panel has no assets.
+    let modified_at = |path: &Path| fs::metadata(path).and_then(|meta| meta.modified()).ok();
+    // Without `assets`, `dist` holds only the placeholder page, and the panel must be built.
     if dist.join("assets").exists()
-        && let Some(built) = written(&dist.join("index.html"))
+        && let Some(built_at) = modified_at(&dist.join("index.html"))
         && files::below(&ui, "")?
             .iter()
             .filter(|path| !path.starts_with(&dist))
-            .all(|path| written(path).is_some_and(|at| at < built))
+            .all(|path| modified_at(path).is_some_and(|at| at < built_at))
     {
         return Ok(());
     }
@@ -59,6 +58,6 @@ pub(crate) fn build_panel() -> Result<(), Failure> {
 }
 
 fn has_display() -> bool {
-    let set = |name| env::var_os(name).is_some_and(|value| !value.is_empty());
-    !cfg!(target_os = "linux") || set("DISPLAY") || set("WAYLAND_DISPLAY")
+    let is_set = |name| env::var_os(name).is_some_and(|value| !value.is_empty());
+    !cfg!(target_os = "linux") || is_set("DISPLAY") || is_set("WAYLAND_DISPLAY")
 }

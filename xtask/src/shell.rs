@@ -43,7 +43,8 @@ impl fmt::Display for Failure {
 #[derive(Debug)]
 pub(crate) struct Cmd {
     command: Command,
-    shown: Vec<String>,
+    /// Words of the command line as it is printed.
+    printed_words: Vec<String>,
     folder: PathBuf,
 }
 
@@ -52,23 +53,26 @@ pub(crate) fn cmd(program: &str) -> Cmd {
     let root = places::root();
     let mut command = Command::new(resolve(program));
     command.current_dir(&root);
-    Cmd { command, shown: vec![program.to_owned()], folder: root }
+    Cmd { command, printed_words: vec![program.to_owned()], folder: root }
 }
 
-/// Command for the cargo that runs this task, with the environment of a shell: build scripts depend
-/// on variables that cargo sets for this task, and `cargo build` would compile their crates again.
+/// Returns a command for the cargo that runs this task, without the package variables that cargo
+/// has set for the task.
+///
+/// Build scripts depend on these variables, so `cargo build` would compile their crates again.
 pub(crate) fn cargo() -> Cmd {
     let mut cargo = cmd("cargo");
     for (name, _) in std::env::vars_os() {
-        if name.to_str().is_some_and(is_of_a_package) {
+        if name.to_str().is_some_and(is_package_variable) {
             cargo.command.env_remove(name);
         }
     }
     cargo
 }
 
-/// Returns `true` for variables that describe the package of a running program.
-fn is_of_a_package(name: &str) -> bool {
+/// Returns `true` for the variables by which cargo describes the package of the program that it
+/// runs.
+fn is_package_variable(name: &str) -> bool {
     ["CARGO_PKG_", "CARGO_MANIFEST_"].iter().any(|start| name.starts_with(start))
 }
 
@@ -92,7 +96,7 @@ impl Cmd {
 
     /// Adds one argument verbatim.
     pub(crate) fn arg(mut self, argument: impl AsRef<OsStr>) -> Self {
-        self.shown.push(argument.as_ref().to_string_lossy().into_owned());
+        self.printed_words.push(argument.as_ref().to_string_lossy().into_owned());
         self.command.arg(argument);
         self
     }
@@ -107,7 +111,7 @@ impl Cmd {
 
     /// Sets an environment variable.
     pub(crate) fn env(mut self, name: &str, value: impl AsRef<OsStr>) -> Self {
-        self.shown.insert(0, format!("{name}={}", value.as_ref().to_string_lossy()));
+        self.printed_words.insert(0, format!("{name}={}", value.as_ref().to_string_lossy()));
         self.command.env(name, value);
         self
     }
@@ -127,37 +131,38 @@ impl Cmd {
 
     /// Command line as a person would type it.
     pub(crate) fn line(&self) -> String {
-        let words: Vec<String> = self.shown.iter().map(|word| quoted(word)).collect();
-        let place = self.folder.strip_prefix(places::root()).unwrap_or(&self.folder);
-        if place.as_os_str().is_empty() {
+        let words: Vec<String> = self.printed_words.iter().map(|word| shell_quote(word)).collect();
+        let relative_folder = self.folder.strip_prefix(places::root()).unwrap_or(&self.folder);
+        if relative_folder.as_os_str().is_empty() {
             words.join(" ")
         } else {
-            format!("(cd {} && {})", place.display(), words.join(" "))
+            format!("(cd {} && {})", relative_folder.display(), words.join(" "))
         }
     }
 
     /// Prints the command line, then runs the program with this terminal.
     pub(crate) fn run(self) -> Result<(), Failure> {
         print_line(&format!("  $ {}", self.line()));
-        self.finish()
+        self.execute_with_redirect()
     }
 
-    /// Like [`run`](Self::run), but prints the command line to standard error: standard output is
-    /// for other programs.
+    /// Like [`run`](Self::run), but prints the command line to standard error. The program keeps
+    /// standard output, even after `redirect_output`.
     pub(crate) fn run_redirected(self) -> Result<(), Failure> {
         print_error(&format!("  $ {}", self.line()));
         self.execute()
     }
 
-    fn finish(mut self) -> Result<(), Failure> {
-        if ASIDE.load(Ordering::Relaxed) {
+    /// Runs the program; after `redirect_output`, its standard output goes to standard error.
+    fn execute_with_redirect(mut self) -> Result<(), Failure> {
+        if OUTPUT_TO_STDERR.load(Ordering::Relaxed) {
             self.command.stdout(io::stderr());
         }
         self.execute()
     }
 
     fn execute(mut self) -> Result<(), Failure> {
-        let status = self.command.status().map_err(|source| self.not_started(source))?;
+        let status = self.command.status().map_err(|source| self.start_failure(source))?;
         if status.success() { Ok(()) } else { Err(Failure::Program { command: self.line() }) }
     }
 
@@ -176,7 +181,7 @@ impl Cmd {
     pub(crate) fn read_messages(mut self) -> Result<String, Failure> {
         print_line(&format!("  $ {}", self.line()));
         let output = self.command.stdin(Stdio::null()).stderr(Stdio::inherit()).output();
-        let output = output.map_err(|source| self.not_started(source))?;
+        let output = output.map_err(|source| self.start_failure(source))?;
         if !output.status.success() {
             return Err(Failure::Program { command: self.line() });
         }
@@ -189,14 +194,14 @@ impl Cmd {
     }
 
     /// Runs the program silently. Returns its trimmed standard output; `None` on failure.
-    pub(crate) fn answer(mut self) -> Option<String> {
+    pub(crate) fn try_read(mut self) -> Option<String> {
         let output = self.output().ok().filter(|output| output.status.success())?;
         Some(String::from_utf8_lossy(&output.stdout).trim().to_owned())
     }
 
     /// Runs the program silently. Returns its status and output.
     fn output(&mut self) -> Result<Output, Failure> {
-        self.command.stdin(Stdio::null()).output().map_err(|source| self.not_started(source))
+        self.command.stdin(Stdio::null()).output().map_err(|source| self.start_failure(source))
     }
 
     /// Runs the program silently. Returns `true` on success.
@@ -204,20 +209,21 @@ impl Cmd {
         self.output().is_ok_and(|output| output.status.success())
     }
 
-    fn not_started(&self, source: io::Error) -> Failure {
-        Failure::Start { program: self.shown.first().cloned().unwrap_or_default(), source }
+    fn start_failure(&self, source: io::Error) -> Failure {
+        Failure::Start { program: self.printed_words.first().cloned().unwrap_or_default(), source }
     }
 }
 
-fn quoted(word: &str) -> String {
-    let plain = |c: char| c.is_ascii_alphanumeric() || "-_=./:,@+%*".contains(c);
-    if !word.is_empty() && word.chars().all(plain) {
+fn shell_quote(word: &str) -> String {
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_=./:,@+%*".contains(c);
+    if !word.is_empty() && word.chars().all(is_plain) {
         word.to_owned()
     } else {
         format!("'{}'", word.replace('\'', r"'\''"))
     }
 }
 
+/// Reads a text file.
 pub(crate) fn read(path: &Path) -> Result<String, Failure> {
     std::fs::read_to_string(path).map_err(|source| io_failure(path, source))
 }
@@ -230,16 +236,17 @@ pub(crate) fn io_failure(path: &Path, source: io::Error) -> Failure {
 /// Prints a line to the terminal.
 #[expect(clippy::print_stdout, reason = "a task speaks to the terminal")]
 pub(crate) fn print_line(text: &str) {
-    if ASIDE.load(Ordering::Relaxed) { print_error(text) } else { println!("{text}") }
+    if OUTPUT_TO_STDERR.load(Ordering::Relaxed) { print_error(text) } else { println!("{text}") }
 }
 
-/// Redirects all later output of tasks and their programs to standard error: standard output is
-/// reserved for the figures of one program.
+/// Redirects all later output of tasks and their programs to standard error. Standard output is
+/// then reserved for the program of `Cmd::run_redirected`, such as the benchmark.
 pub(crate) fn redirect_output() {
-    ASIDE.store(true, Ordering::Relaxed);
+    OUTPUT_TO_STDERR.store(true, Ordering::Relaxed);
 }
 
-static ASIDE: AtomicBool = AtomicBool::new(false);
+/// Set by `redirect_output`.
+static OUTPUT_TO_STDERR: AtomicBool = AtomicBool::new(false);
 
 /// Prints an error to the terminal.
 #[expect(clippy::print_stderr, reason = "a task speaks to the terminal")]

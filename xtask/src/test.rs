@@ -1,9 +1,10 @@
 //! `cargo xtask test`: runs all checks, cheapest first, until the first failure.
 //!
-//! `quick` stops before network, database and window are compiled, for the inner loop. `deep` runs
-//! every seed and every round; the other modes run a sample. Warnings become errors by
-//! `-D warnings` behind clippy's `--` instead of RUSTFLAGS, which would compile every dependency a
-//! second time.
+//! `quick` is for use during development: it compiles neither network nor database nor window.
+//! `deep` runs every seed and every round; the other modes run a sample.
+//!
+//! Warnings become errors through `-D warnings` after clippy's `--`. Setting `RUSTFLAGS` instead
+//! would compile every dependency a second time.
 
 use std::{
     collections::BTreeSet,
@@ -12,7 +13,7 @@ use std::{
 
 use crate::{
     bench, deb, files, javascript,
-    jobs::{self, Job, Timed},
+    jobs::{self, Job, TestDuration},
     packages, places, run,
     shell::{Cmd, Failure, cargo, print_line},
     tidy, versions,
@@ -23,6 +24,7 @@ use crate::{
 struct Stage {
     /// Name on the command line.
     word: &'static str,
+    /// Description that is printed when the stage starts.
     name: &'static str,
     check: fn(&mut Run) -> Result<(), Failure>,
 }
@@ -35,11 +37,11 @@ const fn stage(
     Stage { word, name, check }
 }
 
-/// Depth of the checks, and durations of the tests.
+/// State of one test run: its depth, and the durations of the tests that passed.
 #[derive(Debug, Default)]
 struct Run {
     depth: Depth,
-    times: Vec<Timed>,
+    times: Vec<TestDuration>,
 }
 
 /// Share of the seeds and rounds to run.
@@ -52,12 +54,12 @@ enum Depth {
 }
 
 /// Number of slowest tests listed at the end.
-const SHOWN: usize = 20;
+const SLOWEST_TESTS_SHOWN: usize = 20;
 
 impl Depth {
-    /// Returns variables that limit seeds, rounds and durations; variables already set take
-    /// precedence.
-    fn bounds(self) -> &'static [(&'static str, &'static str)] {
+    /// Returns the environment variables that limit seeds, rounds and durations. Variables that the
+    /// user has set take precedence.
+    fn limit_variables(self) -> &'static [(&'static str, &'static str)] {
         match self {
             Self::Quick => &[("COVEY_SEED_SECONDS", "1")],
             Self::Standard => {
@@ -74,39 +76,42 @@ impl Depth {
 
 impl Run {
     /// Runs the tests of the packages in `folders`, built by `call`.
-    fn tests(&mut self, call: Cmd, folders: &[&str]) -> Result<(), Failure> {
-        let jobs = jobs::built_by(call, folders)?;
-        self.jobs(jobs, PLACES)
+    fn run_tests(&mut self, call: Cmd, folders: &[&str]) -> Result<(), Failure> {
+        let jobs = jobs::build_and_list(call, folders)?;
+        self.run_jobs(jobs, PARALLELISM)
     }
 
-    /// Tests of the pure crates. The quick run compiles nothing else. With optimization, the tests
-    /// run six times as fast but take five minutes more to compile, which pays off only for
-    /// thousands of seeds.
-    fn pure(&self) -> Cmd {
-        let pure = cargo().words("test -p xtask -p covey-sim").words(LOGIC_PACKAGES);
+    /// Returns the `cargo test` command for the pure crates. The quick run compiles only these
+    /// crates.
+    ///
+    /// With optimization, the tests run six times as fast but take five minutes more to compile,
+    /// which pays off only for the thousands of seeds of the deep run.
+    fn pure_tests_command(&self) -> Cmd {
+        let command = cargo().words("test -p xtask -p covey-sim").words(LOGIC_PACKAGES);
         match self.depth {
-            Depth::Quick => pure,
-            Depth::Standard => all_tests(),
-            Depth::Deep => pure.env("CARGO_PROFILE_TEST_OPT_LEVEL", "1"),
+            Depth::Quick => command,
+            Depth::Standard => all_tests_command(),
+            Depth::Deep => command.env("CARGO_PROFILE_TEST_OPT_LEVEL", "1"),
         }
     }
 
-    fn jobs(&mut self, mut jobs: Vec<Job>, places: usize) -> Result<(), Failure> {
-        let is_free = |(name, _): &&(&str, &str)| std::env::var_os(name).is_none();
-        let bounds: Vec<_> = self.depth.bounds().iter().filter(is_free).copied().collect();
+    fn run_jobs(&mut self, mut jobs: Vec<Job>, parallelism: usize) -> Result<(), Failure> {
+        let is_unset = |(name, _): &&(&str, &str)| std::env::var_os(name).is_none();
+        let variables: Vec<_> =
+            self.depth.limit_variables().iter().filter(is_unset).copied().collect();
         for job in &mut jobs {
-            job.command.envs(bounds.iter().copied());
+            job.command.envs(variables.iter().copied());
         }
-        self.times.extend(jobs::run(jobs, places)?);
+        self.times.extend(jobs::run(jobs, parallelism)?);
         Ok(())
     }
 
     /// Prints the slowest tests.
-    fn report(&mut self) {
-        self.times.sort_by(|one, other| other.cmp(one));
+    fn print_slowest(&mut self) {
+        self.times.sort_by(|a, b| b.cmp(a));
         print_line("");
-        for Timed { time, name } in self.times.iter().take(SHOWN) {
-            print_line(&format!("{}  {name}", clock(*time)));
+        for TestDuration { time, name } in self.times.iter().take(SLOWEST_TESTS_SHOWN) {
+            print_line(&format!("{}  {name}", format_duration(*time)));
         }
     }
 }
@@ -128,8 +133,8 @@ const QUICK: &[Stage] = &[
     UI,
 ];
 
-/// Compiles everything once, before the first test: the build of the quick run has different
-/// features, and is of no use to other stages.
+/// Stages of the standard run. The whole workspace is compiled once, before the first test. The
+/// smaller build of the quick run has different features, so the later stages could not reuse it.
 const FULL: &[Stage] = &[
     FORMAT,
     TIDY,
@@ -156,34 +161,34 @@ const DEEP: &[Stage] = &[
 
 /// Runs the quick stages, the given stages, or all.
 pub(crate) fn test(arguments: &[String]) -> Result<(), Failure> {
-    let (depth, stages) = chosen(arguments)?;
+    let (depth, stages) = parse_arguments(arguments)?;
     let mut run = Run { depth, ..Run::default() };
     let start = Instant::now();
     let mut times = Vec::new();
     for (number, Stage { word, name, check }) in (1..).zip(&stages) {
-        let time = clock(start.elapsed());
+        let time = format_duration(start.elapsed());
         print_line(&format!("\n[{time} {number}/{}] {word}: {name}", stages.len()));
-        let begun = Instant::now();
+        let stage_start = Instant::now();
         check(&mut run).inspect_err(|_| {
-            let time = clock(begun.elapsed());
+            let time = format_duration(stage_start.elapsed());
             print_line(&format!(
                 "\n{word} FAILED after {}; again: cargo xtask test {word}",
                 time.trim()
             ));
         })?;
-        times.push((word, begun.elapsed()));
+        times.push((word, stage_start.elapsed()));
     }
-    run.report();
+    run.print_slowest();
     print_line("");
     for (word, time) in times {
-        print_line(&format!("{}  {word}", clock(time)));
+        print_line(&format!("{}  {word}", format_duration(time)));
     }
-    print_line(&format!("{}  everything passed", clock(start.elapsed())));
+    print_line(&format!("{}  everything passed", format_duration(start.elapsed())));
     Ok(())
 }
 
 /// Parses `[quick | deep] [STAGE…]`.
-fn chosen(arguments: &[String]) -> Result<(Depth, Vec<Stage>), Failure> {
+fn parse_arguments(arguments: &[String]) -> Result<(Depth, Vec<Stage>), Failure> {
     let (depth, words) = match arguments.split_first() {
         Some((first, rest)) if first == "quick" => (Depth::Quick, rest),
         Some((first, rest)) if first == "deep" => (Depth::Deep, rest),
@@ -210,23 +215,23 @@ fn chosen(arguments: &[String]) -> Result<(Depth, Vec<Stage>), Failure> {
 }
 
 /// Formats minutes and seconds: `12:07`.
-fn clock(time: Duration) -> String {
+fn format_duration(time: Duration) -> String {
     format!("{:2}:{:02}", time.as_secs() / 60, time.as_secs() % 60)
 }
 
 fn format(_: &mut Run) -> Result<(), Failure> {
-    component("fmt", "rustfmt")?;
+    require_component("fmt", "rustfmt")?;
     cargo().words("fmt --all --check").run()
 }
 
 fn lint_logic(_: &mut Run) -> Result<(), Failure> {
-    component("clippy", "clippy")?;
+    require_component("clippy", "clippy")?;
     let call = cargo().words("clippy -p covey-sim -p xtask").words(LOGIC_PACKAGES);
     call.words("--all-targets -- -D warnings").run()
 }
 
-/// Returns an error if a component is missing, as in the minimal profile of a toolchain.
-fn component(subcommand: &str, name: &str) -> Result<(), Failure> {
+/// Returns an error if the toolchain lacks the component `name`, as its minimal profile does.
+fn require_component(subcommand: &str, name: &str) -> Result<(), Failure> {
     if cargo().args(&[subcommand, "--version"]).succeeds() {
         return Ok(());
     }
@@ -268,16 +273,20 @@ fn purity(_: &mut Run) -> Result<(), Failure> {
 }
 
 fn logic(run: &mut Run) -> Result<(), Failure> {
-    run.tests(run.pure(), &["xtask", "node-core/types", "node-core/state", "node-core/core"])
+    run.run_tests(
+        run.pure_tests_command(),
+        &["xtask", "node-core/types", "node-core/state", "node-core/core"],
+    )
 }
 
 fn simulation(run: &mut Run) -> Result<(), Failure> {
-    run.tests(run.pure(), &["tests/support"])?;
+    run.run_tests(run.pure_tests_command(), &["tests/support"])?;
     if run.depth == Depth::Quick { Ok(()) } else { bench::try_scale() }
 }
 
-/// Tests of everything, as compiled by the stage `build`.
-fn all_tests() -> Cmd {
+/// Returns the `cargo test` command for the whole workspace, which reuses the output of the stage
+/// `build`.
+fn all_tests_command() -> Cmd {
     cargo().words("test --workspace --all-targets")
 }
 
@@ -288,7 +297,7 @@ fn panel_units(run: &mut Run) -> Result<(), Failure> {
         let call = javascript::js("npm")?.args(&["run", script]).folder("ui");
         jobs.push(Job { name: format!("ui {script}"), command: call.into_command() });
     }
-    run.jobs(jobs, PLACES)?;
+    run.run_jobs(jobs, PARALLELISM)?;
     javascript::js("npm")?.words("run build").folder("ui").run()
 }
 
@@ -315,7 +324,7 @@ fn documentation(_: &mut Run) -> Result<(), Failure> {
     cargo().words("doc --workspace --no-deps").env("RUSTDOCFLAGS", "-D warnings").run()
 }
 
-/// Folders of the crates around the logic.
+/// Folders of the crates that perform I/O; the stage `node` runs their tests.
 const NODE: &[&str] = &[
     "node-core/os",
     "node-core/net",
@@ -330,21 +339,21 @@ const NODE: &[&str] = &[
 ];
 
 fn node(run: &mut Run) -> Result<(), Failure> {
-    run.tests(all_tests(), NODE)
+    run.run_tests(all_tests_command(), NODE)
 }
 
 /// Number of parallel tests that use the CPU most of the time: one per CPU of the smallest
 /// supported machine.
-const PLACES: usize = 2;
+const PARALLELISM: usize = 2;
 
 /// Number of parallel cluster tests, which wait most of the time.
-const CLUSTER_PLACES: usize = 4;
+const CLUSTER_PARALLELISM: usize = 4;
 
 /// Cluster tests that run alone, as they use the CPU fully.
-const ALONE: [&str; 3] = ["cpu_load", "many_agents", "tasks"];
+const CPU_BOUND_MODULES: [&str; 3] = ["cpu_load", "many_agents", "tasks"];
 
 /// Cluster tests that run in pairs: they mostly wait, and depend on short timeouts.
-const PUNCTUAL: [&str; 12] = [
+const TIMING_SENSITIVE_MODULES: [&str; 12] = [
     "rolling",
     "consensus",
     "coordination",
@@ -359,8 +368,9 @@ const PUNCTUAL: [&str; 12] = [
     "intruder",
 ];
 
-/// Cluster tests of half a minute and more: they start first, so that none ends long after the others.
-const LONG: [&str; 9] = [
+/// Cluster tests that take half a minute or more. They start first, so that the run does not end
+/// with a single long test.
+const LONG_MODULES: [&str; 9] = [
     "burst",
     "data",
     "http2",
@@ -374,17 +384,18 @@ const LONG: [&str; 9] = [
 
 /// Runs the cluster tests; each builds its own hosts, switches and processes.
 fn cluster(run: &mut Run) -> Result<(), Failure> {
-    // The browser in it compares the panel with the real state.
+    // Some cluster tests open the panel in a browser and compare it with the real state.
     javascript::install("tests/panel")?;
-    let mut jobs = jobs::built_by(all_tests(), &["tests/cluster"])?;
-    jobs.retain(|job| module(job) != VERSIONS && !SERVERS.contains(&module(job)));
-    let (alone, others): (Vec<Job>, Vec<Job>) =
-        jobs.into_iter().partition(|job| ALONE.contains(&module(job)));
-    let (punctual, mut others): (Vec<Job>, Vec<Job>) =
-        others.into_iter().partition(|job| PUNCTUAL.contains(&module(job)));
-    others.sort_by_key(|job| !LONG.contains(&module(job)));
-    let results = [(others, CLUSTER_PLACES), (punctual, 2), (alone, 1)]
-        .map(|(jobs, places)| run.jobs(jobs, places));
+    let mut jobs = jobs::build_and_list(all_tests_command(), &["tests/cluster"])?;
+    jobs.retain(|job| module(job) != VERSIONS_MODULE && !SERVER_MODULES.contains(&module(job)));
+    let (cpu_bound_jobs, other_jobs): (Vec<Job>, Vec<Job>) =
+        jobs.into_iter().partition(|job| CPU_BOUND_MODULES.contains(&module(job)));
+    let (timing_sensitive_jobs, mut other_jobs): (Vec<Job>, Vec<Job>) =
+        other_jobs.into_iter().partition(|job| TIMING_SENSITIVE_MODULES.contains(&module(job)));
+    other_jobs.sort_by_key(|job| !LONG_MODULES.contains(&module(job)));
+    let results =
+        [(other_jobs, CLUSTER_PARALLELISM), (timing_sensitive_jobs, 2), (cpu_bound_jobs, 1)]
+            .map(|(jobs, parallelism)| run.run_jobs(jobs, parallelism));
     results.into_iter().collect()
 }
 
@@ -395,7 +406,7 @@ fn module(job: &Job) -> &str {
 }
 
 /// Cluster tests that need further packages or take minutes, and form a separate stage.
-const SERVERS: &[&str] = &[
+const SERVER_MODULES: &[&str] = &[
     "chat",
     "clocks",
     "days",
@@ -414,28 +425,28 @@ const SERVERS: &[&str] = &[
 fn servers(run: &mut Run) -> Result<(), Failure> {
     system_packages(run)?;
     packages::ensure(packages::SERVERS)?;
-    // A browser starts one of them.
+    // One of these tests drives a browser.
     javascript::install("tests/panel")?;
-    let mut jobs = jobs::built_by(all_tests(), &["tests/cluster"])?;
-    jobs.retain(|job| SERVERS.contains(&module(job)));
-    run.jobs(jobs, 1)
+    let mut jobs = jobs::build_and_list(all_tests_command(), &["tests/cluster"])?;
+    jobs.retain(|job| SERVER_MODULES.contains(&module(job)));
+    run.run_jobs(jobs, 1)
 }
 
-/// Cluster tests that need the next version, and form a separate stage.
-const VERSIONS: &str = "versions";
+/// Module of the cluster tests that need a build of the next version, and form a separate stage.
+const VERSIONS_MODULE: &str = "versions";
 
 fn two_versions(run: &mut Run) -> Result<(), Failure> {
-    let next = versions::build_next()?;
-    let mut jobs = jobs::built_by(all_tests(), &["tests/cluster"])?;
-    jobs.retain(|job| module(job) == VERSIONS);
+    let next_program = versions::build_next()?;
+    let mut jobs = jobs::build_and_list(all_tests_command(), &["tests/cluster"])?;
+    jobs.retain(|job| module(job) == VERSIONS_MODULE);
     for job in &mut jobs {
-        job.command.env("COVEY_NEXT", &next);
+        job.command.env("COVEY_NEXT", &next_program);
     }
-    run.jobs(jobs, CLUSTER_PLACES)
+    run.run_jobs(jobs, CLUSTER_PARALLELISM)
 }
 
 /// Panel tests that run alone: they assert durations, or use three nodes and three windows.
-const PANEL_ALONE: [&str; 3] = ["load.", "moves.", "real."];
+const SERIAL_PANEL_TESTS: [&str; 3] = ["load.", "moves.", "real."];
 
 fn panel_browser(run: &mut Run) -> Result<(), Failure> {
     let folder = places::root().join("tests/panel");
@@ -445,7 +456,7 @@ fn panel_browser(run: &mut Run) -> Result<(), Failure> {
     let covey = places::target().join("debug/covey");
     let mut jobs = Vec::new();
     let mut scripts = files::below(&folder, ".test.mjs")?;
-    // The longest starts first, so that it does not end long after the others.
+    // The longest script starts first, so that it does not end long after the others.
     scripts.sort_by_key(|script| !script.ends_with("pages.test.mjs"));
     for script in scripts {
         let Some(name) = script.file_name().and_then(|name| name.to_str()) else { continue };
@@ -454,13 +465,13 @@ fn panel_browser(run: &mut Run) -> Result<(), Failure> {
             jobs.push(Job { name: format!("panel {name}"), command: call.into_command() });
         }
     }
-    let is_alone = |job: &Job| {
+    let is_serial = |job: &Job| {
         let file = job.name.rsplit(' ').next().unwrap_or_default();
-        PANEL_ALONE.iter().any(|beginning| file.starts_with(beginning))
+        SERIAL_PANEL_TESTS.iter().any(|prefix| file.starts_with(prefix))
     };
-    let (alone, others) = jobs.into_iter().partition(is_alone);
-    let beside = run.jobs(others, PLACES);
-    run.jobs(alone, 1).and(beside)
+    let (serial_jobs, parallel_jobs) = jobs.into_iter().partition(is_serial);
+    let parallel_result = run.run_jobs(parallel_jobs, PARALLELISM);
+    run.run_jobs(serial_jobs, 1).and(parallel_result)
 }
 
 #[cfg(test)]
@@ -471,7 +482,7 @@ mod tests {
     fn stage_is_chosen_by_its_word() {
         let words = |arguments: &[&str]| {
             let arguments: Vec<String> = arguments.iter().map(|&word| word.to_owned()).collect();
-            chosen(&arguments).map(|(depth, stages)| {
+            parse_arguments(&arguments).map(|(depth, stages)| {
                 (depth, stages.iter().map(|stage| stage.word).collect::<Vec<_>>())
             })
         };
@@ -485,7 +496,7 @@ mod tests {
     }
 
     #[test]
-    fn clock_shows_minutes_and_seconds() {
-        assert_eq!(clock(Duration::from_secs(727)), "12:07");
+    fn duration_is_formatted_as_minutes_and_seconds() {
+        assert_eq!(format_duration(Duration::from_secs(727)), "12:07");
     }
 }

@@ -1,8 +1,8 @@
 //! Checks beyond compiler and clippy: wording, module heads, file sizes, imports, import cycles,
 //! owners of tasks, the code map, and the references of the documents.
 //!
-//! Each rule is a function of a file's path and text. A finding is a line that a terminal can open.
-//! Sizes are printed and fail no check.
+//! Each rule is a function of a file's path and text. A finding is a line that begins with
+//! `path:line`, which a terminal can open. Long files are reported, but do not fail the check.
 
 mod cycles;
 mod documents;
@@ -20,8 +20,8 @@ use crate::{
     shell::{Failure, print_line, read},
 };
 
-/// Lines of a Rust file, without its inner tests, past which the file probably has two jobs.
-const LONG: usize = 400;
+/// Number of lines, without inner tests, above which a Rust file probably has two responsibilities.
+const LONG_FILE_LINES: usize = 400;
 
 /// Checks every file of the tree.
 pub(crate) fn tidy() -> Result<(), Failure> {
@@ -36,7 +36,7 @@ pub(crate) fn tidy() -> Result<(), Failure> {
         lines.extend(imports::findings(path, &content));
         lines.extend(spawns::findings(path, &content));
         let length = text::length(&content);
-        if path.ends_with(".rs") && length > LONG {
+        if path.ends_with(".rs") && length > LONG_FILE_LINES {
             print_line(&format!("  {path} has {length} lines: is it one job?"));
         }
         contents.insert(path.clone(), content);

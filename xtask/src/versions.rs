@@ -8,9 +8,9 @@ use crate::{
 };
 
 /// Additions: file, text that occurs once in the file, and replacement.
-const ADDED: [(&str, &str, &str); 14] = [
+const ADDITIONS: [(&str, &str, &str); 14] = [
     ("Cargo.toml", "[workspace.package]\nversion = \"", "[workspace.package]\nversion = \"1"),
-    // The program is placed beside the current one.
+    // A different name keeps the new program from overwriting the current one.
     ("node-core/cli/Cargo.toml", "name = \"covey\"\n", "name = \"covey-next\"\n"),
     // New event at each start.
     (
@@ -89,7 +89,7 @@ pub(crate) fn build_next() -> Result<PathBuf, Failure> {
     for file in files::tracked()? {
         let from = root.join(&file);
         let to = copy.join(&file);
-        let bytes = if ADDED.iter().any(|(of, ..)| *of == file) {
+        let bytes = if ADDITIONS.iter().any(|(patched_file, ..)| *patched_file == file) {
             with_additions(&file, read(&from)?)?.into_bytes()
         } else {
             fs::read(&from).map_err(|source| io_failure(&from, source))?
@@ -107,12 +107,14 @@ pub(crate) fn build_next() -> Result<PathBuf, Failure> {
 }
 
 fn with_additions(file: &str, mut text: String) -> Result<String, Failure> {
-    for (_, place, added) in ADDED.iter().filter(|(of, ..)| *of == file) {
-        if text.matches(place).count() != 1 {
-            let lines = vec![format!("{file} has {place:?} not once")];
+    for (_, anchor, replacement) in
+        ADDITIONS.iter().filter(|(patched_file, ..)| *patched_file == file)
+    {
+        if text.matches(anchor).count() != 1 {
+            let lines = vec![format!("{file} has {anchor:?} not once")];
             return Err(Failure::Findings { check: "additions to the next version", lines });
         }
-        text = text.replace(place, added);
+        text = text.replace(anchor, replacement);
     }
     Ok(text)
 }
@@ -122,8 +124,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_addition_has_its_place() {
-        for (file, ..) in ADDED {
+    fn each_addition_applies_to_the_tree() {
+        for (file, ..) in ADDITIONS {
             let text = read(&places::root().join(file)).unwrap();
 
             assert_ne!(with_additions(file, text.clone()).unwrap(), text);

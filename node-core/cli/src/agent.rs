@@ -25,7 +25,7 @@ use super::{
     CliError, CliResult,
     args::{AgentVerb, EverydayVerb, StartArgs},
     away,
-    client::{ANSWER_TIMEOUT, Client, TopicTable},
+    client::{Client, RESPONSE_TIMEOUT, TopicTable},
     data, find, mcp, moves, node,
     out::{Out, table},
     spec,
@@ -36,7 +36,7 @@ use super::{
 /// Margin beyond the start timeout of the agent, for placement and replication of the command.
 const START_MARGIN: Duration = Duration::from_secs(20);
 /// Margin per further replica, because replicas that start together share the CPUs.
-const COPY_MARGIN: Duration = Duration::from_secs(1);
+const REPLICA_MARGIN: Duration = Duration::from_secs(1);
 
 /// Time for which a program without a readiness check must run before its start counts as a
 /// success. supervisord calls this `startsecs`.
@@ -80,7 +80,7 @@ pub(super) async fn everyday(client: &Client, out: &Out, verb: EverydayVerb) -> 
     }
 }
 
-/// Sends a request for each agent, up to the first failure, and confirms each as `outcome`.
+/// Sends a request for each agent, and prints `outcome` for each. Stops at the first failure.
 async fn change_each<R: CommandRequest>(
     client: &Client,
     out: &Out,
@@ -133,10 +133,11 @@ async fn resume(client: &Client, out: &Out, name: &Name, wait: Option<Duration>)
     }
     let deadline = Instant::now() + wait;
     for agent in &agents {
-        // An instance that runs may continue; the end of any other is not the result of this start.
-        let before = Some(agent).filter(|agent| agent.phase != Some(AgentPhase::Running));
+        // An instance that is running already satisfies the wait. Any other instance is ignored,
+        // because its exit is not the result of this start.
+        let previous = Some(agent).filter(|agent| agent.phase != Some(AgentPhase::Running));
         let remaining = deadline.saturating_duration_since(Instant::now());
-        wait_for(client, out, &agent.id, before, remaining, is_running).await?;
+        wait_for(client, out, &agent.id, previous, remaining, is_running).await?;
     }
     out.done(&format!("{name} runs"));
     Ok(())
@@ -153,13 +154,13 @@ async fn list(client: &Client, out: &Out) -> CliResult<()> {
     Ok(())
 }
 
-/// Shows an agent or a service; the exit code states whether all of it runs.
+/// Shows an agent or a service. The exit code reports whether the agent, or every replica, runs.
 pub(super) async fn status(client: &Client, out: &Out, name: &Name) -> CliResult<()> {
     let agents = show::run(client, out, name).await?;
     if agents.iter().all(is_running) { Ok(()) } else { Err(CliError::UNHEALTHY) }
 }
 
-/// Prints the addresses at which every member reaches the agent, one a line.
+/// Prints the addresses at which every member reaches the agent, one per line.
 async fn url(client: &Client, out: &Out, name: &Name) -> CliResult<()> {
     let addresses = addresses(client, name).await?;
     let reply = serde_json::json!({ "url": addresses.first(), "addresses": addresses });
@@ -229,15 +230,16 @@ pub(super) fn agent_table(agents: &[AgentView], names: &NodeNameTable, now: Wall
 
 /// Starts an agent and waits until it runs.
 async fn start(client: &Client, out: &Out, args: &StartArgs) -> CliResult<()> {
-    let mut spec = spec::of(args)?;
+    let mut spec = spec::from_args(args)?;
     spec::describe_files(&spec).iter().for_each(|line| out.note(line));
     spec::store_large_files(client, &mut spec).await?;
-    let is_unchecked = spec.ports.is_empty()
+    let lacks_readiness_check = spec.ports.is_empty()
         && !spec.reads_input()
         && matches!(spec.runtime, Runtime::Program(_) | Runtime::Container(_));
-    let wanted = spec.name.clone();
+    let agent_name = spec.name.clone();
     let is_on_lan = Port::is_any_on_lan(&spec.ports);
-    let own = Duration::from_millis(spec.limits.start_ms) + COPY_MARGIN * (spec.copies() - 1);
+    let start_time =
+        Duration::from_millis(spec.limits.start_ms) + REPLICA_MARGIN * (spec.replica_count() - 1);
     let pin = match &args.on {
         Some(text) => Some(find::member(client, text).await?),
         None => None,
@@ -249,34 +251,34 @@ async fn start(client: &Client, out: &Out, args: &StartArgs) -> CliResult<()> {
     let agents = client.request(&ListAgents {}).await?;
     // An instance that already runs under one of these names does not satisfy the wait.
     let names: Vec<Name> = spec.instances().collect();
-    let before = |name: &Name| agents.iter().find(|agent| agent.id == *name);
-    let stop_ms = names.iter().filter_map(before).map(|agent| agent.stop_ms).max();
-    let stop = Duration::from_millis(stop_ms.unwrap_or(0));
-    let wait = args.wait.unwrap_or(START_MARGIN + own + stop);
+    let previous = |name: &Name| agents.iter().find(|agent| agent.id == *name);
+    let stop_ms = names.iter().filter_map(previous).map(|agent| agent.stop_ms).max();
+    let stop_time = Duration::from_millis(stop_ms.unwrap_or(0));
+    let wait = args.wait.unwrap_or(START_MARGIN + start_time + stop_time);
     let replace = Some(args.replace);
     let wait_for_quorum_ms = Some(text::millis(args.wait_for_quorum));
     if let Some(folder) = &args.data.data_from {
         data::start(client, spec, pin, folder).await?;
     } else {
-        let order = StartAgent { spec, pin, replace, wait_for_quorum_ms };
-        client.request_within(&order, ANSWER_TIMEOUT + args.wait_for_quorum).await?;
+        let request = StartAgent { spec, pin, replace, wait_for_quorum_ms };
+        client.request_within(&request, RESPONSE_TIMEOUT + args.wait_for_quorum).await?;
     }
     if wait.is_zero() {
-        out.done(&format!("starting {wanted}"));
+        out.done(&format!("starting {agent_name}"));
         return Ok(());
     }
-    let end = Instant::now() + wait;
+    let deadline = Instant::now() + wait;
     for name in &names {
-        let left = end.saturating_duration_since(Instant::now());
-        let runs = |agent: &AgentView| agent.phase == Some(AgentPhase::Running);
-        let agent = wait_for(client, out, name, before(name), left, runs).await?;
-        // The replicas run the same program.
-        if is_unchecked && names.first() == Some(name) {
+        let remaining = deadline.saturating_duration_since(Instant::now());
+        let is_started = |agent: &AgentView| agent.phase == Some(AgentPhase::Running);
+        let agent = wait_for(client, out, name, previous(name), remaining, is_started).await?;
+        // Only the first replica gets a trial, since all replicas run the same program.
+        if lacks_readiness_check && names.first() == Some(name) {
             check_trial(client, &agent).await?;
         }
         let node = agent.node.unwrap_or(agent.owner);
-        let titles = node::names(client).await?;
-        let addresses = addresses_at(client, &wanted, &agent.ports)?;
+        let node_names = node::names(client).await?;
+        let addresses = addresses_at(client, &agent_name, &agent.ports)?;
         let reply = serde_json::json!({
             "name": agent.id, "node": node, "url": addresses.first(), "addresses": addresses,
         });
@@ -284,23 +286,23 @@ async fn start(client: &Client, out: &Out, args: &StartArgs) -> CliResult<()> {
             out.json_line(&reply);
         } else {
             let colon = if addresses.is_empty() { "" } else { ": " };
-            let place = titles.of(node);
+            let node_name = node_names.of(node);
             let addresses = addresses.join(", ");
-            out.result(&reply, || format!("{} runs on {place}{colon}{addresses}", agent.id));
+            out.result(&reply, || format!("{} runs on {node_name}{colon}{addresses}", agent.id));
         }
     }
     if is_on_lan {
-        out.note(&format!("everybody on the network of its computer can open {wanted}"));
+        out.note(&format!("everybody on the network of its computer can open {agent_name}"));
     }
     Ok(())
 }
 
 /// Fails if an agent that has begun to run crashes within [`TRIAL_TIME`].
-async fn check_trial(client: &Client, begun: &AgentView) -> CliResult<()> {
+async fn check_trial(client: &Client, initial_view: &AgentView) -> CliResult<()> {
     tokio::time::sleep(TRIAL_TIME).await;
     let agents = client.request(&ListAgents {}).await?;
-    match agents.iter().find(|agent| agent.id == begun.id) {
-        Some(agent) if has_crashed(begun, agent) => {
+    match agents.iter().find(|agent| agent.id == initial_view.id) {
+        Some(agent) if has_crashed(initial_view, agent) => {
             let text = text::describe_exit(&agent.id, "crashing", agent.last_exit.as_ref());
             Err(CliError::Failed(text))
         }
@@ -381,9 +383,9 @@ fn print_placement(out: &Out, reply: &PlacementView) {
             ]
         };
         let rows: Vec<_> = reply.candidates.iter().map(row).collect();
-        let places = table(&["NODE", "AGENT", ">COPIES", ">SCORE", "EXCLUDED"], &rows);
+        let candidate_table = table(&["NODE", "AGENT", ">COPIES", ">SCORE", "EXCLUDED"], &rows);
         let waiting = reply.waiting.iter().map(|reason| format!("{reason}\n"));
-        format!("{}{places}", waiting.collect::<String>())
+        format!("{}{candidate_table}", waiting.collect::<String>())
     });
 }
 
@@ -417,11 +419,11 @@ mod tests {
             });
             serde_json::from_value(view).unwrap()
         };
-        let begun = view("running", 1, 1);
+        let initial_view = view("running", 1, 1);
 
-        assert!(has_crashed(&begun, &view("running", 2, 1)));
-        assert!(has_crashed(&begun, &view("finished", 1, 1)));
-        assert!(!has_crashed(&begun, &view("finished", 1, 0)));
-        assert!(!has_crashed(&begun, &begun));
+        assert!(has_crashed(&initial_view, &view("running", 2, 1)));
+        assert!(has_crashed(&initial_view, &view("finished", 1, 1)));
+        assert!(!has_crashed(&initial_view, &view("finished", 1, 0)));
+        assert!(!has_crashed(&initial_view, &initial_view));
     }
 }

@@ -24,23 +24,23 @@ pub(super) async fn run(client: &Client, out: &Out, verb: Option<AlertVerb>) -> 
         None | Some(AlertVerb::Ls) => {
             let alerts = client.request(&ListAlerts {}).await?;
             let names = node::names(client).await?;
-            out.result(&alerts, || list(&alerts, &names));
+            out.result(&alerts, || alert_table(&alerts, &names));
         }
         Some(AlertVerb::Rules) => {
             client.show(out, &ListAlertRules {}, |rules| rules_text(rules)).await?;
         }
         Some(AlertVerb::History { limit }) => {
-            let past = client.request(&ListPastAlerts { limit }).await?;
+            let episodes = client.request(&ListPastAlerts { limit }).await?;
             let names = node::names(client).await?;
-            out.result(&past, || history(&past, &names));
+            out.result(&episodes, || history_table(&episodes, &names));
         }
         Some(AlertVerb::Test) => {
             let outcomes = client.request(&TestAlertTargets {}).await?;
             out.result(&outcomes, || outcome_table(&outcomes));
             let failed = outcomes.iter().filter(|outcome| outcome.error.is_some()).count();
             if failed > 0 {
-                let all = outcomes.len();
-                return Err(CliError::Failed(format!("{failed} of {all} addresses failed")));
+                let total = outcomes.len();
+                return Err(CliError::Failed(format!("{failed} of {total} addresses failed")));
             }
         }
         Some(AlertVerb::Mute { of, span }) => {
@@ -63,8 +63,8 @@ pub(super) async fn run(client: &Client, out: &Out, verb: Option<AlertVerb>) -> 
     Ok(())
 }
 
-async fn alert_subject(client: &Client, of: AlertArgs) -> CliResult<Subject> {
-    match of {
+async fn alert_subject(client: &Client, args: AlertArgs) -> CliResult<Subject> {
+    match args {
         AlertArgs { schedule: Some(name), .. } => Ok(Subject::Schedule(name)),
         AlertArgs { node: None, agent: None, .. } => {
             Ok(Subject::Cluster(client.request(&GetStatus {}).await?.cluster))
@@ -84,7 +84,7 @@ fn outcome_table(outcomes: &[AlertTargetOutcome]) -> String {
     table(&["ADDRESS", "OUTCOME"], &outcomes.iter().map(row).collect::<Vec<_>>())
 }
 
-fn list(alerts: &[AlertRow], names: &NodeNameTable) -> String {
+fn alert_table(alerts: &[AlertRow], names: &NodeNameTable) -> String {
     if alerts.is_empty() {
         return "No alerts; `covey alert rules` lists the rules.".to_owned();
     }
@@ -107,7 +107,7 @@ fn list(alerts: &[AlertRow], names: &NodeNameTable) -> String {
     table(&["STATE", "RULE", "ALERT", ">TIMES", "RAISED"], &rows)
 }
 
-fn history(past: &[AlertEpisode], names: &NodeNameTable) -> String {
+fn history_table(episodes: &[AlertEpisode], names: &NodeNameTable) -> String {
     let row = |alert: &AlertEpisode| {
         vec![
             text::format_time(alert.raised),
@@ -117,21 +117,22 @@ fn history(past: &[AlertEpisode], names: &NodeNameTable) -> String {
             alert.times.to_string(),
         ]
     };
-    let rows: Vec<_> = past.iter().map(row).collect();
+    let rows: Vec<_> = episodes.iter().map(row).collect();
     table(&["RAISED", "CLEARED", "RULE", "ALERT", ">TIMES"], &rows)
 }
 
 fn rules_text(rules: &[AlertRuleRow]) -> String {
     let span = |ms: u64| text::span(Duration::from_millis(ms));
     let row = |rule: &AlertRuleRow| {
-        let edge = |edge: Option<f32>| edge.map_or_else(|| "-".to_owned(), |it| it.to_string());
+        let threshold =
+            |value: Option<f32>| value.map_or_else(|| "-".to_owned(), |value| value.to_string());
         let enabled = if rule.enabled { "yes" } else { "no" };
         vec![
             rule.rule.name().to_owned(),
             enabled.to_owned(),
-            edge(rule.raise),
+            threshold(rule.raise),
             span(rule.raise_after_ms),
-            edge(rule.clear),
+            threshold(rule.clear),
             span(rule.clear_after_ms),
             rule.definition.clone().or_else(|| rule.setting.clone()).unwrap_or_default(),
         ]

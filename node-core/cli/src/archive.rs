@@ -14,21 +14,22 @@ use super::{
     text,
 };
 
-/// Returns `true` if the plan concerns more than events.
+/// Returns `true` if joining affects more than the events of this node.
 pub(super) fn has_state(plan: &JoinPlan) -> bool {
     plan.others > 0 || rows(plan).iter().any(|(_, listed, _)| listed.count > 0)
 }
 
+/// Line of a join plan: the kind of items, their list, and what happens to them.
 type ArchiveTableRow<'a> = (&'static str, &'a Listed, &'static str);
 
 fn rows(plan: &JoinPlan) -> [ArchiveTableRow<'_>; 10] {
-    const COMES: &str = "move with this node";
+    const MOVES: &str = "move with this node";
     const STAYS: &str = "stay in the cluster";
     const ARCHIVED: &str = "are archived";
     [
         ("Your agents", &plan.agents, "move with this node if it joins as an operator"),
         ("Your secrets", &plan.secrets, "are shared there if this node joins as an operator"),
-        ("Local variables", &plan.locals, COMES),
+        ("Local variables", &plan.locals, MOVES),
         ("Agents of other users", &plan.foreign_agents, STAYS),
         ("Settings", &plan.settings, ARCHIVED),
         ("Locks, elections and semaphores", &plan.locks, ARCHIVED),
@@ -42,12 +43,12 @@ fn rows(plan: &JoinPlan) -> [ArchiveTableRow<'_>; 10] {
 /// Formats a join plan.
 pub(super) fn plan(plan: &JoinPlan) -> String {
     let mut lines = vec![format!("Joining leaves the cluster {}:", plan.cluster_name)];
-    for (what, listed, outcome) in rows(plan).into_iter().filter(|(_, listed, _)| listed.count > 0)
+    for (label, listed, outcome) in rows(plan).into_iter().filter(|(_, listed, _)| listed.count > 0)
     {
         let Listed { count, names } = listed;
-        let more = usize::try_from(*count).is_ok_and(|count| count > names.len());
-        let more = if more { ", …" } else { "" };
-        lines.push(format!("  {what} ({count}) {outcome}: {}{more}", names.join(", ")));
+        let has_more = usize::try_from(*count).is_ok_and(|count| count > names.len());
+        let ellipsis = if has_more { ", …" } else { "" };
+        lines.push(format!("  {label} ({count}) {outcome}: {}{ellipsis}", names.join(", ")));
     }
     lines.push(format!("  Events of this node ({}) move with it", plan.events));
     if plan.others > 0 {
@@ -83,21 +84,21 @@ pub(super) async fn list(client: &Client, out: &Out) -> CliResult<()> {
 }
 
 pub(super) async fn show(client: &Client, out: &Out, id: u64) -> CliResult<()> {
-    client.show(out, &GetArchive { id: Wall(id) }, text).await
+    client.show(out, &GetArchive { id: Wall(id) }, archive_text).await
 }
 
-fn text(archive: &Archive) -> String {
-    let Archive { left, state, group } = archive;
+fn archive_text(archive: &Archive) -> String {
+    let Archive { left: left_at, state, group } = archive;
     let agents: Vec<_> = state.agents.iter().map(|spec| spec.name.to_string()).collect();
     let mut lines = vec![
-        format!("Left the cluster {} at {}.", state.cluster_name, text::format_time(*left)),
-        format!("Agents of this node's user: {}.", listed(&agents)),
+        format!("Left the cluster {} at {}.", state.cluster_name, text::format_time(*left_at)),
+        format!("Agents of this node's user: {}.", join_or_none(&agents)),
     ];
     if group.is_none() {
         lines.push("The cluster state could not be read.".to_owned());
     }
-    let none = ArchivedGroup::default();
-    let rows = contents(archive, group.as_ref().unwrap_or(&none));
+    let empty_group = ArchivedGroup::default();
+    let rows = content_rows(archive, group.as_ref().unwrap_or(&empty_group));
     if !rows.is_empty() {
         lines.push(String::new());
         lines.push(table(&["KIND", "SCOPE", "NAME", "VALUE"], &rows));
@@ -105,40 +106,46 @@ fn text(archive: &Archive) -> String {
     lines.join("\n")
 }
 
-fn listed(names: &[String]) -> String {
+fn join_or_none(names: &[String]) -> String {
     if names.is_empty() { "none".to_owned() } else { names.join(", ") }
 }
 
-fn contents(archive: &Archive, group: &ArchivedGroup) -> Vec<Vec<String>> {
+fn content_rows(archive: &Archive, group: &ArchivedGroup) -> Vec<Vec<String>> {
     let row = |kind: &str, scope: ReplicationScope, name: String, value: &str| {
         vec![kind.to_owned(), scope.to_string(), name, value.to_owned()]
     };
-    let all = ReplicationScope::Cluster;
+    let cluster_scope = ReplicationScope::Cluster;
     let settings = group.settings.iter().map(|change| {
-        row("setting", all, change.key.to_string(), change.value.as_deref().unwrap_or_default())
+        row(
+            "setting",
+            cluster_scope,
+            change.key.to_string(),
+            change.value.as_deref().unwrap_or_default(),
+        )
     });
-    let locks = group.locks.iter().map(|held| {
-        let tokens: Vec<_> = held.leases.iter().map(|hold| hold.token.to_string()).collect();
-        row("held", all, held.lock.to_string(), &format!("token {}", tokens.join(", ")))
+    let locks = group.locks.iter().map(|lock| {
+        let tokens: Vec<_> = lock.leases.iter().map(|lease| lease.token.to_string()).collect();
+        row("held", cluster_scope, lock.lock.to_string(), &format!("token {}", tokens.join(", ")))
     });
-    let barriers = group.barriers.iter().map(|there| {
+    let barriers = group.barriers.iter().map(|item| {
         row(
             "barrier",
-            all,
-            there.name.to_string(),
-            &format!("{} of {}", there.arrived.len(), there.parties),
+            cluster_scope,
+            item.name.to_string(),
+            &format!("{} of {}", item.arrived.len(), item.parties),
         )
     });
     let counters = group.counters.iter().chain(&archive.state.counters);
     let counters =
-        counters.map(|there| row("counter", there.scope, there.name.to_string(), &there.value));
+        counters.map(|item| row("counter", item.scope, item.name.to_string(), &item.value));
     let variables = group.variables.iter().chain(&archive.state.variables);
-    let variables = variables.map(|there| {
-        let value = there.value.as_deref().unwrap_or("concurrent writes");
-        row("variable", there.scope, there.name.to_string(), value)
+    let variables = variables.map(|item| {
+        let value = item.value.as_deref().unwrap_or("concurrent writes");
+        row("variable", item.scope, item.name.to_string(), value)
     });
-    let decisions =
-        group.decisions.iter().map(|it| row("decision", all, it.question.to_string(), &it.value));
+    let decisions = group.decisions.iter().map(|decision| {
+        row("decision", cluster_scope, decision.question.to_string(), &decision.value)
+    });
     settings
         .chain(locks)
         .chain(barriers)
@@ -149,10 +156,10 @@ fn contents(archive: &Archive, group: &ArchivedGroup) -> Vec<Vec<String>> {
 }
 
 pub(super) async fn replay(client: &Client, out: &Out, id: u64) -> CliResult<()> {
-    client.show(out, &ReplayArchive { id: Wall(id) }, outcome).await
+    client.show(out, &ReplayArchive { id: Wall(id) }, replay_text).await
 }
 
-fn outcome(replayed: &Replayed) -> String {
+fn replay_text(replayed: &Replayed) -> String {
     let Replayed { restored, existing, conflicts } = replayed;
     let mut lines = vec![format!(
         "{} restored, {} already present, {} conflicts",
@@ -167,7 +174,7 @@ fn outcome(replayed: &Replayed) -> String {
                 let value =
                     |value: &Option<String>| value.clone().unwrap_or_else(|| "–".to_owned());
                 vec![
-                    kind(conflict.kind).to_owned(),
+                    kind_name(conflict.kind).to_owned(),
                     conflict.name.to_string(),
                     value(&conflict.archived),
                     value(&conflict.existing),
@@ -180,7 +187,7 @@ fn outcome(replayed: &Replayed) -> String {
     lines.join("\n")
 }
 
-fn kind(kind: ArchivedKind) -> &'static str {
+fn kind_name(kind: ArchivedKind) -> &'static str {
     match kind {
         ArchivedKind::Setting => "setting",
         ArchivedKind::Counter => "counter",

@@ -59,7 +59,7 @@ pub(super) use schedule::{ScheduleArgs, ScheduleVerb};
 pub(super) use secret::SecretVerb;
 pub(super) use session::{SessionArgs, SessionVerb};
 pub(super) use setting::{ChangeArgs, IfArgs, SettingVerb};
-pub(super) use task::{BalancerVerb, SubmitArgs, TaskVerb, key};
+pub(super) use task::{BalancerVerb, SubmitArgs, TaskVerb, parse_key};
 pub(super) use trace::TraceVerb;
 pub(super) use workflow::WorkflowVerb;
 
@@ -123,17 +123,17 @@ impl NodeSelector {
         StartOptions::for_profile(profile.as_deref().unwrap_or(StartOptions::DEFAULT_PROFILE))
     }
 
-    /// Returns the stated data folder, if any: options precede the folder `variable` of the
-    /// environment.
-    pub(super) fn folder(&self, variable: Option<PathBuf>) -> Option<PathBuf> {
-        self.data.clone().or_else(|| variable.filter(|_| self.profile.is_none()))
+    /// Returns the data folder from `--data`, or else `env_folder` from the environment.
+    /// `--profile` takes precedence over `env_folder`.
+    pub(super) fn folder(&self, env_folder: Option<PathBuf>) -> Option<PathBuf> {
+        self.data.clone().or_else(|| env_folder.filter(|_| self.profile.is_none()))
     }
 
     pub(super) fn data_folder(&self) -> Result<PathBuf, OptionsError> {
         Ok(self.options()?.data_dir)
     }
 
-    /// Returns a client of the node, which must run.
+    /// Returns a client of the node, which must be running.
     pub(super) fn client(&self) -> CliResult<Client> {
         Client::find(&self.data_folder()?)
     }
@@ -351,15 +351,17 @@ pub(super) enum Shell {
 
 /// Adds the [`SYNONYMS`] as aliases to the verbs of `noun`, at every depth.
 fn with_synonyms(noun: Command) -> Command {
-    let is_free = |word: &&str| noun.find_subcommand(word).is_none();
-    let free: Vec<&str> = SYNONYMS.iter().copied().flatten().copied().filter(is_free).collect();
+    let is_unused = |word: &&str| noun.find_subcommand(word).is_none();
+    let unused_words: Vec<&str> =
+        SYNONYMS.iter().copied().flatten().copied().filter(is_unused).collect();
     noun.mut_subcommands(|verb| {
         let synonyms = SYNONYMS.iter().find(|words| words.contains(&verb.get_name()));
         let synonyms = synonyms.copied().unwrap_or_default().iter().copied();
-        with_synonyms(verb.aliases(synonyms.filter(|word| free.contains(word))))
+        with_synonyms(verb.aliases(synonyms.filter(|word| unused_words.contains(word))))
     })
 }
 
+/// Parses `key=value`.
 fn pair(text: &str) -> Result<(String, String), String> {
     match text.split_once('=') {
         Some((key, value)) if !key.is_empty() => Ok((key.to_owned(), value.to_owned())),

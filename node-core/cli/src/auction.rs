@@ -29,26 +29,26 @@ pub(super) async fn run(client: &Client, out: &Out, verb: AuctionVerb) -> CliRes
         AuctionVerb::Create(args) => create(client, out, args).await,
         AuctionVerb::Bid { auction, amount, agent } => {
             let request = BidInAuction { auction, amount, agent, key: None };
-            client.show(out, &request, |bid| offer_result(bid.outcome)).await
+            client.show(out, &request, |bid| format_bid_outcome(bid.outcome)).await
         }
         AuctionVerb::Accept { auction, max: max_price, agent } => {
             let request = AcceptPrice { auction, max_price, agent, key: None };
-            client.show(out, &request, |bid| offer_result(bid.outcome)).await
+            client.show(out, &request, |bid| format_bid_outcome(bid.outcome)).await
         }
         AuctionVerb::Seal { auction, amount, by_hand } => {
             seal(client, out, auction, amount, by_hand).await
         }
         AuctionVerb::Reveal { auction, amount, nonce } => {
             let request = RevealBid { auction, amount, nonce, key: None };
-            client.show(out, &request, |bid| offer_result(bid.outcome)).await
+            client.show(out, &request, |bid| format_bid_outcome(bid.outcome)).await
         }
         AuctionVerb::Close { auction } => {
             let request = CloseAuction { auction };
-            client.show(out, &request, |now| format!("auction {auction} is {}", now.phase)).await
+            client.show(out, &request, |view| format!("auction {auction} is {}", view.phase)).await
         }
         AuctionVerb::Cancel { auction, reason } => {
             let request = CancelAuction { auction, reason };
-            client.show(out, &request, |now| format!("auction {auction} is {}", now.phase)).await
+            client.show(out, &request, |view| format!("auction {auction} is {}", view.phase)).await
         }
         AuctionVerb::Ls => {
             let auctions = client.request(&ListAuctions { limit: None, stale: false }).await?;
@@ -67,9 +67,9 @@ async fn create(client: &Client, out: &Out, args: CreateArgs) -> CliResult<()> {
     let CreateArgs { kind, lot, duration, set, capability, bidder, solicit } = args;
     let mut bidders = Vec::new();
     for account in bidder {
-        bidders.push(account_of(client, account).await?);
+        bidders.push(resolve_account(client, account).await?);
     }
-    let asked = CreateAuction {
+    let request = CreateAuction {
         kind,
         lot,
         duration_ms: text::millis(duration),
@@ -79,10 +79,11 @@ async fn create(client: &Client, out: &Out, args: CreateArgs) -> CliResult<()> {
         solicit,
         key: None,
     };
-    client.show(out, &asked, |opened| opened.auction.to_string()).await
+    client.show(out, &request, |response| response.auction.to_string()).await
 }
 
-/// Commits to a sealed bid. With `by_hand`, the amount does not leave this program.
+/// Commits to a sealed bid. With `by_hand`, the node gets only the commitment, and the user reveals
+/// the bid later with the printed nonce.
 async fn seal(
     client: &Client,
     out: &Out,
@@ -92,16 +93,17 @@ async fn seal(
 ) -> CliResult<()> {
     let status = client.request(&GetStatus {}).await?;
     let account = Account::Owner(status.node);
-    let asked = GetStatement { account: account.clone(), limit: Some(0), stale: false };
-    let balance = client.request(&asked).await?.balance;
-    // The amount is hidden after sealing, and an unfunded bid forfeits the deposit.
+    let request = GetStatement { account: account.clone(), limit: Some(0), stale: false };
+    let balance = client.request(&request).await?.balance;
+    // Check the balance now: the node may not learn the amount until the bid is revealed, and a bid
+    // that the bidder cannot pay forfeits the deposit.
     if amount.signed() > balance {
         return Err(CliError::Failed(format!(
             "you have {balance} credits, and the bid is {amount}"
         )));
     }
     let nonce = entropy::bytes::<32>().map_err(|error| CliError::Failed(error.to_string()))?;
-    let sealed = commitment(auction, &account, amount, &nonce);
+    let bid_hash = commitment(auction, &account, amount, &nonce);
     let opening = if by_hand {
         // Printed before the bid is sent: without the nonce the deposit is lost.
         out.note(&format!("nonce {}", hex(&nonce)));
@@ -109,8 +111,8 @@ async fn seal(
     } else {
         Some(BidOpening { amount, nonce: hex(&nonce) })
     };
-    let asked = CommitBid { auction, commitment: hex(&sealed), opening, key: None };
-    client.show(out, &asked, |bid| offer_result(bid.outcome)).await
+    let request = CommitBid { auction, commitment: hex(&bid_hash), opening, key: None };
+    client.show(out, &request, |bid| format_bid_outcome(bid.outcome)).await
 }
 
 async fn show(client: &Client, out: &Out, auction: u64) -> CliResult<()> {
@@ -120,15 +122,15 @@ async fn show(client: &Client, out: &Out, auction: u64) -> CliResult<()> {
     Ok(())
 }
 
-/// Resolves a typed account.
-async fn account_of(client: &Client, typed: AccountArg) -> CliResult<Account> {
-    match typed {
+/// Resolves an account argument, which may name a node in place of its owner's account.
+async fn resolve_account(client: &Client, argument: AccountArg) -> CliResult<Account> {
+    match argument {
         AccountArg::Full(account) => Ok(account),
         AccountArg::OwnerOf(node) => Ok(Account::Owner(member(client, &node).await?)),
     }
 }
 
-fn offer_result(outcome: OfferTaken) -> String {
+fn format_bid_outcome(outcome: OfferTaken) -> String {
     match outcome {
         OfferTaken::Leads { .. } => "your bid leads".to_owned(),
         OfferTaken::Won { price } => format!("won for {price} credits"),

@@ -1,4 +1,5 @@
-//! Confirmation of a command that changes an agent which this computer left at home.
+//! Asks for confirmation before a portable computer that is away changes an agent that may run in
+//! its home network.
 
 use std::slice;
 
@@ -27,23 +28,26 @@ pub(super) fn changed_agents(verb: &EverydayVerb) -> &[Name] {
     }
 }
 
-/// Asks the user if this computer is away and sees the agent on no node: the command reaches the
-/// members hours later, whatever happened to the agent meanwhile.
+/// Asks the user for confirmation if this computer is away and sees the agent on no node.
+///
+/// The change reaches the other members only when this computer returns, perhaps hours later, and
+/// then applies regardless of what has happened to the agent meanwhile.
 pub(super) async fn confirm(client: &Client, out: &Out, name: &Name) -> CliResult<()> {
     if !client.request(&GetStatus {}).await?.away {
         return Ok(());
     }
     let nodes = client.request(&ListNodes {}).await?;
     let is_up = |node: &NodeView| node.state == NodeState::Alive;
-    let is_in_touch = nodes.iter().all(is_up) || nodes.iter().any(|it| is_up(it) && !it.away);
-    let is_unseen = client.request(&ListAgents {}).await?.iter().any(|agent| {
+    let reaches_home =
+        nodes.iter().all(is_up) || nodes.iter().any(|node| is_up(node) && !node.away);
+    let is_on_no_node = client.request(&ListAgents {}).await?.iter().any(|agent| {
         agent.node.is_none() && (agent.id == *name || agent.replica_of.as_ref() == Some(name))
     });
     let question = format!(
         "This computer is away and cannot see {name}, which may run at home. The change takes \
          effect there when this computer is back. Continue?"
     );
-    if is_in_touch || !is_unseen || out.confirm(&question) {
+    if reaches_home || !is_on_no_node || out.confirm(&question) {
         return Ok(());
     }
     Err(CliError::Failed(format!("{name} is unchanged")))

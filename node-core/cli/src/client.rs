@@ -43,36 +43,38 @@ use super::{CliError, CliResult, out::Out};
 
 /// Connection for sequential HTTP requests.
 type Sender = http1::SendRequest<Body>;
-/// Archive on its way to the node.
-pub(super) type SentArchive = Builder<SyncIoBridge<DuplexStream>>;
+/// Tar archive that is streamed to the node while it is written.
+pub(super) type UploadArchive = Builder<SyncIoBridge<DuplexStream>>;
 
 /// Client of one running node.
 #[derive(Debug)]
 pub(super) struct Client {
     endpoint: Endpoint,
     folder: String,
-    /// Process that holds the folder.
+    /// Process that holds the lock of the data folder.
     holder: Holder,
     connections: TaskSet,
 }
 
 /// Timeout of requests that wait for no agent and no person: the node's own limit plus a margin.
-pub(super) const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
+pub(super) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(15);
 /// Timeout of requests that may wait as long as the node permits: an hour, plus a margin.
-pub(super) const LONGEST_TIMEOUT: Duration = Duration::from_hours(1).saturating_add(ANSWER_TIMEOUT);
-/// Timeout of the token proof, which the node answers alone.
+pub(super) const MAX_TIMEOUT: Duration = Duration::from_hours(1).saturating_add(RESPONSE_TIMEOUT);
+/// Timeout of the node's proof that it knows the access token. The node needs no other member for
+/// the proof.
 const PROOF_TIMEOUT: Duration = Duration::from_secs(10);
-/// Maximum size of a proof in bytes; leaves room for the page of an unrelated program.
+/// Maximum size of a proof in bytes. The limit leaves room for the error page of an unrelated
+/// program that listens on the port.
 const MAX_PROOF_LEN: usize = 4 << 10;
 /// Maximum size of a response in bytes: a thousand events or log lines are about 1 MiB, and the
 /// response of an agent is limited as well.
-const MAX_ANSWER_LEN: usize = 16 << 20;
+const MAX_RESPONSE_LEN: usize = 16 << 20;
 
 impl Client {
     /// Returns a client of the node that runs with the data folder `data`.
     ///
-    /// A crash can leave a control file behind: the file counts only while a process holds the
-    /// folder.
+    /// A crashed node can leave `control.json` behind, so the file is trusted only while a process
+    /// holds the lock of the folder.
     pub(super) fn find(data: &Path) -> CliResult<Self> {
         let folder = data.display().to_string();
         let Some(holder) = Holder::find(data) else { return Err(CliError::NoNode { folder }) };
@@ -87,10 +89,10 @@ impl Client {
 
     /// Sends a request with the default timeout.
     pub(super) async fn request<R: CommandRequest>(&self, request: &R) -> CliResult<R::Reply> {
-        self.request_within(request, ANSWER_TIMEOUT).await
+        self.request_within(request, RESPONSE_TIMEOUT).await
     }
 
-    /// Sends a request with the default timeout, and confirms the change by `text`.
+    /// Sends a request with the default timeout, and prints `text` as the confirmation.
     pub(super) async fn change<R: CommandRequest>(
         &self,
         out: &Out,
@@ -102,7 +104,8 @@ impl Client {
         Ok(())
     }
 
-    /// Sends a request with the default timeout, and prints the reply: `text` for people.
+    /// Sends a request with the default timeout, and prints the reply: as JSON with `--json`,
+    /// otherwise as formatted by `text`.
     pub(super) async fn show<R: CommandRequest>(
         &self,
         out: &Out,
@@ -122,7 +125,7 @@ impl Client {
     ) -> CliResult<R::Reply> {
         let arguments = covey_node::control::to_json(request);
         let reply = self.call(R::COMMAND, &arguments, limit).await?;
-        serde_json::from_value(reply).map_err(|_| CliError::Garbled)
+        serde_json::from_value(reply).map_err(|_| CliError::MalformedResponse)
     }
 
     /// Executes a command by its wire name, with the timeout `limit`.
@@ -137,51 +140,56 @@ impl Client {
 
     /// Sends a request to an address below `/api`, with the timeout `limit`.
     async fn post(&self, path: &str, arguments: &Value, limit: Duration) -> CliResult<Value> {
-        let late = |_| CliError::TimedOut("the node did not answer in time".to_owned());
+        let timeout_error = |_| CliError::TimedOut("the node did not answer in time".to_owned());
         let body = Body::from(arguments.to_string());
-        timeout(limit, self.exchange(path, "application/json", body)).await.map_err(late)?
+        timeout(limit, self.post_body(path, "application/json", body))
+            .await
+            .map_err(timeout_error)?
     }
 
-    /// Stores the files that `add` adds to an archive; `add` may block.
+    /// Uploads the files that `add` appends to an archive to the node's content store. `add` may
+    /// block.
     pub(super) async fn store_files(
         &self,
-        add: impl FnOnce(&mut SentArchive) -> io::Result<()> + Send + 'static,
+        add: impl FnOnce(&mut UploadArchive) -> io::Result<()> + Send + 'static,
     ) -> CliResult<StoredTree> {
         let body = streamed(move |pipe| {
             let mut archive = Builder::new(pipe);
             add(&mut archive)?;
             archive.into_inner()?.flush()
         });
-        let stored = self.exchange("content/tree", "application/x-tar", body).await?;
-        serde_json::from_value(stored).map_err(|_| CliError::Garbled)
+        let response = self.post_body("content/tree", "application/x-tar", body).await?;
+        serde_json::from_value(response).map_err(|_| CliError::MalformedResponse)
     }
 
-    /// Writes the stored files at an address below `/api` into `folder`, which may exist. Existing
-    /// files are replaced, or fail the call.
+    /// Downloads the archive at `path` below `/api`, and unpacks it into `folder`, which may exist.
+    ///
+    /// With `overwrite`, existing files are replaced; otherwise an existing file fails the call.
     pub(super) async fn fetch_files(
         &self,
         path: &str,
         folder: &Path,
-        replaces: bool,
+        overwrite: bool,
     ) -> CliResult<()> {
-        let (answer, _connection) =
+        let (response, _connection) =
             self.send(Method::GET, path, "application/x-tar", Body::empty()).await?;
-        let body = answer.into_body().into_data_stream().map_err(io::Error::other);
+        let body = response.into_body().into_data_stream().map_err(io::Error::other);
         let files = SyncIoBridge::new(StreamReader::new(body));
         let folder = folder.to_owned();
-        let unpacked = spawn_blocking(move || unpack(files, &folder, replaces));
-        let failed = |source| CliError::Io { what: "write the files", source };
-        unpacked.await.map_err(io::Error::other).flatten().map_err(failed)
+        let unpack_task = spawn_blocking(move || unpack(files, &folder, overwrite));
+        let write_error = |source| CliError::Io { what: "write the files", source };
+        unpack_task.await.map_err(io::Error::other).flatten().map_err(write_error)
     }
 
-    async fn exchange(&self, path: &str, media_type: &str, body: Body) -> CliResult<Value> {
-        let (answer, _connection) = self.send(Method::POST, path, media_type, body).await?;
-        let body = collect(answer.into_body()).await?;
-        serde_json::from_slice(&body).map_err(|_| CliError::Garbled)
+    /// Posts `body` to `path` below `/api`, without a timeout, and parses the response as JSON.
+    async fn post_body(&self, path: &str, media_type: &str, body: Body) -> CliResult<Value> {
+        let (response, _connection) = self.send(Method::POST, path, media_type, body).await?;
+        let body = read_body(response.into_body()).await?;
+        serde_json::from_slice(&body).map_err(|_| CliError::MalformedResponse)
     }
 
-    /// Sends a request to an address below `/api`, and returns the successful response. Its body
-    /// ends with the connection.
+    /// Sends a request to `path` below `/api`, and returns the successful response with its
+    /// connection. The caller must keep the connection until it has read the body.
     pub(super) async fn send(
         &self,
         method: Method,
@@ -197,14 +205,14 @@ impl Client {
             .header(AUTHORIZATION, format!("Bearer {}", self.endpoint.token))
             .header(CONTENT_TYPE, media_type)
             .body(body)
-            .map_err(|_| CliError::Garbled)?;
-        let answer =
+            .map_err(|_| CliError::MalformedResponse)?;
+        let response =
             sender.send_request(request).await.map_err(|error| self.lost_response_error(&error))?;
-        if answer.status() == StatusCode::OK {
-            return Ok((answer, sender));
+        if response.status() == StatusCode::OK {
+            return Ok((response, sender));
         }
-        let refusal = serde_json::from_slice::<ApiError>(&collect(answer.into_body()).await?);
-        Err(refusal.map_or(CliError::Garbled, CliError::from))
+        let api_error = serde_json::from_slice::<ApiError>(&read_body(response.into_body()).await?);
+        Err(api_error.map_or(CliError::MalformedResponse, CliError::from))
     }
 
     /// Subscribes to a topic.
@@ -213,79 +221,86 @@ impl Client {
         let request = serde_json::json!({
             "subscribe": { "id": 1, "topic": topic.name(), "params": topic.params() }
         });
-        let sent = socket.send(Message::text(request.to_string())).await;
-        sent.map_err(|_lost| CliError::Garbled)?;
+        let result = socket.send(Message::text(request.to_string())).await;
+        result.map_err(|_lost| CliError::MalformedResponse)?;
         Ok(Feed { socket, frames: VecDeque::new() })
     }
 
     /// Opens a WebSocket at an address below `/api`.
     pub(super) async fn socket(&self, path: &str) -> CliResult<WebSocketStream<TcpStream>> {
-        let (authority, _proven) = self.connect().await?;
+        // The first connection serves only to verify the node's identity.
+        let (authority, _connection) = self.connect().await?;
         let stream = TcpStream::connect(authority).await.map_err(|_| self.no_node_error())?;
-        // Without the option, short messages wait for an acknowledgement.
+        // Disable Nagle's algorithm, which delays short messages until the previous one is
+        // acknowledged.
         stream.set_nodelay(true).map_err(|source| CliError::Io { what: "connect", source })?;
-        let garbled = |_| CliError::Garbled;
+        let protocol_error = |_| CliError::MalformedResponse;
         let address = format!("ws://{authority}/api/{path}");
-        let mut request = address.into_client_request().map_err(garbled)?;
+        let mut request = address.into_client_request().map_err(protocol_error)?;
         let protocols = format!("covey, {}", self.endpoint.token);
-        let protocols = protocols.parse().map_err(|_| CliError::Garbled)?;
+        let protocols = protocols.parse().map_err(|_| CliError::MalformedResponse)?;
         request.headers_mut().insert(SEC_WEBSOCKET_PROTOCOL, protocols);
-        let connected = tokio_tungstenite::client_async(request, stream).await;
-        Ok(connected.map_err(garbled)?.0)
+        let handshake = tokio_tungstenite::client_async(request, stream).await;
+        Ok(handshake.map_err(protocol_error)?.0)
     }
 
     /// Returns the address of an agent at this node's port.
     pub(super) fn url_of(&self, agent: &Name) -> CliResult<String> {
-        let port = self.endpoint.url.rsplit(':').next().ok_or(CliError::Garbled)?;
+        let port = self.endpoint.url.rsplit(':').next().ok_or(CliError::MalformedResponse)?;
         Ok(format!("http://{agent}.localhost:{port}"))
     }
 
     /// Returns the address for MCP clients, and their key.
     pub(super) fn mcp_address(&self, access: McpAccess) -> CliResult<(String, String)> {
-        let port = self.endpoint.url.rsplit(':').next().ok_or(CliError::Garbled)?;
-        let token = Token::read(&self.endpoint.token).ok_or(CliError::Garbled)?;
+        let port = self.endpoint.url.rsplit(':').next().ok_or(CliError::MalformedResponse)?;
+        let token = Token::read(&self.endpoint.token).ok_or(CliError::MalformedResponse)?;
         Ok((format!("http://localhost:{port}/mcp"), token.mcp_key(access).reveal()))
     }
 
     /// Returns the address of the panel, with the access token, after verifying the node's identity.
-    pub(super) async fn panel(&self) -> CliResult<String> {
+    pub(super) async fn panel_url(&self) -> CliResult<String> {
+        // Connecting verifies the identity; the connection itself is not needed.
         drop(self.connect().await?);
         Ok(self.endpoint.panel())
     }
 
-    /// Returns an address that opens the panel once, for the command line of a browser: other users
-    /// can read command lines, and must not find the access token there.
-    pub(super) async fn login(&self) -> CliResult<String> {
+    /// Returns a one-time address that opens the panel, to be passed to a browser as an argument.
+    ///
+    /// Other users can read the arguments of a process, so the address must not contain the access
+    /// token.
+    pub(super) async fn login_url(&self) -> CliResult<String> {
         let code = entropy::bytes::<32>().map_err(|error| CliError::Failed(error.to_string()))?;
         let code = hex(&code);
-        self.post(&format!("login/{code}"), &Value::Null, ANSWER_TIMEOUT).await?;
+        self.post(&format!("login/{code}"), &Value::Null, RESPONSE_TIMEOUT).await?;
         Ok(format!("{}/login/{code}", self.endpoint.url))
     }
 
     /// Opens a connection to the node after verifying its identity: another program may have taken
     /// over the port, and must not receive the token.
     async fn connect(&self) -> CliResult<(&str, Sender)> {
-        let authority = self.endpoint.url.strip_prefix("http://").ok_or(CliError::Garbled)?;
-        let late = |_| CliError::TimedOut("the node did not answer in time".to_owned());
-        let proven = timeout(PROOF_TIMEOUT, self.prove(authority)).await.map_err(late)?;
-        Ok((authority, proven.ok_or_else(|| self.no_node_error())?))
+        let authority =
+            self.endpoint.url.strip_prefix("http://").ok_or(CliError::MalformedResponse)?;
+        let timeout_error = |_| CliError::TimedOut("the node did not answer in time".to_owned());
+        let sender =
+            timeout(PROOF_TIMEOUT, self.verify_identity(authority)).await.map_err(timeout_error)?;
+        Ok((authority, sender.ok_or_else(|| self.no_node_error())?))
     }
 
     /// Verifies that the peer knows the token; returns `None` if the proof fails.
-    async fn prove(&self, authority: &str) -> Option<Sender> {
+    async fn verify_identity(&self, authority: &str) -> Option<Sender> {
         let token = Token::read(&self.endpoint.token)?;
         let nonce = entropy::bytes().ok()?;
         let port = authority.rsplit(':').next()?.parse().ok()?;
         let stream = TcpStream::connect(authority).await.ok()?;
         let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await.ok()?;
-        // Requests on the connection report its failure.
+        // The result can be ignored: if the connection fails, the requests on it fail too.
         self.connections.spawn(async move {
-            let _reported = connection.await;
+            let _result = connection.await;
         });
         let path = format!("/api/proof/{}", hex(&nonce));
         let request = hyper::Request::get(path).header(HOST, authority).body(Body::empty()).ok()?;
-        let answer = sender.send_request(request).await.ok()?;
-        let body = Limited::new(answer.into_body(), MAX_PROOF_LEN).collect().await.ok()?;
+        let response = sender.send_request(request).await.ok()?;
+        let body = Limited::new(response.into_body(), MAX_PROOF_LEN).collect().await.ok()?;
         sender.ready().await.ok()?;
         (body.to_bytes() == token.proof(&nonce, port)).then_some(sender)
     }
@@ -307,8 +322,9 @@ impl Client {
 
 /// Returns the error for a held folder whose node does not respond on this machine.
 ///
-/// Another machine name in the lock alone does not show that the node runs elsewhere: a laptop may
-/// get another name with each network.
+/// The machine name in the lock is compared only after the node has failed to respond. A different
+/// name alone does not prove that the node runs elsewhere, because a laptop may get another name in
+/// each network.
 fn no_node_error(folder: String, holder: Holder) -> CliError {
     if holder.remote_machine().is_some() {
         CliError::Elsewhere { folder, holder }
@@ -318,11 +334,11 @@ fn no_node_error(folder: String, holder: Holder) -> CliError {
 }
 
 /// Reads the whole body of a response.
-async fn collect(body: Incoming) -> CliResult<Bytes> {
-    let failure = |error: Box<dyn std::error::Error + Send + Sync>| {
-        if error.is::<LengthLimitError>() { CliError::Garbled } else { CliError::Lost }
+async fn read_body(body: Incoming) -> CliResult<Bytes> {
+    let to_cli_error = |error: Box<dyn std::error::Error + Send + Sync>| {
+        if error.is::<LengthLimitError>() { CliError::MalformedResponse } else { CliError::Lost }
     };
-    Ok(Limited::new(body, MAX_ANSWER_LEN).collect().await.map_err(failure)?.to_bytes())
+    Ok(Limited::new(body, MAX_RESPONSE_LEN).collect().await.map_err(to_cli_error)?.to_bytes())
 }
 
 /// Subscription to a topic.
@@ -343,7 +359,7 @@ impl Feed {
             match self.socket.next().await {
                 Some(Ok(Message::Text(text))) => {
                     let frames = serde_json::from_str(text.as_str());
-                    self.frames = frames.map_err(|_| CliError::Garbled)?;
+                    self.frames = frames.map_err(|_| CliError::MalformedResponse)?;
                 }
                 Some(Ok(Message::Ping(_) | Message::Pong(_))) => {}
                 Some(Ok(Message::Binary(_) | Message::Close(_) | Message::Frame(_)) | Err(_))
@@ -352,7 +368,7 @@ impl Feed {
         }
     }
 
-    /// Returns the rows of the next frame; `None` once the reader of the output is gone.
+    /// Returns the rows of the next frame; `None` once standard output is closed.
     pub(super) async fn next_rows(&mut self, out: &Out) -> CliResult<Option<Vec<Value>>> {
         if out.closed() {
             return Ok(None);
@@ -380,21 +396,22 @@ impl<T: DeserializeOwned> TopicTable<T> {
     /// Applies a frame.
     pub(super) fn apply(&mut self, frame: Frame) -> CliResult<()> {
         self.view.apply(frame).map_err(|error| match error {
-            FrameError::Said(error) => CliError::from(*error),
-            FrameError::NoId => CliError::Garbled,
+            FrameError::Remote(error) => CliError::from(*error),
+            FrameError::NoId => CliError::MalformedResponse,
         })?;
-        let typed = |(id, row): (&String, &Value)| Some((id.clone(), T::deserialize(row).ok()?));
-        let rows = self.view.0.iter().map(typed).collect::<Option<_>>();
-        self.rows = rows.ok_or(CliError::Garbled)?;
+        let parse_row =
+            |(id, row): (&String, &Value)| Some((id.clone(), T::deserialize(row).ok()?));
+        let rows = self.view.0.iter().map(parse_row).collect::<Option<_>>();
+        self.rows = rows.ok_or(CliError::MalformedResponse)?;
         Ok(())
     }
 }
 
 /// Writes the files of an archive into `folder`. Folders that exist keep their access rights.
-fn unpack(files: impl io::Read, folder: &Path, replaces: bool) -> io::Result<()> {
+fn unpack(files: impl io::Read, folder: &Path, overwrite: bool) -> io::Result<()> {
     fs::create_dir_all(folder)?;
     let mut archive = Archive::new(files);
-    archive.set_overwrite(replaces);
+    archive.set_overwrite(overwrite);
     let mut new_folders = Vec::new();
     for entry in archive.entries()? {
         let mut entry = entry?;
@@ -404,7 +421,8 @@ fn unpack(files: impl io::Read, folder: &Path, replaces: bool) -> io::Result<()>
             new_folders.push(entry);
         }
     }
-    // From the innermost outwards: a folder may forbid changes to its files.
+    // Apply the modes of new folders last, innermost first, because a mode may forbid writing to
+    // the folder.
     for mut entry in new_folders.into_iter().rev() {
         entry.unpack_in(folder)?;
     }

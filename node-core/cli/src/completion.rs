@@ -23,12 +23,13 @@ use super::{
 const VARIABLE: &str = "COVEY_COMPLETE";
 /// Timeout of the request for names. The shell is blocked meanwhile.
 const TIMEOUT: Duration = Duration::from_secs(1);
-/// End of the script for zsh. A file in `fpath` is loaded at the first Tab, and must answer it too.
+/// Last line of the script for zsh. Zsh loads a file in `fpath` at the first Tab, so the script
+/// must also complete that first request.
 const ZSH_AUTOLOAD: &str = r#"[[ $funcstack[1] != _covey ]] || _clap_dynamic_completer_covey "$@""#;
 
 /// Prints the script that registers the completion in a shell.
 pub(super) fn print_script(out: &Out, shell: Shell) -> CliResult<()> {
-    let (completer, end): (&dyn EnvCompleter, _) = match shell {
+    let (completer, suffix): (&dyn EnvCompleter, _) = match shell {
         Shell::Bash => (&Bash, ""),
         Shell::Zsh => (&Zsh, ZSH_AUTOLOAD),
         Shell::Fish => (&Fish, ""),
@@ -37,7 +38,7 @@ pub(super) fn print_script(out: &Out, shell: Shell) -> CliResult<()> {
     completer
         .write_registration(VARIABLE, "covey", "covey", "covey", &mut script)
         .map_err(|source| CliError::Io { what: "write the script", source })?;
-    out.text(&format!("{}{end}", String::from_utf8_lossy(&script)));
+    out.text(&format!("{}{suffix}", String::from_utf8_lossy(&script)));
     Ok(())
 }
 
@@ -45,13 +46,14 @@ pub(super) fn print_script(out: &Out, shell: Shell) -> CliResult<()> {
 ///
 /// This changes the environment, and must therefore run before any thread starts.
 pub(super) fn answer_shell() -> bool {
-    let completion = CompleteEnv::with_factory(|| with_names(Covey::command())).var(VARIABLE);
+    let completion =
+        CompleteEnv::with_factory(|| with_name_candidates(Covey::command())).var(VARIABLE);
     // An error message would garble the line that the user is typing.
     completion.try_complete(env::args_os(), env::current_dir().ok().as_deref()).unwrap_or(true)
 }
 
 /// Attaches the names of agents and computers to the arguments of `command`, at every depth.
-fn with_names(command: Command) -> Command {
+fn with_name_candidates(command: Command) -> Command {
     let attach = |argument: Arg| {
         let value_name = argument.get_value_names().and_then(|names| names.first());
         match value_name.map(|name| name.as_str()) {
@@ -60,7 +62,7 @@ fn with_names(command: Command) -> Command {
             Some(_) | None => argument,
         }
     };
-    command.mut_args(attach).mut_subcommands(with_names)
+    command.mut_args(attach).mut_subcommands(with_name_candidates)
 }
 
 /// Returns the names of all agents, and of the services whose replicas they are.
@@ -70,12 +72,14 @@ fn agents() -> Vec<CompletionCandidate> {
     candidates(names.map(|name| name.to_string()).collect())
 }
 
+/// Returns the names of all nodes; a name with special characters is replaced by the short id.
 fn nodes() -> Vec<CompletionCandidate> {
     let nodes = request(&ListNodes {}).unwrap_or_default();
-    // Other computers choose their names, and bash inserts a candidate without quotes.
+    // Names come from other computers and are untrusted, and bash inserts a candidate without
+    // quotes.
     let is_plain = |name: &str| name.chars().all(|c| c.is_alphanumeric() || "-_.".contains(c));
-    let word = |name: &str, id: String| if is_plain(name) { name.to_owned() } else { id };
-    candidates(nodes.iter().map(|node| word(&node.name, node.id.short())).collect())
+    let name_or_id = |name: &str, id: String| if is_plain(name) { name.to_owned() } else { id };
+    candidates(nodes.iter().map(|node| name_or_id(&node.name, node.id.short())).collect())
 }
 
 fn candidates(mut names: Vec<String>) -> Vec<CompletionCandidate> {
@@ -87,8 +91,8 @@ fn candidates(mut names: Vec<String>) -> Vec<CompletionCandidate> {
 /// Sends a request to the node that the typed line selects; returns `None` after any failure.
 fn request<R: CommandRequest>(request: &R) -> Option<R::Reply> {
     let selector = NodeSelector {
-        profile: typed_value("--profile").and_then(|profile| profile.into_string().ok()),
-        data: typed_value("--data").map(Into::into),
+        profile: option_value("--profile").and_then(|profile| profile.into_string().ok()),
+        data: option_value("--data").map(Into::into),
     };
     let client = selector.client().ok()?;
     let runtime = Builder::new_current_thread().enable_all().build().ok()?;
@@ -96,7 +100,7 @@ fn request<R: CommandRequest>(request: &R) -> Option<R::Reply> {
 }
 
 /// Returns the value of `option` in the typed line, which is too incomplete for the parser.
-fn typed_value(option: &str) -> Option<OsString> {
+fn option_value(option: &str) -> Option<OsString> {
     // Bash splits `--data=DIR` into three words.
     let mut words = env::args_os().filter(|word| word != "=");
     while let Some(word) = words.next() {

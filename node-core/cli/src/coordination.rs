@@ -18,7 +18,7 @@ use covey_types::{
 use super::{
     CliError, CliResult, archive,
     args::{BarrierVerb, CoordinationVerb, CounterVerb, DecisionVerb, PrimitiveVerb},
-    client::{ANSWER_TIMEOUT, Client},
+    client::{Client, RESPONSE_TIMEOUT},
     node,
     out::Out,
     text,
@@ -39,24 +39,28 @@ pub(super) async fn run(
             Ok(())
         }
         Some(CoordinationVerb::Quarantine { yes: _ }) => {
-            let done = client.request(&QuarantineGroup {}).await?;
-            out.result(&done, || format!("the damaged store is kept in {}", done.path));
+            let response = client.request(&QuarantineGroup {}).await?;
+            out.result(&response, || format!("the damaged store is kept in {}", response.path));
             Ok(())
         }
         Some(CoordinationVerb::Archive { id: None }) => archive::list(client, out).await,
         Some(CoordinationVerb::Archive { id: Some(id) }) => archive::show(client, out, id).await,
         Some(CoordinationVerb::Replay { id }) => archive::replay(client, out, id).await,
         Some(CoordinationVerb::Recover { yes: _ }) => {
-            let recovered = client.request(&RecoverGroup {}).await?;
-            out.result(&recovered, || {
-                format!("recovered the Raft group with {} changes", recovered.revision)
+            let recovery_result = client.request(&RecoverGroup {}).await?;
+            out.result(&recovery_result, || {
+                format!("recovered the Raft group with {} changes", recovery_result.revision)
             });
             Ok(())
         }
     }
 }
 
-pub(super) async fn primitive(client: &Client, out: &Out, verb: PrimitiveVerb) -> CliResult<()> {
+pub(super) async fn run_primitive(
+    client: &Client,
+    out: &Out,
+    verb: PrimitiveVerb,
+) -> CliResult<()> {
     match verb {
         PrimitiveVerb::Lock { verb } => lease::lock(client, out, verb).await,
         PrimitiveVerb::Election { verb } => lease::election(client, out, verb).await,
@@ -96,7 +100,7 @@ async fn show(client: &Client, out: &Out) -> CliResult<()> {
 async fn barrier(client: &Client, out: &Out, verb: BarrierVerb) -> CliResult<()> {
     match verb {
         BarrierVerb::Wait { name, parties, session, wait } => {
-            wait_at(client, out, name, parties, session, wait).await
+            wait_at_barrier(client, out, name, parties, session, wait).await
         }
         BarrierVerb::Break { name } => break_barrier(client, out, name).await,
     }
@@ -104,16 +108,16 @@ async fn barrier(client: &Client, out: &Out, verb: BarrierVerb) -> CliResult<()>
 
 async fn break_barrier(client: &Client, out: &Out, barrier: Name) -> CliResult<()> {
     let view = client.request(&GetCoordination {}).await?;
-    let there = view.barriers.iter().find(|there| there.name == barrier);
-    let Some(there) = there.filter(|there| there.generation > 0) else {
+    let barrier_view = view.barriers.iter().find(|view| view.name == barrier);
+    let Some(barrier_view) = barrier_view.filter(|view| view.generation > 0) else {
         return Err(CliError::Failed(format!("no party waits at {barrier}")));
     };
-    let parties = there.arrived.len();
+    let parties = barrier_view.arrived.len();
     let text = format!("broke the barrier for {parties} waiting parties");
-    client.change(out, &BreakBarrier { generation: there.generation, barrier }, &text).await
+    client.change(out, &BreakBarrier { generation: barrier_view.generation, barrier }, &text).await
 }
 
-async fn wait_at(
+async fn wait_at_barrier(
     client: &Client,
     out: &Out,
     name: Name,
@@ -122,12 +126,12 @@ async fn wait_at(
     wait: Duration,
 ) -> CliResult<()> {
     let wait_ms = text::millis(wait);
-    let asked = WaitAtBarrier { barrier: name.clone(), session, parties, wait_ms, key: None };
-    let passed = client.request_within(&asked, wait.saturating_add(ANSWER_TIMEOUT)).await?;
+    let request = WaitAtBarrier { barrier: name.clone(), session, parties, wait_ms, key: None };
+    let response = client.request_within(&request, wait.saturating_add(RESPONSE_TIMEOUT)).await?;
     if out.json {
-        out.result(&passed, String::new);
+        out.result(&response, String::new);
     }
-    match passed.outcome {
+    match response.outcome {
         BarrierOutcome::Opened => {
             if !out.json {
                 out.done(&format!("{name} opened for {parties}"));
@@ -150,15 +154,16 @@ async fn wait_at(
 async fn counter(client: &Client, out: &Out, verb: CounterVerb) -> CliResult<()> {
     match verb {
         CounterVerb::Add { counter, by, scope, fence, key } => {
-            let counted = client.request(&AddToCounter { counter, by, scope, fence, key }).await?;
-            out.result(&counted, || counted.value.clone());
+            let new_state =
+                client.request(&AddToCounter { counter, by, scope, fence, key }).await?;
+            out.result(&new_state, || new_state.value.clone());
         }
         CounterVerb::Rm { counter } => {
             client.change(out, &RemoveCounter { counter }, "counter removed").await?;
         }
         CounterVerb::Get { counter, scope, stale } => {
-            let read = client.request(&ReadCounter { counter, scope, stale }).await?;
-            out.result(&read, || read.found.value.clone());
+            let response = client.request(&ReadCounter { counter, scope, stale }).await?;
+            out.result(&response, || response.found.value.clone());
         }
     }
     Ok(())
@@ -167,14 +172,21 @@ async fn counter(client: &Client, out: &Out, verb: CounterVerb) -> CliResult<()>
 async fn decision(client: &Client, out: &Out, verb: DecisionVerb) -> CliResult<()> {
     match verb {
         DecisionVerb::Propose { question, value } => {
-            let settled = client.request(&ProposeDecision { question, value, key: None }).await?;
-            let answer = settled.decision.as_ref().map(|decision| decision.value.clone());
-            out.result(&settled, || answer.unwrap_or_default());
+            let proposal_result =
+                client.request(&ProposeDecision { question, value, key: None }).await?;
+            let answer = proposal_result.decision.as_ref().map(|decision| decision.value.clone());
+            out.result(&proposal_result, || answer.unwrap_or_default());
         }
         DecisionVerb::Get { question, stale } => {
-            let read = client.request(&ReadDecision { question: question.clone(), stale }).await?;
+            let response =
+                client.request(&ReadDecision { question: question.clone(), stale }).await?;
             let missing = || CliError::Failed(format!("{question} is not decided"));
-            found(out, &read, read.found.as_ref().map(|found| found.value.clone()), missing)?;
+            print_or_fail(
+                out,
+                &response,
+                response.found.as_ref().map(|decision| decision.value.clone()),
+                missing,
+            )?;
         }
         DecisionVerb::Reopen { question } => {
             client.change(out, &ReopenDecision { question }, "question reopened").await?;
@@ -183,16 +195,17 @@ async fn decision(client: &Client, out: &Out, verb: DecisionVerb) -> CliResult<(
     Ok(())
 }
 
-/// Prints a value, or fails if there is none; programs get the JSON in both cases.
-fn found<T: serde::Serialize>(
+/// Prints `value`, or fails with `missing_error` if there is none. With `--json`, `response` is
+/// printed in both cases.
+fn print_or_fail<T: serde::Serialize>(
     out: &Out,
-    read: &T,
+    response: &T,
     value: Option<String>,
-    missing: impl FnOnce() -> CliError,
+    missing_error: impl FnOnce() -> CliError,
 ) -> CliResult<()> {
-    let there = value.is_some();
-    if out.json || there {
-        out.result(read, || value.unwrap_or_default());
+    let has_value = value.is_some();
+    if out.json || has_value {
+        out.result(response, || value.unwrap_or_default());
     }
-    if there { Ok(()) } else { Err(missing()) }
+    if has_value { Ok(()) } else { Err(missing_error()) }
 }

@@ -12,11 +12,11 @@ use covey_node::control::{
 use covey_os::clock;
 use covey_types::{Name, NodeId, Wall, agent::AgentSpec, event::EventKind};
 
-use self::tables::{extent, snapshot_words};
+use self::tables::{files_and_size, snapshot_label};
 use crate::{
     CliError, CliResult,
     args::DataVerb,
-    client::{Client, LONGEST_TIMEOUT},
+    client::{Client, MAX_TIMEOUT},
     node,
     out::Out,
     text,
@@ -36,13 +36,16 @@ pub(super) async fn run(client: &Client, out: &Out, verb: DataVerb) -> CliResult
         }
         DataVerb::Put { name, folder } => {
             let request = PutData { name: name.clone(), folder: absolute(&folder)? };
-            let text = |put: &SnapshotView| format!("{name} has {} now; {KEPT}", extent(put));
+            let text = |new_snapshot: &SnapshotView| {
+                format!("{name} has {} now; {HISTORY_NOTE}", files_and_size(new_snapshot))
+            };
             show(client, out, &request, text).await
         }
         DataVerb::Restore { name, snapshot, path } => {
-            let what = path.as_ref().map_or(name.to_string(), |path| format!("{path} of {name}"));
+            let subject =
+                path.as_ref().map_or(name.to_string(), |path| format!("{path} of {name}"));
             let text = |source: &SnapshotView| {
-                format!("restored {what} from {}; {KEPT}", snapshot_words(source))
+                format!("restored {subject} from {}; {HISTORY_NOTE}", snapshot_label(source))
             };
             show(client, out, &RestoreData { name, snapshot, path }, text).await
         }
@@ -61,15 +64,15 @@ pub(super) async fn run(client: &Client, out: &Out, verb: DataVerb) -> CliResult
 }
 
 /// End of the confirmation of a command that replaces files.
-const KEPT: &str = "the former files stay in the history";
+const HISTORY_NOTE: &str = "the former files stay in the history";
 
 /// Describes the data of an agent to people. Prints nothing for an agent without a data folder.
 pub(super) async fn describe(client: &Client, out: &Out, name: &Name) -> CliResult<()> {
     if out.json {
         return Ok(());
     }
-    let all = client.request(&ListData {}).await?;
-    let Some(data) = all.iter().find(|data| data.name == *name && data.has_agent) else {
+    let histories = client.request(&ListData {}).await?;
+    let Some(data) = histories.iter().find(|data| data.name == *name && data.has_agent) else {
         return Ok(());
     };
     let names = node::names(client).await?;
@@ -84,6 +87,7 @@ pub(super) async fn describe(client: &Client, out: &Out, name: &Name) -> CliResu
             "At {}, {name} continued with a snapshot from {} that was {} old.",
             text::format_time(event.stamp.wall),
             names.of(*node),
+            // `ago` formats the difference of two times, which is `age_ms` here.
             text::ago(Wall(*age_ms), Wall(0)),
         ));
     }
@@ -101,34 +105,37 @@ pub(super) async fn start(
         return Err(CliError::Usage("`--data-from` needs `--keep-data`".to_owned()));
     }
     let request = StartWithData { spec, pin, folder: absolute(folder)? };
-    client.request_within(&request, LONGEST_TIMEOUT).await
+    client.request_within(&request, MAX_TIMEOUT).await
 }
 
-/// Returns the path by which the node, which has a different working folder, finds a folder.
+/// Makes `folder` absolute for the node, whose working folder differs from that of this process.
 fn absolute(folder: &Path) -> CliResult<String> {
-    let usage = |reason| CliError::Usage(format!("the folder {}: {reason}", folder.display()));
-    // The node resolves the home folder, which command lines of the panel name in quotes.
+    let usage_error =
+        |reason| CliError::Usage(format!("the folder {}: {reason}", folder.display()));
+    // A leading `~` is left for the node to expand. The panel shows command lines with the path in
+    // quotes, where the shell does not expand it.
     let path = if folder.starts_with("~") { Ok(folder.to_owned()) } else { path::absolute(folder) };
-    let path = path.map_err(|error| usage(error.to_string()))?;
+    let path = path.map_err(|error| usage_error(error.to_string()))?;
     let text = path.to_str().map(str::to_owned);
-    text.ok_or_else(|| usage("its own path is not UTF-8".to_owned()))
+    text.ok_or_else(|| usage_error("its own path is not UTF-8".to_owned()))
 }
 
-/// Sends a request that may copy many files, and prints the reply: `text` for people.
+/// Sends a request that may copy many files, with the maximum timeout, and prints the reply like
+/// `Client::show`.
 async fn show<R: CommandRequest>(
     client: &Client,
     out: &Out,
     request: &R,
     text: impl FnOnce(&R::Reply) -> String,
 ) -> CliResult<()> {
-    let reply = client.request_within(request, LONGEST_TIMEOUT).await?;
+    let reply = client.request_within(request, MAX_TIMEOUT).await?;
     out.result(&reply, || text(&reply));
     Ok(())
 }
 
 async fn list(client: &Client, out: &Out) -> CliResult<()> {
     let names = node::names_for(client, out).await?;
-    client.show(out, &ListData {}, |all| tables::agents(all, &names)).await
+    client.show(out, &ListData {}, |histories| tables::agents(histories, &names)).await
 }
 
 async fn history(client: &Client, out: &Out, name: Name) -> CliResult<()> {
@@ -143,20 +150,20 @@ async fn history(client: &Client, out: &Out, name: Name) -> CliResult<()> {
 }
 
 async fn download(client: &Client, out: &Out, request: &DownloadData) -> CliResult<()> {
-    let written = client.request_within(request, LONGEST_TIMEOUT).await?;
-    out.result(&written, || {
-        let what = request.path.clone().unwrap_or_else(|| extent(&written.snapshot));
-        let intact = if written.left_out.total == 0 { "" } else { "the intact part of " };
-        let source = snapshot_words(&written.snapshot);
-        format!("wrote {intact}{what} from {source} to {}", written.folder)
+    let result = client.request_within(request, MAX_TIMEOUT).await?;
+    out.result(&result, || {
+        let subject = request.path.clone().unwrap_or_else(|| files_and_size(&result.snapshot));
+        let intact = if result.left_out.total == 0 { "" } else { "the intact part of " };
+        let source = snapshot_label(&result.snapshot);
+        format!("wrote {intact}{subject} from {source} to {}", result.folder)
     });
-    if written.left_out.total == 0 {
+    if result.left_out.total == 0 {
         return Ok(());
     }
-    written.left_out.paths.iter().for_each(|path| out.note(&format!("left out: {path}")));
+    result.left_out.paths.iter().for_each(|path| out.note(&format!("left out: {path}")));
     Err(CliError::Failed(format!(
         "{} left out: damaged, or on no reachable computer; another snapshot may have them",
-        tables::counted(written.left_out.total, "path")
+        tables::count_with_noun(result.left_out.total, "path")
     )))
 }
 
@@ -169,18 +176,18 @@ async fn accept_loss(client: &Client, out: &Out, name: Name) -> CliResult<()> {
 /// Exports each agent, also after the failure of another.
 async fn export(client: &Client, out: &Out, folder: &Path, names: Vec<Name>) -> CliResult<()> {
     let folder = absolute(folder)?;
-    let all = client.request(&ListData {}).await?;
-    let names = exported_names(client, &all, names).await?;
+    let histories = client.request(&ListData {}).await?;
+    let names = exported_names(client, &histories, names).await?;
     let mut is_complete = true;
     for name in names {
         let request = ExportData { name: name.clone(), folder: folder.clone() };
-        match client.request_within(&request, LONGEST_TIMEOUT).await {
-            Ok(exported) if out.json => out.json_line(&exported),
-            Ok(exported) => out.line(&format!(
+        match client.request_within(&request, MAX_TIMEOUT).await {
+            Ok(result) if out.json => out.json_line(&result),
+            Ok(result) => out.line(&format!(
                 "exported {name} to {}: {} from {}",
-                exported.folder,
-                extent(&exported.snapshot),
-                snapshot_words(&exported.snapshot)
+                result.folder,
+                files_and_size(&result.snapshot),
+                snapshot_label(&result.snapshot)
             )),
             Err(error) => {
                 out.error(&error);
@@ -191,38 +198,40 @@ async fn export(client: &Client, out: &Out, folder: &Path, names: Vec<Name>) -> 
     if is_complete { Ok(()) } else { Err(CliError::Exit(1)) }
 }
 
-/// Returns the stated agents with replicas in place of their common name; by default all with data.
+/// Returns the agents to export: `requested_names`, with the name of a replicated agent replaced by
+/// the names of its replicas. Without any name, returns all agents that have data.
 async fn exported_names(
     client: &Client,
-    all: &[DataHistory],
-    stated: Vec<Name>,
+    histories: &[DataHistory],
+    requested_names: Vec<Name>,
 ) -> CliResult<Vec<Name>> {
-    if stated.is_empty() {
-        let kept = all.iter().filter(|data| data.has_agent);
-        let names: Vec<Name> = kept.map(|data| data.name.clone()).collect();
-        let none = || CliError::Failed("no agent keeps data: nothing was exported".to_owned());
-        return Some(names).filter(|names| !names.is_empty()).ok_or_else(none);
+    if requested_names.is_empty() {
+        let with_agent = histories.iter().filter(|data| data.has_agent);
+        let names: Vec<Name> = with_agent.map(|data| data.name.clone()).collect();
+        let no_data_error =
+            || CliError::Failed("no agent keeps data: nothing was exported".to_owned());
+        return Some(names).filter(|names| !names.is_empty()).ok_or_else(no_data_error);
     }
     let agents = client.request(&ListAgents {}).await?;
-    let copies = |name: Name| {
-        let copies = agents.iter().filter(|agent| agent.replica_of.as_ref() == Some(&name));
-        let copies: Vec<Name> = copies.map(|agent| agent.id.clone()).collect();
-        if copies.is_empty() { vec![name] } else { copies }
+    let expand_replicas = |name: Name| {
+        let replicas = agents.iter().filter(|agent| agent.replica_of.as_ref() == Some(&name));
+        let replicas: Vec<Name> = replicas.map(|agent| agent.id.clone()).collect();
+        if replicas.is_empty() { vec![name] } else { replicas }
     };
-    Ok(stated.into_iter().flat_map(copies).collect())
+    Ok(requested_names.into_iter().flat_map(expand_replicas).collect())
 }
 
 async fn import(client: &Client, out: &Out, folder: &Path, names: Vec<Name>) -> CliResult<()> {
     let names = Some(names).filter(|names| !names.is_empty());
     let request = ImportData { folder: absolute(folder)?, names };
-    let imported = client.request_within(&request, LONGEST_TIMEOUT).await?;
-    out.result(&imported, || {
-        let lines = imported.iter().map(|agent| {
+    let imported_agents = client.request_within(&request, MAX_TIMEOUT).await?;
+    out.result(&imported_agents, || {
+        let lines = imported_agents.iter().map(|agent| {
             format!("starting {} with its data of {}", agent.name, text::format_time(agent.taken))
         });
         lines.collect::<Vec<_>>().join("\n")
     });
-    for agent in &imported {
+    for agent in &imported_agents {
         for secret in &agent.missing_secrets {
             out.note(&format!("{} needs a secret: `covey secret set {secret}`", agent.name));
         }

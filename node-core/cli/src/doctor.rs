@@ -21,21 +21,21 @@ pub(super) async fn doctor(client: &Client, out: &Out) -> CliResult<()> {
 }
 
 pub(super) fn text(report: &DoctorReport) -> String {
-    let checks = report.checks.iter().map(check);
+    let checks = report.checks.iter().map(check_text);
     let checks: Vec<String> = checks.collect();
-    let rows: Vec<Vec<String>> = report.sources.iter().map(source).collect();
+    let rows: Vec<Vec<String>> = report.sources.iter().map(source_row).collect();
     let sources = table(&["source", "target", "state", ">found", ">checked"], &rows);
     format!("{}\n\n{sources}", checks.join("\n"))
 }
 
-fn check(check: &CheckView) -> String {
-    let mut lines = vec![format!("{:<5} {}", mark(check.verdict), check.title)];
-    lines.extend(check.evidence.iter().map(|seen| format!("      {seen}")));
+fn check_text(check: &CheckView) -> String {
+    let mut lines = vec![format!("{:<5} {}", verdict_label(check.verdict), check.title)];
+    lines.extend(check.evidence.iter().map(|finding| format!("      {finding}")));
     lines.extend(check.fix.iter().map(|fix| format!("      → {fix}")));
     lines.join("\n")
 }
 
-fn mark(verdict: Verdict) -> &'static str {
+fn verdict_label(verdict: Verdict) -> &'static str {
     match verdict {
         Verdict::Unknown => "?",
         Verdict::Ok => "ok",
@@ -44,7 +44,7 @@ fn mark(verdict: Verdict) -> &'static str {
     }
 }
 
-fn source(source: &SourceReport) -> Vec<String> {
+fn source_row(source: &SourceReport) -> Vec<String> {
     let kind = match source.kind {
         SourceKind::Mdns => "multicast",
         SourceKind::SameMachine => "this machine",
@@ -63,12 +63,13 @@ fn source(source: &SourceReport) -> Vec<String> {
         SourceState::Failing => "failing",
     };
     let error = source.error.as_ref().map_or_else(String::new, |error| format!(": {error}"));
-    let tried = source.tried_ms_ago.map_or_else(String::new, |ms| format!("{} s ago", ms / 1_000));
+    let last_check =
+        source.tried_ms_ago.map_or_else(String::new, |ms| format!("{} s ago", ms / 1_000));
     vec![
         kind.to_owned(),
         source.target.clone(),
         format!("{state}{error}"),
         source.found.to_string(),
-        tried,
+        last_check,
     ]
 }

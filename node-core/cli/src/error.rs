@@ -13,7 +13,8 @@ pub(super) type CliResult<T> = Result<T, CliError>;
 
 #[derive(Debug, thiserror::Error)]
 pub(super) enum CliError {
-    /// A job ended with this exit code, a person rejected, or a problem is open: none needs a message.
+    /// The command exits with this code and prints no error message. Examples are the exit code of
+    /// a job, a rejected question and an open problem.
     #[error("exit code {0}")]
     Exit(u8),
     /// The node refused the request.
@@ -46,7 +47,7 @@ pub(super) enum CliError {
     Lost,
     /// The response does not match this version of the control interface.
     #[error("unknown response of the node: use the same version of Covey for both")]
-    Garbled,
+    MalformedResponse,
     /// An operation of the operating system failed.
     #[error("cannot {what}: {source}")]
     Io {
@@ -72,10 +73,11 @@ pub(super) enum CliError {
 }
 
 impl CliError {
-    /// Result of a check that has printed something that needs attention.
+    /// Exit code of a check that has found, and already printed, a problem.
     pub(super) const UNHEALTHY: Self = Self::Exit(5);
 
-    /// Returns the code of the error in JSON. A refusal of the node has a more specific one.
+    /// Returns the error code for the JSON output. For `Refused`, the `ApiError` of the node has a
+    /// more specific code.
     pub(super) fn code(&self) -> &'static str {
         match self {
             Self::Usage(_) | Self::Options(_) => "usage",
@@ -85,7 +87,7 @@ impl CliError {
             Self::Exit(_)
             | Self::Refused(_)
             | Self::Failed(_)
-            | Self::Garbled
+            | Self::MalformedResponse
             | Self::Io { .. }
             | Self::Start(_)
             | Self::Quarantine(_)
@@ -108,7 +110,7 @@ impl CliError {
             Self::Refused(_)
             | Self::Failed(_)
             | Self::Lost
-            | Self::Garbled
+            | Self::MalformedResponse
             | Self::Io { .. }
             | Self::Start(_)
             | Self::Quarantine(_)

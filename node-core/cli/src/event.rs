@@ -40,7 +40,8 @@ async fn query(client: &Client, out: &Out, args: QueryArgs) -> CliResult<()> {
     let QueryArgs { filter, oldest, before, after, limit } = args;
     let order = Some(if oldest { EventOrder::Oldest } else { EventOrder::Newest });
     let limit = Some(limit);
-    let query = EventQuery { order, before, after, limit, ..read(client, filter).await? };
+    let query =
+        EventQuery { order, before, after, limit, ..query_from_filter(client, filter).await? };
     let page = client.request(&query).await?;
     let names = node::names_for(client, out).await?;
     out.result(&page, || {
@@ -48,14 +49,14 @@ async fn query(client: &Client, out: &Out, args: QueryArgs) -> CliResult<()> {
         if lines.is_empty() { "No matching events.".to_owned() } else { lines.join("\n") }
     });
     if let (false, Some(next)) = (out.json, page.next) {
-        let way = if oldest { "--after" } else { "--before" };
-        out.note(&format!("more events: {way} {next}"));
+        let option = if oldest { "--after" } else { "--before" };
+        out.note(&format!("more events: {option} {next}"));
     }
     Ok(())
 }
 
 /// Converts the filter arguments into a query.
-async fn read(client: &Client, filter: FilterArgs) -> CliResult<EventQuery> {
+async fn query_from_filter(client: &Client, filter: FilterArgs) -> CliResult<EventQuery> {
     let FilterArgs { kind, node, name, correlation, parent, text, since, until } = filter;
     let origin = match node {
         Some(text) => {
@@ -65,10 +66,10 @@ async fn read(client: &Client, filter: FilterArgs) -> CliResult<EventQuery> {
         None => None,
     };
     let now = clock::wall();
-    let back = |span: Duration| Wall(now.0.saturating_sub(text::millis(span)));
+    let time_before_now = |span: Duration| Wall(now.0.saturating_sub(text::millis(span)));
     let kinds = (!kind.is_empty()).then_some(kind);
-    let since = since.map(back);
-    let until = until.map(back);
+    let since = since.map(time_before_now);
+    let until = until.map(time_before_now);
     Ok(EventQuery {
         kinds,
         origin,
@@ -83,11 +84,11 @@ async fn read(client: &Client, filter: FilterArgs) -> CliResult<EventQuery> {
 }
 
 async fn show(client: &Client, out: &Out, event: EventId) -> CliResult<()> {
-    let found = client.request(&GetEvent { event }).await?;
-    let found = found
-        .ok_or_else(|| CliError::Failed(format!("event {event} is not stored on this node")))?;
+    let view = client.request(&GetEvent { event }).await?;
+    let view =
+        view.ok_or_else(|| CliError::Failed(format!("event {event} is not stored on this node")))?;
     let names = node::names_for(client, out).await?;
-    out.result(&found, || line(&found, &names));
+    out.result(&view, || line(&view, &names));
     Ok(())
 }
 
@@ -95,33 +96,35 @@ async fn stats(client: &Client, out: &Out) -> CliResult<()> {
     let stats = client.request(&GetEventStatistics {}).await?;
     let names = node::names_for(client, out).await?;
     out.result(&stats, || {
-        let mib = |bytes: u64| format!("{}.{} MiB", bytes >> 20, (bytes >> 10) % 1_024 / 103);
+        // Dividing the remaining KiB (0 to 1,023) by 103 yields one decimal digit.
+        let format_mib =
+            |bytes: u64| format!("{}.{} MiB", bytes >> 20, (bytes >> 10) % 1_024 / 103);
         let lag = |node| {
             let lag = stats.lags.iter().find(|lag| lag.node == node);
             lag.map_or_else(String::new, |lag| lag.events.to_string())
         };
-        let when = |at: Option<Wall>| at.map_or_else(String::new, text::format_time);
+        let time_cell = |at: Option<Wall>| at.map_or_else(String::new, text::format_time);
         let row = |origin: &covey_node::control::EventOrigin| {
             vec![
                 names.of(origin.node),
                 (origin.last + 1).saturating_sub(origin.first).to_string(),
                 origin.first.to_string(),
                 origin.last.to_string(),
-                when(origin.oldest),
-                when(origin.newest),
+                time_cell(origin.oldest),
+                time_cell(origin.newest),
                 lag(origin.node),
             ]
         };
         let rows: Vec<_> = stats.origins.iter().map(row).collect();
-        let head = ["NODE", ">EVENTS", ">FIRST", ">LAST", "OLDEST", "NEWEST", ">LAG"];
+        let titles = ["NODE", ">EVENTS", ">FIRST", ">LAST", "OLDEST", "NEWEST", ">LAG"];
         let days = stats.max_age_ms / 86_400_000;
         format!(
             "{} events use {} of {}, stored for {days} days; database size {}\n{}",
             stats.events,
-            mib(stats.bytes),
-            mib(stats.max_bytes),
-            mib(stats.file_bytes),
-            table(&head, &rows)
+            format_mib(stats.bytes),
+            format_mib(stats.max_bytes),
+            format_mib(stats.file_bytes),
+            table(&titles, &rows)
         )
     });
     Ok(())
@@ -130,8 +133,8 @@ async fn stats(client: &Client, out: &Out) -> CliResult<()> {
 async fn check(client: &Client, out: &Out) -> CliResult<()> {
     let check = client.request_within(&CheckEvents {}, CHECK_TIMEOUT).await?;
     out.result(&check, || {
-        let sound = format!("{} events checked, no faults", check.events);
-        if check.faults.is_empty() { sound } else { check.faults.join("\n") }
+        let no_faults_text = format!("{} events checked, no faults", check.events);
+        if check.faults.is_empty() { no_faults_text } else { check.faults.join("\n") }
     });
     match check.faults.len() {
         0 => Ok(()),

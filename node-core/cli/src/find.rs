@@ -11,16 +11,17 @@ pub(super) fn node(text: &str, nodes: &[(NodeId, &str)]) -> CliResult<NodeId> {
     if let Ok(id) = text.parse::<NodeId>() {
         return Ok(id);
     }
-    let all = || nodes.iter().copied();
-    let by_name: Vec<_> = all().filter(|(_, name)| *name == text).collect();
-    let found = if by_name.is_empty() {
+    let all_nodes = || nodes.iter().copied();
+    let by_name: Vec<_> = all_nodes().filter(|(_, name)| *name == text).collect();
+    let matches = if by_name.is_empty() {
         let prefix = text.to_ascii_lowercase();
-        let fits = |id: NodeId| prefix.len() >= MIN_DIGITS && id.to_string().starts_with(&prefix);
-        all().filter(|(id, _)| fits(*id)).collect()
+        let has_prefix =
+            |id: NodeId| prefix.len() >= MIN_DIGITS && id.to_string().starts_with(&prefix);
+        all_nodes().filter(|(id, _)| has_prefix(*id)).collect()
     } else {
         by_name
     };
-    match found.as_slice() {
+    match matches.as_slice() {
         [(id, _)] => Ok(*id),
         [] => Err(CliError::Failed(format!("no node has the name or id {text:?}"))),
         several => {

@@ -18,11 +18,11 @@ pub(super) async fn run(client: &Client, out: &Out, verb: Option<GuardVerb>) -> 
     match verb {
         None => show(client, out).await,
         Some(GuardVerb::Reset { name, all: _ }) => {
-            let reset = client.request(&ResetGuard { name }).await?;
-            out.result(&reset, || match reset.closed.as_slice() {
+            let response = client.request(&ResetGuard { name }).await?;
+            out.result(&response, || match response.closed.as_slice() {
                 [] => "no circuit breaker was open".to_owned(),
-                closed => {
-                    let names: Vec<&str> = closed.iter().map(|name| name.as_str()).collect();
+                agents => {
+                    let names: Vec<&str> = agents.iter().map(|name| name.as_str()).collect();
                     format!("closed the circuit breaker of {}", names.join(", "))
                 }
             });
@@ -91,19 +91,19 @@ fn gate_row(gate: &GateView, names: &NodeNameTable) -> Vec<String> {
 }
 
 fn rate_row(rate: &RateView) -> Vec<String> {
-    let who = rate.actor.as_ref().map_or_else(|| "all".to_owned(), ToString::to_string);
-    let all = match (rate.scope, rate.no_majority) {
+    let caller = rate.actor.as_ref().map_or_else(|| "all".to_owned(), ToString::to_string);
+    let cluster_remaining = match (rate.scope, rate.no_majority) {
         (RateScope::Cluster(_), true) => "no quorum".to_owned(),
         (RateScope::Cluster(_), false) => {
-            rate.cluster_remaining.map_or_else(|| "?".to_owned(), |left| left.to_string())
+            rate.cluster_remaining.map_or_else(|| "?".to_owned(), |count| count.to_string())
         }
         (RateScope::Node, _) => "–".to_owned(),
     };
     vec![
         rate.rule.clone(),
-        who,
+        caller,
         rate.remaining.to_string(),
-        all,
+        cluster_remaining,
         text::span(Duration::from_millis(rate.next_ms)),
         text::span(Duration::from_millis(rate.full_ms)),
         rate.admitted.to_string(),

@@ -44,8 +44,8 @@ struct ImportSource<'a> {
     profiles: &'a [String],
 }
 
-/// Reason why a file leads to no agent.
-const NO_SERVICE: &str = "the file has no service that can be an agent";
+/// Error message for a file from which no agent can be made.
+const NO_SERVICE_MESSAGE: &str = "the file has no service that can be an agent";
 
 /// Shows the plan, and starts the agents after consent.
 pub(super) async fn run(selector: &NodeSelector, out: &Out, args: &ImportArgs) -> CliResult<()> {
@@ -53,7 +53,7 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: &ImportArgs) -
         .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
         .collect();
     let plan = match &args.file {
-        Some(file) => read(file, args, environment).map_err(CliError::Usage)?,
+        Some(file) => plan_from_file(file, args, environment).map_err(CliError::Usage)?,
         None => running::plan(&selector.client()?).await?,
     };
     if args.consent.plan {
@@ -65,7 +65,7 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: &ImportArgs) -
         out.line(&plan.text());
     }
     if plan.agents.is_empty() {
-        let reason = if args.running { running::NONE } else { NO_SERVICE };
+        let reason = if args.running { running::NO_SERVER_MESSAGE } else { NO_SERVICE_MESSAGE };
         return Err(CliError::Failed(reason.to_owned()));
     }
     start::check(&client, &plan, args.replace).await?;
@@ -83,18 +83,18 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: &ImportArgs) -
 }
 
 /// Reads the file, and returns its plan.
-fn read(
+fn plan_from_file(
     file: &Path,
     args: &ImportArgs,
     environment: BTreeMap<String, String>,
 ) -> Result<ImportPlan, String> {
-    let of_file = |error: &dyn std::fmt::Display| format!("{}: {error}", file.display());
-    let text = fs::read_to_string(file).map_err(|error| of_file(&error))?;
-    let path = file.canonicalize().map_err(|error| of_file(&error))?;
+    let with_file_name = |error: &dyn std::fmt::Display| format!("{}: {error}", file.display());
+    let text = fs::read_to_string(file).map_err(|error| with_file_name(&error))?;
+    let path = file.canonicalize().map_err(|error| with_file_name(&error))?;
     let folder = path.parent().unwrap_or(Path::new("/")).to_owned();
     let dot_env = match fs::read_to_string(folder.join(".env")) {
         Err(error) if error.kind() == ErrorKind::NotFound => String::new(),
-        read => read.map_err(|error| format!("{}: {error}", folder.join(".env").display()))?,
+        result => result.map_err(|error| format!("{}: {error}", folder.join(".env").display()))?,
     };
     let prefix = args.prefix.as_ref();
     let profiles = args.with_profile.as_slice();
@@ -110,5 +110,5 @@ fn read(
                 .to_owned())
         }
     };
-    plan.map_err(|error| of_file(&error))
+    plan.map_err(|error| with_file_name(&error))
 }

@@ -18,7 +18,7 @@ use tokio::time::sleep;
 use super::{
     CliError, CliResult,
     args::{JobArgs, JobVerb, RunArgs},
-    client::{ANSWER_TIMEOUT, Client},
+    client::{Client, RESPONSE_TIMEOUT},
     find, node,
     out::{Out, failure, table},
     task,
@@ -29,54 +29,54 @@ use socket::{JobMessage, JobSocket};
 
 pub(super) use map::run as map;
 
-/// Exit code for a job without one, as of `ssh` after a lost connection.
-const LOST: u8 = 255;
-/// Exit code of a shell for a program whose reader has gone.
-const BROKEN_PIPE: u8 = 141;
+/// Exit code for a job that ended without a result; `ssh` uses the same code for a lost connection.
+const NO_RESULT_EXIT_CODE: u8 = 255;
+/// Exit code that shells report for a program killed by `SIGPIPE`.
+const BROKEN_PIPE_EXIT_CODE: u8 = 141;
 /// Exit codes of shells for programs that are missing, or cannot be executed.
-const CANNOT_RUN: [u8; 2] = [126, 127];
-/// Time after which the wait for a computer is explained.
-const SILENCE: Duration = Duration::from_secs(2);
+const CANNOT_RUN_EXIT_CODES: [u8; 2] = [126, 127];
+/// Time after which the command prints why its job is still queued.
+const QUEUED_NOTE_DELAY: Duration = Duration::from_secs(2);
 
 /// Runs one command.
 pub(super) async fn run(client: &Client, out: &Out, args: RunArgs) -> CliResult<()> {
     let RunArgs { send, fetch, no_input, detach, job, command } = args;
-    let common = spec(client, job).await?;
+    let base_spec = spec(client, job).await?;
     let patterns = fetch.iter().map(|pattern| FetchPattern::new(pattern, Path::new(".")));
     let patterns = patterns.collect::<CliResult<Vec<_>>>()?;
     let send = files::send(client, send).await?;
     let stdin = if no_input { None } else { files::send_input(client, out).await? };
     let downloads = Downloads::begin();
-    let common = JobSpec { send, stdin, fetch, ..common };
-    let jobs = vec![files::with_command(client, &command, common).await?];
+    let base_spec = JobSpec { send, stdin, fetch, ..base_spec };
+    let jobs = vec![files::with_command(client, &command, base_spec).await?];
     let jobs = RunJobs { jobs, name: None, attempts: None, parent: parent() };
     if detach {
-        let accepted = client.request(&jobs).await?;
-        let number = accepted.tasks.first().copied().ok_or(CliError::Garbled)?;
+        let response = client.request(&jobs).await?;
+        let number = response.tasks.first().copied().ok_or(CliError::MalformedResponse)?;
         out.result(&serde_json::json!({ "job": number }), || number.to_string());
         return Ok(());
     }
     let mut socket = JobSocket::open(client).await?;
     socket.run(jobs).await?;
-    let JobMessage::Accepted(accepted) = socket.next().await? else {
-        return Err(CliError::Garbled);
+    let JobMessage::Accepted(numbers) = socket.next().await? else {
+        return Err(CliError::MalformedResponse);
     };
-    let number = accepted.first().copied().ok_or(CliError::Garbled)?;
+    let number = numbers.first().copied().ok_or(CliError::MalformedResponse)?;
     let view = {
-        let mut ending = pin!(follow(&mut socket, out, number));
+        let mut job_end = pin!(follow(&mut socket, out, number));
         tokio::select! {
-            view = &mut ending => view?,
-            () = sleep(SILENCE) => {
+            view = &mut job_end => view?,
+            () = sleep(QUEUED_NOTE_DELAY) => {
                 explain_wait(client, out, number).await;
-                ending.await?
+                job_end.await?
             }
         }
     };
-    let fetched = downloads.fetch(client, &view, &patterns).await;
-    finish(client, out, &view, fetched).await
+    let fetch_result = downloads.fetch(client, &view, &patterns).await;
+    finish(client, out, &view, fetch_result).await
 }
 
-/// Returns the job in which this program runs.
+/// Returns the number of the job in which this program runs, if it runs in one.
 pub(super) fn parent() -> Option<u64> {
     env::var(JobSpec::VARIABLE).ok()?.parse().ok()
 }
@@ -89,7 +89,7 @@ async fn follow(socket: &mut JobSocket, out: &Out, number: u64) -> CliResult<Job
     }
     if out.closed() {
         // The reader has left, for example `head` in `covey run … | head`.
-        return Err(CliError::Exit(BROKEN_PIPE));
+        return Err(CliError::Exit(BROKEN_PIPE_EXIT_CODE));
     }
     loop {
         let message = match messages.pop() {
@@ -113,31 +113,32 @@ async fn explain_wait(client: &Client, out: &Out, job: u64) {
     }
 }
 
-/// Returns the exit code of a finished job as an error. A job whose files were not `fetched` counts
-/// as failed.
+/// Reports the outcome of a finished job, and returns a nonzero exit code as `CliError::Exit`. The
+/// job counts as failed if `fetch_result` is an error.
 async fn finish(
     client: &Client,
     out: &Out,
     view: &JobView,
-    fetched: CliResult<()>,
+    fetch_result: CliResult<()>,
 ) -> CliResult<()> {
     if out.json {
         out.json_line(view);
     }
     let Some(result) = &view.result else {
         out.note(&format!("covey: {}", describe_failure(view)));
-        return Err(CliError::Exit(LOST));
+        return Err(CliError::Exit(NO_RESULT_EXIT_CODE));
     };
-    let fault = fetched.err().map(|error| failure(&error)).or_else(|| describe_missing_files(view));
-    if let Some(text) = &fault {
+    let file_error =
+        fetch_result.err().map(|error| failure(&error)).or_else(|| describe_missing_files(view));
+    if let Some(text) = &file_error {
         out.note(text);
     }
     if let JobExit::Timeout(ms) = result.exit {
         let limit = text::span(Duration::from_millis(ms));
         out.note(&format!("covey: job {} was ended after its timeout of {limit}", view.job));
     }
-    let status = result.exit.status().max(u8::from(fault.is_some()));
-    if CANNOT_RUN.contains(&status) {
+    let status = result.exit.status().max(u8::from(file_error.is_some()));
+    if CANNOT_RUN_EXIT_CODES.contains(&status) {
         let names = node::names(client).await?;
         let name = names.of(result.node);
         out.note(&format!("covey: the job ran on {name}; `--on` and `--needs` choose another one"));
@@ -151,7 +152,7 @@ fn describe_failure(view: &JobView) -> String {
     format!("job {} is {}: {reason}", view.job, task::phase(view.state))
 }
 
-/// Describes that a job with a result has left none of the requested files.
+/// Returns a message if a job with a result has produced none of the requested files.
 fn describe_missing_files(view: &JobView) -> Option<String> {
     let result = view.result.as_ref()?;
     let is_missing = result.fetched.is_none() && !view.spec.fetch.is_empty();
@@ -180,7 +181,7 @@ pub(super) async fn manage(client: &Client, out: &Out, verb: JobVerb) -> CliResu
         JobVerb::Ls { limit } => {
             let jobs = client.request(&ListJobs { before: None, limit: Some(limit) }).await?;
             let names = node::names_for(client, out).await?;
-            out.result(&jobs, || rows(&jobs, &names));
+            out.result(&jobs, || job_table(&jobs, &names));
         }
         JobVerb::Show { job } => {
             let view = client.request(&GetJob { job }).await?;
@@ -190,7 +191,8 @@ pub(super) async fn manage(client: &Client, out: &Out, verb: JobVerb) -> CliResu
                     .result
                     .as_ref()
                     .map(|result| format!("{:#}", covey_node::control::to_json(result)));
-                let parts = [Some(rows(std::slice::from_ref(&view), &names)), view.reason.clone()];
+                let parts =
+                    [Some(job_table(std::slice::from_ref(&view), &names)), view.reason.clone()];
                 parts.into_iter().chain([details]).flatten().collect::<Vec<_>>().join("\n")
             });
         }
@@ -199,14 +201,14 @@ pub(super) async fn manage(client: &Client, out: &Out, verb: JobVerb) -> CliResu
         }
         JobVerb::Wait { job } => wait(client, out, job).await?,
         JobVerb::Cancel { jobs } => {
-            let done = client.request(&CancelTasks { tasks: jobs }).await?;
-            out.result(&done, || format!("cancelled {} jobs", done.tasks.len()));
+            let response = client.request(&CancelTasks { tasks: jobs }).await?;
+            out.result(&response, || format!("cancelled {} jobs", response.tasks.len()));
         }
     }
     Ok(())
 }
 
-/// Waits until a job has ended, and returns its exit code as an error.
+/// Waits until a job has ended, and returns a nonzero exit code as `CliError::Exit`.
 async fn wait(client: &Client, out: &Out, job: u64) -> CliResult<()> {
     loop {
         let view = client.request(&GetJob { job }).await?;
@@ -214,20 +216,20 @@ async fn wait(client: &Client, out: &Out, job: u64) -> CliResult<()> {
             return finish(client, out, &view, Ok(())).await;
         }
         let request = WaitForTasks { tasks: vec![job], wait_ms: text::millis(task::MAX_WAIT) };
-        client.request_within(&request, task::MAX_WAIT + ANSWER_TIMEOUT).await?;
+        client.request_within(&request, task::MAX_WAIT + RESPONSE_TIMEOUT).await?;
     }
 }
 
-fn rows(jobs: &[JobView], names: &NodeNameTable) -> String {
-    let none = || "-".to_owned();
+fn job_table(jobs: &[JobView], names: &NodeNameTable) -> String {
+    let dash = || "-".to_owned();
     let row = |job: &JobView| {
-        let took = job.result.as_ref().map(|result| Duration::from_millis(result.took_ms));
+        let duration = job.result.as_ref().map(|result| Duration::from_millis(result.took_ms));
         vec![
             job.job.to_string(),
             task::phase(job.state).to_owned(),
-            job.node.map_or_else(none, |node| names.of(node)),
-            job.result.as_ref().map_or_else(none, |result| result.exit.status().to_string()),
-            took.map_or_else(none, text::span),
+            job.node.map_or_else(dash, |node| names.of(node)),
+            job.result.as_ref().map_or_else(dash, |result| result.exit.status().to_string()),
+            duration.map_or_else(dash, text::span),
             text::format_time(job.at),
             shlex::try_join(job.spec.command.iter().map(String::as_str)).unwrap_or_default()
                 + job.spec.arguments.map_or("", |_| " …"),

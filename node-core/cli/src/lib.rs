@@ -53,7 +53,7 @@ use args::{AgentVerb, Covey, EverydayVerb, Verb};
 use error::{CliError, CliResult};
 use out::Out;
 
-/// Error for `covey stop`, which may mean an agent or the node.
+/// Error for `covey stop` without a name, which may mean an agent or the node.
 const NOTHING_TO_STOP: &str =
     "name the agent: `covey stop NAME`; to stop the node: `covey node stop`";
 
@@ -111,7 +111,7 @@ pub fn is_valid_command(line: &str) -> bool {
 }
 
 async fn run(covey: Covey, out: &Out) -> CliResult<()> {
-    let place = covey.place;
+    let selector = covey.place;
     match covey.verb {
         Verb::Everyday(EverydayVerb::Stop { names })
         | Verb::Agent { verb: AgentVerb::Everyday(EverydayVerb::Stop { names }) }
@@ -119,45 +119,45 @@ async fn run(covey: Covey, out: &Out) -> CliResult<()> {
         {
             Err(CliError::Usage(NOTHING_TO_STOP.to_owned()))
         }
-        Verb::Everyday(verb) => agent::everyday(&place.client()?, out, verb).await,
-        Verb::Import(args) => import::run(&place, out, &args).await,
-        Verb::Status { name: None } => node::status(&place.client()?, out).await,
-        Verb::Status { name: Some(name) } => agent::status(&place.client()?, out, &name).await,
-        Verb::Doctor => doctor::doctor(&place.client()?, out).await,
-        Verb::Join(args) => pairing::join(&place.client()?, out, args).await,
-        Verb::Accept { node, role } => pairing::accept(&place.client()?, out, &node, role).await,
-        Verb::Run(args) => job::run(&place.client()?, out, *args).await,
-        Verb::Map(args) => job::map(&place.client()?, out, *args).await,
-        Verb::Job { verb } => job::manage(&place.client()?, out, verb).await,
-        Verb::Mcp(args) => mcp::run(&place, out, args).await,
-        Verb::Agent { verb } => agent::run(&place.client()?, out, verb).await,
-        Verb::Data { verb } => data::run(&place.client()?, out, verb).await,
-        Verb::Task { verb } => task::run(&place.client()?, out, verb).await,
-        Verb::Session { verb } => session::run(&place.client()?, out, verb).await,
-        Verb::Auction { verb } => auction::run(&place.client()?, out, verb).await,
-        Verb::Event { verb } => event::run(&place.client()?, out, verb).await,
-        Verb::Top => metric::top(&place.client()?, out).await,
-        Verb::Nodes => node::members(&place.client()?, out).await,
-        Verb::Metric { verb } => metric::run(&place.client()?, out, verb).await,
-        Verb::Alert { verb } => alert::run(&place.client()?, out, verb).await,
-        Verb::Trace { verb } => trace::run(&place.client()?, out, verb).await,
-        Verb::Schedule { verb } => schedule::run(&place.client()?, out, verb).await,
-        Verb::Workflow { verb } => workflow::run(&place.client()?, out, verb).await,
-        Verb::Model { verb } => model::run(&place.client()?, out, verb).await,
-        Verb::Question { verb } => question::run(&place.client()?, out, verb).await,
-        Verb::Name { verb } => name::run(&place.client()?, out, verb).await,
-        Verb::Guard { verb } => guard::run(&place.client()?, out, verb).await,
-        Verb::Balancer { verb } => task::balancer(&place.client()?, out, verb).await,
-        Verb::Ledger { verb } => auction::ledger::run(&place.client()?, out, verb).await,
-        Verb::Topic { verb } => agent::message::topic(&place.client()?, out, verb).await,
-        Verb::Primitive(verb) => coordination::primitive(&place.client()?, out, verb).await,
+        Verb::Everyday(verb) => agent::everyday(&selector.client()?, out, verb).await,
+        Verb::Import(args) => import::run(&selector, out, &args).await,
+        Verb::Status { name: None } => node::status(&selector.client()?, out).await,
+        Verb::Status { name: Some(name) } => agent::status(&selector.client()?, out, &name).await,
+        Verb::Doctor => doctor::doctor(&selector.client()?, out).await,
+        Verb::Join(args) => pairing::join(&selector.client()?, out, args).await,
+        Verb::Accept { node, role } => pairing::accept(&selector.client()?, out, &node, role).await,
+        Verb::Run(args) => job::run(&selector.client()?, out, *args).await,
+        Verb::Map(args) => job::map(&selector.client()?, out, *args).await,
+        Verb::Job { verb } => job::manage(&selector.client()?, out, verb).await,
+        Verb::Mcp(args) => mcp::run(&selector, out, args).await,
+        Verb::Agent { verb } => agent::run(&selector.client()?, out, verb).await,
+        Verb::Data { verb } => data::run(&selector.client()?, out, verb).await,
+        Verb::Task { verb } => task::run(&selector.client()?, out, verb).await,
+        Verb::Session { verb } => session::run(&selector.client()?, out, verb).await,
+        Verb::Auction { verb } => auction::run(&selector.client()?, out, verb).await,
+        Verb::Event { verb } => event::run(&selector.client()?, out, verb).await,
+        Verb::Top => metric::top(&selector.client()?, out).await,
+        Verb::Nodes => node::members(&selector.client()?, out).await,
+        Verb::Metric { verb } => metric::run(&selector.client()?, out, verb).await,
+        Verb::Alert { verb } => alert::run(&selector.client()?, out, verb).await,
+        Verb::Trace { verb } => trace::run(&selector.client()?, out, verb).await,
+        Verb::Schedule { verb } => schedule::run(&selector.client()?, out, verb).await,
+        Verb::Workflow { verb } => workflow::run(&selector.client()?, out, verb).await,
+        Verb::Model { verb } => model::run(&selector.client()?, out, verb).await,
+        Verb::Question { verb } => question::run(&selector.client()?, out, verb).await,
+        Verb::Name { verb } => name::run(&selector.client()?, out, verb).await,
+        Verb::Guard { verb } => guard::run(&selector.client()?, out, verb).await,
+        Verb::Balancer { verb } => task::balancer(&selector.client()?, out, verb).await,
+        Verb::Ledger { verb } => auction::ledger::run(&selector.client()?, out, verb).await,
+        Verb::Topic { verb } => agent::message::topic(&selector.client()?, out, verb).await,
+        Verb::Primitive(verb) => coordination::run_primitive(&selector.client()?, out, verb).await,
         Verb::Api { command, arguments } => {
-            node::api(&place.client()?, out, &command, &arguments).await
+            node::api(&selector.client()?, out, &command, &arguments).await
         }
-        Verb::Secret { verb } => secret::run(&place.client()?, out, verb).await,
-        Verb::Coordination { verb } => coordination::run(&place.client()?, out, verb).await,
-        Verb::Setting { verb } => setting::run(&place.client()?, out, verb).await,
-        Verb::Node(args) => node::run(&place, out, *args).await,
+        Verb::Secret { verb } => secret::run(&selector.client()?, out, verb).await,
+        Verb::Coordination { verb } => coordination::run(&selector.client()?, out, verb).await,
+        Verb::Setting { verb } => setting::run(&selector.client()?, out, verb).await,
+        Verb::Node(args) => node::run(&selector, out, *args).await,
         Verb::Completion { shell } => completion::print_script(out, shell),
         Verb::Manual { folder } => clap_mangen::generate_to(help::command(), folder)
             .map_err(|source| CliError::Io { what: "write the manual pages", source }),

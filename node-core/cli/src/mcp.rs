@@ -24,30 +24,32 @@ use super::{
     out::{Out, table},
 };
 
-/// Lines of the assistant that wait for the node.
-const LINES: usize = 16;
-/// Time for responses that are on their way when the input or the connection ends.
-const LAST_ANSWERS: Duration = Duration::from_secs(1);
+/// Maximum number of input lines that are queued for the node.
+const LINE_QUEUE_CAPACITY: usize = 16;
+/// Time to wait for outstanding responses after the input has ended or a write has failed.
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 /// Interval of attempts to reach a node that was lost: a restart takes a few seconds.
-const RETRY: Duration = Duration::from_secs(1);
+const RECONNECT_INTERVAL: Duration = Duration::from_secs(1);
 /// Error of requests that were open when the node was lost.
-const LOST: &str = "Covey ended before it answered; the request may have been executed";
+const NODE_LOST_MESSAGE: &str =
+    "Covey ended before it answered; the request may have been executed";
 /// Error of requests while no node runs.
-const ABSENT: &str = "Covey does not run on this computer; the request was not executed";
-/// Lists that may have changed while no node ran.
+const NO_NODE_MESSAGE: &str = "Covey does not run on this computer; the request was not executed";
+/// MCP lists that may have changed while no node ran.
 const LISTS: [&str; 3] = ["tools", "prompts", "resources"];
 
 /// Session of an assistant, which outlives connections to the node.
 #[derive(Debug, Default)]
 struct AssistantSession {
     /// Ids of requests without a response.
-    open: Vec<Box<RawValue>>,
-    /// Notification by which the assistant subscribed to changes of lists.
+    pending_ids: Vec<Box<RawValue>>,
+    /// The assistant's `initialized` notification, which subscribes it to changes of the lists. It
+    /// is sent again after a reconnect.
     initialized: Option<String>,
 }
 
-/// Passes the lines of an assistant on to the node, and prints the responses, until the input ends.
-/// Waits for a node that restarts: assistants do not start the command again.
+/// Forwards the lines of an assistant to the node, and prints the responses, until the input ends.
+/// Reconnects if the node restarts, because assistants do not start the command again.
 pub(super) async fn run(selector: &NodeSelector, out: &Out, args: McpArgs) -> CliResult<()> {
     let client = selector.client()?;
     let McpArgs { agent, offer: OfferArgs { search, allow_changes }, key } = args;
@@ -70,35 +72,40 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: McpArgs) -> Cl
     let mut socket = client.socket(&path).await?;
     let session = Mutex::new(AssistantSession::default());
     let mut lines = read_lines();
-    while !pass_on(socket, &session, &mut lines, out).await {
-        session.lock().fail(LOST).iter().for_each(|answer| out.text(answer));
-        let connected = reconnect(selector, &path, &session, &mut lines, out).await;
-        let Some(connected) = connected else { break };
-        socket = connected;
+    while !forward(socket, &session, &mut lines, out).await {
+        session
+            .lock()
+            .fail_pending(NODE_LOST_MESSAGE)
+            .iter()
+            .for_each(|response| out.text(response));
+        let new_socket = reconnect(selector, &path, &session, &mut lines, out).await;
+        let Some(new_socket) = new_socket else { break };
+        socket = new_socket;
     }
     Ok(())
 }
 
-/// Passes messages on. Returns `true` at the end of the input, and `false` if the node is lost.
-async fn pass_on(
+/// Forwards messages in both directions. Returns `true` at the end of the input, and `false` if the
+/// node is lost.
+async fn forward(
     socket: WebSocketStream<TcpStream>,
     session: &Mutex<AssistantSession>,
     lines: &mut mpsc::Receiver<String>,
     out: &Out,
 ) -> bool {
-    let (mut to, mut from) = socket.split();
+    let (mut sink, mut stream) = socket.split();
     let mut reading = pin!(async {
-        while let Some(Ok(message)) = from.next().await {
+        while let Some(Ok(message)) = stream.next().await {
             if let Message::Text(text) = message {
-                session.lock().on_answer(text.as_str());
+                session.lock().on_node_message(text.as_str());
                 out.text(text.as_str());
             }
         }
     });
     let writing = async {
         while let Some(line) = lines.recv().await {
-            session.lock().on_line(&line);
-            if to.send(Message::text(line)).await.is_err() {
+            session.lock().on_assistant_message(&line);
+            if sink.send(Message::text(line)).await.is_err() {
                 return false;
             }
         }
@@ -108,7 +115,7 @@ async fn pass_on(
         () = &mut reading => return false,
         has_ended = writing => has_ended,
     };
-    let _none_follow = timeout(LAST_ANSWERS, reading).await;
+    let _result = timeout(DRAIN_TIMEOUT, reading).await;
     has_ended
 }
 
@@ -121,9 +128,9 @@ async fn reconnect(
     lines: &mut mpsc::Receiver<String>,
     out: &Out,
 ) -> Option<WebSocketStream<TcpStream>> {
-    let mut connected = pin!(async {
+    let mut connecting = pin!(async {
         loop {
-            sleep(RETRY).await;
+            sleep(RECONNECT_INTERVAL).await;
             // The restarted node may have another port.
             if let Ok(client) = selector.client()
                 && let Ok(socket) = client.socket(path).await
@@ -134,18 +141,18 @@ async fn reconnect(
     });
     let mut socket = loop {
         tokio::select! {
-            socket = &mut connected => break socket,
+            socket = &mut connecting => break socket,
             line = lines.recv() => {
                 let mut session = session.lock();
-                session.on_line(&line?);
-                session.fail(ABSENT).iter().for_each(|answer| out.text(answer));
+                session.on_assistant_message(&line?);
+                session.fail_pending(NO_NODE_MESSAGE).iter().for_each(|response| out.text(response));
             }
         }
     };
     let initialized = session.lock().initialized.clone();
     if let Some(line) = initialized {
-        // A failure shows at the next message.
-        let _lost = socket.send(Message::text(line)).await;
+        // If this send fails, the next message fails too and triggers another reconnect.
+        let _result = socket.send(Message::text(line)).await;
         for list in LISTS {
             let method = format!("notifications/{list}/list_changed");
             out.text(&serde_json::json!({ "jsonrpc": "2.0", "method": method }).to_string());
@@ -156,13 +163,13 @@ async fn reconnect(
 
 impl AssistantSession {
     /// Records a message of the assistant.
-    fn on_line(&mut self, line: &str) {
-        // The node answers other lines without an id.
+    fn on_assistant_message(&mut self, line: &str) {
+        // A malformed line needs no tracking: the node responds to it without an id.
         let Ok(McpMessage { id, method, params }) = McpMessage::read(line.as_bytes()) else {
             return;
         };
         match (id, method.as_deref()) {
-            (Some(id), Some(_)) => self.open.push(id),
+            (Some(id), Some(_)) => self.pending_ids.push(id),
             (None, Some(McpMessage::INITIALIZED)) => self.initialized = Some(line.to_owned()),
             (None, Some(McpMessage::CANCELLED)) => {
                 if let Some(id) = McpMessage::cancelled(&params) {
@@ -174,7 +181,7 @@ impl AssistantSession {
     }
 
     /// Records a message of the node.
-    fn on_answer(&mut self, message: &str) {
+    fn on_node_message(&mut self, message: &str) {
         let message = McpMessage::read(message.as_bytes());
         if let Ok(McpMessage { id: Some(id), method: None, .. }) = message {
             self.close(&id);
@@ -182,28 +189,29 @@ impl AssistantSession {
     }
 
     fn close(&mut self, id: &RawValue) {
-        self.open.retain(|open| open.get() != id.get());
+        self.pending_ids.retain(|pending_id| pending_id.get() != id.get());
     }
 
     /// Closes all open requests, and returns an error for each.
-    fn fail(&mut self, reason: &str) -> Vec<String> {
-        let failed = |id| mcp_answer(id, Err(McpError::failed(reason.to_owned())));
-        self.open.drain(..).map(failed).collect()
+    fn fail_pending(&mut self, reason: &str) -> Vec<String> {
+        let error_response = |id| mcp_answer(id, Err(McpError::failed(reason.to_owned())));
+        self.pending_ids.drain(..).map(error_response).collect()
     }
 }
 
-/// Reads standard input on a thread of its own, which the end of the process need not wait for.
+/// Reads standard input on a detached thread, so that a blocked read does not delay the exit of the
+/// process.
 fn read_lines() -> mpsc::Receiver<String> {
-    let (lines, read) = mpsc::channel(LINES);
+    let (sender, receiver) = mpsc::channel(LINE_QUEUE_CAPACITY);
     drop(thread::spawn(move || {
         let input = io::stdin().lines().map_while(Result::ok);
         for line in input.filter(|line| !line.trim().is_empty()) {
-            if lines.blocking_send(line).is_err() {
+            if sender.blocking_send(line).is_err() {
                 return;
             }
         }
     }));
-    read
+    receiver
 }
 
 /// Lists the tools of MCP servers.
@@ -236,17 +244,22 @@ mod tests {
     fn pending_requests_fail_once_when_the_node_is_lost() {
         let mut session = AssistantSession::default();
         for id in ["1", "2", r#""a""#] {
-            session.on_line(&format!(r#"{{"jsonrpc":"2.0","id":{id},"method":"tools/call"}}"#));
+            session.on_assistant_message(&format!(
+                r#"{{"jsonrpc":"2.0","id":{id},"method":"tools/call"}}"#
+            ));
         }
-        session.on_line(r#"{"method":"notifications/cancelled","params":{"requestId":2}}"#);
-        session.on_answer(r#"{"method":"notifications/progress","params":{"progressToken":1}}"#);
-        session.on_answer(r#"{"jsonrpc":"2.0","id":1,"result":{}}"#);
+        session.on_assistant_message(
+            r#"{"method":"notifications/cancelled","params":{"requestId":2}}"#,
+        );
+        session
+            .on_node_message(r#"{"method":"notifications/progress","params":{"progressToken":1}}"#);
+        session.on_node_message(r#"{"jsonrpc":"2.0","id":1,"result":{}}"#);
 
-        let failed = session.fail("lost");
+        let responses = session.fail_pending("lost");
 
         let error = r#"{"error":{"code":-32000,"message":"lost"},"id":"a","jsonrpc":"2.0"}"#;
-        assert_eq!(failed, [error]);
-        assert_eq!(session.fail("lost"), [""; 0]);
+        assert_eq!(responses, [error]);
+        assert_eq!(session.fail_pending("lost"), [""; 0]);
     }
 
     #[test]
@@ -254,9 +267,9 @@ mod tests {
         let mut session = AssistantSession::default();
         let line = r#"{"method":"notifications/initialized"}"#;
 
-        session.on_line(line);
+        session.on_assistant_message(line);
 
         assert_eq!(session.initialized.as_deref(), Some(line));
-        assert_eq!(session.fail("lost"), [""; 0]);
+        assert_eq!(session.fail_pending("lost"), [""; 0]);
     }
 }

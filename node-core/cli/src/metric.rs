@@ -37,19 +37,20 @@ pub(super) async fn run(client: &Client, out: &Out, verb: MetricVerb) -> CliResu
         }
         MetricVerb::Get { node, agent, metrics, window } => {
             let subject = subject(client, node.as_deref(), agent).await?;
-            let (span_s, step_s) = seconds(&window);
+            let (span_s, step_s) = window_seconds(&window);
             let metrics = (!metrics.is_empty()).then_some(metrics);
-            let read = client.request(&GetMetrics { subject, metrics, span_s, step_s }).await?;
-            note_silent(out, &read.silent);
-            out.result(&read, || series(&read));
+            let response = client.request(&GetMetrics { subject, metrics, span_s, step_s }).await?;
+            note_silent(out, &response.silent);
+            out.result(&response, || series_table(&response));
         }
         MetricVerb::Export { format, agents, metrics, window } => {
-            let (span_s, step_s) = seconds(&window);
-            let of = Some(if agents { MetricSubject::Agent } else { MetricSubject::Node });
+            let (span_s, step_s) = window_seconds(&window);
+            let subject_kind =
+                Some(if agents { MetricSubject::Agent } else { MetricSubject::Node });
             let metrics = (!metrics.is_empty()).then_some(metrics);
             let format = export_format(format, out.json);
-            let asked = ExportMetrics { format, subject_kind: of, metrics, span_s, step_s };
-            let export = client.request(&asked).await?;
+            let request = ExportMetrics { format, subject_kind, metrics, span_s, step_s };
+            let export = client.request(&request).await?;
             note_silent(out, &export.silent);
             out.text(export.text.trim_end());
         }
@@ -69,7 +70,7 @@ pub(super) async fn top(client: &Client, out: &Out) -> CliResult<()> {
     let rows = client.request(&GetMetricsNow::default()).await?;
     let names = node::names_for(client, out).await?;
     out.result(&rows, || {
-        let nodes = [
+        let node_metrics = [
             Metric::Cpu,
             Metric::MemoryShare,
             Metric::DiskShare,
@@ -79,7 +80,7 @@ pub(super) async fn top(client: &Client, out: &Out) -> CliResult<()> {
             Metric::Messages,
             Metric::Errors,
         ];
-        let agents = [
+        let agent_metrics = [
             Metric::AgentCpu,
             Metric::AgentMemory,
             Metric::AgentMailbox,
@@ -87,76 +88,87 @@ pub(super) async fn top(client: &Client, out: &Out) -> CliResult<()> {
             Metric::AgentErrors,
             Metric::AgentRestarts,
         ];
-        let of_nodes = columns(&rows, &nodes, &names);
-        format!("{of_nodes}\n\n{}", columns(&rows, &agents, &names))
+        let node_table = top_table(&rows, &node_metrics, &names);
+        format!("{node_table}\n\n{}", top_table(&rows, &agent_metrics, &names))
     });
     Ok(())
 }
 
-fn columns(rows: &[MetricsNow], metrics: &[Metric], names: &NodeNameTable) -> String {
-    let of = metrics.first().map(|metric| metric.of());
+/// Formats a table of either the nodes or the agents in `rows`, depending on the subject of
+/// `metrics`. The rows are sorted by the first metric, in descending order.
+fn top_table(rows: &[MetricsNow], metrics: &[Metric], names: &NodeNameTable) -> String {
+    let subject_kind = metrics.first().map(|metric| metric.subject_kind());
     let value = |row: &MetricsNow, metric: Metric| {
-        row.values.iter().find(|held| held.metric == metric).map(|held| held.value)
+        row.values.iter().find(|sample| sample.metric == metric).map(|sample| sample.value)
     };
-    let mine = |row: &&MetricsNow| {
-        of == Some(if row.subject.node().is_some() {
-            MetricSubject::Node
-        } else {
-            MetricSubject::Agent
-        })
+    let is_of_kind = |row: &&MetricsNow| {
+        subject_kind
+            == Some(if row.subject.node().is_some() {
+                MetricSubject::Node
+            } else {
+                MetricSubject::Agent
+            })
     };
-    let mut rows: Vec<&MetricsNow> = rows.iter().filter(mine).collect();
-    let busy = |row: &MetricsNow| metrics.first().and_then(|first| value(row, *first));
-    rows.sort_by(|a, b| busy(b).unwrap_or(-1.0).total_cmp(&busy(a).unwrap_or(-1.0)));
+    let mut rows: Vec<&MetricsNow> = rows.iter().filter(is_of_kind).collect();
+    let load = |row: &MetricsNow| metrics.first().and_then(|first| value(row, *first));
+    rows.sort_by(|a, b| load(b).unwrap_or(-1.0).total_cmp(&load(a).unwrap_or(-1.0)));
     let cells = |row: &&MetricsNow| {
         let agent = row.subject.agent().map(ToString::to_string);
-        let first = match agent {
+        let name_cells = match agent {
             Some(agent) => vec![agent, names.of(row.node)],
             None => vec![names.of(row.node)],
         };
-        let values = metrics.iter().map(|metric| amount(*metric, value(row, *metric)));
-        first.into_iter().chain(values).collect::<Vec<String>>()
+        let values = metrics.iter().map(|metric| format_value(*metric, value(row, *metric)));
+        name_cells.into_iter().chain(values).collect::<Vec<String>>()
     };
     let titles: Vec<String> = metrics
         .iter()
         .map(|metric| format!(">{}", metric.name().trim_start_matches("agent_").to_uppercase()))
         .collect();
-    let first = if of == Some(MetricSubject::Agent) { vec!["AGENT", "NODE"] } else { vec!["NODE"] };
-    let head: Vec<&str> = first.into_iter().chain(titles.iter().map(String::as_str)).collect();
-    table(&head, &rows.iter().map(cells).collect::<Vec<_>>())
+    let name_titles = if subject_kind == Some(MetricSubject::Agent) {
+        vec!["AGENT", "NODE"]
+    } else {
+        vec!["NODE"]
+    };
+    let header: Vec<&str> =
+        name_titles.into_iter().chain(titles.iter().map(String::as_str)).collect();
+    table(&header, &rows.iter().map(cells).collect::<Vec<_>>())
 }
 
-fn series(read: &MetricsRead) -> String {
+fn series_table(response: &MetricsRead) -> String {
     let titles: Vec<String> =
-        read.series.iter().map(|series| format!(">{}", series.metric.name())).collect();
-    let head: Vec<&str> = ["TIME"].into_iter().chain(titles.iter().map(String::as_str)).collect();
-    let steps = read.series.first().map_or(0, |series| series.mean.len());
+        response.series.iter().map(|series| format!(">{}", series.metric.name())).collect();
+    let header: Vec<&str> = ["TIME"].into_iter().chain(titles.iter().map(String::as_str)).collect();
+    let steps = response.series.first().map_or(0, |series| series.mean.len());
     let row = |step: usize| {
-        let after = u64::try_from(step).unwrap_or(0) * u64::from(read.step_s) * 1_000;
-        let values = read
+        let offset_ms = u64::try_from(step).unwrap_or(0) * u64::from(response.step_s) * 1_000;
+        let values = response
             .series
             .iter()
-            .map(|series| amount(series.metric, series.mean.get(step).copied().flatten()));
-        [text::format_time(Wall(read.from.0 + after))].into_iter().chain(values).collect::<Vec<_>>()
+            .map(|series| format_value(series.metric, series.mean.get(step).copied().flatten()));
+        [text::format_time(Wall(response.from.0 + offset_ms))]
+            .into_iter()
+            .chain(values)
+            .collect::<Vec<_>>()
     };
-    table(&head, &(0..steps).map(row).collect::<Vec<_>>())
+    table(&header, &(0..steps).map(row).collect::<Vec<_>>())
 }
 
 /// Formats a value with its unit, or a dash for a missing value.
-fn amount(metric: Metric, value: Option<f32>) -> String {
-    const STEPS: [(f32, &str); 3] = [(1.074e9, "GiB"), (1.049e6, "MiB"), (1_024.0, "KiB")];
+fn format_value(metric: Metric, value: Option<f32>) -> String {
+    const BYTE_UNITS: [(f32, &str); 3] = [(1.074e9, "GiB"), (1.049e6, "MiB"), (1_024.0, "KiB")];
     let Some(value) = value else { return "-".to_owned() };
-    let bytes = |after: &str| {
-        let step = STEPS.into_iter().find(|(size, _)| value >= *size);
-        step.map_or_else(
-            || format!("{value:.0} B{after}"),
-            |(size, unit)| format!("{:.1} {unit}{after}", value / size),
+    let format_bytes = |suffix: &str| {
+        let byte_unit = BYTE_UNITS.into_iter().find(|(size, _)| value >= *size);
+        byte_unit.map_or_else(
+            || format!("{value:.0} B{suffix}"),
+            |(size, unit)| format!("{:.1} {unit}{suffix}", value / size),
         )
     };
     match metric.unit() {
         MetricUnit::Percent => format!("{value:.1} %"),
-        MetricUnit::Bytes => bytes(""),
-        MetricUnit::BytesPerSecond => bytes("/s"),
+        MetricUnit::Bytes => format_bytes(""),
+        MetricUnit::BytesPerSecond => format_bytes("/s"),
         MetricUnit::PerSecond => format!("{value:.1}/s"),
         // Metrics that agents report may be fractions.
         MetricUnit::Count if matches!(metric, Metric::Own(_)) => {
@@ -177,12 +189,13 @@ pub(super) async fn subject(
         return Ok(Subject::Agent(name));
     }
     let nodes = client.request(&ListNodes {}).await?;
-    let known: Vec<(NodeId, &str)> =
+    let node_names: Vec<(NodeId, &str)> =
         nodes.iter().map(|node| (node.id, node.name.as_str())).collect();
-    Ok(Subject::Node(find::node(node.unwrap_or_default(), &known)?))
+    Ok(Subject::Node(find::node(node.unwrap_or_default(), &node_names)?))
 }
 
-fn seconds(window: &WindowArgs) -> (Option<u32>, Option<u32>) {
+/// Returns the span and the step of a window, in seconds.
+fn window_seconds(window: &WindowArgs) -> (Option<u32>, Option<u32>) {
     let seconds = |span: Duration| u32::try_from(span.as_secs()).unwrap_or(u32::MAX);
     (window.span.map(seconds), window.step.map(seconds))
 }

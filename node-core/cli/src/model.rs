@@ -5,7 +5,7 @@ use covey_node::control::{ChatMessage, ChatWithModel, ListModels, ModelCatalog, 
 use super::{
     CliResult,
     args::ModelVerb,
-    client::{Client, LONGEST_TIMEOUT},
+    client::{Client, MAX_TIMEOUT},
     node,
     out::{Out, table},
     text::NodeNameTable,
@@ -20,7 +20,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: ModelVerb) -> CliResul
         ModelVerb::Chat { model, prompt } => {
             let messages = vec![ChatMessage { role: "user".to_owned(), content: prompt }];
             let request = ChatWithModel { model, messages };
-            let response = client.request_within(&request, LONGEST_TIMEOUT).await?;
+            let response = client.request_within(&request, MAX_TIMEOUT).await?;
             out.result(&response, || response.clone());
             Ok(())
         }

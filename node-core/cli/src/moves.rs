@@ -17,11 +17,13 @@ use super::{
     text, wait,
 };
 
-/// Interval between two looks at the cluster.
+/// Interval at which the state of the cluster is polled.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
-/// Time for which a drain may fail to move an agent. A drain retries every two seconds.
-const DRAIN_PATIENCE: Duration = Duration::from_secs(10);
-/// Time after the deadline of a drain in which the stopped agents start elsewhere.
+/// Time for which the hand-over of an agent may keep failing before the command gives up. A drain
+/// retries every two seconds.
+const HAND_OVER_FAILURE_TIMEOUT: Duration = Duration::from_secs(10);
+/// Time that the command waits beyond the deadline of a drain, for the stopped agents to start
+/// elsewhere.
 const DRAIN_MARGIN: Duration = Duration::from_mins(2);
 
 /// State of the cluster during a move.
@@ -33,8 +35,9 @@ struct Progress {
     failures: BTreeMap<Name, String>,
 }
 
-/// Result, or a description of the missing condition.
-type Verdict = ControlFlow<Result<(), String>, String>;
+/// Outcome of one check: `Break` with the final result, or `Continue` with a description of what is
+/// still awaited.
+type WaitOutcome = ControlFlow<Result<(), String>, String>;
 
 /// Moves an agent, and waits until the agent runs on its new node.
 pub(super) async fn relocate(client: &Client, out: &Out, args: MoveArgs) -> CliResult<()> {
@@ -50,44 +53,47 @@ pub(super) async fn relocate(client: &Client, out: &Out, args: MoveArgs) -> CliR
         out.done(&format!("moving {name} to {node}"));
         return Ok(());
     }
-    follow(client, out, position, wait, |progress| progress.arrival(&name, to)).await?;
+    poll_until(client, out, position, wait, |progress| progress.check_move(&name, to)).await?;
     out.done(&format!("{name} is on {node}"));
     Ok(())
 }
 
 /// Drains a node, and waits until its agents run elsewhere.
 pub(super) async fn drain(client: &Client, out: &Out, args: DrainArgs) -> CliResult<()> {
-    let DrainArgs { node: text, deadline, force, wait } = args;
-    let node = find::member(client, &text).await?;
-    let mut hosted = client.request(&ListAgents {}).await?;
-    hosted.retain(|agent| agent.node == Some(node) && agent.phase == Some(AgentPhase::Running));
-    let hosted: Vec<Name> = hosted.into_iter().map(|agent| agent.id).collect();
+    let DrainArgs { node: node_name, deadline, force, wait } = args;
+    let node = find::member(client, &node_name).await?;
+    let mut hosted_agents = client.request(&ListAgents {}).await?;
+    hosted_agents
+        .retain(|agent| agent.node == Some(node) && agent.phase == Some(AgentPhase::Running));
+    let hosted_agents: Vec<Name> = hosted_agents.into_iter().map(|agent| agent.id).collect();
     let position = newest_position(client).await?;
     let request = DrainNode { node, deadline_ms: deadline.map(text::millis), force };
-    client.request_within(&request, client::LONGEST_TIMEOUT).await?;
+    client.request_within(&request, client::MAX_TIMEOUT).await?;
     if wait.is_some_and(|wait| wait.is_zero()) {
-        out.done(&format!("draining {text}; `covey node ls` shows the progress"));
+        out.done(&format!("draining {node_name}; `covey node ls` shows the progress"));
         return Ok(());
     }
     let nodes = client.request(&ListNodes {}).await?;
-    let drain = nodes.into_iter().find(|it| it.id == node).and_then(|it| it.scheduling?.drain);
-    let left_ms = drain.map_or(0, |drain| drain.deadline.0.saturating_sub(clock::wall().0));
-    let limit = wait.unwrap_or(Duration::from_millis(left_ms) + DRAIN_MARGIN);
-    let mut failing = BTreeMap::new();
+    let drain =
+        nodes.into_iter().find(|view| view.id == node).and_then(|view| view.scheduling?.drain);
+    let remaining_ms = drain.map_or(0, |drain| drain.deadline.0.saturating_sub(clock::wall().0));
+    let limit = wait.unwrap_or(Duration::from_millis(remaining_ms) + DRAIN_MARGIN);
+    let mut failing_since = BTreeMap::new();
     let check = |progress: &Progress| {
         let now = Instant::now();
         for (name, reason) in progress.stuck_on(node) {
-            if now - *failing.entry(name.clone()).or_insert(now) >= DRAIN_PATIENCE {
+            if now - *failing_since.entry(name.clone()).or_insert(now) >= HAND_OVER_FAILURE_TIMEOUT
+            {
                 return ControlFlow::Break(Err(format!(
-                    "{name} is still on {text}: {reason}; the drain continues until its deadline, \
+                    "{name} is still on {node_name}: {reason}; the drain continues until its deadline, \
                      unless `covey node uncordon` ends it"
                 )));
             }
         }
-        progress.evacuation(node, &hosted)
+        progress.check_drain(node, &hosted_agents)
     };
-    follow(client, out, position, limit, check).await?;
-    out.done(&format!("drained {text}"));
+    poll_until(client, out, position, limit, check).await?;
+    out.done(&format!("drained {node_name}"));
     Ok(())
 }
 
@@ -96,52 +102,53 @@ async fn newest_position(client: &Client) -> CliResult<String> {
     Ok(client.request(&request).await?.position)
 }
 
-/// Waits until `check` breaks; failed hand-overs count from the events after `position`.
-async fn follow(
+/// Polls the cluster until `check` breaks. Failed hand-overs are collected from the events after
+/// `position`.
+async fn poll_until(
     client: &Client,
     out: &Out,
     mut position: String,
     limit: Duration,
-    mut check: impl FnMut(&Progress) -> Verdict,
+    mut check: impl FnMut(&Progress) -> WaitOutcome,
 ) -> CliResult<()> {
     let start = Instant::now();
     let mut progress = Progress::default();
     let mut last_message = String::new();
     loop {
         let request = FollowEvents { position, limit: Some(EventQuery::MAX_LIMIT), wait_ms: 0 };
-        let followed = client.request(&request).await?;
-        position = followed.position;
-        for event in &followed.events {
+        let page = client.request(&request).await?;
+        position = page.position;
+        for event in &page.events {
             if let EventKind::HandOverFailed { name, reason, .. } = event.fact.known() {
                 progress.failures.insert(name.clone(), reason.clone());
             }
         }
         progress.agents = client.request(&ListAgents {}).await?;
         progress.nodes = client.request(&ListNodes {}).await?;
-        let waits_for = match check(&progress) {
+        let awaited_condition = match check(&progress) {
             ControlFlow::Break(result) => return result.map_err(CliError::Failed),
             ControlFlow::Continue(text) => text,
         };
         if start.elapsed() >= limit {
-            return Err(CliError::TimedOut(format!("timed out: {waits_for}")));
+            return Err(CliError::TimedOut(format!("timed out: {awaited_condition}")));
         }
-        if start.elapsed() >= wait::SILENCE && last_message != waits_for {
-            out.note(&format!("waiting: {waits_for} ..."));
-            last_message = waits_for;
+        if start.elapsed() >= wait::PROGRESS_DELAY && last_message != awaited_condition {
+            out.note(&format!("waiting: {awaited_condition} ..."));
+            last_message = awaited_condition;
         }
         sleep(POLL_INTERVAL).await;
     }
 }
 
 impl Progress {
-    /// Judges the move of an agent, or of all its replicas, to `to`.
-    fn arrival(&self, name: &Name, to: NodeId) -> Verdict {
+    /// Checks if the agent `name`, or each of its replicas, has started on `to`.
+    fn check_move(&self, name: &Name, to: NodeId) -> WaitOutcome {
         let Some(target) = self.nodes.iter().find(|node| node.id == to) else {
             return ControlFlow::Break(Err("the node is no member any more".to_owned()));
         };
-        let is_meant =
+        let matches_name =
             |agent: &&AgentView| agent.id == *name || agent.replica_of.as_ref() == Some(name);
-        let mut agents = self.agents.iter().filter(is_meant).filter(|agent| agent.should_run);
+        let mut agents = self.agents.iter().filter(matches_name).filter(|agent| agent.should_run);
         let Some(agent) = agents.find(|agent| agent.node != Some(to) || !has_started(agent)) else {
             return ControlFlow::Break(Ok(()));
         };
@@ -156,7 +163,7 @@ impl Progress {
         } else if has_ended && agent.node.is_none_or(|node| node == to) {
             text::describe_exit(name, text::agent_state(agent), agent.last_exit.as_ref())
         } else {
-            return ControlFlow::Continue(state_of(agent));
+            return ControlFlow::Continue(describe_state(agent));
         }))
     }
 
@@ -164,24 +171,28 @@ impl Progress {
     fn stuck_on(&self, node: NodeId) -> impl Iterator<Item = (&Name, &String)> {
         let view = self.nodes.iter().find(|view| view.id == node);
         let drain = view.and_then(|view| view.scheduling.as_ref()?.drain.as_ref());
-        let failed = drain.into_iter().flat_map(|drain| &drain.failed);
-        failed.map(|it| (&it.name, &it.reason)).chain(&self.failures).filter(move |(name, _)| {
-            let is_stuck =
-                |it: &AgentView| it.node.is_none_or(|at| at == node) && it.moving_to.is_none();
-            self.agents
-                .iter()
-                .any(|agent| agent.id == **name && agent.should_run && is_stuck(agent))
-        })
+        let drain_failures = drain.into_iter().flat_map(|drain| &drain.failed);
+        drain_failures.map(|failure| (&failure.name, &failure.reason)).chain(&self.failures).filter(
+            move |(name, _)| {
+                let is_stuck = |agent: &AgentView| {
+                    agent.node.is_none_or(|host| host == node) && agent.moving_to.is_none()
+                };
+                self.agents
+                    .iter()
+                    .any(|agent| agent.id == **name && agent.should_run && is_stuck(agent))
+            },
+        )
     }
 
-    /// Judges the drain of `node`, which ran the agents `hosted`.
-    fn evacuation(&self, node: NodeId, hosted: &[Name]) -> Verdict {
+    /// Checks if the drain of `node` is complete: no agent is left on it, and `hosted_agents`,
+    /// which ran there, have started elsewhere.
+    fn check_drain(&self, node: NodeId, hosted_agents: &[Name]) -> WaitOutcome {
         let view = self.nodes.iter().find(|view| view.id == node);
         if view.and_then(|view| view.scheduling.as_ref()?.drain.as_ref()).is_none() {
             return ControlFlow::Break(Err("the drain was ended".to_owned()));
         }
         let is_pending = |agent: &&AgentView| {
-            let has_to_start = hosted.contains(&agent.id) && agent.should_run;
+            let has_to_start = hosted_agents.contains(&agent.id) && agent.should_run;
             agent.node == Some(node) || has_to_start && !has_started(agent)
         };
         match self.agents.iter().find(is_pending) {
@@ -190,7 +201,7 @@ impl Progress {
                 let text = text::describe_exit(&agent.id, "failed", agent.last_exit.as_ref());
                 ControlFlow::Break(Err(text))
             }
-            Some(agent) => ControlFlow::Continue(state_of(agent)),
+            Some(agent) => ControlFlow::Continue(describe_state(agent)),
         }
     }
 }
@@ -199,7 +210,7 @@ fn has_started(agent: &AgentView) -> bool {
     matches!(agent.phase, Some(AgentPhase::Running | AgentPhase::Finished))
 }
 
-fn state_of(agent: &AgentView) -> String {
+fn describe_state(agent: &AgentView) -> String {
     let name = &agent.id;
     match agent.phase {
         None => format!("{name} has no node yet: {}", agent.waiting.join("; ")),

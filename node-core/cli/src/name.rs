@@ -13,7 +13,7 @@ use covey_types::{Name, metadata::Metadata};
 use crate::{
     CliError, CliResult,
     args::{NameVerb, TermArgs},
-    client::{ANSWER_TIMEOUT, Client},
+    client::{Client, RESPONSE_TIMEOUT},
     find, node,
     out::Out,
     text::{self, NodeNameTable},
@@ -25,29 +25,31 @@ pub(super) async fn run(client: &Client, out: &Out, verb: NameVerb) -> CliResult
             register(client, out, names, holder, &meta).await
         }
         NameVerb::Deregister { matching: true, terms, .. } => {
-            let terms = read(client, terms).await?;
+            let terms = search_terms(client, terms).await?;
             let request = DeregisterMatching { terms };
-            client.show(out, &request, |it| format!("released {} names", it.count)).await
+            client
+                .show(out, &request, |response| format!("released {} names", response.count))
+                .await
         }
         NameVerb::Deregister { names, .. } => {
             client.change(out, &Deregister { names }, "names released").await
         }
         NameVerb::Lookup { name, linearizable } => lookup(client, out, name, linearizable).await,
         NameVerb::Search { terms, count: true, .. } => {
-            let terms = read(client, terms).await?;
+            let terms = search_terms(client, terms).await?;
             let count = client.request(&CountNames { terms }).await?;
-            let more = if count.exact { "" } else { " at least" };
-            out.result(&count, || format!("{}{more}", count.count));
+            let qualifier = if count.exact { "" } else { " at least" };
+            out.result(&count, || format!("{}{qualifier}", count.count));
             Ok(())
         }
         NameVerb::Search { terms, after, limit, .. } => {
-            let terms = read(client, terms).await?;
+            let terms = search_terms(client, terms).await?;
             search(client, out, NameQuery { terms, after, limit: Some(limit) }).await
         }
         NameVerb::Watch { prefix } => watch::run(client, out, prefix).await,
         NameVerb::Wait { name, timeout } => {
             let timeout_ms = text::millis(timeout);
-            let limit = timeout.saturating_add(ANSWER_TIMEOUT);
+            let limit = timeout.saturating_add(RESPONSE_TIMEOUT);
             let holder = client.request_within(&WaitForName { name, timeout_ms }, limit).await?;
             let names = node::names(client).await?;
             out.result(&holder, || format!("{}  {}", names.of(holder.node), holder.node));
@@ -73,16 +75,18 @@ async fn register(
     let claim = |name: &Name| NameToRegister { name: name.clone(), metadata: metadata.clone() };
     let claims = names.iter().map(claim).collect();
     let reply = client.request(&Register { names: claims, holder }).await?;
-    out.result(&reply, || outcomes(&names, &reply));
-    let refused = reply.outcomes.iter().flatten().count();
-    if refused > 0 {
-        let all = names.len();
-        return Err(CliError::Failed(format!("{refused} of {all} names were not registered")));
+    out.result(&reply, || outcomes_text(&names, &reply));
+    let refused_count = reply.outcomes.iter().flatten().count();
+    if refused_count > 0 {
+        let total = names.len();
+        return Err(CliError::Failed(format!(
+            "{refused_count} of {total} names were not registered"
+        )));
     }
     Ok(())
 }
 
-/// Groups typed fields into metadata; a repeated field has several values.
+/// Groups the `key=value` arguments into metadata; a repeated key gets several values.
 fn metadata(meta: &[(String, String)]) -> Metadata {
     let mut metadata = Metadata::new();
     for (field, value) in meta {
@@ -91,10 +95,12 @@ fn metadata(meta: &[(String, String)]) -> Metadata {
     metadata
 }
 
-fn outcomes(names: &[Name], reply: &NameOutcomes) -> String {
-    let line = |((name, outcome), held): ((&Name, &Option<ApiError>), &Option<u64>)| match outcome {
-        None => format!("{name}  registered{}", token(*held)),
-        Some(error) => format!("{name}  {}", error.why),
+fn outcomes_text(names: &[Name], reply: &NameOutcomes) -> String {
+    let line = |((name, outcome), fencing_token): ((&Name, &Option<ApiError>), &Option<u64>)| {
+        match outcome {
+            None => format!("{name}  registered{}", token_suffix(*fencing_token)),
+            Some(error) => format!("{name}  {}", error.why),
+        }
     };
     let outcomes = names.iter().zip(&reply.outcomes).zip(&reply.tokens);
     outcomes.map(line).collect::<Vec<_>>().join("\n")
@@ -109,12 +115,12 @@ async fn lookup(client: &Client, out: &Out, name: Name, linearizable: bool) -> C
             out.result(&holder, String::new);
             Err(CliError::Failed(format!("no node holds {name}")))
         }
-        Some(found) => {
+        Some(owner) => {
             out.result(&holder, || {
-                let token = token(found.token);
-                format!("{}  {}{token}", names.of(found.node), found.node)
+                let token = token_suffix(owner.token);
+                format!("{}  {}{token}", names.of(owner.node), owner.node)
             });
-            if let (false, Some(index)) = (out.json, found.index) {
+            if let (false, Some(index)) = (out.json, owner.index) {
                 out.note(&format!("at log index {index}"));
             }
             Ok(())
@@ -123,7 +129,7 @@ async fn lookup(client: &Client, out: &Out, name: Name, linearizable: bool) -> C
 }
 
 /// Formats the fencing token of a name from the consensus backend.
-fn token(token: Option<u64>) -> String {
+fn token_suffix(token: Option<u64>) -> String {
     token.map_or_else(String::new, |token| format!("  token {token}"))
 }
 
@@ -144,7 +150,7 @@ async fn search(client: &Client, out: &Out, query: NameQuery) -> CliResult<()> {
 }
 
 fn line(view: &NameView, names: &NodeNameTable) -> String {
-    let token = token(view.token);
+    let token = token_suffix(view.token);
     format!("{}  {}{token}  {}", view.id, names.of(view.node), fields(&view.metadata))
 }
 
@@ -157,7 +163,7 @@ fn fields(metadata: &Metadata) -> String {
 }
 
 /// Converts the filter arguments into search terms.
-async fn read(client: &Client, args: TermArgs) -> CliResult<Vec<NameTerm>> {
+async fn search_terms(client: &Client, args: TermArgs) -> CliResult<Vec<NameTerm>> {
     let on = match &args.on {
         Some(text) => {
             let nodes = client.request(&ListNodes {}).await?;
@@ -166,7 +172,7 @@ async fn read(client: &Client, args: TermArgs) -> CliResult<Vec<NameTerm>> {
         }
         None => None,
     };
-    let all = args.capability;
+    let capabilities = args.capability;
     let between = |field, min, max| NameTerm::Between { field, min, max };
     let lacks = |field| NameTerm::Not { not: Box::new(NameTerm::Exists { field }) };
     Ok(on
@@ -174,7 +180,7 @@ async fn read(client: &Client, args: TermArgs) -> CliResult<Vec<NameTerm>> {
         .chain(args.namespace.map(|namespace| NameTerm::Namespace { namespace }))
         .chain(args.prefix.map(|prefix| NameTerm::Prefix { prefix }))
         .chain(args.held_for.map(|agent| NameTerm::Holder { agent }))
-        .chain((!all.is_empty()).then_some(NameTerm::Capabilities { all }))
+        .chain((!capabilities.is_empty()).then_some(NameTerm::Capabilities { all: capabilities }))
         .chain(args.kind.map(|kind| NameTerm::Kind { kind }))
         .chain(args.state.map(|state| NameTerm::State { state }))
         .chain(args.equals.into_iter().map(|(field, value)| NameTerm::Equals { field, value }))

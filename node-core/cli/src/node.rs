@@ -32,7 +32,7 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(30);
 /// Polling interval of [`stop`].
 const STOP_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Runs a node; with a verb, executes the command.
+/// Runs a headless node or, given a subcommand such as `ls`, executes that.
 pub(super) async fn run(selector: &NodeSelector, out: &Out, args: NodeArgs) -> CliResult<()> {
     let Some(verb) = args.verb else {
         return Box::pin(headless::run(selector.options()?, args, out)).await;
@@ -50,15 +50,19 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: NodeArgs) -> C
         }
         NodeVerb::Uninvite { id } => pairing::uninvite(&selector.client()?, out, id).await,
         NodeVerb::Leave { force } => pairing::leave(&selector.client()?, out, force).await,
-        NodeVerb::Role { node, role: new } => role(&selector.client()?, out, &node, new).await,
+        NodeVerb::Role { node, role: new_role } => {
+            set_role(&selector.client()?, out, &node, new_role).await
+        }
         NodeVerb::Revoke { node, force } => revoke(&selector.client()?, out, &node, force).await,
-        NodeVerb::Allow { programs } => allow(&selector.client()?, out, programs).await,
-        NodeVerb::Portable { choice } => portable(&selector.client()?, out, choice).await,
+        NodeVerb::Allow { programs } => {
+            set_program_policy(&selector.client()?, out, programs).await
+        }
+        NodeVerb::Portable { choice } => set_portable(&selector.client()?, out, choice).await,
         NodeVerb::Home { forget } => {
-            home(&selector.client()?, out, SetHome { home: !forget }).await
+            set_home(&selector.client()?, out, SetHome { home: !forget }).await
         }
         NodeVerb::Rename { name } => rename(&selector.client()?, out, name).await,
-        NodeVerb::Label { labels, none: _ } => label(&selector.client()?, out, labels).await,
+        NodeVerb::Label { labels, none: _ } => set_labels(&selector.client()?, out, labels).await,
         NodeVerb::Cordon { node } => {
             scheduling::cordon(&selector.client()?, out, &node, true).await
         }
@@ -81,19 +85,20 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: NodeArgs) -> C
     }
 }
 
-/// Prints the status; the exit code states whether a problem is open.
+/// Prints the status, and fails with `CliError::UNHEALTHY` if a problem other than a notice is
+/// open.
 pub(super) async fn status(client: &Client, out: &Out) -> CliResult<()> {
     let status = client.request(&GetStatus {}).await?;
     out.result(&status, || status_text(&status));
-    let is_well = status.problems.iter().all(ProblemView::is_notice);
-    if is_well { Ok(()) } else { Err(CliError::UNHEALTHY) }
+    let is_healthy = status.problems.iter().all(ProblemView::is_notice);
+    if is_healthy { Ok(()) } else { Err(CliError::UNHEALTHY) }
 }
 
 /// Returns the lines of a problem: its sentence, the detail, and the commands of its remedies.
 fn problem_lines(problem: &ProblemView) -> Vec<String> {
-    let word = if problem.is_notice() { "notice " } else { "problem" };
+    let kind_label = if problem.is_notice() { "notice " } else { "problem" };
     let since = problem.since.map(|since| format!(" (since {})", text::format_time(since)));
-    let mut lines = vec![format!("{word}   {}{}", problem.text, since.unwrap_or_default())];
+    let mut lines = vec![format!("{kind_label}   {}{}", problem.text, since.unwrap_or_default())];
     if !problem.detail.is_empty() {
         lines.push(format!("          {}", problem.detail));
     }
@@ -107,9 +112,9 @@ fn problem_lines(problem: &ProblemView) -> Vec<String> {
 pub(super) fn status_text(status: &StatusView) -> String {
     let StatusView { node, name, cluster, cluster_name, role, version, .. } = status;
     let mut lines: Vec<String> = status.problems.iter().flat_map(problem_lines).collect();
-    lines.extend(status.questions.iter().map(|asked| {
-        let id = asked.id;
-        let text = asked.text.as_str();
+    lines.extend(status.questions.iter().map(|question| {
+        let id = question.id;
+        let text = question.text.as_str();
         format!("question  {id}: {text} (`covey question answer {id}`)")
     }));
     lines.extend([
@@ -143,7 +148,7 @@ pub(super) fn status_text(status: &StatusView) -> String {
     lines.join("\n")
 }
 
-/// Prints a member; `None` is this node.
+/// Prints the member that `text` names; `None` selects this node.
 async fn show(client: &Client, out: &Out, text: Option<&str>) -> CliResult<()> {
     let nodes = client.request(&ListNodes {}).await?;
     let id = text.map(|text| find::node(text, &find::named(&nodes))).transpose()?;
@@ -198,8 +203,8 @@ pub(super) fn node_table(nodes: &[NodeView]) -> String {
 }
 
 /// Formats thousandths of a credit.
-pub(super) fn thousandths(some: u64) -> String {
-    format!("{}.{:03}", some / 1_000, some % 1_000)
+pub(super) fn thousandths(amount: u64) -> String {
+    format!("{}.{:03}", amount / 1_000, amount % 1_000)
 }
 
 /// Fetches the names of all members.
@@ -208,7 +213,7 @@ pub(super) async fn names(client: &Client) -> CliResult<NodeNameTable> {
     Ok(NodeNameTable(nodes.into_iter().map(|node| (node.id, node.name)).collect()))
 }
 
-/// Fetches the names of all members for a text; programs get ids.
+/// Fetches the names of all members, except with `--json`, whose output contains ids instead.
 pub(super) async fn names_for(client: &Client, out: &Out) -> CliResult<NodeNameTable> {
     if out.json { Ok(NodeNameTable::default()) } else { names(client).await }
 }
@@ -218,11 +223,11 @@ async fn rename(client: &Client, out: &Out, name: String) -> CliResult<()> {
     client.change(out, &RenameNode { name }, &text).await
 }
 
-async fn label(client: &Client, out: &Out, labels: Vec<(String, String)>) -> CliResult<()> {
+async fn set_labels(client: &Client, out: &Out, labels: Vec<(String, String)>) -> CliResult<()> {
     client.change(out, &LabelNode { labels: labels.into_iter().collect() }, "labels set").await
 }
 
-async fn allow(client: &Client, out: &Out, programs: ProgramPolicy) -> CliResult<()> {
+async fn set_program_policy(client: &Client, out: &Out, programs: ProgramPolicy) -> CliResult<()> {
     let text = match programs {
         ProgramPolicy::Own => "this node does not accept agents from other computers",
         ProgramPolicy::Cluster => "this node accepts agents from other computers",
@@ -230,7 +235,7 @@ async fn allow(client: &Client, out: &Out, programs: ProgramPolicy) -> CliResult
     client.change(out, &SetPrograms { programs }, text).await
 }
 
-async fn portable(client: &Client, out: &Out, choice: PortableChoice) -> CliResult<()> {
+async fn set_portable(client: &Client, out: &Out, choice: PortableChoice) -> CliResult<()> {
     let (portable, text) = match choice {
         PortableChoice::On => (Some(true), "this computer is portable"),
         PortableChoice::Off => (Some(false), "this computer is fixed"),
@@ -239,7 +244,7 @@ async fn portable(client: &Client, out: &Out, choice: PortableChoice) -> CliResu
     client.change(out, &SetPortable { portable }, text).await
 }
 
-async fn home(client: &Client, out: &Out, request: SetHome) -> CliResult<()> {
+async fn set_home(client: &Client, out: &Out, request: SetHome) -> CliResult<()> {
     let text = if request.home { "this network is a home" } else { "this network is no home" };
     client.change(out, &request, text).await
 }
@@ -249,12 +254,12 @@ async fn revoke(client: &Client, out: &Out, text: &str, force: bool) -> CliResul
     let node = find::node(text, &find::named(&nodes))?;
     let text = format!("removed {text} ({}) from the cluster", node.short());
     // A running node hands its agents over first.
-    client.request_within(&RevokeMember { node, force }, client::LONGEST_TIMEOUT).await?;
+    client.request_within(&RevokeMember { node, force }, client::MAX_TIMEOUT).await?;
     out.done(&text);
     Ok(())
 }
 
-async fn role(client: &Client, out: &Out, text: &str, role: Role) -> CliResult<()> {
+async fn set_role(client: &Client, out: &Out, text: &str, role: Role) -> CliResult<()> {
     let nodes = client.request(&ListNodes {}).await?;
     let node = find::node(text, &find::named(&nodes))?;
     let text = format!("changed the role of {text} ({}) to {}", node.short(), text::role(role));
@@ -270,32 +275,32 @@ async fn wake(client: &Client, out: &Out, text: &str) -> CliResult<()> {
 
 /// Stops the node and waits for its exit.
 async fn stop(client: &Client, out: &Out, data: &Path, force: bool) -> CliResult<()> {
-    // A node in any state can be stopped.
+    // Ignore a failure of this request, so that a node in any state can be stopped.
     let agents = client.request(&covey_node::control::ListAgents {}).await.unwrap_or_default();
     let stop_ms = agents.iter().map(|agent| agent.stop_ms).max().unwrap_or(0);
     client.request(&StopNode { force }).await?;
-    let gone = async {
-        let mut is_printed = false;
-        for look in 1_u32.. {
+    let node_exit = async {
+        let mut has_printed_note = false;
+        for poll_count in 1_u32.. {
             if !matches!(Endpoint::find(data), Ok(Some(_))) {
                 return;
             }
-            if !is_printed && STOP_POLL_INTERVAL * look > Duration::from_secs(1) {
+            if !has_printed_note && STOP_POLL_INTERVAL * poll_count > Duration::from_secs(1) {
                 out.note("waiting: the node stops its agents ...");
-                is_printed = true;
+                has_printed_note = true;
             }
             tokio::time::sleep(STOP_POLL_INTERVAL).await;
         }
     };
-    let late = |_| CliError::TimedOut("the node did not stop in time".to_owned());
-    tokio::time::timeout(STOP_TIMEOUT + Duration::from_millis(stop_ms), gone)
+    let timeout_error = |_| CliError::TimedOut("the node did not stop in time".to_owned());
+    tokio::time::timeout(STOP_TIMEOUT + Duration::from_millis(stop_ms), node_exit)
         .await
-        .map_err(late)?;
+        .map_err(timeout_error)?;
     out.done("the node has stopped");
     Ok(())
 }
 
-/// Prints the newest log lines of a node; `None` is this node.
+/// Prints the newest log lines of the node that `text` names; `None` selects this node.
 async fn log(
     client: &Client,
     out: &Out,
@@ -337,7 +342,7 @@ pub(super) async fn api(
     command: &str,
     arguments: &serde_json::Value,
 ) -> CliResult<()> {
-    let reply = client.call(command, arguments, client::LONGEST_TIMEOUT).await?;
+    let reply = client.call(command, arguments, client::MAX_TIMEOUT).await?;
     out.text(&format!("{reply:#}"));
     Ok(())
 }

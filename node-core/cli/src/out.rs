@@ -21,8 +21,9 @@ use super::CliError;
 pub(super) struct Out {
     /// Results are printed as JSON.
     pub(super) json: bool,
+    /// `true` once a write of output has failed.
     closed: AtomicBool,
-    /// Standard output holds a whole JSON document, which a second one would make invalid.
+    /// `true` once a whole JSON document is printed; a second one would make the output invalid.
     has_document: AtomicBool,
 }
 
@@ -31,7 +32,8 @@ impl Out {
         Self { json, closed: AtomicBool::new(false), has_document: AtomicBool::new(false) }
     }
 
-    /// Prints lines of a result without control characters, as names come from other machines.
+    /// Prints lines of a result. Control characters are replaced, because the text may contain
+    /// names from other machines.
     pub(super) fn line(&self, text: &str) {
         self.text(&clean_lines(text));
     }
@@ -54,7 +56,7 @@ impl Out {
         self.text(&covey_node::control::to_json(value).to_string());
     }
 
-    /// Prints a result: `value` as JSON for programs, `text` for people.
+    /// Prints a result: `value` with `--json`, otherwise `text`.
     pub(super) fn result<T: Serialize>(&self, value: &T, text: impl FnOnce() -> String) {
         if self.json {
             self.has_document.store(true, Ordering::Relaxed);
@@ -64,7 +66,7 @@ impl Out {
         }
     }
 
-    /// Confirms a change: `text` for people, an empty object for programs.
+    /// Confirms a change: prints an empty object with `--json`, otherwise `text`.
     pub(super) fn done(&self, text: &str) {
         self.result(&Map::new(), || text.to_owned());
     }
@@ -78,33 +80,33 @@ impl Out {
     /// Asks a question on standard error; returns `true` if the answer is yes.
     pub(super) fn confirm(&self, question: &str) -> bool {
         let mut stderr = io::stderr().lock();
-        let asked = write!(stderr, "{question} [y/N] ").and_then(|()| stderr.flush());
+        let prompt_result = write!(stderr, "{question} [y/N] ").and_then(|()| stderr.flush());
         let mut answer = String::new();
-        let answered = asked.and_then(|()| io::stdin().read_line(&mut answer));
-        answered.is_ok() && ["y", "yes"].contains(&answer.trim().to_lowercase().as_str())
+        let read_result = prompt_result.and_then(|()| io::stdin().read_line(&mut answer));
+        read_result.is_ok() && ["y", "yes"].contains(&answer.trim().to_lowercase().as_str())
     }
 
     /// Writes output of a job unchanged.
     pub(super) fn job_output(&self, stream: JobStream, bytes: &[u8]) {
-        let written = match stream {
+        let result = match stream {
             JobStream::Stdout => {
                 let mut stdout = io::stdout().lock();
                 stdout.write_all(bytes).and_then(|()| stdout.flush())
             }
             JobStream::Stderr => io::stderr().lock().write_all(bytes),
         };
-        if written.is_err() {
+        if result.is_err() {
             self.closed.store(true, Ordering::Relaxed);
         }
     }
 
-    /// Prints an error: a sentence on standard error, and for programs a line of JSON.
+    /// Prints an error to standard error and, with `--json`, also as JSON to standard output.
     pub(super) fn error(&self, error: &CliError) {
         self.note(&failure(error));
         self.json_error(error);
     }
 
-    /// Prints an error for programs, unless they already have a result that shows the failure.
+    /// With `--json`, prints an error as JSON, unless a result document is already printed.
     pub(super) fn json_error(&self, error: &CliError) {
         if !self.json || self.has_document.load(Ordering::Relaxed) {
             return;
@@ -140,7 +142,7 @@ pub(super) fn failure(error: &CliError) -> String {
     if let CliError::Start(StartError::Store(StoreError::Damaged { path, .. })) = error
         && let Some(folder) = path.parent()
     {
-        // Without its folder, the command in the error addresses the default profile.
+        // The command that the error suggests lacks `--data`, and would act on the default profile.
         text = format!("{text}\nhere: covey --data \"{}\" node store quarantine", folder.display());
     }
     clean_lines(&text)
@@ -149,20 +151,20 @@ pub(super) fn failure(error: &CliError) -> String {
 /// Formats a table with aligned columns; columns whose title starts with `>` are right-aligned.
 pub(super) fn table(head: &[&str], rows: &[Vec<String>]) -> String {
     let titles = head.iter().map(|title| title.trim_start_matches('>').to_owned()).collect();
-    let cleaned = |row: &Vec<String>| row.iter().map(|cell| clean(cell)).collect();
-    let lines: Vec<Vec<String>> = [titles].into_iter().chain(rows.iter().map(cleaned)).collect();
+    let clean_row = |row: &Vec<String>| row.iter().map(|cell| clean(cell)).collect();
+    let lines: Vec<Vec<String>> = [titles].into_iter().chain(rows.iter().map(clean_row)).collect();
     let width = |column: usize| {
         let cells = lines.iter().filter_map(|line| line.get(column));
         cells.map(|cell| cell.width()).max().unwrap_or(0)
     };
     let columns: Vec<(usize, bool)> =
         head.iter().enumerate().map(|(i, title)| (width(i), title.starts_with('>'))).collect();
-    let padded = |(cell, (width, right)): (&String, &(usize, bool))| {
+    let pad = |(cell, (width, is_right_aligned)): (&String, &(usize, bool))| {
         let space = " ".repeat(width.saturating_sub(cell.width()));
-        if *right { format!("{space}{cell}") } else { format!("{cell}{space}") }
+        if *is_right_aligned { format!("{space}{cell}") } else { format!("{cell}{space}") }
     };
     let text = |line: &Vec<String>| {
-        let cells: Vec<_> = line.iter().zip(&columns).map(padded).collect();
+        let cells: Vec<_> = line.iter().zip(&columns).map(pad).collect();
         cells.join("  ").trim_end().to_owned()
     };
     lines.iter().map(text).collect::<Vec<_>>().join("\n")

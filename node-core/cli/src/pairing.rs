@@ -24,7 +24,7 @@ use super::{
 
 /// Timeout for the hello of a node that accepted a connection.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(5);
-/// Timeout for the other node's half of the code, or for admission by invite.
+/// Timeout for the other node's part of the pairing code, or for admission by invite.
 const CODE_TIMEOUT: Duration = Duration::from_secs(15);
 /// Timeout for nodes with the same join key to form one cluster.
 const JOIN_KEY_TIMEOUT: Duration = Duration::from_secs(60);
@@ -86,8 +86,8 @@ pub(super) fn requests_text(pairing: &PairingView) -> String {
     }
     if !pairing.invites.is_empty() {
         let row = |invite: &covey_core::pairing::InviteView| {
-            let left = text::ago(invite.expires, now);
-            vec![invite.id.clone(), text::role(invite.role).to_owned(), left]
+            let time_left = text::ago(invite.expires, now);
+            vec![invite.id.clone(), text::role(invite.role).to_owned(), time_left]
         };
         let rows: Vec<_> = pairing.invites.iter().map(row).collect();
         parts.push(table(&["INVITE", "ROLE", ">LEFT"], &rows));
@@ -102,12 +102,12 @@ pub(super) fn code(digits: &str, words: &[String]) -> String {
 }
 
 /// Prints the parts of this node's state that move to another cluster, and those that are archived.
-async fn plan(client: &Client, out: &Out) -> CliResult<()> {
+async fn show_plan(client: &Client, out: &Out) -> CliResult<()> {
     client.show(out, &GetJoinPlan {}, archive::plan).await
 }
 
 /// Prints the join plan before a request, if this node would lose state.
-async fn warn(client: &Client, out: &Out) -> CliResult<()> {
+async fn warn_of_lost_state(client: &Client, out: &Out) -> CliResult<()> {
     let plan = client.request(&GetJoinPlan {}).await?;
     if archive::has_state(&plan) {
         out.note(&archive::plan(&plan));
@@ -117,7 +117,7 @@ async fn warn(client: &Client, out: &Out) -> CliResult<()> {
 
 pub(super) async fn ask(client: &Client, out: &Out, args: AskArgs) -> CliResult<()> {
     if args.plan {
-        return plan(client, out).await;
+        return show_plan(client, out).await;
     }
     let pairing = client.request(&GetPairing {}).await?;
     let nearby: Vec<_> =
@@ -126,18 +126,18 @@ pub(super) async fn ask(client: &Client, out: &Out, args: AskArgs) -> CliResult<
     send_join_request(client, out, node, args.wait).await
 }
 
-/// Waits until a dialled node is listed as nearby, which takes a moment. A timeout is no error: the
-/// join request that follows reports the reason.
+/// Waits until a dialled node is listed as nearby, which happens once its hello arrives. A timeout
+/// is no error, because the join request that follows reports the reason.
 async fn wait_until_nearby(client: &Client, out: &Out, node: NodeId) -> CliResult<()> {
-    let nearby = |pairing: &TopicTable<PairingView>| {
-        let mut seen = pairing.rows.values().flat_map(|pairing| &pairing.nearby);
-        if seen.any(|near| near.node == node) {
+    let check_nearby = |pairing: &TopicTable<PairingView>| {
+        let mut nearby_nodes = pairing.rows.values().flat_map(|pairing| &pairing.nearby);
+        if nearby_nodes.any(|view| view.node == node) {
             ControlFlow::Break(Ok(()))
         } else {
             ControlFlow::Continue("the other node has not responded yet".to_owned())
         }
     };
-    match wait::until(client, out, &Topic::Pairing, HELLO_TIMEOUT, nearby).await {
+    match wait::until(client, out, &Topic::Pairing, HELLO_TIMEOUT, check_nearby).await {
         Ok(()) | Err(CliError::TimedOut(_)) => Ok(()),
         Err(error) => Err(error),
     }
@@ -150,24 +150,27 @@ async fn send_join_request(
     node: NodeId,
     wait_for_answer: bool,
 ) -> CliResult<()> {
+    // A node that has other members does not leave them, but offers `node` the membership.
     if client.request(&GetStatus {}).await?.nodes_known > 1 {
         client.request(&RequestJoin { node }).await?;
         out.done("offered the membership: a user there requests it, in the panel or a terminal");
         return Ok(());
     }
-    warn(client, out).await?;
+    warn_of_lost_state(client, out).await?;
     client.request(&RequestJoin { node }).await?;
-    let shows_code = |pairing: &TopicTable<PairingView>| match join_request_state(pairing, node) {
-        Some(Ok(ask)) if ask.digits.is_some() => ControlFlow::Break(Ok(Some(ask.clone()))),
+    let check_code = |pairing: &TopicTable<PairingView>| match join_request_state(pairing, node) {
+        Some(Ok(request)) if request.digits.is_some() => {
+            ControlFlow::Break(Ok(Some(request.clone())))
+        }
         Some(Ok(_)) => ControlFlow::Continue("the other node has not answered yet".to_owned()),
         Some(Err(error)) => ControlFlow::Break(Err(error)),
         // The request was answered before this check.
         None if !pairing.rows.is_empty() => ControlFlow::Break(Ok(None)),
         None => ControlFlow::Continue("the join request is not sent yet".to_owned()),
     };
-    let shown = wait::until(client, out, &Topic::Pairing, CODE_TIMEOUT, shows_code).await?;
-    let shown_code = shown.is_some();
-    if let Some(OwnRequestView { name, digits, words, unconfirmed, .. }) = shown {
+    let own_request = wait::until(client, out, &Topic::Pairing, CODE_TIMEOUT, check_code).await?;
+    let has_code = own_request.is_some();
+    if let Some(OwnRequestView { name, digits, words, unconfirmed, .. }) = own_request {
         let digits = digits.unwrap_or_default();
         let place = if unconfirmed { "on both computers" } else { "there" };
         let reply = serde_json::json!({ "node": node, "digits": digits, "words": words });
@@ -183,7 +186,7 @@ async fn send_join_request(
         }
     }
     // Without a code no person is involved: the join key admits this node.
-    if shown_code && !wait_for_answer {
+    if has_code && !wait_for_answer {
         return Ok(());
     }
     wait_until_joined(client, out, node, PERSON_TIMEOUT).await
@@ -196,27 +199,33 @@ async fn wait_until_joined(
     host: NodeId,
     limit: Duration,
 ) -> CliResult<()> {
-    let refused = |pairing: &TopicTable<PairingView>| match join_request_state(pairing, host) {
+    let check_refusal = |pairing: &TopicTable<PairingView>| match join_request_state(pairing, host)
+    {
         Some(Err(error)) => ControlFlow::Break(Err(error)),
         Some(Ok(_)) | None => ControlFlow::Continue(String::new()),
     };
     tokio::select! {
-        entered = member(client, out, host, limit) => entered,
-        refusal = wait::until(client, out, &Topic::Pairing, limit * 2, refused) => refusal,
+        result = wait_for_member(client, out, host, limit) => result,
+        refusal = wait::until(client, out, &Topic::Pairing, limit * 2, check_refusal) => refusal,
     }?;
     print_membership(client, out).await
 }
 
 /// Waits until `host` is a member of this node's cluster.
-async fn member(client: &Client, out: &Out, host: NodeId, limit: Duration) -> CliResult<()> {
-    let member = |nodes: &TopicTable<NodeView>| {
+async fn wait_for_member(
+    client: &Client,
+    out: &Out,
+    host: NodeId,
+    limit: Duration,
+) -> CliResult<()> {
+    let check_member = |nodes: &TopicTable<NodeView>| {
         if nodes.rows.values().any(|node| node.id == host) {
             ControlFlow::Break(Ok(()))
         } else {
             ControlFlow::Continue("the other node has not accepted the request yet".to_owned())
         }
     };
-    wait::until(client, out, &Topic::Nodes, limit, member).await
+    wait::until(client, out, &Topic::Nodes, limit, check_member).await
 }
 
 /// Prints the cluster and the role of this node.
@@ -233,22 +242,28 @@ fn join_request_state(
     pairing: &TopicTable<PairingView>,
     node: NodeId,
 ) -> Option<CliResult<&OwnRequestView>> {
-    let ask = pairing.rows.values().next()?.own_request.as_ref().filter(|ask| ask.node == node)?;
-    Some(match ask.phase {
-        OwnRequestPhase::Sent | OwnRequestPhase::Waiting => Ok(ask),
+    let request = pairing
+        .rows
+        .values()
+        .next()?
+        .own_request
+        .as_ref()
+        .filter(|request| request.node == node)?;
+    Some(match request.phase {
+        OwnRequestPhase::Sent | OwnRequestPhase::Waiting => Ok(request),
         OwnRequestPhase::Refused { reason } => {
-            Err(CliError::Failed(format!("{} refused: {reason}", ask.name)))
+            Err(CliError::Failed(format!("{} refused: {reason}", request.name)))
         }
         OwnRequestPhase::Unreachable => {
-            Err(CliError::Failed(format!("{} does not answer", ask.name)))
+            Err(CliError::Failed(format!("{} does not answer", request.name)))
         }
     })
 }
 
 pub(super) async fn leave(client: &Client, out: &Out, force: bool) -> CliResult<()> {
-    warn(client, out).await?;
+    warn_of_lost_state(client, out).await?;
     // The node hands its agents over first.
-    client.request_within(&LeaveCluster { force }, crate::client::LONGEST_TIMEOUT).await?;
+    client.request_within(&LeaveCluster { force }, crate::client::MAX_TIMEOUT).await?;
     out.done("left the cluster");
     Ok(())
 }
@@ -265,13 +280,15 @@ pub(super) async fn accept(
 ) -> CliResult<()> {
     let pairing = client.request(&GetPairing {}).await?;
     let digits = digits_of(text);
-    let confirms = |ask: &OwnRequestView| ask.unconfirmed && ask.digits.as_ref() == Some(&digits);
-    if let Some(ask) = pairing.own_request.filter(confirms) {
+    let is_confirmed_by_code = |own_request: &OwnRequestView| {
+        own_request.unconfirmed && own_request.digits.as_ref() == Some(&digits)
+    };
+    if let Some(own_request) = pairing.own_request.filter(is_confirmed_by_code) {
         if role.is_some() {
             return Err(CliError::Usage("--role applies to computers that join this one".into()));
         }
         client.request(&ConfirmCode {}).await?;
-        out.done(&format!("confirmed the code of {}", ask.name));
+        out.done(&format!("confirmed the code of {}", own_request.name));
         return Ok(());
     }
     let request = find_request(text, &pairing.requests)?;
@@ -301,13 +318,13 @@ async fn role_or_default(client: &Client, role: Option<Role>) -> CliResult<Role>
 }
 
 pub(super) async fn refuse(client: &Client, out: &Out, text: &str) -> CliResult<()> {
-    let request = request(client, text).await?;
+    let request = resolve_request(client, text).await?;
     let text = format!("declined {}", request.name);
     client.change(out, &Refuse { node: request.node }, &text).await
 }
 
 /// Resolves a join request by its code, or by the name or id prefix of its node.
-async fn request(client: &Client, text: &str) -> CliResult<RequestView> {
+async fn resolve_request(client: &Client, text: &str) -> CliResult<RequestView> {
     let pairing = client.request(&GetPairing {}).await?;
     find_request(text, &pairing.requests).cloned()
 }
@@ -324,11 +341,12 @@ pub(super) fn find_request<'a>(
     if requests.is_empty() {
         return Err(CliError::Failed("there are no join requests".to_owned()));
     }
-    let named: Vec<_> = requests.iter().map(|asks| (asks.node, asks.name.as_str())).collect();
-    let node = find::node(text, &named)?;
-    let failed =
+    let node_names: Vec<_> =
+        requests.iter().map(|request| (request.node, request.name.as_str())).collect();
+    let node = find::node(text, &node_names)?;
+    let missing_error =
         || CliError::Failed(format!("there is no join request from node {}", node.short()));
-    requests.iter().find(|request| request.node == node).ok_or_else(failed)
+    requests.iter().find(|request| request.node == node).ok_or_else(missing_error)
 }
 
 pub(super) async fn invite(
@@ -338,13 +356,13 @@ pub(super) async fn invite(
     ttl: Option<Duration>,
 ) -> CliResult<()> {
     let ttl_ms = ttl.map(text::millis);
-    let made = client.request(&Invite { role, ttl_ms }).await?;
-    out.result(&made, || made.link.clone());
+    let invite = client.request(&Invite { role, ttl_ms }).await?;
+    out.result(&invite, || invite.link.clone());
     if !out.json {
         out.note(&format!(
             "admits one node as {} until {}; on the other machine: covey join LINK",
-            text::role(made.role),
-            text::format_time(made.expires)
+            text::role(invite.role),
+            text::format_time(invite.expires)
         ));
     }
     Ok(())
@@ -356,7 +374,7 @@ pub(super) async fn uninvite(client: &Client, out: &Out, id: String) -> CliResul
 
 pub(super) async fn join(client: &Client, out: &Out, args: JoinArgs) -> CliResult<()> {
     let Some(target) = args.target.filter(|_| !args.plan) else {
-        return plan(client, out).await;
+        return show_plan(client, out).await;
     };
     let by_link = target.trim().starts_with("covey:");
     if by_link && args.wait {
@@ -377,14 +395,15 @@ pub(super) async fn join(client: &Client, out: &Out, args: JoinArgs) -> CliResul
     if !by_link {
         return join_node(client, out, host, args.wait).await;
     }
-    warn(client, out).await?;
+    warn_of_lost_state(client, out).await?;
     client.request_within(&Join { link: target }, CODE_TIMEOUT * 2).await?;
     wait_until_joined(client, out, host, CODE_TIMEOUT).await
 }
 
-/// Sends a join request to the node at an address. Nodes with the same join key admit each other
-/// and may refuse a request while they decide on the direction: then membership counts, not the
-/// refusal.
+/// Sends a join request to the dialled node `host`.
+///
+/// Nodes with the same join key admit each other, and may refuse a request while they decide which
+/// of them joins the other. Such a refusal is ignored if the membership follows.
 async fn join_node(
     client: &Client,
     out: &Out,
@@ -393,11 +412,11 @@ async fn join_node(
 ) -> CliResult<()> {
     wait_until_nearby(client, out, host).await?;
     let pairing = client.request(&GetPairing {}).await?;
-    let near = pairing.nearby.iter().find(|near| near.node == host);
-    let shares_key = near.is_some_and(|near| near.join_key == KeyMatch::Same);
+    let nearby_node = pairing.nearby.iter().find(|nearby_node| nearby_node.node == host);
+    let shares_key = nearby_node.is_some_and(|nearby_node| nearby_node.join_key == KeyMatch::Same);
     match send_join_request(client, out, host, wait_for_answer).await {
         Err(error) if shares_key || is_member(client, host).await? => {
-            match member(client, out, host, JOIN_KEY_TIMEOUT).await {
+            match wait_for_member(client, out, host, JOIN_KEY_TIMEOUT).await {
                 Ok(()) => print_membership(client, out).await,
                 Err(_) => Err(error),
             }

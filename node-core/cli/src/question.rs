@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::{
     CliError, CliResult,
     args::{QuestionArgs, QuestionVerb},
-    client::{ANSWER_TIMEOUT, Client},
+    client::{Client, RESPONSE_TIMEOUT},
     find, node,
     out::{Out, table},
     text::{self, NodeNameTable},
@@ -23,9 +23,10 @@ pub(super) async fn run(client: &Client, out: &Out, verb: QuestionVerb) -> CliRe
     }
 }
 
-/// Asks people, and prints the answer that counts.
+/// Asks a question to people, and prints the answer, or the default after a timeout.
 async fn ask(client: &Client, out: &Out, args: QuestionArgs) -> CliResult<()> {
     let QuestionArgs { question, options, schema, default, timeout, to, role, key } = args;
+    // Only the variant matters: the form is used to parse `--default`.
     let form = match (&schema, options.is_empty()) {
         (Some(_), _) => AnswerForm::Fields { schema: String::new() },
         (None, true) => AnswerForm::Approval,
@@ -48,7 +49,7 @@ async fn ask(client: &Client, out: &Out, args: QuestionArgs) -> CliResult<()> {
         role,
         key,
     };
-    let view = client.request_within(&request, timeout + ANSWER_TIMEOUT).await?;
+    let view = client.request_within(&request, timeout + RESPONSE_TIMEOUT).await?;
     let Some(answer) = &view.answer else {
         let text = format!("nobody answered question {} in time", view.id);
         return Err(CliError::TimedOut(text));
@@ -56,16 +57,16 @@ async fn ask(client: &Client, out: &Out, args: QuestionArgs) -> CliResult<()> {
     if view.state == QuestionState::Expired {
         out.note(&format!("nobody answered question {} in time: the default counts", view.id));
     }
-    out.result(&view, || text_of(answer));
-    // A script continues after an approval only.
+    out.result(&view, || answer_text(answer));
+    // Exit with 1 on a rejection, so that `covey question ask … && next` stops.
     if *answer == Value::Bool(false) { Err(CliError::Exit(1)) } else { Ok(()) }
 }
 
 async fn answer(client: &Client, out: &Out, question: u64, text: &str) -> CliResult<()> {
     let questions = client.request(&ListQuestions { question: Some(question) }).await?;
-    let asked = questions.iter().find(|asked| asked.id == question);
-    let missing = || CliError::Failed(format!("there is no question {question}"));
-    let answer = parse(&asked.ok_or_else(missing)?.form, text)?;
+    let view = questions.iter().find(|view| view.id == question);
+    let missing_error = || CliError::Failed(format!("there is no question {question}"));
+    let answer = parse(&view.ok_or_else(missing_error)?.form, text)?;
     let text = format!("answered question {question}");
     client.change(out, &AnswerQuestion { question, answer }, &text).await
 }
@@ -73,11 +74,11 @@ async fn answer(client: &Client, out: &Out, question: u64, text: &str) -> CliRes
 async fn list(client: &Client, out: &Out) -> CliResult<()> {
     let questions = client.request(&ListQuestions { question: None }).await?;
     let names = node::names_for(client, out).await?;
-    out.result(&questions, || rows(&questions, &names));
+    out.result(&questions, || question_table(&questions, &names));
     Ok(())
 }
 
-fn rows(questions: &[QuestionView], names: &NodeNameTable) -> String {
+fn question_table(questions: &[QuestionView], names: &NodeNameTable) -> String {
     if questions.is_empty() {
         return "No questions yet. Ask one: covey question ask --help".to_owned();
     }
@@ -89,7 +90,7 @@ fn rows(questions: &[QuestionView], names: &NodeNameTable) -> String {
         };
         let node = || names.of(question.by);
         let answer = match (&question.answer, question.state) {
-            (Some(answer), _) => text_of(answer),
+            (Some(answer), _) => answer_text(answer),
             (None, QuestionState::Open) => choices(&question.form),
             (None, QuestionState::Answered | QuestionState::Expired) => "none".to_owned(),
         };
@@ -116,7 +117,7 @@ fn choices(form: &AnswerForm) -> String {
     }
 }
 
-fn text_of(answer: &Value) -> String {
+fn answer_text(answer: &Value) -> String {
     match answer {
         Value::Bool(true) => "approved".to_owned(),
         Value::Bool(false) => "rejected".to_owned(),
@@ -127,7 +128,7 @@ fn text_of(answer: &Value) -> String {
     }
 }
 
-/// Parses an answer as typed.
+/// Parses an answer from the command line according to the form of the question.
 fn parse(form: &AnswerForm, text: &str) -> CliResult<Value> {
     match form {
         AnswerForm::Approval => match text {
@@ -148,7 +149,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn answer_is_typed_in_the_form_of_the_question() {
+    fn answer_is_parsed_by_the_form_of_the_question() {
         let options = vec!["no".to_owned(), "later".to_owned()];
         let fields = AnswerForm::Fields { schema: String::new() };
 

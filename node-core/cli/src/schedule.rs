@@ -29,8 +29,8 @@ pub(super) async fn run(client: &Client, out: &Out, verb: ScheduleVerb) -> CliRe
         ScheduleVerb::Show { name } => {
             let mut schedules = client.request(&ListSchedules {}).await?.into_iter();
             let schedule = schedules.find(|schedule| schedule.name == name);
-            let missing = || CliError::Failed(format!("there is no schedule {name}"));
-            let schedule = schedule.ok_or_else(missing)?;
+            let missing_error = || CliError::Failed(format!("there is no schedule {name}"));
+            let schedule = schedule.ok_or_else(missing_error)?;
             out.result(&schedule, || schedule_details(&schedule));
         }
         ScheduleVerb::Rm { name } => {
@@ -38,8 +38,8 @@ pub(super) async fn run(client: &Client, out: &Out, verb: ScheduleVerb) -> CliRe
             out.done(&format!("removed {name}"));
         }
         ScheduleVerb::Run { name } => {
-            let started = client.request(&RunSchedule { name: name.clone() }).await?;
-            out.result(&started, || format!("started {name} as task {}", started.task));
+            let response = client.request(&RunSchedule { name: name.clone() }).await?;
+            out.result(&response, || format!("started {name} as task {}", response.task));
         }
     }
     Ok(())
@@ -56,9 +56,13 @@ async fn add(client: &Client, out: &Out, args: ScheduleArgs) -> CliResult<()> {
         ScheduledWork::Task(NewTaskRequest { timeout_ms, ..task(cap, &command)? })
     };
     let request = AddSchedule { name: name.clone(), cron, zone: tz, missed, overlap, alone, work };
-    let added = client.request(&request).await?;
-    out.result(&added, || {
-        format!("{name} runs next at {}; time zone {}", text::format_time(added.next), added.zone)
+    let response = client.request(&request).await?;
+    out.result(&response, || {
+        format!(
+            "{name} runs next at {}; time zone {}",
+            text::format_time(response.next),
+            response.zone
+        )
     });
     Ok(())
 }
@@ -91,7 +95,7 @@ fn schedule_table(schedules: &[ScheduleView], now: Wall) -> String {
         return "No schedules yet. Add one: covey schedule add NAME '0 2 * * *' -- COMMAND"
             .to_owned();
     }
-    let latest = |run: &ScheduledRun| {
+    let run_summary = |run: &ScheduledRun| {
         format!("{} {} ago", state_label(run.state), text::ago(now, run.planned))
     };
     let row = |schedule: &ScheduleView| {
@@ -100,7 +104,7 @@ fn schedule_table(schedules: &[ScheduleView], now: Wall) -> String {
             schedule.cron.clone(),
             schedule.zone.clone(),
             schedule.next.map_or_else(|| "-".to_owned(), text::format_time),
-            schedule.runs.last().map_or_else(|| "-".to_owned(), latest),
+            schedule.runs.last().map_or_else(|| "-".to_owned(), run_summary),
             schedule.work.clone(),
         ]
     };

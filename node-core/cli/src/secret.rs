@@ -52,7 +52,7 @@ fn secret_table(secrets: &[SecretView], names: &NodeNameTable, now: Wall) -> Str
             readers.join(", "),
             match secret.exposed_to.as_slice() {
                 [] => "-".to_owned(),
-                removed => format!("rotate: {} could read it", removed.join(", ")),
+                removed_nodes => format!("rotate: {} could read it", removed_nodes.join(", ")),
             },
         ]
     };
@@ -60,8 +60,8 @@ fn secret_table(secrets: &[SecretView], names: &NodeNameTable, now: Wall) -> Str
     table(&["NAME", ">SET", "BY", "READERS", "NOTE"], &rows)
 }
 
-/// Reads the value of a secret from the terminal, without echo, or from a pipe or file. Line ends at
-/// the end do not count, as in `$(…)` of a shell.
+/// Reads the value of a secret from the terminal, without echo, or from a pipe or file. Trailing
+/// newlines are removed, as by `$(…)` in a shell.
 async fn read_value(out: &Out, name: &SecretName) -> CliResult<SecretValue> {
     let text = if io::stdin().is_terminal() {
         out.note(&format!("type the value of {name}, which is not shown, and press Enter:"));
@@ -74,30 +74,31 @@ async fn read_value(out: &Out, name: &SecretName) -> CliResult<SecretValue> {
     value.map_err(|error| CliError::Usage(error.to_string()))
 }
 
-/// Reads a line from the terminal without echo. The echo returns at the end, also after Ctrl-C.
+/// Reads a line from the terminal without echo. The echo is restored at the end, also after Ctrl-C.
 #[cfg(unix)]
 async fn read_hidden() -> io::Result<String> {
     use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
     use tokio::sync::oneshot;
 
-    let shown = tcgetattr(io::stdin())?;
-    let (sender, typed) = oneshot::channel();
-    let read = move || {
+    let original_mode = tcgetattr(io::stdin())?;
+    let (sender, receiver) = oneshot::channel();
+    let read_line = move || {
         let mut line = String::new();
         let line = io::stdin().read_line(&mut line).map(|_| line);
         // After Ctrl-C, the line is not needed.
         drop(sender.send(line));
     };
-    // A blocking task of the runtime would delay the exit after Ctrl-C until the next line.
-    drop(std::thread::Builder::new().spawn(read)?);
-    let mut hidden = shown.clone();
-    hidden.local_modes.remove(LocalModes::ECHO);
-    tcsetattr(io::stdin(), OptionalActions::Flush, &hidden)?;
+    // Use a detached thread: a blocking task of the runtime would delay the exit after Ctrl-C until
+    // the user enters a line.
+    drop(std::thread::Builder::new().spawn(read_line)?);
+    let mut no_echo_mode = original_mode.clone();
+    no_echo_mode.local_modes.remove(LocalModes::ECHO);
+    tcsetattr(io::stdin(), OptionalActions::Flush, &no_echo_mode)?;
     let line = tokio::select! {
-        line = typed => line.map_err(io::Error::other).flatten(),
+        line = receiver => line.map_err(io::Error::other).flatten(),
         _ = tokio::signal::ctrl_c() => Err(io::ErrorKind::Interrupted.into()),
     };
-    tcsetattr(io::stdin(), OptionalActions::Flush, &shown)?;
+    tcsetattr(io::stdin(), OptionalActions::Flush, &original_mode)?;
     line
 }
 

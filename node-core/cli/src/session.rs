@@ -16,7 +16,7 @@ use serde_json::Value;
 use super::{
     CliError, CliResult,
     args::{SessionArgs, SessionVerb},
-    client::{ANSWER_TIMEOUT, Client},
+    client::{Client, RESPONSE_TIMEOUT},
     node,
     out::{Out, table},
     text::{self, NodeNameTable},
@@ -28,14 +28,14 @@ const REJECT: &str = "reject";
 pub(super) async fn run(client: &Client, out: &Out, verb: SessionVerb) -> CliResult<()> {
     match verb {
         SessionVerb::Start(args) => return start(client, out, *args).await,
-        SessionVerb::Ls => client.show(out, &ListSessions {}, |rows| list(rows)).await?,
+        SessionVerb::Ls => client.show(out, &ListSessions {}, |rows| session_table(rows)).await?,
         SessionVerb::Show { session } => {
             let view = client.request(&GetSession { session }).await?;
             show(client, out, &view).await?;
         }
         SessionVerb::Wait { session, timeout } => {
             let request = WaitForSession { session, wait_ms: Some(text::millis(timeout)) };
-            let view = client.request_within(&request, timeout + ANSWER_TIMEOUT).await?;
+            let view = client.request_within(&request, timeout + RESPONSE_TIMEOUT).await?;
             show(client, out, &view).await?;
             return check_result(session, view.end.as_ref());
         }
@@ -55,7 +55,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: SessionVerb) -> CliRes
         SessionVerb::Protocols => {
             let protocols = client.request(&ListProtocols {}).await?;
             out.result(&protocols, || {
-                let texts: Vec<_> = protocols.iter().map(protocol).collect();
+                let texts: Vec<_> = protocols.iter().map(protocol_text).collect();
                 texts.join("\n\n")
             });
         }
@@ -88,14 +88,14 @@ async fn start(client: &Client, out: &Out, args: SessionArgs) -> CliResult<()> {
         key: None,
         wait_ms: args.wait.map(text::millis),
     };
-    let limit = args.wait.unwrap_or_default() + ANSWER_TIMEOUT;
-    let started = client.request_within(&request, limit).await?;
-    let Some(view) = &started.view else {
-        out.result(&started, || started.session.to_string());
+    let limit = args.wait.unwrap_or_default() + RESPONSE_TIMEOUT;
+    let response = client.request_within(&request, limit).await?;
+    let Some(view) = &response.view else {
+        out.result(&response, || response.session.to_string());
         return Ok(());
     };
     show(client, out, view).await?;
-    check_result(started.session, view.end.as_ref())
+    check_result(response.session, view.end.as_ref())
 }
 
 /// Returns an error unless the session has ended with a decision other than a rejection.
@@ -117,7 +117,7 @@ async fn show(client: &Client, out: &Out, view: &SessionView) -> CliResult<()> {
     Ok(())
 }
 
-fn list(rows: &[SessionRow]) -> String {
+fn session_table(rows: &[SessionRow]) -> String {
     if rows.is_empty() {
         return "No sessions yet. Start one: covey session start --help".to_owned();
     }
@@ -143,25 +143,26 @@ fn text(view: &SessionView, names: &NodeNameTable) -> String {
         summary => summary.to_owned(),
     };
     let state = state_label(row.state);
-    let head = format!("session {} by {} is {state}: {result}", row.id, row.protocol);
-    let tally = view
-        .tally
-        .rows
-        .iter()
-        .map(|it| vec![it.label.clone(), it.amount.to_string(), it.max.to_string()]);
+    let headline = format!("session {} by {} is {state}: {result}", row.id, row.protocol);
+    let tally =
+        view.tally.rows.iter().map(|entry| {
+            vec![entry.label.clone(), entry.amount.to_string(), entry.max.to_string()]
+        });
     let tally: Vec<_> = tally.collect();
-    let participants = view.participants.iter().map(|it| {
-        let node = it.node.map_or_else(String::new, |node| names.of(node));
-        vec![it.agent.to_string(), node, it.remark.clone()]
+    let participants = view.participants.iter().map(|participant| {
+        let node = participant.node.map_or_else(String::new, |node| names.of(node));
+        vec![participant.agent.to_string(), node, participant.remark.clone()]
     });
     let participants: Vec<_> = participants.collect();
     let journal: Vec<_> = view.journal.iter().map(|note| journal_row(note, names)).collect();
     let unit = view.tally.unit.to_uppercase();
-    let takes = view.tally.threshold.as_ref();
-    let takes = takes.map(|it| format!("\nrequired {}: {}", it.label, it.amount));
+    let threshold_line = view.tally.threshold.as_ref();
+    let threshold_line = threshold_line
+        .map(|threshold| format!("\nrequired {}: {}", threshold.label, threshold.amount));
     [
-        head + &view.text.as_ref().map_or_else(String::new, |text| written(view, text)),
-        table(&["TALLY", ">", ">OF"], &tally) + &takes.unwrap_or_default(),
+        headline
+            + &view.text.as_ref().map_or_else(String::new, |text| text_result_summary(view, text)),
+        table(&["TALLY", ">", ">OF"], &tally) + &threshold_line.unwrap_or_default(),
         table(&["PARTICIPANT", "NODE", &unit], &participants),
         table(&[">AFTER", "ROUND", "EVENT", "AGENT", "RELAYED BY", "MESSAGE"], &journal),
     ]
@@ -169,7 +170,7 @@ fn text(view: &SessionView, names: &NodeNameTable) -> String {
 }
 
 /// Describes a written result: the text, objections, and the cost.
-fn written(view: &SessionView, result: &TextResult) -> String {
+fn text_result_summary(view: &SessionView, result: &TextResult) -> String {
     let objections =
         result.dissent.iter().map(|(agent, text)| format!("\n{agent} objects: {text}"));
     let objections: String = objections.collect();
@@ -177,8 +178,8 @@ fn written(view: &SessionView, result: &TextResult) -> String {
     let credits = result
         .cost_thousandths
         .map_or_else(String::new, |cost| format!(", {} credits", node::thousandths(cost)));
-    let took = text::span(Duration::from_millis(view.row.elapsed_ms));
-    let cost = format!("{} messages{tokens}{credits}, {took}", view.messages);
+    let duration = text::span(Duration::from_millis(view.row.elapsed_ms));
+    let cost = format!("{} messages{tokens}{credits}, {duration}", view.messages);
     format!("\n\n{}\n{objections}\ncost: {cost}", result.text)
 }
 
@@ -201,7 +202,7 @@ fn journal_row(note: &NoteView, names: &NodeNameTable) -> Vec<String> {
     ]
 }
 
-fn protocol(view: &ProtocolView) -> String {
+fn protocol_text(view: &ProtocolView) -> String {
     let ProtocolView {
         name,
         version,
@@ -218,8 +219,8 @@ fn protocol(view: &ProtocolView) -> String {
         vec![option.name.clone(), values, option.default.clone(), option.description.clone()]
     });
     let options: Vec<_> = options.collect();
-    let head = format!("{name}, version {version}, {min} to {max} participants\n{description}");
-    format!("{head}\n{}", table(&["OPTION", "VALUES", "DEFAULT", ""], &options))
+    let headline = format!("{name}, version {version}, {min} to {max} participants\n{description}");
+    format!("{headline}\n{}", table(&["OPTION", "VALUES", "DEFAULT", ""], &options))
 }
 
 fn state_label(state: SessionState) -> &'static str {

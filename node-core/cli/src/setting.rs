@@ -27,24 +27,25 @@ pub(super) async fn run(client: &Client, out: &Out, verb: SettingVerb) -> CliRes
     match verb {
         SettingVerb::Ls { text } => list(client, out, &text).await,
         SettingVerb::Get { key } => get(client, out, &key).await,
-        SettingVerb::Set { settings, how } => {
-            let named = |(key, value): (String, String)| {
+        SettingVerb::Set { settings, how: change_args } => {
+            let parse_assignment = |(key, value): (String, String)| {
                 let key = Name::new(&key).map_err(|error| CliError::Usage(error.to_string()))?;
                 Ok((key, Some(value)))
             };
-            let changes: CliResult<Vec<_>> = settings.into_iter().map(named).collect();
-            change(client, out, changes?, how).await
+            let changes: CliResult<Vec<_>> = settings.into_iter().map(parse_assignment).collect();
+            change(client, out, changes?, change_args).await
         }
-        SettingVerb::Unset { keys, how } => {
-            change(client, out, keys.into_iter().map(|key| (key, None)).collect(), how).await
+        SettingVerb::Unset { keys, how: change_args } => {
+            change(client, out, keys.into_iter().map(|key| (key, None)).collect(), change_args)
+                .await
         }
         SettingVerb::History => history(client, out).await,
         SettingVerb::Diff { from, to } => diff(client, out, DiffSettings { from, to }).await,
         SettingVerb::Rollback { to, if_at: IfArgs { expect: expected, queue } } => {
-            client.show(out, &RollBackSettings { to, expected, queue }, outcome).await
+            client.show(out, &RollBackSettings { to, expected, queue }, outcome_text).await
         }
         SettingVerb::Reset { if_at: IfArgs { expect: expected, queue } } => {
-            client.show(out, &ResetSettings { expected, queue }, outcome).await
+            client.show(out, &ResetSettings { expected, queue }, outcome_text).await
         }
         SettingVerb::Watch { after } => watch(client, out, after).await,
         SettingVerb::Withdraw { id } => {
@@ -56,8 +57,8 @@ pub(super) async fn run(client: &Client, out: &Out, verb: SettingVerb) -> CliRes
 async fn list(client: &Client, out: &Out, text: &str) -> CliResult<()> {
     let mut view = client.request(&ListSettings {}).await?;
     let text = text.to_lowercase();
-    view.settings.retain(|there| {
-        there.key.contains(&text) || there.description.to_lowercase().contains(&text)
+    view.settings.retain(|setting| {
+        setting.key.contains(&text) || setting.description.to_lowercase().contains(&text)
     });
     let names = node::names_for(client, out).await?;
     out.result(&view, || list_text(&view, &names));
@@ -65,24 +66,28 @@ async fn list(client: &Client, out: &Out, text: &str) -> CliResult<()> {
 }
 
 fn list_text(view: &SettingsView, names: &NodeNameTable) -> String {
-    let row = |existing: &SettingView| {
-        let from = layer(existing.layer).to_owned();
-        let by = existing.layers.last();
-        let by = by.map_or_else(String::new, |set| editor(set, names));
-        vec![existing.key.clone(), existing.value.clone(), from, by]
+    let row = |setting: &SettingView| {
+        let layer_name = layer_label(setting.layer).to_owned();
+        let author = setting.layers.last();
+        let author = author.map_or_else(String::new, |layer_view| author_text(layer_view, names));
+        vec![setting.key.clone(), setting.value.clone(), layer_name, author]
     };
     let rows: Vec<_> = view.settings.iter().map(row).collect();
     let mut parts = vec![table(&["SETTING", "VALUE", "FROM", "BY"], &rows)];
     if !view.unknown.is_empty() {
-        let row = |existing: &covey_state::settings::UnknownSettingView| {
-            vec![existing.key.to_string(), existing.value.clone(), target(existing.target, names)]
+        let row = |setting: &covey_state::settings::UnknownSettingView| {
+            vec![setting.key.to_string(), setting.value.clone(), target_text(setting.target, names)]
         };
         let rows: Vec<_> = view.unknown.iter().map(row).collect();
         parts.push(table(&["UNKNOWN SETTING", "VALUE", "FOR"], &rows));
     }
     if !view.pending.is_empty() {
-        let row = |existing: &covey_node::settings::PendingView| {
-            vec![existing.id.clone(), existing.change.clone(), text::format_time(existing.expires)]
+        let row = |pending_change: &covey_node::settings::PendingView| {
+            vec![
+                pending_change.id.clone(),
+                pending_change.change.clone(),
+                text::format_time(pending_change.expires),
+            ]
         };
         let rows: Vec<_> = view.pending.iter().map(row).collect();
         parts.push(table(&["QUEUED", "CHANGE", "EXPIRES"], &rows));
@@ -92,23 +97,30 @@ fn list_text(view: &SettingsView, names: &NodeNameTable) -> String {
 
 async fn get(client: &Client, out: &Out, key: &Name) -> CliResult<()> {
     let view = client.request(&ListSettings {}).await?;
-    let found = view.settings.into_iter().find(|there| there.key == key.as_str());
-    let Some(there) = found else {
+    let matching_setting = view.settings.into_iter().find(|setting| setting.key == key.as_str());
+    let Some(setting) = matching_setting else {
         return Err(CliError::Failed(format!("there is no setting {key}")));
     };
     let names = node::names_for(client, out).await?;
-    out.result(&there, || {
-        let row = |set: &SettingLayerView| {
-            let whom = set.node.map_or_else(String::new, |node| names.of(node));
-            vec![layer(set.layer).to_owned(), whom, set.value.clone(), editor(set, &names)]
+    out.result(&setting, || {
+        let row = |layer_view: &SettingLayerView| {
+            let node_name = layer_view.node.map_or_else(String::new, |node| names.of(node));
+            vec![
+                layer_label(layer_view.layer).to_owned(),
+                node_name,
+                layer_view.value.clone(),
+                author_text(layer_view, &names),
+            ]
         };
-        let others = there.nodes.iter().filter(|set| !there.layers.contains(set));
-        let rows: Vec<_> = there.layers.iter().chain(others).map(row).collect();
-        let head = format!("{}\n{} (default {})", there.value, there.description, there.default);
+        let other_node_layers =
+            setting.nodes.iter().filter(|layer_view| !setting.layers.contains(layer_view));
+        let rows: Vec<_> = setting.layers.iter().chain(other_node_layers).map(row).collect();
+        let headline =
+            format!("{}\n{} (default {})", setting.value, setting.description, setting.default);
         if rows.is_empty() {
-            return head;
+            return headline;
         }
-        format!("{head}\n\n{}", table(&["FROM", "NODE", "VALUE", "BY"], &rows))
+        format!("{headline}\n\n{}", table(&["FROM", "NODE", "VALUE", "BY"], &rows))
     });
     Ok(())
 }
@@ -117,9 +129,10 @@ async fn change(
     client: &Client,
     out: &Out,
     changes: Vec<(Name, Option<String>)>,
-    how: ChangeArgs,
+    change_args: ChangeArgs,
 ) -> CliResult<()> {
-    let ChangeArgs { node: text, here, if_at: IfArgs { expect: expected, queue } } = how;
+    let ChangeArgs { node: node_name, here, if_at: IfArgs { expect: expected, queue } } =
+        change_args;
     if here {
         let changes =
             changes.into_iter().map(|(key, value)| SettingOverride { key, value }).collect();
@@ -127,16 +140,16 @@ async fn change(
         out.done("set on this node until it stops");
         return Ok(());
     }
-    let target = match text {
-        Some(text) => {
+    let target = match node_name {
+        Some(node_name) => {
             let nodes = client.request(&ListNodes {}).await?;
-            SettingTarget::Node(find::node(&text, &find::named(&nodes))?)
+            SettingTarget::Node(find::node(&node_name, &find::named(&nodes))?)
         }
         None => SettingTarget::Cluster,
     };
     let change = |(key, value)| SettingChange { key, target, value };
     let changes = changes.into_iter().map(change).collect();
-    client.show(out, &ChangeSettings { changes, expected, queue, key: None }, outcome).await
+    client.show(out, &ChangeSettings { changes, expected, queue, key: None }, outcome_text).await
 }
 
 async fn history(client: &Client, out: &Out) -> CliResult<()> {
@@ -144,17 +157,17 @@ async fn history(client: &Client, out: &Out) -> CliResult<()> {
     versions.reverse();
     let names = node::names_for(client, out).await?;
     out.result(&versions, || {
-        let lines: Vec<_> = versions.iter().map(|there| version(there, &names)).collect();
+        let lines: Vec<_> = versions.iter().map(|entry| version_text(entry, &names)).collect();
         if lines.is_empty() { "No changes yet.".to_owned() } else { lines.join("\n") }
     });
     Ok(())
 }
 
-async fn diff(client: &Client, out: &Out, asked: DiffSettings) -> CliResult<()> {
-    let edits = client.request(&asked).await?;
+async fn diff(client: &Client, out: &Out, request: DiffSettings) -> CliResult<()> {
+    let edits = client.request(&request).await?;
     let names = node::names_for(client, out).await?;
     out.result(&edits, || {
-        let lines: Vec<_> = edits.iter().map(|there| edit(there, &names)).collect();
+        let lines: Vec<_> = edits.iter().map(|entry| edit_text(entry, &names)).collect();
         if lines.is_empty() { "No differences.".to_owned() } else { lines.join("\n") }
     });
     Ok(())
@@ -169,16 +182,16 @@ async fn watch(client: &Client, out: &Out, after: Option<u64>) -> CliResult<()> 
                 out.json_line(&row);
                 continue;
             }
-            let existing: SettingsVersionView =
-                serde_json::from_value(row).map_err(|_| CliError::Garbled)?;
-            version(&existing, &names).lines().for_each(|line| out.line(line));
+            let entry: SettingsVersionView =
+                serde_json::from_value(row).map_err(|_| CliError::MalformedResponse)?;
+            version_text(&entry, &names).lines().for_each(|line| out.line(line));
         }
     }
     Ok(())
 }
 
-fn outcome(changed: &SettingsChanged) -> String {
-    match changed {
+fn outcome_text(response: &SettingsChanged) -> String {
+    match response {
         SettingsChanged::Committed { version, changed: 0 } => {
             format!("nothing changed; the settings are at version {version}")
         }
@@ -193,44 +206,50 @@ fn outcome(changed: &SettingsChanged) -> String {
     }
 }
 
-fn version(existing: &SettingsVersionView, names: &NodeNameTable) -> String {
-    let how = match existing.how {
+fn version_text(entry: &SettingsVersionView, names: &NodeNameTable) -> String {
+    let origin = match entry.how {
         SettingsHow::Changed => String::new(),
         SettingsHow::RolledBack { to } => format!(", rolled back to {to}"),
         SettingsHow::Reset => ", reset".to_owned(),
     };
-    let head = format!(
-        "{}  {}  {}{how}",
-        existing.version,
-        text::format_time(existing.at),
-        names.of(existing.by)
+    let headline = format!(
+        "{}  {}  {}{origin}",
+        entry.version,
+        text::format_time(entry.at),
+        names.of(entry.by)
     );
-    let edits = existing.edits.iter().map(|there| format!("    {}", edit(there, names)));
-    [head].into_iter().chain(edits).collect::<Vec<_>>().join("\n")
+    let edits = entry.edits.iter().map(|change| format!("    {}", edit_text(change, names)));
+    [headline].into_iter().chain(edits).collect::<Vec<_>>().join("\n")
 }
 
-fn edit(existing: &SettingEdit, names: &NodeNameTable) -> String {
-    let word = |value: &Option<String>| value.clone().unwrap_or_else(|| "unset".to_owned());
-    let SettingEdit { key, old, new, .. } = existing;
-    format!("{key} {}: {} → {}", target(existing.target, names), word(old), word(new))
+fn edit_text(change: &SettingEdit, names: &NodeNameTable) -> String {
+    let value_text = |value: &Option<String>| value.clone().unwrap_or_else(|| "unset".to_owned());
+    let SettingEdit { key, old, new, .. } = change;
+    format!(
+        "{key} {}: {} → {}",
+        target_text(change.target, names),
+        value_text(old),
+        value_text(new)
+    )
 }
 
-fn target(target: SettingTarget, names: &NodeNameTable) -> String {
+fn target_text(target: SettingTarget, names: &NodeNameTable) -> String {
     match target {
         SettingTarget::Cluster => "for all nodes".to_owned(),
         SettingTarget::Node(node) => format!("for {}", names.of(node)),
     }
 }
 
-fn editor(set: &SettingLayerView, names: &NodeNameTable) -> String {
-    let by = |node: NodeId| names.of(node);
-    match (set.by, set.at) {
-        (Some(node), Some(at)) => format!("{} at {}", by(node), text::format_time(at)),
+/// Formats the node that has set a value, and the time; empty if they are unknown.
+fn author_text(layer_view: &SettingLayerView, names: &NodeNameTable) -> String {
+    let node_name = |node: NodeId| names.of(node);
+    match (layer_view.by, layer_view.at) {
+        (Some(node), Some(at)) => format!("{} at {}", node_name(node), text::format_time(at)),
         _ => String::new(),
     }
 }
 
-fn layer(layer: SettingLayer) -> &'static str {
+fn layer_label(layer: SettingLayer) -> &'static str {
     match layer {
         SettingLayer::Default => "default",
         SettingLayer::File => "file",

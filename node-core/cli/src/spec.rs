@@ -17,16 +17,16 @@ use super::{CliError, CliResult, args::StartArgs, client::Client, text};
 /// Timeout for the start of a program with a port, in milliseconds: servers load data first.
 pub(super) const SERVER_START_MS: u64 = 60_000;
 
-/// Returns the specification that `args` describe, including the contents of its files, even if
-/// these are too large for a specification.
-pub(super) fn of(args: &StartArgs) -> CliResult<AgentSpec> {
+/// Returns the specification that `args` describe, including the contents of its files. The result
+/// may exceed the size limit; `store_large_files` then moves the files out.
+pub(super) fn from_args(args: &StartArgs) -> CliResult<AgentSpec> {
     let mut spec = match (&args.spec, args.builtin, &args.url) {
         (Some(path), ..) => from_file(path, args)?,
         (None, Some(builtin), _) => new_spec(args, Runtime::Builtin { agent: builtin })?,
         (None, None, Some(url)) => {
             new_spec(args, Runtime::Endpoint { port: 0, url: Some(url.clone()) })?
         }
-        (None, None, None) => of_program(args)?,
+        (None, None, None) => program_spec(args)?,
     };
     if let Runtime::Program(Program { command, files, folder: None, .. }) = &mut spec.runtime {
         let folder = args.spec.as_deref().and_then(Path::parent).unwrap_or(Path::new(""));
@@ -59,7 +59,8 @@ pub(super) fn of(args: &StartArgs) -> CliResult<AgentSpec> {
     }
 }
 
-/// Stores the files of a program apart if they are too large for the specification.
+/// Moves the files of a program to the node's content store if they make the specification too
+/// large.
 pub(super) async fn store_large_files(client: &Client, spec: &mut AgentSpec) -> CliResult<()> {
     let is_large = matches!(spec.check(), Err(SpecError::TooBig { .. }));
     let Runtime::Program(program) = &mut spec.runtime else { return Ok(()) };
@@ -67,7 +68,7 @@ pub(super) async fn store_large_files(client: &Client, spec: &mut AgentSpec) -> 
         return Ok(());
     }
     let files = mem::take(&mut program.files);
-    let stored = client.store_files(move |archive| {
+    let upload = client.store_files(move |archive| {
         for SpecFile { path, contents, executable } in &files {
             let mut header = Header::new_gnu();
             header.set_size(contents.len() as u64);
@@ -76,12 +77,12 @@ pub(super) async fn store_large_files(client: &Client, spec: &mut AgentSpec) -> 
         }
         Ok(())
     });
-    program.tree = Some(stored.await?.id);
+    program.tree = Some(upload.await?.id);
     Ok(())
 }
 
 /// Returns the specification of a program or container that `args` name.
-fn of_program(args: &StartArgs) -> CliResult<AgentSpec> {
+fn program_spec(args: &StartArgs) -> CliResult<AgentSpec> {
     let files = args.file.iter().map(|text| named_file(text)).collect::<Result<_, _>>()?;
     let folder = args.folder.as_ref().map(|folder| {
         let usage = |error| CliError::Usage(format!("the folder {}: {error}", folder.display()));
@@ -116,7 +117,8 @@ fn of_program(args: &StartArgs) -> CliResult<AgentSpec> {
     if !args.messages {
         spec.limits.memory_mib = AgentLimits::MAX_MEMORY_MIB;
     }
-    let stated = |number: u16| Some(number).filter(|number| *number > 0);
+    // Port 0 leaves the choice of the number to the node.
+    let fixed_number = |number: u16| Some(number).filter(|number| *number > 0);
     if let Some(number) = args.port {
         let path = args.health.clone();
         let timeout_ms = args.health_timeout.map(text::millis);
@@ -127,12 +129,18 @@ fn of_program(args: &StartArgs) -> CliResult<AgentSpec> {
             (false, true) => PortProtocol::Openai,
             (false, false) => PortProtocol::Http,
         };
-        spec.ports.push(Port { number: stated(number), speaks, health, reach, ..Port::default() });
+        spec.ports.push(Port {
+            number: fixed_number(number),
+            speaks,
+            health,
+            reach,
+            ..Port::default()
+        });
     }
     if let Some(number) = args.tcp {
         let name = "tcp".to_owned();
         let speaks = PortProtocol::Tcp;
-        spec.ports.push(Port { name, speaks, number: stated(number), ..Port::default() });
+        spec.ports.push(Port { name, speaks, number: fixed_number(number), ..Port::default() });
     }
     if !spec.ports.is_empty() {
         spec.limits.start_ms = SERVER_START_MS;
@@ -141,31 +149,36 @@ fn of_program(args: &StartArgs) -> CliResult<AgentSpec> {
 }
 
 fn new_spec(args: &StartArgs, runtime: Runtime) -> CliResult<AgentSpec> {
-    let nobody = || CliError::Usage("the agent needs a name".to_owned());
-    Ok(AgentSpec::new(args.name.clone().ok_or_else(nobody)?, runtime))
+    let missing_name = || CliError::Usage("the agent needs a name".to_owned());
+    Ok(AgentSpec::new(args.name.clone().ok_or_else(missing_name)?, runtime))
 }
 
-/// Adds the files of `folder` that the command names by relative paths: an agent starts in a folder
-/// that contains only the files sent with its specification.
+/// Adds the files of `folder` that the command names by relative paths. This is needed because an
+/// agent starts in a folder that contains only the files sent with its specification.
 fn add_command_files(
     folder: &Path,
     command: &mut [String],
     files: &mut Vec<SpecFile>,
 ) -> CliResult<()> {
-    for (place, whole) in command.iter_mut().enumerate() {
-        // The value of an option such as `--config=Caddyfile`.
-        let is_option = place > 0 && whole.starts_with('-');
-        let start = if is_option { whole.find('=').map_or(whole.len(), |at| at + 1) } else { 0 };
-        let (option, word) = whole.split_at(start);
-        let named = relative_program(word);
-        let is_path = named.is_some() || (place > 0 && !word.starts_with('/'));
-        let path = named.unwrap_or(word).to_owned();
+    for (index, argument) in command.iter_mut().enumerate() {
+        // For an option such as `--config=Caddyfile`, the value after `=` may be a path.
+        let is_option = index > 0 && argument.starts_with('-');
+        let start = if is_option {
+            argument.find('=').map_or(argument.len(), |equals_index| equals_index + 1)
+        } else {
+            0
+        };
+        let (option, word) = argument.split_at(start);
+        let relative_path = relative_program(word);
+        let is_path = relative_path.is_some() || (index > 0 && !word.starts_with('/'));
+        let path = relative_path.unwrap_or(word).to_owned();
         let from = folder.join(word);
         if !is_path || files.iter().any(|file| file.path == path) {
             continue;
         }
         if !from.is_file() {
-            if place > 0 {
+            // Only the program must exist; other words need not be paths at all.
+            if index > 0 {
                 continue;
             }
             let text = format!(
@@ -174,26 +187,30 @@ fn add_command_files(
             );
             return Err(CliError::Usage(text));
         }
-        let outside = path.split('/').any(|part| matches!(part, "" | "." | ".."));
-        let Some(name) = from.file_name().filter(|_| outside) else {
+        // A path with `..` or similar cannot be kept: the file is sent under its name only, and the
+        // argument is rewritten.
+        let needs_rename = path.split('/').any(|part| matches!(part, "" | "." | ".."));
+        let Some(name) = from.file_name().filter(|_| needs_rename) else {
             files.push(read_file(&from, path)?);
             continue;
         };
         let name = name.to_string_lossy().into_owned();
-        *whole = format!("{option}./{name}");
+        *argument = format!("{option}./{name}");
         files.push(read_file(&from, name)?);
     }
     Ok(())
 }
 
-/// Describes the files that travel with an agent, and warns of those that will not work as meant.
+/// Lists the files that are sent with an agent, and warns of databases and of scripts with CRLF
+/// line ends among them.
 pub(super) fn describe_files(spec: &AgentSpec) -> Vec<String> {
     /// Extensions of the files of SQLite, `DuckDB`, Redis, LMDB and Bolt.
     const DATABASES: [&str; 7] = ["db", "sqlite", "sqlite3", "duckdb", "rdb", "mdb", "bolt"];
 
     let Runtime::Program(Program { files, .. }) = &spec.runtime else { return Vec::new() };
     let paths: Vec<&str> = files.iter().map(|file| &*file.path).collect();
-    let sent = (!paths.is_empty()).then(|| format!("files of {}: {}", spec.name, paths.join(", ")));
+    let file_list =
+        (!paths.is_empty()).then(|| format!("files of {}: {}", spec.name, paths.join(", ")));
     let warning = |SpecFile { path, contents, .. }: &SpecFile| {
         let extension = path.rsplit_once('.').map_or("", |(_, extension)| extension);
         if contents.starts_with(b"SQLite format 3\0") || DATABASES.contains(&extension) {
@@ -207,7 +224,7 @@ pub(super) fn describe_files(spec: &AgentSpec) -> Vec<String> {
             format!("warning: {path} has the line ends of Windows (CRLF): `dos2unix {path}`")
         })
     };
-    sent.into_iter().chain(files.iter().filter_map(warning)).collect()
+    file_list.into_iter().chain(files.iter().filter_map(warning)).collect()
 }
 
 /// Reads a specification in which `runtime.files` may be paths relative to the specification.
@@ -218,18 +235,18 @@ fn from_file(path: &Path, args: &StartArgs) -> CliResult<AgentSpec> {
     let text = fs::read_to_string(path).map_err(|error| usage(&error))?;
     let mut spec: Value = serde_json::from_str(&text).map_err(|error| usage(&error))?;
     let fields = spec.as_object_mut().ok_or_else(|| usage(&"expected an object"))?;
-    if let Some(asked) = &args.name {
-        let name = fields.entry("name").or_insert_with(|| asked.as_str().into());
-        if name != asked.as_str() {
-            return Err(usage(&format!("it names {name}, not \"{asked}\"")));
+    if let Some(requested_name) = &args.name {
+        let name = fields.entry("name").or_insert_with(|| requested_name.as_str().into());
+        if name != requested_name.as_str() {
+            return Err(usage(&format!("it names {name}, not \"{requested_name}\"")));
         }
     }
     let folder = path.parent().unwrap_or(Path::new("."));
     let files = fields.get_mut("runtime").and_then(|runtime| runtime.get_mut("files"));
     for file in files.and_then(Value::as_array_mut).into_iter().flatten() {
-        if let Some(inside) = file.as_str().map(str::to_owned) {
-            let read = read_file(&folder.join(&inside), inside)?;
-            *file = covey_node::control::to_json(&read);
+        if let Some(relative_path) = file.as_str().map(str::to_owned) {
+            let spec_file = read_file(&folder.join(&relative_path), relative_path)?;
+            *file = covey_node::control::to_json(&spec_file);
         }
     }
     serde_json::from_value(spec).map_err(|error| usage(&error))
@@ -253,18 +270,18 @@ fn read_file(from: &Path, path: String) -> CliResult<SpecFile> {
         CliError::Usage(format!("cannot read the file {}: {error}", from.display()))
     };
     let contents = fs::read(from).map_err(usage)?.into();
-    Ok(SpecFile { path, contents, executable: executable(from) })
+    Ok(SpecFile { path, contents, executable: is_executable(from) })
 }
 
 #[cfg(unix)]
-fn executable(path: &Path) -> bool {
+fn is_executable(path: &Path) -> bool {
     use std::os::unix::fs::PermissionsExt as _;
     fs::metadata(path).is_ok_and(|metadata| metadata.permissions().mode() & 0o111 != 0)
 }
 
 /// Without permission bits, only `.exe` files are executable; scripts name their interpreter.
 #[cfg(not(unix))]
-fn executable(path: &Path) -> bool {
+fn is_executable(path: &Path) -> bool {
     path.extension().is_some_and(|extension| extension == "exe")
 }
 
@@ -294,8 +311,8 @@ mod tests {
 
         assert_eq!(program.command, words);
         let spec = AgentSpec::new(Name::new("a").unwrap(), Runtime::Program(program));
-        let [sent, script, database] = &*describe_files(&spec) else { panic!("{spec:?}") };
-        assert_eq!(sent, "files of a: run.sh, Caddyfile, rules, todo");
+        let [file_list, script, database] = &*describe_files(&spec) else { panic!("{spec:?}") };
+        assert_eq!(file_list, "files of a: run.sh, Caddyfile, rules, todo");
         assert!(script.contains("run.sh has the line ends of Windows"), "{script}");
         assert!(database.contains("todo looks like a database"), "{database}");
     }

@@ -15,10 +15,11 @@ use clap::{
 
 use super::args::Covey;
 
-/// Stands in [`TIPS`] for any unknown word.
+/// Wildcard in [`TIPS`] that matches any unknown word other than an option.
 const ANY: &str = "*";
 
-/// Tips by the command and the unknown word after it. The first match counts.
+/// Tips as `(command, unknown words after it, tip)`; an empty command is the top level. The first
+/// match is used.
 const TIPS: &[(&str, &[&str], &str)] = &[
     (
         "",
@@ -186,35 +187,38 @@ const TIPS: &[(&str, &[&str], &str)] = &[
     ),
 ];
 
-/// Adds a tip to an error about an unknown word among `arguments`, in place of similar spellings.
+/// If `error` is about an unknown word among `arguments`, replaces clap's spelling suggestions by a
+/// tip, if one applies.
 pub(super) fn add_to(error: &mut clap::Error, arguments: &[OsString]) {
     if !matches!(error.kind(), ErrorKind::InvalidSubcommand | ErrorKind::UnknownArgument) {
         return;
     }
-    let unknown =
+    let unknown_word =
         error.get(ContextKind::InvalidSubcommand).or_else(|| error.get(ContextKind::InvalidArg));
-    let Some(ContextValue::String(unknown)) = unknown else { return };
+    let Some(ContextValue::String(unknown_word)) = unknown_word else { return };
     let root = Covey::command();
     let mut words = arguments.iter().skip(1).filter_map(|word| word.to_str());
     let mut path = Vec::new();
     let mut command = &root;
-    for word in words.by_ref().take_while(|word| word != unknown) {
+    for word in words.by_ref().take_while(|word| word != unknown_word) {
         if let Some(verb) = command.find_subcommand(word) {
             command = verb;
             path.push(verb.get_name());
         }
     }
-    // The everyday verbs are the same with and without their noun.
+    // Everyday verbs work with and without `agent`, as in `covey agent stop` and `covey stop`.
     let path = path.strip_prefix(&["agent"]).unwrap_or(&path).join(" ");
-    let swapped = match words.next() {
-        Some(next) if path.is_empty() => noun_first(&root, next, unknown),
-        Some(_) | None => noun_first(&root, unknown, &path),
+    let word_order_tip = match words.next() {
+        Some(next_word) if path.is_empty() => noun_first_tip(&root, next_word, unknown_word),
+        Some(_) | None => noun_first_tip(&root, unknown_word, &path),
     };
     let has_similar = error.get(ContextKind::SuggestedSubcommand).is_some();
-    let tip = swapped
-        .or_else(|| listed_tip(&path, unknown))
-        .or_else(|| elsewhere(&root, &path, unknown))
-        .or_else(|| verbs_of(command, &path).filter(|_| !has_similar && !unknown.starts_with('-')));
+    let tip = word_order_tip
+        .or_else(|| listed_tip(&path, unknown_word))
+        .or_else(|| other_level_tip(&root, &path, unknown_word))
+        .or_else(|| {
+            verb_list_tip(command, &path).filter(|_| !has_similar && !unknown_word.starts_with('-'))
+        });
     if let Some(tip) = tip {
         error.remove(ContextKind::SuggestedSubcommand);
         error.remove(ContextKind::SuggestedArg);
@@ -222,8 +226,9 @@ pub(super) fn add_to(error: &mut clap::Error, arguments: &[OsString]) {
     }
 }
 
-fn listed_tip(path: &str, unknown: &str) -> Option<String> {
-    let is_match = |word: &&str| *word == unknown || (*word == ANY && !unknown.starts_with('-'));
+fn listed_tip(path: &str, unknown_word: &str) -> Option<String> {
+    let is_match =
+        |word: &&str| *word == unknown_word || (*word == ANY && !unknown_word.starts_with('-'));
     let mut tips = TIPS.iter().filter(|(command, ..)| *command == path);
     tips.find(|(_, words, _)| words.iter().any(is_match)).map(|(.., tip)| (*tip).to_owned())
 }
@@ -235,14 +240,15 @@ fn find_noun<'a>(root: &'a Command, word: &str) -> Option<&'a Command> {
 }
 
 /// Suggests `covey job ls` for `covey ls jobs` and `covey get jobs`.
-fn noun_first(root: &Command, noun: &str, verb: &str) -> Option<String> {
+fn noun_first_tip(root: &Command, noun: &str, verb: &str) -> Option<String> {
     let noun = find_noun(root, noun)?;
     let verb = noun.find_subcommand(if verb == "get" { "ls" } else { verb })?;
     Some(format!("the noun comes first: `covey {} {}`", noun.get_name(), verb.get_name()))
 }
 
-/// Suggests the commands that have the name `word` in another place.
-fn elsewhere(root: &Command, path: &str, word: &str) -> Option<String> {
+/// Suggests the commands in which `word` occurs at another level, as a noun or as the verb of a
+/// noun.
+fn other_level_tip(root: &Command, path: &str, word: &str) -> Option<String> {
     if let Some(noun) = find_noun(root, word) {
         let name = noun.get_name();
         let verb = if noun.find_subcommand("ls").is_some() { "ls" } else { "--help" };
@@ -254,7 +260,7 @@ fn elsewhere(root: &Command, path: &str, word: &str) -> Option<String> {
 }
 
 /// Lists the verbs of a noun.
-fn verbs_of(noun: &Command, path: &str) -> Option<String> {
+fn verb_list_tip(noun: &Command, path: &str) -> Option<String> {
     let verbs: Vec<&str> = noun.get_subcommands().map(Command::get_name).collect();
     let is_noun = !path.is_empty() && !verbs.is_empty();
     is_noun.then(|| format!("the verbs of `covey {path}` are {}", verbs.join(", ")))

@@ -12,8 +12,8 @@ use covey_state::balancer::{
 
 use super::{
     CliError, CliResult,
-    args::{BalancerVerb, SubmitArgs, TaskVerb, key},
-    client::{ANSWER_TIMEOUT, Client},
+    args::{BalancerVerb, SubmitArgs, TaskVerb, parse_key},
+    client::{Client, RESPONSE_TIMEOUT},
     node,
     out::{Out, table},
     text::{self, NodeNameTable},
@@ -29,12 +29,12 @@ pub(super) async fn run(client: &Client, out: &Out, verb: TaskVerb) -> CliResult
         TaskVerb::Ls { queue, state, limit } => {
             let request = ListTasks { queue, state, before: None, limit: Some(limit) };
             let page = client.request(&request).await?;
-            out.result(&page, || format!("{}\n{} open tasks", rows(&page.tasks), page.open));
+            out.result(&page, || format!("{}\n{} open tasks", task_table(&page.tasks), page.open));
         }
         TaskVerb::Wait { tasks, timeout } => wait(client, out, tasks, timeout).await?,
         TaskVerb::Cancel { tasks } => {
-            let done = client.request(&CancelTasks { tasks }).await?;
-            out.result(&done, || format!("cancelled {} tasks", done.tasks.len()));
+            let response = client.request(&CancelTasks { tasks }).await?;
+            out.result(&response, || format!("cancelled {} tasks", response.tasks.len()));
         }
     }
     Ok(())
@@ -49,15 +49,15 @@ async fn submit(client: &Client, out: &Out, args: SubmitArgs) -> CliResult<()> {
         expires,
         timeout,
         attempts,
-        key: args,
+        key: key_text,
         pay,
         check,
         times,
-        wait: waits,
+        wait: should_wait,
         session,
     } = args;
-    let no_key = || CliError::Failed("a key has 1 to 64 bytes".to_owned());
-    let key = args.map(|text| key(&text).ok_or_else(no_key)).transpose()?;
+    let invalid_key = || CliError::Failed("a key has 1 to 64 bytes".to_owned());
+    let key = key_text.map(|text| parse_key(&text).ok_or_else(invalid_key)).transpose()?;
     let request = NewTaskRequest {
         capabilities: cap,
         method,
@@ -72,54 +72,57 @@ async fn submit(client: &Client, out: &Out, args: SubmitArgs) -> CliResult<()> {
     };
     let tasks =
         std::iter::repeat_n(request, usize::try_from(times).unwrap_or(usize::MAX)).collect();
-    let done = client.request(&SubmitTasks { tasks, session, traceparent: None }).await?;
-    if waits {
-        return wait(client, out, done.tasks, MAX_WAIT).await;
+    let response = client.request(&SubmitTasks { tasks, session, traceparent: None }).await?;
+    if should_wait {
+        return wait(client, out, response.tasks, MAX_WAIT).await;
     }
-    out.result(&done, || done.tasks.iter().map(u64::to_string).collect::<Vec<_>>().join(" "));
+    out.result(&response, || {
+        response.tasks.iter().map(u64::to_string).collect::<Vec<_>>().join(" ")
+    });
     Ok(())
 }
 
 async fn wait(client: &Client, out: &Out, tasks: Vec<u64>, timeout: Duration) -> CliResult<()> {
     let request = WaitForTasks { tasks, wait_ms: text::millis(timeout) };
-    let waited = client.request_within(&request, timeout + ANSWER_TIMEOUT).await?;
-    let TasksWaited { tasks, evicted } = &waited;
-    out.result(&waited, || {
-        let known = match tasks.as_slice() {
+    let response = client.request_within(&request, timeout + RESPONSE_TIMEOUT).await?;
+    let TasksWaited { tasks, evicted } = &response;
+    out.result(&response, || {
+        let task_text = match tasks.as_slice() {
             [] => None,
             [task] => Some(task_details(task)),
-            many => Some(rows(many)),
+            tasks_to_list => Some(task_table(tasks_to_list)),
         };
-        let gone = evicted
+        let evicted_lines = evicted
             .iter()
             .map(|id| format!("task {id} has ended, and its result is no longer stored"));
-        known.into_iter().chain(gone).collect::<Vec<_>>().join("\n")
+        task_text.into_iter().chain(evicted_lines).collect::<Vec<_>>().join("\n")
     });
     let phases: Vec<_> = tasks.iter().map(|task| task.state).collect();
     check_done(&phases, evicted.len())
 }
 
-/// Returns an error unless all tasks are done: a timeout while some may still end.
-fn check_done(phases: &[TaskPhase], evicted: usize) -> CliResult<()> {
-    let all = phases.len() + evicted;
-    let done = phases.iter().filter(|phase| **phase == TaskPhase::Done).count();
-    if done == all {
+/// Returns an error unless all tasks are done: `TimedOut` if some are still open, otherwise
+/// `Failed`.
+fn check_done(phases: &[TaskPhase], evicted_count: usize) -> CliResult<()> {
+    let total = phases.len() + evicted_count;
+    let done_count = phases.iter().filter(|phase| **phase == TaskPhase::Done).count();
+    if done_count == total {
         return Ok(());
     }
-    let text = format!("{done} of {all} tasks are done");
+    let text = format!("{done_count} of {total} tasks are done");
     let is_open = |phase: &TaskPhase| matches!(phase, TaskPhase::Queued | TaskPhase::Running);
     Err(if phases.iter().any(is_open) { CliError::TimedOut(text) } else { CliError::Failed(text) })
 }
 
 fn task_details(task: &TaskView) -> String {
-    let mut lines = vec![rows(std::slice::from_ref(task))];
+    let mut lines = vec![task_table(std::slice::from_ref(task))];
     if let Some(value) = &task.value {
         lines.push(format!("{value:#}"));
     }
     lines.join("\n")
 }
 
-fn rows(tasks: &[TaskView]) -> String {
+fn task_table(tasks: &[TaskView]) -> String {
     let row = |task: &TaskView| {
         vec![
             task.task.to_string(),
@@ -129,7 +132,7 @@ fn rows(tasks: &[TaskView]) -> String {
             task.agent.as_ref().map_or_else(|| "-".to_owned(), ToString::to_string),
             task.attempt.to_string(),
             text::span(Duration::from_millis(task.elapsed_ms)),
-            pay(task),
+            price_text(task),
             task.reason.clone().unwrap_or_default(),
         ]
     };
@@ -140,11 +143,11 @@ fn rows(tasks: &[TaskView]) -> String {
 }
 
 /// Formats the agreed or paid price beside the maximum price.
-fn pay(task: &TaskView) -> String {
+fn price_text(task: &TaskView) -> String {
     match (task.price, task.pay) {
         (_, None) => "-".to_owned(),
-        (None, Some(most)) => format!("≤ {most}"),
-        (Some(price), Some(most)) => format!("{price} of {most}"),
+        (None, Some(max_price)) => format!("≤ {max_price}"),
+        (Some(price), Some(max_price)) => format!("{price} of {max_price}"),
     }
 }
 
@@ -175,9 +178,10 @@ pub(super) async fn balancer(
             client.show(out, &request, |previews| preview_table(previews)).await?;
         }
         Some(BalancerVerb::Set { strategy, queue }) => {
-            let whose = queue.as_ref().map_or_else(|| "all queues".to_owned(), Queue::to_string);
+            let queue_name =
+                queue.as_ref().map_or_else(|| "all queues".to_owned(), Queue::to_string);
             client.request(&SetBalancer { queue, strategy: Some(strategy) }).await?;
-            out.done(&format!("strategy of {whose}: {strategy}"));
+            out.done(&format!("strategy of {queue_name}: {strategy}"));
         }
         Some(BalancerVerb::Unset { queue }) => {
             let request = SetBalancer { queue: Some(queue), strategy: None };
@@ -195,7 +199,7 @@ fn balancer_tables(view: &BalancerView, names: &NodeNameTable) -> String {
             queue.waiting.to_string(),
             queue.running.to_string(),
             queue.agents.to_string(),
-            queue.stuck.map_or("", obstacle).to_owned(),
+            queue.stuck.map_or("", stuck_reason_text).to_owned(),
         ]
     });
     let queues: Vec<_> = queues.collect();
@@ -232,33 +236,36 @@ fn balancer_tables(view: &BalancerView, names: &NodeNameTable) -> String {
 }
 
 fn preview_table(previews: &[PreviewView]) -> String {
-    let mut head = vec!["AGENT".to_owned(), ">RUNNING".to_owned()];
-    head.extend(previews.iter().map(|preview| format!(">{}", preview.strategy.word())));
-    let head: Vec<&str> = head.iter().map(String::as_str).collect();
+    let mut header = vec!["AGENT".to_owned(), ">RUNNING".to_owned()];
+    header.extend(previews.iter().map(|preview| format!(">{}", preview.strategy.word())));
+    let header: Vec<&str> = header.iter().map(String::as_str).collect();
     let shares = previews.first().map(|preview| preview.shares.as_slice()).unwrap_or_default();
     let row =
-        |(place, share): (usize, &covey_state::balancer::ShareView)| {
+        |(index, share): (usize, &covey_state::balancer::ShareView)| {
             let mut row = vec![share.agent.to_string(), share.in_flight.to_string()];
             row.extend(previews.iter().map(|preview| {
-                preview.shares.get(place).map_or(0, |share| share.tasks).to_string()
+                preview.shares.get(index).map_or(0, |share| share.tasks).to_string()
             }));
             row
         };
     let rows: Vec<_> = shares.iter().enumerate().map(row).collect();
-    let ends = previews.iter().map(|preview| {
-        let reason = preview.stuck.map_or("", obstacle);
-        let word = preview.strategy;
+    let summaries = previews.iter().map(|preview| {
+        let reason = preview.stuck.map_or("", stuck_reason_text);
+        let strategy = preview.strategy;
         let spread = preview.spread_percent;
-        let left = preview.unassigned;
-        let left =
-            if left == 0 { String::new() } else { format!("; {left} tasks stay queued: {reason}") };
-        format!("{word}: the busiest agent gets {spread} % of the mean{left}")
+        let count = preview.unassigned;
+        let remainder = if count == 0 {
+            String::new()
+        } else {
+            format!("; {count} tasks stay queued: {reason}")
+        };
+        format!("{strategy}: the busiest agent gets {spread} % of the mean{remainder}")
     });
-    let ends: Vec<_> = ends.collect();
-    format!("{}\n\n{}", table(&head, &rows), ends.join("\n"))
+    let summaries: Vec<_> = summaries.collect();
+    format!("{}\n\n{}", table(&header, &rows), summaries.join("\n"))
 }
 
-fn obstacle(reason: Stuck) -> &'static str {
+fn stuck_reason_text(reason: Stuck) -> &'static str {
     match reason {
         Stuck::NoSuitableAgent => "no agent has the required capabilities",
         Stuck::AllOverloaded => "all agents are at their limits",

@@ -43,7 +43,7 @@ fn arguments_are_consistent() {
 }
 
 #[test]
-fn profile_of_the_command_line_precedes_the_folder_of_the_environment() {
+fn profile_option_overrides_the_data_folder_variable() {
     let folder = |line: &[&str]| {
         let covey = Covey::try_parse_from(["covey", "status"].iter().chain(line)).unwrap();
         covey.place.folder(Some("/variable".into()))
@@ -97,8 +97,12 @@ fn every_command_has_a_description() {
             assert!(verb.get_about().is_some(), "{}", verb.get_name());
             assert!(!["list", "remove"].contains(&verb.get_name()), "{}", command.get_name());
             let mut arguments = verb.get_arguments();
-            let silent = arguments.find(|argument| argument.get_help().is_none());
-            assert!(silent.is_none(), "{} {silent:?}", verb.get_name());
+            let undocumented_argument = arguments.find(|argument| argument.get_help().is_none());
+            assert!(
+                undocumented_argument.is_none(),
+                "{} {undocumented_argument:?}",
+                verb.get_name()
+            );
             check(verb);
         }
     }
@@ -107,7 +111,7 @@ fn every_command_has_a_description() {
 }
 
 #[test]
-fn help_teaches_by_example_and_names_the_exit_codes() {
+fn help_has_examples_and_lists_the_exit_codes() {
     let help = Covey::command().render_long_help().to_string();
 
     assert!(help.contains("covey join 192.168.1.7"), "{help}");
@@ -287,9 +291,9 @@ fn remote_names_cannot_inject_terminal_escapes() {
 
 #[test]
 fn error_marker_stays_on_its_own_line() {
-    let mistake = toml::from_str::<toml::Table>("lobby_port = \u{1b}").unwrap_err().to_string();
+    let toml_error = toml::from_str::<toml::Table>("lobby_port = \u{1b}").unwrap_err().to_string();
 
-    let text = clean_lines(&mistake);
+    let text = clean_lines(&toml_error);
 
     assert!(text.contains("\n  |\n1 | lobby_port = \u{fffd}\n  |              ^"), "{text}");
 }
@@ -367,7 +371,7 @@ fn files_of_a_specification_are_relative_to_it() {
     let path = folder.0.join("a.json").display().to_string();
 
     let args = start(&["--spec", &path, "--cap", "y", "--restart", "temporary"]);
-    let spec = spec::of(&args).unwrap();
+    let spec = spec::from_args(&args).unwrap();
 
     let Runtime::Program(Program { files, .. }) = spec.runtime else { panic!("no program") };
     assert_eq!((files[0].path.as_str(), &*files[0].contents), ("a.py", &b"print(1)"[..]));
@@ -383,8 +387,8 @@ fn specification_may_contain_its_name() {
     let path = folder.0.join("b.json").display().to_string();
 
     let args = start_args(&["--spec", &path]);
-    assert_eq!(spec::of(&args).unwrap().name.as_str(), "b");
-    let error = spec::of(&start(&["--spec", &path])).unwrap_err();
+    assert_eq!(spec::from_args(&args).unwrap().name.as_str(), "b");
+    let error = spec::from_args(&start(&["--spec", &path])).unwrap_err();
     assert!(matches!(&error, CliError::Usage(text) if text.contains("not \"a\"")), "{error}");
 }
 
@@ -395,7 +399,7 @@ fn specification_with_a_misspelt_field_is_refused() {
     fs::write(folder.0.join("a.json"), text).unwrap();
     let path = folder.0.join("a.json").display().to_string();
 
-    let error = spec::of(&start(&["--spec", &path])).unwrap_err();
+    let error = spec::from_args(&start(&["--spec", &path])).unwrap_err();
 
     assert!(matches!(&error, CliError::Usage(text) if text.contains("capabilites")), "{error}");
 }
@@ -407,7 +411,7 @@ fn file_is_sent_under_the_given_name() {
     let path = folder.0.join("a.py").display().to_string();
 
     let args = start(&["--file", &path, "--file", &format!("{path}=lib/b.py"), "--", "python3"]);
-    let spec = spec::of(&args).unwrap();
+    let spec = spec::from_args(&args).unwrap();
 
     let Runtime::Program(Program { files, .. }) = spec.runtime else { panic!("no program") };
     assert_eq!(files.iter().map(|file| &*file.path).collect::<Vec<_>>(), ["a.py", "lib/b.py"]);
@@ -416,22 +420,22 @@ fn file_is_sent_under_the_given_name() {
 #[test]
 fn image_makes_the_agent_a_container() {
     let args = ["--image", "postgres:16", "--tcp", "5432", "--volume", "data:/data"];
-    let spec = spec::of(&start(&args)).unwrap();
+    let spec = spec::from_args(&start(&args)).unwrap();
 
     let Runtime::Container(container) = spec.runtime else { panic!("no container") };
     assert_eq!(container.image, "postgres:16");
     assert_eq!(container.volumes, ["data:/data"]);
     assert_eq!(spec.ports[0].number, Some(5432));
-    let error = spec::of(&start(&["--image", "search:1", "--mcp"])).unwrap_err();
+    let error = spec::from_args(&start(&["--image", "search:1", "--mcp"])).unwrap_err();
     assert!(error.to_string().contains("--port"), "{error}");
-    assert!(spec::of(&start(&["--image", "search:1", "--mcp", "--port", "80"])).is_ok());
+    assert!(spec::from_args(&start(&["--image", "search:1", "--mcp", "--port", "80"])).is_ok());
 }
 
 /// Tests run in the folder of their package.
 #[test]
 fn files_with_relative_paths_in_a_command_are_sent_along() {
-    let travel = |arguments: &[&str]| {
-        let spec = spec::of(&start(arguments)).unwrap();
+    let command_and_files = |arguments: &[&str]| {
+        let spec = spec::from_args(&start(arguments)).unwrap();
         let Runtime::Program(program) = spec.runtime else { panic!("no program") };
         let Program { command, files, .. } = program;
         (command, files.into_iter().map(|file| file.path).collect::<Vec<_>>())
@@ -439,18 +443,18 @@ fn files_with_relative_paths_in_a_command_are_sent_along() {
     let words = |words: &[&str]| words.iter().map(|word| (*word).to_owned()).collect::<Vec<_>>();
 
     let (command, files) =
-        travel(&["--", "./src/lib.rs", "Cargo.toml", "src", "/etc/hosts", "-v.1"]);
+        command_and_files(&["--", "./src/lib.rs", "Cargo.toml", "src", "/etc/hosts", "-v.1"]);
     assert_eq!(command, ["./src/lib.rs", "Cargo.toml", "src", "/etc/hosts", "-v.1"]);
     assert_eq!(files, ["src/lib.rs", "Cargo.toml"]);
-    let outside = travel(&["--", "../../README.md"]);
-    assert_eq!(outside, (words(&["./README.md"]), words(&["README.md"])));
-    let renamed = travel(&["--file", "Cargo.toml=run", "--", "./run"]);
-    assert_eq!(renamed, (words(&["./run"]), words(&["run"])));
+    let from_parent_folder = command_and_files(&["--", "../../README.md"]);
+    assert_eq!(from_parent_folder, (words(&["./README.md"]), words(&["README.md"])));
+    let with_new_name = command_and_files(&["--file", "Cargo.toml=run", "--", "./run"]);
+    assert_eq!(with_new_name, (words(&["./run"]), words(&["run"])));
 }
 
 #[test]
-fn relative_program_that_does_not_exist_is_refused_with_the_way_to_send_one() {
-    let error = spec::of(&start(&["--", "./no-such.py"])).unwrap_err();
+fn missing_relative_program_is_refused_with_a_hint_at_the_file_option() {
+    let error = spec::from_args(&start(&["--", "./no-such.py"])).unwrap_err();
 
     let CliError::Usage(text) = &error else { panic!("{error}") };
     assert!(text.starts_with("there is no file ./no-such.py; `--file` sends"), "{text}");
@@ -459,23 +463,23 @@ fn relative_program_that_does_not_exist_is_refused_with_the_way_to_send_one() {
 #[test]
 fn failed_start_shows_the_last_line_that_the_program_wrote() {
     let name = Name::new("a").unwrap();
-    let end = |code, tail: &[&str]| AgentExit {
+    let exit = |code, tail: &[&str]| AgentExit {
         reason: ExitReason::Exited { code },
         tail: tail.iter().map(|line| (*line).to_owned()).collect(),
         handling: false,
     };
-    let text = |end: AgentExit| describe_exit(&name, "failed", Some(&end));
+    let text = |exit: AgentExit| describe_exit(&name, "failed", Some(&exit));
 
     assert_eq!(
-        text(end(3, &["reading", "disk is missing"])),
+        text(exit(3, &["reading", "disk is missing"])),
         "a is failed: exited with code 3: \"disk is missing\"; more: `covey logs a`"
     );
-    assert!(text(end(0, &[])).contains("an agent reads messages until its input ends"));
+    assert!(text(exit(0, &[])).contains("an agent reads messages until its input ends"));
 }
 
 #[test]
 fn missing_file_is_a_usage_error() {
-    let error = spec::of(&start(&["--file", "/no/such/file", "--", "python3"])).unwrap_err();
+    let error = spec::from_args(&start(&["--file", "/no/such/file", "--", "python3"])).unwrap_err();
 
     assert_eq!(error.exit_code(), std::process::ExitCode::from(2));
 }
@@ -497,7 +501,7 @@ async fn stale_control_file_leaks_no_token() {
     let server = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let token = covey_node::control::Token::new([7; 32]).reveal();
     let url = format!("http://{}", server.local_addr().unwrap());
-    let _posted = Endpoint { url, token: token.clone(), pid: 1 }.post(&folder.0).unwrap();
+    let _control_file = Endpoint { url, token: token.clone(), pid: 1 }.write_to(&folder.0).unwrap();
     let exit_code = |error: CliError| (error.exit_code(), error.to_string());
 
     // No process holds the folder.
@@ -509,25 +513,26 @@ async fn stale_control_file_leaks_no_token() {
     let lock = fs::File::open(folder.0.join("lock")).unwrap();
     lock.lock().unwrap();
     let client = Client::find(&folder.0).unwrap();
-    let other = async {
+    let other_program = async {
         let (mut stream, _) = server.accept().await.unwrap();
-        let mut asked = vec![0; 4_096];
-        let length = stream.read(&mut asked).await.unwrap();
+        let mut request = vec![0; 4_096];
+        let length = stream.read(&mut request).await.unwrap();
         stream.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok").await.unwrap();
         let mut rest = Vec::new();
         stream.read_to_end(&mut rest).await.unwrap();
-        String::from_utf8([&asked[..length], &rest].concat()).unwrap()
+        String::from_utf8([&request[..length], &rest].concat()).unwrap()
     };
-    let (refused, asked) = tokio::join!(client.request(&GetStatus {}), other);
-    let (code, _) = exit_code(refused.unwrap_err());
+    let (result, request) = tokio::join!(client.request(&GetStatus {}), other_program);
+    let (code, _) = exit_code(result.unwrap_err());
     assert_eq!(code, std::process::ExitCode::from(3));
-    assert!(asked.contains("/api/proof/") && !asked.contains(&token), "{asked}");
+    assert!(request.contains("/api/proof/") && !request.contains(&token), "{request}");
 }
 
 fn parse(line: &str) -> Result<Covey, clap::Error> {
     Covey::try_parse_from(["covey"].into_iter().chain(line.split(' ')))
 }
 
+/// Parses `covey start a` with further `arguments`.
 fn start(arguments: &[&str]) -> StartArgs {
     start_args(&[&["a"], arguments].concat())
 }
@@ -551,6 +556,7 @@ fn request(seed: u8, name: &str, digits: &str) -> RequestView {
     }
 }
 
+/// Temporary folder that is removed on drop.
 struct Scratch(PathBuf);
 
 impl Scratch {

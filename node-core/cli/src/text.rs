@@ -22,6 +22,7 @@ use covey_types::{
 pub(super) struct NodeNameTable(pub(super) BTreeMap<NodeId, String>);
 
 impl NodeNameTable {
+    /// Returns the name of `node`, or else its short id.
     pub(super) fn of(&self, node: NodeId) -> String {
         self.0.get(&node).cloned().unwrap_or_else(|| node.short())
     }
@@ -141,11 +142,13 @@ pub(super) fn millis(span: Duration) -> u64 {
 }
 
 /// Describes the exit of an agent that should run: state, reason and last log line.
-pub(super) fn describe_exit(name: &Name, state: &str, end: Option<&AgentExit>) -> String {
-    let Some(AgentExit { reason, tail, .. }) = end else { return format!("{name} is {state}") };
+pub(super) fn describe_exit(name: &Name, state: &str, last_exit: Option<&AgentExit>) -> String {
+    let Some(AgentExit { reason, tail, .. }) = last_exit else {
+        return format!("{name} is {state}");
+    };
     match (tail.last(), reason) {
-        (Some(last), _) => {
-            format!("{name} is {state}: {reason}: {last:?}; more: `covey logs {name}`")
+        (Some(last_line), _) => {
+            format!("{name} is {state}: {reason}: {last_line:?}; more: `covey logs {name}`")
         }
         (None, ExitReason::Exited { code: 0 }) => format!(
             "{name} is {state}: {reason} and wrote nothing; an agent reads messages until its input \

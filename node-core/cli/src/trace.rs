@@ -30,12 +30,12 @@ async fn show(client: &Client, out: &Out, id: String) -> CliResult<()> {
         let view = client.request(&GetTrace { trace }).await?;
         if !view.spans.is_empty() {
             let names = node::names_for(client, out).await?;
-            out.result(&view, || steps(&view, &names));
+            out.result(&view, || span_tree(&view, &names));
             note_silent(out, &view.silent, &names);
             return Ok(());
         }
     }
-    events(client, out, id).await
+    show_correlated_events(client, out, id).await
 }
 
 async fn list(client: &Client, out: &Out) -> CliResult<()> {
@@ -60,19 +60,19 @@ async fn list(client: &Client, out: &Out) -> CliResult<()> {
 }
 
 /// Formats the steps of a trace as a tree.
-fn steps(view: &TraceView, names: &NodeNameTable) -> String {
-    let began = view.spans.iter().map(|span| span.start_us).min().unwrap_or_default();
+fn span_tree(view: &TraceView, names: &NodeNameTable) -> String {
+    let trace_start_us = view.spans.iter().map(|span| span.start_us).min().unwrap_or_default();
     let mut depths: BTreeMap<SpanId, usize> = BTreeMap::new();
     let mut rows = Vec::new();
     for span in &view.spans {
-        let above = span.parent.and_then(|parent| depths.get(&parent));
-        let depth = above.map_or(0, |depth| depth + 1);
+        let parent_depth = span.parent.and_then(|parent| depths.get(&parent));
+        let depth = parent_depth.map_or(0, |depth| depth + 1);
         depths.insert(span.id, depth);
         rows.push(vec![
             format!("{}{}", "  ".repeat(depth), span.name),
             span.agent.to_string(),
             names.of(span.node),
-            text::span(Duration::from_micros(span.start_us - began)),
+            text::span(Duration::from_micros(span.start_us - trace_start_us)),
             text::span(Duration::from_micros(span.duration_us)),
             span.error.clone().unwrap_or_default(),
         ]);
@@ -87,7 +87,7 @@ fn note_silent(out: &Out, silent: &[NodeId], names: &NodeNameTable) {
     }
 }
 
-async fn events(client: &Client, out: &Out, correlation: String) -> CliResult<()> {
+async fn show_correlated_events(client: &Client, out: &Out, correlation: String) -> CliResult<()> {
     let trace = client.request(&TraceEvents { correlation }).await?;
     let names = node::names_for(client, out).await?;
     out.result(&trace, || {

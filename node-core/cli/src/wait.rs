@@ -13,10 +13,11 @@ use super::{
 };
 
 /// Delay before the first progress message, so that quick operations stay silent.
-pub(super) const SILENCE: Duration = Duration::from_secs(1);
+pub(super) const PROGRESS_DELAY: Duration = Duration::from_secs(1);
 
-/// Waits until `check` breaks with a result on the rows of `topic`. `check` continues with a
-/// description of the missing condition, which is printed as progress.
+/// Calls `check` on the rows of `topic` after each frame, until it returns `Break` or `limit`
+/// expires. `Continue` carries a description of what is still awaited, which is printed as
+/// progress.
 pub(super) async fn until<R: DeserializeOwned, T>(
     client: &Client,
     out: &Out,
@@ -27,27 +28,27 @@ pub(super) async fn until<R: DeserializeOwned, T>(
     let start = Instant::now();
     let mut feed = client.watch(topic).await?;
     let mut rows = TopicTable::new();
-    let mut waits_for = String::new();
+    let mut awaited_condition = String::new();
     let mut last_message = String::new();
     loop {
-        let speak = start + SILENCE;
+        let progress_time = start + PROGRESS_DELAY;
         let frame = tokio::select! {
             frame = timeout_at(start + limit, feed.next()) => frame,
-            () = sleep_until(speak), if last_message != waits_for => {
-                out.note(&format!("waiting: {waits_for} ..."));
-                last_message.clone_from(&waits_for);
+            () = sleep_until(progress_time), if last_message != awaited_condition => {
+                out.note(&format!("waiting: {awaited_condition} ..."));
+                last_message.clone_from(&awaited_condition);
                 continue;
             }
         };
         match frame {
-            Err(_) => return Err(CliError::TimedOut(format!("timed out: {waits_for}"))),
+            Err(_) => return Err(CliError::TimedOut(format!("timed out: {awaited_condition}"))),
             Ok(Ok(None)) => return Err(CliError::Failed("the node stopped".to_owned())),
             Ok(Err(error)) => return Err(error),
             Ok(Ok(Some(frame))) => rows.apply(frame)?,
         }
         match check(&rows) {
             ControlFlow::Break(result) => return result,
-            ControlFlow::Continue(text) => waits_for = text,
+            ControlFlow::Continue(text) => awaited_condition = text,
         }
     }
 }

@@ -22,8 +22,9 @@ const CHECK_INTERVAL_MS: u64 = 1_000;
 pub(super) async fn run(client: &Client, out: &Out, verb: WorkflowVerb) -> CliResult<()> {
     match verb {
         WorkflowVerb::Start { file, wait } => {
-            let in_file = |error: String| CliError::Usage(format!("{}: {error}", file.display()));
-            let workflow = read(&file).map_err(in_file)?;
+            let file_error =
+                |error: String| CliError::Usage(format!("{}: {error}", file.display()));
+            let workflow = read(&file).map_err(file_error)?;
             let workflow = StartWorkflow { parent: parent(), ..workflow };
             client.request(&workflow).await?;
             if wait {
@@ -32,7 +33,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: WorkflowVerb) -> CliRe
             out.done(&format!("started {}", workflow.name));
         }
         WorkflowVerb::Ls => {
-            client.show(out, &ListWorkflows {}, |workflows| rows(workflows)).await?;
+            client.show(out, &ListWorkflows {}, |workflows| workflow_table(workflows)).await?;
         }
         WorkflowVerb::Show { name } => {
             client.show(out, &GetWorkflow { name, wait_ms: None }, details).await?;
@@ -45,7 +46,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: WorkflowVerb) -> CliRe
     Ok(())
 }
 
-/// Reads a workflow from a file; JSON is YAML as well.
+/// Reads a workflow from a YAML file; JSON works too, as a subset of YAML.
 fn read(file: &Path) -> Result<StartWorkflow, String> {
     let text = fs::read_to_string(file).map_err(|error| error.to_string())?;
     let value = Yaml::read(&text, |text| Ok(text.to_owned()))?;
@@ -55,13 +56,13 @@ fn read(file: &Path) -> Result<StartWorkflow, String> {
 /// Prints the steps as they end, and the workflow at its end.
 async fn follow(client: &Client, out: &Out, name: Name) -> CliResult<()> {
     let request = GetWorkflow { name, wait_ms: Some(CHECK_INTERVAL_MS) };
-    let mut seen = BTreeMap::new();
+    let mut last_states = BTreeMap::new();
     let view = loop {
         let view = client.request(&request).await?;
         for step in &view.steps {
-            let has_changed = seen.insert(step.name.clone(), step.state) != Some(step.state);
+            let has_changed = last_states.insert(step.name.clone(), step.state) != Some(step.state);
             if has_changed && !matches!(step.state, StepState::Waiting | StepState::Running) {
-                out.note(&format!("{}: {}", step.name, outcome(step)));
+                out.note(&format!("{}: {}", step.name, step_state_text(step)));
             }
         }
         if matches!(view.workflow.state, WorkflowPhase::Done | WorkflowPhase::Failed) {
@@ -75,7 +76,7 @@ async fn follow(client: &Client, out: &Out, name: Name) -> CliResult<()> {
     }
 }
 
-fn rows(workflows: &[WorkflowRow]) -> String {
+fn workflow_table(workflows: &[WorkflowRow]) -> String {
     if workflows.is_empty() {
         return "No workflows yet. Start one: covey workflow start FILE".to_owned();
     }
@@ -98,9 +99,9 @@ fn details(view: &WorkflowView) -> String {
         let tasks: Vec<String> = step.tasks.iter().map(u64::to_string).collect();
         vec![
             step.name.clone(),
-            outcome(step),
+            step_state_text(step),
             step.needs.join(" "),
-            // A list may have a thousand elements.
+            // Show only the first task, because a step over a list may have a thousand.
             tasks.first().map_or_else(String::new, |first| match tasks.len() {
                 1 => first.clone(),
                 count => format!("{first} and {} more", count - 1),
@@ -109,11 +110,12 @@ fn details(view: &WorkflowView) -> String {
     };
     let rows: Vec<_> = view.steps.iter().map(row).collect();
     let steps = table(&["STEP", "STATE", "NEEDS", "TASKS"], &rows);
-    format!("{}\n\n{steps}", self::rows(std::slice::from_ref(&view.workflow)))
+    format!("{}\n\n{steps}", workflow_table(std::slice::from_ref(&view.workflow)))
 }
 
-/// Returns the state of a step, with the progress of a list and the reason of a failure.
-fn outcome(step: &StepView) -> String {
+/// Formats the state of a step, with its progress if it runs over a list, and the reason of a
+/// failure.
+fn step_state_text(step: &StepView) -> String {
     let state = match step.state {
         StepState::Waiting => "waiting",
         StepState::Running => "running",
@@ -148,7 +150,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn values_of_a_file_have_their_types() {
+    fn yaml_scalars_become_typed_json_values() {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("release.yaml");
         let text = "name: release\nsteps:\n  build:\n    run: |\n      make\n    retries: 3\n    \

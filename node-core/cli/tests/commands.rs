@@ -13,8 +13,8 @@ use std::{
 };
 
 const COVEY: &str = env!("CARGO_BIN_EXE_covey");
-/// Time limit for a condition.
-const PATIENCE: Duration = Duration::from_secs(60);
+/// Time for which `eventually` waits for a condition.
+const CONDITION_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Process of a node with its own data folder.
 struct Node {
@@ -51,7 +51,8 @@ impl Node {
         covey(&self.folder).args(arguments).output().unwrap()
     }
 
-    /// Standard output of a script that succeeds, in an empty folder.
+    /// Runs a shell script in an empty folder, asserts its success, and returns its standard
+    /// output.
     fn shell(&self, script: &str) -> String {
         let folder = tempfile::tempdir().unwrap();
         let programs = Path::new(COVEY).parent().unwrap().display();
@@ -66,8 +67,8 @@ impl Node {
         String::from_utf8(output.stdout).unwrap()
     }
 
-    /// Standard output of a command that succeeds.
-    fn read(&self, arguments: &[&str]) -> String {
+    /// Runs a command, asserts its success, and returns its standard output.
+    fn run_ok(&self, arguments: &[&str]) -> String {
         let output = self.run(arguments);
         assert!(output.status.success(), "{arguments:?}: {output:?}");
         String::from_utf8(output.stdout).unwrap()
@@ -90,23 +91,24 @@ fn covey(folder: &tempfile::TempDir) -> Command {
 #[test]
 fn broadcast_prints_an_answer_and_the_reason_for_the_missing_one() {
     let node = Node::start("UTC");
-    let first = r#"read line; echo '{"id":0,"result":1}'; read line; "#;
-    let brief = format!(r#"{first} echo '{{"id":1,"result":42}}'; read line"#);
-    let long = r#"printf '{"id":1,"result":"'; head -c 1048575 /dev/zero | tr '\0' x; echo '"}'"#;
-    let verbose = format!("{first} {long}; read line");
-    node.read(&["start", "brief", "--messages", "--", "sh", "-c", &brief]);
-    node.read(&["start", "verbose", "--messages", "--", "sh", "-c", &verbose]);
+    let handshake = r#"read line; echo '{"id":0,"result":1}'; read line; "#;
+    let brief_script = format!(r#"{handshake} echo '{{"id":1,"result":42}}'; read line"#);
+    let long_response =
+        r#"printf '{"id":1,"result":"'; head -c 1048575 /dev/zero | tr '\0' x; echo '"}'"#;
+    let verbose_script = format!("{handshake} {long_response}; read line");
+    node.run_ok(&["start", "brief", "--messages", "--", "sh", "-c", &brief_script]);
+    node.run_ok(&["start", "verbose", "--messages", "--", "sh", "-c", &verbose_script]);
 
     let output = node.run(&["agent", "broadcast", "tell", "--to", "brief,verbose"]);
 
     assert_eq!(output.status.code(), Some(1), "{output:?}");
-    let printed = String::from_utf8(output.stdout).unwrap();
-    let [_, answer, reason, sum] = printed.lines().collect::<Vec<_>>()[..] else {
-        panic!("{printed}")
+    let stdout = String::from_utf8(output.stdout).unwrap();
+    let [_, answer, reason, summary] = stdout.lines().collect::<Vec<_>>()[..] else {
+        panic!("{stdout}")
     };
     assert!(answer.starts_with("brief ") && answer.ends_with(" 42"), "{answer}");
     assert!(reason.starts_with("verbose ") && reason.contains("The answer exceeds"), "{reason}");
-    assert_eq!(sum, "1 of 2 answered");
+    assert_eq!(summary, "1 of 2 answered");
 }
 
 #[test]
@@ -114,22 +116,22 @@ fn data_variable_of_a_job_is_its_own_folder() {
     let node = Node::start("UTC");
     let script = r#"touch own; ls "$COVEY_DATA"; covey ls"#;
 
-    let printed = node.read(&["run", "--", "sh", "-c", script]);
+    let stdout = node.run_ok(&["run", "--", "sh", "-c", script]);
 
-    assert!(printed.starts_with("own\nNo agents"), "{printed}");
+    assert!(stdout.starts_with("own\nNo agents"), "{stdout}");
 }
 
 #[test]
 fn kill_after_the_stop_timeout_is_an_event() {
     let node = Node::start("UTC");
     let script = "trap '' TERM; echo ready; exec sleep 1000";
-    node.read(&["start", "saver", "--stop-timeout", "100ms", "--", "sh", "-c", script]);
-    eventually("it ignores SIGTERM", || node.read(&["logs", "saver"]).contains("ready"));
+    node.run_ok(&["start", "saver", "--stop-timeout", "100ms", "--", "sh", "-c", script]);
+    eventually("it ignores SIGTERM", || node.run_ok(&["logs", "saver"]).contains("ready"));
 
-    node.read(&["stop", "saver"]);
+    node.run_ok(&["stop", "saver"]);
 
     eventually("the kill is reported", || {
-        let events = node.read(&["event", "query"]);
+        let events = node.run_ok(&["event", "query"]);
         events
             .lines()
             .any(|line| line.contains("saver stopped") && line.contains("killed after 100ms"))
@@ -145,10 +147,10 @@ fn map_works_on_the_sent_file_whatever_its_name() {
             covey map -0 --send {} --fetch {}.gz -- sh -c 'gzip {} && test ! -e PWNED'
         LC_ALL=C ls -A . ../there"#;
 
-    let printed = node.shell(script);
+    let stdout = node.shell(script);
 
-    let there = "$(touch PWNED).txt\n$(touch PWNED).txt.gz\nit's a.txt\nit's a.txt.gz\n";
-    assert_eq!(printed, format!(".:\n\n../there:\n{there}"));
+    let expected_listing = "$(touch PWNED).txt\n$(touch PWNED).txt.gz\nit's a.txt\nit's a.txt.gz\n";
+    assert_eq!(stdout, format!(".:\n\n../there:\n{expected_listing}"));
 }
 
 #[test]
@@ -173,9 +175,9 @@ fn job_gets_the_environment_of_a_terminal() {
         printf 'caf\351\n' | covey map -- printf %s | od -An -tx1
         covey run -- sh -c 'echo ${USER:+user} ${LOGNAME:+name} ${SHELL:+shell} $PYTHONUNBUFFERED'"#;
 
-    let printed = node.shell(script);
+    let stdout = node.shell(script);
 
-    let words: Vec<_> = printed.split_whitespace().collect();
+    let words: Vec<_> = stdout.split_whitespace().collect();
     assert_eq!(words.join(" "), "1 2 20000 63 61 66 e9 user name shell 1");
 }
 
@@ -184,7 +186,7 @@ fn command_line_works_in_an_agent_with_data() {
     let node = Node::start("UTC");
     let script = "covey ls; exec sleep 1000";
 
-    node.read(&["start", "probe", "--wait", "0s", "--keep-data", "--", "sh", "-c", script]);
+    node.run_ok(&["start", "probe", "--wait", "0s", "--keep-data", "--", "sh", "-c", script]);
 
     eventually("the agent lists itself", || {
         String::from_utf8_lossy(&node.run(&["logs", "probe"]).stdout).contains("RESTARTS")
@@ -196,9 +198,9 @@ fn program_runs_in_the_time_zone_of_its_node() {
     let node = Node::start("XYZ-9");
     let script = r#"date +%Z%z >&2; read line; echo '{"id":0,"result":1}'; read line"#;
 
-    node.read(&["start", "clock", "--messages", "--", "sh", "-c", script]);
+    node.run_ok(&["start", "clock", "--messages", "--", "sh", "-c", script]);
 
-    eventually("the zone is logged", || node.read(&["logs", "clock"]).contains("XYZ+0900"));
+    eventually("the zone is logged", || node.run_ok(&["logs", "clock"]).contains("XYZ+0900"));
 }
 
 #[cfg(target_os = "linux")]
@@ -206,8 +208,8 @@ fn program_runs_in_the_time_zone_of_its_node() {
 fn guard_binary_guards_the_agents() {
     let node = Node::start("UTC");
 
-    node.read(&["start", "talker", "--", "sh", "-c", "echo runs; sleep 1000"]);
-    eventually("it runs", || node.read(&["logs", "talker"]).contains("runs"));
+    node.run_ok(&["start", "talker", "--", "sh", "-c", "echo runs; sleep 1000"]);
+    eventually("it runs", || node.run_ok(&["logs", "talker"]).contains("runs"));
 
     let program = guard_of(&node);
     assert!(program.ends_with("covey-guard"), "{program:?}");
@@ -218,16 +220,16 @@ fn guard_binary_guards_the_agents() {
 fn node_without_the_guard_binary_guards_agents_itself() {
     // A hard link needs the file system of the executable.
     let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
-    let alone = folder.path().canonicalize().unwrap().join("covey");
-    fs::hard_link(COVEY, &alone).unwrap();
-    let mut node = Node::start_executable(&alone, "UTC");
+    let lone_executable = folder.path().canonicalize().unwrap().join("covey");
+    fs::hard_link(COVEY, &lone_executable).unwrap();
+    let mut node = Node::start_executable(&lone_executable, "UTC");
     let script = "sleep 1000 & echo child=$!; wait";
-    node.read(&["start", "parent", "--", "sh", "-c", script]);
-    eventually("it runs", || node.read(&["logs", "parent"]).contains("child="));
-    let log = node.read(&["logs", "parent"]);
+    node.run_ok(&["start", "parent", "--", "sh", "-c", script]);
+    eventually("it runs", || node.run_ok(&["logs", "parent"]).contains("child="));
+    let log = node.run_ok(&["logs", "parent"]);
     let child = log.split_whitespace().find_map(|word| word.strip_prefix("child=")).unwrap();
     let child_runs = || fs::read_link(format!("/proc/{child}/exe")).is_ok();
-    assert_eq!(guard_of(&node), alone);
+    assert_eq!(guard_of(&node), lone_executable);
     assert!(child_runs(), "{log}");
 
     node.process.kill().unwrap();
@@ -239,8 +241,9 @@ fn node_without_the_guard_binary_guards_agents_itself() {
 #[cfg(target_os = "linux")]
 fn guard_of(node: &Node) -> std::path::PathBuf {
     let parent = node.process.id().to_string();
-    let found = Command::new("pgrep").args(["-P", &parent, "-f", "__guard watch"]).output();
-    let guard: u32 = String::from_utf8(found.unwrap().stdout).unwrap().trim().parse().unwrap();
+    let pgrep_output = Command::new("pgrep").args(["-P", &parent, "-f", "__guard watch"]).output();
+    let guard: u32 =
+        String::from_utf8(pgrep_output.unwrap().stdout).unwrap().trim().parse().unwrap();
     fs::read_link(format!("/proc/{guard}/exe")).unwrap()
 }
 
@@ -252,9 +255,9 @@ fn program_gets_a_file_above_the_limit_of_specifications() {
     fs::write(&file, vec![7; 2 << 20]).unwrap();
     let script = "wc -c < large; sleep 1000";
 
-    node.read(&["start", "reader", "--file", file.to_str().unwrap(), "--", "sh", "-c", script]);
+    node.run_ok(&["start", "reader", "--file", file.to_str().unwrap(), "--", "sh", "-c", script]);
 
-    eventually("its size is logged", || node.read(&["logs", "reader"]).contains("2097152"));
+    eventually("its size is logged", || node.run_ok(&["logs", "reader"]).contains("2097152"));
 }
 
 #[test]
@@ -262,8 +265,8 @@ fn open_passes_the_panel_to_the_browser_without_the_token() {
     let folder = tempfile::tempdir().unwrap();
     let opener = if cfg!(target_os = "macos") { "open" } else { "xdg-open" };
     let opener = folder.path().join(opener);
-    let opened = folder.path().join("opened");
-    fs::write(&opener, format!("#!/bin/sh\necho \"$1\" > '{}'\n", opened.display())).unwrap();
+    let address_file = folder.path().join("opened");
+    fs::write(&opener, format!("#!/bin/sh\necho \"$1\" > '{}'\n", address_file.display())).unwrap();
     fs::set_permissions(&opener, fs::Permissions::from_mode(0o755)).unwrap();
     let node = Node::start("UTC");
     let open = || {
@@ -272,19 +275,19 @@ fn open_passes_the_panel_to_the_browser_without_the_token() {
     };
 
     let with_browser = open();
-    let address = || fs::read_to_string(&opened).unwrap_or_default();
+    let address = || fs::read_to_string(&address_file).unwrap_or_default();
     eventually("the browser gets the address", || address().ends_with('\n'));
-    let printed = String::from_utf8(with_browser.stdout.clone()).unwrap();
-    let (panel, token) = printed.trim().split_once("/#token=").unwrap();
+    let stdout = String::from_utf8(with_browser.stdout.clone()).unwrap();
+    let (panel, token) = stdout.trim().split_once("/#token=").unwrap();
     assert!(address().starts_with(&format!("{panel}/login/")), "{}", address());
     assert!(!address().contains(token), "other users can read command lines");
     fs::remove_file(&opener).unwrap();
-    let without = open();
+    let without_browser = open();
 
     assert!(panel.starts_with("http://127.0.0.1:"), "{panel}");
     assert!(with_browser.stderr.is_empty(), "{with_browser:?}");
-    assert_eq!(without.stdout, with_browser.stdout);
-    let note = String::from_utf8(without.stderr).unwrap();
+    assert_eq!(without_browser.stdout, with_browser.stdout);
+    let note = String::from_utf8(without_browser.stderr).unwrap();
     assert!(note.starts_with("no browser was opened"), "{note}");
 }
 
@@ -293,14 +296,14 @@ fn open_passes_the_panel_to_the_browser_without_the_token() {
 fn session_of_a_publisher_is_no_sender() {
     let node = Node::start("UTC");
     let script = r#"read line; echo '{"id":0,"result":1}'; cat >&2"#;
-    node.read(&["start", "listener", "--messages", "--", "sh", "-c", script]);
-    node.read(&["topic", "subscribe", "news", "listener"]);
+    node.run_ok(&["start", "listener", "--messages", "--", "sh", "-c", script]);
+    node.run_ok(&["topic", "subscribe", "news", "listener"]);
 
     let news = r#"{ "topic": "news", "body": "b", "session": "planner" }"#;
-    node.read(&["api", "topic.publish", news]);
+    node.run_ok(&["api", "topic.publish", news]);
 
     let message = r#""params":{"body":"b","from":null,"topic":"news"}"#;
-    eventually("the message is logged", || node.read(&["logs", "listener"]).contains(message));
+    eventually("the message is logged", || node.run_ok(&["logs", "listener"]).contains(message));
 }
 
 #[test]
@@ -320,38 +323,38 @@ fn service_with_replicas_is_addressed_by_its_name() {
     let node = Node::start("UTC");
     let script = "echo I am $COVEY_AGENT; exec sleep 1000";
     let status = || node.run(&["status", "web"]).status.code();
-    node.read(&["start", "web", "--replicas", "2", "--", "sh", "-c", script]);
+    node.run_ok(&["start", "web", "--replicas", "2", "--", "sh", "-c", script]);
 
     eventually("the log has the lines of both replicas", || {
-        let log = node.read(&["logs", "web"]);
-        let has =
+        let log = node.run_ok(&["logs", "web"]);
+        let has_line_of =
             |name: &str| log.lines().any(|line| line.starts_with(name) && line.ends_with(name));
-        has("web.1") && has("web.2")
+        has_line_of("web.1") && has_line_of("web.2")
     });
-    assert_eq!(node.read(&["logs", "web", "--tail", "1"]).lines().count(), 1);
-    let shown = node.read(&["show", "web"]);
-    assert!(["web.1 ", "web.2 ", script].iter().all(|part| shown.contains(part)), "{shown}");
-    assert!(node.read(&["agent", "why", "web"]).contains("--- web.2 ---"));
+    assert_eq!(node.run_ok(&["logs", "web", "--tail", "1"]).lines().count(), 1);
+    let details = node.run_ok(&["show", "web"]);
+    assert!(["web.1 ", "web.2 ", script].iter().all(|part| details.contains(part)), "{details}");
+    assert!(node.run_ok(&["agent", "why", "web"]).contains("--- web.2 ---"));
     assert_eq!(status(), Some(0));
-    node.read(&["stop", "web"]);
+    node.run_ok(&["stop", "web"]);
     eventually("the service is stopped", || status() == Some(5));
-    node.read(&["start", "web"]);
+    node.run_ok(&["start", "web"]);
     assert_eq!(status(), Some(0));
-    node.read(&["restart", "web"]);
-    node.read(&["rm", "web"]);
+    node.run_ok(&["restart", "web"]);
+    node.run_ok(&["rm", "web"]);
     eventually("the service is removed", || status() == Some(1));
 }
 
 #[test]
 fn errors_are_json_for_programs() {
     let node = Node::start("UTC");
-    let unused = tempfile::tempdir().unwrap();
+    let empty_folder = tempfile::tempdir().unwrap();
 
     for (output, exit_code, code) in [
         (node.run(&["--json", "show", "nobody"]), 1, "failed"),
         (node.run(&["--json", "stop", "nobody"]), 1, "unknown_agent"),
         (node.run(&["kill", "nobody", "--json"]), 2, "usage"),
-        (covey(&unused).args(["ls", "--json"]).output().unwrap(), 3, "not_connected"),
+        (covey(&empty_folder).args(["ls", "--json"]).output().unwrap(), 3, "not_connected"),
     ] {
         let reply: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
 
@@ -372,23 +375,23 @@ fn wait_returns_the_exit_code_of_a_detached_job() {
 #[test]
 fn bash_zsh_and_fish_complete_the_names_of_agents_and_computers() {
     let node = Node::start("UTC");
-    node.read(&["node", "rename", "kitchen"]);
-    node.read(&["start", "greeter", "--builtin", "echo", "--replicas", "2"]);
-    node.read(&["start", "adder", "--builtin", "counter"]);
+    node.run_ok(&["node", "rename", "kitchen"]);
+    node.run_ok(&["start", "greeter", "--builtin", "echo", "--replicas", "2"]);
+    node.run_ok(&["start", "adder", "--builtin", "counter"]);
     // `script` gives the shell a terminal, at which the Tab key completes a word.
-    let typed = |shell: &str, setup: &str| {
+    let typing_script = |shell: &str, setup: &str| {
         let keys = format!(r"{setup}\ncovey mov\tadd\tkit\t> moved\nexit\n");
         format!(
             "printf '{keys}' | HOME=$PWD TERM=dumb script -qc '{shell}' /dev/null >&2; cat moved"
         )
     };
-    let bash = typed("bash --norc", "source <(covey completion bash)");
+    let bash = typing_script("bash --norc", "source <(covey completion bash)");
     let zsh_setup = "covey completion zsh > _covey; fpath+=$PWD; autoload compinit; compinit -u -D";
-    let zsh = typed("zsh -f", zsh_setup);
+    let zsh = typing_script("zsh -f", zsh_setup);
     let fish = r#"HOME=$PWD fish -N -c 'covey completion fish | source
         complete -C "covey logs gr"; complete -C "covey run --on k"'"#;
 
-    // Completion gives up on a slow node.
+    // Retry, because completion returns nothing if the node responds too slowly.
     eventually("bash completes", || node.shell(&bash) == "adder is on kitchen\n");
     eventually("zsh completes", || node.shell(&zsh) == "adder is on kitchen\n");
     eventually("fish completes", || node.shell(fish) == "greeter\ngreeter.1\ngreeter.2\nkitchen\n");
@@ -396,9 +399,9 @@ fn bash_zsh_and_fish_complete_the_names_of_agents_and_computers() {
 
 #[test]
 fn completion_without_a_node_is_silent() {
-    let unused = tempfile::tempdir().unwrap();
+    let empty_folder = tempfile::tempdir().unwrap();
     let mut command = Command::new(COVEY);
-    command.args(["--", "covey", "--data"]).arg(unused.path()).args(["logs", "gr"]);
+    command.args(["--", "covey", "--data"]).arg(empty_folder.path()).args(["logs", "gr"]);
 
     let output = command.env("COVEY_COMPLETE", "fish").output().unwrap();
 
@@ -417,9 +420,9 @@ fn manual_has_a_page_for_each_command() {
     assert!(page("covey-schedule-add.1").contains("Cron line"));
 }
 
-fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
-    let deadline = Instant::now() + PATIENCE;
-    while !holds() {
+fn eventually(what: &str, mut condition: impl FnMut() -> bool) {
+    let deadline = Instant::now() + CONDITION_TIMEOUT;
+    while !condition() {
         assert!(Instant::now() < deadline, "never: {what}");
         thread::sleep(Duration::from_millis(5));
     }

@@ -20,29 +20,29 @@ use crate::{
 };
 
 /// Nanoseconds per second: archives have times in seconds.
-const SECOND: i64 = 1_000_000_000;
-/// Beginning of the keys of extended attributes, as GNU tar and libarchive write them.
-const EXTENDED: &str = "SCHILY.xattr.";
-/// Bytes of small files that wait in memory for the end of an archive; further ones wait on the disk.
+const NANOS_PER_SECOND: i64 = 1_000_000_000;
+/// Prefix of the PAX keys of extended attributes, as GNU tar and libarchive write them.
+const XATTR_PREFIX: &str = "SCHILY.xattr.";
+/// Bytes of small files that are buffered in memory until the archive is read to its end. The rest
+/// is buffered in a temporary file.
 const SPOOL_LEN: usize = 8 << 20;
 
 /// Entry of an archive that was read.
 #[derive(Clone, Debug)]
 struct Member {
-    /// Number that hard links share.
+    /// Position of the entry in the archive. A hard link has the number of its target.
     number: usize,
     attributes: Attributes,
     kind: MemberKind,
 }
 
+/// Content of a `Member`.
 #[derive(Clone, Debug)]
 enum MemberKind {
+    /// Folder, symbolic link, or large file whose chunks are in the store already.
     Stored(EntryKind),
     /// Small file in the spool.
-    Spooled {
-        offset: u64,
-        length: usize,
-    },
+    Spooled { offset: u64, length: usize },
 }
 
 impl ContentStore {
@@ -56,28 +56,30 @@ impl ContentStore {
         let mut archive = Archive::new(source);
         let mut spool = SpooledTempFile::new_in(SPOOL_LEN, &self.0.folder);
         let mut members = BTreeMap::<TreePath, Member>::new();
-        let mut linked = BTreeMap::new();
+        // Maps the number of each file with hard links to its first path in sorted order, once that
+        // is known.
+        let mut first_paths = BTreeMap::new();
         for (number, member) in archive.entries()?.enumerate() {
             let mut member = member?;
             let kind = member.header().entry_type();
             if kind.is_pax_global_extensions() {
                 continue;
             }
-            let path = TreePath::of(&member.path()?)?;
+            let path = TreePath::from_path(&member.path()?)?;
             let member = if kind.is_hard_link() {
-                let target = TreePath::of(&member.link_name()?.unwrap_or_default())?;
-                let first = members.get(&target).ok_or_else(|| target.refusal())?;
-                linked.insert(first.number, None);
+                let target = TreePath::from_path(&member.link_name()?.unwrap_or_default())?;
+                let first = members.get(&target).ok_or_else(|| target.to_error())?;
+                first_paths.insert(first.number, None);
                 first.clone()
             } else {
                 let attributes = attributes(&mut member)?;
                 let kind =
-                    self.put_member(&mut member, &mut spool)?.ok_or_else(|| path.refusal())?;
+                    self.put_member(&mut member, &mut spool)?.ok_or_else(|| path.to_error())?;
                 Member { number, attributes, kind }
             };
             members.insert(path, member);
         }
-        // Zeros fill the last block.
+        // Reads the padding after the last entry, so that the whole source is consumed.
         io::copy(&mut archive.into_inner(), &mut io::sink())?;
         members.remove(&TreePath::default());
         let mut tree = TreeBuilder::new(self, Class::Cached);
@@ -85,12 +87,13 @@ impl ContentStore {
         for (path, Member { number, attributes, kind }) in members {
             let mut kind = kind.load(&mut spool)?;
             if let (EntryKind::File { same_as, .. }, Some(first)) =
-                (&mut kind, linked.get_mut(&number))
+                (&mut kind, first_paths.get_mut(&number))
             {
                 same_as.clone_from(first);
                 first.get_or_insert_with(|| path.clone());
             }
-            // An archive may leave out folders.
+            // An archive may omit the entries of parent folders, which are then added with default
+            // attributes.
             let folders = check.missing_folders(&path).into_iter().map(Entry::folder);
             for entry in folders.chain([Entry { path, attributes, kind }]) {
                 check.admit(&entry.path, entry.kind == EntryKind::Folder)?;
@@ -107,7 +110,7 @@ impl ContentStore {
     /// [`ContentError::Missing`] if a part of the tree is not here, and I/O errors.
     pub fn write_archive(&self, id: ContentId, target: impl Write) -> Result<(), ContentError> {
         let _guard = self.guard();
-        self.complete(id)?;
+        self.complete_root(id)?;
         self.archive_path(id, Path::new(""), target)
     }
 
@@ -116,8 +119,8 @@ impl ContentStore {
     ///
     /// # Errors
     ///
-    /// [`ContentError::NoFile`], [`ContentError::Missing`] if a part of these files is not here, and I/O
-    /// errors. The archive is incomplete.
+    /// [`ContentError::NoFile`], [`ContentError::Missing`] if a part of these files is not here,
+    /// and I/O errors. After an error, the written archive is incomplete.
     pub fn archive_path(
         &self,
         id: ContentId,
@@ -126,35 +129,38 @@ impl ContentStore {
     ) -> Result<(), ContentError> {
         let _guard = self.guard();
         let mut archive = Builder::new(target);
-        let mut files = BTreeSet::new();
-        self.visit(id, &TreePath::of(path)?, OnDamage::Fail, |entry| {
-            self.append(&mut archive, &entry, &files).map_err(|error| {
-                let is_damaged =
-                    self.has_all(entry.references(), Class::Unknown).is_ok_and(|has| !has);
+        let mut archived_paths = BTreeSet::new();
+        self.visit(id, &TreePath::from_path(path)?, OnDamage::Fail, |entry| {
+            self.append(&mut archive, &entry, &archived_paths).map_err(|error| {
+                let is_damaged = self
+                    .has_all(entry.references(), Class::Unknown)
+                    .is_ok_and(|is_complete| !is_complete);
                 if is_damaged { ContentError::Missing(id) } else { error }
             })?;
-            files.insert(entry.path);
+            archived_paths.insert(entry.path);
             Ok(())
         })?;
         archive.into_inner()?.flush()?;
         Ok(())
     }
 
-    /// Adds an entry to an archive that has the paths `files`.
+    /// Appends an entry to the archive. `archived_paths` lists the entries so far; a hard link to
+    /// any other path is written as a regular file.
     fn append(
         &self,
         archive: &mut Builder<impl Write>,
         entry: &Entry,
-        files: &BTreeSet<TreePath>,
+        archived_paths: &BTreeSet<TreePath>,
     ) -> Result<(), ContentError> {
         let Attributes { mode, modified, owner, extended } = &entry.attributes;
-        let key = |name: &Bytes| format!("{EXTENDED}{}", String::from_utf8_lossy(&name.0));
+        let key = |name: &Bytes| format!("{XATTR_PREFIX}{}", String::from_utf8_lossy(&name.0));
         let records: Vec<_> = extended.iter().map(|(name, value)| (key(name), &*value.0)).collect();
         archive.append_pax_extensions(records.iter().map(|(key, value)| (key.as_str(), *value)))?;
         let mut header = Header::new_gnu();
         let path = entry.path.to_path();
         header.set_mode(*mode);
-        header.set_mtime(u64::try_from(modified.unwrap_or(0) / SECOND).unwrap_or_default());
+        header
+            .set_mtime(u64::try_from(modified.unwrap_or(0) / NANOS_PER_SECOND).unwrap_or_default());
         header.set_uid(owner.map_or(0, |owner| owner.user.into()));
         header.set_gid(owner.map_or(0, |owner| owner.group.into()));
         header.set_size(0);
@@ -167,7 +173,7 @@ impl ContentStore {
                 header.set_entry_type(EntryType::Symlink);
                 archive.append_link(&mut header, path, system_name(&target.0))?;
             }
-            EntryKind::File { same_as: Some(first), .. } if files.contains(first) => {
+            EntryKind::File { same_as: Some(first), .. } if archived_paths.contains(first) => {
                 header.set_entry_type(EntryType::Link);
                 archive.append_link(&mut header, path, first.to_path())?;
             }
@@ -223,21 +229,23 @@ impl MemberKind {
     }
 }
 
-/// Returns the attributes of a member. Its owner is left out: the files belong to the node that restores them.
+/// Returns the attributes of an archive entry. The owner is omitted, because restored files belong
+/// to the user who runs the node.
 fn attributes(member: &mut tar::Entry<'_, impl Read>) -> io::Result<Attributes> {
     let header = member.header();
     if header.entry_type().is_symlink() {
         return Ok(Attributes { mode: 0o777, ..Attributes::default() });
     }
     let mode = header.mode()? & 0o7777;
-    let modified = i64::try_from(header.mtime()?).unwrap_or_default().saturating_mul(SECOND);
+    let modified =
+        i64::try_from(header.mtime()?).unwrap_or_default().saturating_mul(NANOS_PER_SECOND);
     let mut extended = BTreeMap::new();
     for record in member.pax_extensions()?.into_iter().flatten() {
         let Ok(record) = record else {
             tracing::warn!("attribute with a line break in an archive is left out");
             continue;
         };
-        if let Some(name) = record.key_bytes().strip_prefix(EXTENDED.as_bytes()) {
+        if let Some(name) = record.key_bytes().strip_prefix(XATTR_PREFIX.as_bytes()) {
             extended.insert(Bytes(name.to_vec()), Bytes(record.value_bytes().to_vec()));
         }
     }

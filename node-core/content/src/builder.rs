@@ -1,7 +1,8 @@
 //! Cuts sorted entries, and the chunks of large files, into pages.
 //!
-//! The hash of an item decides on a cut after it, so that a change leaves all other pages as they are: a
-//! probabilistic B-tree, as in Noms and Dolt.
+//! The hash of an item decides whether a page ends after that item. A change therefore affects only
+//! nearby pages, and all others keep their ids. This is a probabilistic B-tree, as in Noms and
+//! Dolt.
 
 use std::{io, mem};
 
@@ -11,29 +12,31 @@ use crate::{
     ContentError, ContentStore, StoredFolder,
     index::Class,
     page::{Attributes, Child, Entry, EntryKind, FileContent, Page, Part, PartList, Root},
-    record::{KnownLeaf, Totals},
-    version::LARGE,
+    record::{RecordedLeaf, Totals},
+    version::LARGE_FILE_SIZE,
     walk::Stamp,
 };
 
-/// Average size of a leaf in bytes. A changed file costs its leaf, and each leaf costs a file on the disk.
+/// Average size of a leaf in bytes. With larger leaves, each changed file rewrites more bytes; with
+/// smaller ones, the store needs more files on the disk.
 const LEAF_SIZE: usize = 16 << 10;
-/// Maximum size of a leaf in bytes. A change that moves a cut costs two or three leaves.
+/// Maximum size of a leaf in bytes. A change that moves a boundary rewrites two or three leaves.
 const MAX_LEAF_SIZE: usize = 32 << 10;
-/// Minimum and maximum number of items in an inner page, and the average number above the minimum.
-/// Such a page has about 4 kB, and three levels cover a terabyte.
+/// Number of items in an inner page: the minimum, the maximum, and the average above the minimum.
+/// An inner page has about 4 kB, and three levels cover a terabyte.
 const FAN_OUT: (usize, usize, u8) = (16, 256, 64);
 /// Maximum total length of the first paths in a branch, in bytes. A single path may have 4 kB.
 const MAX_BRANCH_SIZE: usize = 32 << 10;
-/// Maximum number of items that a root or an entry lists itself.
-const MAX_TOP: usize = 16;
+/// Maximum number of items that a root or a file entry lists directly. More items need a level of
+/// inner pages.
+const MAX_DIRECT_ITEMS: usize = 16;
 
-/// Tree in the making.
+/// Builds a tree from entries in the order of their paths.
 #[derive(Debug)]
 pub(crate) struct TreeBuilder<'a> {
     store: &'a ContentStore,
     class: Class,
-    leaves: Vec<KnownLeaf>,
+    leaves: Vec<RecordedLeaf>,
     /// Entries of the open leaf, their stamps, and their size in bytes.
     entries: Vec<Entry>,
     stamps: Vec<Option<Stamp>>,
@@ -51,18 +54,19 @@ impl<'a> TreeBuilder<'a> {
         self.entries.is_empty()
     }
 
-    /// Adds a leaf of an earlier tree, between two leaves.
-    pub(crate) fn push_leaf(&mut self, leaf: KnownLeaf) {
+    /// Adds an unchanged leaf of an earlier tree. Call this only while `is_between_leaves` is
+    /// `true`.
+    pub(crate) fn push_leaf(&mut self, leaf: RecordedLeaf) {
         self.leaves.push(leaf);
     }
 
-    /// Adds the entry with the next path.
+    /// Adds an entry, whose path must sort after those of all earlier entries.
     pub(crate) fn push(&mut self, entry: Entry, stamp: Option<Stamp>) -> Result<(), ContentError> {
-        if size(&entry) > ContentStore::MAX_OBJECT_LEN / 2 {
+        if encoded_size(&entry) > ContentStore::MAX_OBJECT_LEN / 2 {
             let error = io::Error::other("its extended attributes have more than 128 KiB");
             return Err(ContentError::from(error).at(&entry.path.to_path()));
         }
-        self.size += size(&entry);
+        self.size += encoded_size(&entry);
         let is_last = ends_leaf(&entry, self.size);
         self.entries.push(entry);
         self.stamps.push(stamp);
@@ -74,20 +78,20 @@ impl<'a> TreeBuilder<'a> {
         mut self,
         agent: Option<Name>,
         folder: Option<Attributes>,
-    ) -> Result<(StoredFolder, Vec<KnownLeaf>), ContentError> {
+    ) -> Result<(StoredFolder, Vec<RecordedLeaf>), ContentError> {
         self.close_leaf()?;
         let totals = self.leaves.iter().fold(Totals::default(), |sum, leaf| sum.add(leaf.totals));
         let mut children: Vec<Child> = self.leaves.iter().map(|leaf| leaf.child.clone()).collect();
         let mut depth = 0;
-        while children.len() > MAX_TOP {
-            let key =
+        while children.len() > MAX_DIRECT_ITEMS {
+            let cut_key =
                 |child: &Child| (path_hash(child.first.as_bytes()), child.first.as_bytes().len());
-            let branch = |children: Vec<Child>| {
+            let put_branch = |children: Vec<Child>| {
                 let first = children.first().map(|child| child.first.clone()).unwrap_or_default();
                 let id = self.store.put_page(&Page::Branch(children), self.class)?;
                 Ok(Child { id, first, has_references: true })
             };
-            let branches = cut(children, key).into_iter().map(branch);
+            let branches = cut(children, cut_key).into_iter().map(put_branch);
             (children, depth) = (branches.collect::<Result<_, ContentError>>()?, depth + 1);
         }
         let Totals { digest, size, files } = totals;
@@ -100,34 +104,34 @@ impl<'a> TreeBuilder<'a> {
         let Some(first) = self.entries.first().map(|entry| entry.path.clone()) else {
             return Ok(());
         };
-        let totals = Totals::of(&self.entries);
+        let totals = Totals::from_entries(&self.entries);
         let is_closed = is_closed(&self.entries);
-        let is_large = totals.size >= LARGE && self.class == Class::Data;
+        let is_large = totals.size >= LARGE_FILE_SIZE && self.class == Class::Data;
         let entries = is_large.then(|| self.entries.as_slice().into());
         let page = Page::Leaf(mem::take(&mut self.entries));
         let has_references = !page.references().is_empty();
         let child = Child { id: self.store.put_page(&page, self.class)?, first, has_references };
         let stamps = mem::take(&mut self.stamps);
-        self.leaves.push(KnownLeaf { child, totals, is_closed, stamps, entries });
+        self.leaves.push(RecordedLeaf { child, totals, is_closed, stamps, entries });
         self.size = 0;
         Ok(())
     }
 }
 
 impl ContentStore {
-    /// Stores the pages of a file with these chunks.
+    /// Returns the content of a file with these chunks. A long list of chunks is stored as pages.
     pub(crate) fn put_parts(
         &self,
         mut parts: Vec<Part>,
         class: Class,
     ) -> Result<FileContent, ContentError> {
         let mut depth = 0;
-        while parts.len() > MAX_TOP {
-            let section = |parts: Vec<Part>| {
+        while parts.len() > MAX_DIRECT_ITEMS {
+            let put_section = |parts: Vec<Part>| {
                 let list = PartList { depth, parts };
                 Ok(Part { length: list.size(), id: self.put_page(&Page::Parts(list), class)? })
             };
-            let sections = cut(parts, |part| (part.id.0, 0)).into_iter().map(section);
+            let sections = cut(parts, |part| (part.id.0, 0)).into_iter().map(put_section);
             (parts, depth) = (sections.collect::<Result<_, ContentError>>()?, depth + 1);
         }
         Ok(FileContent::Parts(PartList { depth, parts }))
@@ -149,18 +153,19 @@ impl ContentStore {
     }
 }
 
-/// Returns `true` if a leaf with these entries ends although further entries follow.
+/// Returns `true` if the last of these entries is a leaf boundary, so that the leaf would end there
+/// even if more entries followed.
 pub(crate) fn is_closed(entries: &[Entry]) -> bool {
-    entries.last().is_some_and(|last| ends_leaf(last, entries.iter().map(size).sum()))
+    entries.last().is_some_and(|last| ends_leaf(last, entries.iter().map(encoded_size).sum()))
 }
 
-/// Returns `true` if a leaf of `leaf_size` bytes ends with its entry `last`: the more likely, the larger the
-/// entry is.
+/// Returns `true` if a leaf that has grown to `leaf_size` bytes ends after its entry `last`. The
+/// probability is proportional to the size of the entry.
 fn ends_leaf(last: &Entry, leaf_size: usize) -> bool {
-    // The first byte decides on cuts between branches.
+    // Skips the first byte of the hash, which `cut` uses for the boundaries of branches.
     let [_, low, high, ..] = path_hash(last.path.as_bytes());
     leaf_size >= MAX_LEAF_SIZE
-        || usize::from(u16::from_le_bytes([low, high])) % LEAF_SIZE < size(last)
+        || usize::from(u16::from_le_bytes([low, high])) % LEAF_SIZE < encoded_size(last)
 }
 
 fn path_hash(path: &[u8]) -> [u8; 32] {
@@ -168,25 +173,26 @@ fn path_hash(path: &[u8]) -> [u8; 32] {
 }
 
 /// Estimates the encoded size of an entry, in bytes.
-fn size(entry: &Entry) -> usize {
-    /// Bytes of a part, and of the fixed fields of an entry.
-    const ITEM: usize = 36;
-    let content = match &entry.kind {
+fn encoded_size(entry: &Entry) -> usize {
+    /// Approximate encoded size in bytes of one `Part`, and also of the fixed fields of an entry.
+    const ITEM_SIZE: usize = 36;
+    let content_size = match &entry.kind {
         EntryKind::Folder => 0,
         EntryKind::Link { target } => target.0.len(),
         EntryKind::File { content: FileContent::Inline(bytes), .. } => bytes.0.len(),
-        EntryKind::File { content: FileContent::Parts(list), .. } => ITEM * list.parts.len(),
+        EntryKind::File { content: FileContent::Parts(list), .. } => ITEM_SIZE * list.parts.len(),
     };
-    let link = match &entry.kind {
+    let link_size = match &entry.kind {
         EntryKind::File { same_as: Some(first), .. } => first.as_bytes().len(),
         EntryKind::File { .. } | EntryKind::Folder | EntryKind::Link { .. } => 0,
     };
     let extended = entry.attributes.extended.iter();
     let extended: usize = extended.map(|(name, value)| name.0.len() + value.0.len() + 4).sum();
-    ITEM + entry.path.as_bytes().len() + content + link + extended
+    ITEM_SIZE + entry.path.as_bytes().len() + content_size + link_size + extended
 }
 
-/// Cuts items into pages. `key` returns the hash of an item, and the length of its path.
+/// Splits `items` into pages at boundaries that their hashes determine. `key` returns the hash of
+/// an item, and the length of its path.
 fn cut<T>(items: Vec<T>, key: impl Fn(&T) -> ([u8; 32], usize)) -> Vec<Vec<T>> {
     let (min, max, average) = FAN_OUT;
     let mut pages = Vec::new();

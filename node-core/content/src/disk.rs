@@ -1,4 +1,4 @@
-//! Files as the system has them: attributes, holes, clones and syncs.
+//! Platform-specific file operations: attributes, holes, clones and syncs.
 
 #[cfg(not(unix))]
 mod other;
@@ -19,11 +19,12 @@ pub(crate) use unix::*;
 
 use crate::page::FileOwner;
 
-/// Maximum number of files that are synced one by one, at some milliseconds each. A sync of the volume costs
-/// less for more, but also waits for the writes of other programs.
+/// Maximum number of files that are synced one by one, at a few milliseconds each. For more files,
+/// one sync of the whole volume is cheaper, although it also waits for the writes of other
+/// programs.
 pub(crate) const MAX_SINGLE_SYNCS: usize = 32;
 
-/// State of a file, folder or link.
+/// Metadata of a file, folder or link.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Stat {
     pub(crate) kind: StatKind,
@@ -45,7 +46,7 @@ pub(crate) enum StatKind {
     Special,
 }
 
-/// State of a file on Unix.
+/// Metadata of a file that only Unix provides.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Inode {
     pub(crate) id: FileId,
@@ -65,7 +66,7 @@ pub(crate) struct FileId {
 
 impl Stat {
     /// Converts the metadata of a file.
-    pub(crate) fn of(metadata: &Metadata) -> io::Result<Self> {
+    pub(crate) fn from_metadata(metadata: &Metadata) -> io::Result<Self> {
         let kind = match metadata.file_type() {
             kind if kind.is_dir() => StatKind::Folder,
             kind if kind.is_file() => StatKind::File,
@@ -77,9 +78,9 @@ impl Stat {
         Ok(Self { kind, size, mode: mode(metadata), modified, inode: inode(metadata) })
     }
 
-    /// Reads the state of a path, without following a link.
+    /// Reads the metadata of a path, without following a symbolic link.
     pub(crate) fn at(path: &Path) -> io::Result<Self> {
-        Self::of(&fs::symlink_metadata(path)?)
+        Self::from_metadata(&fs::symlink_metadata(path)?)
     }
 
     /// Returns the identity of the file, if the system has one.
@@ -87,19 +88,20 @@ impl Stat {
         self.inode.map(|inode| inode.id)
     }
 
-    /// Returns `true` for a file with further names.
+    /// Returns `true` for a regular file with more than one hard link.
     pub(crate) fn has_hard_links(&self) -> bool {
         self.kind == StatKind::File && self.inode.is_some_and(|inode| inode.links > 1)
     }
 }
 
-/// Makes `folder` itself durable, and files and folders on its volume.
+/// Makes `folder` and `paths` durable. All `paths` must be on the volume of `folder`.
 pub(crate) fn sync_paths(folder: &Path, paths: &[PathBuf]) -> io::Result<()> {
     if paths.len() > MAX_SINGLE_SYNCS && cfg!(target_os = "linux") {
         return sync_volume(folder);
     }
     for path in paths.iter().map(PathBuf::as_path).chain([folder]) {
         match File::options().read(true).write(cfg!(windows)).open(path) {
+            // A file that cannot be opened is synced along with its whole volume.
             Err(error) if error.kind() == ErrorKind::PermissionDenied => sync_volume(folder)?,
             file => file?.sync_all()?,
         }
@@ -129,7 +131,8 @@ mod linux {
         Ok(rustix::fs::syncfs(File::open(folder)?)?)
     }
 
-    /// Turns bytes of a file into a hole. Returns `false` if the file system cannot.
+    /// Deallocates a range of a file, which then reads as zeros. Returns `false` if that fails, as
+    /// on a file system without holes.
     pub(crate) fn punch_hole(file: &File, offset: u64, length: u64) -> bool {
         let flags = FallocateFlags::PUNCH_HOLE | FallocateFlags::KEEP_SIZE;
         rustix::fs::fallocate(file, flags, offset, length).is_ok()
@@ -142,7 +145,7 @@ mod linux {
         rustix::fs::ioctl_ficlone(&clone, file).is_ok().then_some(clone)
     }
 
-    /// Removes a file from the cache of the system, if possible.
+    /// Asks the kernel to drop a file from its page cache.
     pub(crate) fn drop_cache(path: &Path) {
         if let Ok(file) = File::open(path) {
             let _only_advice = rustix::fs::fadvise(file, 0, None, Advice::DontNeed);

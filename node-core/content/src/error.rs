@@ -7,8 +7,8 @@ use std::{
 
 use covey_types::{ContentId, content::ObjectId};
 
-/// Error of an operation on the content store. The store is as before, except for objects that the
-/// operation has added.
+/// Error of an operation on the content store. A failed operation leaves the store unchanged,
+/// except for objects that it has already added.
 #[derive(Debug, thiserror::Error)]
 pub enum ContentError {
     /// Content in use fills the quota. Remedy: raise the setting, or delete what uses the content.
@@ -22,7 +22,7 @@ pub enum ContentError {
         /// Quota, in bytes.
         quota: u64,
     },
-    /// The volume has no room but its reserve: delete other files.
+    /// The free space of the volume is down to its reserve. Remedy: delete other files.
     #[error("the disk is almost full: Covey leaves its last {} MiB free", reserve >> 20)]
     Reserve {
         /// Size of the reserve, in bytes.
@@ -31,7 +31,7 @@ pub enum ContentError {
     /// The tree, or a part of it, is not in this store: fetch it from a member that has it.
     #[error("the content {0} is not completely on this node")]
     Missing(ContentId),
-    /// The bytes do not have the stated hash, or are no list of files.
+    /// The bytes of an object do not have the stated hash, or do not decode as the expected page.
     #[error("the object {0} is damaged")]
     Corrupt(ObjectId),
     /// The path leaves the folder, occurs twice, or names a pipe or a device.
@@ -40,7 +40,7 @@ pub enum ContentError {
          the folder"
     )]
     Path { path: String },
-    /// The tree has nothing at the path: list its files.
+    /// The tree has no file or folder at the path.
     #[error("there is no file or folder {path:?}")]
     NoFile { path: String },
     /// Invalid glob pattern.

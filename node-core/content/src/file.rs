@@ -18,14 +18,14 @@ use crate::{
     tree::OnDamage,
 };
 
-/// Size of a chunk in bytes: minimum, average and maximum. Smaller chunks find more equal parts,
-/// and larger ones need fewer files and requests.
+/// Size of a chunk in bytes: minimum, average and maximum. Smaller chunks deduplicate better, and
+/// larger ones need fewer files and requests.
 pub(crate) const CHUNK_SIZE: (usize, usize, usize) =
     (16 << 10, 64 << 10, ContentStore::MAX_OBJECT_LEN);
 /// Maximum size of a file that is stored inside its leaf, in bytes. A separate object would cost a
 /// disk block, a sync and a request.
 pub(crate) const MAX_INLINE: usize = 4 << 10;
-/// Block of a file system, the least size of a hole.
+/// One file system block of zeros. A block is the smallest possible hole.
 const ZEROS: [u8; 4 << 10] = [0; 4 << 10];
 
 /// Part of a stored file.
@@ -33,10 +33,11 @@ const ZEROS: [u8; 4 << 10] = [0; 4 << 10];
 pub enum FileChunk {
     /// All bytes of a small file.
     Inline(Vec<u8>),
+    /// Chunk that is stored as an object.
     Object(ObjectId),
 }
 
-/// Chunk at its place in a file.
+/// Chunk with its offset in a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct PlacedChunk {
     pub(crate) offset: u64,
@@ -48,7 +49,7 @@ pub(crate) struct PlacedChunk {
 #[derive(Debug)]
 pub(crate) struct FileReader<'a> {
     store: &'a ContentStore,
-    /// Chunks that follow.
+    /// Chunks that are not loaded yet.
     chunks: vec::IntoIter<PlacedChunk>,
     chunk: Cursor<Vec<u8>>,
 }
@@ -61,7 +62,7 @@ impl ContentStore {
     /// See [`list`](Self::list).
     pub fn file_chunks(&self, id: ContentId, path: &Path) -> Result<Vec<FileChunk>, ContentError> {
         let mut chunks = Vec::new();
-        self.visit(id, &TreePath::of(path)?, OnDamage::Fail, |entry| {
+        self.visit(id, &TreePath::from_path(path)?, OnDamage::Fail, |entry| {
             match entry.content() {
                 Some(FileContent::Inline(bytes)) => chunks.push(FileChunk::Inline(bytes.0.clone())),
                 Some(FileContent::Parts(list)) => {
@@ -81,14 +82,14 @@ impl ContentStore {
         mut source: impl Read,
         class: Class,
     ) -> Result<FileContent, ContentError> {
-        let mut start = Vec::with_capacity(MAX_INLINE + 1);
-        source.by_ref().take(MAX_INLINE as u64 + 1).read_to_end(&mut start)?;
-        if start.len() <= MAX_INLINE {
-            return Ok(FileContent::Inline(Bytes(start)));
+        let mut head = Vec::with_capacity(MAX_INLINE + 1);
+        source.by_ref().take(MAX_INLINE as u64 + 1).read_to_end(&mut head)?;
+        if head.len() <= MAX_INLINE {
+            return Ok(FileContent::Inline(Bytes(head)));
         }
         let (min, average, max) = CHUNK_SIZE;
         let mut parts = Vec::new();
-        for chunk in StreamCDC::new(start.as_slice().chain(source), min, average, max) {
+        for chunk in StreamCDC::new(head.as_slice().chain(source), min, average, max) {
             let bytes = chunk.map_err(io::Error::from)?.data;
             parts.push(Part { id: self.put(&bytes, class)?, length: bytes.len() as u64 });
         }
@@ -99,22 +100,22 @@ impl ContentStore {
     pub(crate) fn chunks(&self, list: &PartList) -> Result<Vec<PlacedChunk>, ContentError> {
         let mut parts = list.parts.clone();
         for _ in 0..list.depth {
-            let mut below = Vec::new();
+            let mut next_level = Vec::new();
             for part in parts {
                 let Some(Page::Parts(section)) = self.page(&part.id)? else {
                     return Err(ContentError::Corrupt(part.id));
                 };
-                below.extend(section.parts);
+                next_level.extend(section.parts);
             }
-            parts = below;
+            parts = next_level;
         }
         let mut end = 0_u64;
-        let place = |Part { id, length }| {
+        let assign_offset = |Part { id, length }| {
             let offset = end;
             end = end.saturating_add(length);
             PlacedChunk { offset, length, id }
         };
-        Ok(parts.into_iter().map(place).collect())
+        Ok(parts.into_iter().map(assign_offset).collect())
     }
 
     /// Returns a reader of a file.
@@ -126,7 +127,7 @@ impl ContentStore {
         Ok(FileReader { store: self, chunks: chunks.into_iter(), chunk: Cursor::new(bytes) })
     }
 
-    /// Writes a file to `file`, which is new and has the path `path`.
+    /// Writes `content` to the new, empty `file` at `path`.
     pub(crate) fn write_file(
         &self,
         content: &FileContent,
@@ -153,19 +154,21 @@ impl ContentStore {
         mut file: &File,
         path: &Path,
     ) -> Result<(), ContentError> {
-        let end = file.metadata()?.len();
-        let mut last = None;
+        let old_length = file.metadata()?.len();
+        let mut previous_chunk = None;
         for chunk in chunks {
-            // A long hole repeats one chunk.
-            let bytes = match last.take() {
+            // A long range of zeros repeats the same chunk, which is then loaded only once.
+            let bytes = match previous_chunk.take() {
                 Some((id, bytes)) if id == chunk.id => bytes,
                 Some(_) | None => self.chunk(chunk)?,
             };
             let mut offset = chunk.offset;
-            for (run, is_zero) in runs(&bytes, offset) {
+            for (run, is_zero) in split_into_runs(&bytes, offset) {
                 let length = run.len() as u64;
-                if !is_zero || offset < end && !disk::punch_hole(file, offset, length) {
-                    if offset + length > end {
+                // Zeros beyond the old end of the file are skipped, which leaves a hole. Earlier
+                // zeros are written only if no hole can be punched.
+                if !is_zero || offset < old_length && !disk::punch_hole(file, offset, length) {
+                    if offset + length > old_length {
                         self.make_room_at(path, length)?;
                     }
                     file.seek(SeekFrom::Start(offset))?;
@@ -173,7 +176,7 @@ impl ContentStore {
                 }
                 offset += length;
             }
-            last = Some((chunk.id, bytes));
+            previous_chunk = Some((chunk.id, bytes));
         }
         Ok(())
     }
@@ -198,13 +201,13 @@ impl Read for FileReader<'_> {
     }
 }
 
-/// Divides the bytes at `offset` of a file into runs of blocks. Returns each with `true` if it has only
-/// zeros.
-fn runs(bytes: &[u8], offset: u64) -> Vec<(&[u8], bool)> {
-    let into_block = usize::try_from(offset % ZEROS.len() as u64).unwrap_or_default();
-    let (first, others) = bytes.split_at((ZEROS.len() - into_block).min(bytes.len()));
+/// Splits `bytes`, which start at `offset` in a file, into runs of file system blocks. Each run
+/// comes with `true` if it contains only zeros.
+fn split_into_runs(bytes: &[u8], offset: u64) -> Vec<(&[u8], bool)> {
+    let offset_in_block = usize::try_from(offset % ZEROS.len() as u64).unwrap_or_default();
+    let (first, remainder) = bytes.split_at((ZEROS.len() - offset_in_block).min(bytes.len()));
     let mut lengths: Vec<(usize, bool)> = Vec::new();
-    for block in [first].into_iter().chain(others.chunks(ZEROS.len())) {
+    for block in [first].into_iter().chain(remainder.chunks(ZEROS.len())) {
         let is_zero = ZEROS.starts_with(block);
         match lengths.last_mut() {
             Some((length, was_zero)) if *was_zero == is_zero => *length += block.len(),

@@ -29,32 +29,35 @@ impl ContentStore {
         path: &Path,
     ) -> Result<StoredFolder, ContentError> {
         let _guard = self.guard();
-        let scope = TreePath::of(path)?;
+        let scope = TreePath::from_path(path)?;
         let mut entries = self.entries_at(source, &scope)?;
         if let Some(base) = base {
-            let all = self.entries_at(base, &TreePath::default())?;
-            entries.extend(all.into_iter().filter(|(path, _)| !scope.contains(path)));
+            let base_entries = self.entries_at(base, &TreePath::default())?;
+            entries.extend(base_entries.into_iter().filter(|(path, _)| !scope.contains(path)));
         }
         let mut folder = scope.parent();
-        let mut absent = Vec::new();
+        let mut missing_folders = Vec::new();
         while !folder.is_root() {
             match entries.get(&folder) {
-                Some(entry) if entry.kind != EntryKind::Folder => return Err(folder.refusal()),
+                Some(entry) if entry.kind != EntryKind::Folder => return Err(folder.to_error()),
                 Some(_) => {}
-                None => absent.push(folder.clone()),
+                None => missing_folders.push(folder.clone()),
             }
             folder = folder.parent();
         }
-        // With damage elsewhere in these folders, they get default attributes.
-        let former = absent.last().and_then(|outermost| self.entries_at(source, outermost).ok());
-        let mut former = former.unwrap_or_default();
-        for folder in absent {
-            let entry = former.remove(&folder).unwrap_or_else(|| Entry::folder(folder.clone()));
+        // Parent folders that `base` lacks take their attributes from `source`. If that part of
+        // `source` is damaged, they get default attributes.
+        let source_entries =
+            missing_folders.last().and_then(|outermost| self.entries_at(source, outermost).ok());
+        let mut source_entries = source_entries.unwrap_or_default();
+        for folder in missing_folders {
+            let entry =
+                source_entries.remove(&folder).unwrap_or_else(|| Entry::folder(folder.clone()));
             entries.insert(folder, entry);
         }
         let mut tree = TreeBuilder::new(self, Class::Data);
         for (path, mut entry) in entries {
-            // Files of different trees are not the same file.
+            // Breaks hard links between files that come from different trees.
             if let EntryKind::File { same_as, .. } = &mut entry.kind {
                 same_as.take_if(|first| scope.contains(first) != scope.contains(&path));
             }

@@ -1,7 +1,7 @@
 //! Sizes and uses of the stored objects, and counts of the references from kept trees.
 //!
-//! A page counts its references once, however many kept trees share it. To keep or release a tree thus
-//! costs as much as the tree differs from the others.
+//! The references of a page are counted once, however many kept trees share the page. The cost of
+//! keeping or releasing a tree is thus proportional to its difference from the other kept trees.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -13,16 +13,17 @@ use covey_types::{ContentId, content::ObjectId};
 
 use crate::page::{Reference, ReferenceKind};
 
-/// Length of the names of folders with objects: the first byte of the hashes.
+/// Length of the name of a shard folder: the first byte of the hashes of its objects, in
+/// hexadecimal.
 pub(crate) const SHARD_LEN: usize = 2;
 
-/// Index of the store in memory; equals the disk.
+/// In-memory index of the objects on the disk.
 #[derive(Debug, Default)]
 pub(crate) struct Index {
     /// `false` until the disk was read.
     pub(crate) is_loaded: bool,
     objects: BTreeMap<ObjectId, StoredObject>,
-    /// Objects of kept trees that are not here, with the numbers of their references.
+    /// Objects that kept trees refer to but that are missing here, with their reference counts.
     absent: BTreeMap<ObjectId, u32>,
     /// Inner pages of kept trees.
     pages: BTreeMap<ObjectId, KeptPage>,
@@ -35,35 +36,40 @@ pub(crate) struct Index {
     pub(crate) owners: BTreeMap<String, Vec<ContentId>>,
 }
 
-/// Use of an object, which decides on its fate without an owner. The greatest of all uses counts.
+/// Eviction policy of an object that no owner keeps. An object that is used with several classes
+/// gets the greatest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Class {
-    /// Downloaded, or found at the start: stays like a cached object, since a transfer may continue.
+    /// Downloaded, or found on the disk at startup. Treated like `Cached`, because an interrupted
+    /// transfer may still need the object.
     Unknown,
-    /// Part of a data folder: freed at once, since data does not return to an earlier state.
+    /// Part of a data folder. Deleted as soon as it is unreferenced, because data rarely returns to
+    /// an earlier state.
     Data,
-    /// Part of other files, such as those of jobs: stays until its room is needed.
+    /// Part of other files, such as those of jobs. Stays until its space is needed.
     Cached,
 }
 
 #[derive(Clone, Copy, Debug)]
 struct StoredObject {
     size: u64,
-    /// Number of the last use.
-    used: u64,
+    /// Value of the store's use counter at the last use of the object; orders objects for eviction.
+    last_use: u64,
     /// Number of references from owners and from pages of kept trees.
     references: u32,
     class: Class,
-    /// `true` if the bytes are known to have the hash.
+    /// `true` if the bytes are known to match the hash.
     is_verified: bool,
     is_synced: bool,
 }
 
+/// Inner page that belongs to a kept tree.
 #[derive(Debug, Default)]
 struct KeptPage {
-    /// Number of references to the object as a page: a file may have the same bytes.
+    /// Number of references to the object as a page. Counted apart from those of the object,
+    /// because a chunk of a file may have the same bytes.
     references: u32,
-    /// Objects that the page names; `None` while it has not been readable.
+    /// Objects that the page refers to; `None` until the page could be read.
     children: Option<Box<[Reference]>>,
 }
 
@@ -74,7 +80,7 @@ impl Index {
 
     /// Reads the names and sizes of all objects.
     pub(crate) fn load(folder: &Path) -> io::Result<Self> {
-        let mut found = Vec::new();
+        let mut files = Vec::new();
         for shard in fs::read_dir(folder)? {
             let shard = shard?;
             if shard.file_name().len() != SHARD_LEN || !shard.file_type()?.is_dir() {
@@ -85,16 +91,16 @@ impl Index {
                 let name = file.file_name();
                 if let Some(id) = name.to_str().and_then(|name| name.parse::<ObjectId>().ok()) {
                     let metadata = file.metadata()?;
-                    found.push((metadata.modified()?, id, metadata.len()));
+                    files.push((metadata.modified()?, id, metadata.len()));
                 }
             }
         }
-        found.sort_unstable();
+        files.sort_unstable();
         let mut index = Self { is_loaded: true, ..Self::default() };
-        for (used, (_, id, size)) in (0..).zip(found) {
-            index.add(id, size, used, Class::Unknown);
+        for (last_use, (_, id, size)) in (0..).zip(files) {
+            index.add(id, size, last_use, Class::Unknown);
         }
-        index.distrust();
+        index.mark_all_unverified();
         Ok(index)
     }
 
@@ -125,17 +131,17 @@ impl Index {
 
     /// Returns the objects of kept trees that are here.
     pub(crate) fn kept(&self) -> Vec<ObjectId> {
-        let kept = self.objects.iter().filter(|(_, object)| object.references > 0);
-        kept.map(|(id, _)| *id).collect()
+        let kept_objects = self.objects.iter().filter(|(_, object)| object.references > 0);
+        kept_objects.map(|(id, _)| *id).collect()
     }
 
     /// Adds an object that was written.
-    pub(crate) fn add(&mut self, id: ObjectId, size: u64, used: u64, class: Class) {
+    pub(crate) fn add(&mut self, id: ObjectId, size: u64, last_use: u64, class: Class) {
         self.remove(&id);
         let references = self.absent.remove(&id).unwrap_or(0);
         let is_verified = true;
         let is_synced = false;
-        self.insert(id, StoredObject { size, used, references, class, is_verified, is_synced });
+        self.insert(id, StoredObject { size, last_use, references, class, is_verified, is_synced });
     }
 
     /// Removes an object that was deleted, or cannot be read.
@@ -161,7 +167,8 @@ impl Index {
         self.objects.insert(id, object);
     }
 
-    /// Changes an object, and returns it; `None` if it is not here.
+    /// Applies `change` to an object, and updates the totals. Returns the changed object; `None` if
+    /// it is not here.
     fn change(
         &mut self,
         id: &ObjectId,
@@ -170,8 +177,9 @@ impl Index {
         let object = self.objects.get_mut(id)?;
         let before = *object;
         change(object);
-        let unkept = |object: &StoredObject| if object.references == 0 { object.size } else { 0 };
-        self.unkept_size = self.unkept_size + unkept(object) - unkept(&before);
+        let unkept_size_of =
+            |object: &StoredObject| if object.references == 0 { object.size } else { 0 };
+        self.unkept_size = self.unkept_size + unkept_size_of(object) - unkept_size_of(&before);
         if object.is_garbage() && !before.is_garbage() {
             self.garbage.insert(*id);
         } else if before.is_garbage() && !object.is_garbage() {
@@ -182,14 +190,15 @@ impl Index {
 
     /// Records the use of an object. Returns `None` if it is not here, else `true` if it is
     /// verified.
-    pub(crate) fn touch(&mut self, id: &ObjectId, used: u64, class: Class) -> Option<bool> {
+    pub(crate) fn touch(&mut self, id: &ObjectId, last_use: u64, class: Class) -> Option<bool> {
         let touch = |object: &mut StoredObject| {
-            (object.used, object.class) = (object.used.max(used), object.class.max(class));
+            (object.last_use, object.class) =
+                (object.last_use.max(last_use), object.class.max(class));
         };
         self.change(id, touch).map(|object| object.is_verified)
     }
 
-    /// Records that the bytes of an object have its hash.
+    /// Records that the bytes of an object match its hash.
     pub(crate) fn mark_verified(&mut self, id: &ObjectId) {
         self.change(id, |object| object.is_verified = true);
     }
@@ -199,40 +208,42 @@ impl Index {
         self.change(id, |object| object.is_synced = true);
     }
 
-    /// Records that the disk damages objects: each is compared with its hash again.
-    pub(crate) fn distrust(&mut self) {
+    /// Marks all objects as unverified, so that each is compared with its hash at its next use.
+    pub(crate) fn mark_all_unverified(&mut self) {
         self.objects.values_mut().for_each(|object| object.is_verified = false);
     }
 
-    /// Counts a reference to each of `open`, and the references of the pages that thereby become kept;
-    /// `read` returns those, or `None` for an unreadable page. Returns the newly kept objects that are not
-    /// synced.
+    /// Adds one reference to each object in `pending`, and recursively to the children of pages
+    /// that become kept. Returns the newly kept objects that are not synced.
+    ///
+    /// `read` returns the references of a page, or `None` if the page is unreadable.
     pub(crate) fn retain(
         &mut self,
-        mut open: Vec<Reference>,
+        mut pending: Vec<Reference>,
         class: Class,
         read: impl Fn(&ObjectId) -> Option<Vec<Reference>>,
     ) -> Vec<ObjectId> {
         let mut unsynced = Vec::new();
-        while let Some(Reference { id, kind }) = open.pop() {
-            let count = |object: &mut StoredObject| {
+        while let Some(Reference { id, kind }) = pending.pop() {
+            let add_reference = |object: &mut StoredObject| {
                 (object.references, object.class) =
                     (object.references + 1, object.class.max(class));
             };
-            match self.change(&id, count) {
+            match self.change(&id, add_reference) {
                 Some(object) if object.references == 1 && !object.is_synced => unsynced.push(id),
                 Some(_) => {}
                 None => *self.absent.entry(id).or_default() += 1,
             }
             if kind == ReferenceKind::Inner {
                 self.pages.entry(id).or_default().references += 1;
-                open.extend(self.expand(&id, &read));
+                pending.extend(self.expand(&id, &read));
             }
         }
         unsynced
     }
 
-    /// Reads a kept page unless its references are counted. Returns them, for the caller to count.
+    /// Reads the children of a kept page, and returns them for the caller to count. Returns nothing
+    /// if they are counted already, or if the page is not kept or not readable.
     pub(crate) fn expand(
         &mut self,
         id: &ObjectId,
@@ -249,15 +260,20 @@ impl Index {
         children
     }
 
-    /// Takes back the reference to each of `trees`. The use of a page counts for all objects below it:
-    /// operations do not descend into kept pages.
+    /// Removes one reference from each of `trees`, and recursively from the children of pages that
+    /// are no longer kept.
+    ///
+    /// Children inherit the last use of their page, because operations touch a kept page without
+    /// descending into it.
     pub(crate) fn release(&mut self, trees: &[ContentId]) {
-        let mut open: Vec<_> = trees.iter().map(|id| (Reference::root(*id), 0)).collect();
-        while let Some((Reference { id, kind }, used)) = open.pop() {
-            let count = |object: &mut StoredObject| {
-                (object.references, object.used) = (object.references - 1, object.used.max(used));
+        let mut pending: Vec<_> = trees.iter().map(|id| (Reference::root(*id), 0)).collect();
+        while let Some((Reference { id, kind }, last_use)) = pending.pop() {
+            let remove_reference = |object: &mut StoredObject| {
+                (object.references, object.last_use) =
+                    (object.references - 1, object.last_use.max(last_use));
             };
-            let used = self.change(&id, count).map_or(used, |object| object.used);
+            let last_use =
+                self.change(&id, remove_reference).map_or(last_use, |object| object.last_use);
             if let Some(references) = self.absent.get_mut(&id) {
                 *references -= 1;
                 if *references == 0 {
@@ -269,13 +285,13 @@ impl Index {
             page.references -= 1;
             if page.references == 0 {
                 let children = self.pages.remove(&id).and_then(|page| page.children);
-                open.extend(children.iter().flatten().map(|child| (*child, used)));
+                pending.extend(children.iter().flatten().map(|child| (*child, last_use)));
             }
         }
     }
 
-    /// Returns those references of a kept page below which an object may be missing; `None` for other
-    /// pages.
+    /// Returns the children of a kept page that a search for missing objects must still visit: none
+    /// if no kept tree lacks an object, otherwise all. Returns `None` if the page is not kept.
     pub(crate) fn unchecked_references(&self, id: &ObjectId) -> Option<Vec<Reference>> {
         let children = self.pages.get(id)?.children.as_ref()?;
         Some(if self.absent.is_empty() { Vec::new() } else { children.to_vec() })
@@ -288,17 +304,18 @@ impl Index {
         }
         let mut parents = BTreeMap::<ObjectId, Vec<ObjectId>>::new();
         for (id, page) in &self.pages {
-            let matters =
+            let is_relevant =
                 |child: &&Reference| child.kind == ReferenceKind::Inner || self.lacks(&child.id);
-            for child in page.children.iter().flatten().filter(matters) {
+            for child in page.children.iter().flatten().filter(is_relevant) {
                 parents.entry(child.id).or_default().push(*id);
             }
         }
-        let mut open = self.absent();
+        // Walks from the missing objects up to the roots.
+        let mut pending = self.absent();
         let mut damaged = BTreeSet::new();
-        while let Some(id) = open.pop() {
+        while let Some(id) = pending.pop() {
             damaged.insert(id);
-            open.extend(parents.remove(&id).unwrap_or_default());
+            pending.extend(parents.remove(&id).unwrap_or_default());
         }
         trees.iter().copied().filter(|id| damaged.contains(&ObjectId::from(*id))).collect()
     }
@@ -320,10 +337,10 @@ impl Index {
             return Vec::new();
         }
         let unused = self.objects.iter().filter(|(_, object)| object.is_unused(before));
-        let mut found: Vec<_> =
-            unused.map(|(id, object)| (!object.is_garbage(), object.used, *id)).collect();
-        found.sort_unstable();
-        found.into_iter().map(|(_, _, id)| id).collect()
+        let mut candidates: Vec<_> =
+            unused.map(|(id, object)| (!object.is_garbage(), object.last_use, *id)).collect();
+        candidates.sort_unstable();
+        candidates.into_iter().map(|(_, _, id)| id).collect()
     }
 }
 
@@ -333,6 +350,6 @@ impl StoredObject {
     }
 
     fn is_unused(&self, before: u64) -> bool {
-        self.references == 0 && self.used < before
+        self.references == 0 && self.last_use < before
     }
 }

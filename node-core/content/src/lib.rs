@@ -24,7 +24,7 @@
 //!
 //! # Invariants
 //!
-//! - **O1 Intact.** The store returns an object only if the bytes have the hash that names them. A
+//! - **O1 Intact.** The store returns an object only if its bytes match the hash that is its id. A
 //!   damaged object is deleted and counts as missing.
 //! - **O2 Complete.** An object appears under its name once all bytes are written.
 //! - **O3 Kept.** Eviction deletes no object of a tree with an owner, and none that an operation in
@@ -32,7 +32,8 @@
 //! - **O4 Inside.** Restoring a tree writes no file outside of its folder, and follows no link.
 //! - **O5 Durable.** A tree gets an owner only after all of its objects are synced.
 //!
-//! Other objects are not synced: a power failure may damage the newest, which O1 covers.
+//! Objects without an owner are not synced. A power failure may damage the newest ones, which O1
+//! then detects.
 //!
 //! # Not here
 //!

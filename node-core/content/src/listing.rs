@@ -48,14 +48,14 @@ pub enum FileChange {
 }
 
 impl FileInfo {
-    fn of(entry: &Entry) -> Self {
+    fn from_entry(entry: &Entry) -> Self {
         let kind = match entry.kind {
             EntryKind::Folder => FileKind::Folder,
             EntryKind::Link { .. } => FileKind::Link,
             EntryKind::File { .. } => FileKind::File,
         };
-        let wall = |nanoseconds: i64| u64::try_from(nanoseconds / 1_000_000).ok().map(Wall);
-        let modified = entry.attributes.modified.and_then(wall);
+        let to_wall = |nanoseconds: i64| u64::try_from(nanoseconds / 1_000_000).ok().map(Wall);
+        let modified = entry.attributes.modified.and_then(to_wall);
         Self { path: entry.path.to_path(), kind, size: entry.size(), modified }
     }
 }
@@ -70,8 +70,8 @@ impl ContentStore {
     pub fn list(&self, id: ContentId, path: &Path) -> Result<Vec<FileInfo>, ContentError> {
         let _guard = self.guard();
         let mut files = Vec::new();
-        self.visit(id, &TreePath::of(path)?, OnDamage::Fail, |entry| {
-            files.push(FileInfo::of(&entry));
+        self.visit(id, &TreePath::from_path(path)?, OnDamage::Fail, |entry| {
+            files.push(FileInfo::from_entry(&entry));
             Ok(())
         })?;
         Ok(files)
@@ -89,13 +89,13 @@ impl ContentStore {
         after: ContentId,
     ) -> Result<Vec<FileChange>, ContentError> {
         let _guard = self.guard();
-        let old = self.leaves(&self.root(before)?)?;
-        let new = self.leaves(&self.root(after)?)?;
-        let mut removed = self.unshared_files(before, &old, &new)?;
+        let old_leaves = self.leaves(&self.root(before)?)?;
+        let new_leaves = self.leaves(&self.root(after)?)?;
+        let mut removed = self.unshared_files(before, &old_leaves, &new_leaves)?;
         let mut changes = BTreeMap::new();
-        for (path, (digest, after)) in self.unshared_files(after, &new, &old)? {
+        for (path, (digest, after)) in self.unshared_files(after, &new_leaves, &old_leaves)? {
             let change = match removed.remove(&path) {
-                Some((earlier, _)) if earlier == digest => continue,
+                Some((old_digest, _)) if old_digest == digest => continue,
                 Some((_, before)) => FileChange::Changed { before, after },
                 None => FileChange::Added(after),
             };
@@ -106,18 +106,18 @@ impl ContentStore {
         Ok(changes.into_values().collect())
     }
 
-    /// Returns the files, with their digests, in those `leaves` of a tree that are not among `others`.
+    /// Returns the files, with their digests, in those `leaves` of a tree that are not among `other_leaves`.
     fn unshared_files(
         &self,
         id: ContentId,
         leaves: &[Child],
-        others: &[Child],
+        other_leaves: &[Child],
     ) -> Result<BTreeMap<TreePath, ([u8; 32], FileInfo)>, ContentError> {
-        let shared: BTreeSet<ObjectId> = others.iter().map(|leaf| leaf.id).collect();
+        let shared_ids: BTreeSet<ObjectId> = other_leaves.iter().map(|leaf| leaf.id).collect();
         let mut files = BTreeMap::new();
-        for leaf in leaves.iter().filter(|leaf| !shared.contains(&leaf.id)) {
+        for leaf in leaves.iter().filter(|leaf| !shared_ids.contains(&leaf.id)) {
             for entry in self.entries(leaf)?.ok_or(ContentError::Missing(id))? {
-                let file = (entry.digest(), FileInfo::of(&entry));
+                let file = (entry.digest(), FileInfo::from_entry(&entry));
                 files.insert(entry.path, file);
             }
         }

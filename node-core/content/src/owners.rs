@@ -18,44 +18,49 @@ use crate::{
 };
 
 /// Name of the folder with a file for each owner of trees.
-const OWNERS: &str = "owners";
+const OWNERS_FOLDER: &str = "owners";
 
 impl ContentStore {
-    /// Keeps trees while `owner` names them; the list replaces that of an earlier call. On return, the
-    /// trees and the list survive a power failure (O5). Reads and syncs only objects that no kept tree has.
+    /// Protects `trees` from eviction on behalf of `owner`, and replaces the owner's previous list.
+    ///
+    /// On return, the trees and the list survive a power failure (O5). Only objects that are in no
+    /// kept tree yet are read and synced.
     ///
     /// # Errors
     ///
-    /// [`ContentError::Missing`] if a tree is incomplete, and has had no owner; I/O errors. The earlier
-    /// list remains.
+    /// [`ContentError::Missing`] if a tree that no owner keeps yet is incomplete, and I/O errors.
+    /// The previous list then stays in effect.
     pub fn keep(&self, owner: &str, trees: &[ContentId]) -> Result<(), ContentError> {
-        let _turn = self.0.owner_change.lock();
+        let _owner_lock = self.0.owner_change.lock();
         let _guard = self.guard();
         let owners = self.owners()?;
-        if owners.get(owner).is_some_and(|kept| kept == trees) {
+        if owners.get(owner).is_some_and(|kept_trees| kept_trees == trees) {
             return Ok(());
         }
-        let kept: BTreeSet<ContentId> = owners.into_values().flatten().collect();
-        let new: Vec<ContentId> = trees.iter().copied().filter(|id| !kept.contains(id)).collect();
-        for id in &new {
-            self.complete(*id)?;
+        let kept_trees: BTreeSet<ContentId> = owners.into_values().flatten().collect();
+        let new_trees: Vec<ContentId> =
+            trees.iter().copied().filter(|id| !kept_trees.contains(id)).collect();
+        for id in &new_trees {
+            self.complete_root(*id)?;
         }
         let unsynced = self.retain(&mut *self.index()?, trees);
-        let written = self.sync_objects(&unsynced).and_then(|()| {
-            let damaged = self.index()?.damaged(&new).pop();
+        let result = self.sync_objects(&unsynced).and_then(|()| {
+            let damaged = self.index()?.damaged(&new_trees).pop();
             damaged.map_or(Ok(()), |id| Err(ContentError::Missing(id)))?;
             Ok(self.write_owner(owner, trees)?)
         });
         let mut index = self.index()?;
-        let released = match written {
+        // Releases the previous list after a success, and undoes the `retain` above after a
+        // failure.
+        let released_trees = match result {
             Ok(()) => index.owners.insert(owner.to_owned(), trees.to_vec()).unwrap_or_default(),
             Err(_) => trees.to_vec(),
         };
-        index.release(&released);
-        written
+        index.release(&released_trees);
+        result
     }
 
-    /// Returns `true` if the disk has no list of `owner`, without reading any object.
+    /// Returns `true` if `owner` has no list on the disk. Does not load the index.
     #[must_use]
     pub fn lacks_owner(&self, owner: &str) -> bool {
         matches!(self.owner_path(owner).try_exists(), Ok(false))
@@ -67,16 +72,17 @@ impl ContentStore {
     ///
     /// I/O errors; the trees remain.
     pub fn release(&self, owner: &str) -> Result<(), ContentError> {
-        let _turn = self.0.owner_change.lock();
+        let _owner_lock = self.0.owner_change.lock();
         if !self.index()?.owners.contains_key(owner) {
             return Ok(());
         }
         remove(&self.owner_path(owner))?;
-        // A list that a power failure brings back would name deleted objects.
-        disk::sync_paths(&self.0.folder.join(OWNERS), &[])?;
+        // Makes the removal durable. If a power failure brought the list back, it would name
+        // deleted objects.
+        disk::sync_paths(&self.0.folder.join(OWNERS_FOLDER), &[])?;
         let mut index = self.index()?;
-        let released = index.owners.remove(owner).unwrap_or_default();
-        index.release(&released);
+        let released_trees = index.owners.remove(owner).unwrap_or_default();
+        index.release(&released_trees);
         Ok(())
     }
 
@@ -100,19 +106,20 @@ impl ContentStore {
 
     /// Reads the owners, and counts the references of their trees.
     pub(crate) fn load_owners(&self, index: &mut Index) -> io::Result<()> {
-        let files = match fs::read_dir(self.0.folder.join(OWNERS)) {
+        let files = match fs::read_dir(self.0.folder.join(OWNERS_FOLDER)) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
             files => files?,
         };
         for file in files {
             let path = file?.path();
-            // Drafts have an extension.
+            // Skips the temporary files of unfinished writes, which have an extension.
             if path.extension().is_some() {
                 continue;
             }
             match wire::decode::<(String, Vec<ContentId>)>(&fs::read(&path)?) {
                 Ok((owner, trees)) => {
-                    // A power failure has not damaged these (O5).
+                    // The objects were synced before the list was written (O5), so no power failure
+                    // has damaged them.
                     for id in self.retain(index, &trees) {
                         index.mark_synced(&id);
                         index.mark_verified(&id);
@@ -156,21 +163,21 @@ impl ContentStore {
         let shards: BTreeSet<PathBuf> =
             paths.iter().filter_map(|path| Some(path.parent()?.to_owned())).collect();
         paths.extend(shards);
-        let synced = disk::sync_paths(&self.0.folder, &paths);
+        let result = disk::sync_paths(&self.0.folder, &paths);
         let mut index = self.index()?;
         for id in objects {
-            match &synced {
+            match &result {
                 Ok(()) => index.mark_synced(id),
                 // The system reports a failed write only once, so a second sync would succeed
                 // without the bytes.
                 Err(_) => index.remove(id),
             }
         }
-        Ok(synced?)
+        Ok(result?)
     }
 
     fn write_owner(&self, owner: &str, trees: &[ContentId]) -> io::Result<()> {
-        let owners = self.0.folder.join(OWNERS);
+        let owners = self.0.folder.join(OWNERS_FOLDER);
         if !owners.is_dir() {
             folder::create_private(&owners)?;
             let parent = self.0.folder.parent().filter(|parent| parent.is_dir());
@@ -179,8 +186,9 @@ impl ContentStore {
         volume::replace(&self.owner_path(owner), &wire::encode(&(owner, trees)))
     }
 
-    /// Returns the path of an owner's list: owners have characters that file names do not allow.
+    /// Returns the path of an owner's list. The file name is a hash, because the names of owners
+    /// contain characters that file names do not allow.
     fn owner_path(&self, owner: &str) -> PathBuf {
-        self.0.folder.join(OWNERS).join(hash(owner.as_bytes()).to_string())
+        self.0.folder.join(OWNERS_FOLDER).join(hash(owner.as_bytes()).to_string())
     }
 }

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::path::{Bytes, TreePath};
 
-/// Prefix of every page. It avoids decoding chunks in the search for an agent's name.
+/// Prefix of every page. It lets `agent_of` reject chunks without decoding them.
 const MAGIC: &[u8] = b"covey-tree";
 
 /// Object that describes files.
@@ -37,11 +37,11 @@ pub(crate) struct Root {
     pub(crate) children: Vec<Child>,
 }
 
-/// Branch or leaf, as the page above names it.
+/// Reference from a page to a branch or a leaf below it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Child {
     pub(crate) id: ObjectId,
-    /// First path below the page.
+    /// Smallest path in the subtree of the child.
     pub(crate) first: TreePath,
     /// `false` for a leaf that contains all bytes of its files.
     pub(crate) has_references: bool,
@@ -62,7 +62,7 @@ pub(crate) struct Attributes {
     pub(crate) mode: u32,
     /// Time of the last modification in nanoseconds since 1970; `None` for links and the root.
     pub(crate) modified: Option<i64>,
-    /// Owner, in a data folder.
+    /// Owner of the file; recorded only in data folders.
     pub(crate) owner: Option<FileOwner>,
     /// Extended attributes, in the order of their names.
     pub(crate) extended: Vec<(Bytes, Bytes)>,
@@ -85,8 +85,8 @@ pub(crate) enum EntryKind {
     },
     File {
         content: FileContent,
-        /// First path of the same file, if this is a further hard link. Each link has the content, so
-        /// that it can be restored alone.
+        /// For a hard link, the first path of the same file in the tree. Each link repeats the
+        /// content, so that it can be restored alone.
         same_as: Option<TreePath>,
     },
 }
@@ -143,7 +143,7 @@ impl Page {
         wire::decode(object.strip_prefix(MAGIC)?).ok()
     }
 
-    /// Returns the objects that the page names.
+    /// Returns the objects that the page refers to.
     pub(crate) fn references(&self) -> Vec<Reference> {
         match self {
             Self::Root(Root { children, .. }) | Self::Branch(children) => {
@@ -190,7 +190,7 @@ impl Entry {
         self.content().map_or(0, FileContent::size)
     }
 
-    /// Returns the objects that the entry names.
+    /// Returns the objects that the entry refers to.
     pub(crate) fn references(&self) -> Vec<Reference> {
         match self.content() {
             Some(FileContent::Parts(list)) => list.references(),
@@ -229,7 +229,7 @@ impl FileContent {
 }
 
 impl PartList {
-    /// Returns the bytes of the file in all parts.
+    /// Returns the total length of all parts, in bytes.
     pub(crate) fn size(&self) -> u64 {
         self.parts.iter().fold(0, |size, part| size.saturating_add(part.length))
     }

@@ -1,4 +1,4 @@
-//! Paths in a tree: bytes, in the order of a walk through the folders.
+//! Paths in a tree: byte strings that sort in the order of a depth-first walk.
 
 use std::{
     ffi::OsStr,
@@ -10,10 +10,11 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Visitor};
 
 use crate::ContentError;
 
-/// Separator of names: it sorts before all bytes of a name, so that a folder's files follow the folder.
+/// Separator between the names in a path. It sorts before every byte of a name, so that the
+/// contents of a folder directly follow the folder.
 const SEPARATOR: u8 = 0;
 
-/// Bytes that are encoded as a whole.
+/// Byte vector that is serialized as one byte string, and not element by element.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Bytes(pub(crate) Vec<u8>);
 
@@ -21,7 +22,8 @@ pub(crate) struct Bytes(pub(crate) Vec<u8>);
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct TreePath(Bytes);
 
-/// Check of the paths of a tree: each is unique, and leads through folders of the tree alone (O4).
+/// Validator for the paths of a tree, in order. Each path must be unique, and its parent must be a
+/// folder of the tree, not a link (O4).
 #[derive(Debug, Default)]
 pub(crate) struct PathCheck {
     /// Folders that lead to the previous path, the outermost first.
@@ -31,10 +33,10 @@ pub(crate) struct PathCheck {
 
 impl TreePath {
     /// Converts a relative path without `..`.
-    pub(crate) fn of(path: &Path) -> Result<Self, ContentError> {
-        path.components().try_fold(Self::default(), |inside, part| match part {
-            Component::Normal(name) => Ok(inside.join(name)),
-            Component::CurDir => Ok(inside),
+    pub(crate) fn from_path(path: &Path) -> Result<Self, ContentError> {
+        path.components().try_fold(Self::default(), |prefix, part| match part {
+            Component::Normal(name) => Ok(prefix.join(name)),
+            Component::CurDir => Ok(prefix),
             Component::ParentDir | Component::RootDir | Component::Prefix(_) => {
                 Err(ContentError::Path { path: path.display().to_string() })
             }
@@ -73,13 +75,14 @@ impl TreePath {
         &self.0.0
     }
 
-    /// Returns `true` if the system reads each name as one part of a path.
+    /// Returns `true` if every name is a plain path component: not empty, not `.` or `..`, and
+    /// without a separator of the system.
     pub(crate) fn is_valid(&self) -> bool {
         self.names().all(is_name)
     }
 
-    /// Returns the error for this path.
-    pub(crate) fn refusal(&self) -> ContentError {
+    /// Returns the error that rejects this path.
+    pub(crate) fn to_error(&self) -> ContentError {
         ContentError::Path { path: self.to_path().display().to_string() }
     }
 
@@ -102,8 +105,8 @@ impl PathCheck {
         let (parent, name) = path.split();
         let is_inside = self.folders.last().map_or(&[][..], TreePath::as_bytes) == parent;
         let is_relative = path.as_bytes().first() != Some(&SEPARATOR);
-        if !is_name(name) || !is_inside || !is_relative || *path <= self.previous {
-            return Err(path.refusal());
+        if !is_valid_name(name) || !is_inside || !is_relative || *path <= self.previous {
+            return Err(path.to_error());
         }
         if is_folder {
             self.folders.push(path.clone());
@@ -131,7 +134,7 @@ impl PathCheck {
     }
 }
 
-fn is_name(name: &[u8]) -> bool {
+fn is_valid_name(name: &[u8]) -> bool {
     let separators: &[u8] = if cfg!(windows) { b"/\\:" } else { b"/" };
     !matches!(name, b"" | b"." | b"..") && !separators.iter().any(|byte| name.contains(byte))
 }

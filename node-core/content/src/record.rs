@@ -1,4 +1,5 @@
-//! Memory of the trees that folders equal: files with unchanged stamps are neither read nor written.
+//! Records of the last known state of folders. A scan or an update skips every file whose stamp
+//! still matches the record.
 
 use std::sync::Arc;
 
@@ -6,50 +7,54 @@ use crate::{
     disk::FileId,
     page::{Child, Entry, EntryKind},
     path::TreePath,
-    walk::{Found, Stamp},
+    walk::{DiskEntry, Stamp},
 };
 
-/// Folder as the last scan or update in this run of the node left it.
+/// State of a folder after its last scan or update. Exists only in memory.
 #[derive(Debug, Default)]
 pub(crate) struct FolderRecord {
-    /// Identity of the folder, which outlasts a change of its name.
+    /// Device and inode of the folder, which stay the same when it is renamed.
     pub(crate) folder: Option<FileId>,
-    /// `true` after an update: all files were synced, so that even a write to mapped memory changes a stamp.
+    /// `true` if an update made the record. An update syncs all files, after which even a write to
+    /// mapped memory changes the stamp of a file.
     pub(crate) is_written: bool,
-    pub(crate) leaves: Vec<KnownLeaf>,
+    pub(crate) leaves: Vec<RecordedLeaf>,
 }
 
 /// Leaf with the stamps of its files.
 #[derive(Clone, Debug)]
-pub(crate) struct KnownLeaf {
+pub(crate) struct RecordedLeaf {
     pub(crate) child: Child,
     pub(crate) totals: Totals,
-    /// `true` if the leaf ends although further entries follow.
+    /// `true` if the last entry is a leaf boundary, and not merely the end of the tree.
     pub(crate) is_closed: bool,
-    /// Stamp of each entry; `None` if the file may change without a trace.
+    /// Stamp of each entry; `None` if a change to the file might not change its stamp.
     pub(crate) stamps: Vec<Option<Stamp>>,
-    /// Entries, if the leaf has large files. A leaf that differs from a kept one only in times is deleted,
-    /// and its files would be read again.
+    /// Copy of the entries, if the leaf has large files. The stored leaf may be deleted, for
+    /// example if it differs from a kept leaf only in times. Without the copy, its files would then
+    /// be read again.
     pub(crate) entries: Option<Arc<[Entry]>>,
 }
 
 impl FolderRecord {
-    /// Returns the leaf whose entries are the first of `found`, all unchanged.
-    pub(crate) fn unchanged_leaf(&self, found: &[Found]) -> Option<&KnownLeaf> {
-        let leaf = self.leaf_of(&found.first()?.path)?;
-        let files = found.get(..leaf.stamps.len()).filter(|files| !files.is_empty())?;
+    /// Returns the leaf that begins with the first of `disk_entries`, if all of its files follow in
+    /// `disk_entries` with unchanged stamps.
+    pub(crate) fn unchanged_leaf(&self, disk_entries: &[DiskEntry]) -> Option<&RecordedLeaf> {
+        let leaf = self.leaf_of(&disk_entries.first()?.path)?;
+        let files = disk_entries.get(..leaf.stamps.len()).filter(|files| !files.is_empty())?;
         let is_same =
-            |(file, stamp): (&Found, &Option<Stamp>)| stamp.is_some() && file.stamp == *stamp;
+            |(file, stamp): (&DiskEntry, &Option<Stamp>)| stamp.is_some() && file.stamp == *stamp;
         files.iter().zip(&leaf.stamps).all(is_same).then_some(leaf)
     }
 
-    /// Returns `true` if a file is as the record has it.
-    pub(crate) fn is_current(&self, file: &Found) -> bool {
+    /// Returns `true` if the file is unchanged since the record was made.
+    pub(crate) fn is_current(&self, file: &DiskEntry) -> bool {
         file.stamp.is_some()
             && self.leaf_of(&file.path).is_some_and(|leaf| leaf.stamps.contains(&file.stamp))
     }
 
-    pub(crate) fn leaf_of(&self, path: &TreePath) -> Option<&KnownLeaf> {
+    /// Returns the leaf whose range of paths includes `path`.
+    pub(crate) fn leaf_of(&self, path: &TreePath) -> Option<&RecordedLeaf> {
         let after = self.leaves.partition_point(|leaf| leaf.child.first <= *path);
         self.leaves.get(after.checked_sub(1)?)
     }
@@ -58,8 +63,8 @@ impl FolderRecord {
 /// Sums over entries.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Totals {
-    /// Sum of the digests of the entries, in two halves: unlike a hash over them, it does not depend on
-    /// the cuts between leaves, which attributes may move.
+    /// Sum of the digests of the entries, in two halves. Unlike a hash, a sum does not depend on
+    /// the boundaries between leaves, which a change of attributes may move.
     pub(crate) digest: [u128; 2],
     pub(crate) size: u64,
     pub(crate) files: u64,
@@ -67,14 +72,14 @@ pub(crate) struct Totals {
 
 impl Totals {
     /// Returns the sums over `entries`.
-    pub(crate) fn of(entries: &[Entry]) -> Self {
-        let one = |entry: &Entry| {
+    pub(crate) fn from_entries(entries: &[Entry]) -> Self {
+        let entry_totals = |entry: &Entry| {
             let digest = entry.digest();
             let halves = [digest.first_chunk(), digest.last_chunk()];
             let digest = halves.map(|half| half.map_or(0, |half| u128::from_le_bytes(*half)));
             Self { digest, size: entry.size(), files: u64::from(entry.kind != EntryKind::Folder) }
         };
-        entries.iter().map(one).fold(Self::default(), Self::add)
+        entries.iter().map(entry_totals).fold(Self::default(), Self::add)
     }
 
     pub(crate) fn add(self, other: Self) -> Self {

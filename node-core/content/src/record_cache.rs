@@ -1,4 +1,4 @@
-//! Records of folders in a store: their lookup, their bounds, and the reading of their entries.
+//! In-memory cache of folder records, and the reader of their entries.
 
 use std::{cmp::Reverse, sync::Arc};
 
@@ -8,15 +8,16 @@ use crate::{
     ContentError, ContentStore,
     disk::FileId,
     page::Entry,
-    record::{FolderRecord, KnownLeaf, Totals},
-    walk::Found,
+    record::{FolderRecord, RecordedLeaf, Totals},
+    walk::DiskEntry,
 };
 
-/// Number of folders whose state is remembered, which exceeds the data folders of any node. The
-/// files of a forgotten folder are read again.
-const RECORDS: usize = 1_024;
-/// Maximum number of leaves of a record whose entries are in memory: half a megabyte.
-const HELD_LEAVES: usize = 16;
+/// Maximum number of cached records, which exceeds the number of data folders on any node. The
+/// files of a folder whose record was evicted are read again.
+const MAX_RECORDS: usize = 1_024;
+/// Maximum number of leaves per record whose entries are cached in memory. They take about half a
+/// megabyte.
+const MAX_CACHED_LEAVES: usize = 16;
 
 /// Reader of the entries of a record, for paths in ascending order.
 #[derive(Debug)]
@@ -42,8 +43,9 @@ impl<'a> RecordReader<'a> {
         Self { store, record, leaf: None, entries: Arc::default() }
     }
 
-    /// Returns the entry with the path of a file; `None` if there is none, or its leaf is deleted.
-    pub(crate) fn entry(&mut self, file: &Found) -> Result<Option<EarlierEntry>, ContentError> {
+    /// Returns the recorded entry at the path of `file`; `None` if there is none, or if its leaf
+    /// was deleted from the store.
+    pub(crate) fn entry(&mut self, file: &DiskEntry) -> Result<Option<EarlierEntry>, ContentError> {
         let Some(leaf) = self.record.leaf_of(&file.path) else { return Ok(None) };
         if self.leaf != Some(leaf.child.id) {
             self.entries = match &leaf.entries {
@@ -52,10 +54,10 @@ impl<'a> RecordReader<'a> {
             };
             self.leaf = Some(leaf.child.id);
         }
-        let place = self.entries.binary_search_by(|entry| entry.path.cmp(&file.path)).ok();
-        Ok(place.and_then(|place| {
-            let is_current = file.stamp.is_some() && leaf.stamps.get(place) == Some(&file.stamp);
-            Some(EarlierEntry { entry: self.entries.get(place)?.clone(), is_current })
+        let index = self.entries.binary_search_by(|entry| entry.path.cmp(&file.path)).ok();
+        Ok(index.and_then(|index| {
+            let is_current = file.stamp.is_some() && leaf.stamps.get(index) == Some(&file.stamp);
+            Some(EarlierEntry { entry: self.entries.get(index)?.clone(), is_current })
         }))
     }
 }
@@ -67,7 +69,8 @@ impl ContentStore {
         records.iter().find(|record| folder.is_some() && record.folder == folder).cloned()
     }
 
-    /// Returns a record without stamps: its files are earlier versions, if they are here.
+    /// Builds a record without stamps from a stored tree. Every file then counts as changed, but
+    /// can be compared with its version in that tree.
     pub(crate) fn record_of_tree(&self, id: ContentId) -> Result<FolderRecord, ContentError> {
         let leaves = match self.root(id) {
             Err(ContentError::Missing(_) | ContentError::Corrupt(_)) => Vec::new(),
@@ -75,23 +78,23 @@ impl ContentStore {
         };
         let totals = Totals::default();
         let is_closed = false;
-        let known =
-            |child| KnownLeaf { child, totals, is_closed, stamps: Vec::new(), entries: None };
+        let to_leaf =
+            |child| RecordedLeaf { child, totals, is_closed, stamps: Vec::new(), entries: None };
         Ok(FolderRecord {
-            leaves: leaves.into_iter().map(known).collect(),
+            leaves: leaves.into_iter().map(to_leaf).collect(),
             ..FolderRecord::default()
         })
     }
 
     /// Replaces the record of a folder.
     pub(crate) fn remember(&self, mut record: FolderRecord) {
-        let mut held: Vec<_> =
+        let mut cached_leaves: Vec<_> =
             record.leaves.iter_mut().filter(|leaf| leaf.entries.is_some()).collect();
-        held.sort_by_key(|leaf| Reverse(leaf.totals.size));
-        held.into_iter().skip(HELD_LEAVES).for_each(|leaf| leaf.entries = None);
+        cached_leaves.sort_by_key(|leaf| Reverse(leaf.totals.size));
+        cached_leaves.into_iter().skip(MAX_CACHED_LEAVES).for_each(|leaf| leaf.entries = None);
         let mut records = self.0.records.lock();
-        records.retain(|other| other.folder != record.folder);
-        records.truncate(RECORDS - 1);
+        records.retain(|existing| existing.folder != record.folder);
+        records.truncate(MAX_RECORDS - 1);
         records.push_front(Arc::new(record));
     }
 }

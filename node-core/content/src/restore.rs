@@ -20,15 +20,17 @@ use crate::{
 
 /// Entry that was written.
 #[derive(Debug)]
-struct Written {
+struct WrittenEntry {
     kind: StatKind,
     mode: u32,
     modified: Option<i64>,
 }
 
 impl ContentStore {
-    /// Writes the files of a tree into `folder`, which may contain others; nothing is synced. After an error,
-    /// the files that were written are deleted. Only a node that runs as `root` gives files to other owners.
+    /// Writes the files of a tree into `folder`, which may contain other files. Nothing is synced.
+    ///
+    /// After an error, the files that were written are deleted. Only a node that runs as `root`
+    /// restores the owners of files.
     ///
     /// # Errors
     ///
@@ -36,13 +38,14 @@ impl ContentStore {
     /// errors, also if a file or link exists.
     pub fn restore(&self, id: ContentId, folder: &Path) -> Result<(), ContentError> {
         let _guard = self.guard();
-        let root = self.complete(id)?;
-        self.write_tree(id, folder, OnDamage::Fail).map_err(|error| self.explain(id, error))?;
+        let root = self.complete_root(id)?;
+        self.write_tree(id, folder, OnDamage::Fail)
+            .map_err(|error| self.attribute_to_damage(id, error))?;
         root.folder.map_or(Ok(()), |attributes| Ok(set_attributes(folder, &attributes)?))
     }
 
-    /// Writes every intact file of a tree into `folder`, as [`restore`](Self::restore) does. Returns the
-    /// others.
+    /// Writes every intact file of a tree into `folder`, as [`restore`](Self::restore) does.
+    /// Returns the files that were left out as damaged.
     ///
     /// # Errors
     ///
@@ -69,33 +72,36 @@ impl ContentStore {
         on_damage: OnDamage,
     ) -> Result<Vec<LeftOut>, ContentError> {
         folder::create_private(folder)?;
-        let mut written = BTreeMap::new();
-        let left_out = self.visit(id, &TreePath::default(), on_damage, |entry| {
-            // The tree has no path through a link (O4).
+        let mut written_entries = BTreeMap::new();
+        let result = self.visit(id, &TreePath::default(), on_damage, |entry| {
+            // `visit` has checked that the path leads through no symbolic link (O4).
             let path = folder.join(entry.path.to_path());
-            self.write_entry(&entry, folder, &mut written).map_err(|error| error.at(&path))
+            self.write_entry(&entry, folder, &mut written_entries).map_err(|error| error.at(&path))
         });
-        // From the innermost outwards: a folder may forbid changes to its files.
-        for (path, Written { kind, mode, modified }) in written.into_iter().rev() {
+        // Sets the final modes and times of the folders or, after an error, removes the written
+        // entries as far as possible. Inner entries come first, because the final mode of a folder
+        // may forbid changes in it.
+        for (path, WrittenEntry { kind, mode, modified }) in written_entries.into_iter().rev() {
             let path = || folder.join(path.to_path());
-            match (&left_out, kind == StatKind::Folder) {
+            match (&result, kind == StatKind::Folder) {
                 (Ok(_), true) => disk::set_mode_and_time(&path(), mode, modified)?,
                 (Ok(_), false) => {}
                 (Err(_), true) => drop(fs::remove_dir(path())),
                 (Err(_), false) => drop(fs::remove_file(path())),
             }
         }
-        left_out
+        result
     }
 
     fn write_entry(
         &self,
         entry: &Entry,
         folder: &Path,
-        written: &mut BTreeMap<TreePath, Written>,
+        written_entries: &mut BTreeMap<TreePath, WrittenEntry>,
     ) -> Result<(), ContentError> {
         let path = folder.join(entry.path.to_path());
-        let is_file = |first| written.get(first).is_some_and(|first| first.kind == StatKind::File);
+        let is_file =
+            |first| written_entries.get(first).is_some_and(|first| first.kind == StatKind::File);
         let kind = match &entry.kind {
             EntryKind::Folder => make_folder(&path).map(|()| StatKind::Folder)?,
             EntryKind::Link { target } => disk::link(target, &path).map(|()| StatKind::Link)?,
@@ -107,10 +113,11 @@ impl ContentStore {
             }
         };
         let Attributes { mode, modified, .. } = entry.attributes;
-        written.insert(entry.path.clone(), Written { kind, mode, modified });
+        written_entries.insert(entry.path.clone(), WrittenEntry { kind, mode, modified });
         disk::set_owner_and_extended(&path, &entry.attributes)?;
         match kind {
             StatKind::File => disk::set_mode_and_time(&path, mode, modified)?,
+            // The folder stays writable until its files are written.
             StatKind::Folder if mode & 0o700 != 0o700 => {
                 disk::set_mode_and_time(&path, 0o700, None)?;
             }
@@ -131,6 +138,6 @@ fn make_folder(path: &Path) -> io::Result<()> {
         Err(error) if error.kind() == ErrorKind::AlreadyExists => {
             if fs::symlink_metadata(path)?.is_dir() { Ok(()) } else { Err(error) }
         }
-        made => made,
+        result => result,
     }
 }

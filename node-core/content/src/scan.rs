@@ -22,12 +22,13 @@ use crate::{
     path::{Bytes, TreePath},
     record::FolderRecord,
     record_cache::RecordReader,
-    version::LARGE,
-    walk::{self, Found},
+    version::LARGE_FILE_SIZE,
+    walk::{self, DiskEntry},
 };
 
-/// Maximum number of changed files that a frozen folder holds: each takes a descriptor, or up to a chunk of memory.
-const MAX_HELD: usize = 128;
+/// Maximum number of changed files that a frozen folder captures. Each takes a file descriptor, or
+/// up to one chunk of memory.
+const MAX_CAPTURED_FILES: usize = 128;
 
 /// State of a data folder at one instant, which later writes do not change.
 #[derive(Debug)]
@@ -40,23 +41,25 @@ pub struct FrozenFolder {
 enum FrozenState {
     Stored(StoredFolder),
     /// Scan that holds clones of the changed files.
-    Held(Box<Scan>),
+    Captured(Box<Scan>),
 }
 
-/// Files that were listed, and are yet to be read.
+/// Scan of a folder whose files are listed, but not read yet.
 #[derive(Debug)]
 pub(crate) struct Scan {
     store: ContentStore,
     folder: PathBuf,
     identity: Option<FileId>,
-    /// Agent, and attributes of its data folder.
+    /// Agent and folder attributes, if this is a data folder.
     data: Option<(Name, Attributes)>,
-    found: Vec<Found>,
-    earlier: Arc<FolderRecord>,
+    disk_entries: Vec<DiskEntry>,
+    /// Record of the previous scan or update, by which unchanged files are skipped.
+    previous_record: Arc<FolderRecord>,
     /// Time before the files were listed.
     pub(crate) started: Wall,
-    /// Changed files, if the folder itself is not read any more.
-    held: Option<BTreeMap<TreePath, OpenEntry>>,
+    /// Clones or copies of the changed files, if the folder was frozen. The scan then reads these
+    /// in place of the folder.
+    captured_files: Option<BTreeMap<TreePath, OpenEntry>>,
 }
 
 /// File, folder or link that is open for reading.
@@ -75,8 +78,10 @@ enum Source {
 }
 
 impl ContentStore {
-    /// Stores a folder or a file, and returns its id. Files that vanish meanwhile are left out, and
-    /// so are sockets, pipes and devices. The files belong to the node that restores them.
+    /// Stores a folder or a file, and returns its id.
+    ///
+    /// Files that vanish meanwhile are left out, and so are sockets, pipes and devices. The owners
+    /// of the files are not stored.
     ///
     /// # Errors
     ///
@@ -90,9 +95,10 @@ impl ContentStore {
     /// names the agent, and the owners of the files. It is freed unless it is [kept](Self::keep) under a
     /// [guard](Self::guard) from before this call.
     ///
-    /// `exclude` has glob patterns of paths relative to the folder, such as `cache/**`. Without `last`, all
-    /// files are read. With a tree that the folder has equalled, a file is read only if its size, access
-    /// rights or times have changed since this store last read or wrote the folder.
+    /// `exclude` has glob patterns of paths relative to the folder, such as `cache/**`. `last` is
+    /// the previous snapshot of the folder; without it, all files are read. With it, a file is read
+    /// only if its size, access rights or times have changed since this store last read or wrote
+    /// the folder.
     ///
     /// # Errors
     ///
@@ -124,11 +130,12 @@ impl ContentStore {
     ) -> Result<FrozenFolder, ContentError> {
         let _guard = self.guard();
         let mut scan = Scan::new(self, folder, Some(agent), exclude, last)?;
-        // No file gets a new stamp, which would take a sync while the program is paused.
+        // With a start time of zero, no file gets a new stamp. A new stamp needs a sync, which
+        // would prolong the pause of the program.
         scan.started = Wall(0);
-        scan.held = scan.hold_changes()?;
-        let state = match scan.held {
-            Some(_) => FrozenState::Held(Box::new(scan)),
+        scan.captured_files = scan.capture_changes()?;
+        let state = match scan.captured_files {
+            Some(_) => FrozenState::Captured(Box::new(scan)),
             None => FrozenState::Stored(scan.finish()?),
         };
         Ok(FrozenFolder { state, _guard })
@@ -153,10 +160,10 @@ impl FrozenFolder {
     /// Returns `true` if [`store`](Self::store) has clones to read.
     #[cfg(test)]
     pub(crate) fn has_clones(&self) -> bool {
-        matches!(self.state, FrozenState::Held(_))
+        matches!(self.state, FrozenState::Captured(_))
     }
 
-    /// Stores the files as they were.
+    /// Stores the files as they were when the folder was frozen.
     ///
     /// # Errors
     ///
@@ -164,7 +171,7 @@ impl FrozenFolder {
     pub fn store(self) -> Result<StoredFolder, ContentError> {
         match self.state {
             FrozenState::Stored(stored) => Ok(stored),
-            FrozenState::Held(scan) => scan.finish(),
+            FrozenState::Captured(scan) => scan.finish(),
         }
     }
 }
@@ -179,23 +186,23 @@ impl Scan {
         last: Option<ContentId>,
     ) -> Result<Self, ContentError> {
         let started = clock::wall();
-        let at = |error: io::Error| ContentError::from(error).at(path);
-        let mut folder = fs::canonicalize(path).map_err(at)?;
-        let stat = Stat::at(&folder).map_err(at)?;
+        let with_path = |error: io::Error| ContentError::from(error).at(path);
+        let mut folder = fs::canonicalize(path).map_err(with_path)?;
+        let stat = Stat::at(&folder).map_err(with_path)?;
         let attributes = Attributes {
             modified: None,
-            ..attributes(&stat, disk::extended(&folder).map_err(at)?, true)
+            ..attributes(&stat, disk::extended_attributes(&folder).map_err(with_path)?, true)
         };
-        let mut found = if stat.kind == StatKind::Folder {
+        let mut disk_entries = if stat.kind == StatKind::Folder {
             walk::walk(&folder, exclude)?
         } else {
             let name = TreePath::default().join(folder.file_name().unwrap_or_default());
             folder.pop();
-            vec![Found::new(name, stat, None)]
+            vec![DiskEntry::new(name, stat, None)]
         };
-        found.retain(|file| file.stat.kind != StatKind::Special);
-        let identity = Stat::at(&folder).map_err(at)?.id();
-        let earlier = match (last, store.record(identity)) {
+        disk_entries.retain(|file| file.stat.kind != StatKind::Special);
+        let identity = Stat::at(&folder).map_err(with_path)?.id();
+        let previous_record = match (last, store.record(identity)) {
             (Some(_), Some(record)) => record,
             (Some(last), None) => Arc::new(store.record_of_tree(last)?),
             (None, _) => Arc::default(),
@@ -206,10 +213,10 @@ impl Scan {
             folder,
             identity,
             data,
-            found,
-            earlier,
+            disk_entries,
+            previous_record,
             started,
-            held: None,
+            captured_files: None,
         })
     }
 
@@ -219,16 +226,18 @@ impl Scan {
             self.sync_changes()?;
         }
         let store = self.store.clone();
-        let earlier = Arc::clone(&self.earlier);
-        let found = mem::take(&mut self.found);
+        let previous_record = Arc::clone(&self.previous_record);
+        let disk_entries = mem::take(&mut self.disk_entries);
         let class = self.class();
         let mut tree = TreeBuilder::new(&store, class);
-        let mut reader = RecordReader::new(&store, &earlier);
-        let mut linked = BTreeMap::new();
-        let mut rest = found.as_slice();
-        while let [file, others @ ..] = rest {
+        let mut reader = RecordReader::new(&store, &previous_record);
+        let mut linked_contents = BTreeMap::new();
+        let mut rest = disk_entries.as_slice();
+        while let [file, tail @ ..] = rest {
+            // Reuses a whole leaf of the previous tree if its files are unchanged and its objects
+            // are still stored.
             if tree.is_between_leaves()
-                && let Some(leaf) = earlier.unchanged_leaf(rest)
+                && let Some(leaf) = previous_record.unchanged_leaf(rest)
                 && (leaf.is_closed || leaf.stamps.len() == rest.len())
                 && store.has_all(vec![leaf.child.reference()], class)?
             {
@@ -236,20 +245,21 @@ impl Scan {
                 tree.push_leaf(leaf.clone());
                 continue;
             }
-            rest = others;
-            let before = reader.entry(file)?;
-            let is_current = before.as_ref().is_some_and(|before| before.is_current);
-            let entry = match before.map(|before| before.entry) {
+            rest = tail;
+            let previous = reader.entry(file)?;
+            let is_current = previous.as_ref().is_some_and(|previous| previous.is_current);
+            let entry = match previous.map(|previous| previous.entry) {
                 Some(entry) if is_current && store.has_all(entry.references(), class)? => {
                     Some(entry)
                 }
-                before => self.read(file, before.as_ref(), &mut linked)?,
+                previous => self.read(file, previous.as_ref(), &mut linked_contents)?,
             };
             let stamp = file.stamp.filter(|_| is_current || file.is_older_than(self.started));
             entry.map_or(Ok(()), |entry| tree.push(entry, stamp))?;
         }
-        // All files seem to vanish from a folder that is renamed.
-        if self.held.is_none() && Stat::at(&self.folder)?.id() != self.identity {
+        // Fails if the folder was renamed or replaced during the scan, because its files would then
+        // seem to have vanished.
+        if self.captured_files.is_none() && Stat::at(&self.folder)?.id() != self.identity {
             return Err(ContentError::from(io::Error::from(ErrorKind::NotFound)).at(&self.folder));
         }
         let (agent, attributes) = self.data.unzip();
@@ -260,20 +270,20 @@ impl Scan {
         Ok(stored)
     }
 
-    /// Syncs the files that get a new stamp: a write to mapped memory changes the times of a file only if its
-    /// page was on the disk.
+    /// Syncs the files that get a new stamp. A write to mapped memory updates the times of a file
+    /// only if the memory page was clean, so without the sync such a write could go unnoticed.
     fn sync_changes(&self) -> io::Result<()> {
-        let gets_stamp = |file: &&Found| {
+        let gets_stamp = |file: &&DiskEntry| {
             file.stat.kind == StatKind::File
                 && file.is_older_than(self.started)
-                && !self.earlier.is_current(file)
+                && !self.previous_record.is_current(file)
         };
-        let files = self.found.iter().filter(gets_stamp);
+        let files = self.disk_entries.iter().filter(gets_stamp);
         if files.clone().nth(disk::MAX_SINGLE_SYNCS).is_some() {
             return disk::sync_volume(&self.folder);
         }
         for file in files {
-            // The scan reports a file that cannot be opened.
+            // A file that cannot be opened is skipped here; `open` reports the error later.
             if let Ok(file) = disk::open_file(&self.folder.join(file.path.to_path())) {
                 file.sync_data()?;
             }
@@ -285,57 +295,62 @@ impl Scan {
         if self.data.is_some() { Class::Data } else { Class::Cached }
     }
 
-    /// Stores a file whose earlier version is `before`; `None` if it has vanished. `linked` has the contents
-    /// of the large files with hard links that were read so far.
+    /// Stores a file, and returns its entry; `None` if the file has vanished. `previous` is its
+    /// earlier version. `linked_contents` caches the contents of large files with hard links, so
+    /// that each is read once.
     fn read(
         &mut self,
-        file: &Found,
-        before: Option<&Entry>,
-        linked: &mut BTreeMap<FileId, FileContent>,
+        file: &DiskEntry,
+        previous: Option<&Entry>,
+        linked_contents: &mut BTreeMap<FileId, FileContent>,
     ) -> Result<Option<Entry>, ContentError> {
-        let opened = match &mut self.held {
-            Some(held) => {
-                let lost =
+        let open_entry = match &mut self.captured_files {
+            Some(captured_files) => {
+                let lost_error =
                     || io::Error::other("a part of the previous snapshot was lost meanwhile");
-                Some(held.remove(&file.path).ok_or_else(lost)?)
+                Some(captured_files.remove(&file.path).ok_or_else(lost_error)?)
             }
             None => self.open(file)?,
         };
-        let Some(OpenEntry { extended, source }) = opened else { return Ok(None) };
+        let Some(OpenEntry { extended, source }) = open_entry else { return Ok(None) };
         let store = &self.store;
         let class = self.class();
         let id = file.stat.id().filter(|_| file.stat.has_hard_links());
-        let stored = |content: Result<FileContent, ContentError>| {
+        let to_file_kind = |content: Result<FileContent, ContentError>| {
             let content =
                 content.map_err(|error| error.at(&self.folder.join(file.path.to_path())))?;
             Ok::<_, ContentError>(EntryKind::File { content, same_as: file.same_as.clone() })
         };
-        let kind =
-            match (source, id.and_then(|id| linked.get(&id)), before.and_then(Entry::content)) {
-                (Source::Folder, ..) => EntryKind::Folder,
-                (Source::Link(target), ..) => EntryKind::Link { target },
-                (Source::File(_) | Source::Bytes(_), Some(content), _) => {
-                    stored(Ok(content.clone()))?
-                }
-                (Source::File(source), None, Some(FileContent::Parts(parts)))
-                    if parts.size() >= LARGE =>
-                {
-                    stored(store.put_version(&source, parts, class))?
-                }
-                (Source::File(source), None, _) => stored(store.put_file(source, class))?,
-                (Source::Bytes(source), None, _) => stored(store.put_file(&*source, class))?,
-            };
+        let kind = match (
+            source,
+            id.and_then(|id| linked_contents.get(&id)),
+            previous.and_then(Entry::content),
+        ) {
+            (Source::Folder, ..) => EntryKind::Folder,
+            (Source::Link(target), ..) => EntryKind::Link { target },
+            (Source::File(_) | Source::Bytes(_), Some(content), _) => {
+                to_file_kind(Ok(content.clone()))?
+            }
+            (Source::File(source), None, Some(FileContent::Parts(parts)))
+                if parts.size() >= LARGE_FILE_SIZE =>
+            {
+                to_file_kind(store.put_version(&source, parts, class))?
+            }
+            (Source::File(source), None, _) => to_file_kind(store.put_file(source, class))?,
+            (Source::Bytes(source), None, _) => to_file_kind(store.put_file(&*source, class))?,
+        };
         if let (Some(id), EntryKind::File { content: content @ FileContent::Parts(_), .. }) =
             (id, &kind)
         {
-            linked.insert(id, content.clone());
+            linked_contents.insert(id, content.clone());
         }
         let attributes = attributes(&file.stat, extended, self.data.is_some());
         Ok(Some(Entry { path: file.path.clone(), attributes, kind }))
     }
 
-    /// Opens a file; `None` if it has vanished. A folder stays: a new one with its name may have files.
-    fn open(&self, file: &Found) -> Result<Option<OpenEntry>, ContentError> {
+    /// Opens a file; `None` if it has vanished. A vanished folder still gets an entry, because it
+    /// may be created again and the listed files below it need a parent.
+    fn open(&self, file: &DiskEntry) -> Result<Option<OpenEntry>, ContentError> {
         let path = self.folder.join(file.path.to_path());
         let kind = file.stat.kind;
         let open = || {
@@ -346,39 +361,44 @@ impl Scan {
             let is_folder = kind == StatKind::Folder;
             let source =
                 if is_folder { Source::Folder } else { Source::File(disk::open_file(&path)?) };
-            Ok::<_, io::Error>(OpenEntry { extended: disk::extended(&path)?, source })
+            Ok::<_, io::Error>(OpenEntry { extended: disk::extended_attributes(&path)?, source })
         };
         match open() {
             Err(error) if walk::has_vanished(&error) => {
                 let folder = OpenEntry { extended: Vec::new(), source: Source::Folder };
                 Ok(Some(folder).filter(|_| kind == StatKind::Folder))
             }
-            // The link is a file by now.
+            // The link was replaced by another kind of file, and counts as vanished.
             Err(error) if kind == StatKind::Link && error.kind() == ErrorKind::InvalidInput => {
                 Ok(None)
             }
-            opened => opened.map(Some).map_err(|error| ContentError::from(error).at(&path)),
+            result => result.map(Some).map_err(|error| ContentError::from(error).at(&path)),
         }
     }
 
-    /// Opens all changed files: large ones as clones, and the others as bytes. Returns `None` if that is
-    /// impossible, or saves no time.
-    fn hold_changes(&self) -> Result<Option<BTreeMap<TreePath, OpenEntry>>, ContentError> {
-        if self.found.iter().all(|file| file.stat.size < LARGE) {
+    /// Captures all changed files: large ones as reflink clones, and the others as bytes in memory.
+    /// Returns `None` if that is impossible, or would save no time.
+    fn capture_changes(&self) -> Result<Option<BTreeMap<TreePath, OpenEntry>>, ContentError> {
+        if self.disk_entries.iter().all(|file| file.stat.size < LARGE_FILE_SIZE) {
             return Ok(None);
         }
-        let changed = self.found.iter().filter(|file| !self.earlier.is_current(file));
-        let mut changed: Vec<&Found> = changed.take(MAX_HELD + 1).collect();
-        // The first clone shows whether there are any.
-        changed.sort_by_key(|file| Reverse(file.stat.size));
-        if changed.len() > MAX_HELD || changed.first().is_none_or(|file| file.stat.size < LARGE) {
+        let changed_files =
+            self.disk_entries.iter().filter(|file| !self.previous_record.is_current(file));
+        let mut changed_files: Vec<&DiskEntry> =
+            changed_files.take(MAX_CAPTURED_FILES + 1).collect();
+        // The largest file comes first, so that a file system without reflinks is detected before
+        // anything is copied.
+        changed_files.sort_by_key(|file| Reverse(file.stat.size));
+        if changed_files.len() > MAX_CAPTURED_FILES
+            || changed_files.first().is_none_or(|file| file.stat.size < LARGE_FILE_SIZE)
+        {
             return Ok(None);
         }
-        let mut held = BTreeMap::new();
-        for file in changed {
-            let Some(mut opened) = self.open(file)? else { return Ok(None) };
-            if let Source::File(source) = &mut opened.source {
-                opened.source = if file.stat.size <= ContentStore::MAX_OBJECT_LEN as u64 {
+        let mut captured_files = BTreeMap::new();
+        for file in changed_files {
+            let Some(mut open_entry) = self.open(file)? else { return Ok(None) };
+            if let Source::File(source) = &mut open_entry.source {
+                open_entry.source = if file.stat.size <= ContentStore::MAX_OBJECT_LEN as u64 {
                     let mut bytes = Vec::new();
                     source.read_to_end(&mut bytes)?;
                     Source::Bytes(bytes)
@@ -388,10 +408,11 @@ impl Scan {
                     return Ok(None);
                 };
             }
-            held.insert(file.path.clone(), opened);
+            captured_files.insert(file.path.clone(), open_entry);
         }
-        let leaves = self.earlier.leaves.iter().map(|leaf| leaf.child.reference()).collect();
-        Ok(self.store.has_all(leaves, Class::Data)?.then_some(held))
+        let leaves =
+            self.previous_record.leaves.iter().map(|leaf| leaf.child.reference()).collect();
+        Ok(self.store.has_all(leaves, Class::Data)?.then_some(captured_files))
     }
 }
 

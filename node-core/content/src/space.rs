@@ -7,33 +7,33 @@ use covey_os::volume;
 use crate::{ContentError, ContentStore, index::Index};
 
 /// Minimum free space in bytes that content leaves to the database, the Raft store and the logs.
-const MIN_RESERVE: u64 = 8 * volume::ROOM;
+const MIN_RESERVE: u64 = 8 * volume::MIN_FREE_BYTES;
 /// Capacity in bytes that is assumed where the system reports none.
 const UNKNOWN_CAPACITY: u64 = 20 << 30;
 /// Minimum number of bytes that an eviction frees, capped at a 64th of the quota. Evictions should
 /// be rare, because each sorts all objects.
 const EVICTION_STEP: u64 = 64 << 20;
 
-/// Room of a volume, in bytes.
+/// Free space and capacity of a volume, in bytes.
 #[derive(Clone, Copy, Debug)]
-struct Room {
+struct VolumeSpace {
     free: u64,
     capacity: u64,
 }
 
-impl Room {
-    fn of(folder: &Path) -> Self {
+impl VolumeSpace {
+    fn measure(folder: &Path) -> Self {
         let (free, capacity) = volume::usable_room(folder).unwrap_or((u64::MAX, UNKNOWN_CAPACITY));
         Self { free, capacity }
     }
 
-    /// Returns the space that stays free: the last tenth.
+    /// Returns the bytes that must stay free: a tenth of the capacity, and at least `MIN_RESERVE`.
     fn reserve(self) -> u64 {
         (self.capacity / 10).max(MIN_RESERVE)
     }
 
-    /// Returns the bytes that are lacking for `size` more beside the reserve.
-    fn lack(self, size: u64) -> u64 {
+    /// Returns how many bytes must be freed to write `size` bytes without touching the reserve.
+    fn shortfall(self, size: u64) -> u64 {
         (self.reserve() + size).saturating_sub(self.free)
     }
 }
@@ -51,7 +51,7 @@ impl ContentStore {
     /// Returns the quota in bytes.
     #[must_use]
     pub fn quota(&self) -> u64 {
-        self.quota_in(Room::of(&self.0.folder))
+        self.quota_in(VolumeSpace::measure(&self.0.folder))
     }
 
     /// Deletes the objects of data folders that no owner keeps, and that no guard protects. Other
@@ -64,9 +64,10 @@ impl ContentStore {
         self.collect_before(u64::MAX)
     }
 
-    /// Collects objects that were not used since the previous call. Evicts content above the quota, and
-    /// while the volume is almost full. What is kept or in use remains: a later call deletes it once it is
-    /// free.
+    /// Deletes unreferenced objects of data folders that were not used since the previous call.
+    /// Then evicts content while the store exceeds its quota or the volume is almost full.
+    ///
+    /// Content that is kept or in use remains until a later call.
     ///
     /// # Errors
     ///
@@ -76,8 +77,10 @@ impl ContentStore {
         self.shrink()
     }
 
-    /// Evicts content that was not used since the previous call, until the content without an owner fits
-    /// into a fifth of the quota. A quota that was set is all for the cache as well.
+    /// Evicts content that was not used since the previous call, until the content without an owner
+    /// fits into a fifth of the quota.
+    ///
+    /// Does nothing if the quota was set explicitly; the cache may then fill all of it.
     ///
     /// # Errors
     ///
@@ -94,63 +97,66 @@ impl ContentStore {
 
     /// Makes room for an object of `size` bytes, within the quota and on the volume.
     pub(crate) fn make_room(&self, index: &mut Index, size: u64) -> Result<(), ContentError> {
-        let room = Room::of(&self.0.folder);
-        let quota = self.quota_in(room);
-        let needed = index.size() + size;
-        let above_quota = needed.saturating_sub(quota);
-        let excess = above_quota.max(room.lack(size));
+        let space = VolumeSpace::measure(&self.0.folder);
+        let quota = self.quota_in(space);
+        let needed_bytes = index.size() + size;
+        let above_quota = needed_bytes.saturating_sub(quota);
+        let excess = above_quota.max(space.shortfall(size));
         if excess == 0 {
             return Ok(());
         }
-        let freed = self.evict(index, excess.max(EVICTION_STEP.min(quota / 64)), u64::MAX)?;
-        if freed < above_quota {
-            Err(ContentError::NoSpace { needed: needed - freed, quota })
-        } else if freed < excess {
-            Err(ContentError::Reserve { reserve: room.reserve() })
+        let freed_bytes = self.evict(index, excess.max(EVICTION_STEP.min(quota / 64)), u64::MAX)?;
+        if freed_bytes < above_quota {
+            Err(ContentError::NoSpace { needed: needed_bytes - freed_bytes, quota })
+        } else if freed_bytes < excess {
+            Err(ContentError::Reserve { reserve: space.reserve() })
         } else {
             Ok(())
         }
     }
 
-    /// Returns `true` if a lost object of `size` bytes may return without regard to the quota and the last
-    /// tenth: it takes no room that its tree has not had.
+    /// Returns `true` if the volume has space to restore a lost object of `size` bytes. A repair
+    /// ignores the quota and needs only `MIN_RESERVE`, because the object took this space before.
     pub(crate) fn has_room_for_repair(&self, size: u64) -> bool {
-        Room::of(&self.0.folder).free >= MIN_RESERVE + size
+        VolumeSpace::measure(&self.0.folder).free >= MIN_RESERVE + size
     }
 
     /// Makes room for `size` more bytes in a file outside of the store.
     pub(crate) fn make_room_at(&self, path: &Path, size: u64) -> Result<(), ContentError> {
-        let lack = Room::of(path).lack(size);
-        if lack == 0 {
+        let shortfall = VolumeSpace::measure(path).shortfall(size);
+        if shortfall == 0 {
             return Ok(());
         }
         let step = EVICTION_STEP.min(self.quota() / 64);
-        self.evict(&mut *self.index()?, lack.max(step), u64::MAX)?;
-        let room = Room::of(path);
-        if room.lack(size) > 0 {
-            Err(ContentError::Reserve { reserve: room.reserve() })
+        self.evict(&mut *self.index()?, shortfall.max(step), u64::MAX)?;
+        let space = VolumeSpace::measure(path);
+        if space.shortfall(size) > 0 {
+            Err(ContentError::Reserve { reserve: space.reserve() })
         } else {
             Ok(())
         }
     }
 
-    /// Returns the quota. By default, the other half of the volume is for the folders themselves.
-    fn quota_in(&self, room: Room) -> u64 {
+    /// Returns the quota in bytes. The default is half of the volume, which leaves the other half
+    /// to the data folders themselves.
+    fn quota_in(&self, space: VolumeSpace) -> u64 {
         match self.0.quota.load(Ordering::Relaxed) {
-            0 => room.capacity / 2,
+            0 => space.capacity / 2,
             quota => quota,
         }
     }
 
+    /// Evicts content above the quota or in the reserve, as far as possible.
     fn shrink(&self) -> Result<(), ContentError> {
-        let made = self.make_room(&mut *self.index()?, 0);
-        made.or_else(|error| if error.is_full() { Ok(()) } else { Err(error) })
+        let result = self.make_room(&mut *self.index()?, 0);
+        result.or_else(|error| if error.is_full() { Ok(()) } else { Err(error) })
     }
 
     fn collect_before(&self, before: u64) -> Result<(), ContentError> {
         let garbage = self.index()?.garbage();
         for id in garbage {
-            // A program may be paused for a scan that waits for the lock.
+            // Locks the index for one object at a time, because a scan may be waiting for the lock
+            // while its program is paused.
             let mut index = self.index()?;
             if index.unused_size(&id, before.min(self.first_guarded_use())).is_some() {
                 self.delete(&mut index, &id)?;

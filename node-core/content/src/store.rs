@@ -21,7 +21,7 @@ use crate::{
     record::FolderRecord,
 };
 
-/// Name of a file that is not complete yet.
+/// Name of the temporary file to which an object is written before it gets its final name.
 const DRAFT: &str = "draft";
 
 /// Content store in a folder; cheap to clone. All methods may block.
@@ -35,20 +35,22 @@ pub(crate) struct StoreInner {
     /// Maximum size of all objects, in bytes; 0 if it follows the size of the volume.
     pub(crate) quota: AtomicU64,
     index: Mutex<Index>,
-    /// Locked while an owner changes: the index is free during a sync.
+    /// Serializes changes of owners. The lock of the index cannot do that, because it is released
+    /// during a sync.
     pub(crate) owner_change: Mutex<()>,
-    /// Number of the next use of an object.
+    /// Logical clock that advances with each use of an object, and orders objects for eviction.
     next_use: AtomicU64,
-    /// Numbers of the next use at the last calls of `trim` and of `trim_cache`.
+    /// Values of `next_use` at the last calls of `trim` and of `trim_cache`.
     pub(crate) last_trim: AtomicU64,
     pub(crate) last_cache_trim: AtomicU64,
-    /// First uses of the operations in progress.
+    /// Value of `next_use` at the creation of each live `EvictionGuard`.
     guards: Mutex<BTreeSet<u64>>,
-    /// Folders that were read or written, the latest first.
+    /// Records of the folders that were read or written, the latest first.
     pub(crate) records: Mutex<VecDeque<Arc<FolderRecord>>>,
 }
 
-/// Operation in progress: eviction spares all objects that were used since it began.
+/// Guard of an operation in progress. Eviction spares all objects that were used since the guard
+/// was created.
 #[derive(Debug)]
 pub struct EvictionGuard {
     store: ContentStore,
@@ -103,7 +105,7 @@ impl ContentStore {
         if self.index()?.touch(id, self.next_use(), Class::Unknown).is_none() {
             return Ok(None);
         }
-        self.checked(id)
+        self.read_verified(id)
     }
 
     /// Adds an object.
@@ -126,18 +128,18 @@ impl ContentStore {
         Ok(id)
     }
 
-    /// Returns `true` if an intact object is here, which counts as a use.
+    /// Returns `true` if the object is here and intact, and marks it as used.
     pub(crate) fn contains(&self, id: &ObjectId, class: Class) -> Result<bool, ContentError> {
-        let touched = self.index()?.touch(id, self.next_use(), class);
-        match touched {
+        let is_verified = self.index()?.touch(id, self.next_use(), class);
+        match is_verified {
             None => Ok(false),
             Some(true) => Ok(true),
-            Some(false) => Ok(self.checked(id)?.is_some()),
+            Some(false) => Ok(self.read_verified(id)?.is_some()),
         }
     }
 
     /// Reads an object as [`object`](Self::object) does, without counting that as a use.
-    pub(crate) fn checked(&self, id: &ObjectId) -> Result<Option<Vec<u8>>, ContentError> {
+    pub(crate) fn read_verified(&self, id: &ObjectId) -> Result<Option<Vec<u8>>, ContentError> {
         if let Ok(Some(bytes)) = self.read(id) {
             self.index()?.mark_verified(id);
             return Ok(Some(bytes));
@@ -146,7 +148,8 @@ impl ContentStore {
         if !index.has(id) {
             return Ok(None);
         }
-        // Another thread may have written the object again before the lock.
+        // Reads again under the lock, because another thread may have rewritten the object
+        // meanwhile.
         match self.read(id) {
             Ok(Some(bytes)) => return Ok(Some(bytes)),
             Ok(None) => {
@@ -160,7 +163,8 @@ impl ContentStore {
             }
             Err(error) => return Err(error.into()),
         }
-        index.distrust();
+        // One damaged object suggests that the disk has damaged others.
+        index.mark_all_unverified();
         Ok(None)
     }
 
@@ -179,7 +183,8 @@ impl ContentStore {
         Ok(())
     }
 
-    /// Adds an object on the disk to the index.
+    /// Adds an object that is on the disk to the index. If it is a page that a kept tree lacked,
+    /// its children become kept too.
     pub(crate) fn register(&self, index: &mut Index, id: ObjectId, size: u64, class: Class) {
         index.add(id, size, self.next_use(), class);
         let read = |id: &ObjectId| self.references(id);
@@ -202,28 +207,29 @@ impl ContentStore {
         }
     }
 
-    /// Writes a file under its name once all bytes are written (O2), and with `syncs` on the disk. The
-    /// caller holds the lock of the index, so that there is one draft.
-    fn write(&self, path: &Path, bytes: &[u8], syncs: bool) -> io::Result<()> {
+    /// Writes a file atomically through the draft file (O2), and syncs it if `sync` is set. The
+    /// caller must hold the lock of the index, because all writes share one draft file.
+    fn write(&self, path: &Path, bytes: &[u8], sync: bool) -> io::Result<()> {
         let draft = self.0.folder.join(DRAFT);
         let shard = path.parent().unwrap_or(path);
         let write = || {
             let mut file = File::create(&draft)?;
             file.write_all(bytes)?;
-            if syncs {
+            if sync {
                 file.sync_all()?;
             }
             if fs::rename(&draft, path).is_err() {
                 folder::create_private(shard)?;
                 fs::rename(&draft, path)?;
             }
-            if syncs { disk::sync_paths(&self.0.folder, &[shard.to_owned()]) } else { Ok(()) }
+            if sync { disk::sync_paths(&self.0.folder, &[shard.to_owned()]) } else { Ok(()) }
         };
-        // A part of the file would take the last space of a full disk.
+        // Removes the draft after an error, because a partial file would take the last space of a
+        // full disk.
         write().inspect_err(|_| drop(fs::remove_file(&draft)))
     }
 
-    /// Locks the index, and reads the disk before the first use.
+    /// Locks the index, and loads it from the disk on the first call.
     pub(crate) fn index(&self) -> io::Result<MutexGuard<'_, Index>> {
         let mut index = self.0.index.lock();
         if !index.is_loaded {
@@ -234,12 +240,13 @@ impl ContentStore {
         Ok(index)
     }
 
-    /// Returns the number of the first use that a guard protects.
+    /// Returns the use number of the oldest guard. Objects that were used since then must not be
+    /// evicted.
     pub(crate) fn first_guarded_use(&self) -> u64 {
         self.0.guards.lock().first().copied().unwrap_or(u64::MAX)
     }
 
-    /// Returns the number of a use that happens now.
+    /// Advances the use counter, and returns its previous value.
     pub(crate) fn next_use(&self) -> u64 {
         self.0.next_use.fetch_add(1, Ordering::Relaxed)
     }

@@ -20,7 +20,8 @@ use tempfile::{TempDir, tempdir};
 
 use super::*;
 
-const AMPLE: u64 = 1 << 30;
+/// Quota in bytes that no test reaches.
+const AMPLE_QUOTA: u64 = 1 << 30;
 
 fn store(quota: u64) -> (TempDir, ContentStore) {
     let folder = tempdir().unwrap();
@@ -32,7 +33,7 @@ fn reopen(folder: &TempDir, quota: u64) -> ContentStore {
     ContentStore::open(folder.path().to_owned(), quota).unwrap()
 }
 
-/// Bytes without repetitions, which differ for each `seed`.
+/// Returns pseudo-random bytes, which differ for each `seed`.
 fn bytes(seed: u32, length: usize) -> Vec<u8> {
     let mut bytes = vec![0; length];
     blake3::Hasher::new().update(&seed.to_le_bytes()).finalize_xof().fill(&mut bytes);
@@ -54,11 +55,11 @@ fn is_complete(store: &ContentStore, id: ContentId) -> bool {
 
 /// Returns the chunks of a file that is not inline.
 fn chunks(store: &ContentStore, id: ContentId, path: &str) -> Vec<ObjectId> {
-    let object = |chunk| match chunk {
+    let object_id = |chunk| match chunk {
         FileChunk::Object(id) => id,
         FileChunk::Inline(_) => panic!("{path} is inline"),
     };
-    store.file_chunks(id, path.as_ref()).unwrap().into_iter().map(object).collect()
+    store.file_chunks(id, path.as_ref()).unwrap().into_iter().map(object_id).collect()
 }
 
 /// Copies the missing objects of a tree as a download does. Returns their number and their bytes.
@@ -95,7 +96,7 @@ fn set_modified(path: &Path, seconds: u64) {
 
 /// Returns the result of `work`, and the bytes that this thread has read and written for it.
 #[cfg(target_os = "linux")]
-fn traffic<T>(work: impl FnOnce() -> T) -> (T, u64, u64) {
+fn measure_io<T>(work: impl FnOnce() -> T) -> (T, u64, u64) {
     let counters = || {
         let text = fs::read_to_string("/proc/thread-self/io").unwrap();
         let mut numbers = text.split_whitespace().filter_map(|word| word.parse::<u64>().ok());

@@ -28,8 +28,8 @@ pub struct StoredFolder {
 pub enum LeftOut {
     /// File with a damaged part.
     File(PathBuf),
-    /// Files whose names are lost as well: those from the path `first` on, in the order of the paths, and
-    /// before the path `next`, unless they were the last.
+    /// Files of a lost page, whose names are unknown. They lie between `first`, inclusive, and
+    /// `next`, exclusive, in the order of paths. `next` is `None` at the end of the tree.
     Range { first: PathBuf, next: Option<PathBuf> },
 }
 
@@ -73,8 +73,10 @@ impl ContentStore {
         root.agent
     }
 
-    /// Returns a tree with the same files as the data folder of `agent`: only members with access to the
-    /// agent's data get it, and its chunks are freed with its last owner.
+    /// Returns a tree with the files of `id`, marked as the data folder of `agent`.
+    ///
+    /// Only members with access to the agent's data get such a tree, and its chunks are freed when
+    /// its last owner releases it.
     ///
     /// # Errors
     ///
@@ -83,8 +85,8 @@ impl ContentStore {
         self.put_root(Root { agent: Some(agent.clone()), ..self.root(id)? }, Class::Data)
     }
 
-    /// Returns the objects of a tree that are missing here, as far as the pages that are here name them.
-    /// Parts that the tree shares with kept trees are not read.
+    /// Returns the objects of a tree that are missing here. Objects below a missing page are not
+    /// known yet, and are not listed. Parts that the tree shares with kept trees are not read.
     ///
     /// # Errors
     ///
@@ -93,8 +95,8 @@ impl ContentStore {
         self.missing_in(id, |_| true)
     }
 
-    /// Returns the missing objects as [`missing`](Self::missing) does, but no chunks: the others suffice
-    /// to list and to compare trees.
+    /// Returns the missing pages of a tree, like [`missing`](Self::missing) without the chunks. The
+    /// pages suffice to list and to compare trees.
     ///
     /// # Errors
     ///
@@ -117,7 +119,7 @@ impl ContentStore {
         self.missing_below(vec![Reference::root(id)], class, is_wanted)
     }
 
-    /// Returns `true` if objects are here with all that they refer to, which counts as a use.
+    /// Returns `true` if `objects` and everything below them are here, and marks them as used.
     pub(crate) fn has_all(
         &self,
         objects: Vec<Reference>,
@@ -128,26 +130,26 @@ impl ContentStore {
 
     fn missing_below(
         &self,
-        mut open: Vec<Reference>,
+        mut pending: Vec<Reference>,
         class: Class,
         is_wanted: fn(&Reference) -> bool,
     ) -> Result<Vec<ObjectId>, ContentError> {
-        let mut seen = BTreeSet::new();
+        let mut visited = BTreeSet::new();
         let mut missing = BTreeSet::new();
-        while let Some(reference) = open.pop() {
+        while let Some(reference) = pending.pop() {
             let Reference { id, kind } = reference;
             let is_inner = kind == ReferenceKind::Inner;
-            if !is_wanted(&reference) || is_inner && !seen.insert(id) {
+            if !is_wanted(&reference) || is_inner && !visited.insert(id) {
                 continue;
             }
             if !self.contains(&id, class)? {
                 missing.insert(id);
             } else if is_inner {
-                let known = self.index()?.unchecked_references(&id);
-                match known {
-                    Some(references) => open.extend(references),
+                let kept_children = self.index()?.unchecked_references(&id);
+                match kept_children {
+                    Some(references) => pending.extend(references),
                     None => match self.page(&id)? {
-                        Some(page) => open.extend(page.references()),
+                        Some(page) => pending.extend(page.references()),
                         None => drop(missing.insert(id)),
                     },
                 }
@@ -156,13 +158,14 @@ impl ContentStore {
         Ok(missing.into_iter().collect())
     }
 
-    /// Returns the root of a tree, all objects of which are here.
-    pub(crate) fn complete(&self, id: ContentId) -> Result<Root, ContentError> {
+    /// Returns the root of a tree; fails if any object of the tree is missing here.
+    pub(crate) fn complete_root(&self, id: ContentId) -> Result<Root, ContentError> {
         if self.missing(id)?.is_empty() { self.root(id) } else { Err(ContentError::Missing(id)) }
     }
 
-    /// Returns [`ContentError::Missing`] in place of an error whose cause is a damaged object of a tree.
-    pub(crate) fn explain(&self, id: ContentId, error: ContentError) -> ContentError {
+    /// Returns [`ContentError::Missing`] if the tree now lacks an object, which is then the likely
+    /// cause of `error`. Otherwise returns `error`.
+    pub(crate) fn attribute_to_damage(&self, id: ContentId, error: ContentError) -> ContentError {
         let is_damaged = self.missing(id).is_ok_and(|missing| !missing.is_empty());
         if is_damaged { ContentError::Missing(id) } else { error }
     }
@@ -180,19 +183,20 @@ impl ContentStore {
         self.object(id)?.map(decode).transpose()
     }
 
-    /// Returns the leaves of a tree in order. A missing branch stands in place of its leaves.
+    /// Returns the leaves of a tree in order. A branch that is missing here is returned in place of
+    /// its leaves.
     pub(crate) fn leaves(&self, root: &Root) -> Result<Vec<Child>, ContentError> {
         let mut level = root.children.clone();
         for _ in 0..root.depth {
-            let mut below = Vec::new();
+            let mut next_level = Vec::new();
             for child in level {
                 if let Some(Page::Branch(children)) = self.page(&child.id)? {
-                    below.extend(children);
+                    next_level.extend(children);
                 } else {
-                    below.push(child);
+                    next_level.push(child);
                 }
             }
-            level = below;
+            level = next_level;
         }
         Ok(level)
     }
@@ -203,24 +207,24 @@ impl ContentStore {
         Ok(Some(entries))
     }
 
-    /// Passes the entries at and below the path `scope` to `each`, in order and with checked paths (O4).
+    /// Passes the entries at and below the path `scope` to `visitor`, in order and with checked paths (O4).
     /// Returns the files that were left out.
     pub(crate) fn visit(
         &self,
         id: ContentId,
         scope: &TreePath,
         on_damage: OnDamage,
-        mut each: impl FnMut(Entry) -> Result<(), ContentError>,
+        mut visitor: impl FnMut(Entry) -> Result<(), ContentError>,
     ) -> Result<Vec<LeftOut>, ContentError> {
         let leaves = self.leaves(&self.root(id)?)?;
         let mut check = PathCheck::default();
         let mut left_out = Vec::new();
         let mut has_gaps = !scope.is_root();
         let mut is_found = scope.is_root();
-        for (place, leaf) in leaves.iter().enumerate() {
-            let next = leaves.get(place + 1).map(|next| &next.first);
-            let is_after = leaf.first > *scope && !scope.contains(&leaf.first);
-            if is_after || next.is_some_and(|next| next <= scope) {
+        for (index, leaf) in leaves.iter().enumerate() {
+            let next = leaves.get(index + 1).map(|next| &next.first);
+            let is_after_scope = leaf.first > *scope && !scope.contains(&leaf.first);
+            if is_after_scope || next.is_some_and(|next| next <= scope) {
                 continue;
             }
             let Some(entries) = self.entries(leaf)? else {
@@ -234,6 +238,8 @@ impl ContentStore {
                 continue;
             };
             for entry in entries.into_iter().filter(|entry| scope.contains(&entry.path)) {
+                // After skipped entries, the check needs placeholders for parent folders that it
+                // has not seen.
                 let folders = if has_gaps { check.missing_folders(&entry.path) } else { vec![] };
                 for entry in folders.into_iter().map(Entry::folder).chain([entry]) {
                     check.admit(&entry.path, entry.kind == EntryKind::Folder)?;
@@ -242,7 +248,7 @@ impl ContentStore {
                     {
                         left_out.push(LeftOut::File(entry.path.to_path()));
                     } else if scope.contains(&entry.path) {
-                        each(entry)?;
+                        visitor(entry)?;
                     }
                 }
                 is_found = true;

@@ -17,16 +17,16 @@ use crate::{
     disk::{self, Stat, StatKind},
     page::{Attributes, Child, Entry, EntryKind, FileContent, Root},
     path::{PathCheck, TreePath},
-    record::{FolderRecord, KnownLeaf, Totals},
+    record::{FolderRecord, RecordedLeaf, Totals},
     record_cache::RecordReader,
     restore::set_attributes,
-    version::still_there,
-    walk::{self, Found},
+    version::matching_chunks,
+    walk::{self, DiskEntry},
 };
 
 /// Time after which a write is sure to get a new change time, on file systems with sub-second
 /// times. This is two ticks of the slowest kernel clock.
-const TICKS: Duration = Duration::from_millis(20);
+const TIME_RESOLUTION: Duration = Duration::from_millis(20);
 
 /// Update in progress.
 #[derive(Debug)]
@@ -35,32 +35,37 @@ struct Update<'a> {
     tree: ContentId,
     folder: &'a Path,
     /// Files on the disk that are yet to be compared.
-    found: &'a [Found],
-    earlier: RecordReader<'a>,
+    disk_entries: &'a [DiskEntry],
+    /// Reader of the record of the previous update.
+    record_reader: RecordReader<'a>,
     check: PathCheck,
-    /// Folders of the tree so far, with the root.
-    folders: BTreeMap<TreePath, OpenFolder>,
-    /// Entries that were written, or were not known to be durable, each with the first path of its file.
+    /// Folders of the tree that were visited so far, including the root.
+    folders: BTreeMap<TreePath, PendingAttributes>,
+    /// Entries that were written, or are not known to be durable. For a hard link, the value is the
+    /// first path of its file.
     unsynced: BTreeMap<TreePath, Option<TreePath>>,
-    leaves: Vec<KnownLeaf>,
-    /// Places of the folders and of the unsynced entries: number of the leaf, and number in the leaf.
-    places: BTreeMap<TreePath, (usize, usize)>,
+    leaves: Vec<RecordedLeaf>,
+    /// Positions of the visited entries: the index in `leaves`, and the index within that leaf.
+    positions: BTreeMap<TreePath, (usize, usize)>,
 }
 
-/// Attributes that a folder gets after its files.
+/// Attributes that are set on a folder once its files are written.
 #[derive(Clone, Copy, Debug)]
-struct OpenFolder {
+struct PendingAttributes {
     mode: u32,
     modified: Option<i64>,
 }
 
 impl ContentStore {
-    /// Makes `folder`, which may be missing, equal to a tree, and durable. Everything else in it is deleted.
-    /// No program may use the folder meanwhile. After an error it is a mixture, which another call completes.
+    /// Makes `folder` equal to a tree, and durable. Creates the folder if necessary, and deletes
+    /// everything else in it.
     ///
-    /// Only differences are written. A file is read only if something else has changed it since the last
-    /// call for this folder, and in the first call after a start or after [`put_data`](Self::put_data). Each
-    /// call lists the whole folder.
+    /// No program may use the folder meanwhile. After an error the folder is partly updated, and
+    /// another call completes the update.
+    ///
+    /// Only differences are written. The first call after a start or after
+    /// [`put_data`](Self::put_data) reads all files; later calls read only those that have changed
+    /// since the previous call. Each call lists the whole folder.
     ///
     /// # Errors
     ///
@@ -68,8 +73,8 @@ impl ContentStore {
     /// [`ContentError::is_full`]; I/O errors.
     pub fn update_folder(&self, id: ContentId, folder: &Path) -> Result<(), ContentError> {
         let _guard = self.guard();
-        let root = self.complete(id)?;
-        self.update(id, &root, folder).map_err(|error| self.explain(id, error))
+        let root = self.complete_root(id)?;
+        self.update(id, &root, folder).map_err(|error| self.attribute_to_damage(id, error))
     }
 
     fn update(&self, tree: ContentId, root: &Root, folder: &Path) -> Result<(), ContentError> {
@@ -77,24 +82,30 @@ impl ContentStore {
         let folder = &fs::canonicalize(folder)?;
         let stat = Stat::at(folder)?;
         let record = self.record(stat.id()).filter(|record| record.is_written).unwrap_or_default();
-        let found = walk::walk(folder, &[])?;
+        let disk_entries = walk::walk(folder, &[])?;
         let mode = root.folder.as_ref().map_or(stat.mode, |attributes| attributes.mode);
         let mut update = Update {
             store: self,
             tree,
             folder,
-            found: &found,
-            earlier: RecordReader::new(self, &record),
+            disk_entries: &disk_entries,
+            record_reader: RecordReader::new(self, &record),
             check: PathCheck::default(),
-            folders: BTreeMap::from([(TreePath::default(), OpenFolder { mode, modified: None })]),
+            folders: BTreeMap::from([(
+                TreePath::default(),
+                PendingAttributes { mode, modified: None },
+            )]),
             unsynced: BTreeMap::new(),
             leaves: Vec::new(),
-            places: BTreeMap::new(),
+            positions: BTreeMap::new(),
         };
         for leaf in self.leaves(root)? {
             update.remove_before(Some(&leaf.first))?;
-            match record.unchanged_leaf(update.found).filter(|known| known.child == leaf) {
-                Some(known) => update.pass_leaf(known)?,
+            match record
+                .unchanged_leaf(update.disk_entries)
+                .filter(|recorded_leaf| recorded_leaf.child == leaf)
+            {
+                Some(recorded_leaf) => update.skip_leaf(recorded_leaf)?,
                 None => update.write_leaf(leaf)?,
             }
         }
@@ -102,8 +113,8 @@ impl ContentStore {
         if let Some(attributes) = &root.folder {
             set_attributes(folder, attributes)?;
         }
-        let changed = |stat: Stat| stat.inode.map(|inode| inode.changed);
-        if !record.is_written || changed(Stat::at(folder)?) != changed(stat) {
+        let change_time = |stat: Stat| stat.inode.map(|inode| inode.changed);
+        if !record.is_written || change_time(Stat::at(folder)?) != change_time(stat) {
             update.unsynced.insert(TreePath::default(), None);
         }
         let leaves = update.finish()?;
@@ -111,38 +122,39 @@ impl ContentStore {
         Ok(())
     }
 
-    /// Writes the differing chunks into a file with the state `stat` and, if known, the content `before`.
-    /// Returns `false` if the file has to be replaced.
+    /// Patches the file at `path` in place by writing only the chunks that differ. `old_content` is
+    /// its current content, if known. Returns `false` if the file has to be replaced instead.
     fn patch_file(
         &self,
         path: &Path,
         stat: &Stat,
-        before: Option<&FileContent>,
+        old_content: Option<&FileContent>,
         content: &FileContent,
     ) -> Result<bool, ContentError> {
-        if before == Some(content) {
+        if old_content == Some(content) {
             return Ok(true);
         }
         let list = match content {
             FileContent::Parts(list) => list,
             FileContent::Inline(bytes) => {
-                let has_bytes = || fs::read(path).is_ok_and(|found| found == bytes.0);
-                return Ok(before.is_none() && stat.size == content.size() && has_bytes());
+                let has_bytes = || fs::read(path).is_ok_and(|disk_bytes| disk_bytes == bytes.0);
+                return Ok(old_content.is_none() && stat.size == content.size() && has_bytes());
             }
         };
         let mut chunks = self.chunks(list)?;
-        let known = match before {
-            Some(FileContent::Parts(before)) => self.chunks(before).ok(),
+        let old_chunks = match old_content {
+            Some(FileContent::Parts(old_content)) => self.chunks(old_content).ok(),
             Some(FileContent::Inline(_)) | None => None,
         };
-        let compare = || still_there(&disk::open_file(path).ok()?, &chunks).ok();
-        let Some(present) = known.or_else(compare) else { return Ok(false) };
-        let present: BTreeSet<_> = present.into_iter().collect();
-        chunks.retain(|chunk| !present.contains(chunk));
+        let compare = || matching_chunks(&disk::open_file(path).ok()?, &chunks).ok();
+        let Some(present_chunks) = old_chunks.or_else(compare) else { return Ok(false) };
+        let present_chunks: BTreeSet<_> = present_chunks.into_iter().collect();
+        chunks.retain(|chunk| !present_chunks.contains(chunk));
         if chunks.is_empty() && stat.size == list.size() {
             return Ok(true);
         }
-        // Other names of the file may be outside of the folder.
+        // A file with hard links is replaced, because a patch would also change its links outside
+        // of the folder.
         let file = (!stat.has_hard_links()).then(|| File::options().write(true).open(path));
         let Some(Ok(file)) = file else { return Ok(false) };
         self.write_chunks(&chunks, &file, path)?;
@@ -152,15 +164,15 @@ impl ContentStore {
 }
 
 impl Update<'_> {
-    /// Passes the files of a leaf that the folder has.
-    fn pass_leaf(&mut self, leaf: &KnownLeaf) -> Result<(), ContentError> {
-        let files = self.found.split_off(..leaf.stamps.len()).unwrap_or_default();
-        for (place, Found { path, stat, .. }) in files.iter().enumerate() {
+    /// Skips a leaf whose files are unchanged on the disk, and records only its folders.
+    fn skip_leaf(&mut self, leaf: &RecordedLeaf) -> Result<(), ContentError> {
+        let files = self.disk_entries.split_off(..leaf.stamps.len()).unwrap_or_default();
+        for (index, DiskEntry { path, stat, .. }) in files.iter().enumerate() {
             self.check.admit(path, stat.kind == StatKind::Folder)?;
             if stat.kind == StatKind::Folder {
-                let folder = OpenFolder { mode: stat.mode, modified: Some(stat.modified) };
+                let folder = PendingAttributes { mode: stat.mode, modified: Some(stat.modified) };
                 self.folders.insert(path.clone(), folder);
-                self.places.insert(path.clone(), (self.leaves.len(), place));
+                self.positions.insert(path.clone(), (self.leaves.len(), index));
             }
         }
         self.leaves.push(leaf.clone());
@@ -172,101 +184,113 @@ impl Update<'_> {
         let mut stamps = Vec::new();
         for entry in &entries {
             self.remove_before(Some(&entry.path))?;
-            // The tree has no path through a link, and each of its folders is one on the disk by now (O4).
+            // Checks that the path leads only through folders of the tree, which are real folders
+            // on the disk by now (O4).
             self.check.admit(&entry.path, entry.kind == EntryKind::Folder)?;
-            let file = self.found.first().filter(|file| file.path == entry.path);
-            self.found = self.found.get(usize::from(file.is_some())..).unwrap_or_default();
-            let before = file.map(|file| self.earlier.entry(file)).transpose()?.flatten();
-            let before = before.filter(|before| before.is_current).map(|before| before.entry);
+            let file = self.disk_entries.first().filter(|file| file.path == entry.path);
+            self.disk_entries =
+                self.disk_entries.get(usize::from(file.is_some())..).unwrap_or_default();
+            let old_entry = file.map(|file| self.record_reader.entry(file)).transpose()?.flatten();
+            let old_entry =
+                old_entry.filter(|old_entry| old_entry.is_current).map(|old_entry| old_entry.entry);
             if entry.kind == EntryKind::Folder {
                 let Attributes { mode, modified, .. } = entry.attributes;
-                self.folders.insert(entry.path.clone(), OpenFolder { mode, modified });
+                self.folders.insert(entry.path.clone(), PendingAttributes { mode, modified });
             }
-            if before.as_ref() != Some(entry) {
-                let written = self.write_entry(entry, file, before.as_ref());
-                written.map_err(|error| error.at(&self.on_disk(&entry.path)))?;
+            if old_entry.as_ref() != Some(entry) {
+                let result = self.write_entry(entry, file, old_entry.as_ref());
+                result.map_err(|error| error.at(&self.on_disk(&entry.path)))?;
             }
-            self.places.insert(entry.path.clone(), (self.leaves.len(), stamps.len()));
+            self.positions.insert(entry.path.clone(), (self.leaves.len(), stamps.len()));
             stamps.push(file.and_then(|file| file.stamp));
         }
-        let totals = Totals::of(&entries);
+        let totals = Totals::from_entries(&entries);
         let is_closed = builder::is_closed(&entries);
-        self.leaves.push(KnownLeaf { child, totals, is_closed, stamps, entries: None });
+        self.leaves.push(RecordedLeaf { child, totals, is_closed, stamps, entries: None });
         Ok(())
     }
 
-    /// Makes `file`, which equals the entry `before` if that is known, equal to `entry`.
+    /// Makes the path of `entry` match `entry`. `file` is what the disk has at that path, and
+    /// `old_entry` describes it, if its content is known.
     fn write_entry(
         &mut self,
         entry: &Entry,
-        file: Option<&Found>,
-        before: Option<&Entry>,
+        file: Option<&DiskEntry>,
+        old_entry: Option<&Entry>,
     ) -> Result<(), ContentError> {
         let path = self.on_disk(&entry.path);
-        let of_kind = |kind| file.filter(|file| file.stat.kind == kind);
-        let mut first = None;
+        let existing_of_kind = |kind| file.filter(|file| file.stat.kind == kind);
+        let mut first_path = None;
         match &entry.kind {
             EntryKind::Folder => {
-                if of_kind(StatKind::Folder).is_none() {
-                    self.make_way(&entry.path, file)?;
+                if existing_of_kind(StatKind::Folder).is_none() {
+                    self.clear_path(&entry.path, file)?;
                     fs::create_dir(&path)?;
                 }
                 disk::set_owner_and_extended(&path, &entry.attributes)?;
                 disk::set_mode_and_time(&path, entry.attributes.mode | 0o700, None)?;
             }
             EntryKind::Link { target } => {
-                let present = of_kind(StatKind::Link).and_then(|_| fs::read_link(&path).ok());
-                if present.is_none_or(|to| to.as_os_str().as_encoded_bytes() != target.0) {
-                    self.make_way(&entry.path, file)?;
+                let current_target =
+                    existing_of_kind(StatKind::Link).and_then(|_| fs::read_link(&path).ok());
+                if current_target.is_none_or(|to| to.as_os_str().as_encoded_bytes() != target.0) {
+                    self.clear_path(&entry.path, file)?;
                     disk::link(target, &path)?;
                 }
                 disk::set_owner_and_extended(&path, &entry.attributes)?;
             }
             EntryKind::File { content, same_as } => {
-                let linked =
-                    same_as.as_ref().and_then(|first| self.earlier_file(first, &entry.path));
-                let own = of_kind(StatKind::File).filter(|file| file.same_as.is_none());
-                let before = before.and_then(Entry::content);
-                let patch = |own: &Found| self.store.patch_file(&path, &own.stat, before, content);
-                if let Some((other, stat)) = linked {
-                    first.clone_from(same_as);
+                let link_source = same_as
+                    .as_ref()
+                    .and_then(|first_path| self.find_link_source(first_path, &entry.path));
+                let unlinked_file =
+                    existing_of_kind(StatKind::File).filter(|file| file.same_as.is_none());
+                let old_content = old_entry.and_then(Entry::content);
+                let patch = |unlinked_file: &DiskEntry| {
+                    self.store.patch_file(&path, &unlinked_file.stat, old_content, content)
+                };
+                if let Some((source_path, stat)) = link_source {
+                    first_path.clone_from(same_as);
                     if file.is_none_or(|file| stat.id().is_none() || file.stat.id() != stat.id()) {
-                        self.make_way(&entry.path, file)?;
-                        fs::hard_link(other, &path)?;
+                        self.clear_path(&entry.path, file)?;
+                        fs::hard_link(source_path, &path)?;
                     }
-                } else if !own.map_or(Ok(false), patch)? {
-                    self.make_way(&entry.path, file)?;
+                } else if !unlinked_file.map_or(Ok(false), patch)? {
+                    self.clear_path(&entry.path, file)?;
                     self.store.create_file(content, &path)?;
                 }
                 set_attributes(&path, &entry.attributes)?;
             }
         }
-        self.unsynced.insert(entry.path.clone(), first);
+        self.unsynced.insert(entry.path.clone(), first_path);
         Ok(())
     }
 
-    /// Returns the place and the state of a file of the tree that comes before the path `next`.
-    fn earlier_file(&self, path: &TreePath, next: &TreePath) -> Option<(PathBuf, Stat)> {
+    /// Returns the path on the disk and the metadata of the source of a hard link. Returns `None`
+    /// unless `path` is a regular file of the tree that sorts before the link at `next`.
+    fn find_link_source(&self, path: &TreePath, next: &TreePath) -> Option<(PathBuf, Stat)> {
         let is_inside = path < next && path.is_valid() && self.folders.contains_key(&path.parent());
         let path = Some(self.on_disk(path)).filter(|_| is_inside)?;
         let stat = Stat::at(&path).ok().filter(|stat| stat.kind == StatKind::File)?;
         Some((path, stat))
     }
 
-    /// Deletes the files on the disk up to the path `next` of the tree, or to the end.
+    /// Deletes the files on the disk that sort before the path `next` and are not in the tree. With
+    /// `None`, deletes all remaining files.
     fn remove_before(&mut self, next: Option<&TreePath>) -> Result<(), ContentError> {
-        while let [file, others @ ..] = self.found
+        while let [file, tail @ ..] = self.disk_entries
             && next.is_none_or(|next| file.path < *next)
         {
-            self.found = others;
-            let removed = self.make_way(&file.path, Some(file));
-            removed.map_err(|error| ContentError::from(error).at(&self.on_disk(&file.path)))?;
+            self.disk_entries = tail;
+            let result = self.clear_path(&file.path, Some(file));
+            result.map_err(|error| ContentError::from(error).at(&self.on_disk(&file.path)))?;
         }
         Ok(())
     }
 
-    /// Opens the folder of a path for changes, and deletes the `file` at the path.
-    fn make_way(&mut self, path: &TreePath, file: Option<&Found>) -> io::Result<()> {
+    /// Makes the parent folder of `path` writable, and deletes the existing `file` at `path`, if
+    /// any.
+    fn clear_path(&mut self, path: &TreePath, file: Option<&DiskEntry>) -> io::Result<()> {
         let parent = path.parent();
         if let Some(folder) =
             self.folders.get(&parent).filter(|folder| folder.mode & 0o700 != 0o700)
@@ -277,8 +301,8 @@ impl Update<'_> {
         match file {
             Some(file) if file.stat.kind == StatKind::Folder => {
                 let inner =
-                    self.found.iter().take_while(|inner| path.contains(&inner.path)).count();
-                self.found = self.found.get(inner..).unwrap_or_default();
+                    self.disk_entries.iter().take_while(|inner| path.contains(&inner.path)).count();
+                self.disk_entries = self.disk_entries.get(inner..).unwrap_or_default();
                 folder::remove(&self.on_disk(path))
             }
             Some(_) => fs::remove_file(self.on_disk(path)),
@@ -286,33 +310,36 @@ impl Update<'_> {
         }
     }
 
-    /// Closes the changed folders, and syncs. Returns the leaves with their new stamps.
-    fn finish(mut self) -> Result<Vec<KnownLeaf>, ContentError> {
+    /// Sets the final modes and times of the changed folders, and syncs all changes. Returns the
+    /// leaves with their new stamps.
+    fn finish(mut self) -> Result<Vec<RecordedLeaf>, ContentError> {
         if self.unsynced.is_empty() {
             return Ok(self.leaves);
         }
         let mut paths = Vec::new();
         let started = clock::wall();
         paths.extend(self.folder.parent().map(Path::to_owned));
-        // From the innermost outwards: a folder may forbid changes to its files.
+        // Inner entries come first, because the final mode of a folder may forbid changes in it.
         for (path, same_as) in mem::take(&mut self.unsynced).into_iter().rev() {
             let on_disk = self.on_disk(&path);
-            if let Some(OpenFolder { mode, modified }) = self.folders.get(&path) {
+            if let Some(PendingAttributes { mode, modified }) = self.folders.get(&path) {
                 disk::set_mode_and_time(&on_disk, *mode, *modified)?;
             }
-            let place = self.places.get(&path).copied();
-            let file = Found::new(path, Stat::at(&on_disk)?, same_as);
-            let is_exact = file.stat.inode.is_some_and(|inode| inode.changed % 1_000_000_000 != 0);
+            let position = self.positions.get(&path).copied();
+            let file = DiskEntry::new(path, Stat::at(&on_disk)?, same_as);
+            let has_subsecond_time =
+                file.stat.inode.is_some_and(|inode| inode.changed % 1_000_000_000 != 0);
             let leaves = &mut self.leaves;
             if let Some(stamp) =
-                place.and_then(|(leaf, at)| leaves.get_mut(leaf)?.stamps.get_mut(at))
+                position.and_then(|(leaf, index)| leaves.get_mut(leaf)?.stamps.get_mut(index))
             {
-                *stamp = file.stamp.filter(|_| is_exact || file.is_older_than(started));
+                *stamp = file.stamp.filter(|_| has_subsecond_time || file.is_older_than(started));
             }
             paths.extend(Some(on_disk).filter(|_| file.stat.kind != StatKind::Link));
         }
         disk::sync_paths(self.folder, &paths)?;
-        thread::sleep(TICKS);
+        // Ensures that any write after this call changes the stamp of its file.
+        thread::sleep(TIME_RESOLUTION);
         Ok(self.leaves)
     }
 

@@ -18,8 +18,8 @@ pub struct DamagedTree {
 }
 
 impl ContentStore {
-    /// Reads all objects of a tree, and returns those that are missing or damaged, as far as intact pages
-    /// name them. Damaged objects count as missing from then on.
+    /// Reads all objects of a tree, and returns those that are missing or damaged. Objects below a
+    /// damaged page are not listed. Damaged objects count as missing from then on.
     ///
     /// # Errors
     ///
@@ -37,8 +37,8 @@ impl ContentStore {
         Ok(self.index()?.kept())
     }
 
-    /// Reads objects from the disk itself, and not from its cache. Damaged ones count as missing from then
-    /// on.
+    /// Checks objects against their hashes, bypassing the page cache. Damaged objects count as
+    /// missing from then on.
     ///
     /// # Errors
     ///
@@ -46,8 +46,9 @@ impl ContentStore {
     pub fn verify_objects(&self, objects: &[ObjectId]) -> Result<(), ContentError> {
         for id in objects {
             disk::drop_cache(&self.path(id));
-            self.checked(id)?;
-            // Leaves the page cache to running programs.
+            self.read_verified(id)?;
+            // Drops the file again, so that it does not displace the cached files of running
+            // programs.
             disk::drop_cache(&self.path(id));
         }
         Ok(())
@@ -77,32 +78,33 @@ impl ContentStore {
     /// I/O errors.
     pub fn damaged(&self) -> Result<Vec<DamagedTree>, ContentError> {
         let index = self.index()?;
-        let kept: Vec<ContentId> = index.owners.values().flatten().copied().collect();
-        let damaged: BTreeSet<ContentId> = index.damaged(&kept).into_iter().collect();
-        let mut found = Vec::new();
+        let kept_ids: Vec<ContentId> = index.owners.values().flatten().copied().collect();
+        let damaged_ids: BTreeSet<ContentId> = index.damaged(&kept_ids).into_iter().collect();
+        let mut damaged_trees = Vec::new();
         for (owner, trees) in &index.owners {
-            let trees = trees.iter().filter(|id| damaged.contains(*id));
-            found.extend(trees.map(|id| DamagedTree { owner: owner.clone(), content: *id }));
+            let trees = trees.iter().filter(|id| damaged_ids.contains(*id));
+            damaged_trees
+                .extend(trees.map(|id| DamagedTree { owner: owner.clone(), content: *id }));
         }
-        Ok(found)
+        Ok(damaged_trees)
     }
 
     /// Reads objects and all that they refer to. Returns the missing and the damaged ones.
     pub(crate) fn damaged_below(
         &self,
-        mut open: Vec<Reference>,
+        mut pending: Vec<Reference>,
     ) -> Result<Vec<ObjectId>, ContentError> {
-        let mut seen = BTreeSet::new();
+        let mut visited = BTreeSet::new();
         let mut damaged = Vec::new();
-        while let Some(reference) = open.pop() {
+        while let Some(reference) = pending.pop() {
             let Reference { id, kind } = reference;
-            if !seen.insert(reference) {
+            if !visited.insert(reference) {
                 continue;
             }
             let is_here = self.index()?.has(&id);
-            match if is_here { self.checked(&id)? } else { None } {
+            match if is_here { self.read_verified(&id)? } else { None } {
                 Some(bytes) if kind == ReferenceKind::Inner => {
-                    open.extend(
+                    pending.extend(
                         Page::decode(&bytes).ok_or(ContentError::Corrupt(id))?.references(),
                     );
                 }

@@ -1,4 +1,4 @@
-//! Next versions of stored files: only the changed parts are cut into chunks.
+//! Stores new versions of large files, and chunks only their changed parts again.
 //!
 //! A program is paused until the last changes of its data folder are read. All CPUs compare the
 //! chunks of a large file with their hashes, which takes a fraction of the time of cutting the file
@@ -21,68 +21,72 @@ use crate::{
     store,
 };
 
-/// Minimum size of a file that is compared with its earlier version by several threads, in bytes: smaller
-/// files are read within some milliseconds.
-pub(crate) const LARGE: u64 = 4 << 20;
+/// Minimum size in bytes of a file that several threads compare with its earlier version. Smaller
+/// files are read again within a few milliseconds.
+pub(crate) const LARGE_FILE_SIZE: u64 = 4 << 20;
 
 impl ContentStore {
-    /// Stores the content of a file, an earlier version of which had the parts `earlier`. The result is that
-    /// of [`put_file`](Self::put_file).
+    /// Stores the content of a file, and reuses the unchanged chunks of its previous version. The
+    /// result equals that of [`put_file`](Self::put_file).
     pub(crate) fn put_version(
         &self,
         mut file: &File,
-        earlier: &PartList,
+        previous_parts: &PartList,
         class: Class,
     ) -> Result<FileContent, ContentError> {
-        let unchanged = self.unchanged_chunks(file, earlier, class)?;
+        let unchanged = self.unchanged_chunks(file, previous_parts, class)?;
         if unchanged.is_empty() {
             file.rewind()?;
             return self.put_file(file, class);
         }
         let (min, average, max) = CHUNK_SIZE;
-        let mut size = 0_u64;
+        let mut offset = 0_u64;
         let mut parts = Vec::new();
+        // Alternates between reusing unchanged chunks, and chunking the file until a boundary meets
+        // an unchanged chunk again.
         loop {
-            while let Some(part) = unchanged.get(&size) {
-                size += part.length;
+            while let Some(part) = unchanged.get(&offset) {
+                offset += part.length;
                 parts.push(*part);
             }
-            file.seek(SeekFrom::Start(size))?;
+            file.seek(SeekFrom::Start(offset))?;
             for chunk in StreamCDC::new(file, min, average, max) {
                 let bytes = chunk.map_err(io::Error::from)?.data;
-                size += bytes.len() as u64;
+                offset += bytes.len() as u64;
                 parts.push(Part { id: self.put(&bytes, class)?, length: bytes.len() as u64 });
-                if unchanged.contains_key(&size) {
+                if unchanged.contains_key(&offset) {
                     break;
                 }
             }
-            if !unchanged.contains_key(&size) {
+            if !unchanged.contains_key(&offset) {
                 return self.put_parts(parts, class);
             }
         }
     }
 
-    /// Returns the chunks of `earlier` that chunking the file again would find at the same offsets.
+    /// Returns the chunks of `previous_parts` that chunking the file again would find at the same offsets.
     fn unchanged_chunks(
         &self,
         file: &File,
-        earlier: &PartList,
+        previous_parts: &PartList,
         class: Class,
     ) -> Result<BTreeMap<u64, Part>, ContentError> {
-        let mut placed = match self.chunks(earlier) {
+        let mut previous_chunks = match self.chunks(previous_parts) {
             Err(ContentError::Corrupt(_)) => Vec::new(),
-            placed => placed?,
+            previous_chunks => previous_chunks?,
         };
         let size = file.metadata()?.len();
-        if size != earlier.size() {
-            // The end of the file has cut the last chunk, and not its content.
-            placed.pop();
+        if size != previous_parts.size() {
+            // The last chunk ended at the old end of the file, and not at a content-defined
+            // boundary.
+            previous_chunks.pop();
         }
-        let found = still_there(file, &placed)?;
+        let matches = matching_chunks(file, &previous_chunks)?;
         let mut unchanged = BTreeMap::new();
-        for (place, PlacedChunk { offset, length, id }) in found.iter().copied().enumerate() {
-            // The first byte of the next chunk takes part in the cut.
-            let end = found.get(place + 1).map_or(size, |next| next.offset);
+        for (index, PlacedChunk { offset, length, id }) in matches.iter().copied().enumerate() {
+            // A boundary also depends on the first byte after it, so a chunk counts only if the
+            // next chunk matches too.
+            let end = matches.get(index + 1).map_or(size, |next| next.offset);
             if offset + length == end && self.contains(&id, class)? {
                 unchanged.insert(offset, Part { id, length });
             }
@@ -92,34 +96,34 @@ impl ContentStore {
 }
 
 /// Returns the chunks that the file still has at their offsets, in order.
-pub(crate) fn still_there(file: &File, chunks: &[PlacedChunk]) -> io::Result<Vec<PlacedChunk>> {
-    if chunks.iter().map(|chunk| chunk.length).sum::<u64>() < LARGE {
+pub(crate) fn matching_chunks(file: &File, chunks: &[PlacedChunk]) -> io::Result<Vec<PlacedChunk>> {
+    if chunks.iter().map(|chunk| chunk.length).sum::<u64>() < LARGE_FILE_SIZE {
         return compare(file, chunks);
     }
     let processors = thread::available_parallelism().map_or(1, usize::from);
-    let found: io::Result<Vec<_>> = thread::scope(|scope| {
+    let matches: io::Result<Vec<_>> = thread::scope(|scope| {
         let search = |chunks| scope.spawn(move || compare(file, chunks));
         let searches: Vec<_> =
             chunks.chunks(chunks.len().div_ceil(processors)).map(search).collect();
         let panicked = |_panic| Err(io::Error::other("the comparison of a file panicked"));
         searches.into_iter().map(|search| search.join().unwrap_or_else(panicked)).collect()
     });
-    Ok(found?.concat())
+    Ok(matches?.concat())
 }
 
 fn compare(file: &File, chunks: &[PlacedChunk]) -> io::Result<Vec<PlacedChunk>> {
     let mut buffer = vec![0; ContentStore::MAX_OBJECT_LEN];
-    let mut found = Vec::new();
+    let mut matches = Vec::new();
     for chunk in chunks {
         let length = usize::try_from(chunk.length).map_err(io::Error::other)?;
         let Some(bytes) = buffer.get_mut(..length) else { continue };
         match disk::read_at(file, bytes, chunk.offset) {
             Err(error) if error.kind() == ErrorKind::UnexpectedEof => break,
-            read => read?,
+            result => result?,
         }
         if store::hash(bytes) == chunk.id {
-            found.push(*chunk);
+            matches.push(*chunk);
         }
     }
-    Ok(found)
+    Ok(matches)
 }

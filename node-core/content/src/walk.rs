@@ -16,11 +16,12 @@ use crate::{
     path::TreePath,
 };
 
-/// Inaccuracy of the times of files, in milliseconds: two seconds on the coarsest file systems. It also
-/// covers a write in progress, which sets the times first.
-const TIME_STEP: u64 = 2_000;
+/// Margin for the inaccuracy of file times, in milliseconds. The coarsest file systems have steps
+/// of two seconds. The margin also covers a write in progress, which sets the times before it
+/// changes the bytes.
+const TIME_MARGIN_MS: u64 = 2_000;
 /// In patterns, `*` stays within a folder, and `**` does not.
-const MATCHING: MatchOptions = MatchOptions {
+const GLOB_OPTIONS: MatchOptions = MatchOptions {
     case_sensitive: true,
     require_literal_separator: true,
     require_literal_leading_dot: false,
@@ -28,27 +29,27 @@ const MATCHING: MatchOptions = MatchOptions {
 
 /// File, folder or link on the disk.
 #[derive(Clone, Debug)]
-pub(crate) struct Found {
+pub(crate) struct DiskEntry {
     pub(crate) path: TreePath,
     pub(crate) stat: Stat,
-    /// First path of the same file, if this is a further hard link.
+    /// For a hard link, the first path of the same file in the walk.
     pub(crate) same_as: Option<TreePath>,
-    /// `None` if the system does not report changes.
+    /// `None` on systems without inodes, where changes cannot be detected from metadata.
     pub(crate) stamp: Option<Stamp>,
 }
 
-/// Hash of the path and the state of a file: each change to the file changes it.
+/// Hash of the path and the metadata of a file. A changed stamp shows that the file has changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Stamp([u8; 16]);
 
 struct Walk<'a> {
     exclude: &'a [Pattern],
-    found: Vec<Found>,
+    entries: Vec<DiskEntry>,
     /// First paths of the files with hard links.
     linked: BTreeMap<FileId, TreePath>,
 }
 
-impl Found {
+impl DiskEntry {
     /// Describes a file with this state.
     pub(crate) fn new(path: TreePath, stat: Stat, same_as: Option<TreePath>) -> Self {
         let stamp = stat.inode.and_then(|inode| {
@@ -68,17 +69,18 @@ impl Found {
         Self { path, stat, same_as, stamp }
     }
 
-    /// Returns `true` if each change after the time `started` leaves another stamp.
+    /// Returns `true` if the last change of the file lies so far before `started` that any later
+    /// change gives it another stamp.
     pub(crate) fn is_older_than(&self, started: Wall) -> bool {
         let changed =
             self.stat.inode.and_then(|inode| u64::try_from(inode.changed / 1_000_000).ok());
-        changed.is_some_and(|changed| changed + TIME_STEP < started.0)
+        changed.is_some_and(|changed| changed + TIME_MARGIN_MS < started.0)
     }
 }
 
 impl Walk<'_> {
     fn descend(&mut self, on_disk: &Path, folder: &TreePath) -> Result<(), ContentError> {
-        let files = match files(on_disk, folder) {
+        let files = match list_folder(on_disk, folder) {
             Err(error) if has_vanished(&error) && !folder.is_root() => return Ok(()),
             files => files.map_err(|error| ContentError::from(error).at(on_disk))?,
         };
@@ -86,14 +88,14 @@ impl Walk<'_> {
             if self.is_excluded(&path) {
                 continue;
             }
-            let linked = stat.id().filter(|_| stat.has_hard_links());
-            let first = linked.map(|id| self.linked.entry(id).or_insert_with(|| path.clone()));
+            let link_id = stat.id().filter(|_| stat.has_hard_links());
+            let first = link_id.map(|id| self.linked.entry(id).or_insert_with(|| path.clone()));
             let same_as = first.filter(|first| **first != path).cloned();
-            let inner = (stat.kind == StatKind::Folder).then(|| path.clone());
-            self.found.push(Found::new(path, stat, same_as));
-            if let Some(inner) = inner {
-                let name = inner.to_path();
-                self.descend(&on_disk.join(name.file_name().unwrap_or_default()), &inner)?;
+            let subfolder = (stat.kind == StatKind::Folder).then(|| path.clone());
+            self.entries.push(DiskEntry::new(path, stat, same_as));
+            if let Some(subfolder) = subfolder {
+                let name = subfolder.to_path();
+                self.descend(&on_disk.join(name.file_name().unwrap_or_default()), &subfolder)?;
             }
         }
         Ok(())
@@ -105,13 +107,13 @@ impl Walk<'_> {
         }
         let path = path.to_path();
         let text = path.to_string_lossy();
-        self.exclude.iter().any(|pattern| pattern.matches_with(&text, MATCHING))
+        self.exclude.iter().any(|pattern| pattern.matches_with(&text, GLOB_OPTIONS))
     }
 }
 
 /// Lists everything below `folder` that matches none of the glob patterns `exclude`. Files that vanish
 /// meanwhile are left out.
-pub(crate) fn walk(folder: &Path, exclude: &[String]) -> Result<Vec<Found>, ContentError> {
+pub(crate) fn walk(folder: &Path, exclude: &[String]) -> Result<Vec<DiskEntry>, ContentError> {
     let parse = |text: &String| {
         let invalid = |error: glob::PatternError| ContentError::Pattern {
             pattern: text.clone(),
@@ -120,9 +122,9 @@ pub(crate) fn walk(folder: &Path, exclude: &[String]) -> Result<Vec<Found>, Cont
         Pattern::new(text).map_err(invalid)
     };
     let exclude: Vec<Pattern> = exclude.iter().map(parse).collect::<Result<_, _>>()?;
-    let mut walk = Walk { exclude: &exclude, found: Vec::new(), linked: BTreeMap::new() };
+    let mut walk = Walk { exclude: &exclude, entries: Vec::new(), linked: BTreeMap::new() };
     walk.descend(folder, &TreePath::default())?;
-    Ok(walk.found)
+    Ok(walk.entries)
 }
 
 /// Returns `true` if a file, or a folder that led to it, is gone.
@@ -131,17 +133,19 @@ pub(crate) fn has_vanished(error: &io::Error) -> bool {
 }
 
 /// Lists the files of one folder, in the order of their names.
-fn files(on_disk: &Path, folder: &TreePath) -> io::Result<Vec<(TreePath, Stat)>> {
+fn list_folder(on_disk: &Path, folder: &TreePath) -> io::Result<Vec<(TreePath, Stat)>> {
     let mut files = Vec::new();
     for file in fs::read_dir(on_disk)? {
         let file = file?;
         match file.metadata() {
             Err(error) if has_vanished(&error) => {}
-            metadata => files.push((folder.join(&file.file_name()), Stat::of(&metadata?)?)),
+            metadata => {
+                files.push((folder.join(&file.file_name()), Stat::from_metadata(&metadata?)?))
+            }
         }
     }
-    files.sort_unstable_by(|(one, _), (other, _)| one.cmp(other));
+    files.sort_unstable_by(|(a, _), (b, _)| a.cmp(b));
     // A file that is replaced meanwhile may be listed twice.
-    files.dedup_by(|(one, _), (other, _)| one == other);
+    files.dedup_by(|(a, _), (b, _)| a == b);
     Ok(files)
 }

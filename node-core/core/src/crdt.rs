@@ -16,7 +16,7 @@
 //!   writer takes back an entry that other nodes have seen.
 //! - **C3 Counted once.** The value of a counter is the sum of all acknowledged changes, without
 //!   duplicates; changes by nodes that were removed from the cluster still count.
-//! - **C4 No write is lost.** A write is dropped only if a write that was aware of it stands.
+//! - **C4 No write is lost.** A write is dropped only if a causally later write exists.
 //! - **C5 Alike.** Nodes with the same entries read the same values.
 //! - **C6 Bounded.** The number of names and the size of values are limited; a request beyond a
 //!   limit returns an error.

@@ -58,7 +58,7 @@ pub enum Lane {
     Detect,
     /// Large messages without urgency.
     Repair,
-    /// Large messages while callers wait.
+    /// Large messages that callers wait for: the transfers of agent states.
     Move,
 }
 

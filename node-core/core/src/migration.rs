@@ -13,8 +13,9 @@
 //! once the second has claimed the name.
 //!
 //! A **snapshot** of a changed state is stored on disk by the node that runs the agent and by a
-//! backup node, the next by rendezvous hashing of the name that may run the agent; both publish the
-//! version. A new instance restores the newest snapshot on a live node.
+//! backup node; both publish the version. Rendezvous hashing of the agent's name selects the backup
+//! node among the other nodes that may run the agent. A new instance restores the newest snapshot
+//! on a live node.
 //!
 //! After a partition that left two instances running, the state of the instance that loses the name
 //! is offered to the winner.
@@ -22,14 +23,15 @@
 //! # Invariants
 //!
 //! - **V1 One runs.** The source resumes an agent only after the target has confirmed that it does
-//!   not run the agent and will not, or is down; in the latter case epochs decide, as after any
-//!   partition. Two instances of a service overlap for a moment, and then one runs.
+//!   not run the agent and will not, or after the target is down. In the latter case the higher
+//!   epoch wins, as after any partition. Two instances of a service overlap for a moment, and then
+//!   one runs.
 //! - **V2 Nothing is lost by failing.** After any failure before the target runs the agent, the
 //!   agent resumes at the source with its state.
 //! - **V3 Never older.** A new instance starts with a state at least as new as the newest that two
 //!   nodes stored, if one of them is live.
-//! - **V4 Asked first.** Without a request or a leaving node, only agents with state hand-off
-//!   migrate; a plan that a person started moves the others as well, and so does V8.
+//! - **V4 Asked first.** Only agents with state hand-off migrate on their own. Other agents move
+//!   only on request, off a leaving node, by a plan that a person started, or under V8.
 //! - **V5 Offered once.** The state of an instance that lost its name is merged into the winner at
 //!   most once, and is in transfer before the loser is reported as stopped.
 //! - **V6 Known to be elsewhere.** A node that sees an agent leave, but not yet where it runs, does
@@ -37,16 +39,16 @@
 //!   after the others have received that.
 //! - **V7 No gap.** While a service moves, an instance runs, and every node has a route to it.
 //! - **V8 Home again.** An agent returns to its preferred node once that node has been up for two
-//!   minutes. So does an agent without data that was placed before this node first heard the other.
+//!   minutes. An agent without data also moves to such a node if placement prefers that node, and
+//!   the agent was placed before its host first heard from that node.
 //!
 //! `tests/simulation/migration.rs` checks the first five, `tests/simulation/rolling.rs` the sixth, and
 //! `tests/simulation/services.rs` the seventh; `tests/simulation/failback.rs` checks V8.
 //!
 //! # Not here
 //!
-//! Export of a program's state: the host in the shell. Snapshots of data folders: `data`.
-//! Placement of agents:
-//! `supervision::placement`.
+//! The host in the shell exports the state of a program, `data` takes the snapshots of data
+//! folders, and `supervision::placement` places agents.
 
 mod backup_nodes;
 mod command;

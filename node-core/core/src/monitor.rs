@@ -2,13 +2,14 @@
 //!
 //! The shell measures; this module stores and evaluates the measurements. A [`Recorder`] retains
 //! fifteen minutes of all series at one-second resolution, and yields a summary per minute, which
-//! is stored for a day. Percentiles come from a mergeable [`Histogram`]. A [`Watch`] detects that a
-//! value has left a [`AlertThresholds`] for long enough, and its return.
+//! is stored for a day. Percentiles come from a mergeable [`Histogram`]. A [`Watch`] detects a
+//! breach, in which a value has exceeded its [`AlertThresholds`] for long enough, and the end of
+//! that breach.
 //!
-//! The measuring node publishes a breach in its node record. The steward of rule and subject, the
-//! reachable member with the highest rendezvous hash, turns breaches into an alert: a shared value
-//! on every node. After the loss of the steward, the next one finds the same breaches and alerts,
-//! and continues.
+//! The measuring node publishes a breach in its node record. Each pair of rule and subject has a
+//! steward, the reachable member with the highest rendezvous hash. The steward turns breaches into
+//! an alert, which is a shared value on every node. If the steward is lost, the next steward finds
+//! the same breaches and alerts, and continues.
 //!
 //! # Invariants
 //!

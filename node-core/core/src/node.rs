@@ -1,8 +1,9 @@
 //! Covey node: passes inputs to the services and collects their effects.
 //!
-//! Contract, in the order of quinn-proto: getters; [`Node::handle`] and [`Node::handle_timeout`];
-//! the polls [`Node::poll_effect`] and [`Node::poll_timeout`]. After every `handle*`, drain
-//! `poll_effect` until `None`, then sleep until `poll_timeout`. `now` never decreases.
+//! The API follows quinn-proto: getters, the inputs [`Node::handle`] and [`Node::handle_timeout`],
+//! and the polls [`Node::poll_effect`] and [`Node::poll_timeout`]. After every `handle*`, the
+//! caller drains `poll_effect` until `None`, then sleeps until `poll_timeout`. `now` never
+//! decreases.
 //!
 //! Services never call each other. A service emits internal events ([`crate::outbox::InternalEvent`]),
 //! and the node offers them to the services in the order `gossip`, `membership`, `pairing`,

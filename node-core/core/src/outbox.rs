@@ -80,8 +80,8 @@ pub enum InternalEvent {
     AgentAwaitsData(Name, Epoch),
     /// Progress of the hand-off of an agent instance from this node to a remote node.
     HandOff(Name, Epoch, HandOffStep),
-    /// An agent instance is to be prepared here for the state of the instance on a remote node; the
-    /// number is the generation.
+    /// This node is to start an instance that receives the state of an instance on a remote node.
+    /// The `u64` is the generation of the agent's intent.
     Arrives(Name, Epoch, u64),
     /// The state of an arriving instance was received: the instance runs once the state is loaded.
     Arrived(Name, Epoch),
@@ -148,9 +148,11 @@ pub struct Outbox {
     records: Vec<StoreRecord>,
     clock: Clock,
     event_clock: EventClock,
-    /// Set after an epoch that is far ahead of the wall clock, until a shared value follows it.
+    /// `true` after this node issued an epoch far ahead of the wall clock, until
+    /// `take_leading_epoch` is called.
     has_leading_epoch: bool,
     rng: ChaCha8Rng,
+    /// Number of issued tickets.
     tickets: u64,
 }
 
@@ -233,15 +235,17 @@ impl Outbox {
         stamp
     }
 
-    /// Returns the stamp of an event, which is its date.
+    /// Returns the stamp for a new event; the stamp is also the date shown for the event.
     pub fn event_stamp(&mut self, now: Now) -> Stamp {
         let stamp = self.event_clock.stamp(now.wall);
         self.follow(now, stamp);
         stamp
     }
 
-    /// Returns `true` once after an epoch that is later than the dates of events: only the stamp of
-    /// a shared value carries its time over a restart.
+    /// Returns `true` once after this node issued an epoch that is far ahead of the wall clock.
+    ///
+    /// The caller must then write a shared value. The stamps of events stay close to the wall
+    /// clock, so only the stamp of a shared value preserves such a time across a restart.
     pub fn take_leading_epoch(&mut self) -> bool {
         std::mem::take(&mut self.has_leading_epoch)
     }
@@ -255,7 +259,8 @@ impl Outbox {
         Epoch(stamp.wall.0 << 20 | u64::from(stamp.counter & 0xf_ffff))
     }
 
-    /// Observes a remote stamp; returns `false` if no clock can have issued it.
+    /// Advances the clocks past a remote stamp; returns `false`, and changes nothing, if the stamp
+    /// is implausible.
     #[must_use]
     pub fn observe(&mut self, now: Now, stamp: Stamp) -> bool {
         let is_possible = self.clock.observe(now, stamp);
@@ -265,12 +270,12 @@ impl Outbox {
         is_possible
     }
 
-    /// Observes a remote stamp, unless no clock can have issued it.
+    /// Advances the clocks past a remote stamp, and ignores an implausible one.
     pub fn follow(&mut self, now: Now, stamp: Stamp) {
-        let _believed = self.observe(now, stamp);
+        let _is_plausible = self.observe(now, stamp);
     }
 
-    /// Observes a remote epoch, unless no clock can have issued it.
+    /// Advances the clocks past the time in a remote epoch, and ignores an implausible one.
     pub fn observe_epoch(&mut self, now: Now, epoch: Epoch, node: NodeId) {
         let stamp = Stamp {
             wall: covey_types::time::Wall(epoch.0 >> 20),
@@ -288,7 +293,8 @@ impl Outbox {
 
     /// Returns a random number below `bound`; zero if `bound` is zero.
     pub fn random_below(&mut self, bound: u64) -> u64 {
-        // The bias of the remainder is below 2^-40 for every bound in use (at most seconds in µs).
+        // The modulo bias is below 2^-40 for every bound in use; the largest are some seconds,
+        // counted in microseconds.
         self.rng.next_u64().checked_rem(bound).unwrap_or(0)
     }
 

@@ -1,12 +1,12 @@
 //! Problems: the one list that the command line, the panel, the tray and notifications read.
 //!
-//! A problem is a state, computed on request, and open until its cause is gone. The node derives
-//! the list from its state (`node/problems.rs`); the shell adds the faults that only the shell knows, by
-//! [`Input::Problems`](crate::Input::Problems). A [`ProblemWatch`] turns lasting problems into
-//! breaches, so that a steward raises one alert for each.
+//! A problem is a state that is computed on request, and is open until its cause is gone. The node
+//! derives the list from its state (`node/problems.rs`). The shell adds the faults that it detects
+//! itself, by [`Input::Problems`](crate::Input::Problems). A [`ProblemWatch`] turns lasting
+//! problems into breaches, so that a steward raises one alert for each.
 //!
-//! A new kind is a row in `covey_types::alert::ProblemKind`, and a [`ProblemView::new`] in either
-//! place. Clients show every kind alike.
+//! To add a kind of problem, add a row to `covey_types::alert::ProblemKind`, and call
+//! [`ProblemView::new`] in the node or in the shell. Clients show every kind alike.
 //!
 //! # Not here
 //!

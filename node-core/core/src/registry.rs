@@ -10,11 +10,11 @@
 //! # Invariants
 //!
 //! - **N1 One winner.** Nodes with the same claims and the same live nodes name the same owner.
-//! - **N2 Withdrawn.** A node that sees a better claim than its own withdraws its own; the claim of
-//!   an agent that was handed off ends with its instance.
+//! - **N2 Withdrawn.** A node withdraws its claim when it sees a claim that ranks higher. The claim
+//!   of an agent that was handed off stays until the old instance ends.
 //! - **N3 Own instance only.** A claim counts only while its node is live in the incarnation that
-//!   made it, or, if consensus granted it, while its lease runs; a claim for an agent only while
-//!   that agent runs.
+//!   made it, or, if consensus granted it, while its lease runs. A claim for an agent counts only
+//!   while that agent runs.
 //! - **N4 Exact index.** A search finds exactly the names that a full scan would find, at any
 //!   moment.
 //! - **N5 In order.** A watcher gets every change of a name in order, or a gap with the number

@@ -15,18 +15,20 @@
 //!   unless a user moves it, or it returns after an outage (V8 of `migration`).
 //! - **S2 Fenced.** Every instance of an agent has a higher epoch than all instances known before.
 //! - **S3 Settled first.** A node places no agents until it has compared digests with a member, or
-//!   has waited [`SETTLE_TIMEOUT`](covey_types::limits::SETTLE_TIMEOUT) for a member, and again
-//!   after its timers stood still.
+//!   has waited [`SETTLE_TIMEOUT`](covey_types::limits::SETTLE_TIMEOUT) for a member. The same wait
+//!   applies again after its timers were paused.
 //! - **S4 Intensity.** An agent that exceeds its restart limit is parked as failed until a user
 //!   restarts it, or until its next attempt if it is permanent and in no group; exits on all nodes
-//!   count. A node that cannot run the program causes no exit: the next node is tried.
+//!   count. A start on a node that cannot run the program does not count as an exit, and the next
+//!   node is tried.
 //! - **S5 Groups rest.** A member of a supervision group restarts only for a sibling's exit that is
-//!   later than the start of the member's instance, and such a restart is no exit.
+//!   later than the start of the member's instance. Such a restart does not count as an exit.
 //! - **S6 Majority.** An agent of class `majority_only` starts only where more than half of the
 //!   members are reachable, and only after the other partitions had time to notice and stop their
 //!   instances.
 //! - **S7 Healed first.** While silent members return one by one, nothing is placed until all are
-//!   back or had time to return: an agent missing on the returned members may run on the next.
+//!   back or had time to return, because an agent that runs on none of the returned members may run
+//!   on a member that is still silent.
 //! - **S8 One holder.** An agent of class `exclusive` runs only while its node holds a lease
 //!   granted by the Raft group, and ends before the lease expires.
 //! - **S9 Frozen.** While placement is frozen, a running agent stays on its node, and starts on no

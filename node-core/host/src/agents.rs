@@ -52,14 +52,15 @@ use crate::{
 #[derive(Clone, Debug)]
 pub struct Host(Arc<HostInner>);
 
-/// Bytes that wait for a slow client of an MCP server or an API: many times a usual message.
+/// Buffer size in bytes of the pipe to a client of an MCP server or an API. It holds many typical
+/// messages.
 #[cfg(unix)]
 const PIPE_LEN: usize = 64 << 10;
 /// Capacity of the event queue to the driver.
 const EVENT_CAPACITY: usize = 1_024;
-/// Time for a program to end after its grace period: one second between the two signals, plus time
-/// for the cleanup.
-const AFTER_GRACE: Duration = Duration::from_millis(1_500);
+/// Time for a program to end after its grace period: one second between `SIGTERM` and `SIGKILL`,
+/// plus time for the cleanup.
+const KILL_TIMEOUT: Duration = Duration::from_millis(1_500);
 
 impl Host {
     /// Starts a host without agents, and removes the folders that a killed host left behind.
@@ -69,7 +70,7 @@ impl Host {
         expect(clippy::needless_pass_by_value, reason = "programs run on Unix, and own it there")
     )]
     pub fn start(config: HostConfig) -> (Self, mpsc::Receiver<HostEvent>) {
-        let (events, sender) = mpsc::channel(EVENT_CAPACITY);
+        let (events, receiver) = mpsc::channel(EVENT_CAPACITY);
         let container_network = watch::Sender::new(None);
         let tasks = TaskSet::default();
         let inner = HostInner {
@@ -85,10 +86,11 @@ impl Host {
             tasks,
             container_network,
         };
-        (Self(Arc::new(inner)), sender)
+        (Self(Arc::new(inner)), receiver)
     }
 
-    /// Returns the tasks of the host, which loses track of agents after a [panic](TaskSet::panic).
+    /// Returns the tasks of the host. After a [panic](TaskSet::panic) in one of them, the host no
+    /// longer tracks its agents reliably.
     #[must_use]
     pub fn tasks(&self) -> &TaskSet {
         &self.0.tasks
@@ -97,13 +99,13 @@ impl Host {
     /// Starts an instance of an agent. Emits [`HostEvent::Started`], and finally
     /// [`HostEvent::Exited`]. Does nothing if the instance is already here.
     pub fn start_agent(&self, spec: Arc<AgentSpec>, epoch: Epoch) {
-        self.begin(spec, epoch, None);
+        self.start_instance(spec, epoch, None);
     }
 
     /// Starts an instance of an exclusive agent under a fencing token. Its program is killed at the
     /// end of the lease that [`Self::extend_lease`] set last, even while this process is suspended.
     pub fn start_exclusive(&self, spec: Arc<AgentSpec>, epoch: Epoch, token: u64) {
-        self.begin(spec, epoch, Some(token));
+        self.start_instance(spec, epoch, Some(token));
     }
 
     /// Returns the id of this node.
@@ -112,8 +114,10 @@ impl Host {
         self.0.node
     }
 
-    /// Returns the network at whose gateway the node has to listen for its containers; `None`
-    /// before the first one starts, and where they reach loopback.
+    /// Returns the bridge network on whose gateway address the node must listen for its containers.
+    ///
+    /// The value is `None` before the first container starts, and if containers reach the node
+    /// through loopback.
     #[must_use]
     pub fn container_network(&self) -> watch::Receiver<Option<ContainerNetwork>> {
         self.0.container_network.subscribe()
@@ -125,7 +129,7 @@ impl Host {
         #[cfg(unix)]
         self.0.programs.extend_lease(name, until).await;
         #[cfg(not(unix))]
-        let _none_run = (name, until);
+        let _unused_without_programs = (name, until);
     }
 
     /// Drops the lease of an exclusive agent that no longer runs here.
@@ -133,15 +137,17 @@ impl Host {
         #[cfg(unix)]
         self.0.programs.drop_lease(name);
         #[cfg(not(unix))]
-        let _none_run = name;
+        let _unused_without_programs = name;
     }
 
-    fn begin(&self, spec: Arc<AgentSpec>, epoch: Epoch, token: Option<u64>) {
-        let body = match &spec.runtime {
+    /// Starts an instance, or reports its exit at once if it cannot start. `token` is the fencing
+    /// token of an exclusive agent.
+    fn start_instance(&self, spec: Arc<AgentSpec>, epoch: Epoch, token: Option<u64>) {
+        let runtime = match &spec.runtime {
             Runtime::Builtin { agent } => InstanceRuntime::Builtin(Builtins::new(*agent)),
             Runtime::Endpoint { port, url: None } => {
-                let stated = spec.ports.first().cloned().unwrap_or_default();
-                InstanceRuntime::Endpoint(EndpointServer::Port(LocalPort::new(&stated, *port)))
+                let spec_port = spec.ports.first().cloned().unwrap_or_default();
+                InstanceRuntime::Endpoint(EndpointServer::Port(LocalPort::new(&spec_port, *port)))
             }
             #[cfg(unix)]
             Runtime::Endpoint { url: Some(url), .. } => {
@@ -157,26 +163,27 @@ impl Host {
             | Runtime::Container(_)
             | Runtime::Endpoint { url: Some(_), .. } => {
                 let error = format!("programs do not run on {}", std::env::consts::OS);
-                return self.refuse(&spec, epoch, ExitReason::CannotRun { error });
+                return self.report_failed_start(&spec, epoch, ExitReason::CannotRun { error });
             }
         };
         if self.0.closed.load(Ordering::Acquire) {
             let error = "the node is stopping".to_owned();
-            return self.refuse(&spec, epoch, ExitReason::NotStarted { error });
+            return self.report_failed_start(&spec, epoch, ExitReason::NotStarted { error });
         }
-        let (instance, orders) = Instance::new(&spec, epoch, token, body);
+        let (instance, orders) = Instance::new(&spec, epoch, token, runtime);
         match self.0.table.add(Arc::clone(&instance)) {
             Ok(()) => {
-                self.0
-                    .tasks
-                    .spawn_critical("agent instance", self.clone().live(instance, spec, orders));
+                self.0.tasks.spawn_critical(
+                    "agent instance",
+                    self.clone().run_instance(instance, spec, orders),
+                );
             }
-            Err(latest) if latest == epoch => {
+            Err(latest_epoch) if latest_epoch == epoch => {
                 tracing::warn!(agent = %spec.name, epoch = epoch.0, "start of a life that is here");
             }
-            Err(latest) => {
-                let error = format!("a later life, {}, is here", latest.0);
-                self.refuse(&spec, epoch, ExitReason::NotStarted { error });
+            Err(latest_epoch) => {
+                let error = format!("a later life, {}, is here", latest_epoch.0);
+                self.report_failed_start(&spec, epoch, ExitReason::NotStarted { error });
             }
         }
     }
@@ -184,7 +191,7 @@ impl Host {
     /// Stops an instance gracefully, and kills it after `grace`; does nothing if the instance is
     /// not here.
     pub fn stop_agent(&self, name: &Name, epoch: Epoch, grace: Duration) {
-        let InstanceLookup::Life(instance) = self.0.table.find(name, epoch) else { return };
+        let InstanceLookup::Found(instance) = self.0.table.find(name, epoch) else { return };
         if instance.handoff.is_some() {
             self.0
                 .tasks
@@ -200,12 +207,14 @@ impl Host {
         if let Some(instance) = self.stateful_instance(name, epoch)
             && let Some(handoff) = &instance.handoff
         {
-            handoff.give(state);
+            handoff.provide_state(state);
         }
     }
 
-    /// Offers an instance the state of a duplicate that lost the name, between two calls. An
-    /// instance that cannot merge the state continues unchanged.
+    /// Asks an instance to merge the state of a duplicate that lost the agent's name to it.
+    ///
+    /// The merge happens between two calls. An instance that cannot merge the state continues
+    /// unchanged.
     pub fn merge_agent(&self, name: &Name, epoch: Epoch, state: AgentState) {
         if let Some(instance) = self.stateful_instance(name, epoch) {
             self.0.tasks.spawn_critical("hand-off", handoff::merge(instance, state));
@@ -219,7 +228,8 @@ impl Host {
     }
 
     /// Holds back new calls to an instance, and lets it finish those in progress. Emits
-    /// [`HostEvent::Suspended`] unless the instance is resumed before, or [`HostEvent::Exited`].
+    /// [`HostEvent::Suspended`] unless the instance is resumed first, or [`HostEvent::Exited`] if
+    /// it ends.
     pub fn suspend_agent(&self, name: &Name, epoch: Epoch) {
         if let Some(instance) = self.stateful_instance(name, epoch) {
             self.0
@@ -239,10 +249,10 @@ impl Host {
 
     fn stateful_instance(&self, name: &Name, epoch: Epoch) -> Option<Arc<Instance>> {
         match self.0.table.find(name, epoch) {
-            InstanceLookup::Life(instance) => {
+            InstanceLookup::Found(instance) => {
                 Some(instance).filter(|instance| instance.handoff.is_some())
             }
-            InstanceLookup::Other | InstanceLookup::Nothing => None,
+            InstanceLookup::OtherEpoch | InstanceLookup::Missing => None,
         }
     }
 
@@ -251,12 +261,12 @@ impl Host {
     /// [`HostEvent`]s are still emitted; the caller need not receive them meanwhile.
     pub async fn stop_all(&self, deadline: Instant) {
         self.0.closed.store(true, Ordering::Release);
-        let grace = deadline.saturating_duration_since(Instant::now()).saturating_sub(AFTER_GRACE);
+        let grace = deadline.saturating_duration_since(Instant::now()).saturating_sub(KILL_TIMEOUT);
         self.0.table.all().iter().for_each(|instance| instance.stop(grace));
         if timeout_at(deadline, self.wait_until_empty()).await.is_err() {
             self.0.table.all().iter().for_each(|instance| instance.kill(ExitReason::Stopped));
-            let last = Instant::now() + AFTER_GRACE;
-            if timeout_at(last, self.wait_until_empty()).await.is_err() {
+            let kill_deadline = Instant::now() + KILL_TIMEOUT;
+            if timeout_at(kill_deadline, self.wait_until_empty()).await.is_err() {
                 tracing::warn!("agents were left behind when the host stopped");
             }
         }
@@ -274,9 +284,9 @@ impl Host {
         call: LocalCall,
     ) -> Result<Bytes, LocalCallError> {
         let instance = match self.0.table.find(name, epoch) {
-            InstanceLookup::Life(instance) => instance,
-            InstanceLookup::Other => return Err(LocalCallError::StaleEpoch),
-            InstanceLookup::Nothing => return Err(LocalCallError::Unknown),
+            InstanceLookup::Found(instance) => instance,
+            InstanceLookup::OtherEpoch => return Err(LocalCallError::StaleEpoch),
+            InstanceLookup::Missing => return Err(LocalCallError::Unknown),
         };
         let size = call.params.len();
         if size > LocalCall::MAX_SIZE {
@@ -289,41 +299,44 @@ impl Host {
         if let Some(folder) = &instance.folder {
             folder.mark_served();
         }
-        let began = Instant::now();
-        let answered = call.answered.then(|| Arc::clone(&call.method));
-        let handed = loop {
+        let start_time = Instant::now();
+        let metered_method = call.answered.then(|| Arc::clone(&call.method));
+        // An agent with hand-offs may be suspended between the admission and the delivery. The call
+        // then waits for admission again.
+        let delivery = loop {
             if instance.is_stopping() {
                 return Err(LocalCallError::Stopping);
             }
             let Some(handoff) = &instance.handoff else { break deliver(&instance, &call) };
             handoff.admit(&instance, call.deadline).await?;
-            if let Some(handed) = handoff.try_deliver(|| deliver(&instance, &call)) {
-                break handed;
+            if let Some(delivery) = handoff.try_deliver(|| deliver(&instance, &call)) {
+                break delivery;
             }
         };
-        let result = match handed {
+        let result = match delivery {
             DeliveryState::Done(result) => result,
-            DeliveryState::Sleeps(place) if call.answered => {
-                builtin::sleep(&instance, place, &call).await
+            DeliveryState::Sleeping(slot) if call.answered => {
+                builtin::sleep(&instance, slot, &call).await
             }
-            DeliveryState::Sleeps(None) => Err(LocalCallError::Busy),
-            DeliveryState::Sleeps(place) => {
+            DeliveryState::Sleeping(None) => Err(LocalCallError::Busy),
+            DeliveryState::Sleeping(slot) => {
                 let instance = Arc::clone(&instance);
                 self.0.tasks.spawn(async move {
-                    let _unanswered = builtin::sleep(&instance, place, &call).await;
+                    let _unanswered = builtin::sleep(&instance, slot, &call).await;
                 });
                 Ok(Bytes::new())
             }
             #[cfg(unix)]
-            DeliveryState::Queued(answer) => {
-                program::mailbox::Mailbox::answer_of(answer, &call).await
+            DeliveryState::Queued(pending_response) => {
+                program::mailbox::Mailbox::wait_for_answer(pending_response, &call).await
             }
-            // All calls would move the large future, which few need.
+            // Boxed, because this future is large and would otherwise enlarge the future of every
+            // call.
             #[cfg(unix)]
             DeliveryState::Tool => Box::pin(mcp::call_tool(&instance, &call)).await,
         };
-        if let Some(method) = answered {
-            instance.meter.count(&method, began.elapsed(), &result);
+        if let Some(method) = metered_method {
+            instance.meter.count(&method, start_time.elapsed(), &result);
         }
         if matches!(result, Ok(_) | Err(LocalCallError::Agent { .. })) {
             self.0.table.count(name);
@@ -347,7 +360,7 @@ impl Host {
         let exit = self.0.programs.run_job(job, spool, stop).await?;
         #[cfg(not(unix))]
         let exit = {
-            let _none_runs = (job, spool, stop);
+            let _unused_without_programs = (job, spool, stop);
             let text = format!("programs do not run on {}", std::env::consts::OS);
             Err::<JobExit, _>(JobError::CannotRun(text))?
         };
@@ -356,7 +369,7 @@ impl Host {
 
     /// Waits until an instance has ended; returns at once if this node does not run the instance.
     pub async fn ended(&self, name: &Name, epoch: Epoch) {
-        if let InstanceLookup::Life(instance) = self.0.table.find(name, epoch) {
+        if let InstanceLookup::Found(instance) = self.0.table.find(name, epoch) {
             instance.ended().await;
         }
     }
@@ -365,7 +378,7 @@ impl Host {
     /// specification; `None` if this node does not run the instance.
     #[must_use]
     pub fn ports(&self, name: &Name, epoch: Epoch) -> Option<Vec<(u16, PortProtocol)>> {
-        let InstanceLookup::Life(instance) = self.0.table.find(name, epoch) else { return None };
+        let InstanceLookup::Found(instance) = self.0.table.find(name, epoch) else { return None };
         if instance.is_stopping() {
             return None;
         }
@@ -383,34 +396,40 @@ impl Host {
     }
 
     /// Connects a client to the MCP server of an agent; `None` if this node does not run the
-    /// instance, or the agent is no such server. Messages are lines: the first is the response to
-    /// `initialize`, and the client may send one request.
+    /// instance, or the agent is not an MCP server.
+    ///
+    /// Each message is one line. The client first receives the response to `initialize`, and may
+    /// then send one request.
     #[must_use]
     pub fn connect_mcp(&self, name: &Name, epoch: Epoch) -> Option<DuplexStream> {
         match self.0.table.find(name, epoch) {
             #[cfg(unix)]
-            InstanceLookup::Life(instance) if !instance.is_stopping() && instance.mcp.is_some() => {
-                let (near, far) = tokio::io::duplex(PIPE_LEN);
-                self.0.tasks.spawn(mcp::serve(instance, far));
-                Some(near)
+            InstanceLookup::Found(instance)
+                if !instance.is_stopping() && instance.mcp.is_some() =>
+            {
+                let (client_end, server_end) = tokio::io::duplex(PIPE_LEN);
+                self.0.tasks.spawn(mcp::serve(instance, server_end));
+                Some(client_end)
             }
-            InstanceLookup::Life(_) | InstanceLookup::Other | InstanceLookup::Nothing => None,
+            InstanceLookup::Found(_) | InstanceLookup::OtherEpoch | InstanceLookup::Missing => None,
         }
     }
 
-    /// Connects a client to an API at a URL; `None` if this node does not run the instance, or the agent
-    /// is no such API. The client may send one request, without a key.
+    /// Connects a client to a hosted API; `None` if this node does not run the instance, or the
+    /// agent is not a hosted API.
+    ///
+    /// The client may send one request, to which the host adds the API key.
     #[must_use]
     pub fn connect_api(&self, name: &Name, epoch: Epoch) -> Option<DuplexStream> {
         match self.0.table.find(name, epoch) {
             #[cfg(unix)]
-            InstanceLookup::Life(instance) if !instance.is_stopping() => {
+            InstanceLookup::Found(instance) if !instance.is_stopping() => {
                 let api = Arc::clone(instance.api()?);
-                let (near, far) = tokio::io::duplex(PIPE_LEN);
-                self.0.tasks.spawn(async move { api.serve(far).await });
-                Some(near)
+                let (client_end, server_end) = tokio::io::duplex(PIPE_LEN);
+                self.0.tasks.spawn(async move { api.serve(server_end).await });
+                Some(client_end)
             }
-            InstanceLookup::Life(_) | InstanceLookup::Other | InstanceLookup::Nothing => None,
+            InstanceLookup::Found(_) | InstanceLookup::OtherEpoch | InstanceLookup::Missing => None,
         }
     }
 
@@ -420,10 +439,10 @@ impl Host {
     pub fn models_of_api(&self, name: &Name, epoch: Epoch) -> Option<Bytes> {
         match self.0.table.find(name, epoch) {
             #[cfg(unix)]
-            InstanceLookup::Life(instance) if !instance.is_stopping() => {
+            InstanceLookup::Found(instance) if !instance.is_stopping() => {
                 instance.api().map(|api| api.models())
             }
-            InstanceLookup::Life(_) | InstanceLookup::Other | InstanceLookup::Nothing => None,
+            InstanceLookup::Found(_) | InstanceLookup::OtherEpoch | InstanceLookup::Missing => None,
         }
     }
 
@@ -448,7 +467,7 @@ impl Host {
             .filter(|instance| !instance.is_stopping())
             .map(|instance| instance.identity())
             .collect();
-        residents.sort_by(|one, other| one.name.cmp(&other.name));
+        residents.sort_by(|a, b| a.name.cmp(&b.name));
         residents
     }
 
@@ -459,7 +478,7 @@ impl Host {
     }
 
     /// Runs one instance from its start to its end.
-    async fn live(
+    async fn run_instance(
         self,
         instance: Arc<Instance>,
         spec: Arc<AgentSpec>,
@@ -467,65 +486,72 @@ impl Host {
     ) {
         let name = instance.name.clone();
         let epoch = instance.epoch;
-        let task = instance.handoff.is_some().then(|| {
+        let handoff_task = instance.handoff.is_some().then(|| {
             let handoff = handoff::run_handoff(Arc::clone(&self.0), Arc::clone(&instance));
             Task::spawn(self.0.tasks.critical("hand-off", handoff))
         });
-        let mut started = StartedEvents::new(&self.0.events, &name, epoch);
+        let mut start_event = StartedEvents::new(&self.0.events, &name, epoch);
         let exit = match &instance.body {
             InstanceRuntime::Builtin(agent) => {
-                started.emit_if_ready(&instance);
-                let reason = agent.live(&mut orders, || self.0.logs.open(&name)).await;
+                start_event.emit_if_ready(&instance);
+                let reason = agent.run_to_end(&mut orders, || self.0.logs.open(&name)).await;
                 let handling = matches!(reason, ExitReason::OverTime { .. });
                 AgentExit { reason, tail: Vec::new(), handling }
             }
             #[cfg(unix)]
             InstanceRuntime::Process(mailbox) => {
-                let stopped = tokio::select! {
+                let early_exit = tokio::select! {
                     biased;
                     () = self.0.ports_released(&spec.ports) => None,
                     order = orders.recv() => Some(ended_by(order)),
                 };
                 let log = self.0.logs.open(&name);
-                let part = programs::ProgramParts {
+                let context = programs::ProgramParts {
                     instance: &instance,
                     spec: &spec,
                     mailbox,
                     log: &log,
                     secrets: &[],
                 };
-                let started = || started.emit_if_ready(&instance);
-                let (reason, handling) = match (stopped, &instance.folder) {
+                let on_started = || start_event.emit_if_ready(&instance);
+                let (reason, handling) = match (early_exit, &instance.folder) {
                     (Some(reason), _) => (reason, mailbox.fail_pending_calls()),
-                    (None, Some(folder)) => folder.live(&self.0, part, &mut orders, started).await,
-                    (None, None) => self.0.programs.live(part, &mut orders, started).await,
+                    (None, Some(folder)) => {
+                        folder.run_to_end(&self.0, context, &mut orders, on_started).await
+                    }
+                    (None, None) => {
+                        self.0.programs.run_to_end(context, &mut orders, on_started).await
+                    }
                 };
                 AgentExit { reason, tail: log.last_lines(), handling }
             }
             InstanceRuntime::Endpoint(server) => {
                 let log = self.0.logs.open(&name);
-                let started = || started.emit_if_ready(&instance);
+                let on_started = || start_event.emit_if_ready(&instance);
                 let reason = match server {
-                    EndpointServer::Port(port) => port.live(&mut orders, &log, started).await,
+                    EndpointServer::Port(port) => {
+                        port.run_to_end(&mut orders, &log, on_started).await
+                    }
                     #[cfg(unix)]
-                    EndpointServer::Api(api) => api.live(&mut orders, &log, started).await,
+                    EndpointServer::Api(api) => api.run_to_end(&mut orders, &log, on_started).await,
                 };
                 AgentExit { reason, tail: Vec::new(), handling: false }
             }
         };
         drop(spec);
-        self.0.exits.note(&name, &exit.reason);
+        self.0.exits.record(&name, &exit.reason);
         instance.end();
         self.0.table.remove(&name, epoch);
         self.0.ended.notify_waiters();
-        if let Some(task) = task {
-            let _runtime_gone = task.await;
+        if let Some(handoff_task) = handoff_task {
+            let _runtime_gone = handoff_task.await;
         }
-        started.finish().await;
+        start_event.finish().await;
         let _driver_gone = self.0.events.send(HostEvent::Exited { name, epoch, exit }).await;
     }
 
-    fn refuse(&self, spec: &AgentSpec, epoch: Epoch, reason: ExitReason) {
+    /// Reports the exit of an instance that was never started.
+    fn report_failed_start(&self, spec: &AgentSpec, epoch: Epoch, reason: ExitReason) {
         let exit = AgentExit { reason, tail: Vec::new(), handling: false };
         let event = HostEvent::Exited { name: spec.name.clone(), epoch, exit };
         let host = Arc::clone(&self.0);
@@ -547,14 +573,15 @@ impl Host {
 
 /// State of a message after its delivery to an agent.
 enum DeliveryState {
-    /// Completed.
+    /// The call has completed with this result.
     Done(Result<Bytes, LocalCallError>),
-    /// Takes time; holds a mailbox slot unless the mailbox was full.
-    Sleeps(Option<MailboxSlot>),
+    /// The call is a `sleep` of a builtin agent, which completes later. The slot is `None` if the
+    /// mailbox was full.
+    Sleeping(Option<MailboxSlot>),
     /// Queued for a program, or rejected.
     #[cfg(unix)]
     Queued(Result<program::mailbox::PendingAnswer, LocalCallError>),
-    /// Calls a tool of an MCP server.
+    /// The call must be sent to the agent's MCP server as a tool call.
     #[cfg(unix)]
     Tool,
 }
@@ -572,7 +599,7 @@ fn deliver(instance: &Arc<Instance>, call: &LocalCall) -> DeliveryState {
         InstanceRuntime::Builtin(agent) => match agent.handle(&call.method, &call.params) {
             Some(_nobody_waits) if !call.answered => DeliveryState::Done(Ok(Bytes::new())),
             Some(result) => DeliveryState::Done(result),
-            None => DeliveryState::Sleeps(instance.reserve_slot()),
+            None => DeliveryState::Sleeping(instance.reserve_slot()),
         },
         #[cfg(unix)]
         InstanceRuntime::Process(mailbox) if call.answered => {
@@ -587,8 +614,8 @@ fn deliver(instance: &Arc<Instance>, call: &LocalCall) -> DeliveryState {
 
 fn refuse_message() -> DeliveryState {
     let text = "the agent accepts no messages; a program that does is started with `--messages`";
-    let refusal = LocalCallError::agent(LocalCallError::METHOD_NOT_FOUND, text.to_owned());
-    DeliveryState::Done(Err(refusal))
+    let error = LocalCallError::agent(LocalCallError::METHOD_NOT_FOUND, text.to_owned());
+    DeliveryState::Done(Err(error))
 }
 
 /// Emits [`HostEvent::Started`] without waiting for the driver, which may itself wait for the end
@@ -605,8 +632,8 @@ impl<'a> StartedEvents<'a> {
         Self { events, event: Some(event), sending: None }
     }
 
-    /// Emits the event, except for an agent with hand-offs: that one has started only once it has
-    /// its state.
+    /// Emits the event. For an agent with hand-offs, only marks the instance as ready; the hand-off
+    /// task emits the event once the state is restored.
     fn emit_if_ready(&mut self, instance: &Instance) {
         match &instance.handoff {
             Some(handoff) => handoff.mark_ready(),
@@ -618,16 +645,17 @@ impl<'a> StartedEvents<'a> {
         let Some(event) = self.event.take() else { return };
         if let Err(mpsc::error::TrySendError::Full(event)) = self.events.try_send(event) {
             let events = self.events.clone();
-            let telling = async move {
+            let send_event = async move {
                 let _driver_gone = events.send(event).await;
             };
-            self.sending = Some(Task::spawn(telling));
+            self.sending = Some(Task::spawn(send_event));
         }
     }
 
+    /// Waits until a delayed event is sent, so that it precedes `HostEvent::Exited`.
     async fn finish(self) {
-        if let Some(telling) = self.sending {
-            let _runtime_gone = telling.await;
+        if let Some(task) = self.sending {
+            let _runtime_gone = task.await;
         }
     }
 }

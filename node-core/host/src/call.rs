@@ -13,18 +13,18 @@ pub struct LocalCall {
     pub method: Arc<str>,
     /// Parameters as JSON text; empty if absent.
     pub params: Bytes,
-    /// Timeout of the caller. A message that the agent has not begun by then is withdrawn; a
+    /// Deadline of the caller. A message that the agent has not begun by then is withdrawn; a
     /// message in progress may still complete.
     pub deadline: Instant,
-    /// Set once the agent begins the message. If present, `deadline` limits only the wait for that
-    /// moment; the response may then take until the agent ends.
+    /// Channel that is set to `true` when the agent begins the message. If it is present,
+    /// `deadline` limits only the wait for that moment, and the response has no deadline.
     pub begun: Option<watch::Sender<bool>>,
     /// Priority in the agent's mailbox.
     pub priority: TaskPriority,
     /// Idempotency key, which is passed to the agent.
     pub key: Option<Arc<str>>,
-    /// `false` for a notification, which completes with an empty result once the agent's mailbox
-    /// has accepted the message.
+    /// `true` if the caller expects a response. `false` for a notification, which completes with an
+    /// empty result once the agent's mailbox has accepted the message.
     pub answered: bool,
     /// Trace context, which is passed to the agent.
     pub trace: Option<TraceContext>,
@@ -120,6 +120,7 @@ impl LocalCallError {
         if let Self::Agent { message, data, .. } = self { message.len() + data.len() } else { 0 }
     }
 
+    /// Creates an error of the agent without additional data.
     pub(super) fn agent(code: i64, message: String) -> Self {
         Self::Agent { code, message, data: Bytes::new() }
     }

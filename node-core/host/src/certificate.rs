@@ -1,4 +1,4 @@
-//! Reasons why the TLS certificate of a server is refused, in words for people.
+//! Readable errors for TLS certificates of servers that fail verification.
 
 use std::{error::Error, io, iter};
 
@@ -33,8 +33,8 @@ impl CertificateError {
     pub fn find(error: &(dyn Error + 'static)) -> Option<Self> {
         use rustls::CertificateError as Cause;
 
-        let tls = causes(error).find_map(|cause| cause.downcast_ref::<rustls::Error>())?;
-        let rustls::Error::InvalidCertificate(cause) = tls else { return None };
+        let tls_error = causes(error).find_map(|cause| cause.downcast_ref::<rustls::Error>())?;
+        let rustls::Error::InvalidCertificate(cause) = tls_error else { return None };
         let is_expired = matches!(
             cause,
             Cause::Expired
@@ -61,7 +61,7 @@ pub(crate) fn causes<'e>(
     iter::successors(Some(error), |&error| {
         // The `source` of an I/O error skips the error that it wraps.
         match error.downcast_ref::<io::Error>().and_then(io::Error::get_ref) {
-            Some(wrapped) => Some(wrapped),
+            Some(inner_error) => Some(inner_error),
             None => error.source(),
         }
     })

@@ -21,7 +21,7 @@ pub struct HostConfig {
     /// Store of the snapshots of data folders.
     pub content: ContentStore,
     pub guard: GuardProgram,
-    /// This node; agents learn its id.
+    /// Id of this node, which is passed to agents.
     pub node: NodeId,
     /// Answers requests of agents to their node.
     pub agent_api: Arc<dyn NodeApi>,
@@ -30,6 +30,7 @@ pub struct HostConfig {
 }
 
 impl HostConfig {
-    /// Variable with the data folder of the node, by which `covey` in a program finds the node.
+    /// Environment variable with the data folder of the node. The `covey` command uses it to find
+    /// the node when an agent runs that command.
     pub const HOME_VARIABLE: &str = "COVEY_HOME";
 }

@@ -12,8 +12,10 @@ pub struct ContainerNetwork {
 }
 
 impl ContainerNetwork {
-    /// Returns `true` for the address of a container. The gateway also gets packets from the LAN,
-    /// if a computer there routes them to this machine.
+    /// Returns `true` if `address` belongs to a container.
+    ///
+    /// Listening on the gateway address does not ensure that: a computer on the LAN can route
+    /// packets to it too.
     #[must_use]
     pub fn is_container(&self, address: IpAddr) -> bool {
         let IpAddr::V4(address) = address else { return false };

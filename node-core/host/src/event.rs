@@ -12,7 +12,7 @@ pub enum HostEvent {
     Started { name: Name, epoch: Epoch },
     /// The agent is ready to restore its state.
     Warm { name: Name, epoch: Epoch },
-    /// The agent has no call in progress and accepts none.
+    /// The agent has no call in progress and accepts none. `result` is its exported state.
     Suspended { name: Name, epoch: Epoch, result: Result<AgentState, String> },
     /// The agent exported its state.
     Snapshot { name: Name, epoch: Epoch, state: AgentState },

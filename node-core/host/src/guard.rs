@@ -1,16 +1,22 @@
 //! Guard between a node and its programs, which ensures that no program outlives the node.
 //!
-//! The program `covey-guard`, or the executable of the node again, has two internal roles:
+//! The guard is the program `covey-guard`, or else the executable of the node. It has two modes:
 //!
-//! - `__guard run PARENT FILES PROGRAM ARGS…` asks the kernel to be killed when the node dies
-//!   (Linux), restores the limit on open files with which the node was started, marks the process so
-//!   that its daemons are found (Linux), and executes the program.
-//! - `__guard watch` runs once per node. The node reports each process group that begins (`+ID`)
-//!   and ends (`-ID`). The end of the input means that the node died: the guard then kills all
-//!   remaining groups, which covers children of programs, and systems without such a signal. A
-//!   group with a lease (`+ID MILLISECONDS`, since the machine booted, repeated at each renewal) is
-//!   killed at its end, even while the node is suspended. Containers (`@NAME SOCKET`, and `@NAME` at
-//!   their end) are killed through the socket of their engine.
+//! - `__guard run PARENT FILES PROGRAM ARGS…` prepares its process and then executes the program.
+//!   It restores the limit on open files with which the node was started. On Linux, it also asks
+//!   the kernel to kill it when the node dies, and marks itself so that its daemons can be found.
+//! - `__guard watch` runs once per node, and reads lines from the node. The end of its input means
+//!   that the node died. The guard then kills all remaining process groups and containers. This
+//!   covers the children of programs, and systems without a signal on the parent's death.
+//!
+//! The lines for `watch` are:
+//!
+//! - `+ID`: a process group has started.
+//! - `+ID MILLISECONDS`: the group has a lease until this time since boot. The guard kills the
+//!   group when the lease ends, even while the node is suspended. Each renewal repeats the line.
+//! - `-ID`: the group has ended.
+//! - `@NAME SOCKET`: a container has started, and can be killed through this socket of its engine.
+//! - `@NAME`: the container has ended.
 
 use std::{fs::File, io, path::PathBuf, process::ExitCode, sync::Arc};
 
@@ -26,15 +32,19 @@ pub struct GuardProgram {
 }
 
 impl GuardProgram {
-    /// Returns the program `covey-guard` beside the running executable, or else the executable itself;
-    /// on Linux, an update of these files has no effect on the result.
+    /// Returns the program `covey-guard` beside the running executable, or else the executable
+    /// itself.
+    ///
+    /// On Linux, the result keeps referring to the same binary even if an update replaces the file.
     ///
     /// # Errors
     ///
     /// Fails if the system cannot locate the executable.
     pub fn installed() -> io::Result<Self> {
         #[cfg(target_os = "linux")]
-        return Ok(linux::small().unwrap_or_else(|_missing| Self::at(linux::EXECUTABLE.into())));
+        return Ok(
+            linux::open_standalone().unwrap_or_else(|_missing| Self::at(linux::EXECUTABLE.into()))
+        );
         #[cfg(not(target_os = "linux"))]
         return std::env::current_exe().map(Self::at);
     }
@@ -77,37 +87,39 @@ mod linux {
 
     /// Running executable, even if an update has replaced its file.
     pub(super) const EXECUTABLE: &str = "/proc/self/exe";
-    /// Program without the other parts of a node. Each start of a program begins with a start of
-    /// the guard; for one of 40 MB, like a node, the dynamic linker takes 2 ms more of CPU time.
-    const SMALL: &str = "covey-guard";
+    /// File name of the standalone guard, which lacks the rest of the node. Every program starts
+    /// through the guard, and with the node's 40 MB executable the dynamic linker takes 2 ms more
+    /// CPU time.
+    const STANDALONE_GUARD: &str = "covey-guard";
 
-    /// Opens the small guard beside the running executable.
-    pub(super) fn small() -> io::Result<GuardProgram> {
-        let file = File::open(std::env::current_exe()?.with_file_name(SMALL))?;
-        let found = file.metadata()?;
+    /// Opens the standalone guard beside the running executable.
+    pub(super) fn open_standalone() -> io::Result<GuardProgram> {
+        let file = File::open(std::env::current_exe()?.with_file_name(STANDALONE_GUARD))?;
+        let metadata = file.metadata()?;
         // In a shared folder such as `/tmp`, another user may have placed the file.
-        let is_own = found.uid() == fs::metadata(EXECUTABLE)?.uid();
-        if is_own && found.mode() & 0o111 != 0 {
-            Ok(opened(file))
+        let has_same_owner = metadata.uid() == fs::metadata(EXECUTABLE)?.uid();
+        if has_same_owner && metadata.mode() & 0o111 != 0 {
+            Ok(guard_from_file(file))
         } else {
             Err(io::ErrorKind::PermissionDenied.into())
         }
     }
 
-    /// Returns an open program. Each process finds the inherited descriptor until it executes the
-    /// program.
-    fn opened(file: File) -> GuardProgram {
+    /// Returns a guard whose path refers to the open `file`. The path is valid in child processes
+    /// too, because they inherit the descriptor until they execute the guard.
+    fn guard_from_file(file: File) -> GuardProgram {
         let path = format!("/proc/self/fd/{}", file.as_raw_fd()).into();
         GuardProgram { path, _file: Some(Arc::new(file)) }
     }
 
     /// Marks this process, and all that it will start, as a program of `node`.
     ///
-    /// The mark is the limit on file locks, which processes inherit and Linux ignores since 2.4.25
-    /// (getrlimit(2)). Environment variables get lost: nginx and others write their title over them.
+    /// The mark is stored as the resource limit on file locks, which processes inherit and Linux
+    /// has ignored since 2.4.25 (getrlimit(2)). An environment variable would not do, because nginx
+    /// and others overwrite their environment with their process title.
     pub(super) fn mark(node: u32) {
         let current = Some(mark_of(node, process::id()));
-        // Without the mark, only the daemons of the program are not found.
+        // A failure is harmless, except that the daemons of the program will not be found.
         let _unmarked =
             setrlimit(Resource::Locks, Rlimit { current, ..getrlimit(Resource::Locks) });
     }
@@ -130,7 +142,7 @@ mod linux {
             fs::write(&path, "first").unwrap();
             fs::write(&update, "second").unwrap();
 
-            let guard = opened(File::open(&path).unwrap());
+            let guard = guard_from_file(File::open(&path).unwrap());
             fs::rename(update, path).unwrap();
 
             assert_eq!(fs::read(&guard.path).unwrap(), b"first");
@@ -178,8 +190,10 @@ mod unix {
         /// Creates the command that executes `program` under the guard.
         pub(crate) fn run(&self, program: &Path) -> Command {
             let mut command = Command::new(&self.path);
-            let files = descriptors::inherited().map(|files| files.to_string()).unwrap_or_default();
-            command.args([GUARD, "run", &std::process::id().to_string(), &files]).arg(program);
+            let file_limit = descriptors::inherited()
+                .map(|file_limit| file_limit.to_string())
+                .unwrap_or_default();
+            command.args([GUARD, "run", &std::process::id().to_string(), &file_limit]).arg(program);
             command
         }
 
@@ -208,14 +222,15 @@ mod unix {
     /// Executes a program; returns only on failure.
     fn run(mut args: impl Iterator<Item = OsString>) -> ExitCode {
         let parent = args.next().and_then(|id| id.into_string().ok()?.parse::<u32>().ok());
-        let files = args.next().and_then(|files| files.into_string().ok()?.parse().ok());
+        let file_limit =
+            args.next().and_then(|file_limit| file_limit.into_string().ok()?.parse().ok());
         let Some((parent, program)) = parent.zip(args.next()) else { return ExitCode::FAILURE };
-        if let Some(files) = files {
-            descriptors::lower(files);
+        if let Some(file_limit) = file_limit {
+            descriptors::lower(file_limit);
         }
         #[cfg(target_os = "linux")]
         if let Err(error) = rustix::process::set_parent_process_death_signal(Some(Signal::KILL)) {
-            return refused(&error.into());
+            return report_not_started(&error.into());
         }
         // The node may have died before the signal was requested.
         if parent_id() != parent {
@@ -223,27 +238,29 @@ mod unix {
         }
         #[cfg(target_os = "linux")]
         super::linux::mark(parent);
-        refused(&exec_program(Command::new(program).args(args)))
+        report_not_started(&exec_program(Command::new(program).args(args)))
     }
 
     /// Executes the program. A recently written file is busy while another thread of the node is
     /// between `fork` and `exec`, because that child still holds the file open; retries cover these
     /// milliseconds.
     fn exec_program(command: &mut Command) -> io::Error {
-        const ATTEMPTS: u32 = 100;
-        const PAUSE: Duration = Duration::from_millis(10);
+        const MAX_ATTEMPTS: u32 = 100;
+        const RETRY_INTERVAL: Duration = Duration::from_millis(10);
 
-        for _ in 1..ATTEMPTS {
+        for _ in 1..MAX_ATTEMPTS {
             let error = command.exec();
             if error.kind() != io::ErrorKind::ExecutableFileBusy {
                 return error;
             }
-            thread::sleep(PAUSE);
+            thread::sleep(RETRY_INTERVAL);
         }
         command.exec()
     }
 
-    fn refused(error: &io::Error) -> ExitCode {
+    /// Reports on standard output that the program could not be executed, and returns the exit code
+    /// for that.
+    fn report_not_started(error: &io::Error) -> ExitCode {
         let params = serde_json::json!({ "error": error.to_string() });
         let message =
             serde_json::json!({ "jsonrpc": "2.0", "method": NOT_STARTED, "params": params });
@@ -252,11 +269,11 @@ mod unix {
     }
 
     fn watch() -> ExitCode {
-        /// Queued lines; the node blocks while the queue is full.
-        const QUEUE: usize = 64;
+        /// Capacity of the queue of input lines. The node blocks while the queue is full.
+        const QUEUE_CAPACITY: usize = 64;
 
-        let (sender, lines) = mpsc::sync_channel(QUEUE);
-        // The thread ends with the input.
+        let (sender, lines) = mpsc::sync_channel(QUEUE_CAPACITY);
+        // The thread is detached, and ends when the input does.
         drop(thread::spawn(move || {
             for line in io::stdin().lock().lines().map_while(Result::ok) {
                 if sender.send(line).is_err() {
@@ -267,9 +284,9 @@ mod unix {
         let mut groups = BTreeMap::new();
         let mut containers = BTreeMap::new();
         loop {
-            match next(&lines, &groups) {
-                Ok(line) if line.starts_with('@') => note_container(&line, &mut containers),
-                Ok(line) => note(&line, &mut groups),
+            match next_line(&lines, &groups) {
+                Ok(line) if line.starts_with('@') => apply_container_line(&line, &mut containers),
+                Ok(line) => apply_group_line(&line, &mut groups),
                 Err(RecvTimeoutError::Timeout) => {}
                 Err(RecvTimeoutError::Disconnected) => break,
             }
@@ -289,17 +306,22 @@ mod unix {
     }
 
     /// Receives the next line; times out when a lease may have ended.
-    fn next(lines: &mpsc::Receiver<String>, groups: &Groups) -> Result<String, RecvTimeoutError> {
-        // Timers run late after a machine has slept.
-        const LONGEST: Duration = Duration::from_millis(250);
+    fn next_line(
+        lines: &mpsc::Receiver<String>,
+        groups: &Groups,
+    ) -> Result<String, RecvTimeoutError> {
+        // Maximum wait before the leases are checked again. Timers do not count the time for which
+        // the machine was suspended.
+        const MAX_WAIT: Duration = Duration::from_millis(250);
 
-        let Some(first) = groups.values().flatten().min() else {
+        let Some(earliest_expiry) = groups.values().flatten().min() else {
             return lines.recv().map_err(|_ended| RecvTimeoutError::Disconnected);
         };
-        lines.recv_timeout(first.saturating_sub(clock::uptime()).min(LONGEST))
+        lines.recv_timeout(earliest_expiry.saturating_sub(clock::uptime()).min(MAX_WAIT))
     }
 
-    fn note(line: &str, groups: &mut Groups) {
+    /// Applies a line `+ID`, `+ID MILLISECONDS` or `-ID` to `groups`.
+    fn apply_group_line(line: &str, groups: &mut Groups) {
         let Some((sign, rest)) = line.split_at_checked(1) else { return };
         let (id, until) = rest.split_once(' ').map_or((rest, None), |(id, ms)| (id, Some(ms)));
         let until = until.map(|ms| Duration::from_millis(ms.parse().unwrap_or(0)));
@@ -314,7 +336,8 @@ mod unix {
         }
     }
 
-    fn note_container(line: &str, containers: &mut BTreeMap<String, String>) {
+    /// Applies a line `@NAME SOCKET` or `@NAME` to `containers`.
+    fn apply_container_line(line: &str, containers: &mut BTreeMap<String, String>) {
         let line = line.trim_start_matches('@');
         match line.split_once(' ') {
             Some((name, socket)) => containers.insert(name.to_owned(), socket.to_owned()),
@@ -325,7 +348,7 @@ mod unix {
     /// Kills a container through the socket of its engine, and waits for the response: engines
     /// cancel a request whose connection closes.
     fn kill_container(name: &str, socket: &str) -> io::Result<()> {
-        /// A busy engine takes seconds.
+        /// Timeout for the response, which takes seconds if the engine is busy.
         const TIMEOUT: Duration = Duration::from_secs(30);
 
         let mut engine = UnixStream::connect(socket)?;
@@ -336,6 +359,7 @@ mod unix {
     }
 
     fn kill(group: i32) {
+        // The ids 0 and 1 would address the guard's own group, or all processes.
         if let Some(group) = Pid::from_raw(group).filter(|_| group > 1) {
             let _gone_already = kill_process_group(group, Signal::KILL);
         }

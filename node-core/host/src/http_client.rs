@@ -4,11 +4,12 @@
 //! `SSL_CERT_DIR` replace on Linux. Proxies are those of `HTTPS_PROXY`, `HTTP_PROXY`, `ALL_PROXY` and
 //! `NO_PROXY`. Both are read at the first request that needs them.
 //!
-//! - No redirect is followed, so a key reaches only the host that it is meant for.
-//! - No proxy gets a request to loopback, or one whose key it could read.
+//! - Redirects are not followed, so an API key reaches only the host that it is meant for.
+//! - Requests to loopback, and unencrypted requests with a key, bypass the proxy.
 //! - No error contains the URL, whose path may be a credential.
 //!
-//! Only connecting has a timeout. Callers limit the rest, since a model may respond for minutes.
+//! Only connecting has a timeout. Callers set their own for the response, because a model may take
+//! minutes.
 
 use std::{error::Error, net::IpAddr, time::Duration};
 
@@ -23,13 +24,13 @@ use tokio::{sync::OnceCell, task::spawn_blocking, time::timeout};
 
 use crate::certificate::{CertificateError, causes};
 
-/// Timeout for a connection with its handshake, which takes a second at most unless the server is lost.
+/// Timeout for connecting, including the TLS handshake. A reachable server takes a second at most.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Time for which [`post`] reads a response body so that its connection returns to the pool.
 const DRAIN_TIMEOUT: Duration = Duration::from_millis(250);
-/// Maximum length of such a body, in bytes: a confirmation has a few hundred.
+/// Maximum length in bytes of a body that `post` drains. A typical confirmation has a few hundred.
 const MAX_DRAIN_LEN: usize = 64 << 10;
-/// Hosted APIs and webhooks may refuse a request without this header.
+/// Value of the `User-Agent` header, without which hosted APIs and webhooks may refuse a request.
 const USER_AGENT: &str = concat!("covey/", env!("CARGO_PKG_VERSION"));
 
 /// Reason why a request has no response.
@@ -52,11 +53,11 @@ pub enum HttpClientError {
     Body(String),
 }
 
-/// Way to a server; each has its own pool of connections.
+/// Way in which a request reaches its server. Each has a client with its own pool of connections.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Transport {
-    /// Plain HTTP on this computer, with a new connection for each request: an idle one would block a
-    /// single-threaded server.
+    /// Plain HTTP on this computer. Each request gets a new connection, because an idle connection
+    /// would block a single-threaded server.
     Loopback,
     /// Never through a proxy.
     Direct,
@@ -76,8 +77,8 @@ pub(crate) async fn send(
     headers: HeaderMap,
     body: Body,
 ) -> Result<Response<Body>, HttpClientError> {
-    let url = Url::parse(url).map_err(|error| invalid(&error))?;
-    let client = Transport::of(&url, &headers).client().await?;
+    let url = Url::parse(url).map_err(|error| invalid_request(&error))?;
+    let client = Transport::for_request(&url, &headers).client().await?;
     let response = client.request(method, url).headers(headers).body(body).send().await?;
     Ok(response.into())
 }
@@ -92,13 +93,15 @@ pub async fn post(
     headers: &[(&str, &str)],
     body: String,
 ) -> Result<StatusCode, HttpClientError> {
-    let mut map = HeaderMap::new();
+    let mut header_map = HeaderMap::new();
     for &(name, value) in headers {
-        let name = HeaderName::try_from(name).map_err(|error| invalid(&error))?;
-        map.append(name, HeaderValue::try_from(value).map_err(|error| invalid(&error))?);
+        let name = HeaderName::try_from(name).map_err(|error| invalid_request(&error))?;
+        header_map
+            .append(name, HeaderValue::try_from(value).map_err(|error| invalid_request(&error))?);
     }
-    let (head, body) = send(Method::POST, url, map, body.into()).await?.into_parts();
-    // Without the body, the status is still valid and the connection is closed.
+    let (head, body) = send(Method::POST, url, header_map, body.into()).await?.into_parts();
+    // Drains the body, so that the connection can be reused. A failure only closes the connection;
+    // the status stays valid.
     drop(timeout(DRAIN_TIMEOUT, read(body, MAX_DRAIN_LEN)).await);
     Ok(head.status)
 }
@@ -123,7 +126,7 @@ async fn read(body: Body, limit: usize) -> Result<Bytes, HttpClientError> {
 }
 
 impl Transport {
-    fn of(url: &Url, headers: &HeaderMap) -> Self {
+    fn for_request(url: &Url, headers: &HeaderMap) -> Self {
         let is_plain = url.scheme() == "http";
         let is_local = url.host_str().is_some_and(is_loopback);
         let has_key = headers.contains_key(AUTHORIZATION) || url.password().is_some();
@@ -146,10 +149,11 @@ impl Transport {
             Self::Direct => &DIRECT,
             Self::Proxied => &PROXIED,
         };
-        // Building reads the authorities of the system from the disk.
+        // Runs on a blocking thread, because building a client reads the system's root certificates
+        // from the disk.
         let build = || async move {
-            let built = spawn_blocking(move || self.build()).await;
-            built.map_err(|error| invalid(&error))?.map_err(HttpClientError::from)
+            let result = spawn_blocking(move || self.build()).await;
+            result.map_err(|error| invalid_request(&error))?.map_err(HttpClientError::from)
         };
         client.get_or_try_init(build).await
     }
@@ -159,7 +163,7 @@ impl Transport {
         reason = "`ring` lacks post-quantum key exchange, but needs no further C library"
     )]
     fn build(self) -> reqwest::Result<Client> {
-        // Fails if a provider is installed already, which then serves as well.
+        // Fails only if a crypto provider is installed already, and that one works as well.
         drop(rustls::crypto::ring::default_provider().install_default());
         let builder = || {
             let builder = Client::builder()
@@ -170,7 +174,7 @@ impl Transport {
         };
         match self {
             Self::Loopback => builder().tls_certs_only([]).pool_max_idle_per_host(0).build(),
-            // A system without authorities still reaches servers without TLS.
+            // A system without root certificates can still reach servers over plain HTTP.
             Self::Direct | Self::Proxied => builder().build().or_else(|error| {
                 tracing::warn!(error = root_cause(&error), "no certificate authority is trusted");
                 builder().tls_certs_only([]).build()
@@ -190,10 +194,10 @@ pub fn is_loopback(host: &str) -> bool {
 impl From<reqwest::Error> for HttpClientError {
     fn from(error: reqwest::Error) -> Self {
         let error = error.without_url();
-        if let Some(refusal) = CertificateError::find(&error) {
-            Self::Certificate(refusal)
+        if let Some(certificate_error) = CertificateError::find(&error) {
+            Self::Certificate(certificate_error)
         } else if error.is_builder() {
-            invalid(&error)
+            invalid_request(&error)
         } else if error.is_connect() {
             Self::Connect(root_cause(&error))
         } else {
@@ -202,11 +206,11 @@ impl From<reqwest::Error> for HttpClientError {
     }
 }
 
-fn invalid(error: &(dyn Error + 'static)) -> HttpClientError {
+fn invalid_request(error: &(dyn Error + 'static)) -> HttpClientError {
     HttpClientError::Invalid(root_cause(error))
 }
 
-/// Returns the text of the innermost cause; the outer ones name only layers of the client.
+/// Returns the text of the innermost cause. The outer errors only name layers of the HTTP client.
 fn root_cause(error: &(dyn Error + 'static)) -> String {
     causes(error).last().unwrap_or(error).to_string()
 }
@@ -228,8 +232,8 @@ mod tests {
         let address = server.local_addr().unwrap();
         let url = format!("http://{address}/hook?key=1");
 
-        let posted = post(&url, &[("Title", "a")], "b".to_owned());
-        let (status, request) = tokio::join!(posted, respond(&server, "202 Accepted"));
+        let post_request = post(&url, &[("Title", "a")], "b".to_owned());
+        let (status, request) = tokio::join!(post_request, respond(&server, "202 Accepted"));
 
         assert_eq!(status.unwrap(), StatusCode::ACCEPTED);
         assert!(request.starts_with("post /hook?key=1 http/1.1\r\n"), "{request}");
@@ -244,8 +248,8 @@ mod tests {
         let url = format!("http://{}/", server.local_addr().unwrap());
         let redirect = "307 Temporary Redirect\r\nLocation: http://127.0.0.1:1/";
 
-        let posted = post(&url, &[("Authorization", "Bearer key")], String::new());
-        let (status, _) = tokio::join!(posted, respond(&server, redirect));
+        let post_request = post(&url, &[("Authorization", "Bearer key")], String::new());
+        let (status, _) = tokio::join!(post_request, respond(&server, redirect));
 
         assert_eq!(status.unwrap(), StatusCode::TEMPORARY_REDIRECT);
     }
@@ -261,19 +265,20 @@ mod tests {
 
     #[test]
     fn proxy_gets_neither_loopback_nor_a_readable_key() {
-        let key = HeaderMap::from_iter([(AUTHORIZATION, HeaderValue::from_static("Bearer key"))]);
-        let none = HeaderMap::new();
+        let key_headers =
+            HeaderMap::from_iter([(AUTHORIZATION, HeaderValue::from_static("Bearer key"))]);
+        let no_headers = HeaderMap::new();
 
         for (url, headers, expected) in [
-            ("http://127.0.0.2:80", &none, Transport::Loopback),
-            ("http://web.localhost", &none, Transport::Loopback),
-            ("https://[::1]", &none, Transport::Direct),
-            ("http://example.org", &key, Transport::Direct),
-            ("http://bot:key@example.org", &none, Transport::Direct),
-            ("http://localhost.example.org", &none, Transport::Proxied),
-            ("https://example.org", &key, Transport::Proxied),
+            ("http://127.0.0.2:80", &no_headers, Transport::Loopback),
+            ("http://web.localhost", &no_headers, Transport::Loopback),
+            ("https://[::1]", &no_headers, Transport::Direct),
+            ("http://example.org", &key_headers, Transport::Direct),
+            ("http://bot:key@example.org", &no_headers, Transport::Direct),
+            ("http://localhost.example.org", &no_headers, Transport::Proxied),
+            ("https://example.org", &key_headers, Transport::Proxied),
         ] {
-            assert_eq!(Transport::of(&url.parse().unwrap(), headers), expected, "{url}");
+            assert_eq!(Transport::for_request(&url.parse().unwrap(), headers), expected, "{url}");
         }
     }
 

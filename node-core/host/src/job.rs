@@ -62,34 +62,37 @@ pub struct OutputFrame {
 
 /// Output of a job in the order of its writes, in a file; cheap to clone.
 ///
-/// The file consists of frames: the number of the stream, the length in four bytes, big-endian, and
-/// the bytes. Readers get an empty frame of the number 0 after the last.
+/// The file consists of frames. Each has the number of the stream in one byte, the length in four
+/// big-endian bytes, and the output. Readers get an empty frame with the stream number 0 as the end
+/// marker.
 #[derive(Clone, Debug)]
 pub struct JobSpool(Arc<SpoolInner>);
 
 #[derive(Debug)]
 struct SpoolInner {
     path: PathBuf,
-    /// Created with the first output: many jobs have none.
+    /// Output file. It is created on the first write, because many jobs have no output.
     file: Mutex<Option<File>>,
-    /// Frames at the end of the output: the position of each in the file, and the bytes of output before.
-    last: Mutex<VecDeque<(u64, u64)>>,
+    /// Frames that cover the last `END_LEN` bytes of output. Each entry is the position of a frame
+    /// in the file, and the bytes of output before that frame.
+    tail_frames: Mutex<VecDeque<(u64, u64)>>,
     size: watch::Sender<SpoolSize>,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
 struct SpoolSize {
-    /// Length of the file.
+    /// Length of the file in bytes, including the heads of the frames.
     length: u64,
-    /// Bytes of output.
+    /// Bytes of output, without the heads of the frames.
     output: u64,
+    /// `true` once the job has ended, and all of its output is written.
     is_complete: bool,
-    /// `true` once no output follows.
+    /// `true` once no more output follows, even if the output is incomplete.
     is_closed: bool,
 }
 
-/// Last frame of an output.
-const END: &[u8] = &[0; 5];
+/// Frame that marks the end of an output.
+const END_MARKER: &[u8] = &[0; 5];
 
 impl JobStream {
     /// Returns the name of the stream.
@@ -103,9 +106,9 @@ impl JobStream {
 }
 
 impl OutputFrame {
-    /// Length of the number and the length before the bytes.
+    /// Length in bytes of the head of a frame: the stream number and the length.
     pub const HEAD_LEN: u64 = 5;
-    /// Maximum length in bytes; a job writes much shorter ones.
+    /// Maximum length of a frame in bytes. Jobs write much shorter frames.
     const MAX_LEN: usize = 1 << 20;
 
     /// Reads the next piece of an output; `None` at the end of the output.
@@ -113,10 +116,10 @@ impl OutputFrame {
     /// # Errors
     ///
     /// I/O errors, and `UnexpectedEof` if the source was lost.
-    pub async fn read(from: &mut (impl AsyncRead + Unpin + Send)) -> io::Result<Option<Self>> {
-        let number = from.read_u8().await?;
-        let length = from.read_u32().await?;
-        let stream = match number {
+    pub async fn read(reader: &mut (impl AsyncRead + Unpin + Send)) -> io::Result<Option<Self>> {
+        let stream_number = reader.read_u8().await?;
+        let length = reader.read_u32().await?;
+        let stream = match stream_number {
             0 => return Ok(None),
             1 => JobStream::Stdout,
             _ => JobStream::Stderr,
@@ -126,13 +129,13 @@ impl OutputFrame {
             return Err(io::ErrorKind::InvalidData.into());
         }
         let mut bytes = vec![0; length];
-        from.read_exact(&mut bytes).await?;
+        reader.read_exact(&mut bytes).await?;
         Ok(Some(Self { stream, bytes }))
     }
 }
 
 impl JobSpool {
-    /// Maximum length in bytes. A disk has room for this much output from a job on every CPU.
+    /// Maximum length of the file in bytes. A typical disk can hold this much for one job per CPU.
     const MAX_LEN: u64 = 1 << 30;
     /// Length of the tail of an output in bytes, enough for a few screens.
     pub const END_LEN: u64 = 64 << 10;
@@ -140,8 +143,8 @@ impl JobSpool {
     /// Creates an empty output; `path` is the file for it.
     #[must_use]
     pub fn new(path: PathBuf) -> Self {
-        let (file, last, size) = Default::default();
-        Self(Arc::new(SpoolInner { path, file, last, size }))
+        let (file, tail_frames, size) = Default::default();
+        Self(Arc::new(SpoolInner { path, file, tail_frames, size }))
     }
 
     /// Appends output of the program.
@@ -157,22 +160,24 @@ impl JobSpool {
                 "more than 1 GiB of output: write to a file, and fetch that file (`--fetch`)";
             return Err(io::Error::new(io::ErrorKind::FileTooLarge, text));
         }
-        let open = match &mut *file {
-            Some(open) => open,
-            none => none.insert(File::create(&self.0.path).await?),
+        let open_file = match &mut *file {
+            Some(open_file) => open_file,
+            empty_slot => empty_slot.insert(File::create(&self.0.path).await?),
         };
-        let number = match stream {
+        let stream_number = match stream {
             JobStream::Stdout => 1,
             JobStream::Stderr => 2,
         };
-        open.write_all(&[&[number][..], &length.to_be_bytes()[..], bytes].concat()).await?;
-        open.flush().await?;
-        let before = *self.0.size.borrow();
-        let mut last = self.0.last.lock().await;
-        last.push_back((before.length, before.output));
-        let output = before.output + u64::from(length);
-        while last.get(1).is_some_and(|(_, before)| output - before > Self::END_LEN) {
-            last.pop_front();
+        open_file
+            .write_all(&[&[stream_number][..], &length.to_be_bytes()[..], bytes].concat())
+            .await?;
+        open_file.flush().await?;
+        let old_size = *self.0.size.borrow();
+        let mut tail_frames = self.0.tail_frames.lock().await;
+        tail_frames.push_back((old_size.length, old_size.output));
+        let output = old_size.output + u64::from(length);
+        while tail_frames.get(1).is_some_and(|(_, preceding)| output - preceding > Self::END_LEN) {
+            tail_frames.pop_front();
         }
         self.0.size.send_modify(|size| {
             size.length += OutputFrame::HEAD_LEN + u64::from(length);
@@ -186,7 +191,7 @@ impl JobSpool {
         self.0.size.send_modify(|size| size.is_complete = true);
     }
 
-    /// Ends the wait of readers for an output that was not completed.
+    /// Closes the output. If it is not complete, readers that follow it fail with `UnexpectedEof`.
     pub fn close(&self) {
         self.0.size.send_modify(|size| size.is_closed = true);
     }
@@ -197,14 +202,14 @@ impl JobSpool {
         self.0.size.borrow().output
     }
 
-    /// Returns the position in the file from which the last [`END_LEN`](Self::END_LEN) bytes follow, and
-    /// some before them, unless the output is shorter.
+    /// Returns the position of the frame at which the tail of the output begins. The tail has at
+    /// least [`END_LEN`](Self::END_LEN) bytes, unless the whole output is shorter.
     pub async fn end(&self) -> u64 {
-        self.0.last.lock().await.front().map_or(0, |(position, _)| *position)
+        self.0.tail_frames.lock().await.front().map_or(0, |(position, _)| *position)
     }
 
-    /// Copies the output from the position `offset` of the file on, with `follows` until the job
-    /// has ended.
+    /// Copies the frames from the file position `offset` to `writer`, followed by the end marker.
+    /// If `follow` is set, keeps copying new output until the job has ended.
     ///
     /// # Errors
     ///
@@ -212,30 +217,32 @@ impl JobSpool {
     pub async fn copy(
         &self,
         mut offset: u64,
-        follows: bool,
-        to: &mut (impl AsyncWrite + Unpin + Send),
+        follow: bool,
+        writer: &mut (impl AsyncWrite + Unpin + Send),
     ) -> io::Result<()> {
         let mut size = self.0.size.subscribe();
         let mut file = None;
         loop {
             let SpoolSize { length, is_complete, is_closed, .. } = *size.borrow_and_update();
             if offset < length {
-                let open = match &mut file {
-                    Some(open) => open,
-                    none => {
-                        let mut open = File::open(&self.0.path).await?;
-                        open.seek(io::SeekFrom::Start(offset)).await?;
-                        none.insert(open)
+                let open_file = match &mut file {
+                    Some(open_file) => open_file,
+                    empty_slot => {
+                        let mut open_file = File::open(&self.0.path).await?;
+                        open_file.seek(io::SeekFrom::Start(offset)).await?;
+                        empty_slot.insert(open_file)
                     }
                 };
-                if tokio::io::copy(&mut open.take(length - offset), to).await? < length - offset {
+                if tokio::io::copy(&mut open_file.take(length - offset), writer).await?
+                    < length - offset
+                {
                     return Err(io::ErrorKind::UnexpectedEof.into());
                 }
                 offset = length;
-                to.flush().await?;
-            } else if is_complete || !follows {
-                to.write_all(END).await?;
-                return to.flush().await;
+                writer.flush().await?;
+            } else if is_complete || !follow {
+                writer.write_all(END_MARKER).await?;
+                return writer.flush().await;
             } else if is_closed {
                 return Err(io::ErrorKind::UnexpectedEof.into());
             } else if size.changed().await.is_err() {
@@ -244,7 +251,7 @@ impl JobSpool {
         }
     }
 
-    /// Writes standard output and standard error to separate places, and returns these.
+    /// Writes standard output and standard error to separate writers, and returns the writers.
     ///
     /// # Errors
     ///
@@ -255,13 +262,13 @@ impl JobSpool {
         mut stderr: W,
     ) -> io::Result<(W, W)> {
         if self.size() > 0 {
-            let mut frames = BufReader::new(File::open(&self.0.path).await?).chain(END);
+            let mut frames = BufReader::new(File::open(&self.0.path).await?).chain(END_MARKER);
             while let Some(frame) = OutputFrame::read(&mut frames).await? {
-                let to = match frame.stream {
+                let writer = match frame.stream {
                     JobStream::Stdout => &mut stdout,
                     JobStream::Stderr => &mut stderr,
                 };
-                to.write_all(&frame.bytes).await?;
+                writer.write_all(&frame.bytes).await?;
             }
             stdout.flush().await?;
             stderr.flush().await?;
@@ -278,19 +285,25 @@ mod tests {
     async fn reader_follows_the_output_to_its_end() {
         let folder = tempfile::tempdir().unwrap();
         let spool = JobSpool::new(folder.path().join("output"));
-        let (mut near, mut far) = tokio::io::duplex(64);
+        let (mut read_end, mut write_end) = tokio::io::duplex(64);
         let reader = spool.clone();
-        let reading = tokio::spawn(async move { reader.copy(0, true, &mut far).await });
+        let copy_task = tokio::spawn(async move { reader.copy(0, true, &mut write_end).await });
         let frame = |stream, bytes: &[u8]| Some(OutputFrame { stream, bytes: bytes.to_vec() });
 
         spool.append(JobStream::Stdout, b"one").await.unwrap();
-        assert_eq!(OutputFrame::read(&mut near).await.unwrap(), frame(JobStream::Stdout, b"one"));
+        assert_eq!(
+            OutputFrame::read(&mut read_end).await.unwrap(),
+            frame(JobStream::Stdout, b"one")
+        );
         spool.append(JobStream::Stderr, b"two").await.unwrap();
-        assert_eq!(OutputFrame::read(&mut near).await.unwrap(), frame(JobStream::Stderr, b"two"));
+        assert_eq!(
+            OutputFrame::read(&mut read_end).await.unwrap(),
+            frame(JobStream::Stderr, b"two")
+        );
         spool.complete();
-        assert_eq!(OutputFrame::read(&mut near).await.unwrap(), None);
+        assert_eq!(OutputFrame::read(&mut read_end).await.unwrap(), None);
 
-        reading.await.unwrap().unwrap();
+        copy_task.await.unwrap().unwrap();
         let (stdout, stderr) = spool.separate(Vec::new(), Vec::new()).await.unwrap();
         assert_eq!((spool.size(), &stdout[..], &stderr[..]), (6, &b"one"[..], &b"two"[..]));
     }
@@ -303,10 +316,10 @@ mod tests {
             spool.append(JobStream::Stdout, &[b'a'; 20_000]).await.unwrap();
         }
 
-        let mut end = Vec::new();
+        let mut tail = Vec::new();
         let mut length = 0;
-        spool.copy(spool.end().await, false, &mut end).await.unwrap();
-        let mut frames = &end[..];
+        spool.copy(spool.end().await, false, &mut tail).await.unwrap();
+        let mut frames = &tail[..];
         while let Some(frame) = OutputFrame::read(&mut frames).await.unwrap() {
             length += frame.bytes.len();
         }
@@ -321,11 +334,11 @@ mod tests {
         spool.append(JobStream::Stdout, b"one").await.unwrap();
         spool.close();
 
-        let mut read = Vec::new();
-        let error = spool.copy(0, true, &mut read).await.unwrap_err();
+        let mut output = Vec::new();
+        let error = spool.copy(0, true, &mut output).await.unwrap_err();
 
         assert_eq!(
-            (error.kind(), &read[..]),
+            (error.kind(), &output[..]),
             (io::ErrorKind::UnexpectedEof, &b"\x01\0\0\0\x03one"[..])
         );
     }

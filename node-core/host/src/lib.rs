@@ -1,5 +1,7 @@
-//! Runs agents: builtin agents inside the node, others as separate programs or containers. Of a server
-//! that runs on the node already, the host only checks the port; to a hosted API, it sends the requests.
+//! Runs agents: builtin agents inside the node, and others as separate programs or containers.
+//!
+//! For a server that already runs on the node, the host only checks its port. For a hosted API, the
+//! host forwards the requests.
 //!
 //! An **instance** is one run of an agent, fenced by its epoch. The host starts and stops
 //! instances, delivers calls, keeps their output, and kills instances that exceed their limits.

@@ -1,7 +1,7 @@
 //! Logs of agents: recent lines in memory, and files that outlive the node.
 //!
-//! Every line is stored twice: in a ring of its agent, and by the [`writer`] in the [`files`]. A
-//! slow, full or read-only disk delays no agent, and leaves the rings as they are.
+//! Every line is stored twice: in a ring buffer of its agent, and by the [`writer`] in the
+//! [`files`]. A slow, full or read-only disk delays no agent, and does not affect the ring buffers.
 
 mod files;
 mod instance;
@@ -50,8 +50,8 @@ struct LogRings {
 impl AgentLogStore {
     /// Upper limit of lines per agent in memory.
     const MAX_LINES: usize = 1_000;
-    /// Number of agents with lines in memory, unless more agents run. They take 25 MiB with typical
-    /// lines, and 1 GiB with the longest.
+    /// Maximum number of agents with lines in memory; exceeded only if more agents are running.
+    /// Their lines take 25 MiB at a typical length, and 1 GiB at the maximum length.
     const MAX_AGENTS: usize = 256;
 
     /// Opens the logs in `folder`, which is created with the first line.
@@ -68,9 +68,9 @@ impl AgentLogStore {
         if self.lines.swap(lines, Ordering::Relaxed) <= lines {
             return;
         }
-        let kept = self.logs.lock();
-        let rings: Vec<_> = kept.rings.values().map(Arc::clone).collect();
-        drop(kept);
+        let logs = self.logs.lock();
+        let rings: Vec<_> = logs.rings.values().map(Arc::clone).collect();
+        drop(logs);
         for ring in rings {
             ring.lock().shrink(lines);
         }
@@ -78,13 +78,13 @@ impl AgentLogStore {
 
     /// Opens the log for a new instance; lines of earlier instances stay.
     pub(super) fn open(&self, name: &Name) -> InstanceLog {
-        let mut kept = self.logs.lock();
-        kept.opened.retain(|opened| opened != name);
-        kept.opened.push_back(name.clone());
+        let mut logs = self.logs.lock();
+        logs.opened.retain(|opened_name| opened_name != name);
+        logs.opened.push_back(name.clone());
         let create = || Arc::new(Mutex::new(LineRing::new((self.wall)())));
-        let ring = Arc::clone(kept.rings.entry(name.clone()).or_insert_with(create));
-        kept.shrink();
-        drop(kept);
+        let ring = Arc::clone(logs.rings.entry(name.clone()).or_insert_with(create));
+        logs.shrink();
+        drop(logs);
         ring.lock().begin_instance();
         InstanceLog {
             name: name.clone(),
@@ -108,19 +108,19 @@ impl AgentLogStore {
     /// with the lines replicated from other nodes. Blocks for some milliseconds to read the files.
     #[must_use]
     pub fn find(&self, name: &Name, count: usize, filter: &LogFilter) -> Vec<LogLine> {
-        let recent = self.recent(name, usize::MAX);
-        filter.newest(recent.into_iter().chain(self.files.read(name, count, filter)), count)
+        let recent_lines = self.recent(name, usize::MAX);
+        filter.newest(recent_lines.into_iter().chain(self.files.read(name, count, filter)), count)
     }
 
     /// Returns the agents with lines in memory.
     #[must_use]
     pub fn agents(&self) -> Vec<Name> {
-        let kept = self.logs.lock();
-        kept.rings.keys().cloned().collect()
+        let logs = self.logs.lock();
+        logs.rings.keys().cloned().collect()
     }
 
-    /// Returns the complete lines in memory after `last`, a sequence number with the count of its
-    /// line; a line that was repeated since is included.
+    /// Returns the complete lines in memory that follow `last`, which is the sequence number and
+    /// the repeat count of a line. That line itself is included if its count has grown since.
     #[must_use]
     pub fn after(&self, name: &Name, last: (u64, u32)) -> Vec<LogLine> {
         let read = |ring: &LineRing| ring.after(last);
@@ -139,20 +139,22 @@ impl AgentLogStore {
         }
     }
 
-    /// Deletes the files of agents outside `known` that were not written for a day before `now`.
-    pub fn forget(&self, known: &BTreeSet<Name>, now: Wall) {
-        self.files.forget(known, now);
+    /// Deletes the log files of agents that are not in `known_agents`, once they have not been
+    /// written for a day.
+    pub fn forget(&self, known_agents: &BTreeSet<Name>, now: Wall) {
+        self.files.forget(known_agents, now);
     }
 
-    /// Writes all queued lines and closes the files; later lines stay in memory alone. Blocks.
+    /// Writes all queued lines and closes the files. Blocks until that is done. Later lines are
+    /// kept only in memory.
     pub fn close(&self) {
         self.writer.close();
     }
 
     fn read_ring<T>(&self, name: &Name, read: impl FnOnce(&LineRing) -> T) -> Option<T> {
-        let kept = self.logs.lock();
-        let ring = kept.rings.get(name).map(Arc::clone);
-        drop(kept);
+        let logs = self.logs.lock();
+        let ring = logs.rings.get(name).map(Arc::clone);
+        drop(logs);
         let ring = ring?;
         let ring = ring.lock();
         Some(read(&ring))
@@ -160,10 +162,11 @@ impl AgentLogStore {
 }
 
 impl LogRings {
-    /// Removes the rings of agents that ended first, beyond the maximum number.
+    /// Removes the rings of ended agents, the least recently opened first, until at most
+    /// `MAX_AGENTS` remain.
     fn shrink(&mut self) {
         while self.opened.len() > AgentLogStore::MAX_AGENTS {
-            // Instances that run hold their ring.
+            // A running instance holds a second reference to its ring.
             let has_ended =
                 |name: &Name| self.rings.get(name).is_none_or(|ring| Arc::strong_count(ring) == 1);
             let Some(oldest) = self.opened.iter().position(has_ended) else { return };

@@ -7,14 +7,15 @@ use covey_types::secret::{SecretName, SecretValue};
 /// Secrets of an instance, which its log does not show.
 #[derive(Clone, Debug, Default)]
 pub(super) struct SecretMask {
-    /// Lines of the values, the longest first: one value may contain another.
+    /// Lines of the secret values, the longest first, because one value may contain another.
     lines: Arc<[SecretValue]>,
 }
 
 impl SecretMask {
-    /// Minimum length of a masked line, in bytes: shorter ones also occur by chance.
+    /// Minimum length in bytes of a secret line that is masked. Shorter ones would also match by
+    /// chance.
     const MIN_LEN: usize = 8;
-    /// Replacement of a line.
+    /// Text that replaces a secret.
     const MASK: &str = "***";
 
     /// Creates a mask. Logs consist of lines, so a value of several lines is masked line by line.
@@ -38,14 +39,20 @@ impl SecretMask {
         })
     }
 
-    /// Masks all secrets in an unfinished text, including a secret that begins at its end.
+    /// Masks all secrets in an unfinished text, including the first part of a secret at the end of
+    /// the text.
     pub(super) fn apply_to_start(&self, text: String) -> String {
         let mut text = self.apply(text);
-        // The text may end within a character.
-        let whole = text.trim_end_matches(char::REPLACEMENT_CHARACTER);
-        let begun = self.lines.iter().filter_map(|line| begun(whole, line.reveal())).max();
-        if let Some(length) = begun {
-            let end = whole.len() - length;
+        // Ignores the replacement characters that stand for a UTF-8 sequence that is cut off at the
+        // end.
+        let trimmed_text = text.trim_end_matches(char::REPLACEMENT_CHARACTER);
+        let prefix_len = self
+            .lines
+            .iter()
+            .filter_map(|line| secret_prefix_len(trimmed_text, line.reveal()))
+            .max();
+        if let Some(length) = prefix_len {
+            let end = trimmed_text.len() - length;
             text.truncate(end);
             text.push_str(Self::MASK);
         }
@@ -53,12 +60,12 @@ impl SecretMask {
     }
 }
 
-/// Mask of a stream of bytes, whose parts may end within a secret.
+/// Mask for a stream of bytes, in which a secret may span several reads.
 #[cfg(unix)]
 #[derive(Debug)]
 pub(super) struct StreamMask {
     mask: SecretMask,
-    /// Last bytes, with which a secret may begin.
+    /// Bytes that are held back, because they may be the beginning of a secret.
     rest: Vec<u8>,
 }
 
@@ -68,40 +75,41 @@ impl StreamMask {
         Self { mask, rest: Vec::new() }
     }
 
-    /// Masks the next bytes of the stream. Bytes with which a secret may begin follow later, or at
-    /// the end of the stream.
+    /// Masks the next bytes of the stream. Bytes that may be the beginning of a secret are held
+    /// back until a later call, at the latest the one with `is_end`.
     pub(super) fn apply(&mut self, bytes: &[u8], is_end: bool) -> Vec<u8> {
         if self.mask.lines.is_empty() {
             return bytes.to_vec();
         }
         self.rest.extend(bytes);
         let secrets = || self.mask.lines.iter().map(|line| line.reveal().as_bytes());
-        let mut shown = Vec::new();
+        let mut output = Vec::new();
         let mut rest = &self.rest[..];
-        while let Some((first, others)) = rest.split_first() {
-            let begins = |secret: &[u8]| secret.len() > rest.len() && secret.starts_with(rest);
-            if !is_end && secrets().any(begins) {
+        while let Some((first, tail)) = rest.split_first() {
+            let may_continue =
+                |secret: &[u8]| secret.len() > rest.len() && secret.starts_with(rest);
+            if !is_end && secrets().any(may_continue) {
                 break;
             }
-            if let Some(others) = secrets().find_map(|secret| rest.strip_prefix(secret)) {
-                shown.extend(SecretMask::MASK.as_bytes());
-                rest = others;
+            if let Some(tail) = secrets().find_map(|secret| rest.strip_prefix(secret)) {
+                output.extend(SecretMask::MASK.as_bytes());
+                rest = tail;
             } else {
-                shown.push(*first);
-                rest = others;
+                output.push(*first);
+                rest = tail;
             }
         }
         self.rest = rest.to_vec();
-        shown
+        output
     }
 }
 
-/// Returns the length of the longest end of `text` with which `secret` begins.
-fn begun(text: &str, secret: &str) -> Option<usize> {
-    let longest = secret.len().min(text.len());
-    (1..=longest)
+/// Returns the length of the longest suffix of `text` that is a prefix of `secret`.
+fn secret_prefix_len(text: &str, secret: &str) -> Option<usize> {
+    let max_len = secret.len().min(text.len());
+    (1..=max_len)
         .rev()
-        .find(|length| secret.get(..*length).is_some_and(|beginning| text.ends_with(beginning)))
+        .find(|length| secret.get(..*length).is_some_and(|prefix| text.ends_with(prefix)))
 }
 
 #[cfg(test)]
@@ -130,13 +138,13 @@ mod tests {
     #[test]
     fn secret_in_several_parts_of_a_stream_is_masked() {
         let mut mask = StreamMask::new(mask(&["correct horse", "correct horse battery"]));
-        let mut shown = Vec::new();
+        let mut output = Vec::new();
         for part in ["a corr", "ect horse", " and correct", " horse b", "attery\n", "correct"] {
-            shown.extend(mask.apply(part.as_bytes(), false));
+            output.extend(mask.apply(part.as_bytes(), false));
         }
-        shown.extend(mask.apply(b"", true));
+        output.extend(mask.apply(b"", true));
 
-        assert_eq!(String::from_utf8(shown).unwrap(), "a *** and ***\ncorrect");
+        assert_eq!(String::from_utf8(output).unwrap(), "a *** and ***\ncorrect");
     }
 
     #[test]

@@ -14,22 +14,24 @@ use covey_types::{DurationExt as _, agent::is_callers_mistake};
 
 use super::{call::LocalCallError, methods::MethodMeter};
 
-/// Counters of one instance; a call costs two or three atomic additions, and a lock of the instance
-/// for some nanoseconds.
+/// Counters of one instance. Counting a call takes two or three atomic additions, and holds one
+/// lock for a few nanoseconds.
 #[derive(Debug)]
 pub(super) struct InstanceMeter {
     succeeded: AtomicU64,
     failed: AtomicU64,
     /// Total latency in nanoseconds since the last [`Self::take_latency`].
-    sum: AtomicU64,
+    latency_sum_ns: AtomicU64,
     /// Responses per bucket since the last [`Self::take_latency`]; allocated by the first response.
     buckets: OnceLock<Box<[AtomicU32]>>,
-    /// CPU time in milliseconds, and memory in KiB; [`UNKNOWN`] if not measured.
+    /// CPU time in milliseconds; [`UNKNOWN`] if not measured.
     cpu_ms: AtomicU64,
+    /// Resident memory in KiB; `UNKNOWN` if not measured.
     memory_kib: AtomicU64,
     pub(super) methods: MethodMeter,
 }
 
+/// Marks a value that was not measured.
 const UNKNOWN: u64 = u64::MAX;
 
 impl InstanceMeter {
@@ -37,7 +39,7 @@ impl InstanceMeter {
         Self {
             succeeded: AtomicU64::new(0),
             failed: AtomicU64::new(0),
-            sum: AtomicU64::new(0),
+            latency_sum_ns: AtomicU64::new(0),
             buckets: OnceLock::new(),
             cpu_ms: AtomicU64::new(UNKNOWN),
             memory_kib: AtomicU64::new(UNKNOWN),
@@ -49,7 +51,7 @@ impl InstanceMeter {
     pub(super) fn count(
         &self,
         method: &Arc<str>,
-        took: Duration,
+        latency: Duration,
         result: &Result<Bytes, LocalCallError>,
     ) {
         let (is_answered, is_failed) = match result {
@@ -68,22 +70,22 @@ impl InstanceMeter {
             ) => return,
         };
         if is_answered {
-            self.answer(took);
+            self.record_latency(latency);
         }
         let counter = if is_failed { &self.failed } else { &self.succeeded };
         counter.fetch_add(1, Ordering::Relaxed);
-        let is_unknown = matches!(
+        let is_unknown_method = matches!(
             result,
             Err(LocalCallError::Agent { code: LocalCallError::METHOD_NOT_FOUND, .. })
         );
-        if !is_unknown {
-            self.methods.count(method, is_answered.then_some(took), is_failed);
+        if !is_unknown_method {
+            self.methods.count(method, is_answered.then_some(latency), is_failed);
         }
     }
 
-    fn answer(&self, took: Duration) {
-        let ns = took.saturating_nanos();
-        self.sum.fetch_add(ns, Ordering::Relaxed);
+    fn record_latency(&self, latency: Duration) {
+        let ns = latency.saturating_nanos();
+        self.latency_sum_ns.fetch_add(ns, Ordering::Relaxed);
         let buckets = self
             .buckets
             .get_or_init(|| (0..Histogram::BUCKETS).map(|_| AtomicU32::new(0)).collect());
@@ -102,7 +104,7 @@ impl InstanceMeter {
     /// Returns the latencies since the last call of this method; `None` without responses.
     pub(super) fn take_latency(&self) -> Option<Histogram> {
         let buckets = self.buckets.get()?;
-        let sum = self.sum.swap(0, Ordering::Relaxed);
+        let sum = self.latency_sum_ns.swap(0, Ordering::Relaxed);
         let mut histogram = Histogram::default();
         for (bucket, count) in (0..).zip(buckets.iter()) {
             if count.load(Ordering::Relaxed) > 0 {
@@ -115,7 +117,7 @@ impl InstanceMeter {
 
     /// Records the resource usage of the instance's processes.
     #[cfg(unix)]
-    pub(super) fn set_use(&self, cpu: Option<Duration>, memory_kib: u64) {
+    pub(super) fn set_usage(&self, cpu: Option<Duration>, memory_kib: u64) {
         if let Some(cpu) = cpu {
             let ms = u64::try_from(cpu.as_millis()).unwrap_or(UNKNOWN);
             self.cpu_ms.store(ms, Ordering::Relaxed);
@@ -124,15 +126,15 @@ impl InstanceMeter {
     }
 
     pub(super) fn cpu_ms(&self) -> Option<u64> {
-        known(&self.cpu_ms)
+        load_if_measured(&self.cpu_ms)
     }
 
     pub(super) fn memory_kib(&self) -> Option<u64> {
-        known(&self.memory_kib)
+        load_if_measured(&self.memory_kib)
     }
 }
 
-fn known(value: &AtomicU64) -> Option<u64> {
+fn load_if_measured(value: &AtomicU64) -> Option<u64> {
     Some(value.load(Ordering::Relaxed)).filter(|value| *value != UNKNOWN)
 }
 
@@ -147,10 +149,10 @@ mod tests {
             meter.count(&"get".into(), Duration::from_millis(ms), &Ok(Bytes::new()));
         }
 
-        let taken = meter.take_latency().unwrap();
+        let histogram = meter.take_latency().unwrap();
 
-        assert_eq!((taken.count(), taken.sum()), (100, 5_050_000_000));
-        assert!(taken.quantile(5_000).unwrap().abs_diff(50_000_000) <= 500_000);
+        assert_eq!((histogram.count(), histogram.sum()), (100, 5_050_000_000));
+        assert!(histogram.quantile(5_000).unwrap().abs_diff(50_000_000) <= 500_000);
         assert_eq!(meter.take_latency(), None);
     }
 
@@ -170,8 +172,9 @@ mod tests {
         assert_eq!(meter.counts(), (4, 2), "a mistake of the caller is none of the agent");
         assert_eq!((meter.cpu_ms(), meter.memory_kib()), (None, None), "not measured");
         let methods = meter.methods.all();
-        let counts =
-            methods.iter().map(|of| (&*of.method, of.calls, of.failed, of.latency.count()));
+        let counts = methods.iter().map(|measure| {
+            (&*measure.method, measure.calls, measure.failed, measure.latency.count())
+        });
         assert_eq!(counts.collect::<Vec<_>>(), [("add", 1, 1, 0), ("get", 2, 1, 2)]);
     }
 }

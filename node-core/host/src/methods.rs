@@ -26,8 +26,8 @@ impl MethodMeter {
     /// Maximum number of methods. A program has a few dozen, but callers may send arbitrary names.
     const CAPACITY: usize = 64;
 
-    /// Counts a call; `answered` is the latency of a response.
-    pub(super) fn count(&self, method: &Arc<str>, answered: Option<Duration>, is_failed: bool) {
+    /// Counts a call. `latency` is `None` if the call got no response.
+    pub(super) fn count(&self, method: &Arc<str>, latency: Option<Duration>, is_failed: bool) {
         let mut methods = self.0.lock();
         if methods.len() >= Self::CAPACITY && !methods.contains_key(method) {
             return;
@@ -40,8 +40,8 @@ impl MethodMeter {
         });
         counts.calls += 1;
         counts.failed += u64::from(is_failed);
-        if let Some(took) = answered {
-            counts.latency.record(took.saturating_nanos());
+        if let Some(duration) = latency {
+            counts.latency.record(duration.saturating_nanos());
         }
     }
 

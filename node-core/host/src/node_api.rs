@@ -15,9 +15,10 @@ use super::LocalCallError;
 
 /// Answers requests of agents to their node, and provides their secrets and files.
 pub trait NodeApi: fmt::Debug + Send + Sync + 'static {
-    /// Answers a request with a method and parameters as JSON text, empty if absent. The result is
-    /// JSON text. The future is dropped when the agent ends. `trace` is the context of the call
-    /// that the agent handles, if it handles one at a time.
+    /// Answers a request. `params` and the result are JSON text; `params` is empty if absent.
+    ///
+    /// The future is dropped when the agent ends. `trace` is the trace context of the call that the
+    /// agent is handling, provided that it handles one call at a time.
     fn request(
         &self,
         agent: AgentIdentity,

@@ -45,33 +45,33 @@ impl Sampler {
         Ok((Self { system }, machine))
     }
 
-    /// Measures the machine since the last call; calls should be at least 0.2 s apart. The measured
-    /// volume is the one that contains `folder`.
+    /// Measures the load since the last call; calls should be at least 0.2 s apart. Free disk space
+    /// is measured on the volume that contains `folder`.
     #[must_use]
     pub fn sample(&mut self, folder: &Path) -> MachineMeasure {
         self.system.refresh_cpu_usage();
         self.system.refresh_memory_specifics(MemoryRefreshKind::nothing().with_ram());
         let busy: f32 = self.system.cpus().iter().map(sysinfo::Cpu::usage).sum();
-        let used = self.system.used_memory();
-        let (own, disks, network) = totals();
+        let used_bytes = self.system.used_memory();
+        let (own_usage, disks, network) = totals();
         MachineMeasure {
             load: MachineLoad {
                 cpu_percent: percent(busy),
-                used_mib: mib(used),
+                used_mib: mib(used_bytes),
                 messages_per_s: 0,
             },
             busy,
             cpus: self.system.cpus().len(),
-            memory: (used, self.system.total_memory()),
+            memory: (used_bytes, self.system.total_memory()),
             volume: volume::room(folder),
-            own,
+            own_usage,
             disks,
             network,
         }
     }
 }
 
-/// Load of a machine, and the share of Covey; `None` for values that cannot be measured.
+/// Load of the machine and of this process. Values that cannot be measured are `None`.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct MachineMeasure {
     /// Load, without [`MachineLoad::messages_per_s`], which the host does not know.
@@ -84,7 +84,7 @@ pub struct MachineMeasure {
     /// Available and total bytes of the volume.
     pub volume: Option<(u64, u64)>,
     /// CPU time and resident KiB of this process.
-    pub own: Option<(Duration, u64)>,
+    pub own_usage: Option<(Duration, u64)>,
     /// Bytes read from and written to disks since the machine booted.
     pub disks: Option<(u64, u64)>,
     /// Bytes received and sent since the machine booted.
@@ -131,6 +131,6 @@ mod tests {
         assert!(machine.cpus > 0);
         assert!(load.used_mib > 0 && load.used_mib < machine.memory_mib);
         assert!(load.cpu_percent <= 100 * u32::from(machine.cpus));
-        assert!(measure.volume.is_none_or(|(free, all)| free <= all && all > 0));
+        assert!(measure.volume.is_none_or(|(free, total)| free <= total && total > 0));
     }
 }

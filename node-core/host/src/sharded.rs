@@ -1,12 +1,13 @@
-//! Sharded storage by name, with one lock per shard: threads rarely contend, and a write blocks one
-//! reader in 64.
+//! Storage that is sharded by name, with one lock per shard. Threads rarely contend, because a
+//! write blocks only the readers of one of 64 shards.
 
 use std::{collections::HashMap, hash::BuildHasher as _};
 
 use covey_types::Name;
 use foldhash::fast::RandomState;
 
-/// Map by name; hashes are seeded because members choose the keys.
+/// Map by name. Its hasher is randomly seeded against hash flooding, because other members choose
+/// the keys.
 pub type NameMap<V> = HashMap<Name, V, RandomState>;
 
 const SHARDS: usize = 64;
@@ -37,7 +38,7 @@ impl<S> Sharded<S> {
         clippy::cast_possible_truncation,
         reason = "the index is below SHARDS, which any usize holds"
     )]
-    pub fn of(&self, name: &Name) -> &S {
+    pub fn shard_for(&self, name: &Name) -> &S {
         &self.shards[(self.hasher.hash_one(name) % SHARDS as u64) as usize].0
     }
 

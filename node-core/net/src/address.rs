@@ -11,7 +11,7 @@ use super::{
     config::DEFAULT_LOBBY_PORT,
     error::DialAddressError,
     interfaces::{self, is_link_local},
-    limits::{LISTED_ADDRESSES, MAX_DIAL_ADDRESSES},
+    limits::{MAX_DIAL_ADDRESSES, MAX_LISTED_ADDRESSES},
 };
 
 /// Timeout of a name lookup.
@@ -19,42 +19,42 @@ const LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Address typed by a person.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Typed {
+pub(super) enum TypedAddress {
     /// Multiaddress with an IP address.
     Exact(Multiaddr),
     /// Host name or IP address, and a port.
     Host(String, u16),
 }
 
-impl Typed {
+impl TypedAddress {
     /// Parses `host`, `host:port`, `[v6]:port`, an IP address, or a multiaddress.
     pub(super) fn parse(text: &str) -> Result<Self, DialAddressError> {
         let text = text.trim();
-        let bad = || DialAddressError::BadAddress(text.to_owned());
+        let bad_address = || DialAddressError::BadAddress(text.to_owned());
         if text.starts_with('/') {
-            return text.parse().ok().and_then(Self::from_multiaddr).ok_or_else(bad);
+            return text.parse().ok().and_then(Self::from_multiaddr).ok_or_else(bad_address);
         }
-        let host = |host: &str, port| {
-            let plain = |c: char| c.is_ascii_alphanumeric() || ".-_:%".contains(c);
-            let fits = !host.is_empty() && host.len() <= 253 && host.chars().all(plain);
-            fits.then(|| Self::Host(host.to_owned(), port)).ok_or_else(bad)
+        let parse_host = |host: &str, port| {
+            let is_host_char = |c: char| c.is_ascii_alphanumeric() || ".-_:%".contains(c);
+            let is_valid = !host.is_empty() && host.len() <= 253 && host.chars().all(is_host_char);
+            is_valid.then(|| Self::Host(host.to_owned(), port)).ok_or_else(bad_address)
         };
         if let Some(rest) = text.strip_prefix('[') {
-            let (ip, port) = rest.split_once(']').ok_or_else(bad)?;
+            let (ip, port) = rest.split_once(']').ok_or_else(bad_address)?;
             let port = match port.strip_prefix(':') {
-                Some(port) => parse_port(port).ok_or_else(bad)?,
+                Some(port) => parse_port(port).ok_or_else(bad_address)?,
                 None if port.is_empty() => DEFAULT_LOBBY_PORT,
-                None => return Err(bad()),
+                None => return Err(bad_address()),
             };
-            return host(ip, port);
+            return parse_host(ip, port);
         }
         match text.rsplit_once(':') {
-            // Further colons without brackets mean a bare IPv6 address, unless a zone precedes the
-            // port.
+            // Without brackets, further colons mean a bare IPv6 address. The exception is an
+            // address with a zone, which may be followed by a port.
             Some((name, port)) if !name.contains(':') || name.contains('%') => {
-                host(name, parse_port(port).ok_or_else(bad)?)
+                parse_host(name, parse_port(port).ok_or_else(bad_address)?)
             }
-            Some(_) | None => host(text, DEFAULT_LOBBY_PORT),
+            Some(_) | None => parse_host(text, DEFAULT_LOBBY_PORT),
         }
     }
 
@@ -87,12 +87,12 @@ impl Typed {
             let zones = if is_link_local(ip) { interfaces::zones() } else { Vec::new() };
             return Ok(multiaddrs(ip, port, &zones));
         }
-        let unknown = || DialAddressError::UnknownHost(host.clone());
+        let unknown_host = || DialAddressError::UnknownHost(host.clone());
         let lookup = tokio::net::lookup_host((host.as_str(), port));
-        let found = tokio::time::timeout(LOOKUP_TIMEOUT, lookup).await;
-        let found = found.ok().and_then(Result::ok).ok_or_else(unknown)?;
-        let found: Vec<_> = found.map(tcp_at).take(MAX_DIAL_ADDRESSES).collect();
-        if found.is_empty() { Err(unknown()) } else { Ok(found) }
+        let result = tokio::time::timeout(LOOKUP_TIMEOUT, lookup).await;
+        let sockets = result.ok().and_then(Result::ok).ok_or_else(unknown_host)?;
+        let addresses: Vec<_> = sockets.map(from_socket_addr).take(MAX_DIAL_ADDRESSES).collect();
+        if addresses.is_empty() { Err(unknown_host()) } else { Ok(addresses) }
     }
 }
 
@@ -101,8 +101,9 @@ impl Typed {
 fn multiaddrs(ip: IpAddr, port: u16, zones: &[u32]) -> Vec<Multiaddr> {
     match ip {
         IpAddr::V6(v6) if is_link_local(ip) => {
-            let at = |zone: &u32| tcp_at(SocketAddrV6::new(v6, port, 0, *zone).into());
-            zones.iter().map(at).collect()
+            let in_zone =
+                |zone: &u32| from_socket_addr(SocketAddrV6::new(v6, port, 0, *zone).into());
+            zones.iter().map(in_zone).collect()
         }
         IpAddr::V4(_) | IpAddr::V6(_) => vec![tcp(ip, port)],
     }
@@ -118,19 +119,19 @@ pub(super) fn tcp(ip: IpAddr, port: u16) -> Multiaddr {
 }
 
 /// Returns the multiaddress of a TCP port, with the interface of a link-local address as zone.
-pub(super) fn tcp_at(at: SocketAddr) -> Multiaddr {
-    let plain = tcp(at.ip(), at.port());
-    match at {
+pub(super) fn from_socket_addr(socket: SocketAddr) -> Multiaddr {
+    let without_zone = tcp(socket.ip(), socket.port());
+    match socket {
         SocketAddr::V6(v6) if v6.scope_id() != 0 => {
             let zone = Protocol::Ip6zone(v6.scope_id().to_string().into());
-            std::iter::once(zone).chain(plain.iter()).collect()
+            std::iter::once(zone).chain(without_zone.iter()).collect()
         }
-        SocketAddr::V4(_) | SocketAddr::V6(_) => plain,
+        SocketAddr::V4(_) | SocketAddr::V6(_) => without_zone,
     }
 }
 
-/// Returns the socket address of a multiaddress with a zone, as built by [`tcp_at`].
-pub(super) fn zoned(address: &Multiaddr) -> Option<SocketAddr> {
+/// Returns the socket address of a multiaddress with a zone, as built by [`from_socket_addr`].
+pub(super) fn zoned_socket_addr(address: &Multiaddr) -> Option<SocketAddr> {
     let Some(Protocol::Ip6zone(zone)) = address.iter().next() else { return None };
     let IpAddr::V6(ip) = ip_of(address)? else { return None };
     Some(SocketAddrV6::new(ip, tcp_port(address)?, 0, zone.parse().ok()?).into())
@@ -139,8 +140,9 @@ pub(super) fn zoned(address: &Multiaddr) -> Option<SocketAddr> {
 /// Replaces the TCP port of an address; `None` without a TCP port.
 pub(super) fn with_tcp_port(address: &Multiaddr, port: u16) -> Option<Multiaddr> {
     tcp_port(address)?;
-    let other = |part| if matches!(part, Protocol::Tcp(_)) { Protocol::Tcp(port) } else { part };
-    Some(address.iter().map(other).collect())
+    let replace_port =
+        |part| if matches!(part, Protocol::Tcp(_)) { Protocol::Tcp(port) } else { part };
+    Some(address.iter().map(replace_port).collect())
 }
 
 /// Returns the IP address at the start of a multiaddress, after an optional zone.
@@ -189,40 +191,47 @@ pub(super) fn parse_all(texts: &[String]) -> Vec<Multiaddr> {
     addresses
 }
 
-/// Selects the addresses of `candidates` to dial, in their order.
+/// Selects the addresses of `candidates` to dial, in their order. `own_addresses` are those that
+/// this node listens on.
 ///
 /// - TCP addresses only.
-/// - Loopback addresses only if the peer may run on this machine; elsewhere they lead to a wrong
-///   node.
-/// - No address that this node listens on, as the bridges of two machines share an address.
+/// - Loopback addresses only if the peer may run on this machine. Otherwise they would lead to a
+///   wrong node.
+/// - None of `own_addresses`, because container bridges on two machines often have the same
+///   address.
 /// - Link-local addresses only with a zone.
-pub(super) fn dialable_addresses(candidates: Vec<Multiaddr>, own: &[Multiaddr]) -> Vec<Multiaddr> {
-    let here = candidates.iter().all(is_loopback)
+pub(super) fn dialable_addresses(
+    candidates: Vec<Multiaddr>,
+    own_addresses: &[Multiaddr],
+) -> Vec<Multiaddr> {
+    let may_be_local = candidates.iter().all(is_loopback)
         || candidates.iter().any(|candidate| {
-            !is_loopback(candidate) && own.iter().any(|own| ip_of(own) == ip_of(candidate))
+            !is_loopback(candidate)
+                && own_addresses.iter().any(|address| ip_of(address) == ip_of(candidate))
         });
-    let leads_there = |address: &Multiaddr| {
-        (here || !is_loopback(address))
-            && !own.contains(address)
-            && (!ip_of(address).is_some_and(is_link_local) || zoned(address).is_some())
+    let is_dialable = |address: &Multiaddr| {
+        (may_be_local || !is_loopback(address))
+            && !own_addresses.contains(address)
+            && (!ip_of(address).is_some_and(is_link_local) || zoned_socket_addr(address).is_some())
     };
-    candidates.into_iter().filter(is_tcp).filter(leads_there).take(MAX_DIAL_ADDRESSES).collect()
+    candidates.into_iter().filter(is_tcp).filter(is_dialable).take(MAX_DIAL_ADDRESSES).collect()
 }
 
-/// Selects the listening addresses to publish: [`LISTED_ADDRESSES`] at most.
+/// Selects the listening addresses to publish: [`MAX_LISTED_ADDRESSES`] at most.
 ///
-/// Loopback addresses follow if `same_machine` is set or no other address exists. Link-local
-/// addresses lack their zone and serve for their port only, without any better address.
+/// Loopback addresses are appended if `same_machine` is set or no other address exists. Link-local
+/// addresses are published only if there is no better address: they lack their zone, so a peer can
+/// use only their port.
 pub(super) fn publishable_addresses(listening: &[Multiaddr], same_machine: bool) -> Vec<String> {
-    let (here, others): (Vec<_>, Vec<_>) =
+    let (loopback, external): (Vec<_>, Vec<_>) =
         listening.iter().partition(|address| is_loopback(address));
-    let (local, reachable): (Vec<_>, Vec<_>) =
-        others.into_iter().partition(|address| ip_of(address).is_some_and(is_link_local));
-    let mut reachable = if reachable.is_empty() { local } else { reachable };
-    reachable.truncate(LISTED_ADDRESSES);
-    let tell_here = same_machine || reachable.is_empty();
-    let here = here.into_iter().filter(|_| tell_here);
-    reachable.into_iter().chain(here).map(ToString::to_string).collect()
+    let (link_local, routable): (Vec<_>, Vec<_>) =
+        external.into_iter().partition(|address| ip_of(address).is_some_and(is_link_local));
+    let mut routable = if routable.is_empty() { link_local } else { routable };
+    routable.truncate(MAX_LISTED_ADDRESSES);
+    let includes_loopback = same_machine || routable.is_empty();
+    let loopback = loopback.into_iter().filter(|_| includes_loopback);
+    routable.into_iter().chain(loopback).map(ToString::to_string).collect()
 }
 
 #[cfg(test)]
@@ -234,26 +243,26 @@ mod tests {
     }
 
     #[test]
-    fn typed_forms_name_host_and_port() {
-        let host = |host: &str, port| Ok(Typed::Host(host.to_owned(), port));
+    fn typed_addresses_parse_to_host_and_port() {
+        let host = |host: &str, port| Ok(TypedAddress::Host(host.to_owned(), port));
 
-        assert_eq!(Typed::parse("box"), host("box", 4700));
-        assert_eq!(Typed::parse(" box.local:5000 "), host("box.local", 5000));
-        assert_eq!(Typed::parse("1.2.3.4"), host("1.2.3.4", 4700));
-        assert_eq!(Typed::parse("1.2.3.4:4001"), host("1.2.3.4", 4001));
-        assert_eq!(Typed::parse("[fe80::1]:4001"), host("fe80::1", 4001));
-        assert_eq!(Typed::parse("fd77::1"), host("fd77::1", 4700));
-        assert_eq!(Typed::parse("fe80::1"), host("fe80::1", 4700));
-        assert_eq!(Typed::parse("fe80::1%eth0"), host("fe80::1%eth0", 4700));
-        assert_eq!(Typed::parse("fe80::1%eth0:4001"), host("fe80::1%eth0", 4001));
-        assert_eq!(Typed::parse("/dns4/box/tcp/7"), host("box", 7));
+        assert_eq!(TypedAddress::parse("box"), host("box", 4700));
+        assert_eq!(TypedAddress::parse(" box.local:5000 "), host("box.local", 5000));
+        assert_eq!(TypedAddress::parse("1.2.3.4"), host("1.2.3.4", 4700));
+        assert_eq!(TypedAddress::parse("1.2.3.4:4001"), host("1.2.3.4", 4001));
+        assert_eq!(TypedAddress::parse("[fe80::1]:4001"), host("fe80::1", 4001));
+        assert_eq!(TypedAddress::parse("fd77::1"), host("fd77::1", 4700));
+        assert_eq!(TypedAddress::parse("fe80::1"), host("fe80::1", 4700));
+        assert_eq!(TypedAddress::parse("fe80::1%eth0"), host("fe80::1%eth0", 4700));
+        assert_eq!(TypedAddress::parse("fe80::1%eth0:4001"), host("fe80::1%eth0", 4001));
+        assert_eq!(TypedAddress::parse("/dns4/box/tcp/7"), host("box", 7));
     }
 
     #[test]
     fn invalid_address_is_refused() {
         for text in ["", "a b", "box:", "box:0", "box:70000", "/ip4/1.2.3.4", "/nonsense", "[::1"] {
             assert_eq!(
-                Typed::parse(text),
+                TypedAddress::parse(text),
                 Err(DialAddressError::BadAddress(text.to_owned())),
                 "{text}"
             );
@@ -262,20 +271,27 @@ mod tests {
 
     #[test]
     fn loopback_of_another_machine_is_not_dialled() {
-        let own = addresses(&["/ip4/10.0.0.1/tcp/4701"]);
-        let peer = addresses(&["/ip4/10.0.0.2/tcp/4701", "/ip4/127.0.0.1/tcp/4701"]);
+        let own_addresses = addresses(&["/ip4/10.0.0.1/tcp/4701"]);
+        let peer_addresses = addresses(&["/ip4/10.0.0.2/tcp/4701", "/ip4/127.0.0.1/tcp/4701"]);
 
-        assert_eq!(dialable_addresses(peer.clone(), &own), peer[..1]);
-        let here = addresses(&["/ip4/10.0.0.2/tcp/5000"]);
-        assert_eq!(dialable_addresses(peer.clone(), &here), peer);
-        assert_eq!(dialable_addresses(peer[1..].to_vec(), &own), peer[1..]);
+        assert_eq!(dialable_addresses(peer_addresses.clone(), &own_addresses), peer_addresses[..1]);
+        let same_host_addresses = addresses(&["/ip4/10.0.0.2/tcp/5000"]);
+        assert_eq!(
+            dialable_addresses(peer_addresses.clone(), &same_host_addresses),
+            peer_addresses
+        );
+        assert_eq!(
+            dialable_addresses(peer_addresses[1..].to_vec(), &own_addresses),
+            peer_addresses[1..]
+        );
     }
 
     #[test]
-    fn own_address_and_link_local_one_without_interface_are_not_dialled() {
+    fn own_addresses_and_link_local_addresses_without_zone_are_not_dialled() {
         let bridge = "/ip4/172.17.0.1/tcp/4701";
-        let own = addresses(&["/ip4/10.0.0.1/tcp/4701", bridge, "/ip4/127.0.0.1/tcp/4701"]);
-        let peer = addresses(&[
+        let own_addresses =
+            addresses(&["/ip4/10.0.0.1/tcp/4701", bridge, "/ip4/127.0.0.1/tcp/4701"]);
+        let peer_addresses = addresses(&[
             bridge,
             "/ip4/127.0.0.1/tcp/4701",
             "/ip6/fe80::2/tcp/4701",
@@ -283,39 +299,43 @@ mod tests {
             "/ip4/10.0.0.2/tcp/4701",
         ]);
 
-        assert_eq!(dialable_addresses(peer.clone(), &own), peer[3..]);
+        assert_eq!(dialable_addresses(peer_addresses.clone(), &own_addresses), peer_addresses[3..]);
     }
 
     #[test]
     fn link_local_address_keeps_its_interface() {
-        let at: SocketAddr = SocketAddrV6::new("fe80::2".parse().unwrap(), 4_700, 0, 3).into();
-        let address = tcp_at(at);
+        let socket: SocketAddr = SocketAddrV6::new("fe80::2".parse().unwrap(), 4_700, 0, 3).into();
+        let address = from_socket_addr(socket);
 
         assert_eq!(address.to_string(), "/ip6zone/3/ip6/fe80::2/tcp/4700");
-        assert_eq!((zoned(&address), ip_of(&address)), (Some(at), Some(at.ip())));
-        assert_eq!(multiaddrs(at.ip(), 4_700, &[3]), [address]);
-        let typed = Typed::parse("/ip6zone/eth0/ip6/fe80::2/tcp/7");
-        assert_eq!(typed, Ok(Typed::Host("fe80::2%eth0".to_owned(), 7)));
+        assert_eq!(
+            (zoned_socket_addr(&address), ip_of(&address)),
+            (Some(socket), Some(socket.ip()))
+        );
+        assert_eq!(multiaddrs(socket.ip(), 4_700, &[3]), [address]);
+        let typed = TypedAddress::parse("/ip6zone/eth0/ip6/fe80::2/tcp/7");
+        assert_eq!(typed, Ok(TypedAddress::Host("fe80::2%eth0".to_owned(), 7)));
     }
 
     #[test]
     fn loopback_is_announced_last_and_only_where_usable() {
-        let all = addresses(&["/ip4/127.0.0.1/tcp/1", "/ip4/10.0.0.2/tcp/1"]);
+        let listening = addresses(&["/ip4/127.0.0.1/tcp/1", "/ip4/10.0.0.2/tcp/1"]);
 
         assert_eq!(
-            publishable_addresses(&all, true),
+            publishable_addresses(&listening, true),
             ["/ip4/10.0.0.2/tcp/1", "/ip4/127.0.0.1/tcp/1"]
         );
-        assert_eq!(publishable_addresses(&all, false), ["/ip4/10.0.0.2/tcp/1"]);
-        assert_eq!(publishable_addresses(&all[..1], false), ["/ip4/127.0.0.1/tcp/1"]);
+        assert_eq!(publishable_addresses(&listening, false), ["/ip4/10.0.0.2/tcp/1"]);
+        assert_eq!(publishable_addresses(&listening[..1], false), ["/ip4/127.0.0.1/tcp/1"]);
     }
 
-    /// A dialer that knows the port uses the address of the announcement.
+    /// Truncation is harmless: a dialer needs only the port from the list, and takes the IP address
+    /// from the node's beacon.
     #[test]
     fn list_of_many_addresses_is_bounded() {
         let tcp = (0..100).map(|n| format!("/ip4/172.17.{n}.1/tcp/4701"));
-        let all: Vec<_> = tcp.map(|text| text.parse().unwrap()).collect();
+        let listening: Vec<_> = tcp.map(|text| text.parse().unwrap()).collect();
 
-        assert_eq!(publishable_addresses(&all, false).len(), LISTED_ADDRESSES);
+        assert_eq!(publishable_addresses(&listening, false).len(), MAX_LISTED_ADDRESSES);
     }
 }

@@ -1,12 +1,14 @@
 //! Multicast discovery on the LAN: announces the node, checks that multicast passes, and detects a
 //! duplicate identity.
 //!
-//! A beacon is a multicast DNS question for a name that no node holds, so that other programs stay
-//! silent and firewalls that pass multicast DNS pass beacons, too. The source address of a beacon
-//! locates the node; addresses listed by the node arrive later and may lead elsewhere.
+//! A beacon is a multicast DNS question for a name that no host owns. Other programs therefore do
+//! not answer, and firewalls that pass multicast DNS pass beacons, too. A node is located by the
+//! source address of its beacon, because the addresses that the node lists arrive later and may be
+//! unreachable from here.
 //!
-//! Each link (an interface and an address family) has separate sockets, reopened periodically: a
-//! failure on one link leaves the rest intact, and recovery is noticed.
+//! Each link (an interface and an address family) has separate sockets, and a failed socket is
+//! reopened periodically. A failure on one link thus leaves the other links intact, and its
+//! recovery is noticed.
 
 mod packet;
 mod socket;
@@ -40,14 +42,15 @@ use super::{
 
 /// Interval for listing interfaces and retrying failed sockets.
 const INTERFACE_POLL_INTERVAL: Duration = Duration::from_secs(5);
-/// Time a check waits for responses: longer than [`state::PAUSE`], as a node may have sent a
-/// beacon.
-const ANSWER: Duration = Duration::from_millis(700);
+/// Time for which a check waits for responses. This exceeds [`state::MIN_INTERVAL`], because a node
+/// that has only now sent a beacon waits that long before it responds.
+const RESPONSE_TIMEOUT: Duration = Duration::from_millis(700);
 /// Number of queries per check. A single datagram may be lost.
 const QUERIES_PER_CHECK: usize = 2;
 /// Polling interval of a check.
-const STEP: Duration = Duration::from_millis(20);
-/// Capacity of the queue of received beacons: nodes of a large network answer at once.
+const CHECK_POLL_INTERVAL: Duration = Duration::from_millis(20);
+/// Capacity of the queue of received beacons. All nodes of a large network answer a query at the
+/// same time.
 const RECEIVE_CAPACITY: usize = 256;
 
 /// Address at which a duplicate identity was seen.
@@ -107,19 +110,19 @@ impl Beacons {
     /// Asks all nodes to announce themselves, waits for responses, and returns the state of each
     /// link.
     pub(super) async fn check(&self) -> Vec<MulticastCheck> {
-        let begun = Instant::now();
+        let started_at = Instant::now();
         for _ in 0..QUERIES_PER_CHECK {
-            let until = Instant::now() + ANSWER;
+            let deadline = Instant::now() + RESPONSE_TIMEOUT;
             self.with(|state| state.schedule_queries(Instant::now()));
             self.0.wake.notify_one();
-            while Instant::now() < until && !self.with(|state| state.all_answered(begun)) {
-                tokio::time::sleep(STEP).await;
+            while Instant::now() < deadline && !self.with(|state| state.all_answered(started_at)) {
+                tokio::time::sleep(CHECK_POLL_INTERVAL).await;
             }
-            if self.with(|state| state.is_complete_since(begun)) {
+            if self.with(|state| state.is_complete_since(started_at)) {
                 break;
             }
         }
-        self.with(|state| state.checks(begun))
+        self.with(|state| state.checks(started_at))
     }
 
     fn with<R>(&self, change: impl FnOnce(&mut BeaconState) -> R) -> R {
@@ -143,37 +146,41 @@ pub(super) async fn run(
     book: AddressBook,
     sightings: mpsc::Sender<DuplicateSighting>,
 ) {
-    let (arrivals, mut arrived) = mpsc::channel(RECEIVE_CAPACITY);
+    let (beacon_sender, mut beacon_receiver) = mpsc::channel(RECEIVE_CAPACITY);
     let mut listeners = BTreeMap::new();
-    let mut look = Instant::now();
+    let mut next_poll = Instant::now();
     loop {
         let now = Instant::now();
-        if now >= look {
-            look = now + INTERFACE_POLL_INTERVAL;
-            listen(&beacons, &mut listeners, &arrivals);
+        if now >= next_poll {
+            next_poll = now + INTERFACE_POLL_INTERVAL;
+            update_listeners(&beacons, &mut listeners, &beacon_sender);
         }
-        for (link, port, asks) in beacons.with(|state| state.due(now)) {
-            let beacon = Beacon { node, instance, port, index: link.index, is_query: asks };
-            let sent = socket::send(&link, &beacon.write());
-            beacons.with(|state| state.sent(&link, sent.err().map(|error| error.to_string())));
+        for (link, port, is_query) in beacons.with(|state| state.take_due_beacons(now)) {
+            let beacon = Beacon { node, instance, port, index: link.index, is_query };
+            let result = socket::send(&link, &beacon.encode());
+            beacons.with(|state| {
+                state.record_send_result(&link, result.err().map(|error| error.to_string()))
+            });
         }
-        let next = beacons.with(|state| state.next_due()).map_or(look, |next| next.min(look));
+        let wake_at = beacons
+            .with(|state| state.next_due())
+            .map_or(next_poll, |wake_at| wake_at.min(next_poll));
         tokio::select! {
-            () = tokio::time::sleep_until(next.into()) => {}
+            () = tokio::time::sleep_until(wake_at.into()) => {}
             // The addresses may have changed.
-            () = beacons.0.wake.notified() => look = now,
-            Some(ReceivedBeacon { link, beacon, from: mut lobby }) = arrived.recv() => {
+            () = beacons.0.wake.notified() => next_poll = now,
+            Some(ReceivedBeacon { link, beacon, from: mut lobby }) = beacon_receiver.recv() => {
                 lobby.set_port(beacon.port);
                 let from = lobby.ip();
                 match beacons.with(|state| state.on_beacon(node, instance, &link, &beacon, from)) {
                     BeaconMeaning::Nothing => {}
                     BeaconMeaning::Node => {
-                        let heard = vec![address::tcp_at(lobby)];
-                        book.add_lobby_addresses(beacon.node, AddressOrigin::Heard, heard);
+                        let addresses = vec![address::from_socket_addr(lobby)];
+                        book.add_lobby_addresses(beacon.node, AddressOrigin::Heard, addresses);
                         beacons.0.received.notify_one();
                     }
                     BeaconMeaning::Duplicate => {
-                        // A full queue holds the same sighting.
+                        // If the queue is full, it already holds a sighting of the duplicate.
                         let _full = sightings.try_send(DuplicateSighting { lobby });
                     }
                 }
@@ -183,7 +190,7 @@ pub(super) async fn run(
 }
 
 /// Updates the set of links and opens missing sockets.
-fn listen(
+fn update_listeners(
     beacons: &Beacons,
     listeners: &mut BTreeMap<MulticastLink, Task>,
     arrivals: &mpsc::Sender<ReceivedBeacon>,
@@ -192,7 +199,7 @@ fn listen(
         tracing::debug!(%error, "interfaces cannot be listed");
         Vec::new()
     });
-    listeners.retain(|link, ear| links.contains(link) && !ear.is_finished());
+    listeners.retain(|link, task| links.contains(link) && !task.is_finished());
     beacons.with(|state| state.set_links(&links, Instant::now()));
     for link in links {
         if listeners.contains_key(&link) {
@@ -200,8 +207,9 @@ fn listen(
         }
         let receive_error = match socket::open(&link) {
             Ok(socket) => {
-                let hearing = Task::spawn(receive_beacons(socket, link.clone(), arrivals.clone()));
-                listeners.insert(link.clone(), hearing);
+                let task_handle =
+                    Task::spawn(receive_beacons(socket, link.clone(), arrivals.clone()));
+                listeners.insert(link.clone(), task_handle);
                 None
             }
             Err(error) => Some(MulticastFailure::from(&error)),
@@ -218,7 +226,7 @@ async fn receive_beacons(
 ) {
     let mut buffer = [0; packet::MAX_LEN];
     while let Ok((length, from)) = socket.recv_from(&mut buffer).await {
-        let Some(beacon) = buffer.get(..length).and_then(Beacon::read) else { continue };
+        let Some(beacon) = buffer.get(..length).and_then(Beacon::decode) else { continue };
         if arrivals.send(ReceivedBeacon { link: link.clone(), beacon, from }).await.is_err() {
             return;
         }

@@ -12,25 +12,27 @@ use parking_lot::Mutex;
 use super::{
     address,
     config::PeerAddresses,
-    limits::{KNOWN_ADDRESSES, KNOWN_NODES, LISTED_ADDRESSES, MAX_DIAL_ADDRESSES},
+    limits::{MAX_DIAL_ADDRESSES, MAX_KNOWN_ADDRESSES, MAX_KNOWN_NODES, MAX_LISTED_ADDRESSES},
 };
 
 /// Known addresses of nodes, bounded in nodes and in addresses per node.
 #[derive(Clone, Debug, Default)]
-pub(super) struct AddressBook(Arc<Mutex<BookNetworks>>);
+pub(super) struct AddressBook(Arc<Mutex<BookState>>);
 
 #[derive(Debug, Default)]
-struct BookNetworks {
+struct BookState {
     members: BTreeSet<NodeId>,
     entries: BTreeMap<NodeId, BookEntry>,
-    writes: u64,
+    /// Number of writes so far, which orders the entries by age.
+    write_count: u64,
 }
 
 #[derive(Debug, Default)]
 struct BookEntry {
     lobby: NodeAddresses,
     fabric: NodeAddresses,
-    written: u64,
+    /// Value of `write_count` at the last change of this entry.
+    last_write: u64,
 }
 
 /// Source of an address, best first: a listed address never displaces a proven one.
@@ -49,17 +51,27 @@ pub(super) enum AddressOrigin {
 struct NodeAddresses(Vec<(AddressOrigin, Multiaddr)>);
 
 impl NodeAddresses {
-    fn add(&mut self, origin: AddressOrigin, mut seen: Vec<Multiaddr>) {
-        let most = if origin == AddressOrigin::Listed { LISTED_ADDRESSES } else { KNOWN_ADDRESSES };
-        seen.retain(|address| !self.0.iter().any(|(known, at)| *known < origin && at == address));
-        seen.truncate(most);
-        self.0.retain(|(_, address)| !seen.contains(address));
-        let at = self.0.partition_point(|(known, _)| *known < origin);
-        self.0.splice(at..at, seen.into_iter().map(|address| (origin, address)));
+    /// Adds addresses in front of the older ones of the same origin, and drops the oldest beyond
+    /// the limit of that origin. An address that is known from a better origin keeps that origin.
+    fn add(&mut self, origin: AddressOrigin, mut addresses: Vec<Multiaddr>) {
+        let limit = if origin == AddressOrigin::Listed {
+            MAX_LISTED_ADDRESSES
+        } else {
+            MAX_KNOWN_ADDRESSES
+        };
+        addresses.retain(|address| {
+            !self.0.iter().any(|(known_origin, known_address)| {
+                *known_origin < origin && known_address == address
+            })
+        });
+        addresses.truncate(limit);
+        self.0.retain(|(_, address)| !addresses.contains(address));
+        let index = self.0.partition_point(|(known_origin, _)| *known_origin < origin);
+        self.0.splice(index..index, addresses.into_iter().map(|address| (origin, address)));
         let mut count = 0;
-        self.0.retain(|(known, _)| {
-            count += usize::from(*known == origin);
-            *known != origin || count <= most
+        self.0.retain(|(known_origin, _)| {
+            count += usize::from(*known_origin == origin);
+            *known_origin != origin || count <= limit
         });
     }
 
@@ -78,15 +90,16 @@ impl NodeAddresses {
 
 impl AddressBook {
     /// Creates a book from stored addresses; all their nodes count as members.
-    pub(super) fn new(known: &[PeerAddresses]) -> Self {
+    pub(super) fn new(stored_peers: &[PeerAddresses]) -> Self {
         let book = Self::default();
-        book.set_members(known.iter().map(|known| known.node).collect());
-        for PeerAddresses { node, lobby, fabric } in known {
-            for (texts, of) in [(lobby, BookKey::Lobby), (fabric, BookKey::Fabric)] {
+        book.set_members(stored_peers.iter().map(|peer| peer.node).collect());
+        for PeerAddresses { node, lobby, fabric } in stored_peers {
+            for (texts, network) in [(lobby, BookNetwork::Lobby), (fabric, BookNetwork::Fabric)] {
+                // The first stored address is the best one, and counts as reached.
                 let mut addresses = address::parse_all(texts);
-                let others = addresses.split_off(addresses.len().min(1));
-                book.add(*node, of, AddressOrigin::Reached, addresses);
-                book.add(*node, of, AddressOrigin::Listed, others);
+                let further_addresses = addresses.split_off(addresses.len().min(1));
+                book.add(*node, network, AddressOrigin::Reached, addresses);
+                book.add(*node, network, AddressOrigin::Listed, further_addresses);
             }
         }
         book
@@ -94,7 +107,7 @@ impl AddressBook {
 
     /// Sets the members, whose entries outlast those of other nodes.
     pub(super) fn set_members(&self, members: BTreeSet<NodeId>) {
-        self.with(|pages| pages.members = members);
+        self.with(|state| state.members = members);
     }
 
     pub(super) fn add_lobby_addresses(
@@ -103,7 +116,7 @@ impl AddressBook {
         origin: AddressOrigin,
         addresses: Vec<Multiaddr>,
     ) {
-        self.add(node, BookKey::Lobby, origin, addresses);
+        self.add(node, BookNetwork::Lobby, origin, addresses);
     }
 
     pub(super) fn add_fabric_addresses(
@@ -112,113 +125,128 @@ impl AddressBook {
         origin: AddressOrigin,
         addresses: Vec<Multiaddr>,
     ) {
-        self.add(node, BookKey::Fabric, origin, addresses);
+        self.add(node, BookNetwork::Fabric, origin, addresses);
     }
 
     /// Removes a lobby address at which another node answered.
     pub(super) fn remove_lobby_address(&self, node: NodeId, address: &Multiaddr) {
-        self.with(|pages| {
-            if let Some(entry) = pages.entries.get_mut(&node) {
-                entry.lobby.0.retain(|(_, known)| known != address);
+        self.with(|state| {
+            if let Some(entry) = state.entries.get_mut(&node) {
+                entry.lobby.0.retain(|(_, known_address)| known_address != address);
             }
         });
     }
 
     /// Returns the lobby addresses of a node, best first.
     pub(super) fn lobby(&self, node: NodeId) -> Vec<Multiaddr> {
-        self.with(|pages| pages.entries.get(&node).map(|e| e.lobby.all()).unwrap_or_default())
+        self.with(|state| {
+            state.entries.get(&node).map(|entry| entry.lobby.all()).unwrap_or_default()
+        })
     }
 
-    /// Returns the fabric addresses of a member: proven ones, proven lobby addresses with the port
-    /// of the fabric, then `listed` and other listed ones.
+    /// Returns the fabric addresses of a member, best first: those at which it was reached, then
+    /// its proven lobby addresses with the port of the fabric, then `listed_addresses` and other
+    /// listed ones.
     ///
-    /// The listed addresses are rotated by `turn`, so that all of them are eventually among the
-    /// first [`MAX_DIAL_ADDRESSES`].
+    /// The listed addresses are rotated by `attempt`, the number of earlier dials, so that each of
+    /// them is eventually among the first [`MAX_DIAL_ADDRESSES`].
     pub(super) fn fabric(
         &self,
         node: NodeId,
-        mut listed: Vec<Multiaddr>,
-        turn: usize,
+        mut listed_addresses: Vec<Multiaddr>,
+        attempt: usize,
     ) -> Vec<Multiaddr> {
-        self.with(|pages| {
-            let unknown = BookEntry::default();
-            let BookEntry { lobby, fabric, .. } = pages.entries.get(&node).unwrap_or(&unknown);
-            listed.extend(fabric.all());
-            once(&mut listed);
-            let port_beside = |lobby: &Multiaddr| {
-                let alike = listed.iter().filter(|at| is_ipv6(at) == is_ipv6(lobby));
-                alike.chain(&listed).find_map(address::tcp_port)
+        self.with(|state| {
+            let empty_entry = BookEntry::default();
+            let BookEntry { lobby, fabric, .. } = state.entries.get(&node).unwrap_or(&empty_entry);
+            listed_addresses.extend(fabric.all());
+            remove_duplicates(&mut listed_addresses);
+            let fabric_port_for = |lobby: &Multiaddr| {
+                let same_family =
+                    listed_addresses.iter().filter(|at| is_ipv6(at) == is_ipv6(lobby));
+                same_family.chain(&listed_addresses).find_map(address::tcp_port)
             };
-            let beside = |lobby| address::with_tcp_port(lobby, port_beside(lobby)?);
-            let mut places: Vec<_> = fabric.proven().cloned().collect();
-            places.extend(lobby.proven().filter_map(beside));
-            if !listed.is_empty() {
-                let from = turn * (MAX_DIAL_ADDRESSES - 2 * KNOWN_ADDRESSES) % listed.len();
-                listed.rotate_left(from);
+            let to_fabric_address = |lobby| address::with_tcp_port(lobby, fabric_port_for(lobby)?);
+            let mut addresses: Vec<_> = fabric.proven().cloned().collect();
+            addresses.extend(lobby.proven().filter_map(to_fabric_address));
+            if !listed_addresses.is_empty() {
+                // Each attempt advances by the number of addresses that a dial has left after the
+                // proven ones.
+                let offset = attempt * (MAX_DIAL_ADDRESSES - 2 * MAX_KNOWN_ADDRESSES)
+                    % listed_addresses.len();
+                listed_addresses.rotate_left(offset);
             }
-            places.extend(listed);
-            once(&mut places);
-            places
+            addresses.extend(listed_addresses);
+            remove_duplicates(&mut addresses);
+            addresses
         })
     }
 
     /// Returns the members, with or without known addresses.
     pub(super) fn members(&self) -> BTreeSet<NodeId> {
-        self.with(|pages| pages.members.clone())
+        self.with(|state| state.members.clone())
     }
 
     /// Returns the known addresses of members, ordered by node id.
     pub(super) fn snapshot(&self) -> Vec<PeerAddresses> {
-        // Interface indices may change with the next start.
-        let texts = |places: &NodeAddresses| {
-            let all = places.all();
-            let lasting = all.iter().filter(|address| address::zoned(address).is_none());
-            lasting.map(ToString::to_string).collect()
+        // Addresses with a zone are not stored, because interface indices may change with the next
+        // start.
+        let to_texts = |node_addresses: &NodeAddresses| {
+            let addresses = node_addresses.all();
+            let stable_addresses =
+                addresses.iter().filter(|address| address::zoned_socket_addr(address).is_none());
+            stable_addresses.map(ToString::to_string).collect()
         };
-        self.with(|pages| {
-            let members = pages.members.iter();
-            let known = members.filter_map(|node| Some((node, pages.entries.get(node)?)));
-            known
+        self.with(|state| {
+            let members = state.members.iter();
+            let entries = members.filter_map(|node| Some((node, state.entries.get(node)?)));
+            entries
                 .map(|(node, entry)| PeerAddresses {
                     node: *node,
-                    lobby: texts(&entry.lobby),
-                    fabric: texts(&entry.fabric),
+                    lobby: to_texts(&entry.lobby),
+                    fabric: to_texts(&entry.fabric),
                 })
                 .collect()
         })
     }
 
-    fn add(&self, node: NodeId, of: BookKey, origin: AddressOrigin, addresses: Vec<Multiaddr>) {
+    fn add(
+        &self,
+        node: NodeId,
+        network: BookNetwork,
+        origin: AddressOrigin,
+        addresses: Vec<Multiaddr>,
+    ) {
         if addresses.is_empty() {
             return;
         }
-        self.with(|pages| {
-            pages.writes += 1;
-            let entry = pages.entries.entry(node).or_default();
-            entry.written = pages.writes;
-            let places = match of {
-                BookKey::Lobby => &mut entry.lobby,
-                BookKey::Fabric => &mut entry.fabric,
+        self.with(|state| {
+            state.write_count += 1;
+            let entry = state.entries.entry(node).or_default();
+            entry.last_write = state.write_count;
+            let node_addresses = match network {
+                BookNetwork::Lobby => &mut entry.lobby,
+                BookNetwork::Fabric => &mut entry.fabric,
             };
-            places.add(origin, addresses);
-            pages.shrink();
+            node_addresses.add(origin, addresses);
+            state.evict_oldest();
         });
     }
 
-    fn with<R>(&self, change: impl FnOnce(&mut BookNetworks) -> R) -> R {
+    fn with<R>(&self, change: impl FnOnce(&mut BookState) -> R) -> R {
         change(&mut self.0.lock())
     }
 }
 
 /// Network of a node.
 #[derive(Clone, Copy, Debug)]
-enum BookKey {
+enum BookNetwork {
     Lobby,
     Fabric,
 }
 
 /// Removes duplicate addresses.
-fn once(addresses: &mut Vec<Multiaddr>) {
+fn remove_duplicates(addresses: &mut Vec<Multiaddr>) {
     let mut seen = BTreeSet::new();
     addresses.retain(|address| seen.insert(address.to_vec()));
 }
@@ -227,14 +255,14 @@ fn is_ipv6(address: &Multiaddr) -> bool {
     address::ip_of(address).is_some_and(|ip| ip.is_ipv6())
 }
 
-impl BookNetworks {
-    /// Removes the oldest entries beyond [`KNOWN_NODES`], non-members first.
-    fn shrink(&mut self) {
-        while self.entries.len() > KNOWN_NODES {
+impl BookState {
+    /// Removes the oldest entries beyond [`MAX_KNOWN_NODES`], non-members first.
+    fn evict_oldest(&mut self) {
+        while self.entries.len() > MAX_KNOWN_NODES {
             let oldest = self
                 .entries
                 .iter()
-                .min_by_key(|(node, entry)| (self.members.contains(node), entry.written))
+                .min_by_key(|(node, entry)| (self.members.contains(node), entry.last_write))
                 .map(|(node, _)| *node);
             let Some(oldest) = oldest else { return };
             self.entries.remove(&oldest);
@@ -252,7 +280,7 @@ mod tests {
         NodeId(id)
     }
 
-    fn at(port: u16) -> Vec<Multiaddr> {
+    fn addresses_at(port: u16) -> Vec<Multiaddr> {
         vec![format!("/ip4/10.0.0.1/tcp/{port}").parse().unwrap()]
     }
 
@@ -261,27 +289,27 @@ mod tests {
         let book = AddressBook::default();
 
         for port in 1..=20 {
-            book.add_lobby_addresses(node(1), AddressOrigin::Heard, at(port));
+            book.add_lobby_addresses(node(1), AddressOrigin::Heard, addresses_at(port));
         }
-        book.add_lobby_addresses(node(1), AddressOrigin::Heard, at(15));
+        book.add_lobby_addresses(node(1), AddressOrigin::Heard, addresses_at(15));
 
-        assert_eq!(book.lobby(node(1)).len(), KNOWN_ADDRESSES);
-        assert_eq!(book.lobby(node(1))[..1], at(15));
+        assert_eq!(book.lobby(node(1)).len(), MAX_KNOWN_ADDRESSES);
+        assert_eq!(book.lobby(node(1))[..1], addresses_at(15));
     }
 
     #[test]
     fn working_address_precedes_discovered_and_listed_ones() {
         let book = AddressBook::default();
-        book.add_lobby_addresses(node(1), AddressOrigin::Reached, at(1));
+        book.add_lobby_addresses(node(1), AddressOrigin::Reached, addresses_at(1));
 
         for port in 2..=200 {
-            book.add_lobby_addresses(node(1), AddressOrigin::Heard, at(port));
-            book.add_lobby_addresses(node(1), AddressOrigin::Listed, at(port + 1_000));
+            book.add_lobby_addresses(node(1), AddressOrigin::Heard, addresses_at(port));
+            book.add_lobby_addresses(node(1), AddressOrigin::Listed, addresses_at(port + 1_000));
         }
-        book.add_lobby_addresses(node(1), AddressOrigin::Listed, at(1));
+        book.add_lobby_addresses(node(1), AddressOrigin::Listed, addresses_at(1));
 
-        assert_eq!(book.lobby(node(1))[..2], [at(1), at(200)].concat());
-        assert_eq!(book.lobby(node(1)).len(), 1 + KNOWN_ADDRESSES + LISTED_ADDRESSES);
+        assert_eq!(book.lobby(node(1))[..2], [addresses_at(1), addresses_at(200)].concat());
+        assert_eq!(book.lobby(node(1)).len(), 1 + MAX_KNOWN_ADDRESSES + MAX_LISTED_ADDRESSES);
     }
 
     /// A machine with many bridges lists all their addresses, and its LAN address last.
@@ -293,12 +321,12 @@ mod tests {
         let lan: Multiaddr = "/ip4/192.168.77.2/tcp/4701".parse().unwrap();
 
         let mut dialled = BTreeSet::new();
-        for turn in 0..7 {
-            let places = book.fabric(node(1), bridges.clone(), turn);
-            dialled.extend(places.iter().take(MAX_DIAL_ADDRESSES).map(ToString::to_string));
+        for attempt in 0..7 {
+            let addresses = book.fabric(node(1), bridges.clone(), attempt);
+            dialled.extend(addresses.iter().take(MAX_DIAL_ADDRESSES).map(ToString::to_string));
         }
-        let heard = "/ip4/192.168.77.2/tcp/4700".parse().unwrap();
-        book.add_lobby_addresses(node(1), AddressOrigin::Heard, vec![heard]);
+        let beacon_source = "/ip4/192.168.77.2/tcp/4700".parse().unwrap();
+        book.add_lobby_addresses(node(1), AddressOrigin::Heard, vec![beacon_source]);
 
         assert_eq!(dialled.len(), bridges.len());
         assert_eq!(book.fabric(node(1), bridges, 3)[0], lan);
@@ -307,27 +335,27 @@ mod tests {
     #[test]
     fn address_of_another_node_is_removed() {
         let book = AddressBook::default();
-        book.add_lobby_addresses(node(1), AddressOrigin::Reached, at(1));
-        book.add_lobby_addresses(node(1), AddressOrigin::Heard, at(2));
+        book.add_lobby_addresses(node(1), AddressOrigin::Reached, addresses_at(1));
+        book.add_lobby_addresses(node(1), AddressOrigin::Heard, addresses_at(2));
 
-        book.remove_lobby_address(node(1), &at(1)[0]);
+        book.remove_lobby_address(node(1), &addresses_at(1)[0]);
 
-        assert_eq!(book.lobby(node(1)), at(2));
+        assert_eq!(book.lobby(node(1)), addresses_at(2));
     }
 
     #[test]
     fn non_members_do_not_evict_members() {
         let book = AddressBook::default();
         book.set_members([node(0)].into());
-        book.add_fabric_addresses(node(0), AddressOrigin::Reached, at(1));
+        book.add_fabric_addresses(node(0), AddressOrigin::Reached, addresses_at(1));
 
         for n in 1..5000 {
-            book.add_lobby_addresses(node(n), AddressOrigin::Heard, at(1));
+            book.add_lobby_addresses(node(n), AddressOrigin::Heard, addresses_at(1));
         }
 
-        assert_eq!(book.fabric(node(0), Vec::new(), 0), at(1));
+        assert_eq!(book.fabric(node(0), Vec::new(), 0), addresses_at(1));
         assert_eq!(book.snapshot().len(), 1);
         assert_eq!(book.lobby(node(1)), Vec::new());
-        assert_eq!(book.lobby(node(4999)), at(1));
+        assert_eq!(book.lobby(node(4999)), addresses_at(1));
     }
 }

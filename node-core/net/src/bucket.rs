@@ -9,7 +9,7 @@ use std::{
 use covey_state::guard::{Bucket, Quota};
 use covey_types::DurationExt as _;
 
-use super::limits::{RATED_ADDRESSES, REQUESTS_IN_TOTAL, REQUESTS_PER_ADDRESS};
+use super::limits::{MAX_RATE_LIMITED_ADDRESSES, REQUESTS_IN_TOTAL, REQUESTS_PER_ADDRESS};
 
 /// Rate limit of lobby requests, per source address and in total.
 ///
@@ -29,11 +29,13 @@ impl RequestRates {
 
     /// Takes a token for a request from `address`; returns `false` beyond the rates.
     pub(super) fn take(&mut self, address: IpAddr, now: Instant) -> bool {
-        let passed = now.saturating_duration_since(self.start);
-        let now = passed.saturating_nanos();
-        if self.addresses.len() >= RATED_ADDRESSES && !self.addresses.contains_key(&address) {
+        let elapsed = now.saturating_duration_since(self.start);
+        let now = elapsed.saturating_nanos();
+        if self.addresses.len() >= MAX_RATE_LIMITED_ADDRESSES
+            && !self.addresses.contains_key(&address)
+        {
             self.addresses.retain(|_, bucket| !bucket.is_full(now));
-            if self.addresses.len() >= RATED_ADDRESSES {
+            if self.addresses.len() >= MAX_RATE_LIMITED_ADDRESSES {
                 return false;
             }
         }
@@ -43,6 +45,7 @@ impl RequestRates {
     }
 }
 
+/// Converts a limit, given as burst and rate per second, to a quota.
 fn quota((burst, count): (u32, u32)) -> Quota {
     Quota { count, per: Duration::from_secs(1), burst }
 }
@@ -53,29 +56,29 @@ mod tests {
 
     use super::*;
 
-    const HERE: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
+    const LOCALHOST: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 
     #[test]
     fn burst_passes_then_the_rate_holds() {
         let start = Instant::now();
         let mut rates = RequestRates::new(start);
 
-        let at_once = (0..1000).filter(|_| rates.take(HERE, start)).count();
+        let burst_count = (0..1000).filter(|_| rates.take(LOCALHOST, start)).count();
         let later = start + Duration::from_secs(1);
-        let after = (0..1000).filter(|_| rates.take(HERE, later)).count();
+        let later_count = (0..1000).filter(|_| rates.take(LOCALHOST, later)).count();
 
-        assert_eq!((at_once, after), (40, 20));
+        assert_eq!((burst_count, later_count), (40, 20));
     }
 
     #[test]
     fn one_address_does_not_use_up_the_share_of_another() {
         let start = Instant::now();
         let mut rates = RequestRates::new(start);
-        let flood = (0..1000).filter(|_| rates.take(HERE, start)).count();
+        let flood_count = (0..1000).filter(|_| rates.take(LOCALHOST, start)).count();
 
-        let other = rates.take(Ipv4Addr::new(10, 0, 0, 1).into(), start);
+        let is_other_admitted = rates.take(Ipv4Addr::new(10, 0, 0, 1).into(), start);
 
-        assert!(other && flood == 40);
+        assert!(is_other_admitted && flood_count == 40);
     }
 
     #[test]
@@ -87,6 +90,6 @@ mod tests {
             rates.take(Ipv4Addr::from_bits(n).into(), start + Duration::from_millis(n.into()));
         }
 
-        assert!(rates.addresses.len() <= RATED_ADDRESSES);
+        assert!(rates.addresses.len() <= MAX_RATE_LIMITED_ADDRESSES);
     }
 }

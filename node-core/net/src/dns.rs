@@ -1,8 +1,8 @@
 //! Discovery by DNS: periodic lookups of names that stand for nodes.
 //!
 //! A name without a port resolves to the targets of its SRV records `_covey._tcp.NAME` (RFC 2782)
-//! if present, and to its own addresses otherwise. An address that a name no longer lists is not
-//! dialled any more; nodes found there stay known.
+//! if present, and to its own addresses otherwise. An address that a name no longer lists is no
+//! longer dialled, but nodes that were found at that address stay known.
 
 use std::{
     net::{IpAddr, SocketAddr},
@@ -24,7 +24,7 @@ use super::{address, config::DEFAULT_LOBBY_PORT, error::DialAddressError};
 /// Lookup interval of each name.
 pub(super) const INTERVAL: Duration = Duration::from_secs(30);
 /// Timeout of a DNS query, and number of retries.
-const QUESTION: (Duration, usize) = (Duration::from_secs(2), 1);
+const QUERY_TIMEOUT_AND_RETRIES: (Duration, usize) = (Duration::from_secs(2), 1);
 /// Timeout of the system's resolver, which asks its servers in turn.
 const SYSTEM_TIMEOUT: Duration = Duration::from_secs(5);
 /// Maximum number of addresses per name.
@@ -67,21 +67,21 @@ impl DnsName {
     /// Parses `name` or `name:port`.
     pub(super) fn parse(text: &str) -> Result<Self, DialAddressError> {
         let trimmed = text.trim().trim_end_matches('.');
-        let bad = || DialAddressError::BadName(text.trim().to_owned());
+        let bad_name = || DialAddressError::BadName(text.trim().to_owned());
         let (host, port) = match trimmed.rsplit_once(':') {
             None => (trimmed, None),
             Some((host, port)) => {
-                let port = port.parse().ok().filter(|port| *port != 0).ok_or_else(bad)?;
+                let port = port.parse().ok().filter(|port| *port != 0).ok_or_else(bad_name)?;
                 (host, Some(port))
             }
         };
-        let plain = |label: &str| {
-            let fits = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
-            (1..=63).contains(&label.len()) && label.chars().all(fits)
+        let is_valid_label = |label: &str| {
+            let is_label_char = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
+            (1..=63).contains(&label.len()) && label.chars().all(is_label_char)
         };
-        let is_name = host.len() <= 253 && host.split('.').all(plain);
+        let is_name = host.len() <= 253 && host.split('.').all(is_valid_label);
         if !is_name || host.parse::<IpAddr>().is_ok() {
-            return Err(bad());
+            return Err(bad_name());
         }
         Ok(Self { text: trimmed.into(), host: host.to_owned(), port })
     }
@@ -91,19 +91,19 @@ impl DnsName {
 pub(super) async fn run(
     names: Vec<DnsName>,
     servers: Vec<SocketAddr>,
-    looked: mpsc::Sender<DnsLookup>,
+    lookup_sender: mpsc::Sender<DnsLookup>,
 ) {
     let mut tick = tokio::time::interval(INTERVAL);
     loop {
         tokio::select! {
             _ = tick.tick() => {}
-            () = looked.closed() => return,
+            () = lookup_sender.closed() => return,
         }
         let lookups = names.iter().map(|name| resolve(name, &servers));
         let results = futures::future::join_all(lookups).await;
         for (name, result) in names.iter().zip(results) {
             let name = Arc::clone(&name.text);
-            if looked.send(DnsLookup { name, result }).await.is_err() {
+            if lookup_sender.send(DnsLookup { name, result }).await.is_err() {
                 return;
             }
         }
@@ -112,67 +112,73 @@ pub(super) async fn run(
 
 async fn resolve(name: &DnsName, servers: &[SocketAddr]) -> Result<Vec<Multiaddr>, DnsError> {
     if let Some(port) = name.port {
-        return addresses(&name.host, port, servers).await;
+        return lookup_addresses(&name.host, port, servers).await;
     }
-    let resolver = resolver(servers);
+    let resolver = build_resolver(servers);
     let services = match &resolver {
-        Ok(resolver) => services(resolver, &name.host).await,
+        Ok(resolver) => lookup_services(resolver, &name.host).await,
         Err(error) => Err(error.clone()),
     };
     match services {
         Ok(services) if !services.is_empty() => {
-            let mut found = Vec::new();
+            let mut all_addresses = Vec::new();
             let mut failure = None;
             for (host, port) in services {
-                match addresses(&host, port, servers).await {
-                    Ok(more) => found.extend(more),
+                match lookup_addresses(&host, port, servers).await {
+                    Ok(host_addresses) => all_addresses.extend(host_addresses),
                     Err(error) => failure = Some(error),
                 }
             }
-            found.truncate(MAX_ADDRESSES);
+            all_addresses.truncate(MAX_ADDRESSES);
             match failure {
-                Some(failure) if found.is_empty() => Err(failure),
-                Some(_) | None => Ok(found),
+                Some(failure) if all_addresses.is_empty() => Err(failure),
+                Some(_) | None => Ok(all_addresses),
             }
         }
         // The system may resolve names that DNS does not know, for example from its hosts file.
-        Ok(_) => addresses(&name.host, DEFAULT_LOBBY_PORT, servers).await,
-        Err(error) => match addresses(&name.host, DEFAULT_LOBBY_PORT, servers).await {
-            Ok(found) => Ok(found),
+        Ok(_) => lookup_addresses(&name.host, DEFAULT_LOBBY_PORT, servers).await,
+        Err(error) => match lookup_addresses(&name.host, DEFAULT_LOBBY_PORT, servers).await {
+            Ok(all_addresses) => Ok(all_addresses),
             Err(_) => Err(error),
         },
     }
 }
 
-/// Creates a resolver for `servers`, or for the system's, read at each call: a laptop changes them.
-fn resolver(servers: &[SocketAddr]) -> Result<TokioResolver, DnsError> {
-    let set_up = |error: NetError| DnsError::NoServer(error.to_string());
+/// Creates a resolver for `servers`, or for the servers of the system if `servers` is empty.
+///
+/// The configuration of the system is read at each call, because it changes when a laptop joins
+/// another network.
+fn build_resolver(servers: &[SocketAddr]) -> Result<TokioResolver, DnsError> {
+    let no_server = |error: NetError| DnsError::NoServer(error.to_string());
     let mut builder = if servers.is_empty() {
-        TokioResolver::builder_tokio().map_err(set_up)?
+        TokioResolver::builder_tokio().map_err(no_server)?
     } else {
-        let servers = servers.iter().map(|at| {
+        let servers = servers.iter().map(|server| {
             let connections = [ConnectionConfig::udp(), ConnectionConfig::tcp()];
-            let to_port = |mut connection: ConnectionConfig| {
-                connection.port = at.port();
+            let with_port = |mut connection: ConnectionConfig| {
+                connection.port = server.port();
                 connection
             };
-            NameServerConfig::new(at.ip(), true, connections.map(to_port).into())
+            NameServerConfig::new(server.ip(), true, connections.map(with_port).into())
         });
         let config = ResolverConfig::from_name_servers(servers.collect());
         TokioResolver::builder_with_config(config, TokioRuntimeProvider::default())
     };
     let options: &mut ResolverOpts = builder.options_mut();
-    (options.timeout, options.attempts) = QUESTION;
+    (options.timeout, options.attempts) = QUERY_TIMEOUT_AND_RETRIES;
     options.cache_size = 0;
-    builder.build().map_err(set_up)
+    builder.build().map_err(no_server)
 }
 
 /// Returns the targets of the SRV records, best priority first; empty without such records.
-async fn services(resolver: &TokioResolver, host: &str) -> Result<Vec<(String, u16)>, DnsError> {
+async fn lookup_services(
+    resolver: &TokioResolver,
+    host: &str,
+) -> Result<Vec<(String, u16)>, DnsError> {
     let lookup = match resolver.srv_lookup(format!("_covey._tcp.{host}.")).await {
         Ok(lookup) => lookup,
         Err(error) if error.is_no_records_found() => return Ok(Vec::new()),
-        Err(error) => return Err(cause(&error)),
+        Err(error) => return Err(to_dns_error(&error)),
     };
     let mut services = Vec::new();
     for record in lookup.answers() {
@@ -183,39 +189,40 @@ async fn services(resolver: &TokioResolver, host: &str) -> Result<Vec<(String, u
     services.sort();
     services.truncate(MAX_ADDRESSES);
     // A root target means that the service does not exist (RFC 2782, "Target").
-    let real =
+    let valid_target =
         |(_, host, port): (u16, String, u16)| (host != "." && port != 0).then_some((host, port));
-    Ok(services.into_iter().filter_map(real).collect())
+    Ok(services.into_iter().filter_map(valid_target).collect())
 }
 
-async fn addresses(
+async fn lookup_addresses(
     host: &str,
     port: u16,
     servers: &[SocketAddr],
 ) -> Result<Vec<Multiaddr>, DnsError> {
     let host = host.trim_end_matches('.');
-    let unknown = || DnsError::Unknown(host.to_owned());
+    let unknown_name = || DnsError::Unknown(host.to_owned());
     let ips: Vec<IpAddr> = if servers.is_empty() {
         let lookup = timeout(SYSTEM_TIMEOUT, tokio::net::lookup_host((host, port))).await;
-        let found = lookup.map_err(|_| DnsError::Silent)?.map_err(|_| unknown())?;
-        found.map(|at| at.ip()).collect()
+        // The system's resolver reports no usable cause, so any error counts as an unknown name.
+        let sockets = lookup.map_err(|_| DnsError::Silent)?.map_err(|_| unknown_name())?;
+        sockets.map(|at| at.ip()).collect()
     } else {
-        let lookup = resolver(servers)?.lookup_ip(format!("{host}.")).await;
-        let found = lookup.map_err(|error| match error.is_no_records_found() {
-            true => unknown(),
-            false => cause(&error),
+        let lookup = build_resolver(servers)?.lookup_ip(format!("{host}.")).await;
+        let records = lookup.map_err(|error| match error.is_no_records_found() {
+            true => unknown_name(),
+            false => to_dns_error(&error),
         })?;
-        found.iter().collect()
+        records.iter().collect()
     };
-    let mut found: Vec<_> = ips.into_iter().map(|ip| address::tcp(ip, port)).collect();
-    found.sort();
-    found.dedup();
-    found.truncate(MAX_ADDRESSES);
-    if found.is_empty() { Err(unknown()) } else { Ok(found) }
+    let mut multiaddrs: Vec<_> = ips.into_iter().map(|ip| address::tcp(ip, port)).collect();
+    multiaddrs.sort();
+    multiaddrs.dedup();
+    multiaddrs.truncate(MAX_ADDRESSES);
+    if multiaddrs.is_empty() { Err(unknown_name()) } else { Ok(multiaddrs) }
 }
 
 #[expect(clippy::wildcard_enum_match_arm, reason = "the resolver knows dozens of errors")]
-fn cause(error: &NetError) -> DnsError {
+fn to_dns_error(error: &NetError) -> DnsError {
     match error {
         NetError::Timeout | NetError::NoConnections => DnsError::Silent,
         NetError::Io(_) => DnsError::Silent,
@@ -228,7 +235,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn name_may_have_a_port_and_is_no_address() {
+    fn name_may_have_a_port_but_must_not_be_an_ip_address() {
         let parse = |text| DnsName::parse(text).map(|name| (name.host, name.port));
 
         assert_eq!(parse("nodes.lan"), Ok(("nodes.lan".to_owned(), None)));

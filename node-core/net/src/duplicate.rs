@@ -2,12 +2,12 @@
 //!
 //! Two machines with the same key look like a single node at two places: they receive messages
 //! meant for each other, and both write one history. They cannot connect under their own key,
-//! because libp2p takes a peer with the local key for the local node. A node that sees a sign of a
-//! duplicate therefore asks under a temporary key, and the handshake proves that the response is
-//! signed with the node's own key.
+//! because libp2p mistakes a peer with the local key for the local node. A node that suspects a
+//! duplicate therefore connects under a temporary key, and the handshake proves that the other
+//! machine holds the node's own key.
 //!
-//! The process with the shorter uptime stops; if the uptimes are too close to compare, the process
-//! with the greater instance number stops. Both decide alike and independently.
+//! The process with the shorter uptime stops. If the uptimes are too close to compare, the process
+//! with the greater instance number stops. Both processes reach this decision independently.
 
 use std::{
     collections::BTreeMap,
@@ -37,15 +37,15 @@ use super::{
     translate::{keypair, peer_of},
 };
 
-/// Timeout of a question: a dial and a response.
-const TIMEOUT: Duration = Duration::from_secs(5);
-/// Minimum time between questions to an address.
-const PAUSE: Duration = Duration::from_secs(5);
-/// Maximum number of remembered addresses.
-const MAX_ASKED: usize = 256;
+/// Timeout of a query to a suspected duplicate, including the dial.
+const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
+/// Minimum time between two queries to one address.
+const QUERY_INTERVAL: Duration = Duration::from_secs(5);
+/// Maximum number of recently queried addresses that are remembered.
+const MAX_QUERIED_ADDRESSES: usize = 256;
 /// Difference of uptimes that counts as a tie. It exceeds the duration of a request.
 const UPTIME_TOLERANCE: Duration = Duration::from_secs(6);
-/// Time for which a stopping node still answers: a question takes some hundred milliseconds at
+/// Time for which a stopping node still answers queries, which take a few hundred milliseconds at
 /// most.
 const SHUTDOWN_GRACE: Duration = Duration::from_secs(1);
 /// Time for which a detected duplicate is reported.
@@ -53,9 +53,13 @@ const REPORT_TTL: Duration = Duration::from_mins(5);
 
 impl ProcessInstance {
     /// Returns `true` if this process stops in favour of the duplicate.
-    fn yields_to(&self, other: u64, other_up: Duration) -> bool {
-        let up = self.uptime();
-        if up.abs_diff(other_up) < UPTIME_TOLERANCE { self.number > other } else { up < other_up }
+    fn yields_to(&self, other_number: u64, other_uptime: Duration) -> bool {
+        let uptime = self.uptime();
+        if uptime.abs_diff(other_uptime) < UPTIME_TOLERANCE {
+            self.number > other_number
+        } else {
+            uptime < other_uptime
+        }
     }
 }
 
@@ -66,8 +70,9 @@ pub(super) struct DetectedDuplicate(Arc<Mutex<Option<(DuplicateIdentity, Instant
 impl DetectedDuplicate {
     /// Returns the duplicate identity if detected recently.
     pub(super) fn get(&self) -> Option<DuplicateIdentity> {
-        let met = self.0.lock();
-        met.as_ref()
+        let detection = self.0.lock();
+        detection
+            .as_ref()
             .filter(|(_, at)| at.elapsed() < REPORT_TTL)
             .map(|(duplicate, _)| duplicate.clone())
     }
@@ -81,32 +86,34 @@ impl DetectedDuplicate {
 pub(super) async fn run(
     node: NodeId,
     instance: ProcessInstance,
-    met: DetectedDuplicate,
+    detected_duplicate: DetectedDuplicate,
     mut sightings: mpsc::Receiver<DuplicateSighting>,
     events: mpsc::Sender<NetEvent>,
 ) {
     let Some(peer) = peer_of(node) else { return };
-    let mut asked: BTreeMap<SocketAddr, Instant> = BTreeMap::new();
+    let mut recent_queries: BTreeMap<SocketAddr, Instant> = BTreeMap::new();
     while let Some(DuplicateSighting { lobby }) = sightings.recv().await {
-        asked.retain(|_, at| at.elapsed() < PAUSE);
-        if asked.contains_key(&lobby) || asked.len() >= MAX_ASKED {
+        recent_queries.retain(|_, at| at.elapsed() < QUERY_INTERVAL);
+        if recent_queries.contains_key(&lobby) || recent_queries.len() >= MAX_QUERIED_ADDRESSES {
             continue;
         }
-        asked.insert(lobby, Instant::now());
-        let Ok(Some(reply)) = timeout(TIMEOUT, query_duplicate(peer, instance, lobby)).await else {
+        recent_queries.insert(lobby, Instant::now());
+        let Ok(Some(reply)) = timeout(QUERY_TIMEOUT, query_duplicate(peer, instance, lobby)).await
+        else {
             continue;
         };
-        // A router may lead an external address back to this node.
+        // A router may forward an external address back to this very process.
         if reply.instance == instance.number {
             continue;
         }
-        let up = Duration::from_millis(reply.up_ms);
-        let later = instance.yields_to(reply.instance, up);
+        let other_uptime = Duration::from_millis(reply.up_ms);
+        let later = instance.yields_to(reply.instance, other_uptime);
         let duplicate = DuplicateIdentity { address: lobby.to_string(), up_ms: reply.up_ms, later };
         tracing::warn!(address = %lobby, later, "another machine runs with this identity");
-        met.set(duplicate.clone());
+        detected_duplicate.set(duplicate.clone());
         if later {
-            // The other machine asks, too, and needs a response before this node stops.
+            // The other machine queries this one too, and needs the response before this node
+            // stops.
             tokio::time::sleep(SHUTDOWN_GRACE).await;
         }
         if events.send(Err(duplicate)).await.is_err() {
@@ -115,7 +122,8 @@ pub(super) async fn run(
     }
 }
 
-/// Asks the node at `lobby` under a temporary key; `None` unless the handshake proves `peer`.
+/// Queries the node at `lobby` under a temporary key; `None` unless the handshake proves that the
+/// node is `peer`.
 async fn query_duplicate(
     peer: PeerId,
     instance: ProcessInstance,
@@ -123,8 +131,8 @@ async fn query_duplicate(
 ) -> Option<CheckReply> {
     let key = keypair(entropy::bytes().ok()?)?;
     let mut swarm = lobby::swarm(&key).ok()?;
-    let at = address::tcp_at(lobby);
-    swarm.dial(DialOpts::peer_id(peer).addresses(vec![at]).build()).ok()?;
+    let multiaddr = address::from_socket_addr(lobby);
+    swarm.dial(DialOpts::peer_id(peer).addresses(vec![multiaddr]).build()).ok()?;
     loop {
         #[expect(
             clippy::wildcard_enum_match_arm,
@@ -168,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn later_duplicate_yields_and_one_of_two_simultaneous_ones() {
+    fn later_process_yields_and_instance_number_breaks_ties() {
         let minute = Duration::from_mins(1);
 
         assert!(instance(1, 0).yields_to(2, minute));

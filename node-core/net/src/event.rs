@@ -17,8 +17,8 @@ use tokio_util::compat::{Compat, FuturesAsyncReadCompatExt as _};
 
 use super::report::DuplicateIdentity;
 
-/// Input of the node, or the fault that another machine runs with this node's key; the fault is
-/// reported at each contact.
+/// Input for the node, or the error that another machine runs with this node's key. That error is
+/// reported at each contact with the other machine.
 ///
 /// [`Input::LobbyAsked`] has to be answered with [`Net::lobby_answer`](super::Net::lobby_answer)
 /// within four seconds.
@@ -41,9 +41,11 @@ impl<T: AsyncRead + AsyncWrite + Send + Unpin + 'static> ByteStream for T {}
 /// Byte stream between two members. Back-pressure applies to each tunnel separately.
 pub type Tunnel = Box<dyn ByteStream>;
 
-/// Maximum number of bytes of one read from a tunnel: one Noise message. Every attempt to read clears
-/// that part of a new buffer, and the buffers of HTTP connections grow to 400 KiB.
-const MAX_READ: usize = 64 << 10;
+/// Maximum number of bytes of one read from a tunnel: one Noise message.
+///
+/// Every attempt to read first zeroes the uninitialized part of the buffer that it is given.
+/// Without this limit that is costly, because the buffers of HTTP connections grow to 400 KiB.
+const MAX_READ_BYTES: usize = 64 << 10;
 
 /// Wraps a stream of libp2p. `permit` is released with the stream.
 pub(super) fn tunnel(stream: libp2p::Stream, permit: Option<OwnedSemaphorePermit>) -> Tunnel {
@@ -65,17 +67,17 @@ impl AsyncRead for FabricTunnel {
     }
 }
 
-/// Reads at most [`MAX_READ`] bytes, and leaves the rest of the buffer as it is.
+/// Reads at most [`MAX_READ_BYTES`] bytes, and leaves the rest of the buffer as it is.
 fn read_part(
     stream: Pin<&mut impl AsyncRead>,
     cx: &mut Context<'_>,
     buffer: &mut ReadBuf<'_>,
 ) -> Poll<io::Result<()>> {
-    let length = buffer.remaining().min(MAX_READ);
+    let length = buffer.remaining().min(MAX_READ_BYTES);
     let mut part = ReadBuf::new(buffer.initialize_unfilled_to(length));
     ready!(stream.poll_read(cx, &mut part))?;
-    let read = part.filled().len();
-    buffer.advance(read);
+    let bytes_read = part.filled().len();
+    buffer.advance(bytes_read);
     Poll::Ready(Ok(()))
 }
 
@@ -101,9 +103,9 @@ impl AsyncWrite for FabricTunnel {
 pub trait FrameSink: Send + Sync + 'static {
     /// Takes frames of a member; frames of the same flow arrive in sending order.
     ///
-    /// Called from the task that reads the member's stream, so it must not block: later frames of
-    /// the member wait. A frame is a slice of a read buffer of up to 128 KiB: copy data that is
-    /// kept for long.
+    /// Called from the task that reads the member's stream, so it must not block, or later frames
+    /// of the member are delayed. A frame is a slice of a read buffer of up to 128 KiB and keeps
+    /// that buffer alive, so copy data that is kept for long.
     fn deliver(&self, flow: TrafficClass, from: NodeId, frames: Vec<Bytes>);
 
     /// Takes a tunnel that a member opened. Must not block.
@@ -118,16 +120,19 @@ mod tests {
 
     #[test]
     fn read_clears_only_a_part_of_a_large_buffer() {
-        let bytes = vec![7_u8; 3 * MAX_READ];
-        let mut space = vec![MaybeUninit::uninit(); 3 * MAX_READ];
+        let bytes = vec![7_u8; 3 * MAX_READ_BYTES];
+        let mut space = vec![MaybeUninit::uninit(); 3 * MAX_READ_BYTES];
         let mut stream = bytes.as_slice();
         let mut buffer = ReadBuf::uninit(&mut space);
         let mut cx = Context::from_waker(Waker::noop());
 
-        let read = read_part(Pin::new(&mut stream), &mut cx, &mut buffer);
+        let result = read_part(Pin::new(&mut stream), &mut cx, &mut buffer);
 
-        assert!(matches!(read, Poll::Ready(Ok(()))));
+        assert!(matches!(result, Poll::Ready(Ok(()))));
         assert!(bytes.starts_with(buffer.filled()));
-        assert_eq!((buffer.filled().len(), buffer.initialized().len()), (MAX_READ, MAX_READ));
+        assert_eq!(
+            (buffer.filled().len(), buffer.initialized().len()),
+            (MAX_READ_BYTES, MAX_READ_BYTES)
+        );
     }
 }

@@ -5,8 +5,8 @@
 //! - **F1 Members only.** A connection of a peer outside the allow list is closed before any
 //!   protocol handles it.
 //! - **F2 Reported once.** A member is reported to the driver when it first accepts a stream, and
-//!   again when its last connection closes; a peer that closes at once is never reported. A newer
-//!   connection is reported in between.
+//!   again when its last connection closes; a peer that closes at once is never reported. Each
+//!   further connection in between is reported as `Input::Renewed`.
 
 mod behaviour;
 mod dials;
@@ -64,7 +64,7 @@ pub(super) enum FabricCommand {
     Publish(Publication),
     /// Replaces the allow list.
     Allow(BTreeSet<NodeId>),
-    /// Opens a connection, beside any existing one.
+    /// Opens a connection, in addition to any existing one.
     Dial(NodeId, Vec<String>),
     /// Closes every connection to a member.
     Disconnect(NodeId),
@@ -91,7 +91,7 @@ pub(super) struct FabricParts {
     pub(super) events: mpsc::Sender<NetEvent>,
     /// Receiver of members' frames.
     pub(super) sink: Arc<dyn FrameSink>,
-    /// Publishes loopback addresses, too.
+    /// `true` if loopback addresses are published too, for other instances on this machine.
     pub(super) same_machine: bool,
 }
 
@@ -108,14 +108,14 @@ pub(super) struct Fabric {
     providers: Providers,
     listening: Vec<Multiaddr>,
     same_machine: bool,
-    /// End of the last query through the routing tables of members.
+    /// Time at which the last Kademlia query ended.
     last_query: Option<Instant>,
     broken_streams: mpsc::Receiver<BrokenStream>,
 }
 
 impl Fabric {
     pub(super) fn new(parts: FabricParts) -> Self {
-        let (members, broken) =
+        let (members, broken_streams) =
             ConnectedMembers::new(parts.table, parts.events.clone(), parts.sink);
         Self {
             swarm: parts.swarm,
@@ -130,7 +130,7 @@ impl Fabric {
             listening: Vec::new(),
             same_machine: parts.same_machine,
             last_query: None,
-            broken_streams: broken,
+            broken_streams,
         }
     }
 
@@ -168,11 +168,15 @@ impl Fabric {
                 }
             }
             FabricCommand::Provide(content) => {
-                let me = *self.swarm.local_peer_id();
-                self.providers.provide(&mut self.swarm.behaviour_mut().routing, me, content);
+                let own_peer = *self.swarm.local_peer_id();
+                self.providers.provide(&mut self.swarm.behaviour_mut().routing, own_peer, content);
             }
-            FabricCommand::FindProviders(content, found) => {
-                self.providers.search(&mut self.swarm.behaviour_mut().routing, content, found);
+            FabricCommand::FindProviders(content, provider_sender) => {
+                self.providers.search(
+                    &mut self.swarm.behaviour_mut().routing,
+                    content,
+                    provider_sender,
+                );
             }
             // The requester may have given up.
             FabricCommand::Report(reply) => drop(reply.send(self.report())),
@@ -181,28 +185,29 @@ impl Fabric {
     }
 
     fn allow(&mut self, allowed: BTreeSet<NodeId>) {
-        let list = &mut self.swarm.behaviour_mut().allowed;
+        let allow_list = &mut self.swarm.behaviour_mut().allowed;
         for peer in allowed.difference(&self.allowed).filter_map(|node| peer_of(*node)) {
-            list.allow_peer(peer);
+            allow_list.allow_peer(peer);
         }
-        let refused: Vec<_> = self.allowed.difference(&allowed).copied().collect();
-        for peer in refused.iter().filter_map(|node| peer_of(*node)) {
-            list.disallow_peer(peer);
+        let removed_nodes: Vec<_> = self.allowed.difference(&allowed).copied().collect();
+        for peer in removed_nodes.iter().filter_map(|node| peer_of(*node)) {
+            allow_list.disallow_peer(peer);
         }
         self.book.set_members(allowed.clone());
         self.allowed = allowed;
-        for node in refused {
+        for node in removed_nodes {
             self.disconnect(node);
         }
     }
 
-    /// Reports the disconnect at once, because a dead connection may take minutes to close.
+    /// Closes the connections to a member. The disconnect is reported at once, because a dead
+    /// connection may take minutes to close.
     fn disconnect(&mut self, node: NodeId) {
-        let Some((peer, notified)) = self.members.forget(node) else { return };
+        let Some((peer, was_reported)) = self.members.forget(node) else { return };
         if self.swarm.disconnect_peer_id(peer).is_err() {
             tracing::debug!(peer = ?node, "no connection was left");
         }
-        if notified {
+        if was_reported {
             self.outbox.send(Input::Disconnected { peer: node });
         }
     }
@@ -214,8 +219,8 @@ impl Fabric {
         let Some(peer) = peer_of(node) else {
             return self.dial_failed(node, DialFailure::Unreachable);
         };
-        let turn = self.dials.count_dial(node);
-        let candidates = self.book.fabric(node, address::parse_all(addresses), turn);
+        let attempt = self.dials.count_dial(node);
+        let candidates = self.book.fabric(node, address::parse_all(addresses), attempt);
         if candidates.is_empty() {
             let query = self.swarm.behaviour_mut().routing.get_closest_peers(peer);
             self.dials.record_lookup(query, node);
@@ -230,8 +235,8 @@ impl Fabric {
             return self.dial_failed(node, DialFailure::Unreachable);
         }
         tracing::debug!(peer = ?node, ?addresses, "dialling a member");
-        // A new local port: from the listening port, a second connection to the same address cannot
-        // be distinguished from the first.
+        // The dial uses a new local port. From the listening port, a second connection to the same
+        // address would have the same TCP endpoints as the first.
         let dial = DialOpts::peer_id(peer)
             .condition(PeerCondition::Always)
             .addresses(addresses.clone())
@@ -239,7 +244,7 @@ impl Fabric {
             .build();
         let id = dial.connection_id();
         match self.swarm.dial(dial) {
-            Ok(()) => self.dials.dial(id, PendingDial::new(node, addresses, Instant::now())),
+            Ok(()) => self.dials.record_dial(id, PendingDial::new(node, addresses, Instant::now())),
             Err(error) => self.dial_failed(node, failure_of(&error)),
         }
     }
@@ -256,14 +261,18 @@ impl Fabric {
         match event {
             SwarmEvent::Behaviour(event) => self.on_behaviour(event),
             SwarmEvent::ConnectionEstablished { peer_id, connection_id, endpoint, .. } => {
-                let asked = self.dials.end_dial(connection_id).is_some();
+                let is_requested = self.dials.end_dial(connection_id).is_some();
                 let Some(node) = node_of(&peer_id) else { return };
-                if asked {
-                    let reached = address::without_peer(endpoint.get_remote_address());
-                    self.book.add_fabric_addresses(node, AddressOrigin::Reached, vec![reached]);
+                if is_requested {
+                    let remote_address = address::without_peer(endpoint.get_remote_address());
+                    self.book.add_fabric_addresses(
+                        node,
+                        AddressOrigin::Reached,
+                        vec![remote_address],
+                    );
                     self.dials.reset(node);
                 }
-                self.members.connected(node, peer_id, connection_id, asked);
+                self.members.add_connection(node, peer_id, connection_id, is_requested);
             }
             SwarmEvent::ConnectionClosed { connection_id, cause, .. } => {
                 let cause = cause.map(|cause| cause.to_string());
@@ -295,17 +304,17 @@ impl Fabric {
     }
 
     fn on_closed(&mut self, connection: ConnectionId, cause: Option<&str>) {
-        let Some(closed) = self.members.on_closed(connection) else { return };
-        tracing::debug!(peer = ?closed.node, ?cause, end = ?closed.end, "connection closed");
-        for (connection, lane) in closed.reopen {
+        let Some(closure) = self.members.on_closed(connection) else { return };
+        tracing::debug!(peer = ?closure.node, ?cause, end = ?closure.end, "connection closed");
+        for (connection, lane) in closure.reopen {
             let request = StreamRequest::Lane(lane);
-            self.swarm.behaviour_mut().lanes.open(closed.peer, connection, request);
+            self.swarm.behaviour_mut().lanes.open(closure.peer, connection, request);
         }
-        match closed.end {
+        match closure.end {
             MemberEnd::Disconnected => {
-                self.outbox.send(Input::Disconnected { peer: closed.node });
+                self.outbox.send(Input::Disconnected { peer: closure.node });
             }
-            MemberEnd::Denied => self.dial_failed(closed.node, DialFailure::Denied),
+            MemberEnd::Denied => self.dial_failed(closure.node, DialFailure::Denied),
             MemberEnd::Remains | MemberEnd::Unnoticed => {}
         }
     }
@@ -330,14 +339,14 @@ impl Fabric {
                 message_id,
                 message,
             }) => {
-                let (acceptance, verdict) =
+                let (acceptance, valid_publication) =
                     gossip::check(&message, |node| self.allowed.contains(&node));
                 self.swarm.behaviour_mut().gossip.report_message_validation_result(
                     &message_id,
                     &propagation_source,
                     acceptance,
                 );
-                if let Some((from, publication)) = verdict {
+                if let Some((from, publication)) = valid_publication {
                     self.outbox.offer(Input::Published { from, publication });
                 }
             }
@@ -381,17 +390,18 @@ impl Fabric {
                 let Some(input) = self.members.on_stream_opened(connection, lane, stream) else {
                     return;
                 };
-                let first = if let Input::Connected { peer } = input { Some(peer) } else { None };
+                let new_member =
+                    if let Input::Connected { peer } = input { Some(peer) } else { None };
                 self.outbox.send(input);
-                if let Some(peer) = first {
-                    self.members.read_early(peer);
+                if let Some(peer) = new_member {
+                    self.members.read_pending_streams(peer);
                 }
             }
             lanes::LaneEvent::Accepted { connection, lane, stream } => {
-                self.members.accepted(connection, lane, stream);
+                self.members.on_stream_accepted(connection, lane, stream);
             }
             lanes::LaneEvent::Refused { connection, lane } => {
-                self.members.refused(connection, lane);
+                self.members.on_stream_refused(connection, lane);
             }
             lanes::LaneEvent::Tunnel { peer, stream } => {
                 if let Some(node) = node_of(&peer) {
@@ -414,14 +424,14 @@ impl Fabric {
     fn on_lookup(&mut self, query: kad::QueryId, result: kad::GetClosestPeersResult) {
         let Some(node) = self.dials.end_lookup(query) else { return };
         let peers = match result {
-            Ok(found) => found.peers,
+            Ok(response) => response.peers,
             Err(kad::GetClosestPeersError::Timeout { peers, .. }) => peers,
         };
         let peer = peer_of(node);
-        match peers.into_iter().find(|found| Some(found.peer_id) == peer) {
-            Some(found) => {
-                let addresses = found.addrs.iter().map(address::without_peer).collect();
-                self.dial_at(node, found.peer_id, addresses);
+        match peers.into_iter().find(|entry| Some(entry.peer_id) == peer) {
+            Some(entry) => {
+                let addresses = entry.addrs.iter().map(address::without_peer).collect();
+                self.dial_at(node, entry.peer_id, addresses);
             }
             None => self.dial_failed(node, DialFailure::Unreachable),
         }
@@ -441,14 +451,14 @@ impl Fabric {
     /// Returns the state of the routing table (Kademlia) and the TCP port of the fabric.
     fn report(&mut self) -> (SourceReport, Option<u16>) {
         let buckets = self.swarm.behaviour_mut().routing.kbuckets();
-        let known = buckets.map(|bucket| bucket.num_entries()).sum::<usize>();
-        let found = u32::try_from(known).unwrap_or(u32::MAX);
-        let ago = |at: Instant| at.elapsed().saturating_millis();
+        let entry_count = buckets.map(|bucket| bucket.num_entries()).sum::<usize>();
+        let found = u32::try_from(entry_count).unwrap_or(u32::MAX);
+        let ms_ago = |at: Instant| at.elapsed().saturating_millis();
         let report = SourceReport {
             kind: SourceKind::Routing,
             target: String::new(),
             state: if found > 0 { SourceState::Found } else { SourceState::NoneFound },
-            tried_ms_ago: self.last_query.map(ago),
+            tried_ms_ago: self.last_query.map(ms_ago),
             found,
             error: None,
         };

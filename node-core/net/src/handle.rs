@@ -9,7 +9,7 @@ use covey_types::{ContentId, Name, NodeId, Ticket, wire};
 use tokio::sync::{Semaphore, mpsc, oneshot};
 
 use super::{
-    address::Typed,
+    address::TypedAddress,
     beacon::Beacons,
     book::AddressBook,
     config::PeerAddresses,
@@ -18,15 +18,15 @@ use super::{
     event::{Tunnel, tunnel},
     fabric, interfaces,
     lanes::{Lane, SendQueues},
-    limits::{FOUND_PROVIDERS, MAX_TUNNELS},
+    limits::{MAX_TUNNELS, PROVIDER_QUEUE},
     lobby, local_names,
     report::{Evidence, PortReport},
 };
 
 /// Handle of the running networks; cheap to clone. Dropping the last clone stops the networks.
 ///
-/// The asynchronous methods wait for room in a bounded queue, not for the network; the networks
-/// never wait for the driver, so that waiting here cannot deadlock. All methods are cancel safe: a
+/// The asynchronous methods wait for room in a bounded queue, not for the network. This wait cannot
+/// deadlock, because the networks never wait for the driver. All methods are cancel safe: a
 /// cancelled call has no effect. After [`stop`](Self::stop) no method has an effect.
 #[derive(Clone, Debug)]
 pub struct Net {
@@ -35,15 +35,15 @@ pub struct Net {
     book: AddressBook,
     lobby: mpsc::Sender<lobby::LobbyCommand>,
     fabric: mpsc::Sender<fabric::FabricCommand>,
-    witness: Witness,
+    evidence_sources: EvidenceSources,
     tasks: TaskSet,
-    /// Tunnels that this node may still open.
+    /// One permit for each tunnel that this node may still open.
     tunnels: Arc<Semaphore>,
 }
 
 /// Sources of evidence for diagnosing discovery.
 #[derive(Clone, Debug)]
-pub(super) struct Witness {
+pub(super) struct EvidenceSources {
     /// Multicast beacons, unless multicast is off.
     pub(super) beacons: Option<Beacons>,
     pub(super) duplicates: DetectedDuplicate,
@@ -58,11 +58,11 @@ impl Net {
         book: AddressBook,
         lobby: mpsc::Sender<lobby::LobbyCommand>,
         fabric: mpsc::Sender<fabric::FabricCommand>,
-        witness: Witness,
+        evidence_sources: EvidenceSources,
         tasks: TaskSet,
     ) -> Self {
         let tunnels = Arc::new(Semaphore::new(MAX_TUNNELS));
-        Self { node, table, book, lobby, fabric, witness, tasks, tunnels }
+        Self { node, table, book, lobby, fabric, evidence_sources, tasks, tunnels }
     }
 
     /// Returns the id of this node.
@@ -101,13 +101,14 @@ impl Net {
         self.table.send(to, Lane::Group, message)
     }
 
-    /// Opens a byte stream to a connected member. Waits while too many are open. The member gets it by [`FrameSink::accept`](super::FrameSink::accept).
+    /// Opens a byte stream to a connected member, and waits while too many are open. The member
+    /// receives the stream by [`FrameSink::accept`](super::FrameSink::accept).
     ///
     /// # Errors
     ///
     /// [`SendError::NotConnected`], also if the member refuses the stream.
     pub async fn open_tunnel(&self, to: NodeId) -> Result<Tunnel, SendError> {
-        // Never closed.
+        // The semaphore is never closed, so this cannot fail.
         let permit = Arc::clone(&self.tunnels).acquire_owned().await.ok();
         let (reply, stream) = oneshot::channel();
         self.send_to_fabric(fabric::FabricCommand::OpenTunnel(to, reply)).await;
@@ -123,8 +124,8 @@ impl Net {
     /// Searches the nodes that announced themselves as holders of content; they arrive as they are
     /// found, within about three seconds.
     pub async fn providers(&self, content: ContentId) -> mpsc::Receiver<NodeId> {
-        let (found, providers) = mpsc::channel(FOUND_PROVIDERS);
-        self.send_to_fabric(fabric::FabricCommand::FindProviders(content, found)).await;
+        let (provider_sender, providers) = mpsc::channel(PROVIDER_QUEUE);
+        self.send_to_fabric(fabric::FabricCommand::FindProviders(content, provider_sender)).await;
         providers
     }
 
@@ -144,9 +145,11 @@ impl Net {
         self.send_to_fabric(fabric::FabricCommand::Allow(members)).await;
     }
 
-    /// Opens a connection to a member, beside any existing one, at `addresses` or at known
-    /// addresses. The dial ends within about two seconds, and four more if the address must be
-    /// looked up.
+    /// Opens a connection to a member, in addition to any existing one, at `addresses` or at known
+    /// addresses.
+    ///
+    /// A dial to an unreachable member fails within about two seconds, and a stalled handshake
+    /// within eight. Looking up the address takes about four seconds more.
     pub async fn dial(&self, peer: NodeId, addresses: Vec<String>) {
         self.send_to_fabric(fabric::FabricCommand::Dial(peer, addresses)).await;
     }
@@ -184,7 +187,7 @@ impl Net {
     ///
     /// See [`DialAddressError`], within about ten seconds.
     pub async fn lobby_dial(&self, address: &str) -> Result<NodeId, DialAddressError> {
-        let addresses = Typed::parse(address)?.resolve().await?;
+        let addresses = TypedAddress::parse(address)?.resolve().await?;
         let (reply, answer) = oneshot::channel();
         self.send_to_lobby(lobby::LobbyCommand::Dial(addresses, reply)).await;
         answer.await.unwrap_or(Err(DialAddressError::Stopped))
@@ -202,38 +205,40 @@ impl Net {
     /// Asks all nodes on the LAN to announce themselves, and each known node to dial this one; ends
     /// within about six seconds. After [`stop`](Self::stop) the networks contribute no evidence.
     pub async fn evidence(&self) -> Evidence {
-        let (peers, checked) = oneshot::channel();
-        let (lobby, of_lobby) = oneshot::channel();
-        let (fabric, of_fabric) = oneshot::channel();
-        self.send_to_fabric(fabric::FabricCommand::Report(fabric)).await;
-        let routing = of_fabric.await.ok();
+        let (peers_reply, peers_receiver) = oneshot::channel();
+        let (lobby_reply, lobby_receiver) = oneshot::channel();
+        let (fabric_reply, fabric_receiver) = oneshot::channel();
+        self.send_to_fabric(fabric::FabricCommand::Report(fabric_reply)).await;
+        let routing = fabric_receiver.await.ok();
         let fabric_port = routing.as_ref().and_then(|(_, port)| *port);
-        let begun = Instant::now();
-        // Multicast first: only a response to this check proves that a node announces itself now.
-        let multicast = match &self.witness.beacons {
+        let started_at = Instant::now();
+        // The multicast check runs first, because only a response to it proves that a node
+        // currently announces itself.
+        let multicast = match &self.evidence_sources.beacons {
             Some(beacons) => Some(beacons.check().await),
             None => None,
         };
-        let check = lobby::LobbyCommand::Check(fabric_port.unwrap_or_default(), begun, peers);
+        let check =
+            lobby::LobbyCommand::Check(fabric_port.unwrap_or_default(), started_at, peers_reply);
         self.send_to_lobby(check).await;
-        let peers = checked.await;
-        self.send_to_lobby(lobby::LobbyCommand::Report(lobby)).await;
-        let mut lobby = of_lobby.await.unwrap_or_default();
+        let peers = peers_receiver.await;
+        self.send_to_lobby(lobby::LobbyCommand::Report(lobby_reply)).await;
+        let mut lobby = lobby_receiver.await.unwrap_or_default();
         lobby.sources.extend(routing.map(|(report, _)| report));
         lobby.sources.sort_by(|a, b| (a.kind, &a.target).cmp(&(b.kind, &b.target)));
         let port = |network, wanted, has| PortReport { network, wanted, has };
-        let wanted = self.witness.ports;
+        let (configured_lobby_port, configured_fabric_port) = self.evidence_sources.ports;
         Evidence {
             interfaces: interfaces::addresses().unwrap_or_default(),
             multicast,
             ports: vec![
-                port(Network::Lobby, wanted.0, lobby.port),
-                port(Network::Fabric, wanted.1, fabric_port),
+                port(Network::Lobby, configured_lobby_port, lobby.port),
+                port(Network::Fabric, configured_fabric_port, fabric_port),
             ],
             sources: lobby.sources,
             peers: peers.unwrap_or_default(),
             other_versions: lobby.other_versions,
-            duplicate: self.witness.duplicates.get(),
+            duplicate: self.evidence_sources.duplicates.get(),
         }
     }
 
@@ -246,7 +251,7 @@ impl Net {
     /// Announces an agent by multicast DNS as `NAME.local`, with an HTTP server at `port`, until
     /// the future is dropped. Returns at once if multicast is off.
     pub async fn announce(&self, agent: &Name, port: u16) {
-        if self.witness.beacons.is_some() {
+        if self.evidence_sources.beacons.is_some() {
             local_names::announce(agent, port).await;
         }
     }
@@ -258,7 +263,8 @@ impl Net {
         self.tasks.join().await;
     }
 
-    /// Returns the long-lived tasks of the networks, which do not work after a [panic](TaskSet::panic).
+    /// Returns the long-lived tasks of the networks. The networks no longer work once one of these
+    /// tasks has [panicked](TaskSet::panic).
     #[must_use]
     pub fn tasks(&self) -> &TaskSet {
         &self.tasks

@@ -1,4 +1,4 @@
-//! Hedged dials, which notice at once when a network path opens.
+//! Hedged dials, which notice at once when a blocked network path works again.
 //!
 //! TCP repeats the first segment of a connection only after a second. A hedged dial starts an
 //! additional attempt every [`DIAL_INTERVAL`], which replaces the previous additional attempt; the
@@ -17,15 +17,16 @@ use libp2p::{
     core::transport::{DialOpts, ListenerId, PortUse, TransportError, TransportEvent},
 };
 
-/// Interval of dial attempts: a path that opens briefly between two cuts is noticed within this
-/// time.
+/// Interval of dial attempts. A path that works only briefly between two outages is noticed within
+/// this time.
 const DIAL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Transport with hedged dials.
 #[derive(Debug)]
 pub(super) struct Hedged<T> {
     inner: T,
-    /// Creates the transports of later attempts: a dial borrows its transport.
+    /// Creates a transport for each later attempt, because the future of a dial cannot borrow
+    /// `inner`.
     make: fn() -> T,
 }
 
@@ -106,10 +107,10 @@ mod tests {
 
     use super::*;
 
-    /// Attempts that were made.
+    /// Number of attempts made so far.
     static ATTEMPTS: AtomicUsize = AtomicUsize::new(0);
 
-    /// A path on which the fourth attempt is the first to be answered.
+    /// Transport that answers the fourth attempt and ignores the earlier ones.
     struct Path;
 
     impl Transport for Path {
@@ -149,12 +150,12 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn path_that_opens_is_noticed_at_the_next_dial() {
-        let begun = tokio::time::Instant::now();
+        let started_at = tokio::time::Instant::now();
         let opts = DialOpts { role: Endpoint::Dialer, port_use: PortUse::New };
 
         let dial = Hedged::new(|| Path).dial(Multiaddr::empty(), opts);
 
-        let answered = dial.unwrap_or_else(|error| panic!("{error}")).await.unwrap();
-        assert_eq!((answered, begun.elapsed()), (4, 3 * DIAL_INTERVAL));
+        let attempt = dial.unwrap_or_else(|error| panic!("{error}")).await.unwrap();
+        assert_eq!((attempt, started_at.elapsed()), (4, 3 * DIAL_INTERVAL));
     }
 }

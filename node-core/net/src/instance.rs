@@ -1,4 +1,4 @@
-//! Process of a node, by which two machines with one identity are distinguished.
+//! Identity of a node's process, which distinguishes two machines that run with the same node key.
 
 use std::time::{Duration, Instant};
 

@@ -26,8 +26,12 @@ const MAX_LINKS: usize = 64;
 pub(super) fn addresses() -> io::Result<Vec<InterfaceAddress>> {
     Ok(interfaces()?
         .into_iter()
-        .filter(|found| !found.is_loopback())
-        .map(|found| InterfaceAddress { ip: found.ip(), up: is_up(&found), interface: found.name })
+        .filter(|interface| !interface.is_loopback())
+        .map(|interface| InterfaceAddress {
+            ip: interface.ip(),
+            up: is_up(&interface),
+            interface: interface.name,
+        })
         .collect())
 }
 
@@ -43,29 +47,30 @@ pub(super) fn links() -> io::Result<Vec<MulticastLink>> {
 /// Lists the interfaces with each of their addresses, except link-local ones of IPv6 that are not
 /// needed.
 fn interfaces() -> io::Result<Vec<Interface>> {
-    Ok(select(if_addrs::get_if_addrs()?))
+    Ok(without_unneeded_link_local(if_addrs::get_if_addrs()?))
 }
 
-/// Removes link-local addresses of IPv6, unless the machine has no others: as with a cable between
-/// two computers, where no router assigns any.
-fn select(mut found: Vec<Interface>) -> Vec<Interface> {
-    let is_local = |found: &Interface| is_link_local(found.ip());
-    let is_needed = !found.iter().any(|found| !is_local(found) && is_usable(found));
-    found.retain(|found| !is_local(found) || is_needed && is_usable(found));
-    found
+/// Removes the link-local IPv6 addresses, unless the machine has no other usable address. That
+/// happens with a direct cable between two computers, where no router assigns addresses.
+fn without_unneeded_link_local(mut interfaces: Vec<Interface>) -> Vec<Interface> {
+    let is_local = |interface: &Interface| is_link_local(interface.ip());
+    let needs_link_local =
+        !interfaces.iter().any(|interface| !is_local(interface) && is_usable(interface));
+    interfaces.retain(|interface| !is_local(interface) || needs_link_local && is_usable(interface));
+    interfaces
 }
 
-/// Returns `true` if `peer` is in the network of this machine's IPv4 address `own`: neither behind
+/// Returns `true` if `peer` is in the network of this machine's IPv4 address `own_ip`: neither behind
 /// a router, nor at the other end of a tunnel.
 #[must_use]
-pub fn is_on_link(own: IpAddr, peer: IpAddr) -> bool {
-    interfaces().unwrap_or_default().iter().any(|found| contains(found, own, peer))
+pub fn is_on_link(own_ip: IpAddr, peer: IpAddr) -> bool {
+    interfaces().unwrap_or_default().iter().any(|interface| contains(interface, own_ip, peer))
 }
 
-fn contains(interface: &Interface, own: IpAddr, peer: IpAddr) -> bool {
+fn contains(interface: &Interface, own_ip: IpAddr, peer: IpAddr) -> bool {
     let (IfAddr::V4(address), IpAddr::V4(peer)) = (&interface.addr, peer) else { return false };
     let difference = address.ip.to_bits() ^ peer.to_bits();
-    own == IpAddr::V4(address.ip)
+    own_ip == IpAddr::V4(address.ip)
         && !interface.is_loopback()
         && !interface.is_p2p()
         && difference & address.netmask.to_bits() == 0
@@ -73,19 +78,19 @@ fn contains(interface: &Interface, own: IpAddr, peer: IpAddr) -> bool {
 
 /// Returns a link per IPv4 address, and a link per interface for IPv6. Links beyond the maximum are
 /// dropped, first those with only a link-local address, typical of virtual machines and containers.
-fn links_of(found: Vec<Interface>) -> Vec<MulticastLink> {
+fn links_of(interfaces: Vec<Interface>) -> Vec<MulticastLink> {
     let mut links: Vec<MulticastLink> = Vec::new();
-    for found in found.into_iter().filter(is_usable) {
+    for interface in interfaces.into_iter().filter(is_usable) {
         let link = MulticastLink {
-            ip: found.ip(),
-            index: found.index.unwrap_or(0),
-            interface: found.name,
+            ip: interface.ip(),
+            index: interface.index.unwrap_or(0),
+            interface: interface.name,
         };
-        let same = |known: &&mut MulticastLink| {
-            known.index == link.index && known.ip.is_ipv6() && link.ip.is_ipv6()
+        let is_same_ipv6_link = |existing_link: &&mut MulticastLink| {
+            existing_link.index == link.index && existing_link.ip.is_ipv6() && link.ip.is_ipv6()
         };
-        match links.iter_mut().find(same) {
-            Some(known) if is_link_local(known.ip) => *known = link,
+        match links.iter_mut().find(is_same_ipv6_link) {
+            Some(existing_link) if is_link_local(existing_link.ip) => *existing_link = link,
             Some(_) => {}
             None => links.push(link),
         }
@@ -100,20 +105,21 @@ pub(super) fn zones() -> Vec<u32> {
     zones_of(&if_addrs::get_if_addrs().unwrap_or_default())
 }
 
-fn zones_of(found: &[Interface]) -> Vec<u32> {
-    let local = found.iter().filter(|found| is_link_local(found.ip()) && is_usable(found));
-    let zones: BTreeSet<u32> = local.filter_map(|found| found.index).collect();
+fn zones_of(interfaces: &[Interface]) -> Vec<u32> {
+    let link_local =
+        interfaces.iter().filter(|interface| is_link_local(interface.ip()) && is_usable(interface));
+    let zones: BTreeSet<u32> = link_local.filter_map(|interface| interface.index).collect();
     zones.into_iter().collect()
 }
 
 /// Returns `true` if the interface leads to a LAN.
-pub(super) fn is_usable(found: &Interface) -> bool {
-    !found.is_loopback() && !found.is_p2p() && is_up(found)
+pub(super) fn is_usable(interface: &Interface) -> bool {
+    !interface.is_loopback() && !interface.is_p2p() && is_up(interface)
 }
 
 /// Returns `true` if the interface is up; Windows reports some interfaces as unknown.
-fn is_up(found: &Interface) -> bool {
-    found.is_oper_up() || (cfg!(windows) && found.oper_status == IfOperStatus::Unknown)
+fn is_up(interface: &Interface) -> bool {
+    interface.is_oper_up() || (cfg!(windows) && interface.oper_status == IfOperStatus::Unknown)
 }
 
 /// Returns `true` for addresses valid on a single interface only (RFC 4291, section 2.5.6).
@@ -154,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn peer_is_on_link_in_the_same_subnet_alone() {
+    fn peer_is_on_link_only_in_the_same_subnet() {
         let lan = v4(1, [10, 0, 0, 1]);
         let is_on_link = |peer: &str| contains(&lan, lan.ip(), peer.parse().unwrap());
 
@@ -165,10 +171,13 @@ mod tests {
     }
 
     #[test]
-    fn link_local_address_counts_only_without_another_one() {
+    fn link_local_address_is_used_only_without_other_addresses() {
         let tunnel = Interface { is_p2p: true, ..v4(1, [10, 8, 0, 1]) };
-        let ips = |found: &[Interface]| {
-            select(found.to_vec()).iter().map(Interface::ip).collect::<Vec<_>>()
+        let ips = |interfaces: &[Interface]| {
+            without_unneeded_link_local(interfaces.to_vec())
+                .iter()
+                .map(Interface::ip)
+                .collect::<Vec<_>>()
         };
 
         assert_eq!(ips(&[tunnel.clone(), v6(2, "fe80::1")]), [tunnel.ip(), v6(2, "fe80::1").ip()]);
@@ -176,10 +185,10 @@ mod tests {
     }
 
     #[test]
-    fn link_local_address_may_belong_to_a_lan_without_other_addresses_of_ipv6() {
-        let found = [v4(2, [10, 0, 0, 1]), v6(2, "fe80::1"), v4(4, [10, 1, 0, 1])];
+    fn interface_with_ipv4_and_a_link_local_address_is_a_zone() {
+        let interfaces = [v4(2, [10, 0, 0, 1]), v6(2, "fe80::1"), v4(4, [10, 1, 0, 1])];
 
-        assert_eq!(zones_of(&found), [2]);
+        assert_eq!(zones_of(&interfaces), [2]);
     }
 
     #[test]

@@ -1,8 +1,8 @@
 //! Long-lived streams between members: one per lane and direction.
 //!
-//! The side that opens a stream writes; the peer reads. Both sides open a stream per lane on every
-//! connection at once, so that moving to a newer connection costs no round trip. A message is its
-//! length in four bytes, big-endian, and its bytes.
+//! The side that opens a stream writes, and the peer reads. Both sides open a stream per lane on
+//! every connection at once, so that moving to a newer connection costs no round trip. Each message
+//! is prefixed by its length in four bytes, big-endian.
 //!
 //! # Invariants
 //!
@@ -10,7 +10,7 @@
 //!   without an error, as TCP is for minutes after a cable is cut.
 //! - **L2 Never twice.** A message is written completely on at most one stream. A stream abandoned
 //!   within a message ends there, and the message starts again on the next stream.
-//! - **L3 Bounded.** Queues are bounded in messages and in bytes, messages in bytes.
+//! - **L3 Bounded.** Each queue is bounded in messages and in bytes, and each message in bytes.
 //!
 //! A tunnel is a further stream on the newest connection, opened for each connection of a client to
 //! an agent.
@@ -33,7 +33,7 @@ pub(super) use writer::{BrokenStream, LaneWriter};
 use covey_core::message;
 use libp2p::StreamProtocol;
 
-use super::limits::{MAX_DETECT, MAX_FRAME};
+use super::limits::{MAX_DETECT_MESSAGE, MAX_FRAME};
 
 /// Traffic class of a stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -69,7 +69,7 @@ impl Lane {
     /// Returns the maximum length of a message, in bytes.
     pub(super) fn max_len(self) -> usize {
         match self {
-            Self::Detect => MAX_DETECT,
+            Self::Detect => MAX_DETECT_MESSAGE,
             Self::Repair | Self::Move | Self::Group | Self::Frames => MAX_FRAME,
         }
     }

@@ -1,4 +1,4 @@
-//! Networks of a node: the only module that touches libp2p.
+//! Networks of a node. This is the only crate that uses libp2p.
 //!
 //! The *lobby* is open to every peer on the LAN: it announces the node, discovers other nodes, and
 //! answers requests limited in size and rate. The *fabric* connects the members: a connection from
@@ -10,8 +10,8 @@
 //!
 //! # Not here
 //!
-//! Membership, failure detection and the decision to dial belong to the node value; the meaning of
-//! frames belongs to the RPC layer.
+//! Membership, failure detection and the decision to dial belong to the node's state machine; the
+//! meaning of frames belongs to the RPC layer.
 
 mod address;
 mod beacon;

@@ -7,7 +7,7 @@ use std::time::Duration;
 pub const MAX_FRAME: usize = 4 * 1024 * 1024;
 
 /// Maximum length of a failure-detector message, in bytes; real messages are below 100 bytes.
-pub(super) const MAX_DETECT: usize = 4 * 1024;
+pub(super) const MAX_DETECT_MESSAGE: usize = 4 * 1024;
 
 /// Maximum length of a lobby message, in bytes: a certificate chain of eight links takes about 1.5
 /// KiB.
@@ -23,11 +23,11 @@ pub(super) const BATCH_BYTES: usize = 64 * 1024;
 pub(super) const DETECT_QUEUE: usize = 64;
 /// Queued anti-entropy messages per member.
 pub(super) const REPAIR_QUEUE: usize = 256;
-/// Queued migration messages per member. A snapshot takes two, and a thousand agents may send one
-/// at once.
+/// Queued migration messages per member. A snapshot takes two messages, and a thousand agents may
+/// each send a snapshot at the same time.
 pub(super) const MOVE_QUEUE: usize = 4 * 1024;
-/// Queued messages of the Raft group per member: proposals of as many concurrent callers, with a
-/// response for each.
+/// Queued messages of the Raft group per member: enough for the proposals of thousands of
+/// concurrent callers and their responses.
 pub(super) const GROUP_QUEUE: usize = 8 * 1024;
 /// Queued frames per member. At full speed, they are sent within a fifteenth of a second.
 pub(super) const FRAME_QUEUE: usize = 16 * 1024;
@@ -44,18 +44,21 @@ pub(super) const COMMAND_QUEUE: usize = 1024;
 pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Timeout of a dial including the handshake: four round trips of a second, between slow machines.
 pub(super) const DIAL_TIMEOUT: Duration = Duration::from_secs(8);
-/// Addresses of a dial, tried in parallel, so that a dial takes at most [`DIAL_TIMEOUT`]: reached
-/// and heard addresses of the node, and as many listed ones.
-pub(super) const MAX_DIAL_ADDRESSES: usize = 4 * KNOWN_ADDRESSES;
+/// Maximum number of addresses of a dial: the reached and the heard addresses of a node, and as
+/// many listed ones.
+///
+/// All are tried in parallel, so that a dial takes at most [`DIAL_TIMEOUT`].
+pub(super) const MAX_DIAL_ADDRESSES: usize = 4 * MAX_KNOWN_ADDRESSES;
 /// Timeout for opening a stream to a member.
 pub(super) const STREAM_TIMEOUT: Duration = DIAL_TIMEOUT;
-/// Time for which a redundant connection is kept beside a newer one: longer than a batch in flight.
-pub(super) const SPARE_GRACE: Duration = Duration::from_secs(2);
+/// Time for which a redundant connection is kept open after a newer one, so that a batch in flight
+/// can still arrive.
+pub(super) const REDUNDANT_CONNECTION_GRACE: Duration = Duration::from_secs(2);
 /// Interval of periodic work: half of the shortest back-off.
 pub(super) const TICK_INTERVAL: Duration = Duration::from_millis(500);
 /// Time that the reader of a new stream waits for the end of the old stream, so that frames keep
 /// their order when a member moves to a newer connection.
-pub(super) const READER_HANDOVER: Duration = Duration::from_millis(200);
+pub(super) const READER_HANDOVER_TIMEOUT: Duration = Duration::from_millis(200);
 
 /// Incoming lobby connections in total.
 pub(super) const LOBBY_CONNECTIONS: u32 = 128;
@@ -64,8 +67,8 @@ pub(super) const PENDING_CONNECTIONS: u32 = 256;
 /// Maximum number of incoming handshakes per address. A machine that opens connections and stays
 /// silent thus cannot lock other machines out.
 pub(super) const PENDING_PER_ADDRESS: usize = 32;
-/// Incoming lobby connections per address; fifty instances on one machine discover each other
-/// slowly.
+/// Incoming lobby connections per address. With more instances than this on one machine, discovery
+/// among them slows down.
 pub(super) const LOBBY_PER_ADDRESS: usize = 32;
 /// Lobby connections per peer.
 pub(super) const LOBBY_PER_PEER: u32 = 4;
@@ -76,21 +79,22 @@ pub(super) const FABRIC_PER_PEER: u32 = 8;
 pub(super) const LOBBY_STREAMS: usize = 8;
 /// Lobby requests in flight per connection.
 pub(super) const LOBBY_REQUESTS: usize = 4;
-/// Idle timeout of a lobby connection: pairing polls every second.
-pub(super) const LOBBY_IDLE: Duration = Duration::from_secs(10);
+/// Idle timeout of a lobby connection. Pairing polls every second, and so keeps its connection
+/// open.
+pub(super) const LOBBY_IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Timeout of a lobby request.
 pub(super) const LOBBY_TIMEOUT: Duration = Duration::from_secs(5);
 /// Lobby requests that wait for a response of the driver.
-pub(super) const LOBBY_UNANSWERED: usize = 64;
+pub(super) const MAX_UNANSWERED_REQUESTS: usize = 64;
 /// Lobby requests of this node in flight.
-pub(super) const LOBBY_OUTSTANDING: usize = 256;
+pub(super) const MAX_OUTSTANDING_REQUESTS: usize = 256;
 
 /// Lobby requests per address: burst, and rate per second.
 pub(super) const REQUESTS_PER_ADDRESS: (u32, u32) = (40, 20);
 /// Lobby requests in total: burst, and rate per second.
 pub(super) const REQUESTS_IN_TOTAL: (u32, u32) = (400, 200);
 /// Addresses with a remembered request rate.
-pub(super) const RATED_ADDRESSES: usize = 1024;
+pub(super) const MAX_RATE_LIMITED_ADDRESSES: usize = 1024;
 
 /// Interval of beacons on a link.
 pub(super) const BEACON_INTERVAL: Duration = Duration::from_secs(30);
@@ -103,31 +107,33 @@ pub(super) const DIAL_BACKOFF_MIN: Duration = Duration::from_secs(1);
 /// Longest back-off between dial attempts.
 pub(super) const DIAL_BACKOFF_MAX: Duration = Duration::from_secs(30);
 /// Nodes with remembered addresses.
-pub(super) const KNOWN_NODES: usize = 1024;
+pub(super) const MAX_KNOWN_NODES: usize = 1024;
 /// Remembered addresses per node and network, separately for reached and for heard ones.
-pub(super) const KNOWN_ADDRESSES: usize = 8;
+pub(super) const MAX_KNOWN_ADDRESSES: usize = 8;
 /// Remembered listed addresses per node and network: machines with many containers have dozens.
-pub(super) const LISTED_ADDRESSES: usize = 64;
+pub(super) const MAX_LISTED_ADDRESSES: usize = 64;
 /// Polling interval of the folder of this machine's instances.
 pub(super) const SAME_MACHINE_INTERVAL: Duration = Duration::from_secs(1);
 /// Instances on this machine that are considered.
-pub(super) const SAME_MACHINE_INSTANCES: usize = 64;
+pub(super) const MAX_SAME_MACHINE_INSTANCES: usize = 64;
 /// Concurrent dial attempts of discovery.
 pub(super) const MAX_DIALS: usize = 32;
 
-const _: () = assert!(MAX_DETECT < MAX_PUBLICATION && MAX_PUBLICATION <= MAX_FRAME);
+const _: () = assert!(MAX_DETECT_MESSAGE < MAX_PUBLICATION && MAX_PUBLICATION <= MAX_FRAME);
 const _: () = assert!(TICK_INTERVAL.as_millis() * 2 <= DIAL_BACKOFF_MIN.as_millis());
 const _: () = assert!(LOBBY_REQUESTS * 2 <= LOBBY_STREAMS);
 
-/// Maximum number of streams on a connection between members. One more closes the connection. The
-/// default receive window of yamux allows 4,096 streams, and the remainder lets the windows of fast
-/// streams grow.
+/// Maximum number of streams on a connection between members; a further stream closes the
+/// connection.
+///
+/// The default receive window of yamux allows 4,096 streams. The limit is lower, so that the rest
+/// of the window is free for the windows of fast streams to grow.
 pub(super) const MAX_STREAMS: usize = 4_032;
 
 /// Maximum number of tunnels that a node opens. Together with the peer's tunnels, they leave half
 /// of [`MAX_STREAMS`] for lanes and closing tunnels.
 pub(super) const MAX_TUNNELS: usize = 1_024;
 
-/// Queued holders of content that a search has found: the number of announcements that the routing
-/// table stores for each.
-pub(super) const FOUND_PROVIDERS: usize = 20;
+/// Capacity of the queue of holders that a search for content has found. It equals the number of
+/// announcements that the routing table stores per content.
+pub(super) const PROVIDER_QUEUE: usize = 20;

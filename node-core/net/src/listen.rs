@@ -14,8 +14,8 @@ use super::{
     error::{NetError, Network},
 };
 
-/// Interval of checks for a port that another program holds. The port must be free twice in a row,
-/// because the program may be a Covey instance that restarts.
+/// Interval of checks for a port that another program holds. The port is reclaimed only if it is
+/// free twice in a row, because the program may be a Covey instance that is restarting.
 const PORT_POLL_INTERVAL: Duration = Duration::from_secs(15);
 /// Attempts to find a port that is free on every address.
 const BIND_ATTEMPTS: usize = 16;
@@ -27,77 +27,79 @@ pub(super) struct Listeners {
     ips: Vec<IpAddr>,
     ids: Vec<ListenerId>,
     /// Configured port, while another program holds it.
-    missing: Option<MissingPort>,
+    missing_port: Option<MissingPort>,
 }
 
 #[derive(Debug)]
 struct MissingPort {
     port: u16,
     /// Time of the next check.
-    next: Instant,
-    /// Result of the last check.
-    free: bool,
+    next_check: Instant,
+    /// `true` if the port was free at the last check.
+    is_free: bool,
 }
 
 impl Listeners {
-    /// Listens on `ips`: at port `wanted`, or at any port if `wanted` is 0 or a default port that
-    /// another program holds.
+    /// Listens on `ips` at `configured_port`. Uses any free port instead if `configured_port` is 0,
+    /// or is the default port and unavailable.
     pub(super) fn open<B: NetworkBehaviour>(
         swarm: &mut Swarm<B>,
         network: Network,
         ips: &[IpAddr],
-        wanted: u16,
+        configured_port: u16,
     ) -> Result<Self, NetError> {
-        let default = match network {
+        let default_port = match network {
             Network::Lobby => DEFAULT_LOBBY_PORT,
             Network::Fabric => DEFAULT_FABRIC_PORT,
         };
-        let ips = of_this_machine(ips);
-        if wanted == 0 {
-            return Self::begin(swarm, network, ips, any_port, None);
+        let ips = supported_ips(ips);
+        if configured_port == 0 {
+            return Self::bind_all(swarm, network, ips, any_port, None);
         }
-        match check_free(network, &ips, wanted) {
-            Ok(()) => Self::begin(swarm, network, ips, |_| wanted, None),
-            Err(error) if wanted == default && concerns_port(&error) => {
+        match check_free(network, &ips, configured_port) {
+            Ok(()) => Self::bind_all(swarm, network, ips, |_| configured_port, None),
+            Err(error) if configured_port == default_port && is_port_unavailable(&error) => {
                 tracing::info!(%network, %error, "default port refused: using another");
-                Self::begin(swarm, network, ips, any_port, Some(wanted))
+                Self::bind_all(swarm, network, ips, any_port, Some(configured_port))
             }
             Err(error) => Err(error),
         }
     }
 
-    fn begin<B: NetworkBehaviour>(
+    fn bind_all<B: NetworkBehaviour>(
         swarm: &mut Swarm<B>,
         network: Network,
         ips: Vec<IpAddr>,
-        port: impl FnOnce(&[IpAddr]) -> u16,
-        missing: Option<u16>,
+        choose_port: impl FnOnce(&[IpAddr]) -> u16,
+        missing_port: Option<u16>,
     ) -> Result<Self, NetError> {
-        let ids = listen(swarm, network, &ips, port(&ips))?;
-        let next = Instant::now() + PORT_POLL_INTERVAL;
-        let missing = missing.map(|port| MissingPort { port, next, free: false });
-        Ok(Self { network, ips, ids, missing })
+        let ids = listen(swarm, network, &ips, choose_port(&ips))?;
+        let next_check = Instant::now() + PORT_POLL_INTERVAL;
+        let missing_port =
+            missing_port.map(|port| MissingPort { port, next_check, is_free: false });
+        Ok(Self { network, ips, ids, missing_port })
     }
 
-    /// Moves to the configured port once another program has released it; connections stay.
+    /// Moves to the configured port once the other program has released it. Open connections are
+    /// not affected.
     pub(super) fn reclaim<B: NetworkBehaviour>(&mut self, swarm: &mut Swarm<B>, now: Instant) {
-        let Self { network, ips, ids, missing } = self;
-        let Some(MissingPort { port, next, free }) = missing else { return };
-        if now < *next {
+        let Self { network, ips, ids, missing_port } = self;
+        let Some(MissingPort { port, next_check, is_free }) = missing_port else { return };
+        if now < *next_check {
             return;
         }
-        *next = now + PORT_POLL_INTERVAL;
-        let was_free = std::mem::replace(free, check_free(*network, ips, *port).is_ok());
-        if !(was_free && *free) {
+        *next_check = now + PORT_POLL_INTERVAL;
+        let was_free = std::mem::replace(is_free, check_free(*network, ips, *port).is_ok());
+        if !(was_free && *is_free) {
             return;
         }
         match listen(swarm, *network, ips, *port) {
-            Ok(new) => {
+            Ok(new_ids) => {
                 tracing::info!(%network, port, "wanted port is free again");
-                for old in std::mem::replace(ids, new) {
-                    swarm.remove_listener(old);
+                for old_id in std::mem::replace(ids, new_ids) {
+                    swarm.remove_listener(old_id);
                 }
-                *missing = None;
+                *missing_port = None;
             }
             Err(error) => tracing::debug!(%network, %error, "wanted port not taken"),
         }
@@ -106,10 +108,10 @@ impl Listeners {
 
 /// Removes `0.0.0.0` or `::` if the machine lacks that address family, unless no address would
 /// remain.
-fn of_this_machine(ips: &[IpAddr]) -> Vec<IpAddr> {
-    let there = |ip: &&IpAddr| !ip.is_unspecified() || TcpListener::bind((**ip, 0)).is_ok();
-    let usable: Vec<_> = ips.iter().filter(there).copied().collect();
-    if usable.is_empty() { ips.to_vec() } else { usable }
+fn supported_ips(ips: &[IpAddr]) -> Vec<IpAddr> {
+    let is_supported = |ip: &&IpAddr| !ip.is_unspecified() || TcpListener::bind((**ip, 0)).is_ok();
+    let usable_ips: Vec<_> = ips.iter().filter(is_supported).copied().collect();
+    if usable_ips.is_empty() { ips.to_vec() } else { usable_ips }
 }
 
 fn listen<B: NetworkBehaviour>(
@@ -140,20 +142,22 @@ fn listen<B: NetworkBehaviour>(
 /// Returns a port that is free on all `ips`; 0, which selects any port, for a single address or
 /// after too many attempts.
 fn any_port(ips: &[IpAddr]) -> u16 {
-    let [first, others @ ..] = ips else { return 0 };
-    if others.is_empty() {
+    let [first_ip, other_ips @ ..] = ips else { return 0 };
+    if other_ips.is_empty() {
         return 0;
     }
-    let candidate = || TcpListener::bind((*first, 0)).and_then(|bound| bound.local_addr()).ok();
-    let mut candidates = (0..BIND_ATTEMPTS).filter_map(|_| candidate()).map(|at| at.port());
-    let free = |port: &u16| others.iter().all(|ip| TcpListener::bind((*ip, *port)).is_ok());
-    candidates.find(free).unwrap_or(0)
+    let candidate =
+        || TcpListener::bind((*first_ip, 0)).and_then(|listener| listener.local_addr()).ok();
+    let mut candidates =
+        (0..BIND_ATTEMPTS).filter_map(|_| candidate()).map(|address| address.port());
+    let is_free = |port: &u16| other_ips.iter().all(|ip| TcpListener::bind((*ip, *port)).is_ok());
+    candidates.find(is_free).unwrap_or(0)
 }
 
 /// Checks that a port is free on all `ips`.
 ///
-/// The check uses a separate socket, because sockets of libp2p share their port: two nodes would
-/// both listen, and both would receive connections meant for the other.
+/// The check binds a separate socket, because libp2p sets `SO_REUSEPORT` on its sockets. Two nodes
+/// could otherwise listen on one port, and each would receive connections meant for the other.
 fn check_free(network: Network, ips: &[IpAddr], port: u16) -> Result<(), NetError> {
     for ip in ips.iter().copied() {
         if let Err(source) = TcpListener::bind((ip, port)) {
@@ -168,10 +172,10 @@ fn check_free(network: Network, ips: &[IpAddr], port: u16) -> Result<(), NetErro
 }
 
 /// Returns `true` if another port may work: the port is taken, or reserved, as on Windows.
-fn concerns_port(error: &NetError) -> bool {
-    let denied = |source: &io::Error| source.kind() == io::ErrorKind::PermissionDenied;
+fn is_port_unavailable(error: &NetError) -> bool {
+    let is_denied = |source: &io::Error| source.kind() == io::ErrorKind::PermissionDenied;
     matches!(error, NetError::PortTaken { .. })
-        || matches!(error, NetError::Listen { source, .. } if denied(source))
+        || matches!(error, NetError::Listen { source, .. } if is_denied(source))
 }
 
 #[cfg(test)]
@@ -186,27 +190,28 @@ mod tests {
 
     #[tokio::test]
     async fn preferred_port_is_bound_once_its_holder_exits() {
-        let other = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
-        let wanted = other.local_addr().unwrap().port();
+        let port_holder = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
+        let preferred_port = port_holder.local_addr().unwrap().port();
         let mut swarm = lobby::swarm(&Keypair::generate_ed25519()).unwrap();
         let ips = vec![Ipv4Addr::LOCALHOST.into()];
         let mut listeners =
-            Listeners::begin(&mut swarm, Network::Lobby, ips, any_port, Some(wanted)).unwrap();
+            Listeners::bind_all(&mut swarm, Network::Lobby, ips, any_port, Some(preferred_port))
+                .unwrap();
         let mut now = Instant::now();
-        let mut look = |swarm: &mut _| {
+        let mut is_still_missing = |swarm: &mut _| {
             now += 2 * PORT_POLL_INTERVAL;
             listeners.reclaim(swarm, now);
-            listeners.missing.is_some()
+            listeners.missing_port.is_some()
         };
 
-        assert!(look(&mut swarm) && look(&mut swarm), "it is taken");
-        drop(other);
-        assert!(look(&mut swarm), "it is free for the first time");
-        assert!(!look(&mut swarm));
+        assert!(is_still_missing(&mut swarm) && is_still_missing(&mut swarm), "it is taken");
+        drop(port_holder);
+        assert!(is_still_missing(&mut swarm), "it is free for the first time");
+        assert!(!is_still_missing(&mut swarm));
 
         loop {
             if let SwarmEvent::NewListenAddr { address, .. } = swarm.select_next_some().await
-                && address::tcp_port(&address) == Some(wanted)
+                && address::tcp_port(&address) == Some(preferred_port)
             {
                 return;
             }
@@ -215,15 +220,15 @@ mod tests {
 
     #[test]
     fn reserved_default_port_is_replaced_like_a_taken_one() {
-        let refused = |kind: io::ErrorKind| {
+        let allows_other_port = |kind: io::ErrorKind| {
             let ip = Ipv4Addr::LOCALHOST.into();
             let port = 4_700;
             let network = Network::Lobby;
-            concerns_port(&NetError::Listen { ip, port, network, source: kind.into() })
+            is_port_unavailable(&NetError::Listen { ip, port, network, source: kind.into() })
         };
 
-        assert!(refused(io::ErrorKind::PermissionDenied));
-        assert!(!refused(io::ErrorKind::AddrNotAvailable));
+        assert!(allows_other_port(io::ErrorKind::PermissionDenied));
+        assert!(!allows_other_port(io::ErrorKind::AddrNotAvailable));
     }
 
     #[test]

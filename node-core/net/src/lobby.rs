@@ -7,7 +7,7 @@
 //!
 //! - 128 connections, 32 per address and 4 per peer, with 8 streams of a 256 KiB window: 256 MiB if
 //!   all windows fill at once, although readers drain them continuously.
-//! - 256 connections in their handshake, 32 per address, for two seconds at most.
+//! - 256 connections in their handshake, 32 per address, for eight seconds at most.
 //! - 20 requests a second per address and 200 in total; 64 may wait for the driver.
 
 mod behaviour;
@@ -150,7 +150,7 @@ impl Lobby {
         let now = Instant::now();
         let mut search = parts.search;
         let (dials, resolved) = DialAttempts::new(search.targets(now));
-        let (checks, tried) = PeerChecks::new(parts.instance);
+        let (checks, probe_results) = PeerChecks::new(parts.instance);
         Self {
             swarm: parts.swarm,
             listeners: parts.listeners,
@@ -165,7 +165,7 @@ impl Lobby {
             discovery: Discovery::default(),
             dials,
             checks,
-            probe_results: tried,
+            probe_results,
             search,
             lookups: parts.lookups,
             sightings: parts.sightings,
@@ -186,15 +186,15 @@ impl Lobby {
                     Some(command) => self.on_command(command),
                 },
                 event = self.swarm.select_next_some() => self.on_event(event),
-                Some(tried) = self.probe_results.recv() => self.on_probe_result(tried),
-                Some(looked) = self.lookups.recv() => {
-                    self.dials.targets.set_dns(looked, Instant::now());
+                Some(question) = self.probe_results.recv() => self.on_probe_result(question),
+                Some(lookup) = self.lookups.recv() => {
+                    self.dials.targets.set_dns(lookup, Instant::now());
                     self.dial_due_targets();
                 }
                 Some(resolved) = self.resolved.recv() => self.on_resolved(resolved),
-                Some(found) = self.neighbours.recv() => {
-                    let (found, error) = found.map_or_else(|e| (Vec::new(), Some(e)), |f| (f, None));
-                    self.dials.targets.set_neighbours(found, Instant::now());
+                Some(result) = self.neighbours.recv() => {
+                    let (instances, error) = result.map_or_else(|e| (Vec::new(), Some(e)), |list| (list, None));
+                    self.dials.targets.set_neighbours(instances, Instant::now());
                     self.search.same_machine_error = error;
                 }
                 () = self.beacons.wait_for_beacon() => self.report_nearby(),
@@ -216,7 +216,9 @@ impl Lobby {
             }
             LobbyCommand::Answer(ticket, answer) => self.answer(ticket, &answer),
             LobbyCommand::SetHello(hello) => self.dials.hello = Some(hello),
-            LobbyCommand::Check(fabric, begun, reply) => self.check_peers(fabric, begun, reply),
+            LobbyCommand::Check(fabric_port, started_at, reply) => {
+                self.check_peers(fabric_port, started_at, reply)
+            }
             #[cfg(test)]
             LobbyCommand::Suspect(lobby) => {
                 let _full = self.sightings.try_send(DuplicateSighting { lobby });
@@ -236,21 +238,22 @@ impl Lobby {
         match event {
             SwarmEvent::Behaviour(event) => self.on_behaviour(event),
             SwarmEvent::ConnectionEstablished { peer_id, connection_id, endpoint, .. } => {
-                let from = endpoint.get_remote_address();
-                self.requests.connected(connection_id, peer_id, from);
-                self.on_opened(connection_id, node_of(&peer_id), from);
+                let remote_address = endpoint.get_remote_address();
+                self.requests.on_connected(connection_id, peer_id, remote_address);
+                self.on_opened(connection_id, node_of(&peer_id), remote_address);
             }
             SwarmEvent::ConnectionClosed { connection_id, .. } => {
-                self.requests.closed(connection_id);
+                self.requests.on_closed(connection_id);
             }
             SwarmEvent::OutgoingConnectionError { connection_id, peer_id, error } => {
                 if let (Some(peer), DialError::WrongPeerId { address, .. }) = (peer_id, &error)
                     && let Some(node) = node_of(&peer)
                 {
-                    // The first response ends the attempts at all other addresses of the node.
+                    // Another node has this address now. Its response ends the attempts at all
+                    // other addresses, so the address must not be dialled again.
                     self.book.remove_lobby_address(node, &address::without_peer(address));
                 }
-                self.checks.dial_failed(connection_id, &error);
+                self.checks.record_failed_dial(connection_id, &error);
                 self.on_dial_failed(connection_id, &error);
             }
             SwarmEvent::IncomingConnectionError { send_back_addr, error, .. } => {
@@ -291,7 +294,7 @@ impl Lobby {
     fn on_tick(&mut self) {
         self.listeners.reclaim(&mut self.swarm, Instant::now());
         self.requests.forget_closed();
-        self.checks.sweep();
+        self.checks.expire_rounds();
         self.report_nearby();
         self.dial_due_targets();
     }
@@ -305,13 +308,13 @@ impl Lobby {
     }
 
     fn publish_listen_addresses(&mut self) {
-        let at =
+        let to_socket_addr =
             |address| Some(SocketAddr::new(address::ip_of(address)?, address::tcp_port(address)?));
-        self.beacons.set_listening(self.listening.iter().filter_map(at).collect());
-        let all = address::publishable_addresses(&self.listening, true);
-        if let Some(own) = &self.published_addresses {
-            own.send_replace(all.clone());
+        self.beacons.set_listening(self.listening.iter().filter_map(to_socket_addr).collect());
+        let addresses = address::publishable_addresses(&self.listening, true);
+        if let Some(sender) = &self.published_addresses {
+            sender.send_replace(addresses.clone());
         }
-        self.outbox.send(Input::LobbyListening { addresses: all });
+        self.outbox.send(Input::LobbyListening { addresses });
     }
 }

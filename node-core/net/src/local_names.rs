@@ -1,4 +1,4 @@
-//! Names of agents in multicast DNS, for devices on the local network that are no nodes.
+//! Names of agents in multicast DNS, for devices on the local network that are not nodes.
 
 use std::{future::pending, time::Duration};
 
@@ -12,7 +12,7 @@ const SERVICE: &str = "_http._tcp.local.";
 /// its name.
 const RETRY_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Responder for the name of one agent, with a thread of its own. Withdraws the name on drop.
+/// Responder for the name of one agent, which runs its own thread. Withdraws the name on drop.
 struct Responder {
     daemon: ServiceDaemon,
     events: Receiver<DaemonEvent>,
@@ -25,7 +25,7 @@ pub(super) async fn announce(agent: &Name, port: u16) {
     loop {
         match Responder::start(agent, port) {
             Ok(responder) => {
-                responder.conflict().await;
+                responder.wait_for_conflict().await;
                 tracing::warn!(%agent, "another device on the network has the name of an agent");
             }
             Err(error) => tracing::warn!(%agent, %error, "name of an agent is not announced"),
@@ -49,8 +49,8 @@ impl Responder {
         Ok(responder)
     }
 
-    /// Waits until the responder finds another device with the name, and takes a different one.
-    async fn conflict(&self) {
+    /// Waits until the daemon reports that it renamed the host because another device has the name.
+    async fn wait_for_conflict(&self) {
         while let Ok(event) = self.events.recv_async().await {
             if matches!(event, DaemonEvent::NameChange(change) if change.original == self.host) {
                 return;
@@ -62,6 +62,6 @@ impl Responder {
 
 impl Drop for Responder {
     fn drop(&mut self) {
-        let _ended_already = self.daemon.shutdown();
+        let _already_stopped = self.daemon.shutdown();
     }
 }

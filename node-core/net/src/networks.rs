@@ -13,38 +13,45 @@ use super::{
 /// Returns the networks with a default gateway. If there are none, returns all networks except
 /// those of containers and virtual machines, which travel with a computer.
 ///
-/// Sends nothing: a network is missing until the system has resolved its router, at the latest for a
-/// probe of the uplink. Systems other than Linux show no routers.
+/// Sends no packets. A network is therefore missing until the system has resolved the hardware
+/// address of its router, which a probe of the uplink causes at the latest. Routers are found only
+/// on Linux.
 #[must_use]
 pub fn local_networks() -> Vec<NetworkId> {
-    let table = |path| fs::read_to_string(path).unwrap_or_default();
+    let read_table = |path| fs::read_to_string(path).unwrap_or_default();
     let interfaces = if_addrs::get_if_addrs().unwrap_or_default();
-    networks_of(&interfaces, &table("/proc/net/route"), &table("/proc/net/arp"))
+    networks_of(&interfaces, &read_table("/proc/net/route"), &read_table("/proc/net/arp"))
 }
 
 fn networks_of(interfaces: &[Interface], routes: &str, neighbours: &str) -> Vec<NetworkId> {
-    let mut routed = Vec::new();
-    let mut unrouted = Vec::new();
+    let mut routed_networks = Vec::new();
+    let mut unrouted_networks = Vec::new();
     for interface in interfaces.iter().filter(|interface| is_usable(interface)) {
         let IfAddr::V4(address) = &interface.addr else { continue };
         let network = |router| NetworkId::new(address.ip, address.prefixlen, router);
         let name = interface.name.as_str();
         let is_bridge = GUEST_BRIDGES.iter().any(|prefix| name.starts_with(prefix));
-        if let Some(gateway) = default_gateway(routes, |other| other == name) {
-            routed.push(last_mac_of(neighbours, name, gateway).map(|mac| network(Some(mac))));
+        if let Some(gateway) = default_gateway(routes, |route_interface| route_interface == name) {
+            routed_networks
+                .push(last_mac_of(neighbours, name, gateway).map(|mac| network(Some(mac))));
         } else if !address.ip.is_link_local() && !is_bridge {
-            unrouted.push(network(None));
+            unrouted_networks.push(network(None));
         }
     }
-    let mut networks =
-        if routed.is_empty() { unrouted } else { routed.into_iter().flatten().collect() };
+    let mut networks = if routed_networks.is_empty() {
+        unrouted_networks
+    } else {
+        routed_networks.into_iter().flatten().collect()
+    };
     networks.sort();
     networks.dedup();
     networks
 }
 
-/// Finds a neighbour in `/proc/net/arp`. The entry of a router that restarts keeps its address, and
-/// the system drops all entries when the link goes down.
+/// Returns the last known hardware address of a neighbour, from the text of `/proc/net/arp`.
+///
+/// Unconfirmed entries count too: the entry of a router keeps its address while the router
+/// restarts, and the system drops all entries when the link goes down.
 fn last_mac_of(neighbours: &str, interface: &str, ip: Ipv4Addr) -> Option<[u8; 6]> {
     neighbours.lines().find_map(|line| {
         let [address, _, _, hardware, _, name] = *line.split_whitespace().collect::<Vec<_>>()
@@ -74,9 +81,9 @@ mod tests {
             192.168.1.7  0x1  0x2  00:00:00:00:00:07  *  wlan0\n\
             192.168.1.1  0x1  0x2  3c:a6:2f:00:00:01  *  wlan0\n";
 
-        let found = networks_of(&laptop(), ROUTES, neighbours);
+        let networks = networks_of(&laptop(), ROUTES, neighbours);
 
-        let names: Vec<_> = found.iter().map(ToString::to_string).collect();
+        let names: Vec<_> = networks.iter().map(ToString::to_string).collect();
         assert_eq!(names, ["192.168.1.0/24, router 3c:a6:2f:00:00:01"]);
     }
 
@@ -84,16 +91,16 @@ mod tests {
     fn network_is_unknown_until_its_router_is_resolved() {
         let neighbours = "192.168.1.1  0x1  0x0  00:00:00:00:00:00  *  wlan0\n";
 
-        let found = networks_of(&laptop(), ROUTES, neighbours);
+        let networks = networks_of(&laptop(), ROUTES, neighbours);
 
-        assert_eq!(found, []);
+        assert_eq!(networks, []);
     }
 
     #[test]
-    fn bridge_of_containers_is_no_network() {
-        let found = networks_of(&laptop(), "", "");
+    fn container_bridge_is_not_a_network() {
+        let networks = networks_of(&laptop(), "", "");
 
-        assert_eq!(found, [NetworkId::new([192, 168, 1, 0].into(), 24, None)]);
+        assert_eq!(networks, [NetworkId::new([192, 168, 1, 0].into(), 24, None)]);
     }
 
     fn laptop() -> [Interface; 2] {

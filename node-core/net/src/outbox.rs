@@ -9,7 +9,8 @@ use super::event::NetEvent;
 
 /// Queue of events for the driver; events that must not be lost wait here while the driver is busy.
 ///
-/// The backlog is bounded by its causes: two events per member, one event per command.
+/// The backlog has no limit of its own, but stays small: at most two events per member, and one
+/// event per command.
 #[derive(Debug)]
 pub(super) struct DriverOutbox {
     driver: mpsc::Sender<NetEvent>,

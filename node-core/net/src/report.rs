@@ -130,10 +130,11 @@ pub enum ProbeResult {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PeerCheck {
     pub node: NodeId,
-    /// Address at which the node was asked; of several, preferably one that it announced.
+    /// Address at which the node was asked. Of several addresses, one that the node announced is
+    /// preferred.
     pub address: Option<IpAddr>,
-    /// Address at which the node announced itself on request at the start of the check; of several,
-    /// preferably one at which it was asked.
+    /// Address from which the node answered the multicast query at the start of the check. Of
+    /// several addresses, one at which the node was asked is preferred.
     pub announced: Option<IpAddr>,
     pub result: Result<PeerAnswer, CheckFailure>,
 }
@@ -158,7 +159,7 @@ pub struct PeerAnswer {
     pub reached: Option<(ProbeResult, ProbeResult)>,
 }
 
-/// Why a node in the lobby gave no response.
+/// Reason why a node in the lobby gave no response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CheckFailure {
     /// Connection cannot be opened.
@@ -179,7 +180,8 @@ pub struct DuplicateIdentity {
     pub address: String,
     /// Uptime of the other process when asked, in milliseconds.
     pub up_ms: u64,
-    /// Set if this node is the one that stops.
+    /// Set if this node must stop, because it started later than the other process or lost the
+    /// tie-break.
     pub later: bool,
 }
 

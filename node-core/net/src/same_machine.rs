@@ -1,4 +1,5 @@
-//! Discovery of instances on one machine, where multicast is silent: every instance writes a file.
+//! Discovery of instances on one machine, where multicast does not work. Every instance writes its
+//! addresses to a file in a shared folder.
 
 use std::{
     io,
@@ -17,12 +18,13 @@ use tokio::{
 
 use super::{
     address,
-    limits::{SAME_MACHINE_INSTANCES, SAME_MACHINE_INTERVAL},
+    limits::{MAX_SAME_MACHINE_INSTANCES, SAME_MACHINE_INTERVAL},
 };
 
 /// Maximum length of a file, in bytes: eight addresses take less than 1 KiB.
-const MAX_FILE: u64 = 16 * 1024;
-/// Minimum age for removing the file of a silent instance, which may still be starting.
+const MAX_FILE_BYTES: u64 = 16 * 1024;
+/// Minimum age at which the file of an instance that does not answer is removed. A younger instance
+/// may still be starting.
 const STALE_AFTER: Duration = Duration::from_secs(5);
 
 /// Content of an instance's file.
@@ -45,34 +47,34 @@ pub(super) type LocalInstances = Result<Vec<LocalInstance>, String>;
 
 /// Updates this instance's file in `folder` and reports other instances to `neighbours`.
 ///
-/// Removes the file and returns once the sender of `own` is dropped. A faulty folder is retried
+/// Removes the file and returns once the sender of `own_addresses` is dropped. A faulty folder is retried
 /// periodically.
 pub(super) async fn run(
     folder: PathBuf,
     node: NodeId,
-    mut own: watch::Receiver<Vec<String>>,
+    mut own_addresses: watch::Receiver<Vec<String>>,
     neighbours: mpsc::Sender<LocalInstances>,
 ) {
     let file = folder.join(format!("{node}.json"));
     let mut tick = tokio::time::interval(SAME_MACHINE_INTERVAL);
-    let mut noted = Vec::new();
-    let mut failing = false;
+    let mut written_addresses = Vec::new();
+    let mut was_failing = false;
     loop {
         tokio::select! {
-            changed = own.changed() => if changed.is_err() { break },
+            changed = own_addresses.changed() => if changed.is_err() { break },
             _ = tick.tick() => {}
         }
-        let lobby = own.borrow_and_update().clone();
-        let found = exchange_files(&folder, &file, &lobby, &mut noted).await;
-        let failed = found.is_err();
-        if let Err(error) = &found
-            && !failing
+        let lobby = own_addresses.borrow_and_update().clone();
+        let result = update_and_scan(&folder, &file, &lobby, &mut written_addresses).await;
+        let failed = result.is_err();
+        if let Err(error) = &result
+            && !was_failing
         {
             let folder = folder.display();
             tracing::warn!(%folder, %error, "instances on this machine cannot be looked for");
         }
-        failing = failed;
-        if neighbours.send(found.map_err(|error| error.to_string())).await.is_err() {
+        was_failing = failed;
+        if neighbours.send(result.map_err(|error| error.to_string())).await.is_err() {
             break;
         }
     }
@@ -80,29 +82,30 @@ pub(super) async fn run(
 }
 
 /// Writes the file of this instance if missing or outdated, and reads the other files.
-async fn exchange_files(
+async fn update_and_scan(
     folder: &Path,
     file: &Path,
     lobby: &Vec<String>,
-    noted: &mut Vec<String>,
+    written_addresses: &mut Vec<String>,
 ) -> io::Result<Vec<LocalInstance>> {
     match check_private(folder) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => create_private(folder)?,
-        checked => checked?,
+        result => result?,
     }
-    // The system may clean up temporary folders.
-    let is_there = fs::try_exists(file).await.unwrap_or(false);
-    if !lobby.is_empty() && (lobby != noted || !is_there) {
+    // The system may have deleted the file while cleaning up temporary folders.
+    let exists = fs::try_exists(file).await.unwrap_or(false);
+    if !lobby.is_empty() && (lobby != written_addresses || !exists) {
         write_instance_file(file, lobby).await?;
-        noted.clone_from(lobby);
+        written_addresses.clone_from(lobby);
     }
     scan(folder, file).await
 }
 
-/// Removes the file of a silent instance, unless the file is too young.
+/// Removes the file of an instance that does not answer, unless the file is younger than
+/// `STALE_AFTER`.
 pub(super) async fn remove_stale(file: PathBuf) {
-    let age = fs::metadata(&file).await.and_then(|found| found.modified());
-    if age.is_ok_and(|at| at.elapsed().is_ok_and(|age| age >= STALE_AFTER)) {
+    let modified_at = fs::metadata(&file).await.and_then(|metadata| metadata.modified());
+    if modified_at.is_ok_and(|at| at.elapsed().is_ok_and(|age| age >= STALE_AFTER)) {
         tracing::debug!(file = %file.display(), "removing the note of an instance that is gone");
         remove(&file).await;
     }
@@ -118,36 +121,36 @@ async fn remove(file: &Path) {
 
 /// Writes a temporary file and renames it, so that readers never see a partial file.
 async fn write_instance_file(file: &Path, lobby: &[String]) -> io::Result<()> {
-    let note =
+    let json =
         serde_json::to_vec(&InstanceFile { pid: std::process::id(), lobby: lobby.to_vec() })?;
-    let beside = file.with_extension("new");
-    fs::write(&beside, note).await?;
-    fs::rename(&beside, file).await
+    let temporary_file = file.with_extension("new");
+    fs::write(&temporary_file, json).await?;
+    fs::rename(&temporary_file, file).await
 }
 
-async fn scan(folder: &Path, own: &Path) -> io::Result<Vec<LocalInstance>> {
-    let mut found = Vec::new();
+async fn scan(folder: &Path, own_file: &Path) -> io::Result<Vec<LocalInstance>> {
+    let mut instances = Vec::new();
     let mut entries = fs::read_dir(folder).await?;
     while let Some(entry) = entries.next_entry().await? {
         let file = entry.path();
-        if file == own || found.len() >= SAME_MACHINE_INSTANCES {
+        if file == own_file || instances.len() >= MAX_SAME_MACHINE_INSTANCES {
             continue;
         }
         if let Some((node, addresses)) = read(&file).await {
-            found.push(LocalInstance { node, addresses, file });
+            instances.push(LocalInstance { node, addresses, file });
         }
     }
-    found.sort_by_key(|neighbour| neighbour.node);
-    Ok(found)
+    instances.sort_by_key(|neighbour| neighbour.node);
+    Ok(instances)
 }
 
 async fn read(file: &Path) -> Option<(NodeId, Vec<Multiaddr>)> {
-    if file.extension()? != "json" || fs::metadata(file).await.ok()?.len() > MAX_FILE {
+    if file.extension()? != "json" || fs::metadata(file).await.ok()?.len() > MAX_FILE_BYTES {
         return None;
     }
     let node = file.file_stem()?.to_str()?.parse().ok()?;
-    let note: InstanceFile = serde_json::from_slice(&fs::read(file).await.ok()?).ok()?;
-    let addresses = address::parse_all(&note.lobby);
+    let content: InstanceFile = serde_json::from_slice(&fs::read(file).await.ok()?).ok()?;
+    let addresses = address::parse_all(&content.lobby);
     (!addresses.is_empty()).then_some((node, addresses))
 }
 
@@ -164,18 +167,20 @@ mod tests {
         let foreign = dir.path().join("foreign");
         std::fs::write(&file, "").unwrap();
         create_private(&foreign).unwrap();
-        // Only root can give a folder away; to all others, `/` is foreign.
+        // Only root can change the owner of a folder. For any other user, `/` serves as a folder of
+        // another user.
         let foreign = chown(&foreign, Some(12_345), None).map_or("/".into(), |()| foreign);
 
         for (folder, reason) in
             [(file.join("covey"), "Not a directory"), (foreign, "it belongs to another user")]
         {
-            let own = folder.join("own.json");
+            let own_file = folder.join("own.json");
             let lobby = vec!["/ip4/10.0.0.1/tcp/1".to_owned()];
 
-            let refused = exchange_files(&folder, &own, &lobby, &mut Vec::new()).await.unwrap_err();
+            let error =
+                update_and_scan(&folder, &own_file, &lobby, &mut Vec::new()).await.unwrap_err();
 
-            assert!(refused.to_string().contains(reason), "{refused}");
+            assert!(error.to_string().contains(reason), "{error}");
         }
     }
 }

@@ -152,16 +152,16 @@ mod tests {
     #[test]
     fn address_regains_a_slot_when_a_connection_ends() {
         let mut counts = SourceCounts::default();
-        let from: Multiaddr = "/ip4/10.0.0.1/tcp/1".parse().unwrap();
-        let other: Multiaddr = "/ip4/10.0.0.2/tcp/1".parse().unwrap();
+        let address: Multiaddr = "/ip4/10.0.0.1/tcp/1".parse().unwrap();
+        let other_address: Multiaddr = "/ip4/10.0.0.2/tcp/1".parse().unwrap();
         let id = ConnectionId::new_unchecked;
-        counts.add(id(1), &from, 2).unwrap();
-        counts.add(id(2), &from, 2).unwrap();
+        counts.add(id(1), &address, 2).unwrap();
+        counts.add(id(2), &address, 2).unwrap();
 
-        assert!(counts.add(id(3), &from, 2).is_err());
-        assert!(counts.add(id(4), &other, 2).is_ok());
+        assert!(counts.add(id(3), &address, 2).is_err());
+        assert!(counts.add(id(4), &other_address, 2).is_ok());
         counts.remove(id(1));
 
-        assert!(counts.add(id(5), &from, 2).is_ok());
+        assert!(counts.add(id(5), &address, 2).is_ok());
     }
 }

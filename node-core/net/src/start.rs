@@ -14,7 +14,7 @@ use super::{
     error::{NetError, Network},
     event::{FrameSink, NetEvent},
     fabric::{self, Fabric},
-    handle::{Net, Witness},
+    handle::{EvidenceSources, Net},
     instance::ProcessInstance,
     lanes::SendQueues,
     limits::{COMMAND_QUEUE, EVENT_QUEUE},
@@ -26,8 +26,8 @@ use super::{
 /// Capacity of the queue of duplicate-identity sightings: a single sighting suffices.
 const DUPLICATE_CAPACITY: usize = 8;
 
-/// Fabric that listens, and waits for the receiver of its frames. That receiver usually needs the
-/// [`Net`], and so cannot be an argument of [`start`].
+/// Fabric that listens, but waits for the receiver of its frames before it serves members. That
+/// receiver usually needs the [`Net`], and so cannot be an argument of [`start`].
 #[must_use = "no member is served before `start`"]
 pub struct PendingFabric(Box<dyn FnOnce(Arc<dyn FrameSink>) + Send>);
 
@@ -60,8 +60,8 @@ pub fn start(
     };
     let key = translate::keypair(config.key).ok_or_else(bad_key)?;
     let node = translate::node_of(&key.public().to_peer_id()).ok_or_else(bad_key)?;
-    let setup = |source| NetError::Setup { network: Network::Fabric, source };
-    let mut fabric_swarm = fabric::swarm(&key).map_err(setup)?;
+    let setup_error = |source| NetError::Setup { network: Network::Fabric, source };
+    let mut fabric_swarm = fabric::swarm(&key).map_err(setup_error)?;
     let mut lobby_swarm = lobby::swarm(&key)?;
     let ports = (config.lobby_port, config.fabric_port);
     let lobby_listeners =
@@ -69,40 +69,41 @@ pub fn start(
     let fabric_listeners =
         Listeners::open(&mut fabric_swarm, Network::Fabric, &config.listen, ports.1)?;
 
-    let (events, driver) = mpsc::channel(EVENT_QUEUE);
+    let (events, event_receiver) = mpsc::channel(EVENT_QUEUE);
     let table = SendQueues::default();
     let book = AddressBook::new(&config.address_book);
     let tasks = TaskSet::default();
     let (neighbours_sender, neighbours) = mpsc::channel(1);
     let search = Search::new(&config, node);
     let instance = ProcessInstance { number: instance_number()?, started: Instant::now() };
-    let (looked_sender, looked) = mpsc::channel(1);
+    let (lookup_sender, lookups) = mpsc::channel(1);
     if !search.names.is_empty() {
         tasks.spawn_critical(
             "DNS search",
-            dns::run(search.names.clone(), config.dns_servers.clone(), looked_sender),
+            dns::run(search.names.clone(), config.dns_servers.clone(), lookup_sender),
         );
     }
-    let (sightings, seen) = mpsc::channel(DUPLICATE_CAPACITY);
+    let (sightings, sighting_receiver) = mpsc::channel(DUPLICATE_CAPACITY);
     let beacons = Beacons::default();
     let duplicates = DetectedDuplicate::default();
-    // Held by the lobby: the tasks below end with the lobby.
-    let (alive, over) = watch::channel(());
-    let follow = duplicate::run(node, instance, duplicates.clone(), seen, events.clone());
-    tasks.spawn_critical("duplicate detection", until_over(over.clone(), follow));
+    // The lobby holds `alive`. Dropping it ends the tasks that are wrapped in `until_lobby_ends`.
+    let (alive, lobby_end) = watch::channel(());
+    let detection =
+        duplicate::run(node, instance, duplicates.clone(), sighting_receiver, events.clone());
+    tasks.spawn_critical("duplicate detection", until_lobby_ends(lobby_end.clone(), detection));
     if config.mdns {
         let beacon =
             beacon::run(node, instance.number, beacons.clone(), book.clone(), sightings.clone());
-        tasks.spawn_critical("beacons", until_over(over, beacon));
+        tasks.spawn_critical("beacons", until_lobby_ends(lobby_end, beacon));
     }
     let same_machine = config.same_machine.is_some();
-    let own = config.same_machine.map(|folder| {
-        let (own, addresses) = watch::channel(Vec::new());
+    let published_addresses = config.same_machine.map(|folder| {
+        let (sender, addresses) = watch::channel(Vec::new());
         tasks.spawn_critical(
             "local search",
             same_machine::run(folder, node, addresses, neighbours_sender),
         );
-        own
+        sender
     });
     let (fabric, fabric_commands) = mpsc::channel(COMMAND_QUEUE);
     let (lobby, lobby_commands) = mpsc::channel(COMMAND_QUEUE);
@@ -132,26 +133,27 @@ pub fn start(
         table: table.clone(),
         book: book.clone(),
         events,
-        published_addresses: own,
+        published_addresses,
         neighbours,
         search,
-        lookups: looked,
+        lookups,
         instance,
         alive,
         sightings,
         beacons: beacons.clone(),
     });
     tasks.spawn_critical("lobby", lobby_task.run(lobby_commands));
-    let witness = Witness { beacons: config.mdns.then_some(beacons), duplicates, ports };
-    let net = Net::new(node, table, book, lobby, fabric, witness, tasks);
-    Ok((net, driver, PendingFabric(Box::new(start_fabric))))
+    let evidence_sources =
+        EvidenceSources { beacons: config.mdns.then_some(beacons), duplicates, ports };
+    let net = Net::new(node, table, book, lobby, fabric, evidence_sources, tasks);
+    Ok((net, event_receiver, PendingFabric(Box::new(start_fabric))))
 }
 
 /// Runs `work` until `work` or the lobby ends.
-async fn until_over(mut over: watch::Receiver<()>, work: impl Future<Output = ()>) {
+async fn until_lobby_ends(mut lobby_end: watch::Receiver<()>, work: impl Future<Output = ()>) {
     tokio::select! {
         // No value is ever sent: the wait ends with an error once the sender is dropped.
-        _ = over.changed() => {}
+        _ = lobby_end.changed() => {}
         () = work => {}
     }
 }

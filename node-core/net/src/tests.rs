@@ -1,4 +1,4 @@
-//! Nets on loopback, with real sockets; multicast stays off.
+//! Tests of the networks with real sockets on loopback; multicast stays off.
 
 #![expect(
     clippy::wildcard_enum_match_arm,

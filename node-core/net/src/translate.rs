@@ -46,9 +46,9 @@ mod tests {
     }
 
     #[test]
-    fn peer_with_another_kind_of_key_is_no_node() {
-        let hashed = PeerId::random();
+    fn peer_without_an_ed25519_key_has_no_node_id() {
+        let peer = PeerId::random();
 
-        assert_eq!(node_of(&hashed), None);
+        assert_eq!(node_of(&peer), None);
     }
 }

@@ -32,8 +32,8 @@ use super::{
 
 /// Error of TCP, kept as the source of a wrapper.
 ///
-/// The layers above wrap errors in `Either`, whose `source` skips the wrapped error, so that a bare
-/// `io::Error` could not be found.
+/// The layers above wrap errors in `Either`, whose `source` skips the wrapped error. Without this
+/// wrapper, the `io::Error` would be missing from the chain of sources.
 #[derive(Debug, thiserror::Error)]
 #[error("TCP failed")]
 struct TcpError(#[source] io::Error);
@@ -45,8 +45,8 @@ pub(super) fn swarm<B: NetworkBehaviour>(
     behaviour: B,
     config: SwarmConfig,
 ) -> Result<Swarm<B>, noise::Error> {
-    let at_once = u8::try_from(MAX_DIAL_ADDRESSES).ok().and_then(NonZeroU8::new);
-    let config = config.with_dial_concurrency_factor(at_once.unwrap_or(NonZeroU8::MIN));
+    let concurrency = u8::try_from(MAX_DIAL_ADDRESSES).ok().and_then(NonZeroU8::new);
+    let config = config.with_dial_concurrency_factor(concurrency.unwrap_or(NonZeroU8::MIN));
     let transport = TransportTimeout::new(tcp(key, yamux)?, DIAL_TIMEOUT).boxed();
     Ok(Swarm::new(transport, behaviour, key.public().to_peer_id(), config))
 }
@@ -56,7 +56,7 @@ fn tcp(
     yamux: yamux::Config,
 ) -> Result<Boxed<(PeerId, StreamMuxerBox)>, noise::Error> {
     let noise = noise::Config::new(key)?;
-    let tcp = || Zoned(tcp::tokio::Transport::new(tcp::Config::default().nodelay(true)));
+    let tcp = || ZonedTransport(tcp::tokio::Transport::new(tcp::Config::default().nodelay(true)));
     Ok(TransportTimeout::with_outgoing_timeout(Hedged::new(tcp), CONNECT_TIMEOUT)
         .map_err(|error| match error {
             TransportTimeoutError::Timeout => TcpError(io::ErrorKind::TimedOut.into()),
@@ -71,11 +71,11 @@ fn tcp(
         .boxed())
 }
 
-/// TCP transport that also dials link-local addresses: the transport of libp2p drops their
-/// interface.
-struct Zoned(tcp::tokio::Transport);
+/// TCP transport that also dials link-local addresses. The transport of libp2p cannot, because it
+/// drops their zone.
+struct ZonedTransport(tcp::tokio::Transport);
 
-impl Transport for Zoned {
+impl Transport for ZonedTransport {
     type Dial = <tcp::tokio::Transport as Transport>::Dial;
     type Error = io::Error;
     type ListenerUpgrade = <tcp::tokio::Transport as Transport>::ListenerUpgrade;
@@ -98,9 +98,11 @@ impl Transport for Zoned {
         address: Multiaddr,
         opts: DialOpts,
     ) -> Result<Self::Dial, TransportError<io::Error>> {
-        let Some(at) = address::zoned(&address) else { return self.0.dial(address, opts) };
+        let Some(socket) = address::zoned_socket_addr(&address) else {
+            return self.0.dial(address, opts);
+        };
         Ok(async move {
-            let stream = tokio::net::TcpStream::connect(at).await?;
+            let stream = tokio::net::TcpStream::connect(socket).await?;
             stream.set_nodelay(true)?;
             Ok(tcp::tokio::TcpStream(stream))
         }

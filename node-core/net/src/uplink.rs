@@ -1,7 +1,7 @@
 //! Probe of this machine's uplink: the state of its link, and a reply of its default gateway.
 //!
-//! Every kind of reply counts, and none needs privileges. Routes are read on Linux alone; elsewhere the
-//! link is the witness.
+//! Every kind of reply counts, and no probe needs privileges. Routes are read only on Linux; on
+//! other systems the state of the link is the witness.
 
 use std::{
     fs,
@@ -24,7 +24,8 @@ use super::interfaces::is_usable;
 
 /// Time for a reply: twice the round trip of the slowest supported network.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(2);
-/// Delay before the next kind of probe. A router replies faster, so a probe is usually one packet.
+/// Delay before the next kind of probe is sent. A router usually replies sooner, so that one packet
+/// suffices.
 const HEDGE_DELAY: Duration = Duration::from_millis(100);
 /// ICMP echo request; the kernel fills in identifier and checksum.
 const ECHO_REQUEST: [u8; 8] = [8, 0, 0, 0, 0, 0, 0, 0];
@@ -43,7 +44,7 @@ const HOST_MACS: [&[u8]; 4] =
 
 /// Probes the uplink of a node that listens at the addresses `listen`, for at most two seconds.
 ///
-/// A node on loopback alone sends nothing: its link never fails.
+/// A node that listens only on loopback sends nothing, because its link never fails.
 pub async fn probe_uplink(listen: &[IpAddr]) -> Uplink {
     if listen.iter().all(IpAddr::is_loopback) {
         return Uplink::Link;
@@ -61,7 +62,7 @@ pub async fn probe_uplink(listen: &[IpAddr]) -> Uplink {
         | Uplink::OwnHost
         | Uplink::Replied(_)) => return other,
     };
-    let has_replied = replies(ip).await;
+    let has_replied = probe_router(ip).await;
     let neighbours = spawn_blocking(|| fs::read_to_string("/proc/net/arp").unwrap_or_default());
     let router = Router { ip, mac: mac_of(ip, &neighbours.await.unwrap_or_default()) };
     if router.mac.is_some_and(|mac| HOST_MACS.iter().any(|prefix| mac.starts_with(prefix))) {
@@ -73,18 +74,20 @@ pub async fn probe_uplink(listen: &[IpAddr]) -> Uplink {
     }
 }
 
-/// Returns the uplink before any request, from the interfaces and the routing table.
+/// Classifies the uplink from the interfaces and the routing table alone. A gateway that still has
+/// to be probed is returned as `Uplink::Silent`.
 fn classify(mut interfaces: Vec<Interface>, listen: &[IpAddr], routes: &str) -> Uplink {
-    interfaces.retain(|found| {
-        let is_used = listen.iter().any(|ip| ip.is_unspecified() || *ip == found.ip());
-        is_used && is_usable(found)
+    interfaces.retain(|interface| {
+        let is_used = listen.iter().any(|ip| ip.is_unspecified() || *ip == interface.ip());
+        is_used && is_usable(interface)
     });
-    let is_up = |name: &str| interfaces.iter().any(|found| found.name == name);
+    let is_up = |name: &str| interfaces.iter().any(|interface| interface.name == name);
     if let Some(ip) = default_gateway(routes, is_up) {
-        let is_own = interfaces.iter().any(|found| found.ip() == ip);
+        let is_own = interfaces.iter().any(|interface| interface.ip() == ip);
         return if is_own { Uplink::Link } else { Uplink::Silent(Router { ip, mac: None }) };
     }
-    interfaces.retain(|found| !GUEST_BRIDGES.iter().any(|prefix| found.name.starts_with(prefix)));
+    interfaces
+        .retain(|interface| !GUEST_BRIDGES.iter().any(|prefix| interface.name.starts_with(prefix)));
     if interfaces.is_empty() {
         Uplink::Down
     } else if interfaces.iter().all(Interface::is_link_local) {
@@ -96,7 +99,7 @@ fn classify(mut interfaces: Vec<Interface>, listen: &[IpAddr], routes: &str) -> 
 
 /// Returns the gateway of the default route with the lowest metric, from the text of `/proc/net/route`.
 pub(super) fn default_gateway(routes: &str, is_up: impl Fn(&str) -> bool) -> Option<Ipv4Addr> {
-    let route = |line: &str| {
+    let parse_route = |line: &str| {
         let fields: Vec<&str> = line.split_whitespace().collect();
         let [name, "00000000", gateway, _, _, _, metric, "00000000", ..] = fields[..] else {
             return None;
@@ -105,7 +108,7 @@ pub(super) fn default_gateway(routes: &str, is_up: impl Fn(&str) -> bool) -> Opt
         let metric: u32 = metric.parse().ok()?;
         (is_up(name) && !gateway.is_unspecified()).then_some((metric, gateway))
     };
-    routes.lines().filter_map(route).min().map(|(_, gateway)| gateway)
+    routes.lines().filter_map(parse_route).min().map(|(_, gateway)| gateway)
 }
 
 /// Returns the hardware address of a neighbour, from the text of `/proc/net/arp`.
@@ -122,7 +125,7 @@ fn mac_of(ip: Ipv4Addr, neighbours: &str) -> Option<[u8; 6]> {
 }
 
 /// Returns `true` if the machine at `ip` replies to an echo request, a connection or a DNS query.
-async fn replies(ip: Ipv4Addr) -> bool {
+async fn probe_router(ip: Ipv4Addr) -> bool {
     let echo = async { exchange(echo_socket()?, ip, &ECHO_REQUEST).await };
     let reset = async {
         sleep(HEDGE_DELAY).await;
@@ -132,8 +135,8 @@ async fn replies(ip: Ipv4Addr) -> bool {
         sleep(HEDGE_DELAY * 2).await;
         exchange(UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0)).await?, ip, &DNS_QUERY).await
     };
-    let first = select_ok([echo.boxed(), reset.boxed(), dns.boxed()]);
-    timeout(REPLY_TIMEOUT, first).await.is_ok_and(|reply| reply.is_ok())
+    let first_reply = select_ok([echo.boxed(), reset.boxed(), dns.boxed()]);
+    timeout(REPLY_TIMEOUT, first_reply).await.is_ok_and(|reply| reply.is_ok())
 }
 
 /// Opens an ICMP socket; fails unless `net.ipv4.ping_group_range` includes a group of the user.
@@ -150,7 +153,8 @@ async fn exchange(socket: UdpSocket, ip: Ipv4Addr, request: &[u8]) -> io::Result
     socket.recv(&mut [0; 1]).await.map(drop).or_else(accept_refusal)
 }
 
-/// Counts a refusal as a reply: only the other machine sends one.
+/// Counts a refused connection as a reply, because only the other machine can have sent the
+/// refusal.
 fn accept_refusal(error: io::Error) -> io::Result<()> {
     if error.kind() == ErrorKind::ConnectionRefused { Ok(()) } else { Err(error) }
 }
@@ -171,9 +175,9 @@ mod tests {
 
     #[test]
     fn gateway_is_that_of_the_best_route_with_a_carrier() {
-        let cable = card("eth0", [10, 0, 0, 5]);
-        let radio = card("wlan0", [10, 1, 0, 5]);
-        let tunnel = Interface { is_p2p: true, ..card("tun0", [10, 8, 0, 5]) };
+        let cable = interface("eth0", [10, 0, 0, 5]);
+        let radio = interface("wlan0", [10, 1, 0, 5]);
+        let tunnel = Interface { is_p2p: true, ..interface("tun0", [10, 8, 0, 5]) };
         let unplugged = Interface { oper_status: IfOperStatus::Down, ..cable.clone() };
         let routes = [
             route("tun0", [10, 8, 0, 1], 50),
@@ -182,21 +186,22 @@ mod tests {
         ]
         .concat();
         let silent = |ip: [u8; 4]| Uplink::Silent(Router { ip: ip.into(), mac: None });
-        let all = vec![tunnel, cable, radio.clone()];
+        let interfaces = vec![tunnel, cable, radio.clone()];
 
-        assert_eq!(classify(all.clone(), &ANY, &routes), silent([10, 0, 0, 1]));
-        assert_eq!(classify(all, &[radio.ip()], &routes), silent([10, 1, 0, 1]));
+        assert_eq!(classify(interfaces.clone(), &ANY, &routes), silent([10, 0, 0, 1]));
+        assert_eq!(classify(interfaces, &[radio.ip()], &routes), silent([10, 1, 0, 1]));
         assert_eq!(classify(vec![unplugged.clone(), radio], &ANY, &routes), silent([10, 1, 0, 1]));
         assert_eq!(classify(vec![unplugged], &ANY, &routes), Uplink::Down);
     }
 
     #[test]
     fn link_without_a_gateway_is_distinguished_from_a_cable_and_a_bridge() {
-        let bridge = card("docker0", [172, 17, 0, 1]);
-        let beside = |ip| classify(vec![bridge.clone(), card("eth0", ip)], &ANY, "");
+        let bridge = interface("docker0", [172, 17, 0, 1]);
+        let classify_with_bridge =
+            |ip| classify(vec![bridge.clone(), interface("eth0", ip)], &ANY, "");
 
-        assert_eq!(beside([10, 0, 0, 5]), Uplink::Link);
-        assert_eq!(beside([169, 254, 3, 4]), Uplink::DirectCable);
+        assert_eq!(classify_with_bridge([10, 0, 0, 5]), Uplink::Link);
+        assert_eq!(classify_with_bridge([169, 254, 3, 4]), Uplink::DirectCable);
         assert_eq!(classify(vec![bridge], &ANY, ""), Uplink::Down);
     }
 
@@ -210,7 +215,7 @@ mod tests {
         assert_eq!(mac_of([10, 0, 0, 2].into(), table), None);
     }
 
-    fn card(name: &str, ip: [u8; 4]) -> Interface {
+    fn interface(name: &str, ip: [u8; 4]) -> Interface {
         let netmask = Ipv4Addr::new(255, 255, 255, 0);
         Interface {
             name: name.to_owned(),

@@ -44,7 +44,7 @@ pub(crate) struct Base {
     pub(crate) tunnels: Tunnels,
     /// Owner of the long-lived tasks.
     pub(crate) supervisor: Supervisor,
-    /// Owner of the tasks of single requests and connections; they are the last to end.
+    /// Owner of the short-lived tasks of requests and connections, which end last at shutdown.
     pub(crate) tasks: TaskSet,
 }
 

@@ -22,7 +22,7 @@ use crate::base::{
     tunnel::{self, TunnelRequest},
 };
 
-/// Objects that a holder reads at once: two megabytes at most.
+/// Number of objects that a holder reads from its store in one step; two megabytes at most.
 const READ_AHEAD: usize = 8;
 
 /// Content of this node and of the other members; cheap to clone.
@@ -30,17 +30,19 @@ const READ_AHEAD: usize = 8;
 pub(crate) struct Content {
     store: ContentStore,
     net: Net,
-    /// Kept trees that the last repair has left incomplete.
+    /// Trees that this node keeps and that the last repair could not complete.
     damaged: Arc<Mutex<Vec<DamagedTree>>>,
 }
 
 /// Purpose of a tunnel between two content stores.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum ContentRequest {
-    /// Sends objects. Lists of their ids follow; the response for each is its length in four bytes,
-    /// big-endian, and its bytes. The length of a missing object is 0.
+    /// Requests objects. The requester then sends lists of object ids. The response for each id is
+    /// the object's length in four bytes, big-endian, and its bytes; the length is 0 for a missing
+    /// object.
     Objects,
-    /// Fetches a tree from the sender. The response is the error, or `None`.
+    /// Asks the receiver to fetch a tree from the sender. The response is an error message, or
+    /// `None` on success.
     Fetch { id: ContentId },
     /// Returns the trees among `ids` that the node has completely.
     Find { ids: Vec<ContentId> },
@@ -54,7 +56,7 @@ impl TunnelRequest for ContentRequest {
 /// attempt as long as the quota allows.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ContentFetchError {
-    /// No reachable member has the missing parts: start a computer that has them.
+    /// No reachable member has the missing parts. The remedy is to start a computer that has them.
     #[error("no reachable computer has all of the content {0}: start the one that it comes from")]
     NoHolder(ContentId),
     /// The store of this node failed.
@@ -64,12 +66,12 @@ pub(crate) enum ContentFetchError {
 
 /// Serves the content to other members, and starts the upkeep of the store.
 pub(crate) fn start(base: &Base, content: &Content) {
-    let served = content.clone();
+    let server = content.clone();
     let requests = base.requests.clone();
     base.tunnels.register(move |from, request, tunnel| {
-        served.clone().serve(requests.clone(), from, request, tunnel)
+        server.clone().serve(requests.clone(), from, request, tunnel)
     });
-    base.tasks.spawn(content.clone().announce_kept());
+    base.tasks.spawn(content.clone().announce_kept_trees());
     base.supervise_with("content copies", content.clone(), copies::keep_copies);
     base.supervise_with("content trimming", content.clone(), upkeep::trim);
     base.supervise_with("content repair", content.clone(), upkeep::repair);
@@ -79,20 +81,21 @@ pub(crate) fn start(base: &Base, content: &Content) {
 }
 
 impl Content {
-    /// Joins the store to the members.
+    /// Creates the content service from the local store and the network of members.
     pub(crate) fn new(store: ContentStore, net: Net) -> Self {
         Self { store, net, damaged: Arc::default() }
     }
 
-    /// Announces the kept trees: members forget the announcements of a former run.
-    async fn announce_kept(self) {
+    /// Announces this node as a holder of all trees that it keeps. Other members forget the
+    /// announcements from before a restart.
+    async fn announce_kept_trees(self) {
         match self.run(ContentStore::owners).await {
             Ok(owners) => owners.into_values().flatten().for_each(|id| self.provide(id)),
             Err(error) => tracing::warn!(%error, "the content store cannot be read"),
         }
     }
 
-    /// Returns the store of this node, the methods of which block.
+    /// Returns the store of this node. Its methods block the thread.
     pub(crate) fn store(&self) -> &ContentStore {
         &self.store
     }
@@ -105,10 +108,10 @@ impl Content {
         run(&self.store, work).await
     }
 
-    /// Sets the quota, 0 for half of the disk, and evicts content above it.
+    /// Sets the quota in MiB, and evicts content above it. A quota of 0 means half of the disk.
     pub(crate) async fn set_quota(&self, mib: u32) {
-        let set = self.run(move |store| store.set_quota(u64::from(mib) << 20)).await;
-        if let Err(error) = set {
+        let result = self.run(move |store| store.set_quota(u64::from(mib) << 20)).await;
+        if let Err(error) = result {
             tracing::warn!(%error, "content above the quota cannot be deleted");
         }
     }
@@ -123,8 +126,8 @@ impl Content {
         self.net.provide(id);
     }
 
-    /// Fetches a tree as [`fetch`](Self::fetch) does, and writes its files to `folder`. Parts that the disk
-    /// has damaged are fetched again, once.
+    /// Fetches a tree as [`fetch`](Self::fetch) does, and writes its files to `folder`. Objects
+    /// that turn out to be corrupt on disk are fetched again, once.
     pub(crate) async fn restore(
         &self,
         id: ContentId,
@@ -136,12 +139,13 @@ impl Content {
         self.fetch(id, holders).await?;
         match self.run(restore.clone()).await {
             Err(ContentError::Missing(_)) => self.fetch(id, holders).await?,
-            restored => return Ok(restored?),
+            result => return Ok(result?),
         }
         Ok(self.run(restore).await?)
     }
 
-    /// Lets the member `to` fetch a tree from here; returns once all of it is there.
+    /// Asks the member `to` to fetch a tree from this node, and returns once that member has the
+    /// whole tree.
     pub(crate) async fn send(&self, id: ContentId, to: NodeId) -> io::Result<()> {
         let mut tunnel = tunnel::open(&self.net, to, &ContentRequest::Fetch { id }).await?;
         match tunnel::read::<Option<String>>(&mut tunnel).await? {
@@ -153,16 +157,16 @@ impl Content {
     /// Returns the trees among `ids` that `node` has completely; empty if it is unreachable.
     pub(crate) async fn find(&self, node: NodeId, ids: Vec<ContentId>) -> Vec<ContentId> {
         if node == self.net.node() {
-            return self.find_here(ids).await;
+            return self.find_locally(ids).await;
         }
-        let found = async {
+        let query = async {
             let mut tunnel = tunnel::open(&self.net, node, &ContentRequest::Find { ids }).await?;
             tunnel::read(&mut tunnel).await
         };
-        found.await.unwrap_or_default()
+        query.await.unwrap_or_default()
     }
 
-    async fn find_here(&self, mut ids: Vec<ContentId>) -> Vec<ContentId> {
+    async fn find_locally(&self, mut ids: Vec<ContentId>) -> Vec<ContentId> {
         let find = move |store: &ContentStore| {
             ids.retain(|id| store.missing(*id).is_ok_and(|missing| missing.is_empty()));
             Ok(ids)
@@ -178,24 +182,26 @@ impl Content {
         request: ContentRequest,
         mut tunnel: Tunnel,
     ) {
-        let served = match request {
+        let result = match request {
             ContentRequest::Objects => self.send_objects(&requests, from, &mut tunnel).await,
             ContentRequest::Fetch { id } => {
-                let fetched = self.fetch(id, &[from]).await;
-                tunnel::write(&mut tunnel, &fetched.err().map(|error| error.to_string())).await
+                let fetch_result = self.fetch(id, &[from]).await;
+                tunnel::write(&mut tunnel, &fetch_result.err().map(|error| error.to_string())).await
             }
             ContentRequest::Find { ids } => {
-                tunnel::write(&mut tunnel, &self.find_here(ids).await).await
+                tunnel::write(&mut tunnel, &self.find_locally(ids).await).await
             }
         };
-        if let Err(error) = served {
+        if let Err(error) = result {
             tracing::trace!(peer = ?from, %error, "tunnel for content ended");
         }
     }
 
-    /// Sends the requested objects until `from` closes the tunnel. The root of a data folder is missing
-    /// for members without access to it: its id is known to all, and the ids of all other objects follow from
-    /// the root alone.
+    /// Sends the requested objects until `from` closes the tunnel.
+    ///
+    /// The root of a data folder is reported as missing to members that may not read the folder.
+    /// Protecting the root suffices: its id is public, but the ids of all other objects can be
+    /// learned only from the root.
     async fn send_objects(
         &self,
         requests: &RequestQueue,
@@ -208,7 +214,7 @@ impl Content {
                 let objects =
                     self.run(move |store| ids.iter().map(|id| store.object(id)).collect());
                 let objects: Vec<Option<Vec<u8>>> = objects.await.map_err(io::Error::other)?;
-                let mut answer = Vec::new();
+                let mut response = Vec::new();
                 for mut bytes in objects.into_iter().map(Option::unwrap_or_default) {
                     if let Some(agent) = ContentStore::agent_of(&bytes) {
                         let may_read = requests.read(move |node| node.may_read_data(&agent, from));
@@ -216,12 +222,12 @@ impl Content {
                             bytes.clear();
                         }
                     }
-                    answer.extend(
+                    response.extend(
                         u32::try_from(bytes.len()).map_err(io::Error::other)?.to_be_bytes(),
                     );
-                    answer.append(&mut bytes);
+                    response.append(&mut bytes);
                 }
-                tunnel.write_all(&answer).await?;
+                tunnel.write_all(&response).await?;
             }
             tunnel.flush().await?;
         }

@@ -42,7 +42,7 @@ use crate::{
 };
 
 pub use covey_net::DialAddressError;
-pub use crdt::{Named, ScopedPrimitives};
+pub use crdt::{ScopedPrimitives, ScopedValueKind};
 pub use replay::{ArchivedKind, ReplayConflict, ReplayError, Replayed, ReplayedItem};
 pub use sessions::SessionClient;
 pub use settings::{ChangeError, SettingRequest, SettingsChanged};
@@ -96,7 +96,8 @@ impl NodeHandle {
         actor: NodeId,
         command: Command,
     ) -> Result<CommandOutcome, AskError> {
-        // A node that cannot store the departure stays a member, with its vote.
+        // The vote is handed over only if the node can write. A node that cannot store its
+        // departure stays a member, and must keep its vote.
         if command == Command::LeaveCluster && self.view_now().await?.status.writable {
             self.transfer_vote().await;
         }
@@ -107,7 +108,8 @@ impl NodeHandle {
     /// changes; the first value may be stale.
     pub fn views(&self) -> watch::Receiver<Arc<Views>> {
         let views = self.views.subscribe();
-        // A full queue wakes the loop as well; a closed queue means that no update follows.
+        // The request only wakes the event loop, so errors are ignored: with a full queue the loop
+        // wakes anyway, and with a closed queue no update follows.
         drop(self.requests.try_send(DriverRequest::Watched));
         views
     }
@@ -143,8 +145,8 @@ impl NodeHandle {
         let command = NameCommand::WaitFor { name, timeout: limit };
         let command = Command::Name(command);
         let request = |reply| DriverRequest::Command { actor, command, reply };
-        let asked = self.messages.request_queue().request(request);
-        match timeout(limit.saturating_add(COMMAND_TIMEOUT), asked).await {
+        let response = self.messages.request_queue().request(request);
+        match timeout(limit.saturating_add(COMMAND_TIMEOUT), response).await {
             Ok(outcome) => match outcome?? {
                 CommandOutcome::Name(NameOutcome::Owner(owner)) => Ok(owner),
                 CommandOutcome::Done
@@ -158,17 +160,17 @@ impl NodeHandle {
         }
     }
 
-    /// Runs `look` on the node between two steps: names are in [`Node::registry`], namespaces in
-    /// [`Node::namespaces`]. `look` must be short, as the node waits for it.
+    /// Runs `read` on the node between two steps: names are in [`Node::registry`], namespaces in
+    /// [`Node::namespaces`]. `read` must be short, as the node waits for it.
     ///
     /// # Errors
     ///
     /// [`AskError::Stopped`].
     pub async fn read<T: Send + 'static>(
         &self,
-        look: impl FnOnce(&Node) -> T + Send + 'static,
+        read: impl FnOnce(&Node) -> T + Send + 'static,
     ) -> Result<T, AskError> {
-        self.messages.request_queue().read(look).await
+        self.messages.request_queue().read(read).await
     }
 
     /// Queries the stored events of all nodes.
@@ -199,8 +201,8 @@ impl NodeHandle {
     pub fn lookup(&self, name: &Name) -> Option<Route> {
         let route = self.parts.rpc.routes().get(name)?;
         // An exclusive agent of this node is reachable only during its lease.
-        let mine = route.token.is_some() && route.node == self.id;
-        (!mine || self.parts.name_lease.is_valid()).then_some(route)
+        let is_local_exclusive = route.token.is_some() && route.node == self.id;
+        (!is_local_exclusive || self.parts.name_lease.is_valid()).then_some(route)
     }
 
     /// Dials `address` in the lobby and returns the id of the node there.
@@ -223,11 +225,11 @@ impl NodeHandle {
         let views = self.view_now().await?;
         let ports = evidence.ports.clone();
         let peers: Vec<_> = evidence.peers.iter().filter_map(|peer| peer.address).collect();
-        let mut links = evidence.multicast.iter().flatten();
-        let receive_error =
-            links.any(|check| check.receive_error == Some(MulticastFailure::PortTaken));
-        let look = move || doctor::collect_evidence(&ports, &peers, receive_error);
-        let machine = tokio::task::spawn_blocking(look).await.unwrap_or_default();
+        let mut multicast_checks = evidence.multicast.iter().flatten();
+        let is_port_taken =
+            multicast_checks.any(|check| check.receive_error == Some(MulticastFailure::PortTaken));
+        let collect = move || doctor::collect_evidence(&ports, &peers, is_port_taken);
+        let machine = tokio::task::spawn_blocking(collect).await.unwrap_or_default();
         let facts = doctor::DoctorFacts {
             evidence: &evidence,
             views: &views,
@@ -262,7 +264,7 @@ impl NodeHandle {
     ///
     /// Returns once everything is closed and the data folder is free.
     pub async fn kill(&self) -> Arc<StopCause> {
-        // See `stop`.
+        // A closed queue means that the node is already stopping.
         drop(self.requests.send(DriverRequest::Kill).await);
         self.stopped().await
     }
@@ -273,8 +275,9 @@ impl NodeHandle {
         async move {
             let cause = stopped.wait_for(Option::is_some).await;
             let cause = cause.ok().and_then(|cause| cause.clone());
-            let gone = || StopCause::Broken { message: "its runtime was shut down".to_owned() };
-            cause.unwrap_or_else(|| Arc::new(gone()))
+            let runtime_shutdown =
+                || StopCause::Broken { message: "its runtime was shut down".to_owned() };
+            cause.unwrap_or_else(|| Arc::new(runtime_shutdown()))
         }
     }
 }

@@ -44,7 +44,7 @@ mod tests;
 mod window;
 
 pub(crate) use async_calls::AsyncCalls;
-pub use async_calls::{AsyncHandle, AsyncHandleError, AsyncResult, MAX_LATER, RESULT_TTL};
+pub use async_calls::{AsyncHandle, AsyncHandleError, AsyncResult, MAX_ASYNC_CALLS, RESULT_TTL};
 pub use call::{CallReply, RpcCall};
 pub use error::AgentCallError;
 pub(crate) use error::RpcFault;

@@ -9,8 +9,8 @@
 //!
 //! - **T6 In order.** Pending changes are applied in request order, each once, or reported as
 //!   dropped.
-//! - **T7 Told once.** A committed change is recorded as an event on the node where it was made.
-//!   After a crash the event may be recorded twice.
+//! - **T7 Told once.** A committed change is recorded as an event once, on the node where it was
+//!   made. After a crash the event may be recorded twice.
 //!
 //! Checked by `settings/tests.rs` and `tests/cluster/settings.rs`.
 

@@ -40,7 +40,7 @@ use crate::{
 };
 
 /// Capacity of each input queue of the event loop: a burst of one second.
-const QUEUE: usize = 1_024;
+const QUEUE_CAPACITY: usize = 1_024;
 
 /// Parts that exist before the features start.
 struct Foundation {
@@ -66,13 +66,13 @@ pub async fn start(options: StartOptions) -> Result<NodeHandle, StartError> {
     let lock = driver::open_folder(&options)?;
     let key = identity::load_or_create(&options.path(IDENTITY))?;
     let id = NodeId(key.verifying_key().to_bytes());
-    let (store_events, from_store) = mpsc::channel(QUEUE);
+    let (store_events, from_store) = mpsc::channel(QUEUE_CAPACITY);
     let (store, stored) = Store::open(&options.path(DATABASE), id, store_events).await?;
-    let guard_program = guard_of(&options)?;
+    let guard_program = find_guard_program(&options)?;
     let (net, from_net, fabric) = covey_net::start(net_config(&options, key.to_bytes(), &stored))?;
     let incarnation = store.next_incarnation().await?;
 
-    let (request_sender, from_handles) = mpsc::channel(QUEUE);
+    let (request_sender, from_handles) = mpsc::channel(QUEUE_CAPACITY);
     let requests = RequestQueue::new(request_sender.downgrade());
     let routes = Arc::new(Routes::default());
     let transport = FabricTransport {
@@ -87,7 +87,7 @@ pub async fn start(options: StartOptions) -> Result<NodeHandle, StartError> {
     let agent_api = Arc::new(AgentApi::new(guard.clone(), content.clone()));
     let (host, from_host) =
         Host::start(host_config(&options, id, &content, guard_program, Arc::clone(&agent_api)));
-    let (route_sender, route_requests) = mpsc::channel(QUEUE);
+    let (route_sender, route_requests) = mpsc::channel(QUEUE_CAPACITY);
     let rpc = Rpc::new(id, key.clone(), host.clone(), net.clone(), routes, route_sender, guard);
 
     let (sampler, machine) = Sampler::new()?;
@@ -100,7 +100,7 @@ pub async fn start(options: StartOptions) -> Result<NodeHandle, StartError> {
         driver::restore_node(&options, stored, key, incarnation, machine, &settings.values())?;
     let views = ViewPublisher::new(&node, &events, consensus.clone());
 
-    let (inputs, results) = mpsc::channel(QUEUE);
+    let (inputs, results) = mpsc::channel(QUEUE_CAPACITY);
     let base = Base {
         id,
         net,
@@ -125,7 +125,7 @@ pub async fn start(options: StartOptions) -> Result<NodeHandle, StartError> {
     let parts = start_features(&options, foundation)?;
     fabric.start(Arc::new(FabricSink::new(&base, parts.rpc.clone())));
 
-    let (stopped, has_stopped) = watch::channel(None);
+    let (stopped_sender, stopped_receiver) = watch::channel(None);
     let (lobby, lobby_addresses) = watch::channel(Vec::new());
     let handle = NodeHandle {
         id,
@@ -137,7 +137,7 @@ pub async fn start(options: StartOptions) -> Result<NodeHandle, StartError> {
         settings,
         messages: parts.messages.clone(),
         doctor_config: Arc::new(doctor_config(&options)),
-        stopped: has_stopped,
+        stopped: stopped_receiver,
     };
     agent_api.open(&handle);
     let inputs = DriverInputs {
@@ -148,12 +148,17 @@ pub async fn start(options: StartOptions) -> Result<NodeHandle, StartError> {
         route_requests,
         results,
     };
-    Driver::new(&base, node, clock, parts, views, lobby).spawn(inputs, commands, lock, stopped);
+    Driver::new(&base, node, clock, parts, views, lobby).spawn(
+        inputs,
+        commands,
+        lock,
+        stopped_sender,
+    );
     tracing::info!(node = ?id, ?incarnation, "node started");
     Ok(handle)
 }
 
-/// Starts each feature after those that it needs.
+/// Starts the features in the order of their dependencies.
 fn start_features(options: &StartOptions, foundation: Foundation) -> Result<NodeParts, StartError> {
     let Foundation { base, store, rpc, content, settings, sampler, cpus, names } = foundation;
     // The steps that can fail come first, so that a failed start leaves no task behind.
@@ -256,9 +261,9 @@ fn doctor_config(options: &StartOptions) -> DoctorConfig {
 /// Loads the settings as of the node's last run.
 fn load_settings(options: &StartOptions, id: NodeId) -> Result<NodeSettings, StartError> {
     let path = options.path("settings");
-    let opened = SettingsFile::open(path.clone());
-    let opened = opened.map_err(|source| StartError::Folder { path, source })?;
-    Ok(NodeSettings::new(id, options.cluster_defaults(), opened))
+    let result = SettingsFile::open(path.clone());
+    let (file, stored) = result.map_err(|source| StartError::Folder { path, source })?;
+    Ok(NodeSettings::new(id, options.cluster_defaults(), file, stored))
 }
 
 /// Opens the store for unopened sealed bids of this node's user.
@@ -275,14 +280,14 @@ fn open_content(
 ) -> Result<Content, StartError> {
     let path = options.path("content");
     let quota = u64::from(settings.values().content_mib) << 20;
-    let opened = ContentStore::open(path.clone(), quota);
-    let store = opened.map_err(|source| StartError::Folder { path, source })?;
+    let result = ContentStore::open(path.clone(), quota);
+    let store = result.map_err(|source| StartError::Folder { path, source })?;
     Ok(Content::new(store, net.clone()))
 }
 
-fn guard_of(options: &StartOptions) -> Result<GuardProgram, StartError> {
-    let stated = options.guard.clone().map(GuardProgram::at);
-    stated.map_or_else(|| GuardProgram::installed().map_err(StartError::Guard), Ok)
+fn find_guard_program(options: &StartOptions) -> Result<GuardProgram, StartError> {
+    let configured_guard = options.guard.clone().map(GuardProgram::at);
+    configured_guard.map_or_else(|| GuardProgram::installed().map_err(StartError::Guard), Ok)
 }
 
 fn net_config(options: &StartOptions, key: [u8; 32], stored: &StoredState) -> NetConfig {

@@ -1,4 +1,5 @@
-//! Clocks of the machine; the shell reads the time for the node only here.
+//! Clocks of the machine. This module is the only place where the shell reads the time for the
+//! node.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -25,8 +26,8 @@ impl Clock {
 
     /// Converts a time of the runtime's timers to this clock.
     #[must_use]
-    pub fn at(&self, moment: tokio::time::Instant) -> Instant {
-        Instant::default() + moment.saturating_duration_since(self.start)
+    pub fn at(&self, instant: tokio::time::Instant) -> Instant {
+        Instant::default() + instant.saturating_duration_since(self.start)
     }
 
     /// Converts `at` to a time of the runtime's timers.
@@ -45,8 +46,8 @@ pub fn wall() -> Wall {
 /// Returns the wall clock in microseconds since the Unix epoch, for the start of spans.
 #[must_use]
 pub fn wall_micros() -> u64 {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    since.saturating_micros()
+    let since_epoch = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    since_epoch.saturating_micros()
 }
 
 /// Returns the time since boot, including sleep; identical in all processes of the machine.
@@ -57,7 +58,7 @@ pub fn uptime() -> Duration {
 
     #[cfg(target_os = "linux")]
     const CLOCK: ClockId = ClockId::Boottime;
-    // This clock continues while the machine sleeps.
+    // On macOS, the monotonic clock continues while the machine sleeps.
     #[cfg(not(target_os = "linux"))]
     const CLOCK: ClockId = ClockId::Monotonic;
     Duration::try_from(clock_gettime(CLOCK)).unwrap_or_default()

@@ -1,7 +1,8 @@
 //! Limit on the open files of this process.
 //!
 //! Each agent process needs four descriptors, for its pipes and for the watch on its exit, and each
-//! member a few. Many systems start processes with a limit of 512 or 1,024 and permit far more.
+//! member of the cluster needs a few. Many systems start processes with a soft limit of 512 or
+//! 1,024 but permit far more.
 
 #[cfg(unix)]
 mod unix {
@@ -9,7 +10,7 @@ mod unix {
 
     use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-    /// Original limit of this process, once raised.
+    /// Limit with which this process started; set when the limit is raised.
     static INHERITED: OnceLock<u64> = OnceLock::new();
 
     /// Raises the limit to the maximum that the system permits.
@@ -20,7 +21,7 @@ mod unix {
         };
         match setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, ..limit }) {
             Ok(()) => {
-                let _set_before = INHERITED.set(inherited);
+                let _already_set = INHERITED.set(inherited);
             }
             Err(error) => tracing::debug!(%error, "the limit on open files stays as it is"),
         }
@@ -31,12 +32,12 @@ mod unix {
         INHERITED.get().copied()
     }
 
-    /// Lowers the limit before this process executes another program: `select(2)` accepts no
-    /// descriptor above 1,023.
+    /// Lowers the limit before this process executes another program. That program may use
+    /// `select(2)`, which accepts no descriptor above 1,023.
     pub fn lower(to: u64) {
         let limit = getrlimit(Resource::Nofile);
         // Failure is harmless: the program runs with the higher limit.
-        let _stays = setrlimit(Resource::Nofile, Rlimit { current: Some(to), ..limit });
+        let _result = setrlimit(Resource::Nofile, Rlimit { current: Some(to), ..limit });
     }
 }
 

@@ -1,4 +1,5 @@
-//! Randomness from the operating system; the shell reads it for the node only here.
+//! Randomness from the operating system. This module is the only place where the shell reads
+//! randomness for the node.
 
 /// Returns `N` unpredictable bytes.
 ///

@@ -32,14 +32,14 @@ pub fn sync(dir: &Path) -> io::Result<()> {
 ///
 /// The error of the operating system; a part may be deleted.
 pub fn remove(dir: &Path) -> io::Result<()> {
-    let removed = fs::remove_dir_all(dir).or_else(|error| {
+    let result = fs::remove_dir_all(dir).or_else(|error| {
         if error.kind() != io::ErrorKind::PermissionDenied {
             return Err(error);
         }
-        unlock(dir)?;
+        make_writable(dir)?;
         fs::remove_dir_all(dir)
     });
-    match removed {
+    match result {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
         Ok(()) | Err(_) => Ok(()),
     }
@@ -47,22 +47,22 @@ pub fn remove(dir: &Path) -> io::Result<()> {
 
 /// Gives this user all rights to `dir` and to the folders in it.
 #[cfg(unix)]
-fn unlock(dir: &Path) -> io::Result<()> {
+fn make_writable(dir: &Path) -> io::Result<()> {
     use std::os::unix::fs::PermissionsExt as _;
 
     fs::set_permissions(dir, fs::Permissions::from_mode(0o700))?;
     for entry in fs::read_dir(dir)? {
         let entry = entry?;
         if entry.file_type()?.is_dir() {
-            unlock(&entry.path())?;
+            make_writable(&entry.path())?;
         }
     }
     Ok(())
 }
 
-/// Programs leave no such folders on these systems.
+/// Fails with `PermissionDenied`. On these systems, programs leave no folders without write access.
 #[cfg(not(unix))]
-fn unlock(_: &Path) -> io::Result<()> {
+fn make_writable(_: &Path) -> io::Result<()> {
     Err(io::ErrorKind::PermissionDenied.into())
 }
 
@@ -75,12 +75,12 @@ fn unlock(_: &Path) -> io::Result<()> {
 pub fn check_private(dir: &Path) -> io::Result<()> {
     use std::os::unix::fs::MetadataExt as _;
 
-    let found = fs::symlink_metadata(dir)?;
-    let problem = if !found.is_dir() {
+    let metadata = fs::symlink_metadata(dir)?;
+    let problem = if !metadata.is_dir() {
         "it is not a folder"
-    } else if found.uid() != rustix::process::getuid().as_raw() {
+    } else if metadata.uid() != rustix::process::getuid().as_raw() {
         "it belongs to another user"
-    } else if found.mode() & 0o077 != 0 {
+    } else if metadata.mode() & 0o077 != 0 {
         "other users can enter it"
     } else {
         return Ok(());

@@ -1,7 +1,7 @@
 //! Asynchronous tasks with an owner.
 //!
 //! A task of Tokio outlives its handle, and its panic goes unnoticed. Here, a task ends with the
-//! [`Task`] or the [`TaskSet`] that owns it, and the owner learns of the panics that concern it.
+//! [`Task`] or the [`TaskSet`] that owns it, and the set reports the panic of a critical task.
 
 use std::{
     any::Any,
@@ -89,8 +89,8 @@ impl<T> Drop for Task<T> {
 }
 
 impl TaskSet {
-    /// Spawns a task on the current runtime. Its panic concerns this task alone, as is right for one
-    /// request or connection.
+    /// Spawns a task on the current runtime. A panic ends only this task and is not reported, which
+    /// suits a task that serves one request or connection.
     pub fn spawn(&self, future: impl Future<Output = ()> + Send + 'static) {
         self.insert(Task::spawn(future));
     }
@@ -109,7 +109,8 @@ impl TaskSet {
         self.spawn(self.critical(name, future));
     }
 
-    /// Wraps the future of a critical task that has another owner.
+    /// Wraps a future so that this set reports its panic, for a critical task that the caller
+    /// spawns elsewhere.
     pub fn critical<F: Future<Output = ()>>(
         &self,
         name: &'static str,
@@ -130,7 +131,8 @@ impl TaskSet {
         self.panic.get().cloned()
     }
 
-    /// Waits until all tasks have ended. Dropping the future aborts those that it waits for.
+    /// Waits until all tasks have ended. Dropping the future aborts the tasks that it is waiting
+    /// for.
     pub async fn join(&self) {
         loop {
             let tasks = mem::take(&mut self.members().tasks);
@@ -158,7 +160,8 @@ impl TaskSet {
         if members.is_shut_down {
             return;
         }
-        // A sweep after each doubling costs constant time per task.
+        // Finished tasks are removed whenever the list has doubled, which costs constant amortized
+        // time per task.
         if members.tasks.len() >= members.sweep_at {
             members.tasks.retain(|task| !task.is_finished());
             members.sweep_at = 2 * members.tasks.len();
@@ -179,7 +182,9 @@ pub fn catch_panic<F: Future>(
     let mut future = Box::pin(future);
     poll_fn(move |context| match catch_unwind(AssertUnwindSafe(|| future.as_mut().poll(context))) {
         Ok(poll) => poll.map(Ok),
-        Err(payload) => Poll::Ready(Err(TaskPanic { task: name, message: message_of(&*payload) })),
+        Err(payload) => {
+            Poll::Ready(Err(TaskPanic { task: name, message: panic_message(&*payload) }))
+        }
     })
 }
 
@@ -193,14 +198,15 @@ pub fn propagate_panic<T>(result: Result<T, JoinError>) -> Option<T> {
     }
 }
 
-/// Removes the tasks that have ended from a set. A panic of one of them continues in the caller.
+/// Removes the tasks that have ended from a set. If one of them panicked, the panic continues in
+/// the caller.
 pub fn reap(tasks: &mut JoinSet<()>) {
     while let Some(result) = tasks.try_join_next() {
         propagate_panic(result);
     }
 }
 
-fn message_of(payload: &(dyn Any + Send)) -> String {
+fn panic_message(payload: &(dyn Any + Send)) -> String {
     let text = payload.downcast_ref::<&str>().map(|text| (*text).to_owned());
     text.or_else(|| payload.downcast_ref::<String>().cloned())
         .unwrap_or_else(|| "no message".to_owned())
@@ -216,8 +222,8 @@ mod tests {
 
     #[tokio::test]
     async fn tasks_end_with_their_owners() {
-        let (first, first_dropped) = endless();
-        let (second, second_dropped) = endless();
+        let (first, first_dropped) = endless_future();
+        let (second, second_dropped) = endless_future();
         let task = Task::spawn(first);
         let tasks = TaskSet::default();
         tasks.spawn(second);
@@ -229,8 +235,8 @@ mod tests {
 
     #[tokio::test]
     async fn shutdown_ends_running_and_later_tasks() {
-        let (running, mut running_dropped) = endless();
-        let (later, later_dropped) = endless();
+        let (running, mut running_dropped) = endless_future();
+        let (later, later_dropped) = endless_future();
         let tasks = TaskSet::default();
         tasks.spawn(running);
 
@@ -282,7 +288,7 @@ mod tests {
     }
 
     /// Returns a future that never ends, and a channel that closes when the future is dropped.
-    fn endless() -> (impl Future<Output = ()>, oneshot::Receiver<()>) {
+    fn endless_future() -> (impl Future<Output = ()>, oneshot::Receiver<()>) {
         let (sender, dropped) = oneshot::channel();
         let future = async move {
             let _sender = sender;

@@ -9,7 +9,7 @@ use std::{
 /// Reason why a volume accepts no writes.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum VolumeRefusal {
-    /// The volume is full, or has less free space than [`ROOM`].
+    /// The volume is full, or has less free space than [`MIN_FREE_BYTES`].
     #[error("the disk is full: {free_bytes} bytes are free")]
     Full {
         /// Free space in bytes.
@@ -23,9 +23,9 @@ pub enum VolumeRefusal {
     Fails { reason: String },
 }
 
-/// Free space that a stopped store needs to resume without stopping again at once. It covers a
-/// table of the Raft store, plus SQLite's writes between two checkpoints of a quiet node.
-pub const ROOM: u64 = 8 * 1024 * 1024;
+/// Free bytes that a stopped store needs to resume without stopping again at once. The amount
+/// covers a table of the Raft store, plus SQLite's writes between two checkpoints of a quiet node.
+pub const MIN_FREE_BYTES: u64 = 8 * 1024 * 1024;
 /// Size of the test write in bytes.
 const TEST_WRITE_BYTES: usize = 4_096;
 
@@ -33,21 +33,21 @@ const TEST_WRITE_BYTES: usize = 4_096;
 ///
 /// # Errors
 ///
-/// [`VolumeRefusal`] if the write fails or less than [`ROOM`] is free.
+/// [`VolumeRefusal`] if the write fails or less than [`MIN_FREE_BYTES`] is free.
 pub fn probe(folder: &Path) -> Result<(), VolumeRefusal> {
     let free_bytes = free_space(folder).unwrap_or(u64::MAX);
     let path = folder.join("probe");
-    let tried = write(&path);
+    let write_result = write_test_file(&path);
     // The file may not exist.
     drop(fs::remove_file(&path));
-    match tried {
-        Ok(()) if free_bytes < ROOM => Err(VolumeRefusal::Full { free_bytes }),
+    match write_result {
+        Ok(()) if free_bytes < MIN_FREE_BYTES => Err(VolumeRefusal::Full { free_bytes }),
         Ok(()) => Ok(()),
-        Err(error) => Err(refusal(&error, free_bytes)),
+        Err(error) => Err(classify_error(&error, free_bytes)),
     }
 }
 
-fn refusal(error: &io::Error, free_bytes: u64) -> VolumeRefusal {
+fn classify_error(error: &io::Error, free_bytes: u64) -> VolumeRefusal {
     let kind = error.kind();
     if matches!(kind, ErrorKind::StorageFull | ErrorKind::QuotaExceeded) {
         VolumeRefusal::Full { free_bytes }
@@ -58,7 +58,7 @@ fn refusal(error: &io::Error, free_bytes: u64) -> VolumeRefusal {
     }
 }
 
-fn write(path: &Path) -> io::Result<()> {
+fn write_test_file(path: &Path) -> io::Result<()> {
     let mut file = fs::File::create(path)?;
     file.write_all(&[0; TEST_WRITE_BYTES])?;
     file.sync_all()
@@ -71,20 +71,20 @@ fn write(path: &Path) -> io::Result<()> {
 ///
 /// The error of the operating system; the file has the old or the new contents.
 pub fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
-    let fresh = path.with_extension("fresh");
-    let file = fs::File::create(&fresh)?;
-    exchange(path, &fresh, file, bytes)
+    let draft_path = path.with_extension("fresh");
+    let file = fs::File::create(&draft_path)?;
+    write_and_rename(path, &draft_path, file, bytes)
 }
 
-/// Replaces a file like [`replace`], by a file that only this user can read.
+/// Replaces a file like [`replace`]. Only this user can read the new file.
 ///
 /// # Errors
 ///
 /// See [`replace`].
 pub fn replace_private(path: &Path, bytes: &[u8]) -> io::Result<()> {
-    let fresh = path.with_extension("fresh");
-    // After a crash, the old draft keeps its access rights.
-    match fs::remove_file(&fresh) {
+    let draft_path = path.with_extension("fresh");
+    // A draft that a crash left behind would keep its access rights, so it is removed first.
+    match fs::remove_file(&draft_path) {
         Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
         Ok(()) | Err(_) => {}
     }
@@ -92,15 +92,20 @@ pub fn replace_private(path: &Path, bytes: &[u8]) -> io::Result<()> {
     options.write(true).create_new(true);
     #[cfg(unix)]
     std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-    let file = options.open(&fresh)?;
-    exchange(path, &fresh, file, bytes)
+    let file = options.open(&draft_path)?;
+    write_and_rename(path, &draft_path, file, bytes)
 }
 
-/// Writes `bytes` to the draft, and renames the draft to `path`.
-fn exchange(path: &Path, fresh: &Path, mut file: fs::File, bytes: &[u8]) -> io::Result<()> {
+/// Writes `bytes` to `file`, which is open at `draft_path`, and renames that draft to `path`.
+fn write_and_rename(
+    path: &Path,
+    draft_path: &Path,
+    mut file: fs::File,
+    bytes: &[u8],
+) -> io::Result<()> {
     file.write_all(bytes)?;
     file.sync_all()?;
-    fs::rename(fresh, path)?;
+    fs::rename(draft_path, path)?;
     #[cfg(unix)]
     if let Some(folder) = path.parent() {
         fs::File::open(folder)?.sync_all()?;
@@ -113,30 +118,32 @@ fn exchange(path: &Path, fresh: &Path, mut file: fs::File, bytes: &[u8]) -> io::
 #[cfg(unix)]
 #[must_use]
 pub fn room(folder: &Path) -> Option<(u64, u64)> {
-    let found = rustix::fs::statvfs(folder).ok()?;
-    let bytes = |blocks: u64| blocks.saturating_mul(found.f_frsize);
-    Some((bytes(found.f_bavail), bytes(found.f_blocks)))
+    let stats = rustix::fs::statvfs(folder).ok()?;
+    let bytes = |blocks: u64| blocks.saturating_mul(stats.f_frsize);
+    Some((bytes(stats.f_bavail), bytes(stats.f_blocks)))
 }
 
-/// The test write detects a full volume.
+/// Returns `None` on these systems; the test write still detects a full volume.
 #[cfg(not(unix))]
 #[must_use]
 pub fn room(_: &Path) -> Option<(u64, u64)> {
     None
 }
 
-/// Returns the free bytes and the capacity of the volume of `folder`, as `df` counts its percentage: without
-/// the blocks that the file system reserves. `None` if the system does not report them.
+/// Returns the free bytes and the capacity of the volume of `folder`; `None` if the system does not
+/// report them.
+///
+/// The capacity excludes the blocks that the file system reserves, as in the percentage of `df`.
 #[cfg(unix)]
 #[must_use]
 pub fn usable_room(folder: &Path) -> Option<(u64, u64)> {
-    let found = rustix::fs::statvfs(folder).ok().filter(|found| found.f_blocks > 0)?;
-    let bytes = |blocks: u64| blocks.saturating_mul(found.f_frsize);
-    let used = found.f_blocks.saturating_sub(found.f_bfree);
-    Some((bytes(found.f_bavail), bytes(used.saturating_add(found.f_bavail))))
+    let stats = rustix::fs::statvfs(folder).ok().filter(|stats| stats.f_blocks > 0)?;
+    let bytes = |blocks: u64| blocks.saturating_mul(stats.f_frsize);
+    let used = stats.f_blocks.saturating_sub(stats.f_bfree);
+    Some((bytes(stats.f_bavail), bytes(used.saturating_add(stats.f_bavail))))
 }
 
-/// Returns `None`: a write detects a full volume.
+/// Returns `None` on these systems; a failing write still detects a full volume.
 #[cfg(not(unix))]
 #[must_use]
 pub fn usable_room(_: &Path) -> Option<(u64, u64)> {

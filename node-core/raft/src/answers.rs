@@ -13,36 +13,37 @@ use openraft::{
 use super::{
     error::ProposeError,
     group::{RaftGroup, required_role},
-    log::failed,
+    log::storage_error,
     packet::{RaftPacket, RaftRequest, RaftResponse},
     types::{RaftId, Types, Vote},
 };
 
-type AppendedEntry = AppendEntriesResponse<RaftId>;
+type AppendResponse = AppendEntriesResponse<RaftId>;
 
 impl RaftGroup {
     /// Handles a message from another member.
     pub fn on_message(self: &Arc<Self>, from: NodeId, message: &[u8]) {
         match RaftPacket::decode(message) {
-            Some(RaftPacket::Answer { id, answer }) => self.calls.answered(id, answer),
+            Some(RaftPacket::Answer { id, answer }) => self.calls.on_response(id, answer),
             Some(RaftPacket::Ask { id, of, to, question }) => {
-                let here = of == self.of() && to.is_none_or(|to| to == self.id);
-                if !here {
-                    self.calls.answer(from, id, RaftResponse::Elsewhere);
+                let is_for_this_member = of == self.group_id() && to.is_none_or(|to| to == self.id);
+                if !is_for_this_member {
+                    self.calls.send_response(from, id, RaftResponse::Elsewhere);
                     return;
                 }
                 let group = Arc::clone(self);
                 self.calls.tasks.spawn(async move {
-                    let answer = group.answer(from, question).await;
-                    group.calls.answer(from, id, answer);
+                    let response = group.handle_request(from, question).await;
+                    group.calls.send_response(from, id, response);
                 });
             }
             Some(RaftPacket::Tell { of, to, append }) => {
-                if of == self.of() && to == self.id {
-                    self.hear_leader(from, append.vote);
+                if of == self.group_id() && to == self.id {
+                    self.on_leader_message(from, append.vote);
                     let raft = self.raft.clone();
                     self.calls.tasks.spawn(async move {
-                        // A former leader learns of a later term from its next request.
+                        // A one-way message has no response. If the sender was deposed, the
+                        // response to its next request tells it the later term.
                         drop(raft.append_entries(append).await);
                     });
                 }
@@ -51,16 +52,16 @@ impl RaftGroup {
         }
     }
 
-    async fn answer(&self, from: NodeId, question: RaftRequest) -> RaftResponse {
-        match question {
+    async fn handle_request(&self, from: NodeId, request: RaftRequest) -> RaftResponse {
+        match request {
             RaftRequest::Append(rpc) => {
-                self.hear_leader(from, rpc.vote);
+                self.on_leader_message(from, rpc.vote);
                 RaftResponse::Append(self.append(rpc).await)
             }
             RaftRequest::Vote(rpc) => {
                 let response = self.raft.vote(rpc).await;
                 if response.as_ref().is_ok_and(|response| response.vote_granted) {
-                    self.calls.timing().end_silence();
+                    self.calls.timing().reset_silence();
                 }
                 RaftResponse::Vote(response)
             }
@@ -68,7 +69,7 @@ impl RaftGroup {
                 RaftResponse::PreVote { is_granted: self.grants_pre_vote(last) }
             }
             RaftRequest::Install(rpc) => {
-                self.hear_leader(from, rpc.vote);
+                self.on_leader_message(from, rpc.vote);
                 RaftResponse::Install(self.raft.install_snapshot(rpc).await)
             }
             RaftRequest::Who => {
@@ -82,17 +83,18 @@ impl RaftGroup {
             RaftRequest::HasOverlay => RaftResponse::HasOverlay(self.has_overlay()),
             RaftRequest::Index => RaftResponse::Index(self.read_index(self.ack_timeout()).await),
             RaftRequest::Leave => self.remove_leaving_voter(from).await,
-            RaftRequest::Stand if self.stand().await => RaftResponse::Stands,
+            RaftRequest::Stand if self.start_election().await => RaftResponse::Stands,
             RaftRequest::Stand => RaftResponse::NotLeader,
         }
     }
 
-    /// Records a message of a node that leads under `vote`, or did so.
-    fn hear_leader(&self, from: NodeId, vote: Vote) {
+    /// Records a message from a current or former leader, whose vote is `vote`. Only a message of
+    /// the current or a later leader restarts the election timeout.
+    fn on_leader_message(&self, from: NodeId, vote: Vote) {
         let timing = self.calls.timing();
         timing.record_leader(from, vote);
         if vote >= self.raft.metrics().borrow().vote {
-            timing.end_silence();
+            timing.reset_silence();
         }
     }
 
@@ -100,11 +102,11 @@ impl RaftGroup {
     async fn append(
         &self,
         rpc: AppendEntriesRequest<Types>,
-    ) -> Result<AppendedEntry, RaftError<RaftId>> {
-        let appended = self.raft.append_entries(rpc).await?;
-        let lasts = self.disk.wait_for_appends().await;
-        lasts.map_err(|error| Fatal::from(failed(ErrorSubject::Logs, &error)))?;
-        Ok(appended)
+    ) -> Result<AppendResponse, RaftError<RaftId>> {
+        let response = self.raft.append_entries(rpc).await?;
+        let sync_result = self.disk.wait_for_appends().await;
+        sync_result.map_err(|error| Fatal::from(storage_error(ErrorSubject::Logs, &error)))?;
+        Ok(response)
     }
 
     /// Checks and submits a proposal that the member `from` forwarded for its user.
@@ -114,9 +116,9 @@ impl RaftGroup {
         entry: ProposalEntry,
     ) -> Result<ApplyResponse, ProposeError> {
         let role = self.membership.borrow().members.get(&from).copied();
-        let may =
+        let is_allowed =
             role >= Some(required_role(&entry.proposal)) && entry.proposal.is_allowed_for(from);
-        if entry.actor != from || !may {
+        if entry.actor != from || !is_allowed {
             return Err(ProposeError::Forbidden);
         }
         self.check_reporter(&entry).await?;

@@ -41,23 +41,26 @@ pub trait RaftTransport: fmt::Debug + Send + Sync + 'static {
     }
 }
 
-/// Bytes that the slowest supported link (2 Mbit/s) carries within [`BLOCK_TIME`]. Smaller messages
-/// get no extra time. Their exact length depends on random numbers, which must not affect simulated
-/// runs.
+/// Bytes that the slowest supported link (2 Mbit/s) carries within [`BLOCK_TIME`].
+///
+/// A request gets extra time only for whole blocks. The exact length of a message depends on random
+/// ids, which must not change the timing of a simulated run.
 const BLOCK_LEN: usize = 16 << 10;
 const BLOCK_TIME: Duration = Duration::from_millis(65);
 
-/// Pending requests.
+/// Sends requests to other members, and matches their responses.
 #[derive(Debug)]
 pub(super) struct RaftCalls {
     transport: Arc<dyn RaftTransport>,
     group: RaftGroupId,
-    next: AtomicU64,
-    waiting: Mutex<HashMap<u64, oneshot::Sender<RaftResponse>>>,
-    /// Members whose nodes reported a new Raft id.
+    next_id: AtomicU64,
+    /// Reply channels of the pending requests, by request id.
+    pending_replies: Mutex<HashMap<u64, oneshot::Sender<RaftResponse>>>,
+    /// Members that lost their store: their nodes reported a new Raft id.
     replaced: Mutex<BTreeSet<RaftId>>,
-    /// Requests whose response measures a round trip, also after their timeout.
-    measured: Mutex<BTreeMap<u64, MeasuredRequest>>,
+    /// Requests whose response yields a round-trip sample, even if the response arrives after the
+    /// timeout.
+    measured_requests: Mutex<BTreeMap<u64, MeasuredRequest>>,
     timing: Timing,
     /// Tasks of the group. They end when Raft stops or their queues close.
     pub(super) tasks: TaskSet,
@@ -66,11 +69,11 @@ pub(super) struct RaftCalls {
 #[derive(Debug)]
 struct MeasuredRequest {
     node: NodeId,
-    /// Time at which the slowest supported link has carried the request.
-    sent: Instant,
-    /// Greatest round trip that the response counts as. Timeouts thus double at most per round
+    /// Time at which the request has been fully sent, assuming the slowest supported link.
+    sent_at: Instant,
+    /// Upper bound of the round-trip sample. With this bound, the timeout at most doubles per round
     /// trip, and a node that was frozen once does not count as slow.
-    most: Duration,
+    max_sample: Duration,
 }
 
 /// Reason for a missing response.
@@ -81,7 +84,7 @@ pub(super) enum RaftCallError {
     NotConnected,
     #[error("no answer came in time")]
     TimedOut,
-    /// The request had no effect.
+    /// The node belongs to another Raft group or has another Raft id; the request had no effect.
     #[error("the member is another one by now")]
     Elsewhere,
 }
@@ -103,15 +106,15 @@ impl RaftCalls {
         transport: Arc<dyn RaftTransport>,
         group_id: RaftGroupId,
     ) -> Result<Self, entropy::EntropyError> {
-        let next = AtomicU64::new(u64::from_be_bytes(entropy::bytes()?));
+        let next_id = AtomicU64::new(u64::from_be_bytes(entropy::bytes()?));
         Ok(Self {
             transport,
             group: group_id,
             tasks: TaskSet::default(),
-            next,
-            waiting: Mutex::default(),
+            next_id,
+            pending_replies: Mutex::default(),
             replaced: Mutex::default(),
-            measured: Mutex::default(),
+            measured_requests: Mutex::default(),
             timing: Timing::new(),
         })
     }
@@ -120,59 +123,62 @@ impl RaftCalls {
         &self.timing
     }
 
-    pub(super) fn of(&self) -> RaftGroupId {
+    pub(super) fn group_id(&self) -> RaftGroupId {
         self.group
     }
 
-    /// Sends a request to a member, and waits for the response: for `timeout` or as the round
-    /// trips to the member require, and as long as the slowest supported link takes to carry the
-    /// request.
+    /// Sends a request to a member, and waits for the response. `to` is the expected Raft id of the
+    /// recipient, if any.
+    ///
+    /// The wait lasts `timeout`, or longer if the measured round trips to the member require it. A
+    /// large request also gets the time that the slowest supported link needs to carry it.
     pub(super) async fn request(
         &self,
         node: NodeId,
         to: Option<RaftId>,
-        question: RaftRequest,
+        request: RaftRequest,
         mut timeout: Duration,
     ) -> Result<RaftResponse, RaftCallError> {
-        let is_measured = question.takes_one_round_trip();
-        let id = self.next.fetch_add(1, Ordering::Relaxed);
-        let packet = RaftPacket::Ask { id, of: self.group, to, question };
-        let (sender, answer) = oneshot::channel();
-        self.waiting.lock().insert(id, sender);
+        let is_measured = request.takes_one_round_trip();
+        let id = self.next_id.fetch_add(1, Ordering::Relaxed);
+        let packet = RaftPacket::Ask { id, of: self.group, to, question: request };
+        let (sender, receiver) = oneshot::channel();
+        self.pending_replies.lock().insert(id, sender);
         // Removes the entry however the call ends, even if the future is dropped.
-        let _place = PendingReply(self, id);
+        let _guard = PendingReply(self, id);
         let Some(bytes) = packet.encode() else { return Err(RaftCallError::NotConnected) };
         let blocks = u32::try_from(bytes.len() / BLOCK_LEN).unwrap_or(u32::MAX);
         if is_measured {
-            let most = self.timing.request_timeout(node);
-            timeout = timeout.max(most);
-            let sent = Instant::now() + BLOCK_TIME * blocks;
-            self.measure(id, MeasuredRequest { node, sent, most });
+            let max_sample = self.timing.request_timeout(node);
+            timeout = timeout.max(max_sample);
+            let sent_at = Instant::now() + BLOCK_TIME * blocks;
+            self.track_round_trip(id, MeasuredRequest { node, sent_at, max_sample });
         }
         if !self.transport.send(node, bytes) {
             return Err(RaftCallError::NotConnected);
         }
-        match tokio::time::timeout(timeout + BLOCK_TIME * blocks, answer).await {
+        match tokio::time::timeout(timeout + BLOCK_TIME * blocks, receiver).await {
             Ok(Ok(RaftResponse::Elsewhere)) => {
                 self.replaced.lock().extend(to);
                 Err(RaftCallError::Elsewhere)
             }
-            Ok(Ok(answer)) => {
+            Ok(Ok(response)) => {
                 self.replaced.lock().retain(|id| Some(*id) != to);
-                Ok(answer)
+                Ok(response)
             }
             Ok(Err(_)) | Err(_) => Err(RaftCallError::TimedOut),
         }
     }
 
-    fn measure(&self, id: u64, request: MeasuredRequest) {
-        let mut measured = self.measured.lock();
-        while let Some(oldest) = measured.first_entry()
-            && oldest.get().sent.elapsed() > 2 * SILENCE_TIMEOUT
+    /// Registers a request for a round-trip sample, and forgets old requests that got no response.
+    fn track_round_trip(&self, id: u64, request: MeasuredRequest) {
+        let mut measured_requests = self.measured_requests.lock();
+        while let Some(oldest) = measured_requests.first_entry()
+            && oldest.get().sent_at.elapsed() > 2 * SILENCE_TIMEOUT
         {
             oldest.remove();
         }
-        measured.insert(id, request);
+        measured_requests.insert(id, request);
     }
 
     /// Returns `true` if the node of `member` reported a new Raft id: the member's store is gone.
@@ -186,8 +192,8 @@ impl RaftCalls {
     }
 
     /// Sends a response.
-    pub(super) fn answer(&self, to: NodeId, id: u64, answer: RaftResponse) {
-        if let Some(bytes) = (RaftPacket::Answer { id, answer }).encode() {
+    pub(super) fn send_response(&self, to: NodeId, id: u64, response: RaftResponse) {
+        if let Some(bytes) = (RaftPacket::Answer { id, answer: response }).encode() {
             self.transport.send(to, bytes);
         }
     }
@@ -205,12 +211,14 @@ impl RaftCalls {
     }
 
     /// Delivers a response, or drops it if no caller waits.
-    pub(super) fn answered(&self, id: u64, answer: RaftResponse) {
-        if let Some(MeasuredRequest { node, sent, most }) = self.measured.lock().remove(&id) {
-            self.timing.record_round_trip(node, sent.elapsed().min(most));
+    pub(super) fn on_response(&self, id: u64, response: RaftResponse) {
+        if let Some(MeasuredRequest { node, sent_at, max_sample }) =
+            self.measured_requests.lock().remove(&id)
+        {
+            self.timing.record_round_trip(node, sent_at.elapsed().min(max_sample));
         }
-        if let Some(sender) = self.waiting.lock().remove(&id) {
-            drop(sender.send(answer));
+        if let Some(sender) = self.pending_replies.lock().remove(&id) {
+            drop(sender.send(response));
         }
     }
 }
@@ -220,6 +228,6 @@ struct PendingReply<'a>(&'a RaftCalls, u64);
 
 impl Drop for PendingReply<'_> {
     fn drop(&mut self) {
-        self.0.waiting.lock().remove(&self.1);
+        self.0.pending_replies.lock().remove(&self.1);
     }
 }

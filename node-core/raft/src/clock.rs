@@ -6,8 +6,11 @@ use covey_types::DurationExt as _;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-/// Continues the Raft clock from its value at the start of the term, by the monotonic clock of this
-/// node: never backwards, and never faster than time, whichever node led before.
+/// Raft clock of the leader.
+///
+/// The leader takes the clock's value at the start of its term, and advances it by its own
+/// monotonic clock. The Raft clock thus never runs backwards or faster than real time, whichever
+/// node led before.
 #[derive(Debug, Default)]
 pub(super) struct LeaderClock(Mutex<Option<LeaderTerm>>);
 
@@ -15,68 +18,68 @@ pub(super) struct LeaderClock(Mutex<Option<LeaderTerm>>);
 struct LeaderTerm {
     term: u64,
     start: Instant,
-    /// Value of the Raft clock at that moment, in nanoseconds.
-    from: u64,
+    /// Value of the Raft clock at `start`, in nanoseconds.
+    start_nanos: u64,
 }
 
 impl LeaderClock {
-    /// Returns the Raft clock while this node leads in `term`; `reached` is a lower bound from the
+    /// Returns the Raft clock while this node leads in `term`; `lower_bound` is a lower bound from the
     /// applied entries.
     ///
     /// A restarted node may lead before it has applied its log: the first bound can be days behind
     /// the last entry, and all deadlines would wait until the clock has caught up.
-    pub(super) fn now(&self, term: u64, reached: u64) -> u64 {
+    pub(super) fn now(&self, term: u64, lower_bound: u64) -> u64 {
         let now = Instant::now();
-        let mut led = self.0.lock();
-        let clock = match *led {
-            Some(LeaderTerm { term: of, start, from }) if of == term => {
-                from.saturating_add(nanos(now.duration_since(start)))
+        let mut leader_term = self.0.lock();
+        let clock = match *leader_term {
+            Some(LeaderTerm { term: stored_term, start, start_nanos }) if stored_term == term => {
+                start_nanos.saturating_add(nanos(now.duration_since(start)))
             }
             Some(_) | None => 0,
         };
-        if clock > reached {
+        if clock > lower_bound {
             return clock;
         }
-        *led = Some(LeaderTerm { term, start: now, from: reached });
-        reached
+        *leader_term = Some(LeaderTerm { term, start: now, start_nanos: lower_bound });
+        lower_bound
     }
 
-    /// Continues from the earlier entries at the next call of [`Self::now`], as for a new term.
+    /// Makes the next call of [`Self::now`] start again from its lower bound, as in a new term.
     pub(super) fn restart(&self) {
         *self.0.lock() = None;
     }
 }
 
-/// Time under a leader since an entry advanced the Raft clock.
+/// Time since an entry last advanced the Raft clock, counted only while the group has a leader.
 ///
 /// Deadlines thus pass even if leaders change more often than entries are written. Time without a
 /// leader does not count, because no client could meet a deadline then.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct IdleTime {
-    /// Time until the last call of [`Self::note`].
-    counted: Duration,
+    /// Time accumulated up to the last call of [`Self::record_leader`].
+    accumulated: Duration,
     /// Time of that call; `None` if the group had no leader then.
     since: Option<Instant>,
 }
 
 impl IdleTime {
-    /// Begins after an entry.
+    /// Starts counting from zero, after an entry has advanced the Raft clock.
     pub(super) fn begin() -> Self {
-        Self { counted: Duration::ZERO, since: Some(Instant::now()) }
+        Self { accumulated: Duration::ZERO, since: Some(Instant::now()) }
     }
 
     /// Records whether the group has a leader. If it has, the time until the next call counts.
-    pub(super) fn note(&mut self, has_leader: bool) {
-        *self = Self { counted: self.time(), since: has_leader.then(Instant::now) };
+    pub(super) fn record_leader(&mut self, has_leader: bool) {
+        *self = Self { accumulated: self.elapsed(), since: has_leader.then(Instant::now) };
     }
 
     /// Returns the time in nanoseconds.
     pub(super) fn nanos(self) -> u64 {
-        nanos(self.time())
+        nanos(self.elapsed())
     }
 
-    fn time(self) -> Duration {
-        self.counted.saturating_add(self.since.map_or(Duration::ZERO, |since| since.elapsed()))
+    fn elapsed(self) -> Duration {
+        self.accumulated.saturating_add(self.since.map_or(Duration::ZERO, |since| since.elapsed()))
     }
 }
 
@@ -121,7 +124,7 @@ mod tests {
         let mut idle = IdleTime::begin();
 
         for (has_leader, seconds) in [(true, 2), (false, 3_600), (true, 3)] {
-            idle.note(has_leader);
+            idle.record_leader(has_leader);
             tokio::time::advance(Duration::from_secs(seconds)).await;
         }
 

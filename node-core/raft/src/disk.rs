@@ -32,10 +32,10 @@ use super::{
 
 pub(super) use quarantine::quarantine_store;
 
-/// Waiting jobs before openraft blocks.
-const QUEUE: usize = 1_024;
-/// Writes of one commit.
-const MAX_BATCH: usize = 4_096;
+/// Number of jobs that may be queued before openraft blocks.
+const QUEUE_CAPACITY: usize = 1_024;
+/// Number of writes at which a commit accepts no further jobs.
+const MAX_BATCH_WRITES: usize = 4_096;
 
 /// Change of the store.
 #[derive(Clone, Debug)]
@@ -51,17 +51,17 @@ pub(super) enum LogWrite {
 }
 
 /// Target of commits: a store, or its substitute in tests.
-pub(super) trait Medium: Send + 'static {
+pub(super) trait CommitTarget: Send + 'static {
     /// Commits all jobs or none; the writes are durable on return.
     fn commit(&mut self, batch: &[LogJob]) -> impl Future<Output = io::Result<()>> + Send;
 
-    /// Waits until [`Self::note`] has work; may be cancelled.
-    fn is_due(&self) -> impl Future<Output = ()> + Send {
+    /// Waits until the header file is due to be written; may be cancelled.
+    fn wait_for_header_due(&self) -> impl Future<Output = ()> + Send {
         pending()
     }
 
-    /// Writes data beside the store that need not follow each commit.
-    fn note(&mut self) -> impl Future<Output = ()> + Send {
+    /// Writes the header file beside the store, which is not updated with each commit.
+    fn write_header(&mut self) -> impl Future<Output = ()> + Send {
         ready(())
     }
 }
@@ -72,13 +72,14 @@ type WriteWaiter = Option<oneshot::Sender<Result<(), io::Error>>>;
 /// Writes that are committed together.
 pub(super) struct LogJob {
     pub(super) writes: Vec<LogWrite>,
-    /// Set for entries of the leader, which the followers write in parallel.
-    leads: bool,
+    /// Set if the job appends entries of this node as the leader. The followers write the same
+    /// entries in parallel.
+    is_from_leader: bool,
     reply: WriteWaiter,
 }
 
 /// Request to the writing task.
-enum DiskOrder {
+enum DiskRequest {
     Write(LogJob),
     /// Stops writing, and releases the store.
     Close(oneshot::Sender<()>),
@@ -87,16 +88,16 @@ enum DiskOrder {
 /// Handle to the writing task; cheap to clone.
 #[derive(Clone, Debug)]
 pub(super) struct LogDisk {
-    jobs: mpsc::Sender<DiskOrder>,
+    jobs: mpsc::Sender<DiskRequest>,
     /// Owner of the writing task.
     pub(super) tasks: TaskSet,
     durable: Arc<DurableLog>,
     /// Number of append requests.
-    requested: Arc<AtomicU64>,
+    append_count: Arc<AtomicU64>,
     purge: Arc<LogPurge>,
 }
 
-/// Content of a store.
+/// Content of a store, as read when the store was opened.
 #[derive(Debug)]
 pub(super) struct LoadedLog {
     pub(super) id: RaftId,
@@ -121,58 +122,65 @@ impl LogDisk {
     pub(super) const PURGED: &str = "purged";
     /// Key of the snapshot.
     pub(super) const SNAPSHOT: &str = "snapshot";
+    /// Key of the Raft id.
     const ID: &str = "id";
+    /// Key of the checksum and the number of commits.
     const SUM: &str = "sum";
+    /// Key of the format version.
     pub(super) const FORMAT: &str = "format";
 
     /// Opens or creates the store in the folder `path`, and reads it.
     pub(super) async fn open(path: &Path) -> Result<(Self, LoadedLog), ConsensusError> {
         let (store, loaded) = store::open(path).await?;
-        let (disk, serve) = Self::serve(store, &loaded);
-        disk.tasks.spawn_critical("Raft store", serve);
+        let (disk, writer) = Self::serve(store, &loaded);
+        disk.tasks.spawn_critical("Raft store", writer);
         Ok((disk, loaded))
     }
 
-    /// Returns a handle to `medium`, which holds `loaded`, and the future that writes.
-    pub(super) fn serve<M: Medium>(
-        medium: M,
+    /// Returns a handle to `target`, whose content is `loaded`, and the future of the writing task.
+    pub(super) fn serve<M: CommitTarget>(
+        target: M,
         loaded: &LoadedLog,
     ) -> (Self, impl Future<Output = ()> + Send + use<M>) {
-        let (orders, queue) = mpsc::channel(QUEUE);
+        let (requests, queue) = mpsc::channel(QUEUE_CAPACITY);
         let durable = Arc::new(DurableLog::new(loaded.last_index()));
         let snapshot = loaded.snapshot.as_ref().and_then(|(meta, _)| meta.last_log_id);
-        let purging = Arc::new(LogPurge::new(snapshot));
+        let purge = Arc::new(LogPurge::new(snapshot));
         let disk = Self {
-            jobs: orders,
+            jobs: requests,
             tasks: TaskSet::default(),
             durable: Arc::clone(&durable),
-            requested: Arc::default(),
-            purge: purging,
+            append_count: Arc::default(),
+            purge,
         };
-        (disk, write(medium, queue, durable))
+        (disk, run_writer(target, queue, durable))
     }
 
-    /// Queues log entries after all earlier writes; `leads` marks those of the leader. The entries
-    /// become durable later: see [`Self::wait_for_appends`].
-    pub(super) async fn append(&self, entries: Vec<LogWrite>, leads: bool) -> io::Result<()> {
+    /// Queues log entries after all earlier writes; `is_from_leader` is set if this node created
+    /// them as the leader. The entries become durable later: see [`Self::wait_for_appends`].
+    pub(super) async fn append(
+        &self,
+        entries: Vec<LogWrite>,
+        is_from_leader: bool,
+    ) -> io::Result<()> {
         self.durable.check()?;
-        self.requested.fetch_add(1, Ordering::Relaxed);
-        let job = LogJob { writes: entries, leads, reply: None };
-        self.jobs.send(DiskOrder::Write(job)).await.map_err(|_unsent| closed())
+        self.append_count.fetch_add(1, Ordering::Relaxed);
+        let job = LogJob { writes: entries, is_from_leader, reply: None };
+        self.jobs.send(DiskRequest::Write(job)).await.map_err(|_unsent| closed_error())
     }
 
     /// Writes all or none, after all earlier writes, and waits until they are durable.
     pub(super) async fn write_durable(&self, writes: Vec<LogWrite>) -> io::Result<()> {
         let (sender, result) = oneshot::channel();
-        let job = LogJob { writes, leads: false, reply: Some(sender) };
-        self.jobs.send(DiskOrder::Write(job)).await.map_err(|_unsent| closed())?;
-        result.await.unwrap_or_else(|_| Err(closed()))
+        let job = LogJob { writes, is_from_leader: false, reply: Some(sender) };
+        self.jobs.send(DiskRequest::Write(job)).await.map_err(|_unsent| closed_error())?;
+        result.await.unwrap_or_else(|_| Err(closed_error()))
     }
 
     /// Waits until all earlier appends are durable.
     pub(super) async fn wait_for_appends(&self) -> io::Result<()> {
-        let asked = self.requested.load(Ordering::Relaxed);
-        self.durable.wait_for(|end| end.appended >= asked).await
+        let append_count = self.append_count.load(Ordering::Relaxed);
+        self.durable.wait_for(|end| end.appended >= append_count).await
     }
 
     /// Waits until the log is durable up to `index`.
@@ -183,52 +191,52 @@ impl LogDisk {
     /// Completes the queued writes, and releases the store for another handle.
     pub(super) async fn close(&self) {
         let (sender, closed) = oneshot::channel();
-        if self.jobs.send(DiskOrder::Close(sender)).await.is_ok() {
+        if self.jobs.send(DiskRequest::Close(sender)).await.is_ok() {
             // The task drops the channel at the latest when it ends.
             drop(closed.await);
         }
     }
 }
 
-fn closed() -> io::Error {
+fn closed_error() -> io::Error {
     io::Error::other("the group's store is closed")
 }
 
-/// Serves until the store is closed or the last handle is dropped. After a failure, all further
-/// writes fail: the disk holds a prefix of the requested writes.
-async fn write(
-    mut medium: impl Medium,
-    mut orders: mpsc::Receiver<DiskOrder>,
+/// Runs the writing task until the store is closed or the last handle is dropped. After a failure,
+/// all further writes fail, so that the disk holds a prefix of the requested writes.
+async fn run_writer(
+    mut target: impl CommitTarget,
+    mut requests: mpsc::Receiver<DiskRequest>,
     durable: Arc<DurableLog>,
 ) {
     loop {
         let first = tokio::select! {
             biased;
-            first = orders.recv() => first,
-            () = medium.is_due() => {
-                medium.note().await;
+            first = requests.recv() => first,
+            () = target.wait_for_header_due() => {
+                target.write_header().await;
                 continue;
             }
         };
         let Some(first) = first else { return };
         let mut batch = Vec::<LogJob>::new();
-        let mut writes = 0;
-        let mut closing = None;
+        let mut write_count = 0;
+        let mut close_reply = None;
         let mut next = Some(first);
-        while let Some(order) = next {
-            match order {
-                DiskOrder::Write(job) => {
-                    writes += job.writes.len();
+        while let Some(request) = next {
+            match request {
+                DiskRequest::Write(job) => {
+                    write_count += job.writes.len();
                     batch.push(job);
                 }
-                DiskOrder::Close(reply) => closing = Some(reply),
+                DiskRequest::Close(reply) => close_reply = Some(reply),
             }
-            let more = writes < MAX_BATCH && closing.is_none();
-            next = if more { orders.try_recv().ok() } else { None };
+            let has_room = write_count < MAX_BATCH_WRITES && close_reply.is_none();
+            next = if has_room { requests.try_recv().ok() } else { None };
         }
         if durable.check().is_ok() {
-            match medium.commit(&batch).await {
-                Ok(()) => durable.count(&batch),
+            match target.commit(&batch).await {
+                Ok(()) => durable.record_batch(&batch),
                 Err(error) => {
                     tracing::warn!(%error, "the group's store takes no more");
                     durable.fail(error.to_string());
@@ -239,10 +247,10 @@ async fn write(
             // The caller may be gone.
             drop(reply.send(durable.check()));
         }
-        if let Some(reply) = closing {
-            medium.note().await;
-            drop(medium);
-            durable.fail(closed().to_string());
+        if let Some(reply) = close_reply {
+            target.write_header().await;
+            drop(target);
+            durable.fail(closed_error().to_string());
             // The caller may be gone.
             let _gone = reply.send(());
             return;

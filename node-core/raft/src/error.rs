@@ -59,18 +59,19 @@ impl From<CoordinationError> for ProposeError {
 /// Error of opening a Raft group. The store is unchanged.
 #[derive(Debug, thiserror::Error)]
 pub enum ConsensusError {
-    /// See the cause. Each group has a separate store.
+    /// fjall cannot use the store at `path`; `source` has the cause.
     #[error("the Raft store {} cannot be used", path.display())]
     Disk { path: PathBuf, source: fjall::Error },
-    /// Start the version of Covey that wrote the store. Or quarantine the store and restart, and
-    /// the Raft group refills an empty one.
+    /// This version cannot read the store's format. Start the version of Covey that wrote the
+    /// store. Or quarantine the store and restart, and the Raft group refills an empty one.
     #[error(
         "the Raft store {} has format {found}, and this version of Covey reads only format \
          {known}: start the Covey that wrote it",
         path.display()
     )]
     Format { path: PathBuf, found: u32, known: u32 },
-    /// The store is damaged: quarantine and restart, and the Raft group refills an empty store.
+    /// A stored value cannot be decoded. Quarantine the store and restart, and the Raft group
+    /// refills an empty store.
     #[error("the Raft store {} has unreadable data: {what}", path.display())]
     Damaged {
         path: PathBuf,
@@ -78,37 +79,38 @@ pub enum ConsensusError {
         what: &'static str,
         source: wire::FormatError,
     },
-    /// The store is damaged: quarantine and restart, and the Raft group refills an empty store.
+    /// Entries are missing in the middle of the log. The remedy is that of `Damaged`.
     #[error("the log in the Raft store {} has a gap", path.display())]
     Gap { path: PathBuf },
-    /// The store is damaged: quarantine and restart, and the Raft group refills an empty store.
+    /// Acknowledged commits lie behind an unreadable part of the journal. The remedy is that of
+    /// `Damaged`.
     #[error("commits in the Raft store {} cannot be read", path.display())]
     Torn { path: PathBuf },
-    /// The store is damaged: quarantine and restart, and the Raft group refills an empty store.
+    /// The store is empty, although its header file exists. The remedy is that of `Damaged`.
     #[error("the Raft store {} lost its data", path.display())]
     Emptied { path: PathBuf },
-    /// The store is damaged: quarantine and restart, and the Raft group refills an empty store.
+    /// The store has fewer commits than its header file states. The remedy is that of `Damaged`.
     #[error("the Raft store {} lost the end of the committed log", path.display())]
     CutOff { path: PathBuf },
-    /// The store is damaged: quarantine and restart, and the Raft group refills an empty store.
+    /// The content does not match the stored checksum. The remedy is that of `Damaged`.
     #[error("the Raft store {} is inconsistent", path.display())]
-    Mixed { path: PathBuf },
-    /// Reading the store caused a panic: the store is damaged, quarantine it and restart.
+    ChecksumMismatch { path: PathBuf },
+    /// Reading the store caused a panic. The remedy is that of `Damaged`.
     #[error("the Raft store {} is corrupt", path.display())]
-    Senseless { path: PathBuf },
+    ReadPanicked { path: PathBuf },
     /// The operating system provides no thread.
     #[error("no thread could be started for the Raft store")]
     Thread(#[source] io::Error),
     /// No random number is available.
     #[error(transparent)]
     Entropy(#[from] covey_os::entropy::EntropyError),
-    /// See the message.
+    /// openraft failed to start, or the store of a new generation could not be written.
     #[error("the Raft group does not start: {0}")]
     Raft(String),
 }
 
 impl ConsensusError {
-    /// Returns `true` if the store is damaged; the cause of any other error may pass.
+    /// Returns `true` if the store is damaged. Any other error may be temporary.
     #[must_use]
     pub fn is_damage(&self) -> bool {
         match self {
@@ -117,8 +119,8 @@ impl ConsensusError {
             | Self::Torn { .. }
             | Self::Emptied { .. }
             | Self::CutOff { .. }
-            | Self::Mixed { .. }
-            | Self::Senseless { .. } => true,
+            | Self::ChecksumMismatch { .. }
+            | Self::ReadPanicked { .. } => true,
             Self::Disk { source, .. } => is_damage(source),
             Self::Format { .. } | Self::Thread(_) | Self::Entropy(_) | Self::Raft(_) => false,
         }
@@ -128,12 +130,12 @@ impl ConsensusError {
 /// Classifies an error of fjall. A missing or truncated file is damage as well; any other failure
 /// of the operating system is not.
 fn is_damage(error: &fjall::Error) -> bool {
-    let of_io = |error: &io::Error| {
+    let is_io_damage = |error: &io::Error| {
         use ErrorKind::{InvalidData, InvalidInput, NotFound, UnexpectedEof};
         [NotFound, UnexpectedEof, InvalidData, InvalidInput].contains(&error.kind())
     };
     if let fjall::Error::Io(error) | fjall::Error::Storage(LsmError::Io(error)) = error {
-        return of_io(error);
+        return is_io_damage(error);
     }
     !matches!(error, fjall::Error::Locked | fjall::Error::Poisoned)
 }

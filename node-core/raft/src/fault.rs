@@ -26,7 +26,7 @@ pub enum RaftStoreFault {
 /// Error of a quarantine. Nothing changed.
 #[derive(Debug, thiserror::Error)]
 pub enum QuarantineError {
-    /// Ask on the node of an admin.
+    /// Only the node of an admin may quarantine the store.
     #[error("the role of this node does not allow it")]
     Forbidden,
     /// The store is not damaged.

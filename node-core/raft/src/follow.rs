@@ -20,7 +20,7 @@ use super::{
     RaftTransport, VoterThresholds, disk, recovery::create_empty_generation,
 };
 
-/// Cluster of this node, with its membership.
+/// Cluster of this node and its membership; `None` before the first update.
 pub(super) type ClusterContext = Option<(ClusterId, MembershipSnapshot)>;
 
 /// New generation that replaces a group with a damaged store.
@@ -41,10 +41,11 @@ pub(super) struct GroupFollower {
     pub(super) me: NodeId,
     pub(super) transport: Arc<dyn RaftTransport>,
     pub(super) current: Arc<ArcSwapOption<RaftGroup>>,
+    /// Signals each change of `current`.
     pub(super) opened: watch::Sender<()>,
     pub(super) thresholds: watch::Receiver<VoterThresholds>,
     pub(super) fault: watch::Sender<Option<RaftStoreFault>>,
-    /// Group that should be open.
+    /// Group that should be open, and the channel that passes the membership on to it.
     pub(super) target: Option<(RaftGroupId, watch::Sender<MembershipSnapshot>)>,
 }
 
@@ -55,7 +56,7 @@ impl GroupFollower {
     pub(super) async fn run(
         mut self,
         mut changes: watch::Receiver<ClusterContext>,
-        mut orders: mpsc::Receiver<QuarantineRequest>,
+        mut quarantine_requests: mpsc::Receiver<QuarantineRequest>,
     ) {
         loop {
             tokio::select! {
@@ -63,15 +64,15 @@ impl GroupFollower {
                     if changed.is_err() {
                         return;
                     }
-                    let around = changes.borrow_and_update().clone();
-                    if let Some((cluster, membership)) = around {
+                    let context = changes.borrow_and_update().clone();
+                    if let Some((cluster, membership)) = context {
                         self.update_membership(cluster, membership).await;
                     }
                 }
-                Some(order) = orders.recv() => {
-                    let done = self.start_new_generation().await;
+                Some(reply) = quarantine_requests.recv() => {
+                    let result = self.start_new_generation().await;
                     // The caller may be gone.
-                    drop(order.send(done));
+                    drop(reply.send(result));
                 }
                 () = sleep(Self::CHECK_INTERVAL), if self.target.is_some() => {
                     self.supervise().await;
@@ -81,22 +82,22 @@ impl GroupFollower {
     }
 
     async fn update_membership(&mut self, cluster: ClusterId, membership: MembershipSnapshot) {
-        let of = RaftGroupId { cluster, number: membership.generation };
-        if let Some((open, snapshot)) = &self.target
-            && *open == of
+        let group_id = RaftGroupId { cluster, number: membership.generation };
+        if let Some((target_id, sender)) = &self.target
+            && *target_id == group_id
         {
-            snapshot.send_replace(membership);
+            sender.send_replace(membership);
             return;
         }
-        self.leave().await;
-        self.target = Some((of, watch::channel(membership).0));
+        self.close_group().await;
+        self.target = Some((group_id, watch::channel(membership).0));
         self.fault.send_replace(None);
         self.open().await;
     }
 
-    async fn leave(&self) {
+    async fn close_group(&self) {
         if let Some(group) = self.current.swap(None) {
-            tracing::info!(group = %group.of(), "group left");
+            tracing::info!(group = %group.group_id(), "group left");
             self.opened.send_replace(());
             group.close().await;
         }
@@ -105,15 +106,15 @@ impl GroupFollower {
     /// Opens the store. A damaged store is quarantined and replaced, if other members can refill
     /// it.
     async fn open(&self) {
-        let Some((of, membership)) = &self.target else { return };
-        let path = self.folder.join(of.to_string());
+        let Some((group_id, membership)) = &self.target else { return };
+        let path = self.folder.join(group_id.to_string());
         let Err(error) = self.try_open(&path).await else {
             self.fault.send_replace(None);
             return;
         };
         let reason = describe(&error);
-        let alone = membership.borrow().members.len() < 2;
-        if error.is_damage() && !alone {
+        let is_alone = membership.borrow().members.len() < 2;
+        if error.is_damage() && !is_alone {
             tracing::warn!(reason, "Raft store is damaged");
             if let Err(error) = self.replace_store(&path).await {
                 let reason = error.to_string();
@@ -129,11 +130,12 @@ impl GroupFollower {
     }
 
     async fn try_open(&self, path: &Path) -> Result<(), ConsensusError> {
-        let Some((of, membership)) = &self.target else { return Ok(()) };
+        let Some((group_id, membership)) = &self.target else { return Ok(()) };
         let membership = membership.subscribe();
         let thresholds = self.thresholds.clone();
         let transport = Arc::clone(&self.transport);
-        let group = RaftGroup::open(path, *of, self.me, transport, membership, thresholds).await?;
+        let group =
+            RaftGroup::open(path, *group_id, self.me, transport, membership, thresholds).await?;
         self.current.store(Some(group));
         self.opened.send_replace(());
         Ok(())
@@ -158,29 +160,31 @@ impl GroupFollower {
     /// Checks the store, and reopens it once the cause of its fault has passed.
     async fn supervise(&self) {
         let fault = self.fault.borrow().clone();
-        let path = self.target.as_ref().map(|(of, _)| self.folder.join(of.to_string()));
+        let path = self.target.as_ref().map(|(group_id, _)| self.folder.join(group_id.to_string()));
         let (Some(path), group) = (path, self.current.load_full()) else { return };
-        let stopped = group.as_ref().is_none_or(|group| group.has_stopped());
+        let is_stopped = group.as_ref().is_none_or(|group| group.has_stopped());
         match (fault, group) {
             (Some(RaftStoreFault::Damaged { .. }), _) => {
-                let alone = |(_, membership): &(RaftGroupId, watch::Sender<MembershipSnapshot>)| {
-                    membership.borrow().members.len() < 2
-                };
+                let is_alone =
+                    |(_, membership): &(RaftGroupId, watch::Sender<MembershipSnapshot>)| {
+                        membership.borrow().members.len() < 2
+                    };
                 // New members can refill an empty store.
-                if !self.target.as_ref().is_some_and(alone) {
+                if !self.target.as_ref().is_some_and(is_alone) {
                     self.open().await;
                 }
             }
-            (Some(RaftStoreFault::Filling { .. }), Some(group)) if !stopped => {
+            (Some(RaftStoreFault::Filling { .. }), Some(group)) if !is_stopped => {
                 if group.is_caught_up() {
                     self.fault.send_replace(None);
                 }
             }
-            (_, Some(_)) if !stopped => {}
-            // Reopen the store: the disk holds every acknowledged entry.
+            (_, Some(_)) if !is_stopped => {}
+            // The group has stopped or did not open. Reopening is safe, because the disk holds
+            // every acknowledged entry.
             _ => match volume::probe(&self.folder) {
                 Ok(()) => {
-                    self.leave().await;
+                    self.close_group().await;
                     self.open().await;
                 }
                 Err(refusal) => self.set_fault(RaftStoreFault::Stopped { path, refusal }),
@@ -192,28 +196,31 @@ impl GroupFollower {
     /// generation, so that the request can be repeated after a failure. The founder of the cluster
     /// is not required, since that node may be gone.
     async fn start_new_generation(&self) -> Result<NewGeneration, QuarantineError> {
-        let damaged = matches!(&*self.fault.borrow(), Some(RaftStoreFault::Damaged { .. }));
-        let Some((of, membership)) = self.target.as_ref().filter(|_| damaged) else {
+        let is_damaged = matches!(&*self.fault.borrow(), Some(RaftStoreFault::Damaged { .. }));
+        let Some((group_id, membership)) = self.target.as_ref().filter(|_| is_damaged) else {
             return Err(QuarantineError::Whole);
         };
         if membership.borrow().members.get(&self.me) < Some(&Role::Admin) {
             return Err(QuarantineError::Forbidden);
         }
         let bytes = entropy::bytes().map_err(ConsensusError::from)?;
-        let next = RaftGroupId { number: u64::from_be_bytes(bytes).max(1), ..*of };
-        create_empty_generation(&self.folder.join(next.to_string()), self.me).await?;
-        Ok(NewGeneration { quarantined: self.folder.join(of.to_string()), generation: next.number })
+        let next_id = RaftGroupId { number: u64::from_be_bytes(bytes).max(1), ..*group_id };
+        create_empty_generation(&self.folder.join(next_id.to_string()), self.me).await?;
+        Ok(NewGeneration {
+            quarantined: self.folder.join(group_id.to_string()),
+            generation: next_id.number,
+        })
     }
 }
 
 /// Formats an error and its causes on one line.
 fn describe(error: &ConsensusError) -> String {
-    let mut words = error.to_string();
+    let mut message = error.to_string();
     let mut cause = error.source();
     while let Some(error) = cause {
-        words.push_str(": ");
-        words.push_str(&error.to_string());
+        message.push_str(": ");
+        message.push_str(&error.to_string());
         cause = error.source();
     }
-    words
+    message
 }

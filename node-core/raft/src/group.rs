@@ -38,7 +38,7 @@ use parking_lot::{Mutex, MutexGuard};
 use tokio::{sync::watch, time::Instant};
 
 use self::{
-    batch::{ProposalBatcher, ReadIndexBatcher, size_of},
+    batch::{ProposalBatcher, ReadIndexBatcher, checked_size},
     election::Eligibility,
     overlay::OverlayStore,
     trust::StewardHistory,
@@ -53,7 +53,7 @@ use super::{
     network::{RECENT_ACK_WINDOW, RaftLinks},
     numbers::{ProposalNumber, ProposalNumbers},
     packet::{RaftRequest, RaftResponse},
-    state::{AppliedEnd, StateMachine},
+    state::{LogEnd, StateMachine},
     types::{Metrics, Raft, RaftGroupId, RaftId, ServerMetrics},
     view::{GroupView, RaftMemberView, RaftRole},
 };
@@ -84,12 +84,13 @@ pub struct RaftGroup {
     pub(super) state: StateMachine,
     pub(super) overlay: Arc<OverlayStore>,
     numbers: Arc<ProposalNumbers>,
-    /// End of the log at startup: requests that this node queued earlier are withdrawn.
-    pub(super) initial_end: AppliedEnd,
+    /// End of the log at startup. Lock and barrier requests that this node queued before that point
+    /// belong to an earlier process, and are withdrawn.
+    pub(super) initial_end: LogEnd,
     /// Set while this leader transfers its leadership, and accepts no proposals.
     pub(super) is_transferring: AtomicBool,
     pub(super) eligibility: Eligibility,
-    /// Current leader: changes seldom, and has many subscribers.
+    /// Current leader. A separate channel, because it changes seldom and has many subscribers.
     leader: watch::Receiver<Option<RaftId>>,
     /// Raft clock, while this node leads.
     pub(super) clock: LeaderClock,
@@ -100,7 +101,7 @@ pub struct RaftGroup {
     leavers: Mutex<BTreeSet<RaftId>>,
 }
 
-/// Leases with their start and duration.
+/// For each lease, the time at which this node observed its last renewal, and its duration.
 pub(super) type LeaseTimes = BTreeMap<ActiveLease, (Instant, Duration)>;
 
 /// Reachable voters, and voters required for a majority.
@@ -118,7 +119,7 @@ impl QuorumView {
 
 impl RaftGroup {
     /// Interval of the leader's heartbeats: some 300 bytes to and from each member.
-    const HEARTBEAT: Duration = Duration::from_millis(150);
+    const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(150);
     /// Timeout of a request for a vote.
     pub(super) const VOTE_TIMEOUT: Duration = Duration::from_millis(300);
     /// Time after a leader's message in which openraft grants no vote.
@@ -128,15 +129,16 @@ impl RaftGroup {
     pub(super) const ACK_TIMEOUT: Duration = Duration::from_millis(1_500);
     /// Number of entries between two snapshots, and of entries kept in the log behind a snapshot. A
     /// member that lags by fewer entries needs no snapshot.
-    const SNAPSHOT_AFTER: u64 = 5_000;
-    const LOG_KEPT: u64 = 1_000;
-    /// Size of the log in bytes that triggers a purge up to a snapshot, however few the entries.
-    pub(super) const LOG_BYTES: usize = 64 * 1024 * 1024;
-    /// Interval between two searches for the leader.
-    const CHECK_INTERVAL: Duration = Duration::from_millis(20);
-    /// Timeout of a forwarded proposal: the leader responds within twice its own deadline, unless a
-    /// message was lost.
-    const PROPOSE_TIMEOUT: Duration = Duration::from_millis(4_500);
+    const ENTRIES_PER_SNAPSHOT: u64 = 5_000;
+    const ENTRIES_KEPT_AFTER_PURGE: u64 = 1_000;
+    /// Size of the log in bytes above which it is purged up to a snapshot, regardless of the number
+    /// of entries.
+    pub(super) const MAX_LOG_BYTES: usize = 64 * 1024 * 1024;
+    /// Pause before a proposal or a read is tried again, for example while there is no leader.
+    const RETRY_PAUSE: Duration = Duration::from_millis(20);
+    /// Timeout of a proposal that was forwarded to the leader. The leader responds within twice its
+    /// `ACK_TIMEOUT`, unless a message was lost.
+    const FORWARD_TIMEOUT: Duration = Duration::from_millis(4_500);
     /// Timeout of one chunk of a snapshot.
     const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -165,7 +167,7 @@ impl RaftGroup {
         let group =
             Self::start(store, group_id, me, transport, membership, thresholds, Self::config())
                 .await?;
-        group.follow_majority();
+        group.start_overlay_task();
         Ok(group)
     }
 
@@ -184,11 +186,11 @@ impl RaftGroup {
         let links = RaftLinks { calls: Arc::clone(&calls), disk: log.disk().clone() };
         let raft = Raft::new(id, Arc::new(config), links, log.clone(), state.clone()).await;
         let raft = raft.map_err(|error| ConsensusError::Raft(error.to_string()))?;
-        // Until a majority is reachable; the reconciler updates this setting.
+        // Elections stay disabled until the reconciler finds a majority reachable.
         raft.runtime_config().elect(false);
         let numbers = Arc::new(ProposalNumbers::new()?);
         let leader = follow_leader(&calls.tasks, raft.server_metrics());
-        let yields = AtomicBool::new(false);
+        let is_transferring = AtomicBool::new(false);
         let writes = ProposalBatcher::new(raft.clone(), membership.clone(), &calls);
         let reads = ReadIndexBatcher::new(raft.clone(), &calls);
         let group = Arc::new(Self {
@@ -205,7 +207,7 @@ impl RaftGroup {
             state,
             overlay: Arc::new(overlay),
             numbers,
-            is_transferring: yields,
+            is_transferring,
             eligibility: Eligibility::default(),
             leader,
             clock: LeaderClock::default(),
@@ -235,13 +237,14 @@ impl RaftGroup {
     pub(super) fn config() -> Config {
         Config {
             cluster_name: "covey".to_owned(),
-            heartbeat_interval: Self::HEARTBEAT.saturating_millis(),
-            // openraft derives these two times from the range; `election` has the timer.
+            heartbeat_interval: Self::HEARTBEAT_INTERVAL.saturating_millis(),
+            // openraft uses the minimum as its vote timeout, and the maximum as its leader lease.
+            // The election timer itself is in the module `election`.
             election_timeout_min: Self::VOTE_TIMEOUT.saturating_millis(),
             election_timeout_max: Self::LEADER_LEASE.saturating_millis(),
             install_snapshot_timeout: Self::SNAPSHOT_TIMEOUT.saturating_millis(),
-            snapshot_policy: SnapshotPolicy::LogsSinceLast(Self::SNAPSHOT_AFTER),
-            max_in_snapshot_log_to_keep: Self::LOG_KEPT,
+            snapshot_policy: SnapshotPolicy::LogsSinceLast(Self::ENTRIES_PER_SNAPSHOT),
+            max_in_snapshot_log_to_keep: Self::ENTRIES_KEPT_AFTER_PURGE,
             // Sixteen entries of the greatest length stay below the longest message of the fabric,
             // 4 MiB.
             max_payload_entries: 16,
@@ -273,18 +276,20 @@ impl RaftGroup {
     /// Cluster of the Raft group.
     #[must_use]
     pub fn cluster(&self) -> ClusterId {
-        self.of().cluster
+        self.group_id().cluster
     }
 
     /// Cluster and generation of the Raft group.
     #[must_use]
-    pub fn of(&self) -> RaftGroupId {
-        self.calls.of()
+    pub fn group_id(&self) -> RaftGroupId {
+        self.calls.group_id()
     }
 
     /// Submits a proposal from any member, and returns the response once a majority has the entry
-    /// on disk. A repetition under the same idempotency key has no second effect. While this node
-    /// [has an overlay](Self::has_overlay), that takes the proposals of jobs and schedules.
+    /// on disk. A retry under the same idempotency key has no second effect.
+    ///
+    /// While this node [has an overlay](Self::has_overlay), proposals for jobs and schedules are
+    /// applied to the overlay instead.
     ///
     /// # Errors
     ///
@@ -298,8 +303,8 @@ impl RaftGroup {
         self.propose_as(&self.number(), None, proposal.into(), key, timeout).await
     }
 
-    /// Returns a new proposal number. While the number exists, its proposal is applied once,
-    /// however often it is submitted.
+    /// Returns a new proposal number. Until the number is dropped, a proposal under it is applied
+    /// only once, however often it is submitted.
     pub fn number(&self) -> ProposalNumber {
         self.numbers.next()
     }
@@ -319,10 +324,10 @@ impl RaftGroup {
         timeout: Duration,
     ) -> Result<ApplyResponse, ProposeError> {
         let role = self.membership.borrow().members.get(&self.me).copied();
-        let least = required_role(&proposal);
+        let min_role = required_role(&proposal);
         // The leader checks the proposals of other members; its own are checked only here.
-        let checked = least > Role::Worker || matches!(proposal, Proposal::Tasks(_));
-        if checked && role < Some(least) {
+        let needs_role_check = min_role > Role::Worker || matches!(proposal, Proposal::Tasks(_));
+        if needs_role_check && role < Some(min_role) {
             return Err(ProposeError::Forbidden);
         }
         let key = key.map(|key| RequestKey::new(key, self.me, agent, &proposal));
@@ -346,65 +351,71 @@ impl RaftGroup {
         entry: ProposalEntry,
         timeout: Duration,
     ) -> Result<ApplyResponse, ProposeError> {
-        size_of(&entry)?;
+        // Rejects an entry that is too large before it is forwarded.
+        checked_size(&entry)?;
         let deadline = Instant::now() + self.stretch(timeout);
-        let mut handed_on = false;
+        // Once a leader may have received the entry, a failure leaves the outcome unknown.
+        let mut was_forwarded = false;
         loop {
-            let left = deadline.saturating_duration_since(Instant::now());
+            let remaining = deadline.saturating_duration_since(Instant::now());
             let metrics = self.raft.metrics().borrow().clone();
             self.check_quorum(&metrics)
-                .map_err(|error| if handed_on { ProposeError::Unknown } else { error })?;
-            if left.is_zero() {
-                return Err(if handed_on { ProposeError::Unknown } else { ProposeError::NoLeader });
+                .map_err(|error| if was_forwarded { ProposeError::Unknown } else { error })?;
+            if remaining.is_zero() {
+                return Err(if was_forwarded {
+                    ProposeError::Unknown
+                } else {
+                    ProposeError::NoLeader
+                });
             }
             match leader_of(&metrics) {
                 Some((id, _)) if id == self.id => {
-                    match self.append_as_leader(entry.clone(), left).await {
+                    match self.append_as_leader(entry.clone(), remaining).await {
                         Err(ProposeError::NoLeader) => {}
                         result => return result,
                     }
                 }
                 Some((id, node)) => {
-                    let question = RaftRequest::Propose(entry.clone());
-                    let limit = left.min(self.stretch(Self::PROPOSE_TIMEOUT));
-                    let asked = self.calls.request(node, Some(id), question, limit);
+                    let request = RaftRequest::Propose(entry.clone());
+                    let call_timeout = remaining.min(self.stretch(Self::FORWARD_TIMEOUT));
+                    let call = self.calls.request(node, Some(id), request, call_timeout);
                     let mut leader = self.leader.clone();
-                    let answer = tokio::select! {
+                    let response = tokio::select! {
                         biased;
-                        answer = asked => answer,
+                        response = call => response,
                         // A former leader may never respond. The proposal number keeps its
                         // successor from applying the proposal twice.
                         _ = leader.wait_for(|leader| *leader != Some(id)) => {
                             Err(RaftCallError::TimedOut)
                         }
                     };
-                    match answer {
+                    match response {
                         Ok(RaftResponse::Proposed(Err(
                             ProposeError::NoLeader | ProposeError::NoQuorum { .. },
                         ))) => {}
                         // The number prevents a second effect, however often the proposal is
                         // forwarded.
                         Ok(RaftResponse::Proposed(Err(ProposeError::Unknown)))
-                        | Err(RaftCallError::TimedOut) => handed_on = true,
+                        | Err(RaftCallError::TimedOut) => was_forwarded = true,
                         Ok(RaftResponse::Proposed(result)) => return result,
                         Ok(_) | Err(RaftCallError::NotConnected | RaftCallError::Elsewhere) => {}
                     }
                 }
                 None => {}
             }
-            tokio::time::sleep(Self::CHECK_INTERVAL.min(left)).await;
+            tokio::time::sleep(Self::RETRY_PAUSE.min(remaining)).await;
         }
     }
 
-    /// Waits until this node has applied the submission of all tasks `ids` that any node accepted
-    /// before.
+    /// Waits until this node's state knows the tasks `ids`, provided that any node accepted them
+    /// before this call.
     ///
     /// # Errors
     ///
     /// See [`RaftGroup::read_linearizable`].
     pub async fn follow_tasks(&self, ids: &[u64]) -> Result<(), ProposeError> {
-        let known = |state: &ClusterState| ids.iter().all(|id| state.tasks().was_accepted(*id));
-        if !self.read_tasks(known) && !self.has_overlay() {
+        let knows_all = |state: &ClusterState| ids.iter().all(|id| state.tasks().was_accepted(*id));
+        if !self.read_tasks(knows_all) && !self.has_overlay() {
             self.read_linearizable(PROPOSE_TIMEOUT, |_| ()).await?;
         }
         Ok(())
@@ -419,20 +430,20 @@ impl RaftGroup {
     pub async fn read_linearizable<T>(
         &self,
         timeout: Duration,
-        look: impl FnOnce(&ClusterState) -> T,
+        reader: impl FnOnce(&ClusterState) -> T,
     ) -> Result<(T, u64), ProposeError> {
         let deadline = Instant::now() + self.stretch(timeout);
         loop {
-            let left = deadline.saturating_duration_since(Instant::now());
+            let remaining = deadline.saturating_duration_since(Instant::now());
             let metrics = self.raft.metrics().borrow().clone();
             self.check_quorum(&metrics)?;
-            if left.is_zero() {
+            if remaining.is_zero() {
                 return Err(ProposeError::NoLeader);
             }
             let index = match leader_of(&metrics) {
-                Some((id, _)) if id == self.id => self.read_index(left).await.ok(),
+                Some((id, _)) if id == self.id => self.read_index(remaining).await.ok(),
                 Some((id, node)) => {
-                    match self.calls.request(node, Some(id), RaftRequest::Index, left).await {
+                    match self.calls.request(node, Some(id), RaftRequest::Index, remaining).await {
                         Ok(RaftResponse::Index(index)) => index.ok(),
                         Ok(_) | Err(_) => None,
                     }
@@ -441,23 +452,26 @@ impl RaftGroup {
             };
             let mut applied = self.state.applied();
             if let Some(index) = index
-                && tokio::time::timeout_at(deadline, applied.wait_for(|at| *at >= index))
-                    .await
-                    .is_ok()
+                && tokio::time::timeout_at(
+                    deadline,
+                    applied.wait_for(|applied_index| *applied_index >= index),
+                )
+                .await
+                .is_ok()
             {
-                return Ok(self.read_local(look));
+                return Ok(self.read_local(reader));
             }
-            tokio::time::sleep(Self::CHECK_INTERVAL.min(left)).await;
+            tokio::time::sleep(Self::RETRY_PAUSE.min(remaining)).await;
         }
     }
 
     /// Reads the cluster state as applied by this node, and its revision; both may be stale.
-    pub fn read_local<T>(&self, look: impl FnOnce(&ClusterState) -> T) -> (T, u64) {
-        self.state.read(|state| (look(state), state.revision()))
+    pub fn read_local<T>(&self, reader: impl FnOnce(&ClusterState) -> T) -> (T, u64) {
+        self.state.read(|state| (reader(state), state.revision()))
     }
 
-    /// Returns `true` while this member applies entries again after a start, or refills its store.
-    /// Its state then shows work as open that has ended long ago (G8).
+    /// Returns `true` while this member replays its log after a start, or refills its store. During
+    /// that time, its state may show work as open that ended long ago (G8).
     #[must_use]
     pub fn is_replaying(&self) -> bool {
         self.state.is_replaying()
@@ -484,12 +498,14 @@ impl RaftGroup {
         self.leavers.lock()
     }
 
-    /// Remaining time of a lease, counted from the moment at which this node observed the last
-    /// renewal: never too short. `None` if this node does not know the lease.
+    /// Remaining time of a lease; `None` if this node does not know the lease.
+    ///
+    /// The time is counted from the moment at which this node observed the last renewal, so the
+    /// result is never too short.
     #[must_use]
     pub fn remaining_lease(&self, lease: &ActiveLease) -> Option<Duration> {
-        let (since, span) = *self.leases().get(lease)?;
-        Some(span.saturating_sub(since.elapsed()))
+        let (since, duration) = *self.leases().get(lease)?;
+        Some(duration.saturating_sub(since.elapsed()))
     }
 
     /// Lower bound of the Raft clock in nanoseconds: its value in the last applied entry, plus the
@@ -499,24 +515,24 @@ impl RaftGroup {
         self.state.clock()
     }
 
-    /// Changes of primitives after number `known`, as events.
-    pub fn changes_after(&self, known: u64) -> Vec<EventRecord> {
-        let RaftGroupId { cluster, number } = self.of();
+    /// Returns the changes of coordination primitives after change number `last_seen`, as events.
+    pub fn changes_after(&self, last_seen: u64) -> Vec<EventRecord> {
+        let RaftGroupId { cluster, number } = self.group_id();
         let origin = ChangeLog::origin(cluster, number);
-        self.state.read(|state| state.change_log().after(known, origin))
+        self.state.read(|state| state.change_log().after(last_seen, origin))
     }
 
-    /// Number of the last change, as it grows.
+    /// Subscribes to the number of the latest change of a coordination primitive.
     pub fn subscribe_changes(&self) -> watch::Receiver<u64> {
         self.state.subscribe_changes()
     }
 
-    /// Index of the last entry that may have changed `part` of the cluster state, as it grows.
+    /// Subscribes to the index of the last entry that may have changed `part` of the cluster state.
     pub fn follow(&self, part: StatePart) -> watch::Receiver<u64> {
         self.state.follow(part)
     }
 
-    /// Revision of this node's cluster state, as it grows.
+    /// Subscribes to the revision of this node's cluster state.
     #[must_use]
     pub fn revision(&self) -> watch::Receiver<u64> {
         self.state.revision()
@@ -527,9 +543,10 @@ impl RaftGroup {
         *self.state.applied().borrow()
     }
 
-    /// Reachable voters, and voters required for a majority; a leader without acknowledgements from
-    /// a majority reaches too few. There are too few if and only if [`Self::propose`] fails with
-    /// [`ProposeError::NoQuorum`].
+    /// Returns the number of reachable voters, and the number required for a majority.
+    ///
+    /// Too few are reported exactly when [`Self::propose`] fails with [`ProposeError::NoQuorum`].
+    /// That includes a leader that a majority no longer acknowledges.
     #[must_use]
     pub fn voters(&self) -> Voters {
         let metrics = self.raft.metrics().borrow().clone();
@@ -547,10 +564,10 @@ impl RaftGroup {
         let metrics = self.raft.metrics().borrow().clone();
         let quorum = self.quorum(&metrics);
         let members = metrics.membership_config.membership();
-        // During a membership change, both the old and the new set must agree. A new voter
-        // therefore does not replace an old one yet.
-        let votes = |id: &RaftId| members.get_joint_config().iter().all(|set| set.contains(id));
-        let voters: BTreeSet<RaftId> = members.voter_ids().filter(votes).collect();
+        // During a membership change, both the old and the new voter set must agree. Only a member
+        // of both sets is therefore shown as a voter.
+        let is_voter = |id: &RaftId| members.get_joint_config().iter().all(|set| set.contains(id));
+        let voters: BTreeSet<RaftId> = members.voter_ids().filter(is_voter).collect();
         let leader = leader_of(&metrics);
         let role = |id: RaftId| {
             if leader.is_some_and(|(leader, _)| leader == id) {
@@ -561,12 +578,13 @@ impl RaftGroup {
                 RaftRole::Learner
             }
         };
-        let last = metrics.last_log_index.unwrap_or(0);
+        let last_index = metrics.last_log_index.unwrap_or(0);
         let lag = |id: RaftId| {
-            let matched = (*metrics.replication.as_ref()?.get(&id)?).map_or(0, |at| at.index);
-            Some(last.saturating_sub(matched))
+            let matched =
+                (*metrics.replication.as_ref()?.get(&id)?).map_or(0, |log_id| log_id.index);
+            Some(last_index.saturating_sub(matched))
         };
-        let mut seen: Vec<RaftMemberView> = members
+        let mut member_views: Vec<RaftMemberView> = members
             .nodes()
             .map(|(id, peer)| RaftMemberView {
                 node: peer.node(),
@@ -575,18 +593,18 @@ impl RaftGroup {
                 lag: lag(*id),
             })
             .collect();
-        seen.sort_by_key(|member| member.node);
-        let inside = members.get_node(&self.id).is_some();
+        member_views.sort_by_key(|member| member.node);
+        let is_admitted = members.get_node(&self.id).is_some();
         GroupView {
             cluster: self.cluster(),
-            role: if inside { role(self.id) } else { RaftRole::Outside },
+            role: if is_admitted { role(self.id) } else { RaftRole::Outside },
             leader: leader.map(|(_, node)| node),
             term: metrics.current_term,
             applied: metrics.last_applied.map_or(0, |id| id.index),
-            last,
+            last: last_index,
             voters_reachable: quorum.have,
             voters_needed: quorum.need,
-            members: seen,
+            members: member_views,
             stopped: metrics.running_state.err().map(|error| error.to_string()),
         }
     }
@@ -602,11 +620,11 @@ impl RaftGroup {
         }
         let term = self.raft.metrics().borrow().current_term;
         entry.set_clock(self.clock.now(term, self.state.clock()));
-        let written = tokio::time::timeout(timeout, self.writes.write(entry)).await;
-        written.unwrap_or(Err(ProposeError::Unknown))
+        let result = tokio::time::timeout(timeout, self.writes.write(entry)).await;
+        result.unwrap_or(Err(ProposeError::Unknown))
     }
 
-    /// Returns the index of an entry no older than this call, as the leader.
+    /// As the leader, returns the index that a linearizable read must wait for.
     pub(super) async fn read_index(&self, timeout: Duration) -> Result<u64, ProposeError> {
         let index = tokio::time::timeout(timeout, self.reads.index()).await;
         index.ok().flatten().ok_or(ProposeError::NoLeader)
@@ -619,15 +637,15 @@ impl RaftGroup {
             return Err(ProposeError::Stopped { reason: fatal.to_string() });
         }
         let quorum = self.quorum(metrics);
-        let mute = metrics.state == ServerState::Leader
+        let lacks_acks = metrics.state == ServerState::Leader
             && quorum.need > 1
             && metrics.millis_since_quorum_ack.is_some_and(|ms| {
                 u128::from(ms) > (self.ack_timeout().saturating_sub(RECENT_ACK_WINDOW)).as_millis()
             });
-        if quorum.is_reached() && !mute {
+        if quorum.is_reached() && !lacks_acks {
             return Ok(());
         }
-        let have = if mute { quorum.have.min(quorum.need - 1) } else { quorum.have };
+        let have = if lacks_acks { quorum.have.min(quorum.need - 1) } else { quorum.have };
         Err(ProposeError::NoQuorum { have, need: quorum.need })
     }
 
@@ -641,16 +659,16 @@ impl RaftGroup {
     /// from its quorum.
     pub(super) fn quorum(&self, metrics: &Metrics) -> QuorumView {
         let members = metrics.membership_config.membership();
-        let seen = |id: &RaftId| {
+        let is_reachable = |id: &RaftId| {
             members.get_node(id).is_some_and(|peer| self.is_reachable(*id, peer.node()))
         };
         let count = |number: usize| u32::try_from(number).unwrap_or(u32::MAX);
         let sets = members.get_joint_config().iter().map(|voters| QuorumView {
-            have: count(voters.iter().filter(|id| seen(id)).count()),
+            have: count(voters.iter().filter(|id| is_reachable(id)).count()),
             need: if voters.is_empty() { 0 } else { count(voters.len() / 2 + 1) },
         });
-        let lacking = |quorum: &QuorumView| quorum.need.saturating_sub(quorum.have);
-        sets.max_by_key(lacking).unwrap_or(QuorumView { have: 0, need: 0 })
+        let shortfall = |quorum: &QuorumView| quorum.need.saturating_sub(quorum.have);
+        sets.max_by_key(shortfall).unwrap_or(QuorumView { have: 0, need: 0 })
     }
 }
 
@@ -686,9 +704,11 @@ pub(super) fn required_role(proposal: &Proposal) -> Role {
         Proposal::Sessions(command) if command.is_forced() => Role::Operator,
         Proposal::Sessions(_) => Role::Worker,
         Proposal::Schedules(command) if command.is_planned() => Role::Worker,
+        // A worker may enter the runs of its overlay, unless that also adds a schedule.
         Proposal::Schedules(ScheduleCommand::Enter { added: None, .. }) => Role::Worker,
         Proposal::Schedules(_) => Role::Operator,
-        // An observer changes nothing.
+        // The answer needs the role that it claims, and at least that of a worker: observers may
+        // not change anything.
         Proposal::Questions(QuestionCommand::Answer { role, .. }) => (*role).max(Role::Worker),
         Proposal::Questions(_) => Role::Worker,
         Proposal::Workflows(WorkflowCommand::Start { plan, .. }) if !plan.has_jobs() => {
@@ -707,8 +727,8 @@ fn follow_leader(
     let (sender, leader) = watch::channel(metrics.borrow_and_update().current_leader);
     tasks.spawn_critical("Raft leader", async move {
         while metrics.changed().await.is_ok() {
-            let now = metrics.borrow_and_update().current_leader;
-            sender.send_if_modified(|leader| std::mem::replace(leader, now) != now);
+            let new_leader = metrics.borrow_and_update().current_leader;
+            sender.send_if_modified(|leader| std::mem::replace(leader, new_leader) != new_leader);
         }
     });
     leader

@@ -28,12 +28,13 @@ const QUARANTINE_CAPACITY: usize = 4;
 #[derive(Clone)]
 pub struct ConsensusHandle {
     current: Arc<ArcSwapOption<RaftGroup>>,
+    /// Signals each change of `current`.
     opened: watch::Sender<()>,
     context: watch::Sender<ClusterContext>,
     folder: PathBuf,
     thresholds: watch::Sender<VoterThresholds>,
     fault: watch::Receiver<Option<RaftStoreFault>>,
-    orders: mpsc::Sender<QuarantineRequest>,
+    quarantine_requests: mpsc::Sender<QuarantineRequest>,
     task: Arc<tokio::sync::Mutex<Option<Task>>>,
     /// Tasks that outlive a group.
     pub(super) tasks: TaskSet,
@@ -47,31 +48,31 @@ impl ConsensusHandle {
     #[must_use]
     pub fn start(folder: PathBuf, me: NodeId, transport: Arc<dyn RaftTransport>) -> Self {
         let current = Arc::default();
-        let (membership, changes) = watch::channel(None);
+        let (context, changes) = watch::channel(None);
         let (opened, thresholds) = <(watch::Sender<()>, watch::Sender<_>)>::default();
-        let (saying, fault) = watch::channel(None);
-        let (orders, queue) = mpsc::channel(QUARANTINE_CAPACITY);
-        let follow = GroupFollower {
+        let (fault_sender, fault) = watch::channel(None);
+        let (quarantine_requests, queue) = mpsc::channel(QUARANTINE_CAPACITY);
+        let follower = GroupFollower {
             folder: folder.clone(),
             me,
             transport,
             current: Arc::clone(&current),
             opened: opened.clone(),
             thresholds: thresholds.subscribe(),
-            fault: saying,
+            fault: fault_sender,
             target: None,
         };
         let tasks = TaskSet::default();
-        let task = Task::spawn(tasks.critical("consensus", follow.run(changes, queue)));
+        let task = Task::spawn(tasks.critical("consensus", follower.run(changes, queue)));
         let task = Arc::new(tokio::sync::Mutex::new(Some(task)));
         Self {
             current,
             opened,
-            context: membership,
+            context,
             folder,
             thresholds,
             fault,
-            orders,
+            quarantine_requests,
             task,
             tasks,
         }
@@ -79,44 +80,45 @@ impl ConsensusHandle {
 
     /// Wraps an open group.
     #[cfg(test)]
-    pub(super) fn of(group: Arc<RaftGroup>) -> Self {
+    pub(super) fn from_group(group: Arc<RaftGroup>) -> Self {
         let current = Arc::new(ArcSwapOption::from(Some(group)));
-        let (membership, opened, thresholds) = Default::default();
-        let (orders, _) = mpsc::channel(1);
+        let (context, opened, thresholds) = Default::default();
+        let (quarantine_requests, _) = mpsc::channel(1);
         let fault = watch::channel(None).1;
         let (folder, task, tasks) = Default::default();
         Self {
             current,
             opened,
-            context: membership,
+            context,
             folder,
             thresholds,
             fault,
-            orders,
+            quarantine_requests,
             task,
             tasks,
         }
     }
 
-    /// Returns the sets of tasks of consensus, which does not work after a [panic](TaskSet::panic) in one.
+    /// Returns the task sets of consensus. After a [panic](TaskSet::panic) in any of them,
+    /// consensus no longer works.
     #[must_use]
     pub fn tasks(&self) -> Vec<TaskSet> {
-        let of_group =
+        let tasks_of_group =
             |group: Arc<RaftGroup>| [group.calls.tasks.clone(), group.disk.tasks.clone()];
-        self.group().into_iter().flat_map(of_group).chain([self.tasks.clone()]).collect()
+        self.group().into_iter().flat_map(tasks_of_group).chain([self.tasks.clone()]).collect()
     }
 
     /// Updates the membership of the cluster.
     pub fn update_membership(&self, cluster: ClusterId, membership: MembershipSnapshot) {
-        self.context.send_if_modified(|snapshot| {
+        self.context.send_if_modified(|context| {
             let next = Some((cluster, membership));
-            let differs = *snapshot != next;
-            *snapshot = next;
-            differs
+            let is_changed = *context != next;
+            *context = next;
+            is_changed
         });
     }
 
-    /// Membership of the cluster, as it changes; `None` before the first update.
+    /// Subscribes to the membership of the cluster; `None` before the first update.
     #[must_use]
     pub fn membership(&self) -> watch::Receiver<Option<(ClusterId, MembershipSnapshot)>> {
         self.context.subscribe()
@@ -179,8 +181,8 @@ impl ConsensusHandle {
         let group = self.group().ok_or(RecoveryError::Outside)?;
         let bytes = entropy::bytes().map_err(ConsensusError::from)?;
         let number = u64::from_be_bytes(bytes).max(1);
-        let of = RaftGroupId { cluster: group.cluster(), number };
-        let revision = group.recover(&self.folder.join(of.to_string())).await?;
+        let group_id = RaftGroupId { cluster: group.cluster(), number };
+        let revision = group.recover(&self.folder.join(group_id.to_string())).await?;
         Ok((number, revision))
     }
 
@@ -197,10 +199,11 @@ impl ConsensusHandle {
     ///
     /// See [`QuarantineError`].
     pub async fn quarantine_store(&self) -> Result<NewGeneration, QuarantineError> {
-        let (reply, answer) = oneshot::channel();
-        // A closed handle has no damaged store, either.
-        drop(self.orders.send(reply).await);
-        answer.await.unwrap_or(Err(QuarantineError::Whole))
+        let (reply, receiver) = oneshot::channel();
+        // If the task has ended, the send fails and drops `reply`. A closed handle has no damaged
+        // store, so `Whole` is the right error.
+        drop(self.quarantine_requests.send(reply).await);
+        receiver.await.unwrap_or(Err(QuarantineError::Whole))
     }
 
     /// Handles messages from another member.
@@ -214,7 +217,7 @@ impl ConsensusHandle {
     pub async fn close(&self) {
         if let Some(task) = self.task.lock().await.take() {
             task.abort();
-            // The task ended by the abort.
+            // The task was aborted, so its result is only the cancellation.
             drop(task.await);
         }
         if let Some(group) = self.current.swap(None) {

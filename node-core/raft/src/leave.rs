@@ -21,19 +21,21 @@ use super::{
 
 impl RaftGroup {
     /// Interval between two checks of the progress.
-    const PAUSE: Duration = Duration::from_millis(50);
+    const POLL_INTERVAL: Duration = Duration::from_millis(50);
     /// Time that a voter has to start an election.
     const ELECTION_START_TIMEOUT: Duration = Duration::from_millis(200);
 
-    /// Leaves like [`Self::leave`] before a sleep or a stop, unless this fixed computer is the only
-    /// voter among portable ones: they would carry the vote out of the house.
+    /// Leaves like [`Self::leave`] before a sleep or a stop.
+    ///
+    /// The only fixed computer of a cluster keeps its vote if it is the only voter: a portable
+    /// computer could take the vote away from the home network.
     pub async fn leave_for_a_while(&self, limit: Duration) {
-        let keeps_vote = {
+        let is_only_fixed_member = {
             let membership = self.membership.borrow();
             let is_fixed = |node: &&NodeId| !membership.portable.contains(node);
             membership.members.keys().filter(is_fixed).eq([&self.me])
         };
-        if !keeps_vote || voters(&self.raft.metrics().borrow()).len() > 1 {
+        if !is_only_fixed_member || voters(&self.raft.metrics().borrow()).len() > 1 {
             self.leave(limit).await;
         }
     }
@@ -44,65 +46,72 @@ impl RaftGroup {
         let deadline = Instant::now() + limit;
         while Instant::now() < deadline {
             let metrics = self.raft.metrics().borrow().clone();
-            let votes = voters(&metrics).contains(&self.id);
+            let is_voter = voters(&metrics).contains(&self.id);
             // Without a majority, a transfer is impossible, and waiting is useless.
-            if metrics.running_state.is_err() || !votes || !self.quorum(&metrics).is_reached() {
+            if metrics.running_state.is_err() || !is_voter || !self.quorum(&metrics).is_reached() {
                 return;
             }
-            let left = deadline.saturating_duration_since(Instant::now());
+            let remaining = deadline.saturating_duration_since(Instant::now());
             match leader_of(&metrics) {
                 Some((id, _)) if id == self.id => {
-                    let given_up = self.transfer_vote(self.id, left).await;
-                    if given_up {
+                    let is_vote_transferred = self.transfer_vote(self.id, remaining).await;
+                    if is_vote_transferred {
                         self.step_down(deadline).await;
                         return;
                     }
                 }
                 Some((id, node)) => {
-                    let asked = self.calls.request(node, Some(id), RaftRequest::Leave, left);
-                    if let Ok(RaftResponse::Left) = asked.await {
+                    let call = self.calls.request(node, Some(id), RaftRequest::Leave, remaining);
+                    if let Ok(RaftResponse::Left) = call.await {
                         return;
                     }
                 }
                 None => {}
             }
-            sleep(Self::PAUSE).await;
+            sleep(Self::POLL_INTERVAL).await;
         }
     }
 
-    /// As the leader, forms a majority without `leaver`. A spare with a complete log gets the vote.
-    /// Without a spare, and if the other voters have no majority, only those that are up keep their
-    /// vote. Returns `false` if the voters could not be changed now.
+    /// As the leader, changes the voters so that a majority remains without `leaver`. Returns
+    /// `false` if the voters could not be changed now.
+    ///
+    /// A spare with a complete log takes over the vote. Without a spare, nothing changes if the
+    /// other voters still form a majority. If even the new set has no reachable majority, its
+    /// unreachable members lose their vote too.
     async fn transfer_vote(&self, leaver: RaftId, limit: Duration) -> bool {
         let metrics = self.raft.metrics().borrow().clone();
-        let before = voters(&metrics);
+        let old_voters = voters(&metrics);
         let replication = metrics.replication.as_ref();
-        let held =
-            |id: RaftId| replication.and_then(|held| *held.get(&id)?).map_or(0, |at| at.index);
-        let last = metrics.last_log_index.unwrap_or(0);
-        let spare = self.best_successor(&metrics, |id| !before.contains(&id));
-        let spare = spare.filter(|spare| held(*spare) + VoterReconciler::BEHIND >= last);
+        let matched_index = |id: RaftId| {
+            replication.and_then(|progress| *progress.get(&id)?).map_or(0, |log_id| log_id.index)
+        };
+        let last_index = metrics.last_log_index.unwrap_or(0);
+        let spare = self.best_successor(&metrics, |id| !old_voters.contains(&id));
+        let spare =
+            spare.filter(|spare| matched_index(*spare) + VoterReconciler::MAX_LAG >= last_index);
         let members = metrics.membership_config.membership();
-        let up = |id: &RaftId| {
+        let is_up = |id: &RaftId| {
             members.get_node(id).is_some_and(|peer| self.is_reachable(*id, peer.node()))
         };
-        let mut chosen: BTreeSet<RaftId> =
-            before.iter().copied().filter(|id| *id != leaver).chain(spare).collect();
-        let agree = |voters: usize| chosen.iter().filter(|id| up(id)).count() > voters / 2;
-        if !before.contains(&leaver) || spare.is_none() && agree(before.len()) {
+        let mut new_voters: BTreeSet<RaftId> =
+            old_voters.iter().copied().filter(|id| *id != leaver).chain(spare).collect();
+        let reaches_majority_of =
+            |size: usize| new_voters.iter().filter(|id| is_up(id)).count() > size / 2;
+        if !old_voters.contains(&leaver) || spare.is_none() && reaches_majority_of(old_voters.len())
+        {
             return true;
         }
-        if !agree(chosen.len()) {
-            chosen.retain(up);
+        if !reaches_majority_of(new_voters.len()) {
+            new_voters.retain(is_up);
         }
-        if chosen.is_empty() {
+        if new_voters.is_empty() {
             return true;
         }
         self.leavers().insert(leaver);
-        let change = ChangeMembers::ReplaceAllVoters(chosen.clone());
+        let change = ChangeMembers::ReplaceAllVoters(new_voters.clone());
         match timeout(limit, self.raft.change_membership(change, true)).await {
             Ok(Ok(_)) => {
-                tracing::info!(leaver, voters = ?chosen, "voters changed for one that leaves");
+                tracing::info!(leaver, voters = ?new_voters, "voters changed for one that leaves");
                 return true;
             }
             Ok(Err(error)) => tracing::debug!(%error, "the vote was not given up"),
@@ -130,50 +139,51 @@ impl RaftGroup {
     /// Transfers the leadership to another voter, if one is reachable.
     async fn step_down(&self, deadline: Instant) {
         let metrics = self.raft.metrics().borrow().clone();
-        let votes = voters(&metrics);
-        let Some(next) = self.best_successor(&metrics, |id| votes.contains(&id) && id != self.id)
+        let voter_ids = voters(&metrics);
+        let Some(successor) =
+            self.best_successor(&metrics, |id| voter_ids.contains(&id) && id != self.id)
         else {
             return;
         };
-        let peer = metrics.membership_config.membership().get_node(&next).copied();
+        let peer = metrics.membership_config.membership().get_node(&successor).copied();
         let Some(node) = peer.map(super::types::RaftNode::node) else { return };
         self.is_transferring.store(true, Ordering::Relaxed);
         self.raft.runtime_config().heartbeat(false);
-        // Before that, no voter supports a new leader.
-        sleep(Self::LEADER_LEASE + Self::PAUSE).await;
+        // Voters grant no vote until the lease of this leader has run out.
+        sleep(Self::LEADER_LEASE + Self::POLL_INTERVAL).await;
         while Instant::now() < deadline {
             let leader = self.raft.metrics().borrow().current_leader;
             if leader.is_some_and(|leader| leader != self.id) {
                 tracing::info!(leader = ?node, "another leads the group");
                 return;
             }
-            let asked = self.calls.request(
+            let call = self.calls.request(
                 node,
-                Some(next),
+                Some(successor),
                 RaftRequest::Stand,
                 Self::ELECTION_START_TIMEOUT,
             );
-            if let Err(error) = asked.await {
+            if let Err(error) = call.await {
                 tracing::debug!(%error, "the next leader does not stand");
             }
-            // Another request would end the election that this one began.
-            sleep(Self::PAUSE + self.calls.timing().delay()).await;
+            // Gives the election time to finish; another request would restart it.
+            sleep(Self::POLL_INTERVAL + self.calls.timing().delay()).await;
         }
         self.raft.runtime_config().heartbeat(true);
         self.is_transferring.store(false, Ordering::Relaxed);
     }
 
-    /// Reachable member with the longest log among those that `will_do` accepts.
+    /// Reachable member with the longest log among those that `is_eligible` accepts.
     fn best_successor(
         &self,
         metrics: &Metrics,
-        will_do: impl Fn(RaftId) -> bool,
+        is_eligible: impl Fn(RaftId) -> bool,
     ) -> Option<RaftId> {
         let MembershipSnapshot { alive, portable, .. } = self.membership.borrow().clone();
         let replication = metrics.replication.as_ref()?;
         let members = metrics.membership_config.membership().nodes();
         members
-            .filter(|(id, peer)| will_do(**id) && alive.contains(&peer.node()))
+            .filter(|(id, peer)| is_eligible(**id) && alive.contains(&peer.node()))
             .max_by_key(|(id, peer)| {
                 (replication.get(id).copied().flatten(), !portable.contains(&peer.node()))
             })

@@ -18,8 +18,8 @@
 //!   member.
 //! - **G7 What was damaged is not believed.** A damaged store is quarantined, and the other members
 //!   refill an empty one. Without other members, a quarantine needs a user's confirmation.
-//! - **G8 No replay.** A member whose state is older than one that it has had reports so, and its
-//!   node starts no work for that state.
+//! - **G8 No replay.** A member reports while its state is older than a state that it had before,
+//!   and its node starts no work based on such a state.
 //! - **G6 As if there were one.** Proposals and reads of all members are linearizable.
 //!
 //! Checked by `raft/tests.rs`, by seeds in `raft/tests/linearizability.rs`, and on real processes

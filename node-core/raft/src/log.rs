@@ -16,7 +16,7 @@ use super::{
 
 /// Maximum size of an append in bytes, unless a single entry is longer. Heartbeats queue behind an
 /// append, and a link of 20 Mbit/s carries this much within one heartbeat interval.
-const MAX_APPEND: usize = 256 * 1024;
+const MAX_APPEND_BYTES: usize = 256 * 1024;
 
 /// Log of one Raft group; clones share it.
 #[derive(Clone, Debug)]
@@ -38,13 +38,13 @@ struct CachedEntries {
 impl RaftLog {
     pub(super) fn new(disk: LogDisk, loaded: &mut LoadedLog) -> Self {
         let vote = loaded.vote.map(|vote| end_stale_leadership(vote, loaded.id));
-        let mut kept =
+        let mut cache =
             CachedEntries { entries: BTreeMap::new(), bytes: 0, purged: loaded.purged, vote };
         for (_, entry) in std::mem::take(&mut loaded.entries) {
             let bytes = wire::to_bytes(&entry).map_or(0, |bytes| bytes.len());
-            kept.insert(entry, bytes);
+            cache.insert(entry, bytes);
         }
-        Self { id: loaded.id, disk, cache: Arc::new(Mutex::new(kept)) }
+        Self { id: loaded.id, disk, cache: Arc::new(Mutex::new(cache)) }
     }
 
     pub(super) fn disk(&self) -> &LogDisk {
@@ -58,9 +58,9 @@ impl RaftLog {
 
     /// Term and index of the last entry, or of the last purged one.
     pub(super) fn last(&self) -> (u64, u64) {
-        let kept = self.cache.lock();
-        let last = kept.entries.last_key_value().map(|(_, (entry, _))| entry.log_id);
-        last.or(kept.purged).map_or((0, 0), |id| (id.leader_id.term, id.index))
+        let cache = self.cache.lock();
+        let last = cache.entries.last_key_value().map(|(_, (entry, _))| entry.log_id);
+        last.or(cache.purged).map_or((0, 0), |id| (id.leader_id.term, id.index))
     }
 
     /// Encoded length of all entries.
@@ -71,9 +71,9 @@ impl RaftLog {
 
 impl CachedEntries {
     fn insert(&mut self, entry: LogEntry, bytes: usize) {
-        let before = self.entries.insert(entry.log_id.index, (entry, bytes));
+        let replaced_entry = self.entries.insert(entry.log_id.index, (entry, bytes));
         self.bytes += bytes;
-        self.bytes -= before.map_or(0, |(_, bytes)| bytes);
+        self.bytes -= replaced_entry.map_or(0, |(_, bytes)| bytes);
     }
 
     /// Keeps the entries before `index`, and returns the rest.
@@ -84,16 +84,19 @@ impl CachedEntries {
     }
 }
 
-/// Ends the leadership of an earlier process, so that this node needs a new election. openraft
-/// would continue the old term without knowing the commit index: it would trust the first entry of
-/// the term, and serve reads that lack acknowledged entries.
+/// Marks this node's own committed vote as uncommitted, so that a former leader needs a new
+/// election after a restart.
+///
+/// Otherwise openraft would continue the old term without knowing the commit index. It would take
+/// the first entry of the term for the commit point, and serve reads that lack acknowledged
+/// entries.
 fn end_stale_leadership(vote: Vote, id: RaftId) -> Vote {
-    let led = vote.committed && vote.leader_id.node_id == id;
-    Vote { committed: vote.committed && !led, ..vote }
+    let was_leader = vote.committed && vote.leader_id.node_id == id;
+    Vote { committed: vote.committed && !was_leader, ..vote }
 }
 
 /// Converts an error of the disk for openraft.
-pub(super) fn failed(subject: ErrorSubject<RaftId>, error: &io::Error) -> StorageError {
+pub(super) fn storage_error(subject: ErrorSubject<RaftId>, error: &io::Error) -> StorageError {
     StorageIOError::new(subject, ErrorVerb::Write, openraft::AnyError::new(error)).into()
 }
 
@@ -103,7 +106,7 @@ pub(super) fn encode<T: serde::Serialize>(
     subject: ErrorSubject<RaftId>,
     value: &T,
 ) -> Result<Vec<u8>, StorageError> {
-    wire::to_bytes(value).map_err(|error| failed(subject, &io::Error::other(error)))
+    wire::to_bytes(value).map_err(|error| storage_error(subject, &io::Error::other(error)))
 }
 
 impl RaftLogReader<Types> for RaftLog {
@@ -114,19 +117,19 @@ impl RaftLogReader<Types> for RaftLog {
         Ok(self.cache.lock().entries.range(range).map(|(_, (entry, _))| entry.clone()).collect())
     }
 
-    /// Returns at least one entry, and further ones up to [`MAX_APPEND`].
+    /// Returns at least one entry, and further ones up to [`MAX_APPEND_BYTES`].
     async fn limited_get_log_entries(
         &mut self,
         start: u64,
         end: u64,
     ) -> Result<Vec<LogEntry>, StorageError> {
-        let kept = self.cache.lock();
+        let cache = self.cache.lock();
         let mut bytes = 0;
-        let fitting = kept.entries.range(start..end).take_while(|(index, (_, size))| {
+        let entries = cache.entries.range(start..end).take_while(|(index, (_, size))| {
             bytes += size;
-            **index == start || bytes <= MAX_APPEND
+            **index == start || bytes <= MAX_APPEND_BYTES
         });
-        Ok(fitting.map(|(_, (entry, _))| entry.clone()).collect())
+        Ok(entries.map(|(_, (entry, _))| entry.clone()).collect())
     }
 }
 
@@ -134,9 +137,9 @@ impl RaftLogStorage<Types> for RaftLog {
     type LogReader = Self;
 
     async fn get_log_state(&mut self) -> Result<LogState<Types>, StorageError> {
-        let kept = self.cache.lock();
-        let last = kept.entries.last_key_value().map(|(_, (entry, _))| entry.log_id);
-        Ok(LogState { last_purged_log_id: kept.purged, last_log_id: last.or(kept.purged) })
+        let cache = self.cache.lock();
+        let last = cache.entries.last_key_value().map(|(_, (entry, _))| entry.log_id);
+        Ok(LogState { last_purged_log_id: cache.purged, last_log_id: last.or(cache.purged) })
     }
 
     async fn get_log_reader(&mut self) -> Self {
@@ -145,8 +148,8 @@ impl RaftLogStorage<Types> for RaftLog {
 
     async fn save_vote(&mut self, vote: &Vote) -> Result<(), StorageError> {
         let write = LogWrite::Meta(LogDisk::VOTE, encode(ErrorSubject::Vote, vote)?);
-        let written = self.disk.write_durable(vec![write]).await;
-        written.map_err(|error| failed(ErrorSubject::Vote, &error))?;
+        let result = self.disk.write_durable(vec![write]).await;
+        result.map_err(|error| storage_error(ErrorSubject::Vote, &error))?;
         self.cache.lock().vote = Some(*vote);
         Ok(())
     }
@@ -168,36 +171,36 @@ impl RaftLogStorage<Types> for RaftLog {
         I::IntoIter: Send,
     {
         let mut writes = Vec::new();
-        let mut leads = false;
+        let mut is_from_leader = false;
         for entry in entries {
             let index = entry.log_id.index;
-            leads |= entry.log_id.leader_id.node_id == self.id;
+            is_from_leader |= entry.log_id.leader_id.node_id == self.id;
             let bytes = encode(ErrorSubject::Log(entry.log_id), &entry)?;
             self.cache.lock().insert(entry, bytes.len());
             writes.push(LogWrite::Entry(index, bytes));
         }
-        callback.log_io_completed(self.disk.append(writes, leads).await);
+        callback.log_io_completed(self.disk.append(writes, is_from_leader).await);
         Ok(())
     }
 
     async fn truncate(&mut self, log_id: LogId) -> Result<(), StorageError> {
         drop(self.cache.lock().split_off(log_id.index));
-        let written = self.disk.write_durable(vec![LogWrite::Truncate(log_id.index)]).await;
-        written.map_err(|error| failed(ErrorSubject::Log(log_id), &error))
+        let result = self.disk.write_durable(vec![LogWrite::Truncate(log_id.index)]).await;
+        result.map_err(|error| storage_error(ErrorSubject::Log(log_id), &error))
     }
 
     async fn purge(&mut self, log_id: LogId) -> Result<(), StorageError> {
         {
-            let mut kept = self.cache.lock();
-            kept.purged = Some(log_id);
-            let rest = kept.split_off(log_id.index + 1);
-            kept.bytes = rest.values().map(|(_, bytes)| bytes).sum();
-            kept.entries = rest;
+            let mut cache = self.cache.lock();
+            cache.purged = Some(log_id);
+            let rest = cache.split_off(log_id.index + 1);
+            cache.bytes = rest.values().map(|(_, bytes)| bytes).sum();
+            cache.entries = rest;
         }
         let subject = || ErrorSubject::Log(log_id);
-        let purged = LogWrite::Meta(LogDisk::PURGED, encode(subject(), &log_id)?);
-        let writes = vec![purged, LogWrite::Purge(log_id.index)];
-        let written = self.disk.purge(log_id.index, writes).await;
-        written.map_err(|error| failed(subject(), &error))
+        let purge_marker = LogWrite::Meta(LogDisk::PURGED, encode(subject(), &log_id)?);
+        let writes = vec![purge_marker, LogWrite::Purge(log_id.index)];
+        let result = self.disk.purge(log_id.index, writes).await;
+        result.map_err(|error| storage_error(subject(), &error))
     }
 }

@@ -23,9 +23,10 @@ use super::{
 /// Pause of openraft before it retries an unreachable member: less than a heartbeat.
 const BACKOFF: Duration = Duration::from_millis(100);
 
-/// A member that acknowledged entries within this time receives the commit index without a
-/// response. A leader may thus overrate its last contact by this time, which
-/// [`Group::ACK_TIMEOUT`](super::RaftGroup) allows for.
+/// Time after an acknowledgement in which a member gets the commit index as a one-way message.
+///
+/// openraft is told that such a message succeeded, so the leader's last contact may be older than
+/// it seems by this time. The check against `RaftGroup::ACK_TIMEOUT` subtracts this time.
 pub(super) const RECENT_ACK_WINDOW: Duration = Duration::from_millis(100);
 
 /// Creates links to members.
@@ -55,34 +56,37 @@ impl RaftNetworkFactory<Types> for RaftLinks {
     async fn new_client(&mut self, target: RaftId, peer: &RaftNode) -> RaftPeer {
         let calls = Arc::clone(&self.calls);
         let disk = self.disk.clone();
-        let telling = ReplicationStream::new(Arc::clone(&calls), *peer, target);
-        RaftPeer { calls, disk, target, peer: *peer, last_ack: None, stream: telling }
+        let stream = ReplicationStream::new(Arc::clone(&calls), *peer, target);
+        RaftPeer { calls, disk, target, peer: *peer, last_ack: None, stream }
     }
 }
 
 impl RaftPeer {
     async fn request<E: std::error::Error>(
         &self,
-        question: RaftRequest,
+        request: RaftRequest,
         option: &RPCOption,
     ) -> Result<RaftResponse, RpcError<E>> {
         self.calls
-            .request(self.peer.node(), Some(self.target), question, option.hard_ttl())
+            .request(self.peer.node(), Some(self.target), request, option.hard_ttl())
             .await
             .map_err(rpc_error)
     }
 
     #[expect(clippy::result_large_err, reason = "the error is openraft's")]
-    fn appended(
+    fn append_result(
         &self,
-        answer: RaftResponse,
+        response: RaftResponse,
     ) -> Result<AppendEntriesResponse<RaftId>, RpcError<RaftError<RaftId>>> {
-        let RaftResponse::Append(result) = answer else { return Err(unexpected_response()) };
-        self.remote(result)
+        let RaftResponse::Append(result) = response else { return Err(unexpected_response()) };
+        self.wrap_remote_error(result)
     }
 
     #[expect(clippy::result_large_err, reason = "the error is openraft's")]
-    fn remote<T, E: std::error::Error>(&self, result: Result<T, E>) -> Result<T, RpcError<E>> {
+    fn wrap_remote_error<T, E: std::error::Error>(
+        &self,
+        result: Result<T, E>,
+    ) -> Result<T, RpcError<E>> {
         result.map_err(|error| {
             RPCError::RemoteError(RemoteError::new_with_node(self.target, self.peer, error))
         })
@@ -111,27 +115,30 @@ impl RaftNetwork<Types> for RaftPeer {
         option: RPCOption,
     ) -> Result<AppendEntriesResponse<RaftId>, RpcError<RaftError<RaftId>>> {
         if let Some(commit) = rpc.leader_commit {
-            // Other disks may have the entry first. It is committed once this disk has it, too.
+            // Followers may have an entry on disk before this leader does. The commit index is
+            // announced only after the entry is durable here too.
             let limit = self.calls.timing().request_timeout(self.peer.node());
-            let lasts = timeout(limit, self.disk.wait_until_durable(commit.index)).await;
-            let lasts = lasts.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
-            lasts.map_err(|error| RPCError::Network(NetworkError::new(&error)))?;
+            let sync_result = timeout(limit, self.disk.wait_until_durable(commit.index)).await;
+            let sync_result = sync_result.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
+            sync_result.map_err(|error| RPCError::Network(NetworkError::new(&error)))?;
         }
         let commit = rpc.leader_commit;
-        let heard = self.last_ack.is_some_and(|heard| heard.elapsed() < RECENT_ACK_WINDOW);
+        let acked_recently =
+            self.last_ack.is_some_and(|acked_at| acked_at.elapsed() < RECENT_ACK_WINDOW);
         if !rpc.entries.is_empty() {
-            self.stream.entry_follows();
-        } else if heard && self.stream.is_newer_commit(commit) {
+            self.stream.on_entries();
+        } else if acked_recently && self.stream.is_newer_commit(commit) {
+            // Only the commit index is new, so a one-way message saves the round trip.
             self.stream.send_commit(rpc);
             return Ok(AppendEntriesResponse::Success);
         }
-        let asked = Instant::now();
-        let answer = self.request(RaftRequest::Append(rpc), &option).await?;
-        if matches!(answer, RaftResponse::Append(Ok(AppendEntriesResponse::Success))) {
-            self.last_ack = Some(asked);
-            self.stream.answered(commit);
+        let sent_at = Instant::now();
+        let response = self.request(RaftRequest::Append(rpc), &option).await?;
+        if matches!(response, RaftResponse::Append(Ok(AppendEntriesResponse::Success))) {
+            self.last_ack = Some(sent_at);
+            self.stream.on_acknowledged(commit);
         }
-        self.appended(answer)
+        self.append_result(response)
     }
 
     async fn install_snapshot(
@@ -140,9 +147,9 @@ impl RaftNetwork<Types> for RaftPeer {
         option: RPCOption,
     ) -> Result<InstallSnapshotResponse<RaftId>, RpcError<RaftError<RaftId, InstallSnapshotError>>>
     {
-        let answer = self.request(RaftRequest::Install(rpc), &option).await?;
-        let RaftResponse::Install(result) = answer else { return Err(unexpected_response()) };
-        self.remote(result)
+        let response = self.request(RaftRequest::Install(rpc), &option).await?;
+        let RaftResponse::Install(result) = response else { return Err(unexpected_response()) };
+        self.wrap_remote_error(result)
     }
 
     async fn vote(
@@ -150,9 +157,9 @@ impl RaftNetwork<Types> for RaftPeer {
         rpc: VoteRequest<RaftId>,
         option: RPCOption,
     ) -> Result<VoteResponse<RaftId>, RpcError<RaftError<RaftId>>> {
-        let answer = self.request(RaftRequest::Vote(rpc), &option).await?;
-        let RaftResponse::Vote(result) = answer else { return Err(unexpected_response()) };
-        self.remote(result)
+        let response = self.request(RaftRequest::Vote(rpc), &option).await?;
+        let RaftResponse::Vote(result) = response else { return Err(unexpected_response()) };
+        self.wrap_remote_error(result)
     }
 
     fn backoff(&self) -> Backoff {

@@ -9,12 +9,13 @@ use parking_lot::Mutex;
 /// Numbers the proposals of this process, and tracks those with a waiting caller.
 #[derive(Debug)]
 pub(super) struct ProposalNumbers {
+    /// Random id of this process.
     process: u64,
-    issued: Mutex<IssuedNumber>,
+    issued: Mutex<IssuedNumbers>,
 }
 
 #[derive(Debug, Default)]
-struct IssuedNumber {
+struct IssuedNumbers {
     next: u64,
     pending: BTreeSet<u64>,
 }
@@ -32,12 +33,12 @@ impl ProposalNumbers {
     }
 
     pub(super) fn next(self: &Arc<Self>) -> ProposalNumber {
-        let mut given = self.issued.lock();
-        let number = given.next;
-        given.next += 1;
-        given.pending.insert(number);
-        let oldest = given.pending.first().copied().unwrap_or(number);
-        drop(given);
+        let mut issued = self.issued.lock();
+        let number = issued.next;
+        issued.next += 1;
+        issued.pending.insert(number);
+        let oldest = issued.pending.first().copied().unwrap_or(number);
+        drop(issued);
         let id = ProposalId { process: self.process, number, oldest };
         ProposalNumber { numbers: Arc::clone(self), id }
     }

@@ -23,25 +23,21 @@ const VERSION: u8 = 4;
 /// Request, response or one-way message.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum RaftPacket {
+    /// Request that expects a response.
     Ask {
         /// Number that the response repeats.
         id: u64,
+        /// Raft group of the sender; a recipient in another group rejects the request.
         of: RaftGroupId,
         /// Raft id of the recipient; `None` if any id will do.
         to: Option<RaftId>,
         question: RaftRequest,
     },
-    Answer {
-        id: u64,
-        answer: RaftResponse,
-    },
+    /// Response to the request with the same `id`.
+    Answer { id: u64, answer: RaftResponse },
     /// Commit index for a follower that recently acknowledged entries. There is no response, so
     /// that the next entry need not wait for one.
-    Tell {
-        of: RaftGroupId,
-        to: RaftId,
-        append: AppendEntriesRequest<Types>,
-    },
+    Tell { of: RaftGroupId, to: RaftId, append: AppendEntriesRequest<Types> },
 }
 
 /// Request to another member.
@@ -54,7 +50,7 @@ pub(super) enum RaftRequest {
     Who,
     /// Asks the leader to apply a proposal.
     Propose(ProposalEntry),
-    /// Asks the leader for an index no older than this request.
+    /// Asks the leader for the index that a linearizable read must wait for.
     Index,
     /// Asks the leader to remove the leaving sender from the voters.
     Leave,
@@ -82,6 +78,7 @@ pub(super) enum RaftResponse {
     Append(Result<AppendEntriesResponse<RaftId>, RaftError<RaftId>>),
     Vote(Result<VoteResponse<RaftId>, RaftError<RaftId>>),
     Install(Result<InstallSnapshotResponse<RaftId>, RaftError<RaftId, InstallSnapshotError>>),
+    /// Response to `RaftRequest::Who`.
     Who {
         id: RaftId,
         founded: bool,

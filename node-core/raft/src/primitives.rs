@@ -118,11 +118,11 @@ impl Primitives {
         command.check_for_user()?;
         let group = self.open_group().await?;
         let limit = limit.max(PROPOSE_TIMEOUT);
-        let granted = group
+        let response = group
             .propose_as(&group.number(), self.agent.as_ref(), command.into(), key, limit)
             .await?;
-        if let ApplyResponse::Coordination(done) = granted {
-            Ok(done)
+        if let ApplyResponse::Coordination(coordination_response) = response {
+            Ok(coordination_response)
         } else {
             Err(ProposeError::Unknown)
         }
@@ -185,11 +185,11 @@ impl Primitives {
     #[must_use]
     pub fn view(&self) -> CoordinationView {
         let Ok(group) = self.group() else { return CoordinationView::default() };
-        let look = |state: &ClusterState| CoordinationView {
-            names: names(state),
-            ..listed(state.coordination())
+        let reader = |state: &ClusterState| CoordinationView {
+            names: list_name_leases(state),
+            ..list_primitives(state.coordination())
         };
-        let (view, index) = group.read_local(look);
+        let (view, index) = group.read_local(reader);
         CoordinationView { group: Some(group.view()), index, ..view }
     }
 
@@ -197,9 +197,9 @@ impl Primitives {
     pub(super) async fn read<T>(
         &self,
         freshness: Freshness,
-        look: impl FnOnce(&Coordination) -> T,
+        reader: impl FnOnce(&Coordination) -> T,
     ) -> Result<(T, u64), ProposeError> {
-        self.read_all(freshness, |state| look(state.coordination())).await
+        self.read_all(freshness, |state| reader(state.coordination())).await
     }
 
     /// Reads the cluster state, and returns the log index of the read as well.
@@ -210,12 +210,12 @@ impl Primitives {
     pub async fn read_all<T>(
         &self,
         freshness: Freshness,
-        look: impl FnOnce(&ClusterState) -> T,
+        reader: impl FnOnce(&ClusterState) -> T,
     ) -> Result<(T, u64), ProposeError> {
         let group = self.open_group().await?;
         match freshness {
-            Freshness::Linearizable => group.read_linearizable(PROPOSE_TIMEOUT, look).await,
-            Freshness::Stale => Ok(group.read_local(look)),
+            Freshness::Linearizable => group.read_linearizable(PROPOSE_TIMEOUT, reader).await,
+            Freshness::Stale => Ok(group.read_local(reader)),
         }
     }
 
@@ -244,13 +244,18 @@ impl Primitives {
     }
 }
 
-fn listed(state: &Coordination) -> CoordinationView {
-    const MOST: usize = Primitives::MAX_LISTED;
-    let locks = state.places().take(MOST).map(|(lock, lock_state)| LockView::new(lock, lock_state));
-    let barriers = state.barriers().take(MOST).map(|(name, there)| BarrierView::new(name, there));
-    let counters = state.counters().take(MOST).map(|(name, at)| CounterView::new(name, *at));
-    let variables = state.variables().take(MOST).map(|(name, held)| VariableRow::new(name, held));
-    let decisions = state.decisions().take(MOST).map(|(name, to)| DecisionView::new(name, to));
+/// Lists the primitives of each kind, up to the limit; the caller fills in the other fields.
+fn list_primitives(state: &Coordination) -> CoordinationView {
+    const LIMIT: usize = Primitives::MAX_LISTED;
+    let locks = state.locks().take(LIMIT).map(|(lock, lock_state)| LockView::new(lock, lock_state));
+    let barriers =
+        state.barriers().take(LIMIT).map(|(name, barrier)| BarrierView::new(name, barrier));
+    let counters =
+        state.counters().take(LIMIT).map(|(name, counter)| CounterView::new(name, *counter));
+    let variables =
+        state.variables().take(LIMIT).map(|(name, variable)| VariableRow::new(name, variable));
+    let decisions =
+        state.decisions().take(LIMIT).map(|(name, decision)| DecisionView::new(name, decision));
     CoordinationView {
         group: None,
         index: 0,
@@ -263,7 +268,7 @@ fn listed(state: &Coordination) -> CoordinationView {
     }
 }
 
-fn names(state: &ClusterState) -> Vec<NameLeaseView> {
-    let held = state.name_leases().iter().take(Primitives::MAX_LISTED);
-    held.map(|(name, held)| NameLeaseView::new(name, held)).collect()
+fn list_name_leases(state: &ClusterState) -> Vec<NameLeaseView> {
+    let leases = state.name_leases().iter().take(Primitives::MAX_LISTED);
+    leases.map(|(name, lease)| NameLeaseView::new(name, lease)).collect()
 }

@@ -47,14 +47,14 @@ pub struct RecoveryPreview {
 pub enum RecoveryError {
     /// A majority is reachable, so there is nothing to recover.
     #[error("a majority of the voters is reachable, so there is nothing to recover")]
-    Agrees,
-    /// Ask on the node of an admin.
+    HasQuorum,
+    /// Only the node of an admin may force a recovery.
     #[error("the role of this node does not allow it")]
     Forbidden,
     /// This node was never admitted to the Raft group.
     #[error("this node has no data of the Raft group")]
     Outside,
-    /// Another member has a longer log. Recover there: less is lost.
+    /// Another member has a longer log. A recovery on that member loses fewer changes.
     #[error("{node:?} has a longer log")]
     Elsewhere {
         /// Member with the longer log.
@@ -66,7 +66,7 @@ pub enum RecoveryError {
 }
 
 /// Time that reachable members have to report the end of their log.
-const ASK_TIMEOUT: Duration = Duration::from_secs(2);
+const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl RaftGroup {
     /// Returns the data that a forced recovery would keep, and may lose.
@@ -82,12 +82,12 @@ impl RaftGroup {
             return Err(RecoveryError::Outside);
         }
         if quorum.is_reached() {
-            return Err(RecoveryError::Agrees);
+            return Err(RecoveryError::HasQuorum);
         }
         let alive = self.membership.borrow().alive.clone();
         for (id, peer) in members.nodes().filter(|(_, peer)| alive.contains(&peer.node())) {
             if let Ok(RaftResponse::Who { last, .. }) =
-                self.calls.request(peer.node(), Some(*id), RaftRequest::Who, ASK_TIMEOUT).await
+                self.calls.request(peer.node(), Some(*id), RaftRequest::Who, QUERY_TIMEOUT).await
                 && last > self.log.last()
             {
                 return Err(RecoveryError::Elsewhere { node: peer.node() });
@@ -112,16 +112,16 @@ impl RaftGroup {
     /// that are not known to be committed.
     pub(super) fn latest_state(&self) -> (ClusterState, u64) {
         let (mut state, applied) = self.state.copy();
-        let before = state.revision();
+        let applied_revision = state.revision();
         for entry in self.log.after(applied) {
             if let EntryPayload::Normal(ProposalBatch(proposals)) = entry.payload {
                 for proposal in proposals.iter() {
-                    // The response has no recipient.
+                    // Only the resulting state matters; no caller waits for the response.
                     drop(state.apply(proposal.clone()));
                 }
             }
         }
-        let unconfirmed = state.revision() - before;
+        let unconfirmed = state.revision() - applied_revision;
         (state, unconfirmed)
     }
 
@@ -140,7 +140,7 @@ impl RaftGroup {
         state.begin_generation();
         let (term, index) = self.log.last();
         let last = LogId::new(openraft::CommittedLeaderId::new(term, self.id), index);
-        begin(path, self.me, &state, last).await?;
+        write_generation(path, self.me, &state, last).await?;
         Ok(state.revision())
     }
 }
@@ -151,11 +151,11 @@ pub(super) async fn create_empty_generation(path: &Path, me: NodeId) -> Result<(
     let mut state = ClusterState::default();
     state.begin_generation();
     let first = LogId::new(openraft::CommittedLeaderId::new(0, 0), 0);
-    begin(path, me, &state, first).await
+    write_generation(path, me, &state, first).await
 }
 
 /// Writes a generation with the cluster state `state`, as of entry `last`; `me` is the only voter.
-async fn begin(
+async fn write_generation(
     path: &Path,
     me: NodeId,
     state: &ClusterState,
@@ -163,10 +163,10 @@ async fn begin(
 ) -> Result<(), ConsensusError> {
     let (disk, loaded) = LogDisk::open(path).await?;
     let nodes = BTreeMap::from([(loaded.id, RaftNode::from(me))]);
-    let alone = Membership::new(vec![[loaded.id].into()], nodes);
+    let membership = Membership::new(vec![[loaded.id].into()], nodes);
     let meta = SnapshotMeta {
         last_log_id: Some(last),
-        last_membership: openraft::StoredMembership::new(Some(last), alone),
+        last_membership: openraft::StoredMembership::new(Some(last), membership),
         snapshot_id: format!("recovered-{}", last.index),
     };
     let write_meta = |key, bytes: Result<Vec<u8>, wire::FormatError>| {
@@ -185,7 +185,7 @@ async fn begin(
         write_meta(LogDisk::PURGED, wire::to_bytes(&last))?,
         write_meta(LogDisk::VOTE, wire::to_bytes(&vote))?,
     ];
-    let written = disk.write_durable(writes).await;
+    let result = disk.write_durable(writes).await;
     disk.close().await;
-    written.map_err(|error| ConsensusError::Raft(error.to_string()))
+    result.map_err(|error| ConsensusError::Raft(error.to_string()))
 }

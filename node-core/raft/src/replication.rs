@@ -1,8 +1,8 @@
 //! Sends the commit index to a follower.
 //!
-//! The next entry carries the commit index as well. Under load, a separate message would be a third
-//! of the cost of a write, so the message waits a moment for that entry. Otherwise the message
-//! leaves at once, so that readers on the follower do not wait longer.
+//! The next entry carries the commit index as well. Under load, a separate message would make up a
+//! third of the cost of a write, so the message is delayed briefly in case such an entry follows.
+//! Without load, the message is sent at once, so that readers on the follower are not delayed.
 
 use std::{sync::Arc, time::Duration};
 
@@ -29,12 +29,13 @@ pub(super) struct ReplicationStream {
     sent_commit: Option<LogId>,
     /// Time of the last message without an entry.
     last_message: Option<Instant>,
-    /// Set if an entry soon followed the last message.
-    follows: bool,
-    waiting: AppendWaiter,
+    /// Set if the last message without an entry was soon followed by an entry, which indicates
+    /// load.
+    is_under_load: bool,
+    waiter: AppendWaiter,
 }
 
-/// Message that waits for an entry to replace it.
+/// Delayed commit message, which is dropped if an entry is sent first.
 #[derive(Clone, Debug, Default)]
 struct AppendWaiter(Arc<Mutex<DelayedAppend>>);
 
@@ -48,14 +49,14 @@ struct DelayedAppend {
 
 impl ReplicationStream {
     pub(super) fn new(calls: Arc<RaftCalls>, node: RaftNode, id: RaftId) -> Self {
-        let waiting = AppendWaiter::default();
+        let waiter = AppendWaiter::default();
         Self {
             calls,
             target: (node, id),
             sent_commit: None,
             last_message: None,
-            follows: false,
-            waiting,
+            is_under_load: false,
+            waiter,
         }
     }
 
@@ -64,36 +65,38 @@ impl ReplicationStream {
         commit > self.sent_commit
     }
 
-    /// Drops the waiting message, since an entry carries the commit index.
-    pub(super) fn entry_follows(&mut self) {
-        self.follows = self.last_message.is_some_and(|at| at.elapsed() < COMMIT_PIGGYBACK_DELAY);
-        self.waiting.lock().next = None;
+    /// Records that entries are being sent. Drops the delayed message, since the entries carry the
+    /// commit index.
+    pub(super) fn on_entries(&mut self) {
+        self.is_under_load =
+            self.last_message.is_some_and(|at| at.elapsed() < COMMIT_PIGGYBACK_DELAY);
+        self.waiter.lock().next = None;
     }
 
     /// Records the commit index of an acknowledged request.
-    pub(super) fn answered(&mut self, commit: Option<LogId>) {
+    pub(super) fn on_acknowledged(&mut self, commit: Option<LogId>) {
         self.sent_commit = commit;
     }
 
-    /// Sends the commit index, at once or after a moment.
+    /// Sends the commit index: at once, or under load after `COMMIT_PIGGYBACK_DELAY`.
     pub(super) fn send_commit(&mut self, append: AppendRequest) {
         let now = Instant::now();
         (self.sent_commit, self.last_message) = (append.leader_commit, Some(now));
-        if !self.follows {
+        if !self.is_under_load {
             self.calls.send_one_way(self.target.0.node(), self.target.1, append);
             return;
         }
-        let minded = {
-            let mut late = self.waiting.lock();
-            late.next = Some((now + COMMIT_PIGGYBACK_DELAY, append));
-            std::mem::replace(&mut late.is_scheduled, true)
+        let was_scheduled = {
+            let mut delayed = self.waiter.lock();
+            delayed.next = Some((now + COMMIT_PIGGYBACK_DELAY, append));
+            std::mem::replace(&mut delayed.is_scheduled, true)
         };
-        if !minded {
+        if !was_scheduled {
             let calls = Arc::clone(&self.calls);
             let (peer, id) = self.target;
-            let waiting = self.waiting.clone();
+            let waiter = self.waiter.clone();
             self.calls.tasks.spawn(async move {
-                if let Some(append) = waiting.wait_until_deadline().await {
+                if let Some(append) = waiter.wait_until_deadline().await {
                     calls.send_one_way(peer.node(), id, append);
                 }
             });
@@ -105,16 +108,16 @@ impl AppendWaiter {
     /// Returns the message after its deadline; `None` if an entry replaced it.
     async fn wait_until_deadline(&self) -> Option<AppendRequest> {
         loop {
-            let until = {
-                let mut late = self.lock();
-                let until = late.next.as_ref().map(|(until, _)| *until);
-                let Some(until) = until.filter(|until| *until > Instant::now()) else {
-                    late.is_scheduled = false;
-                    return late.next.take().map(|(_, append)| append);
+            let deadline = {
+                let mut delayed = self.lock();
+                let deadline = delayed.next.as_ref().map(|(deadline, _)| *deadline);
+                let Some(deadline) = deadline.filter(|deadline| *deadline > Instant::now()) else {
+                    delayed.is_scheduled = false;
+                    return delayed.next.take().map(|(_, append)| append);
                 };
-                until
+                deadline
             };
-            sleep_until(until).await;
+            sleep_until(deadline).await;
         }
     }
 

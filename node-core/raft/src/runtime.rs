@@ -1,8 +1,8 @@
 //! Runtime of openraft: tokio, without openraft's timeouts for requests.
 //!
-//! openraft 0.9 gives a request one heartbeat interval, or the shortest election timeout, and reads
-//! both once. [`RaftCalls`](super::calls::RaftCalls) ends each request by the measured round trips
-//! instead.
+//! openraft 0.9 limits a request to one heartbeat interval or to the shortest election timeout, and
+//! cannot change these limits at run time. [`RaftCalls`](super::calls::RaftCalls) derives the
+//! timeout of each request from the measured round trips instead.
 
 use std::time::Duration;
 

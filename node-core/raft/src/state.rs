@@ -13,7 +13,7 @@ use tokio::sync::watch;
 use super::{
     clock::IdleTime,
     disk::{LoadedLog, LogDisk, LogWrite},
-    log::{encode, failed},
+    log::{encode, storage_error},
     types::{
         AppliedResults, LogEntry, LogId, Membership, ProposalBatch, RaftId, RaftNode, Snapshot,
         SnapshotMeta, StorageError, Types,
@@ -24,14 +24,15 @@ use super::{
 #[derive(Clone, Debug)]
 pub(super) struct StateMachine {
     disk: LogDisk,
-    stored: Arc<RwLock<StoredSnapshot>>,
+    machine: Arc<RwLock<MachineState>>,
     applied: watch::Sender<u64>,
     revision: watch::Sender<u64>,
     notifier: Arc<PartNotifier>,
-    initial_end: AppliedEnd,
+    initial_end: LogEnd,
 }
 
-/// Notifies the subscribers of single parts: most entries do not concern them.
+/// Notifies the subscribers of individual parts of the state, so that they are not woken by the
+/// many entries that do not concern them.
 #[derive(Debug, Default)]
 struct PartNotifier {
     /// Number of the last published change.
@@ -47,7 +48,7 @@ struct PartNotifier {
 }
 
 impl PartNotifier {
-    fn of(&self, part: StatePart) -> &watch::Sender<u64> {
+    fn sender(&self, part: StatePart) -> &watch::Sender<u64> {
         match part {
             StatePart::Names => &self.names,
             StatePart::Settings => &self.settings,
@@ -60,30 +61,34 @@ impl PartNotifier {
     }
 }
 
-/// End of a log.
+/// Position of the end of a log.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct AppliedEnd {
+pub(super) struct LogEnd {
     /// Index of the last entry.
     pub(super) index: u64,
     /// Number of proposals since the first entry.
     pub(super) revision: u64,
 }
 
+/// Applied state, and the latest snapshot.
 #[derive(Debug, Default)]
-struct StoredSnapshot {
+struct MachineState {
     state: ClusterState,
     idle: IdleTime,
     applied: Option<LogId>,
     membership: Membership,
     snapshot: Option<(SnapshotMeta, Vec<u8>)>,
-    /// Raft id of this member and its last entry at startup, until the state has reached both.
+    /// Raft id of this member and its last log entry at startup. Cleared once the state has applied
+    /// that entry, and has admitted that id.
     replay: Option<(RaftId, Option<LogId>)>,
 }
 
-impl StoredSnapshot {
-    /// Ends the replay if it is complete, and returns `true` in that case. An entry of a later term
-    /// follows all entries that were ever applied here, also if the end of the log was replaced. The
-    /// admission of this member follows all entries that its node applied with an earlier store.
+impl MachineState {
+    /// Ends the replay if it is complete, and returns `true` in that case.
+    ///
+    /// Log ids compare by term first, so an entry of a later term ends the replay even if the end
+    /// of the log was overwritten. For a member with a new store, the replay ends with its
+    /// admission, which follows all entries that its node applied with the earlier store.
     fn end_replay(&mut self) -> bool {
         let Self { applied, membership, replay, .. } = self;
         let is_complete = |(id, last): &mut (RaftId, Option<LogId>)| {
@@ -96,46 +101,49 @@ impl StoredSnapshot {
 impl StateMachine {
     /// Restores the state of the snapshot; the log continues from there.
     pub(super) fn new(disk: LogDisk, loaded: &mut LoadedLog) -> Result<Self, wire::FormatError> {
-        let mut kept =
-            StoredSnapshot { snapshot: loaded.snapshot.take(), ..StoredSnapshot::default() };
-        if let Some((meta, bytes)) = &kept.snapshot {
-            kept.state = wire::from_bytes(bytes)?;
-            kept.applied = meta.last_log_id;
-            kept.membership = meta.last_membership.clone();
+        let mut machine =
+            MachineState { snapshot: loaded.snapshot.take(), ..MachineState::default() };
+        if let Some((meta, bytes)) = &machine.snapshot {
+            machine.state = wire::from_bytes(bytes)?;
+            machine.applied = meta.last_log_id;
+            machine.membership = meta.last_membership.clone();
         }
-        kept.replay =
+        machine.replay =
             Some((loaded.id, loaded.entries.values().next_back().map(|entry| entry.log_id)));
-        kept.end_replay();
-        let index = kept.applied.map_or(0, |id| id.index);
-        let revision = kept.state.revision();
-        let later = loaded.entries.range(index + 1..).map(|(_, entry)| match &entry.payload {
-            EntryPayload::Normal(ProposalBatch(proposals)) => proposals.len() as u64,
-            EntryPayload::Blank | EntryPayload::Membership(_) => 0,
-        });
-        let began =
-            AppliedEnd { index: loaded.last_index(), revision: revision + later.sum::<u64>() };
+        machine.end_replay();
+        let index = machine.applied.map_or(0, |id| id.index);
+        let revision = machine.state.revision();
+        let unapplied_counts =
+            loaded.entries.range(index + 1..).map(|(_, entry)| match &entry.payload {
+                EntryPayload::Normal(ProposalBatch(proposals)) => proposals.len() as u64,
+                EntryPayload::Blank | EntryPayload::Membership(_) => 0,
+            });
+        let initial_end = LogEnd {
+            index: loaded.last_index(),
+            revision: revision + unapplied_counts.sum::<u64>(),
+        };
         let (applied, _) = watch::channel(index);
         let (revision, _) = watch::channel(revision);
-        let news = Arc::new(PartNotifier::default());
-        news.changes.send_replace(kept.state.change_log().last());
+        let notifier = Arc::new(PartNotifier::default());
+        notifier.changes.send_replace(machine.state.change_log().last());
         Ok(Self {
             disk,
-            stored: Arc::new(RwLock::new(kept)),
+            machine: Arc::new(RwLock::new(machine)),
             applied,
             revision,
-            notifier: news,
-            initial_end: began,
+            notifier,
+            initial_end,
         })
     }
 
     /// End of the log on disk at startup.
-    pub(super) fn initial_end(&self) -> AppliedEnd {
+    pub(super) fn initial_end(&self) -> LogEnd {
         self.initial_end
     }
 
     /// Returns `true` while the state may be older than one that this node has had before (G8).
     pub(super) fn is_replaying(&self) -> bool {
-        self.stored.read().replay.is_some()
+        self.machine.read().replay.is_some()
     }
 
     /// Wakes the subscribers of tasks and schedules, whose overlay has changed.
@@ -146,72 +154,73 @@ impl StateMachine {
     }
 
     /// Reads the applied state.
-    pub(super) fn read<T>(&self, look: impl FnOnce(&ClusterState) -> T) -> T {
-        look(&self.stored.read().state)
+    pub(super) fn read<T>(&self, reader: impl FnOnce(&ClusterState) -> T) -> T {
+        reader(&self.machine.read().state)
     }
 
-    /// Lower bound of the Raft clock, in nanoseconds, from which this node continues as the next leader.
+    /// Lower bound of the Raft clock in nanoseconds. If this node becomes the leader, its clock
+    /// continues from this value.
     pub(super) fn clock(&self) -> u64 {
-        let kept = self.stored.read();
-        kept.state.clock().saturating_add(kept.idle.nanos())
+        let machine = self.machine.read();
+        machine.state.clock().saturating_add(machine.idle.nanos())
     }
 
     /// Records whether the group has a leader and a majority.
-    pub(super) fn note_leader(&self, has_leader: bool) {
-        self.stored.write().idle.note(has_leader);
+    pub(super) fn record_leader(&self, has_leader: bool) {
+        self.machine.write().idle.record_leader(has_leader);
     }
 
     /// Returns a copy of the applied state, and the index of its last entry.
     pub(super) fn copy(&self) -> (ClusterState, u64) {
-        let kept = self.stored.read();
-        (kept.state.clone(), kept.applied.map_or(0, |id| id.index))
+        let machine = self.machine.read();
+        (machine.state.clone(), machine.applied.map_or(0, |id| id.index))
     }
 
-    /// Index of the last applied entry, as it grows.
+    /// Subscribes to the index of the last applied entry.
     pub(super) fn applied(&self) -> watch::Receiver<u64> {
         self.applied.subscribe()
     }
 
-    /// Revision, as it grows.
+    /// Subscribes to the revision.
     pub(super) fn revision(&self) -> watch::Receiver<u64> {
         self.revision.subscribe()
     }
 
-    /// Number of the last published change, as it grows.
+    /// Subscribes to the number of the last published change.
     pub(super) fn subscribe_changes(&self) -> watch::Receiver<u64> {
         self.notifier.changes.subscribe()
     }
 
-    /// Index of the last entry that may have changed `part`, as it grows.
+    /// Subscribes to the index of the last entry that may have changed `part`.
     pub(super) fn follow(&self, part: StatePart) -> watch::Receiver<u64> {
-        self.notifier.of(part).subscribe()
+        self.notifier.sender(part).subscribe()
     }
 
     /// Notifies the subscribers of the whole state, and of the changed parts.
-    fn notify(&self, changed: &[StatePart]) {
-        let (index, revision, last) = {
-            let kept = self.stored.read();
-            let StoredSnapshot { state, applied, .. } = &*kept;
+    fn notify(&self, changed_parts: &[StatePart]) {
+        let (index, revision, last_change) = {
+            let machine = self.machine.read();
+            let MachineState { state, applied, .. } = &*machine;
             (applied.map_or(0, |id| id.index), state.revision(), state.change_log().last())
         };
-        let differs = |now: &mut u64, next: u64| std::mem::replace(now, next) != next;
+        let update = |current: &mut u64, next: u64| std::mem::replace(current, next) != next;
         self.applied.send_replace(index);
-        self.revision.send_if_modified(|now| differs(now, revision));
-        self.notifier.changes.send_if_modified(|now| differs(now, last));
-        for part in changed {
-            self.notifier.of(*part).send_if_modified(|now| differs(now, index));
+        self.revision.send_if_modified(|current| update(current, revision));
+        self.notifier.changes.send_if_modified(|current| update(current, last_change));
+        for part in changed_parts {
+            self.notifier.sender(*part).send_if_modified(|current| update(current, index));
         }
     }
 
     /// Stores a snapshot, on disk first.
     async fn store_snapshot(&self, meta: SnapshotMeta, bytes: Vec<u8>) -> Result<(), StorageError> {
         let subject = || ErrorSubject::Snapshot(Some(meta.signature()));
-        let both = (meta.clone(), bytes);
-        let write_meta = LogWrite::Meta(LogDisk::SNAPSHOT, encode(subject(), &both)?);
+        let snapshot = (meta.clone(), bytes);
+        let write_meta = LogWrite::Meta(LogDisk::SNAPSHOT, encode(subject(), &snapshot)?);
         let upto = meta.last_log_id.map_or(0, |id| id.index);
-        let written = self.disk.write_snapshot(upto, write_meta).await;
-        written.map_err(|error| failed(subject(), &error))?;
-        self.stored.write().snapshot = Some(both);
+        let result = self.disk.write_snapshot(upto, write_meta).await;
+        result.map_err(|error| storage_error(subject(), &error))?;
+        self.machine.write().snapshot = Some(snapshot);
         Ok(())
     }
 }
@@ -222,8 +231,8 @@ impl RaftStateMachine<Types> for StateMachine {
     async fn applied_state(
         &mut self,
     ) -> Result<(Option<LogId>, openraft::StoredMembership<RaftId, RaftNode>), StorageError> {
-        let kept = self.stored.read();
-        Ok((kept.applied, kept.membership.clone()))
+        let machine = self.machine.read();
+        Ok((machine.applied, machine.membership.clone()))
     }
 
     async fn apply<I>(&mut self, entries: I) -> Result<Vec<AppliedResults>, StorageError>
@@ -231,37 +240,38 @@ impl RaftStateMachine<Types> for StateMachine {
         I: IntoIterator<Item = LogEntry> + Send,
         I::IntoIter: Send,
     {
-        // The majority may count this disk, whose sync is still pending.
-        let lasts = self.disk.wait_for_appends().await;
-        lasts.map_err(|error| failed(ErrorSubject::Logs, &error))?;
-        let mut kept = self.stored.write();
-        let before = kept.state.clock();
-        let mut answers = Vec::new();
-        let mut changed = Vec::new();
+        // The majority that committed these entries may include this node, whose sync may still be
+        // pending. No entry is applied before it is durable here.
+        let sync_result = self.disk.wait_for_appends().await;
+        sync_result.map_err(|error| storage_error(ErrorSubject::Logs, &error))?;
+        let mut machine = self.machine.write();
+        let old_clock = machine.state.clock();
+        let mut results = Vec::new();
+        let mut changed_parts = Vec::new();
         for entry in entries {
-            kept.applied = Some(entry.log_id);
-            answers.push(AppliedResults(match entry.payload {
+            machine.applied = Some(entry.log_id);
+            results.push(AppliedResults(match entry.payload {
                 EntryPayload::Blank => Vec::new(),
                 EntryPayload::Normal(ProposalBatch(proposals)) => {
-                    changed
+                    changed_parts
                         .extend(proposals.iter().flat_map(|entry| entry.proposal.affected_parts()));
-                    proposals.iter().map(|proposal| kept.state.apply(proposal.clone())).collect()
+                    proposals.iter().map(|proposal| machine.state.apply(proposal.clone())).collect()
                 }
                 EntryPayload::Membership(members) => {
-                    kept.membership = Membership::new(Some(entry.log_id), members);
+                    machine.membership = Membership::new(Some(entry.log_id), members);
                     Vec::new()
                 }
             }));
         }
-        if kept.state.clock() > before {
-            kept.idle = IdleTime::begin();
+        if machine.state.clock() > old_clock {
+            machine.idle = IdleTime::begin();
         }
-        if kept.end_replay() {
-            changed.extend(StatePart::ALL);
+        if machine.end_replay() {
+            changed_parts.extend(StatePart::ALL);
         }
-        drop(kept);
-        self.notify(&changed);
-        Ok(answers)
+        drop(machine);
+        self.notify(&changed_parts);
+        Ok(results)
     }
 
     async fn get_snapshot_builder(&mut self) -> Self {
@@ -283,20 +293,20 @@ impl RaftStateMachine<Types> for StateMachine {
         })?;
         self.store_snapshot(meta.clone(), bytes).await?;
         {
-            let mut kept = self.stored.write();
-            kept.state = state;
-            kept.idle = IdleTime::begin();
-            kept.applied = meta.last_log_id;
-            kept.membership = meta.last_membership.clone();
-            kept.end_replay();
+            let mut machine = self.machine.write();
+            machine.state = state;
+            machine.idle = IdleTime::begin();
+            machine.applied = meta.last_log_id;
+            machine.membership = meta.last_membership.clone();
+            machine.end_replay();
         }
         self.notify(&StatePart::ALL);
         Ok(())
     }
 
     async fn get_current_snapshot(&mut self) -> Result<Option<Snapshot>, StorageError> {
-        let kept = self.stored.read();
-        Ok(kept.snapshot.as_ref().map(|(meta, bytes)| Snapshot {
+        let machine = self.machine.read();
+        Ok(machine.snapshot.as_ref().map(|(meta, bytes)| Snapshot {
             meta: meta.clone(),
             snapshot: Box::new(Cursor::new(bytes.clone())),
         }))
@@ -306,13 +316,13 @@ impl RaftStateMachine<Types> for StateMachine {
 impl RaftSnapshotBuilder<Types> for StateMachine {
     async fn build_snapshot(&mut self) -> Result<Snapshot, StorageError> {
         let (meta, bytes) = {
-            let kept = self.stored.read();
-            let bytes = encode(ErrorSubject::StateMachine, &kept.state)?;
-            let place = kept.applied.map_or((0, 0), |id| (id.leader_id.term, id.index));
+            let machine = self.machine.read();
+            let bytes = encode(ErrorSubject::StateMachine, &machine.state)?;
+            let (term, index) = machine.applied.map_or((0, 0), |id| (id.leader_id.term, id.index));
             let meta = SnapshotMeta {
-                last_log_id: kept.applied,
-                last_membership: kept.membership.clone(),
-                snapshot_id: format!("{}-{}", place.0, place.1),
+                last_log_id: machine.applied,
+                last_membership: machine.membership.clone(),
+                snapshot_id: format!("{term}-{index}"),
             };
             (meta, bytes)
         };

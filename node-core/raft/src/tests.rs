@@ -1,4 +1,5 @@
-//! Whole groups in one process: real files and real time, and a network that can be cut.
+//! Tests of whole Raft groups in one process, with real files, real time, and a network that can be
+//! cut.
 
 mod calls;
 mod changes;
@@ -46,7 +47,7 @@ use super::{
     RaftTransport, VoterThresholds,
 };
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const TEST_TIMEOUT: Duration = Duration::from_secs(20);
 const CLUSTER: RaftGroupId = RaftGroupId { cluster: ClusterId([9; 32]), number: 0 };
 
 /// A single node forms a group at once, and keeps all entries over a restart.
@@ -67,29 +68,31 @@ async fn single_node_group_commits_at_once_and_persists() {
 async fn log_of_large_entries_is_purged_up_to_a_snapshot() {
     let mut site = Site::new();
     site.start(0, 1).await;
-    let long = || CoordinationCommand::Write {
+    let large_write = || CoordinationCommand::Write {
         variable: name("long"),
         value: "x".repeat(64_000),
         expected: None,
     };
-    site.execute(0, long()).await.unwrap();
-    let entry = site.group(0).log.bytes();
-    assert!(entry > 64_000, "{entry}");
+    site.execute(0, large_write()).await.unwrap();
+    let log_bytes = site.group(0).log.bytes();
+    assert!(log_bytes > 64_000, "{log_bytes}");
 
     let version = |site: &Site| {
-        let read = |state: &ClusterState| state.coordination().variable(&name("long")).cloned();
-        site.group(0).read_local(read).0.unwrap().last.version
+        let reader = |state: &ClusterState| state.coordination().variable(&name("long")).cloned();
+        site.group(0).read_local(reader).0.unwrap().last.version
     };
-    for _ in 0..2 * RaftGroup::LOG_BYTES / 64_000 {
-        let before = version(&site);
+    for _ in 0..2 * RaftGroup::MAX_LOG_BYTES / 64_000 {
+        let old_version = version(&site);
         // A stalled disk may leave the outcome unknown for a while, but nothing is lost.
-        let written = site.execute(0, long()).await;
-        assert!(matches!(written, Ok(_) | Err(ProposeError::Unknown)), "{written:?}");
-        site.until("it is written", |site| version(site) > before).await;
+        let result = site.execute(0, large_write()).await;
+        assert!(matches!(result, Ok(_) | Err(ProposeError::Unknown)), "{result:?}");
+        site.wait_until("it is written", |site| version(site) > old_version).await;
     }
 
-    site.until("its start is left out", |site| site.group(0).log.bytes() <= RaftGroup::LOG_BYTES)
-        .await;
+    site.wait_until("its start is left out", |site| {
+        site.group(0).log.bytes() <= RaftGroup::MAX_LOG_BYTES
+    })
+    .await;
     site.stop(0).await;
     site.start(0, 1).await;
     assert_eq!(site.add(0, 1).await, Ok(CoordinationResponse::Counted { value: 1 }));
@@ -99,16 +102,16 @@ async fn log_of_large_entries_is_purged_up_to_a_snapshot() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn proposal_that_is_too_large_is_refused_and_blocks_no_other() {
     let mut site = Site::new();
-    site.three().await;
+    site.start_three().await;
 
     for node in 0..3 {
-        let large = CoordinationCommand::Write {
+        let large_write = CoordinationCommand::Write {
             variable: name("large"),
             value: "x".repeat(5_000_000),
             expected: None,
         };
-        let refused = site.execute(node, large).await;
-        assert!(matches!(refused, Err(ProposeError::TooLarge { .. })), "{refused:?}");
+        let result = site.execute(node, large_write).await;
+        assert!(matches!(result, Err(ProposeError::TooLarge { .. })), "{result:?}");
     }
 
     assert_eq!(site.add(0, 1).await, Ok(CoordinationResponse::Counted { value: 1 }));
@@ -119,53 +122,53 @@ async fn proposal_that_is_too_large_is_refused_and_blocks_no_other() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn entry_that_takes_longer_than_a_heartbeat_is_committed() {
     let mut site = Site::new();
-    site.three().await;
+    site.start_three().await;
     site.switch.delay_ms.store(250, Ordering::Relaxed);
     let leader = site.leader().unwrap();
 
-    let long = CoordinationCommand::Write {
+    let large_write = CoordinationCommand::Write {
         variable: name("long"),
         value: "x".repeat(64_000),
         expected: None,
     };
-    site.execute(leader, long).await.unwrap();
+    site.execute(leader, large_write).await.unwrap();
 
     assert_eq!(site.add(leader, 1).await, Ok(CoordinationResponse::Counted { value: 1 }));
 }
 
-/// openraft sends sixteen entries at once, which a slow link does not carry in time.
+/// openraft would send sixteen entries in one message, which a slow link cannot carry in time.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn follower_that_was_away_gets_long_entries_in_small_messages() {
     let mut site = Site::new();
-    site.three().await;
-    let away = (site.leader().unwrap() + 1) % 3;
-    site.isolate(away);
+    site.start_three().await;
+    let isolated_node = (site.leader().unwrap() + 1) % 3;
+    site.isolate(isolated_node);
     for _ in 0..32 {
-        let long = CoordinationCommand::Write {
+        let large_write = CoordinationCommand::Write {
             variable: name("long"),
             value: "x".repeat(64_000),
             expected: None,
         };
-        site.execute((away + 1) % 3, long).await.unwrap();
+        site.execute((isolated_node + 1) % 3, large_write).await.unwrap();
     }
-    site.add((away + 1) % 3, 1).await.unwrap();
+    site.add((isolated_node + 1) % 3, 1).await.unwrap();
 
-    site.join(away);
-    site.until("it has everything", |site| site.count(away) == 1).await;
+    site.reconnect(isolated_node);
+    site.wait_until("it has everything", |site| site.counter_value(isolated_node) == 1).await;
 
-    let largest = site.switch.largest.load(Ordering::Relaxed);
-    assert!((64_000..300_000).contains(&largest), "{largest} bytes");
+    let largest_message = site.switch.largest.load(Ordering::Relaxed);
+    assert!((64_000..300_000).contains(&largest_message), "{largest_message} bytes");
 }
 
 /// Two nodes have one voter. Three nodes have three after the probation of the new members.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn voters_follow_the_members() {
     let mut site = Site::new();
-    site.two().await;
+    site.start_two().await;
     assert_eq!(site.view(0).unwrap().voters_needed, 1);
 
     site.start(2, 3).await;
-    site.until("three vote", |site| site.voters(0).len() == 3).await;
+    site.wait_until("three vote", |site| site.voters(0).len() == 3).await;
 
     assert_eq!(
         site.add(2, 1).await,
@@ -180,11 +183,11 @@ async fn fixed_computer_of_two_becomes_and_stays_the_voter() {
     let mut site = Site::new();
     site.portable.insert(0);
     site.start(0, 1).await;
-    site.until("the laptop leads", |site| site.leader() == Some(0)).await;
+    site.wait_until("the laptop leads", |site| site.leader() == Some(0)).await;
     site.add(0, 1).await.unwrap();
 
     site.start(1, 2).await;
-    site.until("the desktop leads", |site| {
+    site.wait_until("the desktop leads", |site| {
         site.view(0).is_some_and(|view| view.leader == Some(id(1)))
     })
     .await;
@@ -200,27 +203,28 @@ async fn fixed_computer_of_two_becomes_and_stays_the_voter() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn loss_of_the_leader_loses_nothing() {
     let mut site = Site::new();
-    site.three().await;
+    site.start_three().await;
     for _ in 0..20 {
         site.add(1, 1).await.unwrap();
     }
     let leader = site.leader().unwrap();
-    let other = (leader + 1) % 3;
+    let follower = (leader + 1) % 3;
 
     site.isolate(leader);
-    let begun = Instant::now();
-    site.until("the others lead themselves", |site| {
-        site.view(other).is_some_and(|view| view.leader.is_some_and(|led| led != id(leader)))
+    let started_at = Instant::now();
+    site.wait_until("the others lead themselves", |site| {
+        site.view(follower)
+            .is_some_and(|view| view.leader.is_some_and(|new_leader| new_leader != id(leader)))
     })
     .await;
-    let value = site.add(other, 1).await;
-    println!("writes go on {} ms after the leader was cut off", begun.elapsed().as_millis());
+    let value = site.add(follower, 1).await;
+    println!("writes go on {} ms after the leader was cut off", started_at.elapsed().as_millis());
 
     assert_eq!(value, Ok(CoordinationResponse::Counted { value: 21 }));
-    let refused = site.add(leader, 1).await;
-    assert!(matches!(refused, Err(ProposeError::NoQuorum { have: 1, need: 2 })), "{refused:?}");
-    site.join(leader);
-    site.until("the old leader follows", |site| site.count(leader) == 21).await;
+    let result = site.add(leader, 1).await;
+    assert!(matches!(result, Err(ProposeError::NoQuorum { have: 1, need: 2 })), "{result:?}");
+    site.reconnect(leader);
+    site.wait_until("the old leader follows", |site| site.counter_value(leader) == 21).await;
     assert_eq!(site.add(leader, 1).await, Ok(CoordinationResponse::Counted { value: 22 }));
 }
 
@@ -228,57 +232,58 @@ async fn loss_of_the_leader_loses_nothing() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn proposal_without_a_majority_is_refused_at_once() {
     let mut site = Site::new();
-    site.three().await;
+    site.start_three().await;
     site.add(0, 1).await.unwrap();
     site.stop(1).await;
     site.stop(2).await;
 
-    let begun = Instant::now();
-    let refused = site.add(0, 1).await;
+    let started_at = Instant::now();
+    let result = site.add(0, 1).await;
 
-    assert_eq!(refused, Err(ProposeError::NoQuorum { have: 1, need: 2 }));
+    assert_eq!(result, Err(ProposeError::NoQuorum { have: 1, need: 2 }));
     assert!(site.group(0).voters().is_lost(), "status and alerts go by it");
-    // Its deadline is ten seconds.
-    assert!(begun.elapsed() < Duration::from_secs(5), "{:?}", begun.elapsed());
+    // The proposal's timeout is ten seconds, so it did not wait for its deadline.
+    assert!(started_at.elapsed() < Duration::from_secs(5), "{:?}", started_at.elapsed());
     site.start(1, 3).await;
-    site.until("a majority is back", |site| site.view(0).unwrap().voters_reachable == 2).await;
+    site.wait_until("a majority is back", |site| site.view(0).unwrap().voters_reachable == 2).await;
     assert_eq!(site.add(0, 1).await, Ok(CoordinationResponse::Counted { value: 2 }));
 }
 
-/// Voters with a full disk are up but acknowledge nothing. No deadline passes meanwhile.
+/// Voters with a full disk are up but acknowledge nothing. The Raft clock must stand still
+/// meanwhile, so that no deadline passes.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn clock_stands_still_while_no_voter_acknowledges_the_leader() {
     let mut site = Site::new();
-    site.three().await;
+    site.start_three().await;
     site.add(0, 1).await.unwrap();
     let leader = site.leader().unwrap();
 
-    for other in (0..3).filter(|node| *node != leader) {
-        site.group(other).close().await;
+    for follower in (0..3).filter(|node| *node != leader) {
+        site.group(follower).close().await;
     }
-    site.until("it refuses proposals", |site| site.group(leader).voters().is_lost()).await;
-    // Several intervals of the reconciler.
+    site.wait_until("it refuses proposals", |site| site.group(leader).voters().is_lost()).await;
+    // Waits for several intervals of the reconciler.
     tokio::time::sleep(Duration::from_secs(1)).await;
-    let before = site.group(leader).raft_clock();
+    let clock_before = site.group(leader).raft_clock();
     tokio::time::sleep(Duration::from_secs(1)).await;
 
-    assert_eq!(site.group(leader).raft_clock(), before);
+    assert_eq!(site.group(leader).raft_clock(), clock_before);
 }
 
 /// A node that was cut off does not raise the term.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn node_that_was_cut_off_does_not_raise_the_term() {
     let mut site = Site::new();
-    site.three().await;
+    site.start_three().await;
     let leader = site.leader().unwrap();
-    let cut = (leader + 1) % 3;
+    let isolated_node = (leader + 1) % 3;
 
-    site.isolate(cut);
+    site.isolate(isolated_node);
     tokio::time::sleep(Duration::from_secs(3)).await;
     // The others may have held an election meanwhile, for example because a disk was slow.
     let term = site.view(leader).unwrap().term;
-    site.join(cut);
-    site.add(cut, 1).await.unwrap();
+    site.reconnect(isolated_node);
+    site.add(isolated_node, 1).await.unwrap();
 
     assert_eq!(site.view(leader).unwrap().term, term);
 }
@@ -287,19 +292,19 @@ async fn node_that_was_cut_off_does_not_raise_the_term() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn dead_voter_is_replaced_by_a_spare() {
     let mut site = Site::new();
-    site.four().await;
-    let dead = (site.leader().unwrap() + 1) % 3;
-    let here = site.leader().unwrap();
+    site.start_four().await;
+    let dead_voter = (site.leader().unwrap() + 1) % 3;
+    let leader = site.leader().unwrap();
 
-    site.stop(dead).await;
+    site.stop(dead_voter).await;
 
     // During joint consensus all four vote (Ongaro, 2014, section 4.3).
-    site.until("the spare votes instead", |site| {
-        let voters = site.voters(here);
-        voters.contains(&id(3)) && !voters.contains(&id(dead))
+    site.wait_until("the spare votes instead", |site| {
+        let voters = site.voters(leader);
+        voters.contains(&id(3)) && !voters.contains(&id(dead_voter))
     })
     .await;
-    assert_eq!(site.voters(here).len(), 3);
+    assert_eq!(site.voters(leader).len(), 3);
     assert_eq!(site.add(3, 1).await, Ok(CoordinationResponse::Counted { value: 1 }));
 }
 
@@ -307,51 +312,55 @@ async fn dead_voter_is_replaced_by_a_spare() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn proposal_in_the_name_of_another_node_is_refused() {
     let mut site = Site::new();
-    site.three().await;
-    let other = (site.leader().unwrap() + 1) % 3;
+    site.start_three().await;
+    let follower = (site.leader().unwrap() + 1) % 3;
     let command = CoordinationCommand::Add { counter: name("hits"), by: 1 };
     let actor = id(site.leader().unwrap());
     let entry = ProposalEntry::new(actor, Wall(0), command);
 
-    let refused = site.group(other).submit_to_leader(entry, PATIENCE).await;
+    let result = site.group(follower).submit_to_leader(entry, TEST_TIMEOUT).await;
 
-    assert_eq!(refused, Err(ProposeError::Forbidden));
+    assert_eq!(result, Err(ProposeError::Forbidden));
 }
 
 /// A node that is behind the start of the log gets a snapshot.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn node_that_was_away_for_long_gets_a_snapshot() {
     let mut site = Site::new();
-    site.three().await;
-    let away = (site.leader().unwrap() + 1) % 3;
-    let here = (away + 1) % 3;
-    site.stop(away).await;
+    site.start_three().await;
+    let stopped_node = (site.leader().unwrap() + 1) % 3;
+    let live_node = (stopped_node + 1) % 3;
+    site.stop(stopped_node).await;
     for _ in 0..70 {
-        let adds = (0..100).map(|_| site.add(here, 1));
-        let done: Vec<_> = futures::future::join_all(adds).await;
-        assert!(done.iter().all(Result::is_ok), "{:?}", done.iter().find(|done| done.is_err()));
+        let adds = (0..100).map(|_| site.add(live_node, 1));
+        let results: Vec<_> = futures::future::join_all(adds).await;
+        assert!(
+            results.iter().all(Result::is_ok),
+            "{:?}",
+            results.iter().find(|result| result.is_err())
+        );
     }
 
-    site.start(away, 3).await;
+    site.start(stopped_node, 3).await;
 
-    site.until("it has all of it", |site| site.count(away) == 7_000).await;
+    site.wait_until("it has all of it", |site| site.counter_value(stopped_node) == 7_000).await;
 }
 
 /// A node that lost its store returns as a learner under a new id, and then votes again.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn node_with_a_lost_store_is_refilled() {
     let mut site = Site::new();
-    site.three().await;
+    site.start_three().await;
     site.add(0, 3).await.unwrap();
-    let lost = (site.leader().unwrap() + 1) % 3;
-    site.stop(lost).await;
-    site.lose(lost);
+    let wiped_node = (site.leader().unwrap() + 1) % 3;
+    site.stop(wiped_node).await;
+    site.delete_store(wiped_node);
 
-    site.start(lost, 3).await;
+    site.start(wiped_node, 3).await;
 
-    site.until("it has everything", |site| site.count(lost) == 3).await;
-    site.until("it votes in the place of its old number", |site| {
-        let view = site.view(lost).unwrap();
+    site.wait_until("it has everything", |site| site.counter_value(wiped_node) == 3).await;
+    site.wait_until("it votes in the place of its old number", |site| {
+        let view = site.view(wiped_node).unwrap();
         view.role == RaftRole::Voter && view.members.len() == 3
     })
     .await;
@@ -361,9 +370,9 @@ async fn node_with_a_lost_store_is_refilled() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn lock_of_a_dead_holder_passes_on() {
     let mut site = Site::new();
-    site.three().await;
-    let dead = (site.leader().unwrap() + 1) % 3;
-    let next = (dead + 1) % 3;
+    site.start_three().await;
+    let dead_node = (site.leader().unwrap() + 1) % 3;
+    let waiter = (dead_node + 1) % 3;
     let lock = |node: usize| CoordinationCommand::Acquire {
         lock: door_lock(),
         holder: holder(node),
@@ -371,28 +380,30 @@ async fn lock_of_a_dead_holder_passes_on() {
         lease: Duration::from_secs(2),
         wait: true,
     };
-    let Ok(CoordinationResponse::Held { token }) = site.execute(dead, lock(dead)).await else {
+    let Ok(CoordinationResponse::Held { token }) = site.execute(dead_node, lock(dead_node)).await
+    else {
         panic!("not held")
     };
     assert!(matches!(
-        site.execute(next, lock(next)).await,
+        site.execute(waiter, lock(waiter)).await,
         Ok(CoordinationResponse::Waits { ahead: 0, .. })
     ));
 
-    site.stop(dead).await;
+    site.stop(dead_node).await;
 
-    let begun = Instant::now();
-    site.until("the next holds it", |site| {
-        let held = |state: &ClusterState| {
-            let seats = state.coordination().lock_state(&door_lock());
-            seats.is_some_and(|seats| seats.leases[0].holder.node == id(next))
+    let started_at = Instant::now();
+    site.wait_until("the next holds it", |site| {
+        let is_held_by_waiter = |state: &ClusterState| {
+            let lock_state = state.coordination().lock_state(&door_lock());
+            lock_state.is_some_and(|lock_state| lock_state.leases[0].holder.node == id(waiter))
         };
-        site.group(next).read_local(held).0
+        site.group(waiter).read_local(is_held_by_waiter).0
     })
     .await;
-    println!("the lock passed on after {} ms", begun.elapsed().as_millis());
-    let stale = site.execute(next, CoordinationCommand::Renew { lock: door_lock(), token }).await;
-    assert_eq!(stale, Err(CoordinationError::Fenced { lock: door_lock(), token }.into()));
+    println!("the lock passed on after {} ms", started_at.elapsed().as_millis());
+    let stale_renewal =
+        site.execute(waiter, CoordinationCommand::Renew { lock: door_lock(), token }).await;
+    assert_eq!(stale_renewal, Err(CoordinationError::Fenced { lock: door_lock(), token }.into()));
 }
 
 /// The leases of a lost node expire together, not in separate commits.
@@ -407,15 +418,19 @@ async fn leases_that_end_at_once_share_log_entries() {
         lease: Duration::from_secs(2),
         wait: false,
     };
-    let held =
+    let results =
         futures::future::join_all((0..200).map(|number| site.execute(0, acquire(number)))).await;
-    assert!(held.iter().all(Result::is_ok), "{:?}", held.iter().find(|held| held.is_err()));
-    let before = site.view(0).unwrap().last;
+    assert!(
+        results.iter().all(Result::is_ok),
+        "{:?}",
+        results.iter().find(|result| result.is_err())
+    );
+    let last_index = site.view(0).unwrap().last;
 
-    let held = |state: &ClusterState| state.coordination().places().count();
-    site.until("all are free", |site| site.group(0).read_local(held).0 == 0).await;
+    let lock_count = |state: &ClusterState| state.coordination().locks().count();
+    site.wait_until("all are free", |site| site.group(0).read_local(lock_count).0 == 0).await;
 
-    let entries = site.view(0).unwrap().last - before;
+    let entries = site.view(0).unwrap().last - last_index;
     assert!(entries < 50, "{entries} entries");
 }
 
@@ -423,14 +438,16 @@ async fn leases_that_end_at_once_share_log_entries() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn repeated_proposal_is_applied_once_by_any_member() {
     let mut site = Site::new();
-    site.three().await;
+    site.start_three().await;
     let command = CoordinationCommand::Add { counter: name("hits"), by: 1 };
 
     for node in 0..3 {
-        let done =
-            site.group(node).propose(command.clone(), IdempotencyKey::new("once"), PATIENCE).await;
+        let response = site
+            .group(node)
+            .propose(command.clone(), IdempotencyKey::new("once"), TEST_TIMEOUT)
+            .await;
         assert_eq!(
-            done,
+            response,
             Ok(ApplyResponse::Coordination(CoordinationResponse::Counted { value: 1 }))
         );
     }
@@ -438,31 +455,32 @@ async fn repeated_proposal_is_applied_once_by_any_member() {
 
 /// A read on any member includes all acknowledged writes.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn reads_see_what_was_acknowledged() {
+async fn reads_see_all_acknowledged_writes() {
     let mut site = Site::new();
-    site.three().await;
+    site.start_three().await;
 
     for value in 1..=30 {
         let node = value % 3;
         site.add(node, 1).await.unwrap();
-        let other = (node + 1) % 3;
-        let seen =
-            site.group(other).read_linearizable(PATIENCE, |state| hits(state.coordination()));
-        assert_eq!(seen.await.unwrap().0, i64::try_from(value).unwrap());
+        let reader = (node + 1) % 3;
+        let read =
+            site.group(reader).read_linearizable(TEST_TIMEOUT, |state| hits(state.coordination()));
+        assert_eq!(read.await.unwrap().0, i64::try_from(value).unwrap());
     }
 
     for number in 0..60 {
-        let done = site.group(number % 3).propose(submit(), None, PATIENCE).await;
-        let Ok(ApplyResponse::Tasks(done)) = done else { panic!("{done:?}") };
+        let response = site.group(number % 3).propose(submit_task(), None, TEST_TIMEOUT).await;
+        let Ok(ApplyResponse::Tasks(response)) = response else { panic!("{response:?}") };
         for group in site.groups.values() {
-            group.follow_tasks(&done.ids()).await.unwrap();
-            let known = |state: &ClusterState| state.tasks().views(&done.ids(), 0).is_ok();
-            assert!(group.read_local(known).0, "task {number} is not known");
+            group.follow_tasks(&response.ids()).await.unwrap();
+            let knows_task = |state: &ClusterState| state.tasks().views(&response.ids(), 0).is_ok();
+            assert!(group.read_local(knows_task).0, "task {number} is not known");
         }
     }
 }
 
-fn submit() -> balancer::TaskCommand {
+/// Returns a command that submits one task.
+fn submit_task() -> balancer::TaskCommand {
     balancer::TaskCommand::Submit(vec![NewTask {
         queue: "a".parse().unwrap(),
         payload: TaskPayload::Call { method: "do".to_owned(), params: "1".to_owned() },
@@ -478,23 +496,26 @@ fn submit() -> balancer::TaskCommand {
     }])
 }
 
-/// Nodes in one process, each with its file.
+/// Test cluster: nodes in one process, each with its own store.
 struct Site {
     folder: TempDir,
     switch: Arc<Switch>,
     groups: BTreeMap<usize, Arc<RaftGroup>>,
-    around: BTreeMap<usize, watch::Sender<MembershipSnapshot>>,
+    /// Channel that supplies each running node with its view of the membership.
+    memberships: BTreeMap<usize, watch::Sender<MembershipSnapshot>>,
     members: BTreeSet<usize>,
-    /// Role of every member.
+    /// Members that are portable computers.
     portable: BTreeSet<usize>,
+    /// Role of every member.
     role: Role,
     thresholds: VoterThresholds,
 }
 
-/// Reachability between the nodes.
+/// Network between the nodes, which decides who reaches whom.
 #[derive(Debug, Default)]
 struct Switch {
     ports: Mutex<BTreeMap<NodeId, Weak<RaftGroup>>>,
+    /// Nodes that are disconnected from all others.
     cut: Mutex<BTreeSet<NodeId>>,
     /// Reachable nodes that receive nothing.
     mute: Mutex<BTreeSet<NodeId>>,
@@ -531,7 +552,7 @@ impl RaftTransport for Port {
         true
     }
 
-    /// `on-1` runs on node 1, whose user started it.
+    /// The agent `on-1` runs on node 1, and belongs to the user of that node.
     fn host_of(&self, agent: &Name) -> Option<(NodeId, Epoch)> {
         let node = agent.as_str().strip_prefix("on-")?.parse().ok()?;
         Some((id(node), Epoch(1)))
@@ -548,54 +569,65 @@ impl RaftTransport for Port {
 impl Site {
     fn new() -> Self {
         let folder = tempfile::tempdir().unwrap();
-        let (switch, groups, around, members, portable) = Default::default();
+        let (switch, groups, memberships, members, portable) = Default::default();
         let thresholds =
             VoterThresholds { probation: Duration::from_secs(1), absence: Duration::from_secs(3) };
-        Self { folder, switch, groups, around, members, portable, role: Role::Admin, thresholds }
+        Self {
+            folder,
+            switch,
+            groups,
+            memberships,
+            members,
+            portable,
+            role: Role::Admin,
+            thresholds,
+        }
     }
 
-    /// Two nodes: one votes, the other learns.
-    async fn two(&mut self) {
+    /// Starts two nodes: a voter and a learner.
+    async fn start_two(&mut self) {
         self.start(0, 1).await;
         self.start(1, 2).await;
-        self.until_learns(1).await;
+        self.wait_until_learner(1).await;
     }
 
-    /// Four nodes: three vote, the fourth learns.
-    async fn four(&mut self) {
-        self.three().await;
+    /// Starts four nodes: three voters and a learner.
+    async fn start_four(&mut self) {
+        self.start_three().await;
         self.start(3, 4).await;
-        self.until_learns(3).await;
+        self.wait_until_learner(3).await;
     }
 
-    async fn until_learns(&self, node: usize) {
-        let learns =
+    async fn wait_until_learner(&self, node: usize) {
+        let is_learner =
             |site: &Self| site.view(node).is_some_and(|view| view.role == RaftRole::Learner);
-        self.until("it holds everything", learns).await;
+        self.wait_until("it holds everything", is_learner).await;
     }
 
-    /// Three nodes that all vote.
-    async fn three(&mut self) {
+    /// Starts three nodes that all vote.
+    async fn start_three(&mut self) {
         for node in 0..3 {
             self.start(node, node + 1).await;
         }
-        self.until("three vote", |site| site.voters(0).len() == 3).await;
-        self.until("all know", |site| (0..3).all(|node| site.voters(node).len() == 3)).await;
+        self.wait_until("three vote", |site| site.voters(0).len() == 3).await;
+        self.wait_until("all know", |site| (0..3).all(|node| site.voters(node).len() == 3)).await;
     }
 
+    /// Starts `node` in a cluster that consists of the first `members` nodes.
     async fn start(&mut self, node: usize, members: usize) {
         self.start_in(CLUSTER, node, members).await;
     }
 
-    /// Starts a node that takes this group for its cluster's.
-    async fn start_in(&mut self, of: RaftGroupId, node: usize, members: usize) {
+    /// Starts a node like `start`, as a member of the Raft group `group_id`.
+    async fn start_in(&mut self, group_id: RaftGroupId, node: usize, members: usize) {
         self.members = (0..members).collect();
-        let (sender, around) = watch::channel(MembershipSnapshot::default());
-        self.around.insert(node, sender);
+        let (sender, receiver) = watch::channel(MembershipSnapshot::default());
+        self.memberships.insert(node, sender);
         let port = Arc::new(Port { switch: Arc::clone(&self.switch), from: id(node) });
-        let path = self.path_in(of, node);
+        let path = self.path_in(group_id, node);
         let transport = port as Arc<dyn RaftTransport>;
-        let group = RaftGroup::open_with(&path, of, id(node), transport, around, self.thresholds);
+        let group =
+            RaftGroup::open_with(&path, group_id, id(node), transport, receiver, self.thresholds);
         let group = group.await.unwrap();
         self.switch.ports.lock().unwrap().insert(id(node), Arc::downgrade(&group));
         self.groups.insert(node, group);
@@ -606,11 +638,11 @@ impl Site {
         self.switch.ports.lock().unwrap().remove(&id(node));
         let group = self.groups.remove(&node).unwrap();
         group.close().await;
-        self.around.remove(&node);
+        self.memberships.remove(&node);
         self.update_membership();
     }
 
-    fn lose(&self, node: usize) {
+    fn delete_store(&self, node: usize) {
         std::fs::remove_dir_all(self.path(node)).unwrap();
     }
 
@@ -618,8 +650,8 @@ impl Site {
         self.path_in(CLUSTER, node)
     }
 
-    fn path_in(&self, of: RaftGroupId, node: usize) -> std::path::PathBuf {
-        self.folder.path().join(format!("{node}-{}", of.number))
+    fn path_in(&self, group_id: RaftGroupId, node: usize) -> std::path::PathBuf {
+        self.folder.path().join(format!("{node}-{}", group_id.number))
     }
 
     fn isolate(&self, node: usize) {
@@ -631,28 +663,28 @@ impl Site {
         self.switch.mute.lock().unwrap().insert(id(node));
     }
 
-    fn join(&self, node: usize) {
+    fn reconnect(&self, node: usize) {
         self.switch.cut.lock().unwrap().remove(&id(node));
         self.update_membership();
     }
 
     /// Gives each node the view that its failure detector would have.
     fn update_membership(&self) {
-        let cut = self.switch.cut.lock().unwrap();
-        for (node, around) in &self.around {
-            let sees = |other: usize| {
-                other != *node
-                    && self.groups.contains_key(&other)
-                    && !cut.contains(&id(other))
-                    && !cut.contains(&id(*node))
+        let isolated_nodes = self.switch.cut.lock().unwrap();
+        for (node, sender) in &self.memberships {
+            let is_visible = |peer: usize| {
+                peer != *node
+                    && self.groups.contains_key(&peer)
+                    && !isolated_nodes.contains(&id(peer))
+                    && !isolated_nodes.contains(&id(*node))
             };
-            around.send_replace(MembershipSnapshot {
+            sender.send_replace(MembershipSnapshot {
                 members: self.members.iter().map(|node| (id(*node), self.role)).collect(),
                 alive: self
                     .members
                     .iter()
-                    .filter(|other| sees(**other))
-                    .map(|other| id(*other))
+                    .filter(|peer| is_visible(**peer))
+                    .map(|peer| id(*peer))
                     .collect(),
                 portable: self.portable.iter().map(|node| id(*node)).collect(),
                 founder: *node == 0,
@@ -672,17 +704,22 @@ impl Site {
 
     fn voters(&self, node: usize) -> Vec<NodeId> {
         let members = self.view(node).map(|view| view.members).unwrap_or_default();
-        let votes = |standing| matches!(standing, RaftRole::Voter | RaftRole::Leader);
-        members.into_iter().filter(|member| votes(member.role)).map(|member| member.node).collect()
+        let is_voter = |role| matches!(role, RaftRole::Voter | RaftRole::Leader);
+        members
+            .into_iter()
+            .filter(|member| is_voter(member.role))
+            .map(|member| member.node)
+            .collect()
     }
 
     fn leader(&self) -> Option<usize> {
-        let leads =
+        let is_leader =
             |node: &usize| self.view(*node).is_some_and(|view| view.role == RaftRole::Leader);
-        (0..3).find(leads)
+        (0..3).find(is_leader)
     }
 
-    fn count(&self, node: usize) -> i64 {
+    /// Returns the value of the counter `hits`, as applied by `node`.
+    fn counter_value(&self, node: usize) -> i64 {
         self.group(node).read_local(|state| hits(state.coordination())).0
     }
 
@@ -691,20 +728,23 @@ impl Site {
         node: usize,
         command: CoordinationCommand,
     ) -> Result<CoordinationResponse, ProposeError> {
-        let granted = self.group(node).propose(command, None, Duration::from_secs(10)).await?;
-        let ApplyResponse::Coordination(done) = granted else { panic!("{granted:?}") };
-        Ok(done)
+        let response = self.group(node).propose(command, None, Duration::from_secs(10)).await?;
+        let ApplyResponse::Coordination(coordination_response) = response else {
+            panic!("{response:?}")
+        };
+        Ok(coordination_response)
     }
 
+    /// Adds to the counter `hits` through `node`.
     async fn add(&self, node: usize, by: i64) -> Result<CoordinationResponse, ProposeError> {
         self.execute(node, CoordinationCommand::Add { counter: name("hits"), by }).await
     }
 
-    async fn until(&self, what: &str, done: impl Fn(&Self) -> bool) {
+    async fn wait_until(&self, what: &str, is_done: impl Fn(&Self) -> bool) {
         // The probation of a member lasts 30 seconds.
-        let end = Instant::now() + PATIENCE + Duration::from_secs(60);
-        while !done(self) {
-            assert!(Instant::now() < end, "not in time: {what}: {:#?}", self.view(0));
+        let deadline = Instant::now() + TEST_TIMEOUT + Duration::from_secs(60);
+        while !is_done(self) {
+            assert!(Instant::now() < deadline, "not in time: {what}: {:#?}", self.view(0));
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
     }

@@ -1,7 +1,7 @@
 //! Timeouts that follow the measured round trips, and the pauses between a leader's messages.
 //!
-//! No timeout here bears on safety: a read waits for a round of heartbeats, and a lease is measured
-//! from the request on by its holder, and from the grant on by the leader.
+//! Safety does not depend on any timeout here. A read waits for a round of heartbeats. The holder
+//! of a lease counts its duration from the request, and the leader from the later grant.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -20,21 +20,22 @@ struct Measurements {
     round_trips: BTreeMap<NodeId, Peak>,
     /// Pauses between two messages of one leader.
     pauses: Peak,
-    /// Last message of each node as a leader. A deposed leader shows by a late one how long it
-    /// stalled.
+    /// Vote and time of each node's last message as a leader. Former leaders are kept, because a
+    /// late message from a deposed leader shows how long that leader stalled.
     leaders: BTreeMap<NodeId, (Vote, Instant)>,
     /// Start of the election timeout.
     silent_since: Instant,
 }
 
-/// Greatest recent sample, which halves every [`Self::HALF_LIFE`]: rare stalls decide whether a
-/// leader lasts, and a mean would forget them.
+/// Greatest recent sample, which halves every [`Self::HALF_LIFE`]. A mean would hide the rare
+/// stalls that decide whether a leader keeps its role.
 #[derive(Clone, Copy, Debug, Default)]
 struct Peak(Option<(Duration, Instant)>);
 
 impl Peak {
     const HALF_LIFE: Duration = Duration::from_secs(45);
-    /// Upper bound of the estimate. Beyond twice this time, the failure detector decides.
+    /// Upper bound of the estimate. A silence of more than twice this time is left to the failure
+    /// detector.
     const MAX: Duration = Duration::from_secs(4);
 
     fn get(self) -> Duration {
@@ -59,7 +60,7 @@ impl Timing {
     const MIN_REQUEST_TIMEOUT: Duration = Duration::from_millis(150);
     /// Shortest election timeout: four heartbeats.
     pub(super) const MIN_ELECTION_TIMEOUT: Duration = Duration::from_millis(900);
-    /// Delay up to which the constant timeouts of this crate hold.
+    /// Network delay up to which the constant timeouts of this crate are used unscaled.
     const MAX_FAST_DELAY: Duration = Duration::from_millis(375);
 
     pub(super) fn new() -> Self {
@@ -86,9 +87,9 @@ impl Timing {
 
     /// Returns the longest recent round trip or stall in the group.
     pub(super) fn delay(&self) -> Duration {
-        let measured = self.0.lock();
-        let stall = measured.pauses.get().saturating_sub(Self::USUAL_PAUSE);
-        measured.round_trips.values().map(|peak| peak.get()).fold(stall, Duration::max)
+        let measurements = self.0.lock();
+        let stall = measurements.pauses.get().saturating_sub(Self::USUAL_PAUSE);
+        measurements.round_trips.values().map(|peak| peak.get()).fold(stall, Duration::max)
     }
 
     /// Scales a timeout that suits a fast network by the delay of this one.
@@ -106,29 +107,30 @@ impl Timing {
         self.0.lock().round_trips.entry(node).or_default().record(round_trip);
     }
 
-    /// Records a message of the leader `node`. A pause counts as the election timeout at most, so
-    /// that a single outage does not slow the next failover down by much.
+    /// Records a message of the leader `node`. The pause before the message is capped at the
+    /// election timeout, so that a single outage does not delay the next failover by much.
     pub(super) fn record_leader(&self, node: NodeId, vote: Vote) {
         let now = Instant::now();
-        let most = self.election_timeout();
-        let mut measured = self.0.lock();
-        if let Some((before, at)) = measured.leaders.insert(node, (vote, now))
-            && before == vote
-            && now - at < SILENCE_TIMEOUT
+        let max_pause = self.election_timeout();
+        let mut measurements = self.0.lock();
+        if let Some((last_vote, last_message_at)) = measurements.leaders.insert(node, (vote, now))
+            && last_vote == vote
+            && now - last_message_at < SILENCE_TIMEOUT
         {
-            measured.pauses.record((now - at).min(most));
+            measurements.pauses.record((now - last_message_at).min(max_pause));
         }
     }
 
     /// Restarts the election timeout.
-    pub(super) fn end_silence(&self) {
+    pub(super) fn reset_silence(&self) {
         self.0.lock().silent_since = Instant::now();
     }
 
-    /// Excludes a stall of this node from the silence: messages may wait to be read.
-    pub(super) fn exclude(&self, stall: Duration) {
-        let mut measured = self.0.lock();
-        measured.silent_since = (measured.silent_since + stall).min(Instant::now());
+    /// Subtracts a stall of this node from the silence, because the leader's messages may have
+    /// arrived meanwhile, and not been read yet.
+    pub(super) fn exclude_stall(&self, stall: Duration) {
+        let mut measurements = self.0.lock();
+        measurements.silent_since = (measurements.silent_since + stall).min(Instant::now());
     }
 }
 
@@ -140,7 +142,7 @@ mod tests {
 
     const LEADER: NodeId = NodeId([1; 32]);
 
-    async fn hear(timing: &Timing, pause: Duration, times: u32) {
+    async fn receive_heartbeats(timing: &Timing, pause: Duration, times: u32) {
         for _ in 0..times {
             advance(pause).await;
             timing.record_leader(LEADER, Vote::new_committed(1, 1));
@@ -150,13 +152,13 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn election_timeout_follows_the_pauses_up_and_down() {
         let timing = Timing::new();
-        hear(&timing, Timing::USUAL_PAUSE, 10).await;
+        receive_heartbeats(&timing, Timing::USUAL_PAUSE, 10).await;
         assert_eq!(timing.election_timeout(), Timing::MIN_ELECTION_TIMEOUT);
 
-        hear(&timing, Duration::from_secs(2), 2).await;
+        receive_heartbeats(&timing, Duration::from_secs(2), 2).await;
         assert_eq!(timing.election_timeout(), Duration::from_secs(6));
 
-        hear(&timing, Timing::USUAL_PAUSE, 600).await;
+        receive_heartbeats(&timing, Timing::USUAL_PAUSE, 600).await;
         assert_eq!(timing.election_timeout(), Timing::MIN_ELECTION_TIMEOUT);
     }
 
@@ -164,7 +166,7 @@ mod tests {
     async fn outage_does_not_affect_the_latency_estimate() {
         let timing = Timing::new();
 
-        hear(&timing, SILENCE_TIMEOUT, 2).await;
+        receive_heartbeats(&timing, SILENCE_TIMEOUT, 2).await;
 
         assert_eq!(timing.election_timeout(), Timing::MIN_ELECTION_TIMEOUT);
         assert_eq!(timing.stretch(SILENCE_TIMEOUT), SILENCE_TIMEOUT);

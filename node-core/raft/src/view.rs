@@ -34,7 +34,7 @@ pub enum RaftRole {
     Outside,
     /// Receives all entries, and has no vote.
     Learner,
-    /// Votes.
+    /// Receives all entries, and votes.
     Voter,
     /// Orders the entries.
     Leader,

@@ -23,8 +23,8 @@
 //!
 //! # Not here
 //!
-//! Calls to agents: `covey_node::work::balancer`. Rules for agents that must not repeat work after a
-//! crash: `docs/tasks.md`. Idempotency keys of submissions: `agreed`.
+//! Calls to agents: `covey_node::work::balancer`. Rules for agents that must not repeat work after
+//! a crash: `docs/tasks.md`. Idempotency keys of submissions: `cluster_state`.
 
 mod apply;
 mod command;

@@ -7,9 +7,9 @@
 //! # Invariants
 //!
 //! - **A1 Once.** A proposal is applied once, regardless of repetitions. A request granted under an
-//!   idempotency key is applied once within ten minutes, and also while its task is open or its
-//!   question to people is kept; a repetition gets the same response, for a lease only while the
-//!   lease runs. A different request or caller under the same key is rejected.
+//!   idempotency key is not applied again for ten minutes, nor while its task is open or its
+//!   question to people is retained. A repetition gets the same response; for a lease, this holds
+//!   only while the lease is valid. A different request or caller under the same key is rejected.
 //! - **A2 Alike.** The effect of an entry follows from the previous entries alone, without clock or
 //!   randomness. The wall-clock time in an entry is for display; no rule reads it.
 //! - **A3 Told once.** A published change has the same number on all nodes, in the order of the

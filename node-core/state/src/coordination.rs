@@ -7,7 +7,7 @@
 //!
 //! # Invariants
 //!
-//! - **L1 As many as there are seats.** A lock or an election has at most one holder, a semaphore
+//! - **L1 Bounded holders.** A lock or an election has at most one holder, and a semaphore at most
 //!   as many as permits. Each lease has a fencing token greater than every earlier one: the
 //!   revision of the grant.
 //! - **L2 In turn.** Leases are granted in the order of the requests; only a waiter that leaves the

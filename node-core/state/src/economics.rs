@@ -7,12 +7,12 @@
 //!
 //! - **$1 Conserved.** After every entry the balances of all accounts add up to zero. Only
 //!   [`Account::Issue`](covey_types::account::Account::Issue) is negative, by the amount issued.
-//! - **$2 Held is there.** The balance of
+//! - **$2 Holds are covered.** The balance of
 //!   [`Account::Escrow`](covey_types::account::Account::Escrow) equals the sum of the open holds.
 //!   Each hold ends at a deadline, or with the auction or task that it belongs to.
 //! - **$3 One outcome.** An auction ends once, in one entry, which also makes the payments.
 //! - **$4 Sealed.** Before its reveal, a sealed bid is known here only by its commitment.
-//! - **$5 In one's own name.** A node spends from its owner's account and from those of its agents.
+//! - **$5 Own accounts only.** A node spends from its owner's account and from those of its agents.
 //!   Only the node of an agent's latest known instance acts for the agent.
 //!
 //! Checked by `economics/tests` against models with random seeds, and by the simulation `market`.
@@ -27,9 +27,9 @@
 //!
 //! # Out of scope
 //!
-//! Deadlines: the steward of an auction or hold proposes its end, and the entry is judged by the
-//! Raft clock, the time that the leader stamps on every entry. Secrets: openings of sealed bids
-//! stay with the bidders.
+//! - Timers: the steward of an auction or hold proposes its end. This module only checks that entry
+//!   against the Raft clock, the time that the leader stamps on every entry.
+//! - Secrets: the amount and nonce of a sealed bid stay with the bidder until the reveal.
 #![deny(clippy::arithmetic_side_effects, clippy::float_arithmetic)]
 
 pub mod auction;

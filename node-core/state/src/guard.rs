@@ -15,7 +15,7 @@
 //! - **Q3 Open.** An open breaker admits no calls before its recovery time, and then a limited
 //!   number of concurrent probes. The breaker closes after the configured successes, and reopens at
 //!   one failure.
-//! - **Q4 In turn.** Running and queued calls of an agent stay within the limits of its bulkhead,
+//! - **Q4 First in, first out.** Running and queued calls of an agent stay within the limits of its bulkhead,
 //!   and the longest-waiting call runs next.
 //! - **Q5 Bounded.** All state is bounded, and a call refused at a bound gets an error.
 //!
@@ -23,7 +23,7 @@
 //!
 //! # Out of scope
 //!
-//! Waiting calls and messages to other nodes: `covey_node::guard`.
+//! The waiting of calls and the messages to other nodes are in `covey_node::guard`.
 
 mod breaker;
 mod bucket;

@@ -9,7 +9,7 @@
 //! # Invariants
 //!
 //! - **X1 One holder.** A name is held by one node, under one lease.
-//! - **X2 While it lasts.** A name is held only while the lease of its claim is active in the same
+//! - **X2 Tied to the lease.** A name is held only while the lease of its claim is active in the same
 //!   log; the lease of an earlier incarnation of a node holds nothing in a later incarnation.
 //! - **X3 Fenced.** Each name is granted with a fencing token greater than every earlier token: the
 //!   cluster revision of the grant. Changes and releases under an expired token are rejected.
@@ -18,10 +18,11 @@
 //!
 //! Checked by `name_leases/tests.rs`.
 //!
-//! # Not here
+//! # Out of scope
 //!
-//! Validity of a name on its node: [`cluster_state::LeaseUpdate`](crate::cluster_state::LeaseUpdate) and
-//! `registry/grants.rs`. Expiry of leases: the Raft leader measures them.
+//! The node decides for how long it may use a name, in
+//! [`cluster_state::LeaseUpdate`](crate::cluster_state::LeaseUpdate) and `registry/grants.rs`. The
+//! Raft leader times the leases, and proposes their expiry.
 
 mod command;
 mod table;

@@ -1,8 +1,8 @@
 //! Questions to people: an agent or a program asks, and a person answers on any computer.
 //!
-//! A person approves, chooses, or fills in a form. The question names its deadline and the answer
-//! that counts without a person. A decision ([`crate::coordination`]) is permanent and has no
-//! deadline; a question ends, and is forgotten later.
+//! A person approves, chooses, or fills in a form. The question specifies its deadline, and the
+//! default answer that counts if no person answers. A decision ([`crate::coordination`]) is
+//! permanent and has no deadline; a question ends, and is forgotten later.
 //!
 //! # Invariants
 //!
@@ -15,11 +15,11 @@
 //!
 //! Checked by `questions/tests.rs`, and on real nodes by `tests/cluster/questions.rs`.
 //!
-//! # Not here
+//! # Out of scope
 //!
-//! Clocks: the steward of [`Questions::STEWARD_KEY`] proposes the end of a question after its
-//! deadline, `covey_node::decide::questions`. JSON Schema: the node of the person checks the fields of a
-//! form.
+//! - Timers: the steward of [`Questions::STEWARD_KEY`] proposes the end of a question after its
+//!   deadline, in `covey_node::decide::questions`.
+//! - JSON Schema: the node of the answering person validates the fields of a form.
 
 mod command;
 mod machine;

@@ -4,14 +4,14 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// Idempotency key: name of a request, chosen by the caller. A repetition on any node is not
+/// Name of a request, chosen by the caller. A request that repeats the key, on any node, is not
 /// applied again. A UUID is suitable.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct IdempotencyKey(String);
 
 impl IdempotencyKey {
-    /// Maximum length in bytes: a UUID with some room.
+    /// Maximum length in bytes, enough for a UUID and a prefix.
     pub const MAX_LEN: usize = 64;
 
     /// Returns the text form.

@@ -16,9 +16,9 @@
 //! Checked by `schedules/tests.rs`, and with seeded stewards and clocks by
 //! `covey_node::work::schedules`.
 //!
-//! # Not here
+//! # Out of scope
 //!
-//! Cron lines, time zones and clocks: `covey_node::work::schedules`.
+//! Cron lines, time zones and clocks are handled in `covey_node::work::schedules`.
 
 mod command;
 mod machine;

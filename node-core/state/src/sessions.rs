@@ -9,9 +9,9 @@
 //!
 //! - **K1 One end.** Every session ends exactly once, at its deadline at the latest, and the result
 //!   is final.
-//! - **K2 One word.** In each round, only the first answer of a participant in the log counts.
+//! - **K2 One answer.** In each round, only the first answer of a participant in the log counts.
 //!   Repeated submissions, by any node, neither lose nor duplicate an answer.
-//! - **K3 Own words.** An answer counts only for its author: answers of non-participants, of lower
+//! - **K3 Own answers.** An answer counts only for its author: answers of non-participants, of lower
 //!   epochs, and from other nodes than that of the known agent instance are rejected.
 //! - **K4 Early only if safe.** A session ends before all answers have arrived only if no missing
 //!   answer can change the result.
@@ -24,17 +24,21 @@
 //!
 //! # What is checked where
 //!
-//! The log records the node that proposes an entry, but the location of agents only as far as
-//! earlier entries contain it. The state machine therefore rejects responses of non-participants,
-//! repeated responses, answers for another round or after the deadline, answers that a node
-//! proposes for an agent of another node, and responses of an instance that is older than the last
-//! known instance, or on another node. The proposing node checks that the agent runs there. A
-//! steward is trusted for the responses that it relays: nodes do not sign the responses of their
-//! agents, and the journal records the relaying node of each response.
+//! The log records which node proposes an entry, but knows the location of an agent only from
+//! earlier entries. The state machine therefore rejects:
 //!
-//! # Not here
+//! - responses of non-participants, and repeated responses;
+//! - responses for another round, or after the deadline;
+//! - responses that a node proposes for an agent of another node;
+//! - responses of an instance that is older than the last known instance, or on another node.
 //!
-//! Delivery of questions to agents: `covey_node::decide::sessions`.
+//! The proposing node checks that the agent runs there. A response that the steward relays carries
+//! the signature of the agent's node (see `ParticipantResponse::is_attested`), and the journal
+//! records the relaying node of each response.
+//!
+//! # Out of scope
+//!
+//! Questions are delivered to agents by `covey_node::decide::sessions`.
 
 mod command;
 mod engine;

@@ -8,19 +8,19 @@
 //!
 //! - **T1 All or nothing.** The changes of a command are applied together or not at all, and form
 //!   one version.
-//! - **T2 Alike.** Every node validates the value of a known key by the same schema, whichever node
+//! - **T2 Same validation.** Every node validates the value of a known key by the same schema, whichever node
 //!   proposed it. An unknown key, set by a newer version of Covey, is stored and shown but never
 //!   applied. The bounds of a key therefore never change: different bounds require a new key.
-//! - **T3 Back.** A single command restores any version in the history.
+//! - **T3 Rollback.** A single command restores any version in the history.
 //! - **T4 Bounded.** Keys, values, changes per command and versions are limited; a request beyond a
 //!   limit returns an error.
 //! - **T5 Effective.** Every setting in the schema has an effect, which a test demonstrates.
 //!
 //! T1–T4 are checked by `settings/tests`, T5 by `node-core/node/src/settings/tests`.
 //!
-//! # Not here
+//! # Out of scope
 //!
-//! Effects outside the node, runtime overrides, and changes that wait for a majority:
+//! The effects of settings, runtime overrides, and changes that wait for a majority are in
 //! `covey_node::settings`.
 
 mod alert_rules;

@@ -1,8 +1,10 @@
 //! Workflows: tasks that depend on others, and undo their effects after a failure.
 //!
-//! A step becomes a task in the log entry that ends the last step it needs, and the end of the task
-//! is in the log as well. All progress thus follows from the log: no node directs a workflow, and
-//! the loss of a node affects only the tasks there.
+//! A step becomes a task in the same log entry that ends the last of its dependencies, the steps
+//! that it *needs*. The end of the task is in the log as well. All progress thus follows from the
+//! log: no node directs a workflow, and the loss of a node affects only the tasks there.
+//!
+//! A step runs as one *part*, or as one part for each element of its list.
 //!
 //! # Invariants
 //!
@@ -16,9 +18,9 @@
 //!
 //! Checked by `workflows/tests.rs`, with seeded plans, ends of tasks and cancellations.
 //!
-//! # Not here
+//! # Out of scope
 //!
-//! Files and lines for a shell: `covey_node::control`.
+//! Workflow files and shell command lines are turned into plans by `covey_node::control`.
 
 mod command;
 mod machine;

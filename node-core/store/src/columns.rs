@@ -11,8 +11,7 @@ pub(super) fn node_of(key: &[u8], table: &'static str) -> Result<NodeId, BadRow>
     key.try_into().map(NodeId).map_err(|_length| BadRow(table))
 }
 
-/// Converts a number to a column; a number beyond the range of SQLite becomes the greatest
-/// possible.
+/// Converts a number to a column value; a number beyond the range of SQLite becomes `i64::MAX`.
 pub(super) fn column(number: u64) -> i64 {
     i64::try_from(number).unwrap_or(i64::MAX)
 }

@@ -13,7 +13,8 @@ const NOT_A_DATABASE: u32 = 26;
 /// Error of opening a store; the file is unchanged.
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
-    /// The file is damaged: quarantine it and restart; the other members refill the shared data.
+    /// The file is damaged. After a quarantine and a restart, the other members refill the shared
+    /// data.
     #[error(
         "the database {} is damaged; run `covey node store quarantine`, and other members refill it, \
          if there are any",
@@ -52,7 +53,7 @@ pub enum Damage {
     /// The file had content, and is missing or empty.
     #[error("its content is lost")]
     Gone,
-    /// The file contains less than it once did.
+    /// The file is older than the recovery file, so it has lost recent writes.
     #[error("it is older than the recovery file")]
     Older,
     /// A row does not match its table.
@@ -85,7 +86,7 @@ pub enum EventReadError {
 pub(super) struct BadRow(pub &'static str);
 
 impl StoreError {
-    pub(super) fn at(path: &Path, source: sql::Error) -> Self {
+    pub(super) fn from_sql(path: &Path, source: sql::Error) -> Self {
         let path = path.to_owned();
         if is_damage(&source) {
             Self::Damaged { path, source: Damage::File(source) }

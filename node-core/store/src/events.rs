@@ -20,9 +20,9 @@ pub(super) const COLUMNS: &str = "n.node, e.seq, e.wall, e.counter, a.node, e.fa
 pub(super) const JOINS: &str =
     "event e JOIN node n ON n.id = e.origin LEFT JOIN node a ON a.id = e.actor";
 
-/// Agent column of an event about several agents, whose names are in the payload; no agent has this
-/// name.
-pub(super) const SEVERAL: &str = "*";
+/// Value of the agent column for an event about several agents, whose names are in the payload. No
+/// agent can have this name.
+pub(super) const SEVERAL_AGENTS: &str = "*";
 
 /// Database ids of nodes and event kinds.
 #[derive(Debug, Default)]
@@ -33,14 +33,14 @@ pub(super) struct Ids {
 
 impl Ids {
     /// Reads the ids of a database.
-    pub(super) async fn load(from: &mut SqliteConnection) -> Result<Self, sql::Error> {
+    pub(super) async fn load(connection: &mut SqliteConnection) -> Result<Self, sql::Error> {
         let nodes: Vec<(i64, Vec<u8>)> =
-            sql::query_as("SELECT id, node FROM node").fetch_all(&mut *from).await?;
+            sql::query_as("SELECT id, node FROM node").fetch_all(&mut *connection).await?;
         let kinds: Vec<(i64, String)> =
-            sql::query_as("SELECT id, name FROM kind").fetch_all(from).await?;
-        let node = |(id, node): (i64, Vec<u8>)| Some((node_of(&node, "node").ok()?, id));
+            sql::query_as("SELECT id, name FROM kind").fetch_all(connection).await?;
+        let to_entry = |(id, node): (i64, Vec<u8>)| Some((node_of(&node, "node").ok()?, id));
         Ok(Self {
-            nodes: nodes.into_iter().filter_map(node).collect(),
+            nodes: nodes.into_iter().filter_map(to_entry).collect(),
             kinds: kinds.into_iter().map(|(id, name)| (name, id)).collect(),
         })
     }
@@ -49,51 +49,56 @@ impl Ids {
     pub(super) async fn node(
         &mut self,
         node: NodeId,
-        to: &mut SqliteConnection,
+        connection: &mut SqliteConnection,
     ) -> Result<i64, sql::Error> {
         if let Some(id) = self.nodes.get(&node) {
             return Ok(*id);
         }
         let id = sql::query_scalar("INSERT INTO node (node) VALUES (?) RETURNING id")
             .bind(node.0.to_vec())
-            .fetch_one(to)
+            .fetch_one(connection)
             .await?;
         self.nodes.insert(node, id);
         Ok(id)
     }
 
-    async fn kind(&mut self, kind: &str, to: &mut SqliteConnection) -> Result<i64, sql::Error> {
+    async fn kind(
+        &mut self,
+        kind: &str,
+        connection: &mut SqliteConnection,
+    ) -> Result<i64, sql::Error> {
         if let Some(id) = self.kinds.get(kind) {
             return Ok(*id);
         }
         let id = sql::query_scalar("INSERT INTO kind (name) VALUES (?) RETURNING id")
             .bind(kind.to_owned())
-            .fetch_one(to)
+            .fetch_one(connection)
             .await?;
         self.kinds.insert(kind.to_owned(), id);
         Ok(id)
     }
 }
 
-/// Event with its payload as JSON: most of the work for a row, and possible without the database.
+/// Event with its payload as JSON and its checksum. Encoding is most of the work for a row, and
+/// needs no database connection.
 #[derive(Debug)]
-pub(super) struct Encoded<'a> {
+pub(super) struct EncodedEvent<'a> {
     event: &'a EventRecord,
     fact: String,
     sum: i64,
 }
 
-impl<'a> Encoded<'a> {
+impl<'a> EncodedEvent<'a> {
     pub(super) fn new(event: &'a EventRecord) -> Result<Self, sql::Error> {
-        let kind_json = serde_json::to_string(&event.fact)
+        let payload_json = serde_json::to_string(&event.fact)
             .map_err(|error| sql::Error::Encode(Box::new(error)))?;
-        let actor = event.actor.as_ref().map(|it| it.0.as_slice());
-        let sum = checksum(event.origin.0.as_slice(), actor, numbers_of(event), &kind_json);
-        Ok(Self { event, fact: kind_json, sum })
+        let actor = event.actor.as_ref().map(|actor_id| actor_id.0.as_slice());
+        let sum = checksum(event.origin.0.as_slice(), actor, numbers_of(event), &payload_json);
+        Ok(Self { event, fact: payload_json, sum })
     }
 }
 
-/// Number, time and counter of an event, as columns.
+/// Returns the sequence number, wall time and counter of an event, as column values.
 fn numbers_of(event: &EventRecord) -> [i64; 3] {
     let Stamp { wall, counter, .. } = event.stamp;
     [column(event.seq), column(wall.0), i64::from(counter)]
@@ -116,33 +121,34 @@ pub(super) struct EventRow {
 }
 
 impl EventRow {
-    /// Creates the row of an event; nodes and kinds without an id get one in `to`.
+    /// Creates the row of an event. Nodes and kinds that have no id yet are inserted through
+    /// `connection`.
     pub(super) async fn new(
-        Encoded { event, fact: kind, sum }: Encoded<'_>,
+        EncodedEvent { event, fact: payload_json, sum }: EncodedEvent<'_>,
         ids: &mut Ids,
-        to: &mut SqliteConnection,
+        connection: &mut SqliteConnection,
     ) -> Result<Self, sql::Error> {
         let actor = match event.actor {
-            Some(actor) => Some(ids.node(actor, to).await?),
+            Some(actor) => Some(ids.node(actor, connection).await?),
             None => None,
         };
         let parent = match event.report().and_then(|report| report.parent) {
-            Some(parent) => Some((ids.node(parent.origin, to).await?, column(parent.seq))),
+            Some(parent) => Some((ids.node(parent.origin, connection).await?, column(parent.seq))),
             None => None,
         };
         let [seq, wall, counter] = numbers_of(event);
         Ok(Self {
-            origin: ids.node(event.origin, to).await?,
+            origin: ids.node(event.origin, connection).await?,
             seq,
             wall,
             counter,
-            kind: ids.kind(kind_of(&event.fact, &kind), to).await?,
+            kind: ids.kind(kind_of(&event.fact, &payload_json), connection).await?,
             actor,
             agent: agent_of(&event.fact),
             correlation: event.correlation().map(Cow::into_owned),
             parent,
             sum,
-            fact: kind,
+            fact: payload_json,
         })
     }
 
@@ -159,23 +165,23 @@ impl EventRow {
 
 /// CRC-32 of an event: origin, actor, numbers and payload. A fast checksum suffices against errors
 /// of the disk, and thousands are computed per second.
-fn checksum(origin: &[u8], actor: Option<&[u8]>, numbers: [i64; 3], kind_json: &str) -> i64 {
+fn checksum(origin: &[u8], actor: Option<&[u8]>, numbers: [i64; 3], payload_json: &str) -> i64 {
     let mut hasher = crc32fast::Hasher::new();
     hasher.update(origin);
     hasher.update(actor.unwrap_or_default());
     hasher.update(numbers.map(i64::to_be_bytes).as_flattened());
-    hasher.update(kind_json.as_bytes());
+    hasher.update(payload_json.as_bytes());
     i64::from(hasher.finalize())
 }
 
 /// Decodes a row of [`COLUMNS`].
 pub(super) fn event_of(row: &SqliteRow) -> Result<Arc<EventRecord>, BadRow> {
-    let event = read(row).filter(|_| has_valid_checksum(row) == Some(true));
+    let event = decode_row(row).filter(|_| has_valid_checksum(row) == Some(true));
     event.map(Arc::new).ok_or(BadRow("event"))
 }
 
-/// Verifies the checksum of a row of [`COLUMNS`], if there is one; `None` if the row is not an
-/// event.
+/// Verifies the checksum of a row of [`COLUMNS`]. A row without a checksum counts as valid; `None`
+/// if a column has the wrong type.
 pub(super) fn has_valid_checksum(row: &SqliteRow) -> Option<bool> {
     let Some(sum) = row.try_get::<Option<i64>, _>(6).ok()? else { return Some(true) };
     let origin = row.try_get(0).ok()?;
@@ -184,7 +190,7 @@ pub(super) fn has_valid_checksum(row: &SqliteRow) -> Option<bool> {
     Some(sum == checksum(origin, actor, [number(1)?, number(2)?, number(3)?], row.try_get(5).ok()?))
 }
 
-fn read(row: &SqliteRow) -> Option<EventRecord> {
+fn decode_row(row: &SqliteRow) -> Option<EventRecord> {
     let node = |index: usize| row.try_get::<&[u8], _>(index).ok()?.try_into().ok().map(NodeId);
     let number = |index: usize| u64::try_from(row.try_get::<i64, _>(index).ok()?).ok();
     let origin = node(0)?;
@@ -199,7 +205,8 @@ fn read(row: &SqliteRow) -> Option<EventRecord> {
     Some(EventRecord { origin, seq: number(1)?, stamp, actor, fact: kind })
 }
 
-/// Kind of a payload with the given JSON: that of the application, or of Covey.
+/// Returns the name of an event's kind: the one that the application reported, or else the tag in
+/// `json`, the encoded payload.
 pub(super) fn kind_of<'a>(kind: &'a EventKind, json: &'a str) -> &'a str {
     if let EventKind::Reported(AppEvent { kind, .. }) = kind.known() {
         return kind.as_str();
@@ -208,10 +215,11 @@ pub(super) fn kind_of<'a>(kind: &'a EventKind, json: &'a str) -> &'a str {
     json.strip_prefix(r#"{"kind":""#).and_then(|rest| rest.split('"').next()).unwrap_or_default()
 }
 
-/// Returns the agent or name that a payload is about, as its column has it.
+/// Returns the value of the agent column: the agent or name that a payload is about, or
+/// `SEVERAL_AGENTS`.
 pub(super) fn agent_of(kind: &EventKind) -> Option<String> {
     if kind.repeats().is_some_and(|repeats| !repeats.names.is_empty()) {
-        return Some(SEVERAL.to_owned());
+        return Some(SEVERAL_AGENTS.to_owned());
     }
     kind.subject()?.agent().map(|name| name.as_str().to_owned())
 }

@@ -15,12 +15,13 @@ use super::{
     sql::{self, QueryBuilder, Sqlite, SqlitePool},
 };
 
-/// Position of a subscriber: for each node, the number of the last event that the subscriber has. A
-/// position means the same on every node, and is written as one word.
+/// Position of a subscriber: for each node, the number of the last event that the subscriber has.
+///
+/// A position means the same on every node. Its text form is one URL-safe token.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct FollowPosition(BTreeMap<NodeId, u64>);
 
-/// Error of a text that is no position: use one from a response.
+/// Error of parsing a text that is not a position. Valid positions come from earlier responses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("expected a position that a reply gave")]
 pub struct FollowPositionError;
@@ -50,6 +51,7 @@ impl FromStr for FollowPosition {
     type Err = FollowPositionError;
 
     fn from_str(text: &str) -> Result<Self, FollowPositionError> {
+        // A position is opaque to clients, so the cause of the failure would not help them.
         let bytes = URL_SAFE_NO_PAD.decode(text).map_err(|_| FollowPositionError)?;
         let lasts: Vec<(NodeId, u64)> = wire::decode(&bytes).map_err(|_| FollowPositionError)?;
         Ok(lasts.into_iter().collect())
@@ -69,8 +71,8 @@ pub struct EventGap {
 /// Events after a position.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Followed {
-    /// Events: those of one node in order, without gaps except the reported ones; those of
-    /// different nodes by stamp, as far as possible.
+    /// Events in delivery order. Those of one node are in sequence, without gaps except the
+    /// reported ones. Those of different nodes are ordered by stamp, as far as possible.
     pub events: Vec<Arc<EventRecord>>,
     /// Missing events before or between the returned ones.
     pub gaps: Vec<EventGap>,
@@ -81,60 +83,61 @@ pub struct Followed {
 }
 
 /// Approximate size in bytes of the events in one response.
-const MAX_SIZE: usize = 4 * 1024 * 1024;
+const MAX_BATCH_BYTES: usize = 4 * 1024 * 1024;
 
 /// Returns the position after the newest events.
-pub(super) async fn end(from: &SqlitePool) -> Result<FollowPosition, EventReadError> {
-    Ok(extents(from).await?.into_iter().map(|held| (held.node, held.last)).collect())
+pub(super) async fn end(pool: &SqlitePool) -> Result<FollowPosition, EventReadError> {
+    Ok(extents(pool).await?.into_iter().map(|range| (range.node, range.last)).collect())
 }
 
 /// Returns the position before the oldest events.
-pub(super) async fn start(from: &SqlitePool) -> Result<FollowPosition, EventReadError> {
-    let before = |held: HeldEvents| (held.node, held.first.saturating_sub(1));
-    Ok(extents(from).await?.into_iter().map(before).collect())
+pub(super) async fn start(pool: &SqlitePool) -> Result<FollowPosition, EventReadError> {
+    let before_first = |range: StoredRange| (range.node, range.first.saturating_sub(1));
+    Ok(extents(pool).await?.into_iter().map(before_first).collect())
 }
 
 /// Returns at most `limit` events after `position`.
 pub(super) async fn follow(
-    from: &SqlitePool,
+    pool: &SqlitePool,
     position: &FollowPosition,
     limit: u32,
 ) -> Result<Followed, EventReadError> {
-    let mut followed = Followed { position: position.clone(), ..Followed::default() };
-    let mut found: BTreeMap<NodeId, Vec<Arc<EventRecord>>> = BTreeMap::new();
-    for held in extents(from).await? {
-        let last = position.last(held.node);
-        if held.last <= last {
+    let mut batch = Followed { position: position.clone(), ..Followed::default() };
+    let mut events_by_origin: BTreeMap<NodeId, Vec<Arc<EventRecord>>> = BTreeMap::new();
+    for range in extents(pool).await? {
+        let last = position.last(range.node);
+        if range.last <= last {
             continue;
         }
-        let events = after(from, held.id, last, limit).await?;
-        if events.is_empty() && held.first > last + 1 {
-            followed.skip(held.node, last + 1, held.first - 1);
+        let events = load_after(pool, range.id, last, limit).await?;
+        if events.is_empty() && range.first > last + 1 {
+            batch.skip(range.node, last + 1, range.first - 1);
         } else {
             // In reverse, so that the next event is cheap to take from the end.
-            found.insert(held.node, events.into_iter().rev().collect());
+            events_by_origin.insert(range.node, events.into_iter().rev().collect());
         }
     }
     let mut size = 0;
-    while let Some(event) = next(&mut found) {
+    while let Some(event) = pop_earliest(&mut events_by_origin) {
         size += event.weight();
-        if followed.events.len() >= limit as usize
-            || (size > MAX_SIZE && !followed.events.is_empty())
+        if batch.events.len() >= limit as usize
+            || (size > MAX_BATCH_BYTES && !batch.events.is_empty())
         {
-            followed.more = true;
+            batch.more = true;
             break;
         }
-        let expected = followed.position.last(event.origin) + 1;
-        if event.seq > expected {
-            followed.skip(event.origin, expected, event.seq - 1);
+        let expected_seq = batch.position.last(event.origin) + 1;
+        if event.seq > expected_seq {
+            batch.skip(event.origin, expected_seq, event.seq - 1);
         }
-        followed.position.0.insert(event.origin, event.seq);
-        followed.events.push(event);
+        batch.position.0.insert(event.origin, event.seq);
+        batch.events.push(event);
     }
-    Ok(followed)
+    Ok(batch)
 }
 
 impl Followed {
+    /// Records a gap of deleted events, and advances the position past it.
     fn skip(&mut self, origin: NodeId, from: u64, to: u64) {
         self.gaps.push(EventGap { origin, from, to });
         self.position.0.insert(origin, to);
@@ -142,33 +145,38 @@ impl Followed {
 }
 
 /// Takes the earliest of the next events of all nodes.
-fn next(found: &mut BTreeMap<NodeId, Vec<Arc<EventRecord>>>) -> Option<Arc<EventRecord>> {
-    let heads = found.iter().filter_map(|(node, events)| Some((events.last()?.stamp, *node)));
+fn pop_earliest(
+    events_by_origin: &mut BTreeMap<NodeId, Vec<Arc<EventRecord>>>,
+) -> Option<Arc<EventRecord>> {
+    let heads =
+        events_by_origin.iter().filter_map(|(node, events)| Some((events.last()?.stamp, *node)));
     let (_, node) = heads.min()?;
-    found.get_mut(&node)?.pop()
+    events_by_origin.get_mut(&node)?.pop()
 }
 
 /// Range of stored events of a node.
-struct HeldEvents {
+struct StoredRange {
     id: i64,
     node: NodeId,
     first: u64,
     last: u64,
 }
 
-async fn extents(from: &SqlitePool) -> Result<Vec<HeldEvents>, EventReadError> {
-    let stored: Vec<(i64, Vec<u8>, i64, i64)> =
-        sql::query_as("SELECT id, node, first, last FROM node").fetch_all(from).await?;
-    let held = |(id, node, first, last): (i64, Vec<u8>, i64, i64)| {
+async fn extents(pool: &SqlitePool) -> Result<Vec<StoredRange>, EventReadError> {
+    let rows: Vec<(i64, Vec<u8>, i64, i64)> =
+        sql::query_as("SELECT id, node, first, last FROM node").fetch_all(pool).await?;
+    let to_range = |(id, node, first, last): (i64, Vec<u8>, i64, i64)| {
         let number = |number| u64::try_from(number).map_err(|_negative| BadRow("node"));
         let node = node_of(&node, "node")?;
-        Ok(HeldEvents { id, node, first: number(first)?, last: number(last)? })
+        Ok(StoredRange { id, node, first: number(first)?, last: number(last)? })
     };
-    Ok(stored.into_iter().map(held).collect::<Result<_, BadRow>>()?)
+    Ok(rows.into_iter().map(to_range).collect::<Result<_, BadRow>>()?)
 }
 
-async fn after(
-    from: &SqlitePool,
+/// Loads the events of `origin` after number `last`: at most `limit + 1`, and about
+/// `MAX_BATCH_BYTES` at most.
+async fn load_after(
+    pool: &SqlitePool,
     origin: i64,
     last: u64,
     limit: u32,
@@ -179,11 +187,11 @@ async fn after(
     // One extra row shows that more events follow.
     sql.push(" ORDER BY e.seq LIMIT ").push_bind(i64::from(limit) + 1);
     let query = sql.build();
-    let mut rows = query.fetch(from);
+    let mut rows = query.fetch(pool);
     let mut events = Vec::new();
     let mut size = 0;
     while let Some(row) = rows.try_next().await?
-        && size <= MAX_SIZE
+        && size <= MAX_BATCH_BYTES
     {
         let event = event_of(&row)?;
         size += event.weight();

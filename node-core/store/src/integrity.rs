@@ -9,22 +9,24 @@ use super::{
 };
 
 /// All tables except the table of events.
-const SMALL: [&str; 7] = ["single", "shared", "snapshot", "local", "node", "kind", "address"];
+const SMALL_TABLES: [&str; 7] =
+    ["single", "shared", "snapshot", "local", "node", "kind", "address"];
 
 /// Events per read.
 const CHUNK_SIZE: i64 = 1_000;
 
-/// Checks all tables except the table of events, which grows large; the start reads them anyway.
+/// Checks all tables except the table of events, which grows large. The check is cheap, because a
+/// starting node reads these tables anyway.
 pub(super) async fn check_all_but_events(
-    from: &mut SqliteConnection,
+    connection: &mut SqliteConnection,
     path: &Path,
 ) -> Result<(), StoreError> {
-    for table in SMALL {
+    for table in SMALL_TABLES {
         let check = AssertSqlSafe(format!("PRAGMA quick_check({table})"));
         let report: Vec<String> = sql::query_scalar(check)
-            .fetch_all(&mut *from)
+            .fetch_all(&mut *connection)
             .await
-            .map_err(|source| StoreError::at(path, source))?;
+            .map_err(|source| StoreError::from_sql(path, source))?;
         if let Some(fault) = report.into_iter().find(|line| line != "ok") {
             let path = path.to_owned();
             let source = Damage::Page(fault);
@@ -35,38 +37,42 @@ pub(super) async fn check_all_but_events(
 }
 
 /// Describes the first damage in the table of events or its indexes. A failing disk does not count
-/// as damage. A million events take 2.6 s (253 MiB in memory, two busy CPUs), which is too long for
-/// every start.
-pub(super) async fn fault_in_events(from: &SqlitePool) -> Option<String> {
-    match find_fault_in_events(from).await {
+/// as damage.
+///
+/// Checking a million events takes 2.6 s (253 MiB in memory, two busy CPUs), which is too long for
+/// a start to wait for.
+pub(super) async fn fault_in_events(pool: &SqlitePool) -> Option<String> {
+    match find_fault_in_events(pool).await {
         Ok(fault) => fault,
         Err(error) => is_damage(&error).then(|| error.to_string()),
     }
 }
 
-async fn find_fault_in_events(from: &SqlitePool) -> Result<Option<String>, sql::Error> {
+async fn find_fault_in_events(pool: &SqlitePool) -> Result<Option<String>, sql::Error> {
     let report: Vec<String> =
-        sql::query_scalar("PRAGMA quick_check(event)").fetch_all(from).await?;
+        sql::query_scalar("PRAGMA quick_check(event)").fetch_all(pool).await?;
     let fault = report.into_iter().find(|line| line != "ok");
-    Ok(if fault.is_some() { fault } else { find_corrupt_event(from).await? })
+    Ok(if fault.is_some() { fault } else { find_corrupt_event(pool).await? })
 }
 
-/// Reads the current events in pieces, so that no caller waits long for a connection.
-async fn find_corrupt_event(from: &SqlitePool) -> Result<Option<String>, sql::Error> {
-    let end: Option<i64> = sql::query_scalar("SELECT max(id) FROM event").fetch_one(from).await?;
-    let mut last = i64::MIN;
-    while end.is_some_and(|end| last < end) {
+/// Verifies the checksums of the stored events. Reads them in chunks, so that no other caller waits
+/// long for a connection.
+async fn find_corrupt_event(pool: &SqlitePool) -> Result<Option<String>, sql::Error> {
+    let max_id: Option<i64> =
+        sql::query_scalar("SELECT max(id) FROM event").fetch_one(pool).await?;
+    let mut last_id = i64::MIN;
+    while max_id.is_some_and(|max_id| last_id < max_id) {
         let mut sql = QueryBuilder::<Sqlite>::new(format!(
             "SELECT {COLUMNS}, e.id AS id FROM {JOINS} WHERE e.id > "
         ));
-        sql.push_bind(last).push(" ORDER BY e.id LIMIT ").push_bind(CHUNK_SIZE);
-        let rows = sql.build().fetch_all(from).await?;
+        sql.push_bind(last_id).push(" ORDER BY e.id LIMIT ").push_bind(CHUNK_SIZE);
+        let rows = sql.build().fetch_all(pool).await?;
         if let Some(row) = rows.iter().find(|row| has_valid_checksum(row) != Some(true)) {
             let id: i64 = row.try_get("id")?;
             return Ok(Some(format!("the event in row {id} is not what was written")));
         }
         let Some(row) = rows.last() else { break };
-        last = row.try_get("id")?;
+        last_id = row.try_get("id")?;
     }
     Ok(None)
 }

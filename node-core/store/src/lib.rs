@@ -10,7 +10,8 @@
 //! - **S2 Ordered.** A later append replaces the values of an earlier one, and is never on disk
 //!   without it.
 //! - **S3 Honest.** An append is acknowledged after the sync of its commit. After a failure, every
-//!   later append fails until the disk accepts all of them in order: then all are acknowledged.
+//!   later append fails too. Once the disk has accepted all failed appends in order, they are all
+//!   acknowledged.
 //! - **S5 Contiguous.** The events of each node are on disk without gaps, from the first to the
 //!   last; removal starts with the oldest.
 //! - **S4 Careful.** A damaged database, or one of a later version, is refused and left unchanged.
@@ -19,8 +20,8 @@
 //!
 //! # Not here
 //!
-//! The lock that keeps two nodes out of one folder, and the reaction to a damaged database: the
-//! driver.
+//! The driver holds the lock that keeps two nodes out of one folder, and reacts to a damaged
+//! database.
 
 mod columns;
 mod error;

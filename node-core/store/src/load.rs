@@ -23,24 +23,30 @@ use super::{
 
 /// Reads all data except the older events.
 pub(super) async fn load(
-    from: &mut SqliteConnection,
+    connection: &mut SqliteConnection,
     path: &Path,
 ) -> Result<StoredState, StoreError> {
-    let fail = |source| StoreError::at(path, source);
-    let bad = |row| StoreError::row(path, row);
-    let profile = load_single(rows::PROFILE, from).await.map_err(fail)?.map_err(bad)?;
-    let incarnation = incarnation(from).await.map_err(fail)?.map_err(bad)?.unwrap_or_default();
-    let events_from = load_single(rows::EVENTS_FROM, from).await.map_err(fail)?.map_err(bad)?;
-    let writes_since = load_single(rows::WRITES_SINCE, from).await.map_err(fail)?.map_err(bad)?;
-    let shared = load_shared(from).await.map_err(fail)?.map_err(bad)?;
-    let snapshots =
-        load_named("snapshot", "SELECT name, body FROM snapshot", from).await.map_err(fail)?;
-    let snapshots = snapshots.map_err(bad)?;
-    let locals = load_named("local", "SELECT name, body FROM local", from).await.map_err(fail)?;
-    let locals = locals.map_err(bad)?;
-    let event_extents = extents(from).await.map_err(fail)?.map_err(bad)?;
-    let events = load_recent(from).await.map_err(fail)?.map_err(bad)?;
-    let addresses = load_addresses(from).await.map_err(fail)?.map_err(bad)?;
+    let sql_error = |source| StoreError::from_sql(path, source);
+    let row_error = |row| StoreError::row(path, row);
+    let profile =
+        load_single(rows::PROFILE, connection).await.map_err(sql_error)?.map_err(row_error)?;
+    let incarnation =
+        incarnation(connection).await.map_err(sql_error)?.map_err(row_error)?.unwrap_or_default();
+    let events_from =
+        load_single(rows::EVENTS_FROM, connection).await.map_err(sql_error)?.map_err(row_error)?;
+    let writes_since =
+        load_single(rows::WRITES_SINCE, connection).await.map_err(sql_error)?.map_err(row_error)?;
+    let shared = load_shared(connection).await.map_err(sql_error)?.map_err(row_error)?;
+    let snapshots = load_named("snapshot", "SELECT name, body FROM snapshot", connection)
+        .await
+        .map_err(sql_error)?;
+    let snapshots = snapshots.map_err(row_error)?;
+    let locals =
+        load_named("local", "SELECT name, body FROM local", connection).await.map_err(sql_error)?;
+    let locals = locals.map_err(row_error)?;
+    let event_extents = extents(connection).await.map_err(sql_error)?.map_err(row_error)?;
+    let events = load_recent(connection).await.map_err(sql_error)?.map_err(row_error)?;
+    let addresses = load_addresses(connection).await.map_err(sql_error)?.map_err(row_error)?;
     Ok(StoredState {
         catalogs: Vec::new(),
         incarnation,
@@ -57,16 +63,18 @@ pub(super) async fn load(
 }
 
 /// Returns the last incarnation; `None` in a new database.
-pub(super) async fn incarnation(from: &mut SqliteConnection) -> LoadedRows<Option<Incarnation>> {
-    let last: Option<Vec<u8>> = sql::query_scalar("SELECT value FROM single WHERE name = ?")
+pub(super) async fn incarnation(
+    connection: &mut SqliteConnection,
+) -> LoadedRows<Option<Incarnation>> {
+    let row: Option<Vec<u8>> = sql::query_scalar("SELECT value FROM single WHERE name = ?")
         .bind(rows::INCARNATION)
-        .fetch_optional(from)
+        .fetch_optional(connection)
         .await?;
-    let number = |sealed: Vec<u8>| {
+    let decode_number = |sealed: Vec<u8>| {
         let bytes = unseal(&[rows::INCARNATION.as_bytes()], &sealed)?.try_into().ok()?;
         Some(Incarnation(u64::from_be_bytes(bytes)))
     };
-    Ok(last.map(|sealed| number(sealed).ok_or(BadRow("single"))).transpose())
+    Ok(row.map(|sealed| decode_number(sealed).ok_or(BadRow("single"))).transpose())
 }
 
 /// Content of a table, or a damaged row, or an error of SQLite.
@@ -74,98 +82,102 @@ pub(super) type LoadedRows<T> = Result<Result<T, BadRow>, sql::Error>;
 
 async fn load_single<T: DeserializeOwned>(
     name: &'static str,
-    from: &mut SqliteConnection,
+    connection: &mut SqliteConnection,
 ) -> LoadedRows<Option<T>> {
     let row: Option<Vec<u8>> = sql::query_scalar("SELECT value FROM single WHERE name = ?")
         .bind(name)
-        .fetch_optional(from)
+        .fetch_optional(connection)
         .await?;
-    let decoded = |sealed: Vec<u8>| decode_sealed(&[name.as_bytes()], &sealed, "single");
-    Ok(row.map(decoded).transpose())
+    let decode_row = |sealed: Vec<u8>| decode_sealed(&[name.as_bytes()], &sealed, "single");
+    Ok(row.map(decode_row).transpose())
 }
 
 async fn load_shared(
-    from: &mut SqliteConnection,
+    connection: &mut SqliteConnection,
 ) -> LoadedRows<Vec<(SharedKey, Stamp, SharedValue)>> {
-    let stored: Vec<(Vec<u8>, Vec<u8>, Vec<u8>)> =
-        sql::query_as("SELECT key, stamp, value FROM shared").fetch_all(from).await?;
-    let row = |(key, stamp, value): (Vec<u8>, Vec<u8>, Vec<u8>)| {
+    let rows: Vec<(Vec<u8>, Vec<u8>, Vec<u8>)> =
+        sql::query_as("SELECT key, stamp, value FROM shared").fetch_all(connection).await?;
+    let decode_row = |(key, stamp, value): (Vec<u8>, Vec<u8>, Vec<u8>)| {
         let value = decode_sealed(&[&key, &stamp], &value, "shared")?;
         Ok((decode(&key, "shared")?, decode(&stamp, "shared")?, value))
     };
-    Ok(stored.into_iter().map(row).collect())
+    Ok(rows.into_iter().map(decode_row).collect())
 }
 
 async fn load_named<T: DeserializeOwned>(
     table: &'static str,
     query: &'static str,
-    from: &mut SqliteConnection,
+    connection: &mut SqliteConnection,
 ) -> LoadedRows<Vec<(Name, T)>> {
-    let stored: Vec<(String, Vec<u8>)> = sql::query_as(query).fetch_all(from).await?;
-    let row = |(name, body): (String, Vec<u8>)| {
+    let rows: Vec<(String, Vec<u8>)> = sql::query_as(query).fetch_all(connection).await?;
+    let decode_row = |(name, body): (String, Vec<u8>)| {
         let body = decode_sealed(&[name.as_bytes()], &body, table)?;
         Ok((Name::new(&name).map_err(|_invalid| BadRow(table))?, body))
     };
-    Ok(stored.into_iter().map(row).collect())
+    Ok(rows.into_iter().map(decode_row).collect())
 }
 
 /// Returns the range of stored events of each node.
-pub(super) async fn extents(from: &mut SqliteConnection) -> LoadedRows<BTreeMap<NodeId, SeqRange>> {
-    type Stored = (Vec<u8>, i64, i64, Option<i64>, Option<i64>);
-    let stored: Vec<Stored> = sql::query_as(
+pub(super) async fn extents(
+    connection: &mut SqliteConnection,
+) -> LoadedRows<BTreeMap<NodeId, SeqRange>> {
+    // Node id, the recorded first and last number, and the least and greatest number in the table
+    // of events.
+    type RangeRow = (Vec<u8>, i64, i64, Option<i64>, Option<i64>);
+    let rows: Vec<RangeRow> = sql::query_as(
         "SELECT node, first, last, \
             (SELECT min(seq) FROM event WHERE origin = n.id), \
             (SELECT max(seq) FROM event WHERE origin = n.id) \
          FROM node n WHERE last > 0 OR EXISTS (SELECT * FROM event WHERE origin = n.id)",
     )
-    .fetch_all(from)
+    .fetch_all(connection)
     .await?;
     let number = |number: i64| u64::try_from(number).map_err(|_negative| BadRow("node"));
-    let row = |(node, first, last, least, most): Stored| {
-        if least.unwrap_or(first) != first || most.unwrap_or(last) != last {
+    let decode_row = |(node, first, last, min_seq, max_seq): RangeRow| {
+        if min_seq.unwrap_or(first) != first || max_seq.unwrap_or(last) != last {
             return Err(BadRow("node"));
         }
         let range = SeqRange { first: number(first)?, last: number(last)? };
         Ok((node_of(&node, "node")?, range))
     };
-    Ok(stored.into_iter().map(row).collect())
+    Ok(rows.into_iter().map(decode_row).collect())
 }
 
 /// Size limit in bytes of the newest events that a node starts with.
-const RECENT_SIZE: usize = 8 * 1024 * 1024;
+const MAX_RECENT_BYTES: usize = 8 * 1024 * 1024;
 
-async fn load_recent(from: &mut SqliteConnection) -> LoadedRows<Vec<Arc<EventRecord>>> {
+async fn load_recent(connection: &mut SqliteConnection) -> LoadedRows<Vec<Arc<EventRecord>>> {
     let mut sql = QueryBuilder::<Sqlite>::new(format!(
         "SELECT {COLUMNS} FROM {JOINS} ORDER BY e.wall DESC, e.counter DESC, n.node DESC LIMIT "
     ));
     sql.push_bind(i64::try_from(EventStore::RECENT_CAPACITY).unwrap_or(i64::MAX));
     let query = sql.build();
-    let mut stored = query.fetch(from);
+    let mut rows = query.fetch(connection);
     let mut events = Vec::new();
     let mut size = 0;
-    while let Some(row) = stored.try_next().await?
-        && size <= RECENT_SIZE
+    while let Some(row) = rows.try_next().await?
+        && size <= MAX_RECENT_BYTES
     {
         match events::event_of(&row) {
             Ok(event) => {
                 size += event.weight();
                 events.push(event);
             }
-            Err(bad) => return Ok(Err(bad)),
+            Err(error) => return Ok(Err(error)),
         }
     }
     events.reverse();
     Ok(Ok(events))
 }
 
-async fn load_addresses(from: &mut SqliteConnection) -> LoadedRows<Vec<StoredAddresses>> {
-    let stored: Vec<(Vec<u8>, String, String)> =
-        sql::query_as("SELECT node, lobby, fabric FROM address").fetch_all(from).await?;
-    let list = |text: String| text.lines().map(str::to_owned).collect();
-    let row = |(node, lobby, fabric): (Vec<u8>, String, String)| {
-        Ok((node_of(&node, "address")?, list(lobby), list(fabric)))
+async fn load_addresses(connection: &mut SqliteConnection) -> LoadedRows<Vec<StoredAddresses>> {
+    let rows: Vec<(Vec<u8>, String, String)> =
+        sql::query_as("SELECT node, lobby, fabric FROM address").fetch_all(connection).await?;
+    let to_list = |text: String| text.lines().map(str::to_owned).collect();
+    let decode_row = |(node, lobby, fabric): (Vec<u8>, String, String)| {
+        Ok((node_of(&node, "address")?, to_list(lobby), to_list(fabric)))
     };
-    Ok(stored.into_iter().map(row).collect())
+    Ok(rows.into_iter().map(decode_row).collect())
 }
 
 /// Verifies and decodes a sealed value.

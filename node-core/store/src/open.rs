@@ -28,23 +28,23 @@ use super::{
     writer::{DatabaseFile, StoreEvent, StoreWriter, WriterJob},
 };
 
-/// Appends that wait for the writer before [`Store::append`] waits too.
+/// Number of jobs that can be queued for the writer before [`Store::append`] has to wait.
 const QUEUE_CAPACITY: usize = 4_096;
-/// Reading connections: users read few things at a time.
-const READERS: u32 = 2;
+/// Number of reading connections. Few suffice, because users run few queries at a time.
+const MAX_READERS: u32 = 2;
 /// Number of rows that a reader buffers for the caller. With fewer, the two threads would keep
 /// waking each other.
-const ROWS: usize = 1_024;
+const ROW_BUFFER_SIZE: usize = 1_024;
 /// Time that a connection waits for a lock.
 const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
 /// Number of 4 KiB pages in the write-ahead log before a checkpoint. A page that a burst writes
 /// many times is then copied into the database only once.
 const CHECKPOINT_PAGES: &str = "4096";
 /// Bytes of the write-ahead log that stay on disk between two checkpoints.
-const LOG_SIZE: &str = "67108864";
+const MAX_LOG_BYTES: &str = "67108864";
 
-/// Delay of the check for damage: a starting node has other data to read first.
-const CHECK_AFTER: Duration = Duration::from_secs(5);
+/// Delay of the check for damage, which lets a starting node read its other data first.
+const CHECK_DELAY: Duration = Duration::from_secs(5);
 
 /// End of the stored events.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -69,7 +69,7 @@ pub struct Store {
 }
 
 impl Store {
-    /// Opens or creates the database of node `me` at `path`, and reads the data for the start of
+    /// Opens or creates the database of node `own_id` at `path`, and reads the data for the start of
     /// the node. The outcomes of appends are sent to `events`, in order.
     ///
     /// # Errors
@@ -77,68 +77,72 @@ impl Store {
     /// See [`StoreError`].
     pub async fn open(
         path: &Path,
-        me: NodeId,
+        own_id: NodeId,
         events: mpsc::Sender<StoreEvent>,
     ) -> Result<(Self, StoredState), StoreError> {
-        Self::open_with(path, me, events, writing(path)).await
+        Self::open_with(path, own_id, events, writer_options(path)).await
     }
 
     pub(super) async fn open_with(
         path: &Path,
-        me: NodeId,
+        own_id: NodeId,
         events: mpsc::Sender<StoreEvent>,
         options: SqliteConnectOptions,
     ) -> Result<(Self, StoredState), StoreError> {
-        let fail = |source| StoreError::at(path, source);
-        let mut recovery_file = RecoveryFileWriter::find(path, me)?;
+        let sql_error = |source| StoreError::from_sql(path, source);
+        let mut recovery_file = RecoveryFileWriter::find(path, own_id)?;
         check_existing(path, &recovery_file).await?;
-        let mut connection = options.clone().connect().await.map_err(fail)?;
+        let mut connection = options.clone().connect().await.map_err(sql_error)?;
         schema::migrate(&mut connection, path).await?;
         integrity::check_all_but_events(&mut connection, path).await?;
-        recovery_file.fill(&mut connection).await.map_err(fail)?;
-        let loaded = load(&mut connection, path).await?;
-        recovery_file.compare(path, &loaded)?;
-        let ids = Ids::load(&mut connection).await.map_err(fail)?;
+        recovery_file.fill(&mut connection).await.map_err(sql_error)?;
+        let stored_state = load(&mut connection, path).await?;
+        recovery_file.compare(path, &stored_state)?;
+        let ids = Ids::load(&mut connection).await.map_err(sql_error)?;
         let readers = SqlitePoolOptions::new()
-            .max_connections(READERS)
+            .max_connections(MAX_READERS)
             .min_connections(0)
-            .connect_lazy_with(common(path).read_only(true).row_buffer_size(ROWS));
+            .connect_lazy_with(base_options(path).read_only(true).row_buffer_size(ROW_BUFFER_SIZE));
         let (jobs, queue) = mpsc::channel(QUEUE_CAPACITY);
-        let (commits, news) = watch::channel(0);
-        let (say, fault) = watch::channel(None);
+        let (commits, commit_receiver) = watch::channel(0);
+        let (fault_sender, fault) = watch::channel(None);
         let file = DatabaseFile { connection, options, ids, recovery_file };
-        let writer = StoreWriter::new(file, queue, events.clone(), commits, say);
-        writer.start().map_err(|error| fail(error.into()))?;
-        let check = Task::spawn(check_soon(readers.clone(), jobs.downgrade()));
+        let writer = StoreWriter::new(file, queue, events.clone(), commits, fault_sender);
+        writer.start().map_err(|error| sql_error(error.into()))?;
+        let check = Task::spawn(check_after_start(readers.clone(), jobs.downgrade()));
         let store = Self {
             jobs,
             events,
             readers,
             path: path.into(),
-            commits: news,
+            commits: commit_receiver,
             fault,
             _check: Arc::new(check),
         };
-        Ok((store, loaded))
+        Ok((store, stored_state))
     }
 
-    /// Starts the next incarnation: its number is on disk, and was never issued before.
+    /// Starts the next incarnation, and returns its number. The number is on disk by then, and was
+    /// never issued before.
     ///
     /// # Errors
     ///
     /// See [`StoreError`]; the number may be used up nevertheless.
     pub async fn next_incarnation(&self) -> Result<Incarnation, StoreError> {
         let (reply, answer) = oneshot::channel();
-        // A rejected job drops its reply channel here, which ends the wait below.
+        // If the writer has ended, the failed send drops the reply channel, which ends the wait
+        // below.
         drop(self.jobs.send(WriterJob::NextIncarnation(reply)).await);
         answer
             .await
             .unwrap_or(Err(sql::Error::WorkerCrashed))
-            .map_err(|source| StoreError::at(&self.path, source))
+            .map_err(|source| StoreError::from_sql(&self.path, source))
     }
 
     /// Queues records for an atomic write after those queued before; a [`StoreEvent`] reports the
-    /// outcome. Waits while the queue is full, never for a reader of the events.
+    /// outcome.
+    ///
+    /// Waits while the queue is full, but never for the receiver of the `StoreEvent`s.
     pub async fn append(&self, ticket: Ticket, records: Vec<StoreRecord>) {
         if self.jobs.send(WriterJob::Append { ticket, records }).await.is_err() {
             let reason = "the store's writer ended".to_owned();
@@ -146,13 +150,14 @@ impl Store {
         }
     }
 
-    /// Replaces the address book: a hint, written with the next commit and not acknowledged.
+    /// Replaces the address book. Addresses are only hints, so they are written with the next
+    /// commit and not acknowledged.
     pub async fn save_addresses(&self, addresses: Vec<StoredAddresses>) {
         let _writer_gone = self.jobs.send(WriterJob::Addresses(addresses)).await;
     }
 
     /// Returns events of `origin` from number `from` on, without gaps: at most `limit`, and not
-    /// many more than a message to another node holds.
+    /// much more than fits into one message to another node.
     ///
     /// # Errors
     ///
@@ -203,7 +208,8 @@ impl Store {
         })
     }
 
-    /// Number of commits with events, as it grows.
+    /// Returns a receiver of the number of commits that contained events, which changes whenever
+    /// new events are stored.
     #[must_use]
     pub fn subscribe_events(&self) -> watch::Receiver<u64> {
         self.commits.clone()
@@ -253,21 +259,22 @@ impl Store {
     /// Reports that other members hold events of this node up to number `last`, which the database
     /// has lost. The store accepts no more writes, even after a restart.
     pub async fn report_missing_events(&self, last: u64) {
-        let _writer_gone = self.jobs.send(WriterJob::Forgot { last }).await;
+        let _writer_gone = self.jobs.send(WriterJob::LostEvents { last }).await;
     }
 
     /// Passes a result on, and reports damage to the writer.
-    fn report_damage<T>(&self, read: Result<T, EventReadError>) -> Result<T, EventReadError> {
-        if let Err(error) = &read
+    fn report_damage<T>(&self, result: Result<T, EventReadError>) -> Result<T, EventReadError> {
+        if let Err(error) = &result
             && let Some(fault) = error.damage()
         {
             self.on_damage(fault);
         }
-        read
+        result
     }
 
     fn on_damage(&self, fault: String) {
-        // The next reader finds the damage again.
+        // The report may be dropped if the queue is full, because the next reader finds the damage
+        // again.
         let _full_or_gone = self.jobs.try_send(WriterJob::Damaged(fault));
     }
 
@@ -278,9 +285,10 @@ impl Store {
         let _writer_gone = answer.await;
     }
 
-    /// Waits until all jobs queued before are on disk or have failed, and closes every connection,
-    /// the writing one last: SQLite then merges its log into the database. Later operations of
-    /// other handles fail.
+    /// Waits until all jobs queued before are on disk or have failed, and closes every connection.
+    /// Later operations of other handles fail.
+    ///
+    /// The writing connection closes last, so that SQLite merges its log into the database.
     pub async fn close(self) {
         self.readers.close().await;
         let (reply, answer) = oneshot::channel();
@@ -290,8 +298,8 @@ impl Store {
 }
 
 /// Searches all events for damage, once after the start of the node.
-async fn check_soon(readers: SqlitePool, jobs: mpsc::WeakSender<WriterJob>) {
-    tokio::time::sleep(CHECK_AFTER).await;
+async fn check_after_start(readers: SqlitePool, jobs: mpsc::WeakSender<WriterJob>) {
+    tokio::time::sleep(CHECK_DELAY).await;
     if let Some(fault) = integrity::fault_in_events(&readers).await
         && let Some(jobs) = jobs.upgrade()
     {
@@ -299,23 +307,24 @@ async fn check_soon(readers: SqlitePool, jobs: mpsc::WeakSender<WriterJob>) {
     }
 }
 
-pub(super) fn common(path: &Path) -> SqliteConnectOptions {
+pub(super) fn base_options(path: &Path) -> SqliteConnectOptions {
     SqliteConnectOptions::new()
         .filename(path)
         .busy_timeout(BUSY_TIMEOUT)
         .disable_statement_logging()
 }
 
-pub(super) fn writing(path: &Path) -> SqliteConnectOptions {
-    // Set only while there are no tables: a repetition would write to a file that may be damaged.
+pub(super) fn writer_options(path: &Path) -> SqliteConnectOptions {
+    // `auto_vacuum` is set only for a new file. Setting it again would write to a file that may be
+    // damaged.
     let is_new = path.metadata().map_or(true, |file| file.len() == 0);
-    let options = common(path).create_if_missing(true);
+    let options = base_options(path).create_if_missing(true);
     let options = if is_new { options.auto_vacuum(SqliteAutoVacuum::Incremental) } else { options };
     options
         .journal_mode(SqliteJournalMode::Wal)
         .synchronous(SqliteSynchronous::Full)
         .pragma("wal_autocheckpoint", CHECKPOINT_PAGES)
-        .pragma("journal_size_limit", LOG_SIZE)
+        .pragma("journal_size_limit", MAX_LOG_BYTES)
 }
 
 /// Checks a database before any write. A database of another format stays untouched, and one that
@@ -327,14 +336,14 @@ pub(super) async fn check_existing(
     if !tokio::fs::try_exists(path).await.unwrap_or(false) {
         return Ok(());
     }
-    let fail = |source| StoreError::at(path, source);
-    let mut connection = common(path).read_only(true).connect().await.map_err(fail)?;
-    let found = schema::format(&mut connection).await.map_err(fail)?;
-    schema::check(path, found)?;
-    if found == 0 && recovery_file.expects_database() {
+    let sql_error = |source| StoreError::from_sql(path, source);
+    let mut connection = base_options(path).read_only(true).connect().await.map_err(sql_error)?;
+    let format_version = schema::format(&mut connection).await.map_err(sql_error)?;
+    schema::check(path, format_version)?;
+    if format_version == 0 && recovery_file.expects_database() {
         return Err(StoreError::Damaged { path: path.to_owned(), source: Damage::Gone });
     }
-    if found == schema::FORMAT
+    if format_version == schema::FORMAT
         && let Ok(Ok(Some(incarnation))) = load::incarnation(&mut connection).await
         && let Ok(Ok(ranges)) = load::extents(&mut connection).await
         && recovery_file.expects_newer_data(incarnation, &ranges)

@@ -12,19 +12,19 @@ use covey_types::{Incarnation, NodeId, Wall};
 use super::{
     error::{Damage, StoreError},
     load::load,
-    open::{check_existing, common},
-    recovery_file::{FoundRecoveryFile, RecoveryFile, RecoveryFileWriter, other_format},
+    open::{base_options, check_existing},
+    recovery_file::{FoundRecoveryFile, RecoveryFile, RecoveryFileWriter, unsupported_format},
     schema,
     sql::{self, SqliteConnection, SqlitePool},
     statistics,
 };
 
 /// Separates the name of a database from the time of its quarantine.
-const MARK: &str = "-damaged-";
+const QUARANTINE_INFIX: &str = "-damaged-";
 /// Quarantined databases that are kept for inspection.
 const MAX_QUARANTINED: usize = 2;
 /// Files that SQLite keeps beside a database.
-const COMPANIONS: [&str; 2] = ["-wal", "-shm"];
+const COMPANION_SUFFIXES: [&str; 2] = ["-wal", "-shm"];
 
 /// Quarantined database.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -51,69 +51,76 @@ pub enum QuarantineDatabaseError {
     Io(#[from] io::Error),
 }
 
-/// Renames the damaged database of node `me` at `path`, so that the next start creates an empty
+/// Renames the damaged database of node `own_id` at `path`, so that the next start creates an empty
 /// one.
 ///
-/// Deletes the oldest quarantined databases. `now` replaces the numbers that were lost with the
-/// recovery file: no node starts every millisecond, or records a million events per second.
+/// Deletes the oldest quarantined databases. If the recovery file is lost too, the next incarnation
+/// and event numbers are derived from `now`. They exceed all earlier numbers, because no node
+/// starts every millisecond or records a million events per second.
 ///
 /// # Errors
 ///
 /// See [`QuarantineDatabaseError`].
 pub async fn quarantine_database(
     path: &Path,
-    me: NodeId,
+    own_id: NodeId,
     now: Wall,
 ) -> Result<QuarantinedDatabase, QuarantineDatabaseError> {
-    match examine(path, me).await {
+    match examine(path, own_id).await {
         Ok(()) => return Err(QuarantineDatabaseError::Whole),
         Err(StoreError::Damaged { .. }) => {}
         Err(error) => return Err(error.into()),
     }
-    let file = RecoveryFile::path_for(path);
-    let kept = match RecoveryFile::read(&file)? {
-        FoundRecoveryFile::Whole(kept) => *kept,
-        FoundRecoveryFile::Other(found) => return Err(other_format(file, found).into()),
-        FoundRecoveryFile::Nothing | FoundRecoveryFile::Damaged => RecoveryFile {
+    let recovery_path = RecoveryFile::path_for(path);
+    let recovery = match RecoveryFile::read(&recovery_path)? {
+        FoundRecoveryFile::Intact(recovery) => *recovery,
+        FoundRecoveryFile::OtherFormat(format_version) => {
+            return Err(unsupported_format(recovery_path, format_version).into());
+        }
+        FoundRecoveryFile::Missing | FoundRecoveryFile::Damaged => RecoveryFile {
             incarnation: Incarnation(now.0),
             events: now.0.saturating_mul(1_000),
             ..RecoveryFile::default()
         },
     };
-    let knows_cluster = kept.profile.is_some();
-    let others_fill = kept.members.iter().any(|(key, (_, value))| {
-        matches!(key, SharedKey::Member(node) if *node != me) && *value != SharedValue::Deleted
+    let knows_cluster = recovery.profile.is_some();
+    let others_fill = recovery.members.iter().any(|(key, (_, value))| {
+        matches!(key, SharedKey::Member(node) if *node != own_id) && *value != SharedValue::Deleted
     });
     // The recovery file is marked first, because a missing database is refused without that mark.
-    RecoveryFile { aside: true, ..kept }.write(&file)?;
-    let quarantine_path = named(path, &format!("{MARK}{:016}", now.0));
-    let moved = rename(path, &quarantine_path)?;
-    for companion in COMPANIONS {
-        rename(&named(path, companion), &named(&quarantine_path, companion))?;
+    RecoveryFile { aside: true, ..recovery }.write(&recovery_path)?;
+    let quarantine_path = with_suffix(path, &format!("{QUARANTINE_INFIX}{:016}", now.0));
+    let was_moved = rename(path, &quarantine_path)?;
+    for companion in COMPANION_SUFFIXES {
+        rename(&with_suffix(path, companion), &with_suffix(&quarantine_path, companion))?;
     }
-    forget_oldest(path)?;
-    Ok(QuarantinedDatabase { path: moved.then_some(quarantine_path), knows_cluster, others_fill })
+    delete_oldest(path)?;
+    Ok(QuarantinedDatabase {
+        path: was_moved.then_some(quarantine_path),
+        knows_cluster,
+        others_fill,
+    })
 }
 
-/// Reads the whole database.
-async fn examine(path: &Path, me: NodeId) -> Result<(), StoreError> {
-    let mut recovery_file = RecoveryFileWriter::find(path, me)?;
+/// Reads the whole database, and fails if any part of it is damaged.
+async fn examine(path: &Path, own_id: NodeId) -> Result<(), StoreError> {
+    let mut recovery_file = RecoveryFileWriter::find(path, own_id)?;
     if !path.exists() {
         return Ok(());
     }
     check_existing(path, &recovery_file).await?;
-    let fail = |source| StoreError::at(path, source);
+    let sql_error = |source| StoreError::from_sql(path, source);
     let damaged = |source| Err(StoreError::Damaged { path: path.to_owned(), source });
-    let pool = SqlitePool::connect_lazy_with(common(path).read_only(true));
-    let mut connection = pool.acquire().await.map_err(fail)?;
-    if let Some(fault) = fault_in_pages(&mut connection).await.map_err(fail)? {
+    let pool = SqlitePool::connect_lazy_with(base_options(path).read_only(true));
+    let mut connection = pool.acquire().await.map_err(sql_error)?;
+    if let Some(fault) = fault_in_pages(&mut connection).await.map_err(sql_error)? {
         return damaged(Damage::Page(fault));
     }
-    if schema::format(&mut connection).await.map_err(fail)? < schema::FORMAT {
+    if schema::format(&mut connection).await.map_err(sql_error)? < schema::FORMAT {
         return Ok(());
     }
-    let loaded = load(&mut connection, path).await?;
-    recovery_file.compare(path, &loaded)?;
+    let stored_state = load(&mut connection, path).await?;
+    recovery_file.compare(path, &stored_state)?;
     drop(connection);
     let check = match statistics::check(&pool).await {
         Ok(check) => check,
@@ -123,14 +130,14 @@ async fn examine(path: &Path, me: NodeId) -> Result<(), StoreError> {
     check.faults.into_iter().next().map_or(Ok(()), |fault| damaged(Damage::Page(fault)))
 }
 
-async fn fault_in_pages(from: &mut SqliteConnection) -> Result<Option<String>, sql::Error> {
-    let report: Vec<String> = sql::query_scalar("PRAGMA quick_check").fetch_all(from).await?;
+async fn fault_in_pages(connection: &mut SqliteConnection) -> Result<Option<String>, sql::Error> {
+    let report: Vec<String> = sql::query_scalar("PRAGMA quick_check").fetch_all(connection).await?;
     Ok(report.into_iter().find(|line| line != "ok"))
 }
 
-fn named(path: &Path, end: &str) -> PathBuf {
+fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
-    name.push(end);
+    name.push(suffix);
     PathBuf::from(name)
 }
 
@@ -143,22 +150,22 @@ fn rename(from: &Path, to: &Path) -> io::Result<bool> {
     }
 }
 
-fn forget_oldest(path: &Path) -> io::Result<()> {
+fn delete_oldest(path: &Path) -> io::Result<()> {
     let folder = path.parent().unwrap_or(Path::new("."));
-    let prefix = named(Path::new(path.file_name().unwrap_or_default()), MARK);
+    let prefix = with_suffix(Path::new(path.file_name().unwrap_or_default()), QUARANTINE_INFIX);
     let prefix = prefix.to_string_lossy();
-    let mut before = Vec::new();
+    let mut quarantined_paths = Vec::new();
     for entry in fs::read_dir(folder)? {
         let name = entry?.file_name().to_string_lossy().into_owned();
-        let is_companion = COMPANIONS.iter().any(|end| name.ends_with(end));
+        let is_companion = COMPANION_SUFFIXES.iter().any(|suffix| name.ends_with(suffix));
         if name.starts_with(&*prefix) && !is_companion {
-            before.push(folder.join(name));
+            quarantined_paths.push(folder.join(name));
         }
     }
-    before.sort();
-    for oldest in before.iter().rev().skip(MAX_QUARANTINED) {
-        fs::remove_file(oldest)?;
-        for companion in COMPANIONS.map(|end| named(oldest, end)) {
+    quarantined_paths.sort();
+    for old_path in quarantined_paths.iter().rev().skip(MAX_QUARANTINED) {
+        fs::remove_file(old_path)?;
+        for companion in COMPANION_SUFFIXES.map(|suffix| with_suffix(old_path, suffix)) {
             match fs::remove_file(companion) {
                 Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
                 Ok(()) | Err(_) => {}

@@ -15,21 +15,22 @@ use ts_rs::TS;
 use super::{
     columns::column,
     error::EventReadError,
-    events::{COLUMNS, JOINS, SEVERAL, event_of},
+    events::{COLUMNS, JOINS, SEVERAL_AGENTS, event_of},
     sql::{self, QueryBuilder, Sqlite, SqlitePool},
 };
 
 /// Filter and order of events; an empty field matches all.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct StoreEventQuery {
-    /// Kinds, any of them: the JSON name of a kind of Covey (`agent_started`), `reported` for all
-    /// events of applications, or the prefix of an application's type (`shop.order`, `shop.`).
+    /// Kinds to match. Each is the JSON name of a built-in kind (`agent_started`), `reported` for
+    /// all events of applications, or a prefix of an application's event type (`shop.order`,
+    /// `shop.`).
     pub kinds: BTreeSet<String>,
     pub origin: Option<NodeId>,
     pub agent: Option<Name>,
     pub correlation: Option<String>,
     pub parent: Option<EventId>,
-    /// Text in the JSON of the event; the case of A to Z is ignored.
+    /// Text that the JSON of the event must contain, compared without regard to ASCII case.
     pub text: Option<String>,
     /// Start of the time range.
     pub since: Option<Wall>,
@@ -56,11 +57,12 @@ pub enum EventOrder {
 }
 
 impl StoreEventQuery {
-    /// Events of one page: as many as a person can look through.
+    /// Maximum number of events on one page.
     pub const MAX_LIMIT: u32 = 1_000;
-    /// Approximate size in bytes of the payloads on one page: a page of large events holds fewer.
+    /// Approximate limit on the bytes of the events on one page. A page ends early at this limit.
     const MAX_SIZE: usize = 4 * 1024 * 1024;
-    /// Kinds that are read along separate indexes; for more kinds, all events are scanned.
+    /// Maximum number of kinds that each get an indexed subquery. With more kinds, the query scans
+    /// all events.
     const MAX_KINDS: usize = 64;
 }
 
@@ -73,7 +75,7 @@ pub struct EventCursor {
     event: EventId,
 }
 
-/// Error of a text that is no cursor: use one from a page.
+/// Error for a text that is not a valid cursor. Valid cursors come from `StoreEventPage::next`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("expected a cursor that a page of events gave")]
 pub struct CursorError;
@@ -104,14 +106,17 @@ impl FromStr for EventCursor {
 pub struct StoreEventPage {
     /// Events in the requested order.
     pub events: Vec<Arc<EventRecord>>,
-    /// Position of the last event, if more follow: the next page is `before` it, or `after` it in
-    /// the order [`EventOrder::Oldest`].
+    /// Cursor of the last event, if more events follow. To get the next page, pass it as `before`,
+    /// or as `after` if the order is [`EventOrder::Oldest`].
     pub next: Option<EventCursor>,
 }
 
-/// Returns as many events as fit into a message to another node, and the rest of the last batch.
+/// Loads up to `limit` consecutive events of `origin`, starting at sequence number `first`.
+///
+/// Stops at a gap, and at the first boundary between batches at which the events would exceed
+/// `REPAIR_SIZE`, the size of a message to another node.
 pub(super) async fn load(
-    from: &SqlitePool,
+    pool: &SqlitePool,
     origin: NodeId,
     first: u64,
     limit: u32,
@@ -122,34 +127,36 @@ pub(super) async fn load(
     sql.push_bind(origin.0.to_vec()).push(") AND e.seq >= ").push_bind(column(first));
     sql.push(" ORDER BY e.seq LIMIT ").push_bind(i64::from(limit));
     let query = sql.build();
-    let mut rows = query.fetch(from);
+    let mut rows = query.fetch(pool);
     let mut events = Vec::new();
     let mut size = 0;
-    let mut next = first;
+    let mut next_seq = first;
     while let Some(row) = rows.try_next().await? {
         let event = event_of(&row)?;
         size += event.weight();
-        let whole = events.last().is_some_and(|last: &Arc<EventRecord>| last.ends_batch());
-        if !event.follows(next) || (whole && size > REPAIR_SIZE) {
+        let is_batch_complete =
+            events.last().is_some_and(|last: &Arc<EventRecord>| last.ends_batch());
+        if !event.follows(next_seq) || (is_batch_complete && size > REPAIR_SIZE) {
             break;
         }
-        next = event.seq + 1;
+        next_seq = event.seq + 1;
         events.push(event);
     }
     Ok(events)
 }
 
+/// Returns one page of the events that match `query`.
 pub(super) async fn page(
-    from: &SqlitePool,
+    pool: &SqlitePool,
     query: &StoreEventQuery,
 ) -> Result<StoreEventPage, EventReadError> {
-    let kinds = match kinds(from, &query.kinds).await? {
+    let kinds = match kind_ids(pool, &query.kinds).await? {
         Some(kinds) if kinds.is_empty() => return Ok(StoreEventPage::default()),
         kinds => kinds,
     };
     let limit = query.limit.clamp(1, StoreEventQuery::MAX_LIMIT);
     // One extra row shows that another page follows.
-    let wanted = limit + 1;
+    let row_limit = limit + 1;
     let mut sql = QueryBuilder::<Sqlite>::new("");
     match kinds {
         Some(kinds) if kinds.len() <= StoreEventQuery::MAX_KINDS => {
@@ -157,59 +164,61 @@ pub(super) async fn page(
             for (i, kind) in kinds.iter().enumerate() {
                 sql.push(if i == 0 { "" } else { " UNION ALL " });
                 sql.push("SELECT * FROM (");
-                select(&mut sql, query, &[*kind]);
-                sql.push(" LIMIT ").push_bind(wanted).push(")");
+                push_select(&mut sql, query, &[*kind]);
+                sql.push(" LIMIT ").push_bind(row_limit).push(")");
             }
             sql.push(")");
-            let way = query.order.sql();
-            sql.push(format!(" ORDER BY wall {way}, counter {way}, origin {way}, seq {way}"));
+            let direction = query.order.sql();
+            sql.push(format!(" ORDER BY wall {direction}, counter {direction}, origin {direction}, seq {direction}"));
         }
-        kinds => select(&mut sql, query, kinds.as_deref().unwrap_or_default()),
+        kinds => push_select(&mut sql, query, kinds.as_deref().unwrap_or_default()),
     }
-    sql.push(" LIMIT ").push_bind(wanted);
-    let built = sql.build().persistent(false);
-    let mut rows = built.fetch(from);
+    sql.push(" LIMIT ").push_bind(row_limit);
+    let statement = sql.build().persistent(false);
+    let mut rows = statement.fetch(pool);
     let mut events = Vec::new();
     let mut size = 0;
-    let mut more = false;
+    let mut has_more = false;
     while let Some(row) = rows.try_next().await? {
         let event = event_of(&row)?;
         size += event.weight();
         if events.len() == limit as usize
             || (size > StoreEventQuery::MAX_SIZE && !events.is_empty())
         {
-            more = true;
+            has_more = true;
             break;
         }
         events.push(event);
     }
-    let next = events.last().filter(|_| more).map(|event| cursor(event));
+    let next = events.last().filter(|_| has_more).map(|event| cursor(event));
     Ok(StoreEventPage { events, next })
 }
 
-/// Database ids of the requested kinds; `None` for all kinds.
-async fn kinds(
-    from: &SqlitePool,
-    asked: &BTreeSet<String>,
+/// Returns the database ids of the kinds that match `patterns`; `None` if there are no patterns,
+/// which selects all kinds.
+async fn kind_ids(
+    pool: &SqlitePool,
+    patterns: &BTreeSet<String>,
 ) -> Result<Option<Vec<i64>>, sql::Error> {
-    if asked.is_empty() {
+    if patterns.is_empty() {
         return Ok(None);
     }
     let mut sql = QueryBuilder::<Sqlite>::new("SELECT id FROM kind WHERE FALSE");
-    for kind in asked {
+    for kind in patterns {
         if kind == "reported" {
+            // Only the event types of applications contain a dot.
             sql.push(" OR instr(name, '.') > 0");
             continue;
         }
-        let whole = kind.strip_suffix('.').unwrap_or(kind);
-        sql.push(" OR name = ").push_bind(whole.to_owned());
+        let type_name = kind.strip_suffix('.').unwrap_or(kind);
+        sql.push(" OR name = ").push_bind(type_name.to_owned());
         if kind.contains('.') {
             // `/` follows `.` in ASCII, so the range contains every name with the prefix.
-            sql.push(" OR (name > ").push_bind(format!("{whole}."));
-            sql.push(" AND name < ").push_bind(format!("{whole}/")).push(")");
+            sql.push(" OR (name > ").push_bind(format!("{type_name}."));
+            sql.push(" AND name < ").push_bind(format!("{type_name}/")).push(")");
         }
     }
-    Ok(Some(sql.build_query_scalar().persistent(false).fetch_all(from).await?))
+    Ok(Some(sql.build_query_scalar().persistent(false).fetch_all(pool).await?))
 }
 
 impl EventOrder {
@@ -221,9 +230,11 @@ impl EventOrder {
     }
 }
 
-/// Adds a sorted selection of the events of one kind, of several or of all. The events of one kind
-/// are read along an index, so that a rare kind costs no more than a frequent one.
-fn select(sql: &mut QueryBuilder<Sqlite>, query: &StoreEventQuery, kinds: &[i64]) {
+/// Appends a sorted `SELECT` of the events with one of `kinds`, or of all events if `kinds` is
+/// empty.
+///
+/// A single kind is read through an index, so that a rare kind costs no more than a frequent one.
+fn push_select(sql: &mut QueryBuilder<Sqlite>, query: &StoreEventQuery, kinds: &[i64]) {
     sql.push(format!(
         "SELECT {COLUMNS}, e.wall AS wall, e.counter AS counter, n.node AS origin, e.seq AS seq \
          FROM {JOINS} WHERE TRUE"
@@ -234,6 +245,8 @@ fn select(sql: &mut QueryBuilder<Sqlite>, query: &StoreEventQuery, kinds: &[i64]
             sql.push(" AND e.kind = ").push_bind(*kind);
         }
         kinds => {
+            // The unary `+` keeps SQLite from using the index by kind, which is not in time order
+            // across kinds.
             sql.push(" AND +e.kind IN (");
             let mut list = sql.separated(", ");
             for kind in kinds {
@@ -242,46 +255,59 @@ fn select(sql: &mut QueryBuilder<Sqlite>, query: &StoreEventQuery, kinds: &[i64]
             sql.push(")");
         }
     }
-    filter(sql, query);
-    let places = [(query.before, "<=", "<"), (query.after, ">=", ">")];
-    for (place, at, beyond) in places {
-        let Some(place) = place else { continue };
-        let wall = column(place.wall.0);
-        let counter = i64::from(place.counter);
-        // The first condition finds the position in the index, the second separates equal stamps.
-        sql.push(format!(" AND (e.wall, e.counter) {at} ("));
+    push_filters(sql, query);
+    let bounds = [(query.before, "<=", "<"), (query.after, ">=", ">")];
+    for (position, inclusive_op, exclusive_op) in bounds {
+        let Some(position) = position else { continue };
+        let wall = column(position.wall.0);
+        let counter = i64::from(position.counter);
+        // The first condition lets SQLite seek in the index. The second one orders events with
+        // equal stamps by origin and sequence number.
+        sql.push(format!(" AND (e.wall, e.counter) {inclusive_op} ("));
         sql.push_bind(wall).push(", ").push_bind(counter);
-        sql.push(format!(") AND (e.wall, e.counter, n.node, e.seq) {beyond} ("));
+        sql.push(format!(") AND (e.wall, e.counter, n.node, e.seq) {exclusive_op} ("));
         sql.push_bind(wall).push(", ").push_bind(counter).push(", ");
-        sql.push_bind(place.event.origin.0.to_vec()).push(", ");
-        sql.push_bind(column(place.event.seq)).push(")");
+        sql.push_bind(position.event.origin.0.to_vec()).push(", ");
+        sql.push_bind(column(position.event.seq)).push(")");
     }
-    let way = query.order.sql();
-    sql.push(format!(" ORDER BY e.wall {way}, e.counter {way}, n.node {way}, e.seq {way}"));
+    let direction = query.order.sql();
+    sql.push(format!(
+        " ORDER BY e.wall {direction}, e.counter {direction}, n.node {direction}, e.seq {direction}"
+    ));
 }
 
-fn filter(sql: &mut QueryBuilder<Sqlite>, query: &StoreEventQuery) {
-    let node = "(SELECT id FROM node WHERE node = ";
+/// Appends the conditions of `query`, except those on kinds and cursors.
+fn push_filters(sql: &mut QueryBuilder<Sqlite>, query: &StoreEventQuery) {
+    let node_subquery = "(SELECT id FROM node WHERE node = ";
     if let Some(origin) = query.origin {
-        // `+` avoids the index of a node's events, which has another order.
-        sql.push(format!(" AND +e.origin = {node}")).push_bind(origin.0.to_vec()).push(")");
+        // The unary `+` keeps SQLite from using the index by origin, which is not in time order.
+        sql.push(format!(" AND +e.origin = {node_subquery}"))
+            .push_bind(origin.0.to_vec())
+            .push(")");
     }
     if let Some(agent) = &query.agent {
+        // An event about several agents has `SEVERAL_AGENTS` in its column, and names the agents only in
+        // its JSON.
         sql.push(" AND e.agent IN (").push_bind(agent.as_str().to_owned());
-        sql.push(", ").push_bind(SEVERAL).push(") AND (e.agent <> ").push_bind(SEVERAL);
+        sql.push(", ")
+            .push_bind(SEVERAL_AGENTS)
+            .push(") AND (e.agent <> ")
+            .push_bind(SEVERAL_AGENTS);
         sql.push(" OR instr(e.fact, ").push_bind(format!("\"{agent}\"")).push(") > 0)");
     }
     if let Some(correlation) = &query.correlation {
         sql.push(" AND e.correlation = ").push_bind(correlation.clone());
     }
     if let Some(parent) = query.parent {
-        sql.push(format!(" AND e.parent_node = {node}")).push_bind(parent.origin.0.to_vec());
+        sql.push(format!(" AND e.parent_node = {node_subquery}"))
+            .push_bind(parent.origin.0.to_vec());
         sql.push(") AND e.parent_seq = ").push_bind(column(parent.seq));
     }
     if let Some(text) = &query.text {
+        // Escapes the text as in the stored JSON, and strips the surrounding quotes.
         let json = serde_json::Value::from(text.as_str()).to_string().to_ascii_lowercase();
-        let inner = json.get(1..json.len().saturating_sub(1)).unwrap_or_default();
-        sql.push(" AND instr(lower(e.fact), ").push_bind(inner.to_owned()).push(") > 0");
+        let escaped_text = json.get(1..json.len().saturating_sub(1)).unwrap_or_default();
+        sql.push(" AND instr(lower(e.fact), ").push_bind(escaped_text.to_owned()).push(") > 0");
     }
     if let Some(since) = query.since {
         sql.push(" AND e.wall >= ").push_bind(column(since.0));

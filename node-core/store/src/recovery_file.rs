@@ -1,5 +1,7 @@
 //! Recovery file: data that a node needs to return to its cluster after the loss of its database.
-//! The node stays the same member, and repeats no number.
+//!
+//! With this file, the node remains the same member, and never reuses an incarnation or an event
+//! sequence number.
 
 use std::{
     collections::BTreeMap,
@@ -32,9 +34,11 @@ use super::{
 pub(super) struct RecoveryFile {
     /// Last incarnation.
     pub(super) incarnation: Incarnation,
-    /// Upper bound of this node's event numbers.
+    /// Upper bound of the sequence numbers that this node has used for events. Numbers are reserved
+    /// in blocks.
     pub(super) events: u64,
-    /// Number of this node's last event that the database holds, or held.
+    /// Sequence number of this node's last event that is known to have reached the database. A
+    /// database that ends earlier is stale.
     pub(super) held: u64,
     pub(super) profile: Option<Profile>,
     /// Current and revoked members, and the current generation of the Raft group.
@@ -49,18 +53,18 @@ pub(super) struct RecoveryFile {
 #[derive(Debug)]
 pub(super) enum FoundRecoveryFile {
     /// No file: the node never ran here.
-    Nothing,
+    Missing,
     /// Damaged file.
     Damaged,
-    /// File of another format.
-    Other(u8),
+    /// File in another format, with the version of that format.
+    OtherFormat(u8),
     /// Intact content.
-    Whole(Box<RecoveryFile>),
+    Intact(Box<RecoveryFile>),
 }
 
 impl RecoveryFile {
-    /// Bytes of the checksum at the start of the file.
-    const SUM: usize = 8;
+    /// Length in bytes of the checksum at the start of the file.
+    const CHECKSUM_LEN: usize = 8;
 
     /// Path of the recovery file for the database at `path`.
     pub(super) fn path_for(path: &Path) -> PathBuf {
@@ -69,19 +73,19 @@ impl RecoveryFile {
 
     /// Returns the new content of the recovery file; `None` if the batch does not change the
     /// content.
-    fn updated(&self, batch: &RecordBatch) -> Option<Self> {
-        let mut kept = self.clone();
+    fn with_batch(&self, batch: &RecordBatch) -> Option<Self> {
+        let mut content = self.clone();
         if batch.clear_shared {
-            kept.members.clear();
+            content.members.clear();
         }
-        kept.members.extend(batch.members.clone());
+        content.members.extend(batch.members.clone());
         if let Some(profile) = &batch.profile {
-            kept.profile = Some(profile.clone());
+            content.profile = Some(profile.clone());
         }
         if let Some(addresses) = &batch.addresses {
-            kept.addresses.clone_from(addresses);
+            content.addresses.clone_from(addresses);
         }
-        (kept != *self).then_some(kept)
+        (content != *self).then_some(content)
     }
 
     /// Reads the file at `path`.
@@ -89,14 +93,15 @@ impl RecoveryFile {
         let bytes = match fs::read(path) {
             Ok(bytes) => bytes,
             Err(error) if error.kind() == ErrorKind::NotFound => {
-                return Ok(FoundRecoveryFile::Nothing);
+                return Ok(FoundRecoveryFile::Missing);
             }
             Err(error) => return Err(error),
         };
-        let whole = bytes.split_at_checked(Self::SUM).filter(|(sum, body)| *sum == checksum(body));
-        Ok(match whole.map(|(_, body)| wire::decode(body)) {
-            Some(Ok(kept)) => FoundRecoveryFile::Whole(Box::new(kept)),
-            Some(Err(wire::DecodeError::Version(format))) => FoundRecoveryFile::Other(format),
+        let verified_parts =
+            bytes.split_at_checked(Self::CHECKSUM_LEN).filter(|(sum, body)| *sum == checksum(body));
+        Ok(match verified_parts.map(|(_, body)| wire::decode(body)) {
+            Some(Ok(content)) => FoundRecoveryFile::Intact(Box::new(content)),
+            Some(Err(wire::DecodeError::Version(format))) => FoundRecoveryFile::OtherFormat(format),
             Some(Err(_)) | None => FoundRecoveryFile::Damaged,
         })
     }
@@ -110,13 +115,14 @@ impl RecoveryFile {
     }
 }
 
-/// Error for a recovery file of another format, which is left unchanged.
-pub(super) fn other_format(path: PathBuf, found: u8) -> StoreError {
+/// Returns the error for a recovery file in an unsupported format. Such a file is never
+/// overwritten.
+pub(super) fn unsupported_format(path: PathBuf, found: u8) -> StoreError {
     StoreError::Format { path, found: found.into(), known: wire::VERSION.into() }
 }
 
-fn checksum(body: &[u8]) -> [u8; RecoveryFile::SUM] {
-    let mut sum = [0; RecoveryFile::SUM];
+fn checksum(body: &[u8]) -> [u8; RecoveryFile::CHECKSUM_LEN] {
+    let mut sum = [0; RecoveryFile::CHECKSUM_LEN];
     blake3::Hasher::new().update(body).finalize_xof().fill(&mut sum);
     sum
 }
@@ -129,40 +135,43 @@ pub(super) struct RecoveryFileWriter {
     content: RecoveryFile,
     /// Number of this node's last event in the database.
     last_event: u64,
-    /// Size and time of the last reservation of event numbers.
-    reserved: (u64, Option<Instant>),
-    /// Time at which the file must record the last event in the database.
+    /// Size and time of the last reservation of event sequence numbers.
+    last_reservation: (u64, Option<Instant>),
+    /// Deadline for writing `last_event` to the file; `None` if no write is scheduled.
     due: Option<Instant>,
 }
 
 impl RecoveryFileWriter {
-    /// Least and greatest size of a reservation of event numbers.
+    /// Minimum and maximum count of sequence numbers in one reservation.
     const RESERVATION_RANGE: (u64, u64) = (64, 65_536);
-    /// Intended duration of a reservation.
+    /// Time that a reservation should last. If one is used up sooner, the next is twice as large.
     const RESERVATION_SPAN: Duration = Duration::from_secs(10);
-    /// Delay between an event and its record in the file. A truncated write-ahead log can lose
-    /// events unnoticed only within this time before a crash.
-    const DELAY: Duration = Duration::from_secs(5);
+    /// Maximum delay between the commit of an event and its record in the file. If a crash
+    /// truncates the write-ahead log, only the loss of events within this delay goes unnoticed.
+    const RECORD_DELAY: Duration = Duration::from_secs(5);
 
     /// Reads the recovery file of node `me`, before the database at `path` is opened.
     pub(super) fn find(path: &Path, me: NodeId) -> Result<Self, StoreError> {
         let file = RecoveryFile::path_for(path);
-        let found = RecoveryFile::read(&file);
-        let found = found.map_err(|error| StoreError::at(path, sql::Error::Io(error)))?;
-        let there = path.metadata().is_ok_and(|file| file.len() > 0);
-        let kept = match found {
-            FoundRecoveryFile::Nothing => RecoveryFile::default(),
-            FoundRecoveryFile::Other(found) => return Err(other_format(file, found)),
-            FoundRecoveryFile::Whole(kept) if there || kept.aside => *kept,
-            FoundRecoveryFile::Damaged if there => {
+        let read_result = RecoveryFile::read(&file);
+        let read_result =
+            read_result.map_err(|error| StoreError::from_sql(path, sql::Error::Io(error)))?;
+        let database_exists = path.metadata().is_ok_and(|file| file.len() > 0);
+        let content = match read_result {
+            FoundRecoveryFile::Missing => RecoveryFile::default(),
+            FoundRecoveryFile::OtherFormat(version) => {
+                return Err(unsupported_format(file, version));
+            }
+            FoundRecoveryFile::Intact(content) if database_exists || content.aside => *content,
+            FoundRecoveryFile::Damaged if database_exists => {
                 tracing::warn!(path = %file.display(), "damaged recovery file is replaced");
                 RecoveryFile::default()
             }
-            FoundRecoveryFile::Whole(_) | FoundRecoveryFile::Damaged => {
+            FoundRecoveryFile::Intact(_) | FoundRecoveryFile::Damaged => {
                 return Err(StoreError::Damaged { path: path.to_owned(), source: Damage::Gone });
             }
         };
-        Ok(Self { path: file, me, content: kept, last_event: 0, reserved: (0, None), due: None })
+        Ok(Self { path: file, me, content, last_event: 0, last_reservation: (0, None), due: None })
     }
 
     /// Returns `true` if the database must exist, with at least one incarnation.
@@ -177,25 +186,27 @@ impl RecoveryFileWriter {
         incarnation: Incarnation,
         ranges: &BTreeMap<NodeId, SeqRange>,
     ) -> bool {
-        let kept = &self.content;
-        !kept.aside && (incarnation < kept.incarnation || self.held_of(ranges) < kept.held)
+        let content = &self.content;
+        !content.aside
+            && (incarnation < content.incarnation || self.last_own_seq(ranges) < content.held)
     }
 
-    fn held_of(&self, ranges: &BTreeMap<NodeId, SeqRange>) -> u64 {
-        ranges.get(&self.me).map_or(0, |held| held.last)
+    /// Returns the sequence number of this node's last event in `ranges`, or 0.
+    fn last_own_seq(&self, ranges: &BTreeMap<NodeId, SeqRange>) -> u64 {
+        ranges.get(&self.me).map_or(0, |range| range.last)
     }
 
     /// Copies the recovery file into a new database that replaces a quarantined one.
-    pub(super) async fn fill(&self, to: &mut SqliteConnection) -> Result<(), sql::Error> {
-        if !self.content.aside || !matches!(load::incarnation(to).await?, Ok(None)) {
+    pub(super) async fn fill(&self, connection: &mut SqliteConnection) -> Result<(), sql::Error> {
+        if !self.content.aside || !matches!(load::incarnation(connection).await?, Ok(None)) {
             return Ok(());
         }
-        let mut transaction = to.begin().await?;
+        let mut transaction = connection.begin().await?;
         let RecoveryFile { incarnation, events, profile, members, addresses, .. } = &self.content;
-        let last = incarnation.0.to_be_bytes().to_vec();
-        rows::write_single(rows::INCARNATION, last, &mut transaction).await?;
-        let from = wire::encode(&events.saturating_add(1));
-        rows::write_single(rows::EVENTS_FROM, from, &mut transaction).await?;
+        let incarnation_bytes = incarnation.0.to_be_bytes().to_vec();
+        rows::write_single(rows::INCARNATION, incarnation_bytes, &mut transaction).await?;
+        let first_seq = wire::encode(&events.saturating_add(1));
+        rows::write_single(rows::EVENTS_FROM, first_seq, &mut transaction).await?;
         if let Some(profile) = profile {
             rows::write_single(rows::PROFILE, wire::encode(profile), &mut transaction).await?;
         }
@@ -204,19 +215,20 @@ impl RecoveryFileWriter {
         transaction.commit().await
     }
 
-    /// Checks the loaded data against the recovery file, and adopts that data for the next write.
+    /// Fails if the loaded data is older than the recovery file. Otherwise takes the loaded data as
+    /// the content for the next write of the file.
     pub(super) fn compare(&mut self, path: &Path, loaded: &StoredState) -> Result<(), StoreError> {
         if self.expects_newer_data(loaded.incarnation, &loaded.event_extents) {
             return Err(StoreError::Damaged { path: path.to_owned(), source: Damage::Older });
         }
-        let kept = &self.content;
-        let held = self.held_of(&loaded.event_extents);
-        self.last_event = held;
+        let previous = &self.content;
+        let last_seq = self.last_own_seq(&loaded.event_extents);
+        self.last_event = last_seq;
         let members = loaded.shared.iter().filter(|(key, ..)| rows::is_in_recovery_file(key));
         self.content = RecoveryFile {
             incarnation: loaded.incarnation,
-            events: kept.events.max(held),
-            held,
+            events: previous.events.max(last_seq),
+            held: last_seq,
             profile: loaded.profile.clone(),
             members: members
                 .map(|(key, stamp, value)| (key.clone(), (*stamp, value.clone())))
@@ -227,42 +239,45 @@ impl RecoveryFileWriter {
         Ok(())
     }
 
-    /// Records an incarnation that the database contains.
-    pub(super) async fn live(&mut self, incarnation: Incarnation) -> io::Result<()> {
+    /// Records an incarnation that was committed to the database.
+    pub(super) async fn record_incarnation(&mut self, incarnation: Incarnation) -> io::Result<()> {
         self.save(RecoveryFile { incarnation, ..self.content.clone() }).await
     }
 
-    /// Records the changes of a batch before the write of the batch: no event is published with a
-    /// number above the bound in the file.
+    /// Writes the changes of a batch to the file before the batch is committed. No event is thus
+    /// published with a sequence number above the bound in the file.
     pub(super) async fn prepare(&mut self, batch: &RecordBatch) -> io::Result<()> {
-        let last = batch.last_of(self.me).filter(|last| *last > self.content.events);
-        let changed = self.content.updated(batch);
-        if last.is_none() && changed.is_none() {
+        let unreserved_seq =
+            batch.last_of(self.me).filter(|unreserved_seq| *unreserved_seq > self.content.events);
+        let new_content = self.content.with_batch(batch);
+        if unreserved_seq.is_none() && new_content.is_none() {
             return Ok(());
         }
-        let mut next = changed.unwrap_or_else(|| self.content.clone());
-        if let Some(last) = last {
-            next.events = last.saturating_add(self.next_reservation());
-            next.held = self.last_event;
+        let mut content = new_content.unwrap_or_else(|| self.content.clone());
+        if let Some(unreserved_seq) = unreserved_seq {
+            content.events = unreserved_seq.saturating_add(self.next_reservation());
+            content.held = self.last_event;
         }
-        self.save(next).await
+        self.save(content).await
     }
 
-    /// Notes a durable batch, and schedules an update of the file.
+    /// Takes note of a committed batch, and schedules an update of the file if the batch has new
+    /// events of this node.
     pub(super) fn on_written(&mut self, batch: &RecordBatch) {
         self.last_event = self.last_event.max(batch.last_of(self.me).unwrap_or(0));
         if self.last_event > self.content.held {
-            self.due.get_or_insert_with(|| Instant::now() + Self::DELAY);
+            self.due.get_or_insert_with(|| Instant::now() + Self::RECORD_DELAY);
         }
     }
 
-    /// Time at which [`Self::follow`] has work.
+    /// Returns the time at which [`Self::record_last_event`] should be called.
     pub(super) fn due(&self) -> Option<Instant> {
         self.due
     }
 
-    /// Records the last event in the database, if it is later than the recorded one.
-    pub(super) async fn follow(&mut self) -> io::Result<()> {
+    /// Writes the sequence number of this node's last stored event to the file, if that number has
+    /// grown.
+    pub(super) async fn record_last_event(&mut self) -> io::Result<()> {
         self.due = None;
         if self.last_event <= self.content.held {
             return Ok(());
@@ -281,23 +296,25 @@ impl RecoveryFileWriter {
         self.save(RecoveryFile { events, held: last, ..self.content.clone() }).await
     }
 
-    /// Size of the next reservation: doubled if the last one was soon used up.
+    /// Returns the size of the next reservation: twice the last size if that was used up within
+    /// `RESERVATION_SPAN`, otherwise the minimum.
     fn next_reservation(&mut self) -> u64 {
-        let (least, most) = Self::RESERVATION_RANGE;
+        let (min_size, max_size) = Self::RESERVATION_RANGE;
         let now = Instant::now();
-        let (room, since) = self.reserved;
-        let soon = since.is_some_and(|since| now.duration_since(since) < Self::RESERVATION_SPAN);
-        let room = if soon { room.saturating_mul(2).min(most) } else { least };
-        self.reserved = (room, Some(now));
-        room
+        let (size, reserved_at) = self.last_reservation;
+        let was_used_up_early = reserved_at
+            .is_some_and(|reserved_at| now.duration_since(reserved_at) < Self::RESERVATION_SPAN);
+        let size = if was_used_up_early { size.saturating_mul(2).min(max_size) } else { min_size };
+        self.last_reservation = (size, Some(now));
+        size
     }
 
-    async fn save(&mut self, next: RecoveryFile) -> io::Result<()> {
+    async fn save(&mut self, content: RecoveryFile) -> io::Result<()> {
         let path = self.path.clone();
-        let written = next.clone();
-        let saved = spawn_blocking(move || written.write(&path)).await;
-        saved.map_err(io::Error::other)??;
-        self.content = next;
+        let content_copy = content.clone();
+        let result = spawn_blocking(move || content_copy.write(&path)).await;
+        result.map_err(io::Error::other)??;
+        self.content = content;
         Ok(())
     }
 }

@@ -14,29 +14,32 @@ use tokio::try_join;
 
 use super::{
     columns::{StoredAddresses, column},
-    events::{Encoded, EventRow, Ids},
+    events::{EncodedEvent, EventRow, Ids},
     seal::seal,
     sql::{self, AssertSqlSafe, QueryBuilder, SqlSafeStr as _, Sqlite, SqliteConnection},
 };
 
-/// Row of [`single`](super::schema) with the incarnation: eight bytes, big-endian.
+/// Name of the row in the table `single` that holds the incarnation, as eight big-endian bytes.
 pub(super) const INCARNATION: &str = "incarnation";
-/// Row with the first number for new events of this node, if earlier ones may be on a lost disk.
+/// Name of the row with the first sequence number for new events of this node. It exists if lower
+/// numbers may have been used in a lost database.
 pub(super) const EVENTS_FROM: &str = "events_from";
-/// Row with the start of this node's writes to CRDT data.
+/// Name of the row with the time since which this node writes to CRDT data.
 pub(super) const WRITES_SINCE: &str = "writes_since";
-/// Row with the [`Profile`].
+/// Name of the row with the [`Profile`].
 pub(super) const PROFILE: &str = "profile";
 
 /// Approximate bytes of a row and of its index entries, without the payload.
 const ROW_SIZE: u64 = 120;
 
-/// Rows of one insert, whose compiled form is cached; smaller remainders are not worth caching.
+/// Number of rows in a full `INSERT` statement. Statements of this size are prepared once and
+/// cached.
 const ROWS_PER_INSERT: usize = 128;
 
+/// Encoded stamp and encoded value of a shared value.
 type StampAndValue = (Vec<u8>, Vec<u8>);
 
-/// Merged records, in the order of their addition: a later one replaces an earlier one with the
+/// Records that are written in one transaction. A later record replaces an earlier one with the
 /// same key.
 #[derive(Debug, Default)]
 pub(super) struct RecordBatch {
@@ -47,7 +50,8 @@ pub(super) struct RecordBatch {
     writes_since: Option<(Wall, u32)>,
     pub(super) profile: Option<Profile>,
     events: Vec<Arc<EventRecord>>,
-    starts: BTreeMap<NodeId, u64>,
+    /// New first sequence number for each origin; earlier events are deleted.
+    first_seqs: BTreeMap<NodeId, u64>,
     /// Shared values that belong in the recovery file.
     pub(super) members: BTreeMap<SharedKey, (Stamp, SharedValue)>,
     pub(super) addresses: Option<Vec<StoredAddresses>>,
@@ -74,7 +78,9 @@ impl RecordBatch {
             StoreRecord::Snapshot(name, snapshot) => drop(self.snapshots.insert(name, snapshot)),
             StoreRecord::Profile(profile) => self.profile = Some(profile),
             StoreRecord::Event(event) => self.events.push(event),
-            StoreRecord::EventsFrom { origin, first } => drop(self.starts.insert(origin, first)),
+            StoreRecord::EventsFrom { origin, first } => {
+                drop(self.first_seqs.insert(origin, first))
+            }
         }
     }
 
@@ -90,7 +96,7 @@ impl RecordBatch {
             && self.writes_since.is_none()
             && self.profile.is_none()
             && self.events.is_empty()
-            && self.starts.is_empty()
+            && self.first_seqs.is_empty()
             && self.addresses.is_none()
     }
 
@@ -105,57 +111,58 @@ impl RecordBatch {
 
     /// Returns `true` if the batch adds or removes events.
     pub(super) fn has_events(&self) -> bool {
-        !self.events.is_empty() || !self.starts.is_empty()
+        !self.events.is_empty() || !self.first_seqs.is_empty()
     }
 
-    /// Writes the batch to a connection in a transaction; returns the approximate size of the
-    /// events in bytes.
+    /// Writes the batch, and returns the approximate size of its events in bytes. The caller has
+    /// begun a transaction on the connection.
     pub(super) async fn write(
         &self,
         ids: &mut Ids,
-        to: &mut SqliteConnection,
+        connection: &mut SqliteConnection,
     ) -> Result<u64, sql::Error> {
         if self.clear_shared {
-            sql::query("DELETE FROM shared").execute(&mut *to).await?;
+            sql::query("DELETE FROM shared").execute(&mut *connection).await?;
             sql::query("DELETE FROM single WHERE name = ?")
                 .bind(WRITES_SINCE)
-                .execute(&mut *to)
+                .execute(&mut *connection)
                 .await?;
         }
         if let Some(since) = &self.writes_since {
-            write_single(WRITES_SINCE, wire::encode(since), to).await?;
+            write_single(WRITES_SINCE, wire::encode(since), connection).await?;
         }
         let shared: Vec<_> = self.shared.iter().collect();
         for rows in shared.chunks(ROWS_PER_INSERT) {
-            write_shared(rows, to).await?;
+            write_shared(rows, connection).await?;
         }
         for (name, snapshot) in &self.snapshots {
             let body = snapshot.as_ref().map(wire::encode);
-            write_named(BodyTable::Snapshot, name, body, to).await?;
+            write_named(BodyTable::Snapshot, name, body, connection).await?;
         }
         for (name, variable) in &self.locals {
             let body = variable.as_ref().map(wire::encode);
-            write_named(BodyTable::Local, name, body, to).await?;
+            write_named(BodyTable::Local, name, body, connection).await?;
         }
         if let Some(profile) = &self.profile {
-            write_single(PROFILE, wire::encode(profile), to).await?;
+            write_single(PROFILE, wire::encode(profile), connection).await?;
         }
-        let size = write_events(&self.events, ids, to).await?;
-        for (origin, first) in &self.starts {
-            let origin = ids.node(*origin, to).await?;
-            write_start(origin, column(*first), to).await?;
+        let size = write_events(&self.events, ids, connection).await?;
+        for (origin, first) in &self.first_seqs {
+            let origin = ids.node(*origin, connection).await?;
+            write_start(origin, column(*first), connection).await?;
         }
         if let Some(addresses) = &self.addresses {
-            write_addresses(addresses, to).await?;
+            write_addresses(addresses, connection).await?;
         }
         Ok(size)
     }
 }
 
+/// Sets the row `name` in the table `single`, which holds values that exist only once.
 pub(super) async fn write_single(
     name: &'static str,
     value: Vec<u8>,
-    to: &mut SqliteConnection,
+    connection: &mut SqliteConnection,
 ) -> Result<(), sql::Error> {
     sql::query(
         "INSERT INTO single (name, value) VALUES (?, ?) \
@@ -163,12 +170,12 @@ pub(super) async fn write_single(
     )
     .bind(name)
     .bind(seal(&[name.as_bytes()], value))
-    .execute(to)
+    .execute(connection)
     .await?;
     Ok(())
 }
 
-/// Table of bodies by name.
+/// Table that maps a name to an encoded body.
 enum BodyTable {
     Snapshot,
     Local,
@@ -201,7 +208,7 @@ async fn write_named(
     table: BodyTable,
     name: &Name,
     body: Option<Vec<u8>>,
-    to: &mut SqliteConnection,
+    connection: &mut SqliteConnection,
 ) -> Result<(), sql::Error> {
     let name = name.as_str().to_owned();
     let query = match body {
@@ -211,20 +218,20 @@ async fn write_named(
         }
         None => sql::query(table.delete()).bind(name),
     };
-    query.execute(to).await?;
+    query.execute(connection).await?;
     Ok(())
 }
 
 async fn write_shared(
     rows: &[(&Vec<u8>, &StampAndValue)],
-    to: &mut SqliteConnection,
+    connection: &mut SqliteConnection,
 ) -> Result<(), sql::Error> {
     let mut insert = QueryBuilder::<Sqlite>::new("INSERT INTO shared (key, stamp, value) ");
     insert.push_values(rows, |mut row, (key, (stamp, value))| {
         row.push_bind(key.as_slice()).push_bind(stamp.as_slice()).push_bind(value.as_slice());
     });
     insert.push(" ON CONFLICT (key) DO UPDATE SET stamp = excluded.stamp, value = excluded.value");
-    execute(insert, rows.len(), to).await
+    execute(insert, rows.len(), connection).await
 }
 
 fn shared_row(key: &SharedKey, stamp: &Stamp, value: &SharedValue) -> (Vec<u8>, StampAndValue) {
@@ -237,62 +244,66 @@ fn shared_row(key: &SharedKey, stamp: &Stamp, value: &SharedValue) -> (Vec<u8>, 
 /// Encodes and writes shared values.
 pub(super) async fn write_members(
     members: &BTreeMap<SharedKey, (Stamp, SharedValue)>,
-    to: &mut SqliteConnection,
+    connection: &mut SqliteConnection,
 ) -> Result<(), sql::Error> {
-    let encoded =
+    let encode_row =
         |(key, (stamp, value)): (&SharedKey, &(Stamp, SharedValue))| shared_row(key, stamp, value);
-    let members: Vec<(Vec<u8>, StampAndValue)> = members.iter().map(encoded).collect();
+    let members: Vec<(Vec<u8>, StampAndValue)> = members.iter().map(encode_row).collect();
     let rows: Vec<_> = members.iter().map(|(key, value)| (key, value)).collect();
     for rows in rows.chunks(ROWS_PER_INSERT) {
-        write_shared(rows, to).await?;
+        write_shared(rows, connection).await?;
     }
     Ok(())
 }
 
 /// Writes events. An event that is already stored is skipped: its origin and number identify it.
 ///
-/// A failure rolls back the whole commit, so SQLite need not record how to undo this insert alone.
+/// The inserts use `OR ROLLBACK`: a failure rolls back the whole transaction, so SQLite needs no
+/// journal to undo a single statement.
 async fn write_events(
     events: &[Arc<EventRecord>],
     ids: &mut Ids,
-    to: &mut SqliteConnection,
+    connection: &mut SqliteConnection,
 ) -> Result<u64, sql::Error> {
     let mut size = 0;
-    let mut lasts = BTreeMap::new();
-    let mut parts = events.chunks(ROWS_PER_INSERT);
-    let mut next = parts.next().map(encoded).transpose()?;
-    while let Some(events) = next {
+    let mut last_seqs = BTreeMap::new();
+    let mut chunks = events.chunks(ROWS_PER_INSERT);
+    let mut next_chunk = chunks.next().map(encode_events).transpose()?;
+    while let Some(events) = next_chunk {
         let mut rows = Vec::with_capacity(events.len());
         for event in events {
-            let row = EventRow::new(event, ids, to).await?;
+            let row = EventRow::new(event, ids, connection).await?;
             size += row.fact.len() as u64 + ROW_SIZE;
-            lasts.insert(row.origin, row.seq);
+            last_seqs.insert(row.origin, row.seq);
             rows.push(row);
         }
-        // SQLite uses another thread: meanwhile the next events are encoded.
-        let ahead = async { parts.next().map(encoded).transpose() };
-        ((), next) = try_join!(biased; insert_events(rows, to), ahead)?;
+        // SQLite inserts on another thread, so the next chunk is encoded in the meantime.
+        let encode_next = async { chunks.next().map(encode_events).transpose() };
+        ((), next_chunk) = try_join!(biased; insert_events(rows, connection), encode_next)?;
     }
-    for (origin, last) in lasts {
+    for (origin, last) in last_seqs {
         sql::query("UPDATE node SET last = max(last, ?) WHERE id = ?")
             .bind(last)
             .bind(origin)
-            .execute(&mut *to)
+            .execute(&mut *connection)
             .await?;
     }
     Ok(size)
 }
 
-fn encoded(events: &[Arc<EventRecord>]) -> Result<Vec<Encoded<'_>>, sql::Error> {
-    events.iter().map(|event| Encoded::new(event)).collect()
+fn encode_events(events: &[Arc<EventRecord>]) -> Result<Vec<EncodedEvent<'_>>, sql::Error> {
+    events.iter().map(|event| EncodedEvent::new(event)).collect()
 }
 
-async fn insert_events(rows: Vec<EventRow>, to: &mut SqliteConnection) -> Result<(), sql::Error> {
+async fn insert_events(
+    rows: Vec<EventRow>,
+    connection: &mut SqliteConnection,
+) -> Result<(), sql::Error> {
     let source = rows.first().map(EventRow::origin_and_actor);
     if let Some(source) = source
         && rows.iter().all(|row| row.is_plain() && row.origin_and_actor() == source)
     {
-        return insert_plain(rows, source, to).await;
+        return insert_plain(rows, source, connection).await;
     }
     let count = rows.len();
     let mut insert = QueryBuilder::<Sqlite>::new(
@@ -314,20 +325,20 @@ async fn insert_events(rows: Vec<EventRow>, to: &mut SqliteConnection) -> Result
             .push_bind(event.sum);
     });
     insert.push(" ON CONFLICT (origin, seq) DO NOTHING");
-    execute(insert, count, to).await
+    execute(insert, count, connection).await
 }
 
-/// Inserts plain rows with a common origin and actor, as most are: origin and actor are bound once,
-/// and empty columns not at all.
+/// Inserts rows that have the same origin and actor, and no agent, correlation or parent. This
+/// common case is faster, because it binds fewer parameters.
 async fn insert_plain(
     rows: Vec<EventRow>,
     (origin, actor): (i64, Option<i64>),
-    to: &mut SqliteConnection,
+    connection: &mut SqliteConnection,
 ) -> Result<(), sql::Error> {
-    static WHOLE: LazyLock<String> = LazyLock::new(|| plain_insert_sql(ROWS_PER_INSERT));
+    static FULL_INSERT_SQL: LazyLock<String> = LazyLock::new(|| plain_insert_sql(ROWS_PER_INSERT));
     let count = rows.len();
     let text = if count == ROWS_PER_INSERT {
-        WHOLE.as_str().into_sql_str()
+        FULL_INSERT_SQL.as_str().into_sql_str()
     } else {
         AssertSqlSafe(plain_insert_sql(count)).into_sql_str()
     };
@@ -341,7 +352,7 @@ async fn insert_plain(
             .bind(row.fact)
             .bind(row.sum);
     }
-    insert.persistent(is_cacheable(count)).execute(to).await?;
+    insert.persistent(is_cacheable(count)).execute(connection).await?;
     Ok(())
 }
 
@@ -355,32 +366,36 @@ fn plain_insert_sql(rows: usize) -> String {
 }
 
 /// Removes the events of a node before `first`; the next event has that number, or a later one.
-async fn write_start(origin: i64, first: i64, to: &mut SqliteConnection) -> Result<(), sql::Error> {
+async fn write_start(
+    origin: i64,
+    first: i64,
+    connection: &mut SqliteConnection,
+) -> Result<(), sql::Error> {
     sql::query("DELETE FROM event WHERE origin = ? AND seq < ?")
         .bind(origin)
         .bind(first)
-        .execute(&mut *to)
+        .execute(&mut *connection)
         .await?;
     sql::query("UPDATE node SET first = ?1, last = max(last, ?1 - 1) WHERE id = ?2")
         .bind(first)
         .bind(origin)
-        .execute(to)
+        .execute(connection)
         .await?;
     Ok(())
 }
 
 pub(super) async fn write_addresses(
     rows: &[StoredAddresses],
-    to: &mut SqliteConnection,
+    connection: &mut SqliteConnection,
 ) -> Result<(), sql::Error> {
-    sql::query("DELETE FROM address").execute(&mut *to).await?;
+    sql::query("DELETE FROM address").execute(&mut *connection).await?;
     for rows in rows.chunks(ROWS_PER_INSERT) {
         let mut insert =
             QueryBuilder::<Sqlite>::new("INSERT OR REPLACE INTO address (node, lobby, fabric) ");
         insert.push_values(rows, |mut row, (node, lobby, fabric)| {
             row.push_bind(node.0.to_vec()).push_bind(lobby.join("\n")).push_bind(fabric.join("\n"));
         });
-        execute(insert, rows.len(), to).await?;
+        execute(insert, rows.len(), connection).await?;
     }
     Ok(())
 }
@@ -388,9 +403,9 @@ pub(super) async fn write_addresses(
 async fn execute(
     mut insert: QueryBuilder<Sqlite>,
     rows: usize,
-    to: &mut SqliteConnection,
+    connection: &mut SqliteConnection,
 ) -> Result<(), sql::Error> {
-    insert.build().persistent(is_cacheable(rows)).execute(to).await?;
+    insert.build().persistent(is_cacheable(rows)).execute(connection).await?;
     Ok(())
 }
 

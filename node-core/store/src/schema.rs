@@ -13,22 +13,23 @@ use super::{
 };
 
 /// Oldest readable format.
-const OLDEST: i64 = 6;
+const OLDEST_FORMAT: i64 = 6;
 const TABLES: &str = include_str!("../migrations/0006_tables.sql");
 
-/// Migration steps: step `n` leads from format `OLDEST + n` to the next.
+/// Migration steps: step `n` leads from format `OLDEST_FORMAT + n` to the next.
 ///
-/// An earlier version refuses a data folder because of the database, which is opened first. An
-/// incompatible change of another file in the folder is therefore a step, too, if only `SELECT 1`.
+/// The database is opened first, so its format is what makes an older version of Covey refuse a
+/// data folder. An incompatible change to any other file in the folder therefore needs a step too,
+/// even one that is only `SELECT 1`.
 pub(super) const STEPS: &[&str] = &[];
 
 /// Format that this version writes.
 #[expect(clippy::cast_possible_wrap, reason = "a handful of steps")]
-pub(super) const FORMAT: i64 = OLDEST + STEPS.len() as i64;
+pub(super) const FORMAT: i64 = OLDEST_FORMAT + STEPS.len() as i64;
 
 /// Returns an error if the format `found` is not readable; 0 is an empty database.
 pub(super) fn check(path: &Path, found: i64) -> Result<(), StoreError> {
-    if found == 0 || (OLDEST..=FORMAT).contains(&found) {
+    if found == 0 || (OLDEST_FORMAT..=FORMAT).contains(&found) {
         return Ok(());
     }
     Err(StoreError::Format { path: path.to_owned(), found, known: FORMAT })
@@ -40,7 +41,7 @@ pub(super) async fn migrate(
     path: &Path,
 ) -> Result<(), StoreError> {
     let migrated = apply_migrations(connection, path, STEPS).await;
-    migrated.map_err(|source| StoreError::at(path, source))
+    migrated.map_err(|source| StoreError::from_sql(path, source))
 }
 
 /// Applies the missing steps, each atomically. A database that is not empty is backed up first.
@@ -49,17 +50,17 @@ pub(super) async fn apply_migrations(
     path: &Path,
     steps: &[&'static str],
 ) -> Result<(), sql::Error> {
-    let found = format(connection).await?;
-    let all = (OLDEST..).zip(once(&TABLES).chain(steps));
-    let missing: Vec<_> = all.filter(|(format, _)| *format > found).collect();
-    if found > 0 && !missing.is_empty() {
-        keep_copy(connection, &copy_of(path, found)).await?;
+    let current_format = format(connection).await?;
+    let all_steps = (OLDEST_FORMAT..).zip(once(&TABLES).chain(steps));
+    let missing_steps: Vec<_> = all_steps.filter(|(format, _)| *format > current_format).collect();
+    if current_format > 0 && !missing_steps.is_empty() {
+        write_backup(connection, &copy_of(path, current_format)).await?;
     }
-    for (format, step) in missing {
+    for (format, step) in missing_steps {
         let mut transaction = connection.begin().await?;
         sql::raw_sql(*step).execute(&mut *transaction).await?;
-        let mark = AssertSqlSafe(format!("PRAGMA user_version = {format}"));
-        sql::raw_sql(mark).execute(&mut *transaction).await?;
+        let set_version = AssertSqlSafe(format!("PRAGMA user_version = {format}"));
+        sql::raw_sql(set_version).execute(&mut *transaction).await?;
         transaction.commit().await?;
     }
     Ok(())
@@ -70,14 +71,17 @@ pub(super) fn copy_of(path: &Path, format: i64) -> PathBuf {
     path.with_extension(format!("format-{format}.db"))
 }
 
-async fn keep_copy(connection: &mut SqliteConnection, copy: &Path) -> Result<(), sql::Error> {
+async fn write_backup(
+    connection: &mut SqliteConnection,
+    backup_path: &Path,
+) -> Result<(), sql::Error> {
     // A backup from before a crash may be incomplete.
-    match std::fs::remove_file(copy) {
+    match std::fs::remove_file(backup_path) {
         Err(error) if error.kind() != ErrorKind::NotFound => return Err(error.into()),
         Ok(()) | Err(_) => {}
     }
-    let copy = copy.to_string_lossy().into_owned();
-    sql::query("VACUUM INTO ?").bind(copy).execute(connection).await?;
+    let backup_path = backup_path.to_string_lossy().into_owned();
+    sql::query("VACUUM INTO ?").bind(backup_path).execute(connection).await?;
     Ok(())
 }
 

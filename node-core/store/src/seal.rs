@@ -1,8 +1,8 @@
-//! Checksums at the end of stored values: SQLite has none, and a value with a flipped bit may be
-//! readable.
+//! Checksums at the end of stored values. SQLite has no checksums, and a value with a flipped bit
+//! may still decode.
 
-/// Bytes of a checksum: one in four billion flips stays undetected.
-const SUM: usize = 4;
+/// Length of a checksum in bytes. One in four billion corruptions goes undetected.
+const CHECKSUM_LEN: usize = 4;
 
 /// Appends a checksum of `value` and of the other parts of its row.
 pub(super) fn seal(row: &[&[u8]], mut value: Vec<u8>) -> Vec<u8> {
@@ -13,16 +13,16 @@ pub(super) fn seal(row: &[&[u8]], mut value: Vec<u8>) -> Vec<u8> {
 
 /// Verifies and removes the checksum; `None` if the value is damaged.
 pub(super) fn unseal<'a>(row: &[&[u8]], sealed: &'a [u8]) -> Option<&'a [u8]> {
-    let (value, sum) = sealed.split_last_chunk::<SUM>()?;
+    let (value, sum) = sealed.split_last_chunk::<CHECKSUM_LEN>()?;
     (*sum == checksum(row, value)).then_some(value)
 }
 
-fn checksum(row: &[&[u8]], value: &[u8]) -> [u8; SUM] {
+fn checksum(row: &[&[u8]], value: &[u8]) -> [u8; CHECKSUM_LEN] {
     let mut hasher = blake3::Hasher::new();
     for part in row {
         hasher.update(&(part.len() as u64).to_be_bytes()).update(part);
     }
-    let mut sum = [0; SUM];
+    let mut sum = [0; CHECKSUM_LEN];
     hasher.update(value).finalize_xof().fill(&mut sum);
     sum
 }

@@ -30,7 +30,7 @@ use tokio::sync::mpsc;
 
 use super::{
     Store, StoreError, StoreEvent,
-    open::writing,
+    open::writer_options,
     sql::{self, ConnectOptions as _},
 };
 
@@ -69,18 +69,19 @@ async fn acknowledged_records_outlive_a_crash() {
     assert_eq!(store.notifications(1).await, [appended(1)]);
 
     // Copies the files of the open database, as a crash would leave them.
-    let crashed = Folder::new();
-    for end in ["", "-wal"] {
-        let name = |path: PathBuf| PathBuf::from(format!("{}{end}", path.display()));
-        std::fs::copy(name(folder.database()), name(crashed.database())).unwrap();
+    let crash_folder = Folder::new();
+    for suffix in ["", "-wal"] {
+        let with_suffix = |path: PathBuf| PathBuf::from(format!("{}{suffix}", path.display()));
+        std::fs::copy(with_suffix(folder.database()), with_suffix(crash_folder.database()))
+            .unwrap();
     }
 
-    let (_store, loaded) = open(&crashed.database()).await;
+    let (_store, loaded) = open(&crash_folder.database()).await;
     assert_eq!(loaded.event_extents.get(&A), Some(&SeqRange::up_to(1)));
 }
 
 #[tokio::test]
-async fn closed_store_is_one_file_though_handles_remain() {
+async fn closing_removes_the_write_ahead_log_although_handles_remain() {
     let folder = Folder::new();
     let (store, _) = open(&folder.database()).await;
     let handle = store.store.clone();
@@ -136,15 +137,19 @@ async fn clearing_removes_only_earlier_shared_values() {
 
 /// A node that joins another cluster becomes a new writer there, and keeps its local variables.
 #[tokio::test]
-async fn clearing_forgets_the_writer_and_keeps_the_variables_of_this_node() {
+async fn clearing_resets_writes_since_and_keeps_local_variables() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
     let name = |text| Name::new(text).unwrap();
-    let own = LocalVariable { value: "a".to_owned(), version: 3, terms: VariableTerms::default() };
+    let variable =
+        LocalVariable { value: "a".to_owned(), version: 3, terms: VariableTerms::default() };
     let since = |wall| StoreRecord::WritesSince((Wall(wall), 7));
-    let local = |text, own: Option<&LocalVariable>| StoreRecord::Local(name(text), own.cloned());
+    let local =
+        |text, variable: Option<&LocalVariable>| StoreRecord::Local(name(text), variable.cloned());
 
-    store.append(1, vec![since(1), local("kept", Some(&own)), local("gone", Some(&own))]).await;
+    store
+        .append(1, vec![since(1), local("kept", Some(&variable)), local("gone", Some(&variable))])
+        .await;
     store.notifications(1).await;
     store.append(2, vec![local("gone", None)]).await;
     store.notifications(1).await;
@@ -156,41 +161,43 @@ async fn clearing_forgets_the_writer_and_keeps_the_variables_of_this_node() {
     store.close().await;
 
     let (_store, loaded) = open(&folder.database()).await;
-    assert_eq!((loaded.writes_since, loaded.locals), (None, vec![(name("kept"), own)]));
+    assert_eq!((loaded.writes_since, loaded.locals), (None, vec![(name("kept"), variable)]));
 }
 
 /// Versions count within an incarnation, and an incarnation never repeats.
 #[tokio::test]
 async fn incarnation_counts_up_over_restarts() {
     let folder = Folder::new();
-    let mut seen = Vec::new();
+    let mut incarnations = Vec::new();
     for _ in 0..3 {
         let (store, _) = open(&folder.database()).await;
-        seen.push(store.next_incarnation().await.unwrap().0);
-        seen.push(store.next_incarnation().await.unwrap().0);
+        incarnations.push(store.next_incarnation().await.unwrap().0);
+        incarnations.push(store.next_incarnation().await.unwrap().0);
         store.close().await;
     }
 
-    assert_eq!(seen, [1, 2, 3, 4, 5, 6]);
+    assert_eq!(incarnations, [1, 2, 3, 4, 5, 6]);
 }
 
 #[tokio::test]
-async fn full_disk_fails_this_append_whole_and_every_later_one() {
+async fn full_disk_fails_the_whole_append_and_all_later_ones() {
     let folder = Folder::new();
-    let (events, notified) = mpsc::channel(16);
-    let options = writing(&folder.database()).pragma("max_page_count", "60");
+    let (events, receiver) = mpsc::channel(16);
+    let options = writer_options(&folder.database()).pragma("max_page_count", "60");
     let (store, _) = Store::open_with(&folder.database(), A, events, options).await.unwrap();
-    let mut store = TestStore { store, receiver: notified };
+    let mut store = TestStore { store, receiver };
 
     store.append(1, vec![event(A, 1, 1, started())]).await;
     assert_eq!(store.notifications(1).await, [appended(1)]);
-    let many = (2..5_000).map(|seq| event(A, seq, seq, started())).collect();
-    store.append(2, many).await;
+    let many_events = (2..5_000).map(|seq| event(A, seq, seq, started())).collect();
+    store.append(2, many_events).await;
     store.append(3, vec![event(A, 5_000, 5_000, started())]).await;
 
-    for (ticket, notified) in [2, 3].into_iter().zip(store.notifications(2).await) {
-        let StoreEvent::Failed { ticket: of, reason } = notified else { panic!("{notified:?}") };
-        assert_eq!(of, Ticket(ticket));
+    for (ticket, notification) in [2, 3].into_iter().zip(store.notifications(2).await) {
+        let StoreEvent::Failed { ticket: failed_ticket, reason } = notification else {
+            panic!("{notification:?}")
+        };
+        assert_eq!(failed_ticket, Ticket(ticket));
         assert!(reason.contains("full"), "{reason}");
     }
     store.close().await;
@@ -204,9 +211,9 @@ async fn non_database_file_is_refused_and_left_unchanged() {
     let garbage = b"this is not a database; ".repeat(1_000);
     std::fs::write(folder.database(), &garbage).unwrap();
 
-    let refused = Store::open(&folder.database(), A, mpsc::channel(1).0).await.unwrap_err();
+    let error = Store::open(&folder.database(), A, mpsc::channel(1).0).await.unwrap_err();
 
-    assert!(matches!(refused, StoreError::Damaged { .. }), "{refused:?}");
+    assert!(matches!(error, StoreError::Damaged { .. }), "{error:?}");
     assert_eq!(std::fs::read(folder.database()).unwrap(), garbage);
 }
 
@@ -217,14 +224,14 @@ async fn damaged_page_is_refused_and_left_unchanged() {
     store.append(1, (1..500).map(|seq| event(A, seq, seq, started())).collect()).await;
     store.notifications(1).await;
     store.close().await;
-    closed(&folder.database()).await;
+    wait_until_closed(&folder.database()).await;
     let mut bytes = std::fs::read(folder.database()).unwrap();
     bytes[4_096..].fill(0x5a);
     std::fs::write(folder.database(), &bytes).unwrap();
 
-    let refused = Store::open(&folder.database(), A, mpsc::channel(1).0).await.unwrap_err();
+    let error = Store::open(&folder.database(), A, mpsc::channel(1).0).await.unwrap_err();
 
-    assert!(matches!(refused, StoreError::Damaged { .. }), "{refused:?}");
+    assert!(matches!(error, StoreError::Damaged { .. }), "{error:?}");
     assert_eq!(std::fs::read(folder.database()).unwrap(), bytes);
 }
 
@@ -237,10 +244,10 @@ async fn row_that_does_not_decode_counts_as_damage() {
     store.close().await;
     edit(&folder.database(), "UPDATE shared SET value = x'ff'").await;
 
-    let refused = Store::open(&folder.database(), A, mpsc::channel(1).0).await.unwrap_err();
+    let error = Store::open(&folder.database(), A, mpsc::channel(1).0).await.unwrap_err();
 
     assert_eq!(
-        refused.to_string(),
+        error.to_string(),
         format!(
             "the database {} is damaged; run `covey node store quarantine`, and other members refill \
              it, if there are any",
@@ -252,9 +259,9 @@ async fn row_that_does_not_decode_counts_as_damage() {
 #[tokio::test]
 async fn unread_acknowledgements_do_not_stop_appends() {
     let folder = Folder::new();
-    let (events, notified) = mpsc::channel(1);
+    let (events, receiver) = mpsc::channel(1);
     let (store, _) = Store::open(&folder.database(), A, events).await.unwrap();
-    let mut store = TestStore { store, receiver: notified };
+    let mut store = TestStore { store, receiver };
 
     for ticket in 0..10_000 {
         store.append(ticket, vec![event(A, ticket + 1, ticket, started())]).await;
@@ -278,12 +285,13 @@ impl Folder {
 }
 
 impl Drop for Folder {
-    /// A store that was not closed may still write its recovery file.
+    /// Removes the folder with retries, because a store that was not closed may still write its
+    /// recovery file.
     fn drop(&mut self) {
-        let is_written =
+        let is_not_empty =
             |error: std::io::Error| error.kind() == std::io::ErrorKind::DirectoryNotEmpty;
         let remove = || std::fs::remove_dir_all(self.0.path());
-        let _removed = (0..100).any(|_| !remove().is_err_and(is_written));
+        let _removed = (0..100).any(|_| !remove().is_err_and(is_not_empty));
     }
 }
 
@@ -307,11 +315,11 @@ impl TestStore {
     }
 
     async fn notifications(&mut self, count: usize) -> Vec<StoreEvent> {
-        let mut notified = Vec::new();
-        while notified.len() < count {
-            notified.push(self.receiver.recv().await.unwrap());
+        let mut notifications = Vec::new();
+        while notifications.len() < count {
+            notifications.push(self.receiver.recv().await.unwrap());
         }
-        notified
+        notifications
     }
 
     async fn close(self) {
@@ -320,12 +328,12 @@ impl TestStore {
 }
 
 async fn open(path: &Path) -> (TestStore, StoredState) {
-    let (events, notified) = mpsc::channel(16);
+    let (events, receiver) = mpsc::channel(16);
     let (store, loaded) = Store::open(path, A, events).await.unwrap();
-    (TestStore { store, receiver: notified }, loaded)
+    (TestStore { store, receiver }, loaded)
 }
 
-/// Events at 10 to 50, of both nodes and of three kinds.
+/// Opens a store with five events of both nodes and of three kinds, stamped at the times 10 to 50.
 async fn with_history(folder: &Folder) -> TestStore {
     let (mut store, _) = open(&folder.database()).await;
     let error = "No such file: 100 percent".to_owned();
@@ -347,22 +355,24 @@ async fn with_history(folder: &Folder) -> TestStore {
 }
 
 /// Waits until the database is closed, which SQLite shows by removing its log.
-async fn closed(path: &Path) {
+async fn wait_until_closed(path: &Path) {
     let log = PathBuf::from(format!("{}-wal", path.display()));
     while log.exists() {
         tokio::time::sleep(std::time::Duration::from_millis(1)).await;
     }
 }
 
+/// Runs `sql` on the database once the store has closed it.
 async fn edit(path: &Path, sql: &'static str) {
-    closed(path).await;
-    let mut connection = writing(path).connect().await.unwrap();
+    wait_until_closed(path).await;
+    let mut connection = writer_options(path).connect().await.unwrap();
     sql::raw_sql(sql).execute(&mut connection).await.unwrap();
     sql::Connection::close(connection).await.unwrap();
 }
 
+/// Returns the query plan that SQLite chooses for `sql`.
 async fn plan(path: &Path, sql: &str) -> String {
-    let mut connection = writing(path).connect().await.unwrap();
+    let mut connection = writer_options(path).connect().await.unwrap();
     let sql = sql::AssertSqlSafe(format!("EXPLAIN QUERY PLAN {sql}"));
     let rows: Vec<(i64, i64, i64, String)> =
         sql::query_as(sql).fetch_all(&mut connection).await.unwrap();

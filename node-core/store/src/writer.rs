@@ -36,11 +36,11 @@ const MAX_BATCH_RECORDS: usize = 1_000;
 pub enum StoreEvent {
     /// The records are on disk.
     Appended { ticket: Ticket },
-    /// No record is on disk for now. The records wait until the disk accepts writes again; then
-    /// they are [`Appended`](Self::Appended), before any others.
+    /// The records could not be written. The store keeps and retries them. Once the disk accepts
+    /// writes again, they are reported as [`Appended`](Self::Appended) before any later records.
     Failed { ticket: Ticket, reason: String },
     /// The disk accepts writes again, and all failed records were written.
-    Mended,
+    Recovered,
     /// The disk has rejected writes for so long that the waiting records exceed their limit.
     Overrun,
     /// Old events were removed, as many as fit into one commit.
@@ -66,10 +66,11 @@ pub(super) enum WriterJob {
     Drop(Expiry),
     Flush(oneshot::Sender<()>),
     Close(oneshot::Sender<()>),
-    /// Damage that a reader found.
+    /// Reports damage that a reader found.
     Damaged(String),
-    /// Other members hold events of this node up to this number.
-    Forgot {
+    /// Reports that other members hold events of this node up to sequence number `last`, which the
+    /// database has lost.
+    LostEvents {
         last: u64,
     },
 }
@@ -84,7 +85,7 @@ pub(super) struct DatabaseFile {
     pub(super) recovery_file: RecoveryFileWriter,
 }
 
-/// Records that could not be written, and wait.
+/// Records whose write failed, and that wait for a retry.
 #[derive(Debug)]
 struct UnwrittenRecords {
     tickets: Vec<Ticket>,
@@ -99,12 +100,12 @@ pub(super) struct StoreWriter {
     file: DatabaseFile,
     jobs: mpsc::Receiver<WriterJob>,
     events: mpsc::Sender<StoreEvent>,
-    /// Reports that wait for space in `events`: the driver may be waiting for space in `jobs` at
-    /// the same time.
+    /// Reports that wait for space in `events`. The writer must not block on that channel, because
+    /// the driver may be blocked on `jobs` at the same time.
     waiting_reports: VecDeque<StoreEvent>,
     /// Records that wait for the disk.
     unwritten: Option<UnwrittenRecords>,
-    /// Damage found: there are no more writes.
+    /// Description of the damage, once the database is found damaged. All later appends fail.
     damage: Option<String>,
     /// Reason for rejected writes, for users.
     fault: watch::Sender<Option<StoreFault>>,
@@ -115,40 +116,33 @@ pub(super) struct StoreWriter {
 }
 
 impl StoreWriter {
-    /// Divisor of the size limit: this fraction is the growth that triggers a removal.
-    const GROWTH: u64 = 32;
+    /// A removal is triggered when the events have grown by their size limit divided by this
+    /// number.
+    const GROWTH_DIVISOR: u64 = 32;
 
     /// Interval between two attempts to write to a disk that rejects writes.
     const RETRY_INTERVAL: Duration = Duration::from_secs(1);
-    /// Events that may wait for the disk: some 100 MiB of memory.
+    /// Maximum number of events that may wait for the disk. They take about 100 MiB of memory.
     const MAX_UNWRITTEN_EVENTS: usize = 200_000;
 
     pub(super) fn new(
         file: DatabaseFile,
         jobs: mpsc::Receiver<WriterJob>,
         events: mpsc::Sender<StoreEvent>,
-        news: watch::Sender<u64>,
+        commits: watch::Sender<u64>,
         fault: watch::Sender<Option<StoreFault>>,
     ) -> Self {
-        let grown = (Retention::default().bytes, 0);
-        let unsaid = VecDeque::new();
+        let growth = (Retention::default().bytes, 0);
+        let waiting_reports = VecDeque::new();
         let unwritten = None;
         let damage = None;
-        Self {
-            file,
-            jobs,
-            events,
-            waiting_reports: unsaid,
-            unwritten,
-            damage,
-            fault,
-            growth: grown,
-            commits: news,
-        }
+        Self { file, jobs, events, waiting_reports, unwritten, damage, fault, growth, commits }
     }
 
-    /// Serves on a separate thread until the store is closed or the last handle is dropped, and all
-    /// queued jobs are on disk. Preparing rows takes half as long as storing them, and does not
+    /// Runs the writer on a separate thread until the store is closed or its last handle is
+    /// dropped, and all queued jobs are on disk.
+    ///
+    /// Encoding rows takes half as long as storing them. On a separate thread, that work does not
     /// delay the tasks of the node.
     pub(super) fn start(self) -> io::Result<()> {
         let runtime = runtime::Builder::new_current_thread().enable_time().build()?;
@@ -157,23 +151,23 @@ impl StoreWriter {
     }
 
     async fn run(mut self) {
-        let mut closing = None;
+        let mut close_reply = None;
         while let Some(job) = self.next_job().await {
             let mut tickets = Vec::new();
-            let after = match self.unwritten.take() {
+            let control_job = match self.unwritten.take() {
                 Some(mut unwritten) => {
-                    let after = self.collect(job, &mut tickets, &mut unwritten.batch);
+                    let control_job = self.collect(job, &mut tickets, &mut unwritten.batch);
                     self.defer_records(unwritten, tickets);
-                    after
+                    control_job
                 }
                 None => {
                     let mut batch = RecordBatch::default();
-                    let after = self.collect(job, &mut tickets, &mut batch);
+                    let control_job = self.collect(job, &mut tickets, &mut batch);
                     self.commit(tickets, batch).await;
-                    after
+                    control_job
                 }
             };
-            match after {
+            match control_job {
                 Some(WriterJob::NextIncarnation(reply)) => {
                     let next = self.next_incarnation().await;
                     let _caller_gone = reply.send(next);
@@ -183,22 +177,22 @@ impl StoreWriter {
                 }
                 Some(WriterJob::Drop(expiry)) => self.drop_events(expiry).await,
                 Some(WriterJob::Close(reply)) => {
-                    closing = Some(reply);
+                    close_reply = Some(reply);
                     break;
                 }
                 Some(WriterJob::Damaged(fault)) => self.on_damage(fault),
-                Some(WriterJob::Forgot { last }) => self.on_lost_events(last).await,
+                Some(WriterJob::LostEvents { last }) => self.on_lost_events(last).await,
                 Some(WriterJob::Append { .. } | WriterJob::Addresses(_)) | None => {}
             }
         }
         self.retry().await;
-        self.follow().await;
+        self.update_recovery_file().await;
         // From here on, the queue is closed for all handles.
         drop(self.jobs);
         if let Err(error) = self.file.connection.close().await {
             tracing::warn!(%error, "store did not close cleanly");
         }
-        if let Some(reply) = closing {
+        if let Some(reply) = close_reply {
             let _caller_gone = reply.send(());
         }
         for event in self.waiting_reports {
@@ -208,6 +202,8 @@ impl StoreWriter {
         }
     }
 
+    /// Waits for the next job. Meanwhile retries failed writes, updates the recovery file when due,
+    /// and sends waiting reports.
     async fn next_job(&mut self) -> Option<WriterJob> {
         loop {
             let now = Instant::now();
@@ -215,21 +211,21 @@ impl StoreWriter {
                 self.retry().await;
             }
             if self.file.recovery_file.due().is_some_and(|at| at <= now) {
-                self.follow().await;
+                self.update_recovery_file().await;
             }
             let retry_at = self.unwritten.as_ref().map(|unwritten| unwritten.retry_at);
-            let due = async {
+            let timer = async {
                 match [retry_at, self.file.recovery_file.due()].into_iter().flatten().min() {
                     Some(at) => sleep_until(at).await,
                     None => pending().await,
                 }
             };
             tokio::select! {
-                () = due => {}
-                room = self.events.reserve(), if !self.waiting_reports.is_empty() => match room {
-                    Ok(room) => {
+                () = timer => {}
+                permit = self.events.reserve(), if !self.waiting_reports.is_empty() => match permit {
+                    Ok(permit) => {
                         if let Some(event) = self.waiting_reports.pop_front() {
-                            room.send(event);
+                            permit.send(event);
                         }
                     }
                     Err(_receiver_gone) => self.waiting_reports.clear(),
@@ -239,7 +235,8 @@ impl StoreWriter {
         }
     }
 
-    /// Collects appends for one commit; returns the job that ended the collection.
+    /// Adds `first` and the appends queued behind it to `batch`. Returns the first job that cannot
+    /// be batched, if there is one.
     fn collect(
         &mut self,
         first: WriterJob,
@@ -261,7 +258,7 @@ impl StoreWriter {
                 | WriterJob::Flush(_)
                 | WriterJob::Close(_)
                 | WriterJob::Damaged(_)
-                | WriterJob::Forgot { .. } => return Some(job),
+                | WriterJob::LostEvents { .. } => return Some(job),
             }
             next = if count < MAX_BATCH_RECORDS { self.jobs.try_recv().ok() } else { None };
         }
@@ -273,7 +270,7 @@ impl StoreWriter {
             match self.write(&batch).await {
                 Ok(size) => self.on_written(size, &batch),
                 Err(error) => {
-                    let reason = self.refused(&error).await;
+                    let reason = self.publish_failure(&error).await;
                     let retry_at = Instant::now();
                     let unwritten =
                         UnwrittenRecords { tickets: Vec::new(), batch, reason, retry_at };
@@ -289,10 +286,10 @@ impl StoreWriter {
 
     /// Keeps records that cannot be written, and reports the failure of their appends.
     fn defer_records(&mut self, mut unwritten: UnwrittenRecords, tickets: Vec<Ticket>) {
-        let failed = tickets
+        let failures = tickets
             .iter()
             .map(|ticket| StoreEvent::Failed { ticket: *ticket, reason: unwritten.reason.clone() });
-        self.waiting_reports.extend(failed);
+        self.waiting_reports.extend(failures);
         if unwritten.batch.event_count() > Self::MAX_UNWRITTEN_EVENTS {
             self.waiting_reports.push_back(StoreEvent::Overrun);
         }
@@ -306,26 +303,27 @@ impl StoreWriter {
     /// the old connection is undefined.
     async fn retry(&mut self) {
         let Some(mut unwritten) = self.unwritten.take() else { return };
-        match self.reopened(&unwritten.batch).await {
+        match self.reopen_and_write(&unwritten.batch).await {
             Ok(size) => {
                 tracing::info!("the store takes writes again");
                 self.on_written(size, &unwritten.batch);
                 let tickets = unwritten.tickets.into_iter();
                 self.waiting_reports.extend(tickets.map(|ticket| StoreEvent::Appended { ticket }));
-                self.waiting_reports.push_back(StoreEvent::Mended);
+                self.waiting_reports.push_back(StoreEvent::Recovered);
                 self.fault.send_replace(None);
                 self.send_reports();
             }
             Err(error) => {
-                unwritten.reason = self.refused(&error).await;
+                unwritten.reason = self.publish_failure(&error).await;
                 unwritten.retry_at = Instant::now() + Self::RETRY_INTERVAL;
                 self.unwritten = Some(unwritten);
             }
         }
     }
 
-    async fn reopened(&mut self, batch: &RecordBatch) -> Result<u64, sql::Error> {
-        self.undamaged()?;
+    /// Writes `batch` on a new connection, and returns the approximate size of its events in bytes.
+    async fn reopen_and_write(&mut self, batch: &RecordBatch) -> Result<u64, sql::Error> {
+        self.ensure_undamaged()?;
         self.probe().await.map_err(|refusal| sql::Error::Io(io::Error::other(refusal)))?;
         let mut connection = self.file.options.connect().await?;
         self.file.ids = Ids::load(&mut connection).await?;
@@ -333,7 +331,7 @@ impl StoreWriter {
         self.write(batch).await
     }
 
-    fn undamaged(&self) -> Result<(), sql::Error> {
+    fn ensure_undamaged(&self) -> Result<(), sql::Error> {
         match &self.damage {
             Some(fault) => Err(sql::Error::Protocol(fault.clone())),
             None => Ok(()),
@@ -349,52 +347,54 @@ impl StoreWriter {
         }
     }
 
-    /// Records beside the database that it must contain events of this node up to `last`, so that
-    /// no later start uses it, and stops all writes.
+    /// Stops all writes, because the database has lost events of this node up to `last`. Records
+    /// that number in the recovery file, so that every later start refuses the database.
     async fn on_lost_events(&mut self, last: u64) {
-        let held = self.file.recovery_file.last_event();
+        let last_stored = self.file.recovery_file.last_event();
         if let Err(error) = self.file.recovery_file.require_events(last).await {
             tracing::warn!(%error, "it cannot be noted that the database lost events");
         }
         self.on_damage(format!(
             "the other members hold events of this node up to number {last}, and it only has those \
-             up to {held}"
+             up to {last_stored}"
         ));
     }
 
     /// Updates the recovery file. After a failure, the next event triggers the update again.
-    async fn follow(&mut self) {
-        if let Err(error) = self.file.recovery_file.follow().await {
+    async fn update_recovery_file(&mut self) {
+        if let Err(error) = self.file.recovery_file.record_last_event().await {
             tracing::debug!(%error, "it is not noted how many events the database holds");
         }
     }
 
+    /// Tests whether the volume of the database accepts writes.
     async fn probe(&self) -> Result<(), VolumeRefusal> {
         let folder = self.file.options.get_filename().parent().unwrap_or(Path::new(".")).to_owned();
-        let probed = spawn_blocking(move || volume::probe(&folder)).await;
-        probed.unwrap_or_else(|error| Err(VolumeRefusal::Fails { reason: error.to_string() }))
+        let result = spawn_blocking(move || volume::probe(&folder)).await;
+        result.unwrap_or_else(|error| Err(VolumeRefusal::Fails { reason: error.to_string() }))
     }
 
-    /// Determines and publishes the reason for rejected writes; logs only the first.
-    async fn refused(&mut self, error: &sql::Error) -> String {
+    /// Determines why a write failed, publishes the reason as the fault of the store, and returns
+    /// it. Logs only the first failure of a series.
+    async fn publish_failure(&mut self, error: &sql::Error) -> String {
         if is_damage(error) {
             self.on_damage(error.to_string());
         }
         if let Some(fault) = &self.damage {
             return format!("the database is damaged: {fault}");
         }
-        let fails = || VolumeRefusal::Fails { reason: error.to_string() };
-        let refusal = self.probe().await.err().unwrap_or_else(fails);
+        let generic_refusal = || VolumeRefusal::Fails { reason: error.to_string() };
+        let refusal = self.probe().await.err().unwrap_or_else(generic_refusal);
         let reason = refusal.to_string();
-        let before = self.fault.send_replace(Some(StoreFault::Refused(refusal)));
-        if before.is_none() {
+        let previous_fault = self.fault.send_replace(Some(StoreFault::Refused(refusal)));
+        if previous_fault.is_none() {
             tracing::error!(%error, reason, "store takes no writes");
         }
         reason
     }
 
     fn on_written(&mut self, size: u64, batch: &RecordBatch) {
-        self.grow(size);
+        self.add_growth(size);
         if batch.has_events() {
             self.commits.send_modify(|commits| *commits += 1);
         }
@@ -403,15 +403,15 @@ impl StoreWriter {
     /// Sends the waiting reports, as far as there is space.
     fn send_reports(&mut self) {
         while let Some(event) = self.waiting_reports.pop_front() {
-            if let Err(refused) = self.events.try_send(event) {
-                self.waiting_reports.push_front(refused.into_inner());
+            if let Err(error) = self.events.try_send(event) {
+                self.waiting_reports.push_front(error.into_inner());
                 break;
             }
         }
     }
 
     async fn write(&mut self, batch: &RecordBatch) -> Result<u64, sql::Error> {
-        self.undamaged()?;
+        self.ensure_undamaged()?;
         let DatabaseFile { connection, ids, recovery_file, .. } = &mut self.file;
         recovery_file.prepare(batch).await.map_err(sql::Error::Io)?;
         let mut transaction = connection.begin().await?;
@@ -421,25 +421,27 @@ impl StoreWriter {
         Ok(size)
     }
 
-    fn grow(&mut self, size: u64) {
-        let (allowed, grown) = self.growth;
-        let limit = allowed / Self::GROWTH;
-        self.growth.1 = grown.saturating_add(size);
-        if grown <= limit && self.growth.1 > limit {
+    /// Adds `size` bytes to the growth, and reports `Grown` when the growth first exceeds its
+    /// threshold.
+    fn add_growth(&mut self, size: u64) {
+        let (size_limit, previous_growth) = self.growth;
+        let threshold = size_limit / Self::GROWTH_DIVISOR;
+        self.growth.1 = previous_growth.saturating_add(size);
+        if previous_growth <= threshold && self.growth.1 > threshold {
             self.waiting_reports.push_back(StoreEvent::Grown);
         }
     }
 
-    /// Removes old events. A failure leaves less space, and does not stop writes.
+    /// Removes old events. A failure is only logged, and does not stop writes.
     async fn drop_events(&mut self, expiry: Expiry) {
         self.growth = (expiry.bytes, 0);
-        let dropped = match &self.unwritten {
+        let result = match &self.unwritten {
             None if self.damage.is_none() => {
                 expire::expire(&mut self.file.connection, expiry).await
             }
             Some(_) | None => Ok(ExpiredEvents::default()),
         };
-        let ExpiredEvents { firsts, more } = dropped.unwrap_or_else(|error| {
+        let ExpiredEvents { firsts, more } = result.unwrap_or_else(|error| {
             tracing::warn!(%error, "old events cannot be dropped");
             ExpiredEvents::default()
         });
@@ -457,7 +459,7 @@ impl StoreWriter {
         let value = next.0.to_be_bytes().to_vec();
         rows::write_single(rows::INCARNATION, value, &mut transaction).await?;
         transaction.commit().await?;
-        self.file.recovery_file.live(next).await.map_err(sql::Error::Io)?;
+        self.file.recovery_file.record_incarnation(next).await.map_err(sql::Error::Io)?;
         Ok(next)
     }
 }

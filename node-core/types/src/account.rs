@@ -76,7 +76,8 @@ impl FromStr for Account {
     }
 }
 
-/// Binary encoding of an account: an owner id takes half the bytes of its text form.
+/// Binary encoding of an account, in which the id of an owner takes half the bytes of its text
+/// form.
 #[derive(Serialize, Deserialize)]
 enum Compact {
     Issue,

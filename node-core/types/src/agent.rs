@@ -50,12 +50,13 @@ pub struct Intent {
     pub run: bool,
     /// Incremented to restart a running agent.
     pub generation: u64,
-    /// Number of latest generations that are moves: exits before a move still count as restarts.
+    /// Number of the most recent generations that were caused by a move rather than by a restart
+    /// command. Exits in the generations before such a move still count towards the restart limit.
     pub moves: u64,
     /// Preferred node, chosen by a user; used while that node is up.
     pub pin: Option<NodeId>,
     /// Node whose user started the agent.
     pub owner: NodeId,
-    /// Data of the agent; zero until the agent has a data folder.
+    /// Data set of the agent; zero until the agent has a data folder.
     pub data_set: DataSetId,
 }

@@ -46,7 +46,7 @@ pub enum AlertRule {
     Mailbox,
     /// Clock of a node that deviates from those of other members.
     ClockSkew,
-    /// Rule of the setting `alerts.rules`.
+    /// Rule that a user defined in the setting `alerts.rules`.
     Own(ShortName),
     /// Lasting problem of this kind.
     Problem(ProblemKind),
@@ -90,9 +90,10 @@ impl AlertRule {
         }
     }
 
-    /// Returns the subject of the alerts; `None` if a setting or a problem defines the rule.
+    /// Returns the kind of subject that the alerts are about; `None` if a setting or a problem
+    /// defines the rule.
     #[must_use]
-    pub fn of(self) -> Option<MetricSubject> {
+    pub fn subject_kind(self) -> Option<MetricSubject> {
         Some(match self {
             Self::NodeLost
             | Self::NoQuorum
@@ -105,18 +106,18 @@ impl AlertRule {
         })
     }
 
-    /// Returns the number of steps per unit in the values of alerts: a metric of a user's rule may be
-    /// a fraction.
+    /// Returns the factor by which a measurement is multiplied to give the integer value of an
+    /// alert. Rules of users store thousandths, because their metrics may be fractions.
     #[must_use]
-    pub fn steps(self) -> u16 {
+    pub fn scale_factor(self) -> u16 {
         if matches!(self, Self::Own(_)) { 1_000 } else { 1 }
     }
 
-    /// Returns the measured value, given the value of an alert.
+    /// Converts the integer value of an alert back to the measurement.
     #[must_use]
     #[expect(clippy::cast_precision_loss, reason = "seven digits are kept of every measure")]
     pub fn amount(self, value: i64) -> f64 {
-        value as f64 / f64::from(self.steps())
+        value as f64 / f64::from(self.scale_factor())
     }
 
     /// Returns the value of an alert as text, with its unit.
@@ -154,10 +155,11 @@ impl std::str::FromStr for AlertRule {
     type Err = UnknownRule;
 
     fn from_str(name: &str) -> Result<Self, Self::Err> {
-        let of_problems = ProblemKind::ALL.iter().filter_map(|kind| kind.rule());
-        let found = Self::ALL.into_iter().chain(of_problems).find(|rule| rule.name() == name);
-        let own = || name.parse().ok().map(Self::Own);
-        found.or_else(own).ok_or_else(|| UnknownRule { name: name.to_owned() })
+        let problem_rules = ProblemKind::ALL.iter().filter_map(|kind| kind.rule());
+        let builtin_rule =
+            Self::ALL.into_iter().chain(problem_rules).find(|rule| rule.name() == name);
+        let user_rule = || name.parse().ok().map(Self::Own);
+        builtin_rule.or_else(user_rule).ok_or_else(|| UnknownRule { name: name.to_owned() })
     }
 }
 

@@ -8,15 +8,15 @@ use crate::{
     wire,
 };
 
-/// Response of an agent to a call under a key.
+/// Response of an agent to a call, with the context that the signature covers.
 #[derive(Clone, Copy, Debug)]
 pub struct Attestation<'a> {
-    /// Key of the call.
+    /// Key that identifies the call, such as `session/1/7/1`.
     pub key: &'a str,
     pub agent: &'a Name,
     /// Epoch of the agent instance.
     pub epoch: Epoch,
-    /// Response.
+    /// Bytes of the response.
     pub value: &'a [u8],
 }
 
@@ -29,8 +29,8 @@ impl Attestation<'_> {
 
     /// Returns `true` if `node` signed the response.
     #[must_use]
-    pub fn is_signed_by(&self, node: NodeId, seal: &NodeSignature) -> bool {
-        let signature = Signature::from_bytes(&seal.0);
+    pub fn is_signed_by(&self, node: NodeId, node_signature: &NodeSignature) -> bool {
+        let signature = Signature::from_bytes(&node_signature.0);
         VerifyingKey::from_bytes(&node.0)
             .is_ok_and(|key| key.verify_strict(&self.digest(), &signature).is_ok())
     }
@@ -49,21 +49,25 @@ mod tests {
 
     #[test]
     fn signature_binds_one_response_and_one_node() {
-        let [one, two] = [1, 2].map(|seed| SigningKey::from_bytes(&[seed; 32]));
+        let [signer_key, other_key] = [1, 2].map(|seed| SigningKey::from_bytes(&[seed; 32]));
         let node = |key: &SigningKey| NodeId(key.verifying_key().to_bytes());
         let agent = Name::new("planner").unwrap();
-        let answer =
+        let attestation =
             Attestation { key: "session/1/7/1", agent: &agent, epoch: Epoch(3), value: b"yes" };
 
-        let seal = answer.sign(&one);
+        let signature = attestation.sign(&signer_key);
 
-        assert!(answer.is_signed_by(node(&one), &seal));
-        assert!(!answer.is_signed_by(node(&two), &seal));
-        let others = [
-            Attestation { key: "session/1/7/2", ..answer },
-            Attestation { epoch: Epoch(4), ..answer },
-            Attestation { value: b"no", ..answer },
+        assert!(attestation.is_signed_by(node(&signer_key), &signature));
+        assert!(!attestation.is_signed_by(node(&other_key), &signature));
+        let altered_attestations = [
+            Attestation { key: "session/1/7/2", ..attestation },
+            Attestation { epoch: Epoch(4), ..attestation },
+            Attestation { value: b"no", ..attestation },
         ];
-        assert!(others.iter().all(|other| !other.is_signed_by(node(&one), &seal)));
+        assert!(
+            altered_attestations
+                .iter()
+                .all(|altered| !altered.is_signed_by(node(&signer_key), &signature))
+        );
     }
 }

@@ -58,8 +58,8 @@ pub struct Certificate {
     pub links: Vec<Link>,
 }
 
-/// Cache of verified links, keyed by the hash of link and signature. Verifying a signature costs
-/// fifty times its hash, and every membership change presents the same links again.
+/// Cache of verified links, keyed by the hash of link and signature. Verifying a signature takes
+/// fifty times as long as hashing it, and every membership change presents the same links again.
 #[derive(Clone, Debug, Default)]
 pub struct VerifiedLinks(BTreeSet<[u8; 32]>);
 
@@ -68,10 +68,12 @@ pub type LinkId = [u8; 16];
 
 /// Removal of a node or limit on its role, set by an admin.
 ///
-/// Certificates cannot be recalled, as a node keeps copies of all it received. The limit therefore
-/// applies to the node, and lists the links signed by the node that stay valid: those of the
-/// members at that time. The admin who sets the limit may depend on such a link, and every chain
-/// begins with the founder.
+/// Certificates cannot be recalled, because a node keeps a copy of each one that it received. A
+/// revocation therefore applies to the node, not to a certificate.
+///
+/// The links that the node had signed for the members at that time stay valid, and are listed in
+/// `kept`. Without them, revoking the founder would void every chain, including that of the
+/// revoking admin.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Revocation {
     /// Highest role that the node's certificates still grant; `None` if the node was removed.
@@ -166,11 +168,13 @@ impl Certificate {
 
     /// Returns the ids of the links signed by `issuer`.
     pub fn signed_by(&self, issuer: NodeId) -> impl Iterator<Item = LinkId> + '_ {
-        self.steps().filter(move |(by, _)| *by == issuer).map(|(_, link)| link.id(self.cluster))
+        self.issued_links()
+            .filter(move |(signer, _)| *signer == issuer)
+            .map(|(_, link)| link.id(self.cluster))
     }
 
     /// Returns the links after the first, with their issuers.
-    fn steps(&self) -> impl Iterator<Item = (NodeId, &Link)> + '_ {
+    fn issued_links(&self) -> impl Iterator<Item = (NodeId, &Link)> + '_ {
         self.issuers().zip(self.links.iter().skip(1))
     }
 
@@ -187,14 +191,14 @@ impl Certificate {
         self.verify_with(&mut VerifiedLinks::default(), cluster, now)
     }
 
-    /// Verifies the chain like [`Self::verify`], but skips the signatures cached in `proven`.
+    /// Verifies the chain like [`Self::verify`], but skips the signatures cached in `verified_links`.
     ///
     /// # Errors
     ///
     /// Returns the first error in the chain, from the cluster key outwards.
     pub fn verify_with(
         &self,
-        proven: &mut VerifiedLinks,
+        verified_links: &mut VerifiedLinks,
         cluster: ClusterId,
         now: Wall,
     ) -> Result<(NodeId, Role), CertificateError> {
@@ -215,7 +219,7 @@ impl Certificate {
             {
                 return Err(CertificateError::IssuerNotAdmin(node));
             }
-            link.verify(proven, cluster)?;
+            link.verify(verified_links, cluster)?;
             if link.expires.is_some_and(|expires| now > expires) {
                 return Err(CertificateError::Expired);
             }
@@ -228,31 +232,32 @@ impl Certificate {
 
 impl Revocations {
     /// Returns the role that `certificate` grants after revocations, assuming valid signatures;
-    /// `None` if void.
+    /// `None` if the certificate is void.
     #[must_use]
     pub fn role(&self, certificate: &Certificate) -> Option<Role> {
-        let counts = |(issuer, link): (NodeId, &Link)| {
-            self.0.get(&issuer).is_none_or(|limit| {
-                limit.role == Some(Role::Admin)
-                    || limit.kept.contains(&link.id(certificate.cluster))
+        let is_link_valid = |(issuer, link): (NodeId, &Link)| {
+            self.0.get(&issuer).is_none_or(|revocation| {
+                revocation.role == Some(Role::Admin)
+                    || revocation.kept.contains(&link.id(certificate.cluster))
             })
         };
-        let last = certificate.links.last().filter(|_| certificate.steps().all(counts))?;
-        match self.0.get(&last.node) {
-            Some(limit) => limit.role.map(|most| most.min(last.role)),
-            None => Some(last.role),
+        let holder_link =
+            certificate.links.last().filter(|_| certificate.issued_links().all(is_link_valid))?;
+        match self.0.get(&holder_link.node) {
+            Some(revocation) => revocation.role.map(|max_role| max_role.min(holder_link.role)),
+            None => Some(holder_link.role),
         }
     }
 
     /// Returns `true` if the node was removed from the cluster.
     #[must_use]
     pub fn is_revoked(&self, node: NodeId) -> bool {
-        self.0.get(&node).is_some_and(|limit| limit.role.is_none())
+        self.0.get(&node).is_some_and(|revocation| revocation.role.is_none())
     }
 
     /// Sets the revocation of a node.
-    pub fn insert(&mut self, node: NodeId, limit: Arc<Revocation>) {
-        self.0.insert(node, limit);
+    pub fn insert(&mut self, node: NodeId, revocation: Arc<Revocation>) {
+        self.0.insert(node, revocation);
     }
 }
 
@@ -285,18 +290,21 @@ impl Link {
 
     fn verify(
         &self,
-        proven: &mut VerifiedLinks,
+        verified_links: &mut VerifiedLinks,
         cluster: ClusterId,
     ) -> Result<(), CertificateError> {
-        let signed = self.signed_bytes(cluster);
-        let mark = blake3::Hasher::new().update(&signed).update(&self.signature.0).finalize();
-        if proven.0.contains(mark.as_bytes()) {
+        let signed_bytes = self.signed_bytes(cluster);
+        let link_hash =
+            blake3::Hasher::new().update(&signed_bytes).update(&self.signature.0).finalize();
+        if verified_links.0.contains(link_hash.as_bytes()) {
             return Ok(());
         }
         VerifyingKey::from_bytes(&self.issuer)
-            .and_then(|key| key.verify_strict(&signed, &Signature::from_bytes(&self.signature.0)))
+            .and_then(|key| {
+                key.verify_strict(&signed_bytes, &Signature::from_bytes(&self.signature.0))
+            })
             .map_err(|_opaque: ed25519_dalek::SignatureError| CertificateError::BadSignature)?;
-        proven.0.insert(*mark.as_bytes());
+        verified_links.0.insert(*link_hash.as_bytes());
         Ok(())
     }
 
@@ -329,11 +337,11 @@ impl<'de> Deserialize<'de> for NodeSignature {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         use serde::de::Error as _;
         let bytes = Vec::<u8>::deserialize(deserializer)?;
-        let found = bytes.len();
+        let length = bytes.len();
         bytes
             .try_into()
             .map(Self)
-            .map_err(|_rejected: Vec<u8>| D::Error::invalid_length(found, &"64 bytes"))
+            .map_err(|_rejected: Vec<u8>| D::Error::invalid_length(length, &"64 bytes"))
     }
 }
 
@@ -349,14 +357,14 @@ mod tests {
         NodeId(key(seed).verifying_key().to_bytes())
     }
 
-    fn founded() -> (ClusterId, Certificate) {
+    fn found_cluster() -> (ClusterId, Certificate) {
         let certificate = Certificate::found(&key(1), node(2), Wall(10));
         (certificate.cluster, certificate)
     }
 
     #[test]
     fn chain_of_admins_leads_back_to_the_cluster_key() {
-        let (cluster, founder) = founded();
+        let (cluster, founder) = found_cluster();
         let second = founder.issue(&key(2), node(3), Role::Admin, 7, Wall(20), None);
         let third = second.issue(&key(3), node(4), Role::Worker, 8, Wall(30), None);
 
@@ -365,7 +373,7 @@ mod tests {
 
     #[test]
     fn worker_cannot_admit_anyone() {
-        let (cluster, founder) = founded();
+        let (cluster, founder) = found_cluster();
         let worker = founder.issue(&key(2), node(3), Role::Worker, 7, Wall(20), None);
         let forged = worker.issue(&key(3), node(4), Role::Admin, 8, Wall(30), None);
 
@@ -377,7 +385,7 @@ mod tests {
 
     #[test]
     fn changed_role_breaks_the_signature() {
-        let (cluster, mut founder) = founded();
+        let (cluster, mut founder) = found_cluster();
         founder.links[0].role = Role::Observer;
 
         assert_eq!(founder.verify(cluster, Wall(40)), Err(CertificateError::BadSignature));
@@ -385,7 +393,7 @@ mod tests {
 
     #[test]
     fn revoked_admin_vouches_only_for_its_existing_members() {
-        let (_, founder) = founded();
+        let (_, founder) = found_cluster();
         let second = founder.issue(&key(2), node(3), Role::Admin, 7, Wall(20), None);
         let third = second.issue(&key(3), node(4), Role::Worker, 8, Wall(30), None);
         let forged = founder.issue(&key(2), node(5), Role::Admin, 9, Wall(20), None);
@@ -402,7 +410,7 @@ mod tests {
 
     #[test]
     fn lowered_role_holds_for_every_certificate_that_the_node_ever_had() {
-        let (_, founder) = founded();
+        let (_, founder) = found_cluster();
         let second = founder.issue(&key(2), node(3), Role::Admin, 7, Wall(20), None);
         let forged = second.issue(&key(3), node(5), Role::Admin, 9, Wall(20), None);
         let mut revocations = Revocations::default();
@@ -419,7 +427,7 @@ mod tests {
 
     #[test]
     fn certificate_ends_at_its_expiry() {
-        let (cluster, founder) = founded();
+        let (cluster, founder) = found_cluster();
         let guest = founder.issue(&key(2), node(3), Role::Worker, 7, Wall(20), Some(Wall(30)));
 
         assert!(guest.verify(cluster, Wall(30)).is_ok());
@@ -428,11 +436,11 @@ mod tests {
 
     #[test]
     fn certificate_of_another_cluster_is_refused() {
-        let (_, founder) = founded();
-        let other = ClusterId(key(9).verifying_key().to_bytes());
+        let (_, founder) = found_cluster();
+        let other_cluster = ClusterId(key(9).verifying_key().to_bytes());
 
         assert_eq!(
-            founder.verify(other, Wall(40)),
+            founder.verify(other_cluster, Wall(40)),
             Err(CertificateError::OtherCluster(founder.cluster))
         );
     }

@@ -26,8 +26,8 @@ impl Credits {
     pub const ZERO: Self = Self(0);
     /// One credit.
     pub const ONE: Self = Self(1);
-    /// Maximum total of issued credits, 2^53 − 1: exact in JavaScript, and sums of issued credits
-    /// fit into 64 bits.
+    /// Maximum total of issued credits, 2^53 − 1. JavaScript represents every amount up to this
+    /// exactly, and sums of issued credits fit into 64 bits.
     pub const MAX: Self = Self((1 << 53) - 1);
 
     /// Creates an amount.

@@ -1,4 +1,4 @@
-//! Events connect the services, and form the history for users.
+//! Events: records of what happened, which services subscribe to and users read as the history.
 
 mod agreed;
 mod body;
@@ -111,8 +111,8 @@ pub enum EventKind {
     HandOverFailed { name: Name, to: NodeId, reason: String },
     /// The reporting node restored an agent from the snapshot on `keeper`.
     StateRestored { name: Name, keeper: NodeId },
-    /// An agent started without its state on the reporting node: the snapshots are unreachable, the
-    /// newest of them on `keeper`.
+    /// An agent started without its state on the reporting node, because no snapshot was reachable.
+    /// The newest snapshot is on `keeper`.
     StateLost { name: Name, keeper: NodeId },
     /// A user cordoned or uncordoned `node`.
     NodeCordoned { node: NodeId, cordoned: bool },
@@ -175,8 +175,8 @@ pub enum EventKind {
     /// The rate limit of changes was reached, for one name or in total: further changes of this
     /// minute are omitted. `count` is their number, once the minute has ended.
     ChangesOmitted { name: Option<Name>, count: Option<u64> },
-    /// The reporting node lost its disk: these of its events may have existed, and no reachable
-    /// node had them.
+    /// The reporting node lost its disk. Its events with numbers from `from` to `to` may have
+    /// existed, but no reachable node had them.
     EventsLost { from: u64, to: u64 },
     /// The reporting node moved from another cluster, with this number of agents; its archive holds
     /// the data left behind.
@@ -257,8 +257,8 @@ pub enum EventKind {
     PlacementFrozen { frozen: bool },
     /// An agent or a program asked people a question.
     PersonAsked { question: u64, text: Excerpt, agent: Option<Name> },
-    /// A question to people ended: by the answer of a person, or with `in_time` as `false` after its
-    /// deadline. `answer` is the answer that counts; the answer to a form is omitted.
+    /// A question to people ended, either by the answer of a person or, with `in_time` set to
+    /// `false`, at its deadline. `answer` is the effective answer; the answer to a form is omitted.
     PersonAnswered { question: u64, answer: Option<Excerpt>, in_time: bool },
     /// All steps of a workflow have ended.
     WorkflowDone { workflow: Name },
@@ -269,8 +269,8 @@ pub enum EventKind {
     DataDiscarded { name: Name, snapshot: SnapshotId },
     /// A user let an agent continue without the later data that the absent `node` may have.
     DataLossAccepted { name: Name, node: NodeId },
-    /// Fact with a kind or fields that this version does not know, or with repeats. New variants go
-    /// before this one.
+    /// Event with a kind or fields that this version does not know, or with repeats. New variants
+    /// go before this one.
     #[serde(skip)]
     Extended(ExtendedFact),
 }
@@ -286,8 +286,9 @@ impl EventRecord {
     /// the events in between were lost.
     #[must_use]
     pub fn follows(&self, next: u64) -> bool {
-        let lost = matches!(self.fact.known(), EventKind::EventsLost { from, .. } if *from <= next);
-        self.seq == next || lost && next < self.seq
+        let covers_gap =
+            matches!(self.fact.known(), EventKind::EventsLost { from, .. } if *from <= next);
+        self.seq == next || covers_gap && next < self.seq
     }
 
     /// Returns the application event, if it is one.
@@ -300,23 +301,23 @@ impl EventRecord {
     /// cluster state.
     #[must_use]
     pub fn correlation(&self) -> Option<Cow<'_, str>> {
-        let reported = self.report().and_then(|report| report.correlation.as_deref());
-        let subject =
+        let publisher_id = self.report().and_then(|report| report.correlation.as_deref());
+        let object_name =
             || self.fact.changed_object().map(|name| Cow::Owned(name.as_str().to_owned()));
-        reported.map(Cow::Borrowed).or_else(subject)
+        publisher_id.map(Cow::Borrowed).or_else(object_name)
     }
 
     /// Returns the approximate size in a message, in bytes.
     #[must_use]
     pub fn weight(&self) -> usize {
         if let EventKind::Extended(kind) = &self.fact {
-            return Self::WEIGHT + kind.text().len();
+            return Self::BASE_WEIGHT + kind.text().len();
         }
-        self.report().map_or(Self::WEIGHT, |report| Self::WEIGHT + report.weight())
+        self.report().map_or(Self::BASE_WEIGHT, |report| Self::BASE_WEIGHT + report.weight())
     }
 
     /// Approximate maximum size of most events of Covey itself, in bytes.
-    const WEIGHT: usize = 240;
+    const BASE_WEIGHT: usize = 240;
 
     /// Returns `true` if the event is the last of its batch.
     #[must_use]

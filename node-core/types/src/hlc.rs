@@ -2,9 +2,10 @@
 //!
 //! Kulkarni, Demirbas, Madappa, Avva, Leone: *Logical Physical Clocks* (2014), section 3.
 //!
-//! No node can tell which of two wall clocks is right, so order and date are separate. [`Clock`]
-//! orders writes and instances: it follows the latest clock of all, and never goes back.
-//! [`EventClock`] dates events: it stays near the local wall clock, and goes back with it.
+//! No node can tell which of two wall clocks is right, so ordering and dating use separate clocks.
+//! [`Clock`] orders writes and instances: it follows the most advanced clock in the cluster, and
+//! never goes back. [`EventClock`] dates events: it stays near the local wall clock, and goes back
+//! when that clock does.
 
 use std::time::Duration;
 
@@ -32,7 +33,7 @@ impl Stamp {
         Self { wall, counter: u32::MAX, node }
     }
 
-    /// Moves on to the next stamp, at `wall` or later.
+    /// Advances to the next stamp, at `wall` or later, and returns that stamp.
     fn advance(&mut self, wall: Wall) -> Self {
         if wall > self.wall {
             (self.wall, self.counter) = (wall, 0);
@@ -44,7 +45,7 @@ impl Stamp {
         *self
     }
 
-    /// Moves on to the time of `other` if that is later, and returns `true` then.
+    /// Adopts the time of `other` if that is later. Returns `true` if the time changed.
     fn catch_up(&mut self, other: Self) -> bool {
         let is_later = (other.wall, other.counter) > (self.wall, self.counter);
         if is_later {
@@ -56,24 +57,25 @@ impl Stamp {
 
 /// Issues stamps greater than every stamp issued or observed before.
 ///
-/// After a wrong wall clock, the stamps of all nodes lead the time. They then advance by the
-/// monotonic clock, so that the later of two concurrent writes still wins, and slowly, so that the
-/// time catches up.
+/// A wall clock that was far ahead leaves the stamps of all nodes ahead of real time. The stamps
+/// then advance with the monotonic clock, so that the later of two concurrent writes still wins.
+/// They advance at a reduced rate, so that real time catches up.
 #[derive(Clone, Debug)]
 pub struct Clock {
     last: Stamp,
-    /// Time of the last observed or wall time that moved the clock, and the moment.
+    /// Latest time that moved the clock forward, from an observed stamp or the wall clock, and the
+    /// monotonic instant at which that happened.
     anchor: (Wall, Instant),
 }
 
 impl Clock {
-    /// Maximum lead of a stamp over the wall clock that counts as agreement.
+    /// Maximum lead of a stamp over the wall clock at which the two still count as agreeing.
     pub const MAX_AHEAD: Duration = Wall::TOLERANCE;
     /// Lead beyond which a stamp is rejected. 300 years exceeds the range of a system clock, and is
     /// close to the most that an epoch can hold.
-    const IMPOSSIBLE: Duration = Duration::from_hours(300 * 365 * 24);
-    /// Milliseconds that pass per millisecond of a clock that leads.
-    const SLOWDOWN: u32 = 16;
+    const MAX_PLAUSIBLE_LEAD: Duration = Duration::from_hours(300 * 365 * 24);
+    /// Factor by which the clock runs slower than real time while it is ahead of the wall clock.
+    const SLOWDOWN_FACTOR: u32 = 16;
 
     /// Creates a clock for `node` that has observed every stamp up to and including the millisecond
     /// `last`.
@@ -100,7 +102,7 @@ impl Clock {
     /// a stamp that no clock can have issued.
     #[must_use]
     pub fn observe(&mut self, now: Now, stamp: Stamp) -> bool {
-        if stamp.wall.since(now.wall) > Self::IMPOSSIBLE {
+        if stamp.wall.since(now.wall) > Self::MAX_PLAUSIBLE_LEAD {
             return false;
         }
         let time = self.time(now);
@@ -110,16 +112,19 @@ impl Clock {
         true
     }
 
+    /// Returns the time for the next stamp: the wall clock, or the slowly advancing anchor while
+    /// that is far ahead of the wall clock.
     fn time(&self, now: Now) -> Wall {
         let (wall, at) = self.anchor;
-        let time = wall + now.at.since(at) / Self::SLOWDOWN;
+        let time = wall + now.at.since(at) / Self::SLOWDOWN_FACTOR;
         if time.since(now.wall) > Self::MAX_AHEAD { time } else { now.wall }
     }
 }
 
-/// Dates events: by the wall clock, and after their causes as far as the clocks agree.
+/// Clock that dates events by the wall clock. An event is dated after its causes, provided that the
+/// clocks of the nodes roughly agree.
 ///
-/// While the wall clock is not set, the dates continue from the latest known one.
+/// While the wall clock is not set, the dates continue from the latest known date.
 #[derive(Clone, Debug)]
 pub struct EventClock(Stamp);
 
@@ -170,25 +175,25 @@ mod tests {
 
     #[test]
     fn clock_resumes_after_every_stamp_of_its_stored_millisecond() {
-        let mut before = Clock::new(NODE, Wall(0));
-        let last = (0..3).map(|_| before.stamp(at(0, 1_000))).max();
+        let mut old_clock = Clock::new(NODE, Wall(0));
+        let last = (0..3).map(|_| old_clock.stamp(at(0, 1_000))).max();
 
-        let mut after = Clock::new(NODE, Wall(TODAY + 1_000));
+        let mut restarted_clock = Clock::new(NODE, Wall(TODAY + 1_000));
 
-        assert!(Some(after.stamp(at(0, 0))) > last);
+        assert!(Some(restarted_clock.stamp(at(0, 0))) > last);
     }
 
     #[test]
     fn later_of_two_concurrent_writes_wins_after_a_wrong_clock() {
-        let mut one = Clock::new(NODE, Wall(0));
-        let mut other = Clock::new(OTHER, Wall(0));
-        let wrong = one.stamp(at(0, HOUR));
-        assert!(other.observe(at(1, 0), wrong));
+        let mut clock = Clock::new(NODE, Wall(0));
+        let mut other_clock = Clock::new(OTHER, Wall(0));
+        let future_stamp = clock.stamp(at(0, HOUR));
+        assert!(other_clock.observe(at(1, 0), future_stamp));
 
-        let earlier = (0..9).map(|_| other.stamp(at(5_000, 0))).max();
-        let later = one.stamp(at(6_000, 0));
+        let earlier = (0..9).map(|_| other_clock.stamp(at(5_000, 0))).max();
+        let later = clock.stamp(at(6_000, 0));
 
-        assert!(Some(wrong) < earlier && earlier < Some(later));
+        assert!(Some(future_stamp) < earlier && earlier < Some(later));
     }
 
     #[test]
@@ -211,15 +216,15 @@ mod tests {
     }
 
     #[test]
-    fn events_follow_near_stamps_and_no_wrong_clock() {
+    fn event_clock_follows_near_stamps_and_ignores_far_future_ones() {
         let mut clock = EventClock::new(NODE, Wall(TODAY + HOUR));
         assert_eq!(clock.stamp(Wall(TODAY)).wall, Wall(TODAY));
 
-        let near = Stamp { wall: Wall(TODAY + 5_000), counter: 7, node: OTHER };
-        clock.observe(Wall(TODAY), near);
+        let near_stamp = Stamp { wall: Wall(TODAY + 5_000), counter: 7, node: OTHER };
+        clock.observe(Wall(TODAY), near_stamp);
         clock.observe(Wall(TODAY), Stamp::last_of(Wall(TODAY + HOUR), OTHER));
 
-        assert_eq!(clock.stamp(Wall(TODAY)), Stamp { counter: 8, node: NODE, ..near });
+        assert_eq!(clock.stamp(Wall(TODAY)), Stamp { counter: 8, node: NODE, ..near_stamp });
     }
 
     #[test]

@@ -4,7 +4,7 @@ use std::{borrow::Borrow, fmt, str::FromStr, sync::Arc};
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 
-/// Identifier of a fixed number of bytes, displayed as hexadecimal digits.
+/// Defines an identifier of a fixed number of bytes, displayed as hexadecimal digits.
 macro_rules! hex_id {
     ($(#[$doc:meta])* $name:ident($length:literal)) => {
         $(#[$doc])*
@@ -62,7 +62,7 @@ macro_rules! hex_id {
     };
 }
 
-/// Text forms of a type that wraps its text, which `new` checks.
+/// Implements the text conversions of a string newtype whose constructor `new` validates the text.
 macro_rules! checked_text {
     ($name:ident, $error:ty) => {
         impl $name {
@@ -158,7 +158,8 @@ pub enum IdError {
 pub struct Name(Arc<str>);
 
 impl Name {
-    /// Maximum length in bytes: every status that a node gossips contains a name.
+    /// Maximum length in bytes. Names are short because every status that a node gossips contains
+    /// one.
     pub const MAX_LEN: usize = 64;
     /// Namespace of names that state no namespace.
     pub const DEFAULT_NAMESPACE: &str = "default";
@@ -169,18 +170,18 @@ impl Name {
     ///
     /// Returns [`IdError::NotAName`] if `text` is no valid name.
     pub fn new(text: &str) -> Result<Self, IdError> {
-        let part = |part: &str| {
+        let is_valid_part = |part: &str| {
             part.starts_with(|c: char| c.is_ascii_lowercase() || c.is_ascii_digit())
                 && part
                     .chars()
                     .all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || "._-".contains(c))
         };
-        let valid = text.len() <= Self::MAX_LEN
+        let is_valid = text.len() <= Self::MAX_LEN
             && match text.split_once('/') {
-                Some((namespace, name)) => part(namespace) && part(name),
-                None => part(text),
+                Some((namespace, name)) => is_valid_part(namespace) && is_valid_part(name),
+                None => is_valid_part(text),
             };
-        valid.then(|| Self(text.into())).ok_or(IdError::NotAName)
+        is_valid.then(|| Self(text.into())).ok_or(IdError::NotAName)
     }
 
     /// Returns the hexadecimal id of a node as a name.

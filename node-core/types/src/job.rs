@@ -26,16 +26,17 @@ pub struct JobSpec {
     pub send: Option<ContentId>,
     /// Patterns of the files in the working folder that belong to the result.
     pub fetch: Vec<String>,
-    /// Standard input: a file named `stdin`; `None`: empty.
+    /// Stored tree with a file named `stdin`, which becomes the standard input; `None` for empty
+    /// input.
     pub stdin: Option<ContentId>,
     /// Computer of the job; `None`: the least busy one.
     pub node: Option<NodeId>,
     /// Labels that the computer must have.
     pub needs: BTreeMap<String, String>,
-    /// Files of earlier jobs, for the working folder as well.
+    /// Files of earlier jobs, which are also written to the working folder.
     pub inputs: Vec<ContentId>,
-    /// Arguments after `command` that are too long for a task, or no UTF-8: a file named
-    /// `arguments`, in which each ends with a null byte.
+    /// Further arguments after `command` that are too long for a task or not UTF-8. They are stored
+    /// in a file named `arguments`, each terminated by a null byte.
     #[ts(optional = nullable)]
     pub arguments: Option<ContentId>,
     /// Time after which the program is ended, in milliseconds; `None`: 30 days.
@@ -61,7 +62,7 @@ pub struct JobResult {
     #[serde(default, skip_serializing_if = "JobOutput::is_empty")]
     #[ts(as = "Option<JobOutput>", optional)]
     pub stderr: JobOutput,
-    /// Output of more than [`JobResult::MAX_INLINE`] bytes: the files `stdout` and `stderr`.
+    /// Stored files `stdout` and `stderr`, if the output exceeds [`JobResult::MAX_INLINE`] bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub out: Option<ContentId>,
     /// Files that match the patterns of [`JobSpec::fetch`]; `None` if there are none.
@@ -69,7 +70,7 @@ pub struct JobResult {
     pub fetched: Option<ContentId>,
 }
 
-/// End of a program.
+/// Way in which the program of a job ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case")]
 pub enum JobExit {
@@ -111,12 +112,12 @@ impl JobSpec {
     #[must_use]
     pub fn size(&self) -> usize {
         /// Size of an empty specification: a byte for each field.
-        const EMPTY: usize = 12;
+        const EMPTY_SIZE: usize = 12;
         let maps = self.env.iter().chain(&self.needs).flat_map(|(name, value)| [name, value]);
         let texts = self.command.iter().chain(&self.fetch).chain(maps).map(String::as_str);
         let texts = texts.chain(self.secrets.iter().map(SecretName::as_str));
         let ids = self.files().count() + usize::from(self.node.is_some());
-        EMPTY + texts.map(|text| text.len() + 1).sum::<usize>() + ids * size_of::<ContentId>()
+        EMPTY_SIZE + texts.map(|text| text.len() + 1).sum::<usize>() + ids * size_of::<ContentId>()
     }
 
     /// Returns a pattern of [`Self::fetch`] without `.` and empty parts; `None` if it leads out of
@@ -139,8 +140,8 @@ impl JobResult {
     #[must_use]
     pub fn size(&self) -> usize {
         /// Size without output: three ids, and the numbers.
-        const FIXED: usize = 120;
-        FIXED + self.stdout.as_bytes().len() + self.stderr.as_bytes().len()
+        const FIXED_SIZE: usize = 120;
+        FIXED_SIZE + self.stdout.as_bytes().len() + self.stderr.as_bytes().len()
     }
 }
 
@@ -151,8 +152,8 @@ impl JobExit {
         self == Self::Code(0)
     }
 
-    /// Returns the exit code of a shell for this end: 128 plus the number of a signal, and 124
-    /// after a timeout, as of `timeout` in GNU coreutils.
+    /// Returns the exit status as a shell would report it: the exit code, 128 plus the number of a
+    /// signal, or 124 after a timeout (like `timeout` in GNU coreutils).
     #[must_use]
     pub fn status(self) -> u8 {
         let code = match self {
@@ -165,12 +166,12 @@ impl JobExit {
 }
 
 impl JobOutput {
-    /// Returns the output `bytes`.
+    /// Wraps the bytes that a program wrote, as text if they are printable.
     #[must_use]
     pub fn new(bytes: Vec<u8>) -> Self {
-        let is_shown = |c: char| !c.is_control() || matches!(c, '\t' | '\n' | '\r');
+        let is_printable = |c: char| !c.is_control() || matches!(c, '\t' | '\n' | '\r');
         match String::from_utf8(bytes) {
-            Ok(text) if text.chars().all(is_shown) => Self::Text(text),
+            Ok(text) if text.chars().all(is_printable) => Self::Text(text),
             Ok(text) => Self::Binary { base64: text.into_bytes().into() },
             Err(error) => Self::Binary { base64: error.into_bytes().into() },
         }
@@ -185,7 +186,7 @@ impl JobOutput {
         }
     }
 
-    /// Returns `true` without any output.
+    /// Returns `true` if there is no output.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.as_bytes().is_empty()
@@ -212,8 +213,8 @@ mod tests {
             let output = JobOutput::new(bytes.to_vec());
 
             assert_eq!(serde_json::to_string(&output).unwrap(), json);
-            let read: JobOutput = serde_json::from_str(json).unwrap();
-            assert_eq!(read.as_bytes(), bytes);
+            let decoded_output: JobOutput = serde_json::from_str(json).unwrap();
+            assert_eq!(decoded_output.as_bytes(), bytes);
         }
     }
 

@@ -50,7 +50,8 @@ pub struct LeaseHolder {
     pub node: NodeId,
     /// Session of a person or program on the node, or name of an agent.
     pub session: Name,
-    /// `true` for an agent: a session of the same name is another holder.
+    /// `true` if the holder is an agent. An agent and a session of the same name are different
+    /// holders.
     pub agent: bool,
 }
 
@@ -67,9 +68,11 @@ impl LeaseHolder {
         Self { node, session: name, agent: true }
     }
 
-    /// Returns `true` if `caller` may act for this holder. The caller is an agent of a node, or
-    /// else any session of the node: all sessions belong to one user, and the token distinguishes
-    /// them.
+    /// Returns `true` if a caller on `node` may act for this holder. `agent` is the calling agent,
+    /// or `None` for a session.
+    ///
+    /// Any session of a node may act for any other, because all of them belong to one user; the
+    /// fencing token tells their leases apart.
     #[must_use]
     pub fn is(&self, node: NodeId, agent: Option<&Name>) -> bool {
         self.node == node && agent == self.agent.then_some(&self.session)

@@ -18,40 +18,42 @@ pub const SILENCE_TIMEOUT: Duration = Duration::from_millis(7_000);
 
 /// [`SILENCE_TIMEOUT`] for a member that only this node suspects. The two extra seconds let the
 /// other members report their observations, and let this node detect a local fault.
-pub const SILENCE_UNCONFIRMED: Duration = Duration::from_millis(9_000);
+pub const UNCONFIRMED_SILENCE_TIMEOUT: Duration = Duration::from_millis(9_000);
 
 /// Interval of the failure detector's checks.
 pub const DETECT_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Delay of local timers beyond which the elapsed time does not count as silence of a peer.
-pub const STALL: Duration = Duration::from_millis(500);
+/// Delay of the local timers beyond which this node counts as stalled. Time spent in a stall does
+/// not count as silence of a peer.
+pub const STALL_THRESHOLD: Duration = Duration::from_millis(500);
 
 /// Delay before changes are pushed: long enough to batch a burst, too short to be noticed.
 pub const PUSH_DELAY: Duration = Duration::from_millis(2);
 
-/// Minimum distance between two pushes of a node: every message is signed once and verified by
-/// every member, which took an eighth of the CPU when ten thousand agents started.
+/// Minimum interval between two pushes of a node. Every member verifies the signature of every
+/// push, which took an eighth of the CPU when ten thousand agents started.
 pub const PUSH_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Interval of digest comparisons with the next peer in turn.
 pub const REPAIR_INTERVAL: Duration = Duration::from_millis(1_000);
 
-/// Bytes of changes per gossip message: below gossipsub's limit of 64 KiB with room for the frame.
+/// Maximum bytes of changes per gossip message. The size leaves room for the framing below
+/// gossipsub's limit of 64 KiB.
 pub const PUSH_SIZE: usize = 48 * 1024;
 
-/// Bytes of changes per repair message: a gigabit link transfers a quarter of a mebibyte in 2 ms.
+/// Maximum bytes of changes per repair message. A gigabit link transfers this much in 2 ms.
 pub const REPAIR_SIZE: usize = 256 * 1024;
 
-/// Time after its start during which a node with members places no agents, unless digests were
-/// compared with every member: the agents may run elsewhere.
+/// Time after its start during which a node with members places no agents, since they may run
+/// elsewhere. The wait ends early once digests were compared with every member.
 ///
 /// A newly started node knows as little about a member as a node that has not heard from the
 /// member for [`SILENCE_TIMEOUT`].
 pub const SETTLE_TIMEOUT: Duration = SILENCE_TIMEOUT;
 
-/// Maximum time without placements because a reachable member has not compared digests with the
-/// node.
-pub const SETTLE_LONGEST: Duration = Duration::from_millis(20_000);
+/// Maximum time for which a node delays placements while a reachable member has not yet compared
+/// digests with it.
+pub const MAX_SETTLE_TIME: Duration = Duration::from_millis(20_000);
 
 /// Maximum delay of the last records of a node after its graceful leave. Gossip may lose records
 /// about its agents, and the next digest comparisons then deliver them.
@@ -61,7 +63,7 @@ const _: () = {
     assert!(SHUTDOWN_GRACE.as_millis() >= 4 * REPAIR_INTERVAL.as_millis());
     assert!(SUSPECT_AFTER.as_millis() >= 3 * HEARTBEAT_INTERVAL.as_millis());
     assert!(SILENCE_TIMEOUT.as_millis() >= 3 * SUSPECT_AFTER.as_millis());
-    assert!(SILENCE_UNCONFIRMED.as_millis() > SILENCE_TIMEOUT.as_millis());
-    assert!(STALL.as_millis() > DETECT_INTERVAL.as_millis());
+    assert!(UNCONFIRMED_SILENCE_TIMEOUT.as_millis() > SILENCE_TIMEOUT.as_millis());
+    assert!(STALL_THRESHOLD.as_millis() > DETECT_INTERVAL.as_millis());
     assert!(PUSH_SIZE < 60 * 1024);
 };

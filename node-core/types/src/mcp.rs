@@ -1,7 +1,8 @@
 //! Model Context Protocol: its revisions, and the metadata of requests.
 //!
-//! Nodes pass messages on without a model of their content, so a later revision needs few changes.
-//! Values that a node does not replace keep their text, and with it the order of their members.
+//! Nodes forward messages without parsing them into typed structures, so a later revision needs few
+//! changes. Values that a node does not replace keep their text, and thus the order of their
+//! members.
 
 pub mod headers;
 
@@ -18,7 +19,8 @@ pub const SESSION_REVISIONS: [&str; 4] = ["2025-11-25", "2025-06-18", "2025-03-2
 /// Revision without sessions: each request states its revision and the capabilities of its client.
 pub const STATELESS_REVISION: &str = "2026-07-28";
 
-/// Maximum number of pages of a list: the usual page has 50 entries or more.
+/// Maximum number of pages that are read of a paginated list. A page usually has 50 entries or
+/// more.
 pub const MAX_PAGES: usize = 100;
 
 /// Member of the parameters with the metadata of a request.
@@ -28,8 +30,9 @@ pub const REVISION: &str = "io.modelcontextprotocol/protocolVersion";
 /// Metadata with the capabilities of the client.
 pub const CAPABILITIES: &str = "io.modelcontextprotocol/clientCapabilities";
 
-/// Metadata of the protocol itself, which a server with sessions must not get.
-const STATELESS_KEYS: &str = "io.modelcontextprotocol/";
+/// Prefix of the metadata keys of the stateless revision, which must not be sent to a server with
+/// sessions.
+const STATELESS_KEY_PREFIX: &str = "io.modelcontextprotocol/";
 /// Metadata that connects notifications about progress with their request.
 const PROGRESS_TOKEN: &str = "progressToken";
 
@@ -48,14 +51,14 @@ pub enum McpLifecycle {
 #[must_use]
 pub fn negotiate(revision: &str) -> &'static str {
     let [newest, ..] = SESSION_REVISIONS;
-    SESSION_REVISIONS.into_iter().find(|known| *known == revision).unwrap_or(newest)
+    SESSION_REVISIONS.into_iter().find(|supported| *supported == revision).unwrap_or(newest)
 }
 
 /// Encodes a value as JSON.
 ///
 /// # Panics
 ///
-/// If the value has a map whose keys are no texts.
+/// Panics if the value contains a map whose keys are not strings.
 #[must_use]
 #[expect(clippy::expect_used, reason = "messages consist of texts, numbers, lists and objects")]
 pub fn encode<T: Serialize + ?Sized>(value: &T) -> Box<RawValue> {
@@ -65,25 +68,27 @@ pub fn encode<T: Serialize + ?Sized>(value: &T) -> Box<RawValue> {
 /// Returns a JSON object with these members.
 #[must_use]
 pub fn object<const N: usize>(members: [(&str, Box<RawValue>); N]) -> Box<RawValue> {
-    let named = members.into_iter().map(|(name, value)| (name.to_owned(), value));
-    encode(&named.collect::<Members>())
+    let entries = members.into_iter().map(|(name, value)| (name.to_owned(), value));
+    encode(&entries.collect::<Members>())
 }
 
 /// Parses the metadata of a request.
 ///
 /// # Errors
 ///
-/// The metadata is no JSON object.
+/// Fails if the metadata is not a JSON object.
 pub fn meta(params: &Members) -> serde_json::Result<Members> {
     params.get(META).map_or_else(|| Ok(Members::new()), |meta| serde_json::from_str(meta.get()))
 }
 
-/// Adapts the parameters of a request to a server with the `lifecycle`. Returns the progress token
-/// of the client, which `id` replaces: several clients may use the same one.
+/// Adapts the parameters of a request to a server with this `lifecycle`. Returns the new parameters
+/// as JSON, and the client's progress token.
+///
+/// `id` replaces that token in the request, because several clients may use the same token.
 ///
 /// # Errors
 ///
-/// The parameters, or their metadata, are no JSON object.
+/// Fails if the parameters or their metadata are not a JSON object.
 pub fn for_server(
     params: &[u8],
     lifecycle: McpLifecycle,
@@ -94,11 +99,11 @@ pub fn for_server(
     let mut meta = meta(&params)?;
     let token = meta.get_mut(PROGRESS_TOKEN).map(|token| mem::replace(token, encode(&id)));
     match lifecycle {
-        McpLifecycle::Session => meta.retain(|key, _| !key.starts_with(STATELESS_KEYS)),
+        McpLifecycle::Session => meta.retain(|key, _| !key.starts_with(STATELESS_KEY_PREFIX)),
         McpLifecycle::Stateless => {
             meta.insert(REVISION.to_owned(), encode(STATELESS_REVISION));
-            let none = || encode(&Members::new());
-            meta.entry(CAPABILITIES.to_owned()).or_insert_with(none);
+            let no_capabilities = || encode(&Members::new());
+            meta.entry(CAPABILITIES.to_owned()).or_insert_with(no_capabilities);
         }
     }
     params.remove(META);
@@ -108,10 +113,10 @@ pub fn for_server(
     Ok((serde_json::to_string(&params)?, token))
 }
 
-/// Returns the number that [`for_server`] put in the place of the progress token, and the parameters
-/// of the notification without it.
+/// Splits a progress notification into the id that [`for_server`] substituted for the progress
+/// token, and the remaining parameters.
 #[must_use]
-pub fn progress(params: &[u8]) -> Option<(u64, Members)> {
+pub fn parse_progress(params: &[u8]) -> Option<(u64, Members)> {
     let mut params: Members = serde_json::from_slice(params).ok()?;
     let token = params.remove(PROGRESS_TOKEN)?;
     Some((token.get().parse().ok()?, params))
@@ -141,17 +146,17 @@ mod tests {
     fn progress_token_is_unique_for_the_server_and_unchanged_for_the_client() {
         let params = br#"{"name":"a","_meta":{"progressToken":"x","trace":1}}"#;
 
-        let (sent, token) = for_server(params, McpLifecycle::Session, 7).unwrap();
-        let (id, notified) = progress(br#"{"progress":0.5,"progressToken":7}"#).unwrap();
+        let (server_params, token) = for_server(params, McpLifecycle::Session, 7).unwrap();
+        let (id, notification) = parse_progress(br#"{"progress":0.5,"progressToken":7}"#).unwrap();
 
-        assert_eq!(sent, r#"{"_meta":{"progressToken":7,"trace":1},"name":"a"}"#);
+        assert_eq!(server_params, r#"{"_meta":{"progressToken":7,"trace":1},"name":"a"}"#);
         assert_eq!(id, 7);
-        let received = with_token(notified, &token.unwrap());
-        assert_eq!(received, r#"{"progress":0.5,"progressToken":"x"}"#);
+        let client_params = with_token(notification, &token.unwrap());
+        assert_eq!(client_params, r#"{"progress":0.5,"progressToken":"x"}"#);
     }
 
     #[test]
-    fn request_states_the_revision_to_servers_without_sessions_alone() {
+    fn request_states_the_revision_only_to_stateless_servers() {
         let params = br#"{"b":{"z":1,"a":2},"_meta":{"io.modelcontextprotocol/logLevel":"info"}}"#;
 
         let (session, _) = for_server(params, McpLifecycle::Session, 1).unwrap();

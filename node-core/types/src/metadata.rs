@@ -11,10 +11,11 @@ pub type Metadata = BTreeMap<String, MetadataValues>;
 const MAX_FIELDS: usize = 32;
 /// Maximum length of a field name in bytes.
 const MAX_FIELD_LEN: usize = 64;
-/// Maximum size of all fields and values of one name in bytes: far below a gossip message.
+/// Maximum size of all fields and values of one name in bytes; far below the size of a gossip
+/// message.
 const MAX_SIZE: usize = 4_096;
 
-/// Validates `metadata` against the limits, as every node stores it.
+/// Validates `metadata` against the limits, which exist because every node stores the metadata.
 ///
 /// # Errors
 ///
@@ -23,10 +24,10 @@ pub fn check(metadata: &Metadata) -> Result<(), MetadataError> {
     if metadata.len() > MAX_FIELDS {
         return Err(MetadataError::TooManyFields { count: metadata.len(), max: MAX_FIELDS });
     }
-    let odd = |field: &&String| {
+    let is_invalid = |field: &&String| {
         field.is_empty() || field.len() > MAX_FIELD_LEN || field.chars().any(char::is_control)
     };
-    if let Some(field) = metadata.keys().find(odd) {
+    if let Some(field) = metadata.keys().find(is_invalid) {
         return Err(MetadataError::Field { field: field.clone() });
     }
     let size = size_of(metadata);
@@ -39,10 +40,10 @@ pub fn check(metadata: &Metadata) -> Result<(), MetadataError> {
 /// Returns the size of all fields and values in bytes.
 #[must_use]
 pub fn size_of(metadata: &Metadata) -> usize {
-    let of = |(field, values): (&String, &MetadataValues)| {
+    let field_size = |(field, values): (&String, &MetadataValues)| {
         field.len() + values.0.iter().map(String::len).sum::<usize>()
     };
-    metadata.iter().map(of).sum()
+    metadata.iter().map(field_size).sum()
 }
 
 /// Values of a field; in JSON a single value is a string, any other number of values a list.
@@ -64,7 +65,7 @@ impl From<String> for MetadataValues {
 impl Serialize for MetadataValues {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         match self.0.as_slice() {
-            [one] if serializer.is_human_readable() => serializer.serialize_str(one),
+            [value] if serializer.is_human_readable() => serializer.serialize_str(value),
             values => values.serialize(serializer),
         }
     }

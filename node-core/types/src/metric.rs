@@ -23,7 +23,7 @@ pub enum MetricUnit {
     Milliseconds,
 }
 
-/// Origin of the values of a metric.
+/// Way in which the values of a metric are obtained.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MetricKind {
     /// One value per second.
@@ -56,9 +56,9 @@ macro_rules! metrics {
                 match self { Self::Own(name) => name.as_str(), $(Self::$variant => $name,)* }
             }
 
-            /// Returns the subject.
+            /// Returns the kind of subject that the metric measures.
             #[must_use]
-            pub fn of(self) -> MetricSubject {
+            pub fn subject_kind(self) -> MetricSubject {
                 match self {
                     Self::Own(_) => MetricSubject::Agent,
                     $(Self::$variant => MetricSubject::$of,)*
@@ -74,7 +74,7 @@ macro_rules! metrics {
                 }
             }
 
-            /// Returns the origin of the values.
+            /// Returns the way in which the values are obtained.
             #[must_use]
             pub fn kind(self) -> MetricKind {
                 match self { Self::Own(_) => MetricKind::Value, $(Self::$variant => $kind,)* }
@@ -165,16 +165,18 @@ impl MetricUnit {
 }
 
 impl Metric {
-    /// Returns the metric of a kind of subject by its name, which may omit `agent_`. Any other short
-    /// name belongs to a metric that agents report.
+    /// Finds a metric of this kind of subject by its name, in which `agent_` may be omitted. For
+    /// agents, any other short name denotes a metric that the agent reports itself.
     #[must_use]
-    pub fn find(name: &str, of: MetricSubject) -> Option<Self> {
-        let mut all = Self::ALL.iter().copied();
-        let full = format!("agent_{name}");
-        let is_own = of == MetricSubject::Agent && all.clone().all(|metric| metric.name() != name);
-        let measured =
-            all.find(|metric| metric.of() == of && [name, &full].contains(&metric.name()));
-        measured.or_else(|| name.parse().ok().filter(|_| is_own).map(Self::Own))
+    pub fn find(name: &str, subject_kind: MetricSubject) -> Option<Self> {
+        let mut metrics = Self::ALL.iter().copied();
+        let prefixed_name = format!("agent_{name}");
+        let may_be_self_reported = subject_kind == MetricSubject::Agent
+            && metrics.clone().all(|metric| metric.name() != name);
+        let builtin_metric = metrics.find(|metric| {
+            metric.subject_kind() == subject_kind && [name, &prefixed_name].contains(&metric.name())
+        });
+        builtin_metric.or_else(|| name.parse().ok().filter(|_| may_be_self_reported).map(Self::Own))
     }
 }
 
@@ -182,9 +184,9 @@ impl std::str::FromStr for Metric {
     type Err = UnknownMetric;
 
     fn from_str(name: &str) -> Result<Self, Self::Err> {
-        let of_agent = || Self::find(name, MetricSubject::Agent);
-        let found = Self::find(name, MetricSubject::Node).or_else(of_agent);
-        found.ok_or_else(|| UnknownMetric { name: name.to_owned() })
+        let agent_metric = || Self::find(name, MetricSubject::Agent);
+        let metric = Self::find(name, MetricSubject::Node).or_else(agent_metric);
+        metric.ok_or_else(|| UnknownMetric { name: name.to_owned() })
     }
 }
 
@@ -200,18 +202,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_that_no_measured_metric_has_are_those_of_agents() {
-        let own = |name: &str| Some(Metric::Own(name.parse().unwrap()));
+    fn unknown_names_denote_metrics_that_agents_report() {
+        let self_reported = |name: &str| Some(Metric::Own(name.parse().unwrap()));
 
         assert_eq!(Metric::find("cpu", MetricSubject::Node), Some(Metric::Cpu));
         assert_eq!(Metric::find("cpu", MetricSubject::Agent), Some(Metric::AgentCpu));
         assert_eq!(Metric::find("agent_cpu", MetricSubject::Agent), Some(Metric::AgentCpu));
-        assert_eq!(Metric::find("queue", MetricSubject::Agent), own("queue"));
+        assert_eq!(Metric::find("queue", MetricSubject::Agent), self_reported("queue"));
         assert_eq!(Metric::find("queue", MetricSubject::Node), None);
         assert_eq!(Metric::find("agents", MetricSubject::Agent), None);
         assert_eq!(
             ["cpu", "mailbox", "queue"].map(|name| name.parse::<Metric>().ok()),
-            [Some(Metric::Cpu), Some(Metric::AgentMailbox), own("queue")]
+            [Some(Metric::Cpu), Some(Metric::AgentMailbox), self_reported("queue")]
         );
     }
 }

@@ -20,8 +20,8 @@ impl NetworkId {
     /// Returns the network of an address.
     #[must_use]
     pub fn new(ip: Ipv4Addr, prefix: u8, router: Option<[u8; 6]>) -> Self {
-        let hosts = u32::MAX.checked_shr(prefix.into()).unwrap_or(0);
-        Self { subnet: Ipv4Addr::from_bits(ip.to_bits() & !hosts), prefix, router }
+        let host_mask = u32::MAX.checked_shr(prefix.into()).unwrap_or(0);
+        Self { subnet: Ipv4Addr::from_bits(ip.to_bits() & !host_mask), prefix, router }
     }
 
     /// Returns `true` if `ip` lies in the subnet.

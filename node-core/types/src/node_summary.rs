@@ -44,7 +44,8 @@ pub struct NodeSummary {
     pub requests: Vec<RequestView>,
     /// `true` for a computer that is carried around.
     pub portable: bool,
-    /// Arrival of a portable computer in a network that is no home; `None` unless it is away.
+    /// Time at which a portable computer arrived in a foreign network; `None` unless the computer
+    /// is away.
     pub away_since: Option<Stamp>,
     /// Current local networks of the machine.
     pub networks: Vec<NetworkId>,
@@ -132,7 +133,7 @@ pub struct RequestView {
     pub host: Option<NodeId>,
 }
 
-/// Addresses of an interface in a LAN, by which a sleeping machine is woken.
+/// Addresses of a LAN interface, used to wake the machine from sleep.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct LanAddress {
     /// Hardware address.

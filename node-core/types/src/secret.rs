@@ -32,7 +32,7 @@ pub enum SecretError {
 }
 
 impl SecretName {
-    /// Maximum length in bytes: every member stores the name with a key per reader.
+    /// Maximum length in bytes. The limit is low because every member stores the name.
     pub const MAX_LEN: usize = 64;
 
     /// Parses `text`.
@@ -50,8 +50,8 @@ impl SecretName {
 }
 
 impl SecretValue {
-    /// Maximum length in bytes: the 32 secrets of an agent take half of the 2 MiB that Linux passes
-    /// to a program.
+    /// Maximum length in bytes. At this length, the 32 secrets of an agent take half of the 2 MiB
+    /// that Linux allows for the arguments and environment of a program.
     pub const MAX_LEN: usize = 32 << 10;
 
     /// Creates a value.
@@ -113,7 +113,7 @@ mod tests {
         let value = SecretValue::new("correct horse".to_owned()).unwrap();
         assert!(!format!("{value:?}").contains("horse"));
 
-        let refused = serde_json::from_str::<SecretValue>(r#""correct\u0000horse""#).unwrap_err();
-        assert!(!refused.to_string().contains("horse"), "{refused}");
+        let error = serde_json::from_str::<SecretValue>(r#""correct\u0000horse""#).unwrap_err();
+        assert!(!error.to_string().contains("horse"), "{error}");
     }
 }

@@ -1,4 +1,4 @@
-//! Short names that are copied: keys of reported metrics and of alert rules.
+//! Short names that implement `Copy`, used as keys of reported metrics and of alert rules.
 
 use std::{fmt, str::FromStr};
 
@@ -27,8 +27,8 @@ impl FromStr for ShortName {
     type Err = ShortNameError;
 
     fn from_str(text: &str) -> Result<Self, ShortNameError> {
-        let allowed = |byte: u8| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-');
-        if !(1..=MAX_LEN).contains(&text.len()) || !text.bytes().all(allowed) {
+        let is_allowed = |byte: u8| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-');
+        if !(1..=MAX_LEN).contains(&text.len()) || !text.bytes().all(is_allowed) {
             return Err(ShortNameError);
         }
         let mut bytes = [0; MAX_LEN];
@@ -60,12 +60,12 @@ mod tests {
         let longest = "x".repeat(MAX_LEN);
         let names = ["queue", "queue-2", "queues", &longest];
 
-        let read = names.map(|text| text.parse::<ShortName>().unwrap());
+        let parsed_names = names.map(|text| text.parse::<ShortName>().unwrap());
 
-        assert_eq!(read.map(|name| name.to_string()), names);
-        assert!(read.is_sorted());
-        for wrong in ["", "Queue", "a b", "a_b", &format!("{longest}x")] {
-            assert_eq!(wrong.parse::<ShortName>(), Err(ShortNameError), "{wrong}");
+        assert_eq!(parsed_names.map(|name| name.to_string()), names);
+        assert!(parsed_names.is_sorted());
+        for invalid_text in ["", "Queue", "a b", "a_b", &format!("{longest}x")] {
+            assert_eq!(invalid_text.parse::<ShortName>(), Err(ShortNameError), "{invalid_text}");
         }
     }
 }

@@ -89,8 +89,8 @@ impl Wall {
         self >= Self::EARLIEST
     }
 
-    /// Returns `true` if this is the time of a clock that is set, and `other` lies too far ahead for
-    /// both to be right.
+    /// Returns `true` if `other` is more than [`Self::TOLERANCE`] ahead of this time. Always
+    /// `false` for the time of a clock that is not set.
     #[must_use]
     pub fn is_far_behind(self, other: Self) -> bool {
         self.is_set() && other.since(self) > Self::TOLERANCE
@@ -108,6 +108,7 @@ impl Add<Duration> for Wall {
 /// Time at which an input is handled, on both clocks.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Now {
+    /// Monotonic time.
     pub at: Instant,
     pub wall: Wall,
 }

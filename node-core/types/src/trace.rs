@@ -33,23 +33,23 @@ impl FromStr for TraceContext {
     type Err = TraceContextError;
 
     fn from_str(text: &str) -> Result<Self, TraceContextError> {
-        let read = || {
+        let parse = || {
             let mut fields = text.splitn(5, '-');
-            let [version] = lower_hex(fields.next()?)?;
-            let trace = TraceId(lower_hex(fields.next()?)?);
-            let span = SpanId(lower_hex(fields.next()?)?);
-            let [flags] = lower_hex(fields.next()?)?;
+            let [version] = parse_lower_hex(fields.next()?)?;
+            let trace = TraceId(parse_lower_hex(fields.next()?)?);
+            let span = SpanId(parse_lower_hex(fields.next()?)?);
+            let [flags] = parse_lower_hex(fields.next()?)?;
             // Later versions may have further fields.
             let is_complete = version != 0 || fields.next().is_none();
             let is_valid = version != 0xff && trace.0 != [0; 16] && span.0 != [0; 8];
             (is_complete && is_valid).then_some(Self { trace, span, sampled: flags & 1 == 1 })
         };
-        read().ok_or(TraceContextError)
+        parse().ok_or(TraceContextError)
     }
 }
 
 /// Parses lower-case hexadecimal digits.
-fn lower_hex<const N: usize>(text: &str) -> Option<[u8; N]> {
+fn parse_lower_hex<const N: usize>(text: &str) -> Option<[u8; N]> {
     unhex(text).filter(|_| !text.bytes().any(|digit| digit.is_ascii_uppercase()))
 }
 
@@ -94,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn later_versions_are_read_by_the_fields_of_the_first() {
+    fn later_versions_are_parsed_with_the_fields_of_version_zero() {
         for text in [format!("01-{TRACE}-{SPAN}-03"), format!("cc-{TRACE}-{SPAN}-01-What-else")] {
             let context: TraceContext = text.parse().unwrap();
 

@@ -1,4 +1,4 @@
-//! Connection of a machine to its local network, and the witness that follows from it.
+//! Connection of a machine to its local network, and the witness that this connection provides.
 
 use std::net::Ipv4Addr;
 
@@ -12,11 +12,11 @@ pub enum Uplink {
     Down,
     /// The link is up, in a network without a default gateway.
     Link,
-    /// The link is up with link-local addresses alone, as on a cable between two computers: it
-    /// fails together with the other computer.
+    /// The link is up with only link-local addresses, as on a cable between two computers. Such a
+    /// link fails together with the other computer.
     DirectCable,
-    /// The default gateway is the host of this virtual machine or container: neither it nor the
-    /// link ever fails.
+    /// The default gateway is the host of this virtual machine or container, so neither the gateway
+    /// nor the link ever fails.
     OwnHost,
     /// The default gateway replied.
     Replied(Router),
@@ -36,7 +36,8 @@ impl Router {
     /// Returns `true` unless the addresses show that `other` is a different device.
     #[must_use]
     pub fn may_be(self, other: Self) -> bool {
-        self.ip == other.ip && self.mac.zip(other.mac).is_none_or(|(own, other)| own == other)
+        self.ip == other.ip
+            && self.mac.zip(other.mac).is_none_or(|(own_mac, other_mac)| own_mac == other_mac)
     }
 }
 
@@ -54,7 +55,8 @@ pub enum Witness {
 }
 
 impl Witness {
-    /// Returns the witness as a phrase for people; without one, the consequences.
+    /// Returns a phrase that describes the witness to people. For `Witness::None`, the phrase
+    /// explains the consequences.
     #[must_use]
     pub fn description(self) -> &'static str {
         match self {

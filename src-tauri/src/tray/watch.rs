@@ -13,13 +13,13 @@ use tauri::AppHandle;
 
 use crate::{
     core::Core,
-    notification::{self, News},
+    notification::{self, DesktopNotification},
     preferences::{self, Subject},
     tray, window,
 };
 
-/// Maximum number of offers that notifications report until the next start. Anyone on the network can
-/// make some, under any names; the panel shows all.
+/// Maximum number of membership offers that trigger a notification during one run of the app. The
+/// limit exists because any node on the network can send offers; the panel shows all.
 const MAX_OFFERS: usize = 3;
 
 /// Parts of the topics `status` and `pairing` that matter outside the panel.
@@ -40,10 +40,11 @@ pub(crate) struct Status {
     /// Open join requests, from the topic `pairing`.
     #[serde(skip)]
     requests: Vec<Request>,
-    /// First nodes that offered this one the membership, with their names, from the topic `pairing`.
+    /// Names of the first nodes that offered this node the membership, by node id; from the topic
+    /// `pairing`.
     #[serde(skip)]
     offers: BTreeMap<String, String>,
-    /// Time of the latest notification that was due for each problem; `None` before the first
+    /// Latest `Problem::alerted` time that was seen for each problem key; `None` before the first
     /// status.
     #[serde(skip)]
     alerted: Option<BTreeMap<String, u64>>,
@@ -59,25 +60,25 @@ struct Problem {
     text: String,
     detail: String,
     rule: Value,
-    /// Time since which a notification is due.
+    /// Time at which the problem became due for a notification; `None` if it is not due.
     alerted: Option<u64>,
 }
 
 impl Problem {
-    /// Returns the key of the alert, or of a problem without one.
+    /// Returns a key that identifies the problem: its alert rule, if any, and its subject.
     fn key(&self) -> String {
         format!("{} {}", self.rule, self.subject)
     }
 
-    /// Returns the switch that covers the problem; `None` for load, which the user of a desktop
-    /// causes, and which stays in the panel.
-    fn switch(&self) -> Option<Subject> {
-        let of_agent = self.subject.get("agent").is_some();
+    /// Returns the notification subject of the problem. Returns `None` for non-critical load
+    /// alerts, which only the panel shows, because on a desktop the user usually causes the load.
+    fn notification_subject(&self) -> Option<Subject> {
+        let is_about_agent = self.subject.get("agent").is_some();
         Some(match self.kind.as_str() {
             "threshold" if self.rule.get("own").is_some() => Subject::Alerts,
             "threshold" if self.severity != "critical" => return None,
             "node_down" | "cut_off" | "no_quorum" => Subject::Connections,
-            _ if of_agent => Subject::Agents,
+            _ if is_about_agent => Subject::Agents,
             _ => Subject::Problems,
         })
     }
@@ -117,76 +118,99 @@ impl Status {
     }
 
     /// Tooltip of the icon.
-    pub(crate) fn sentence(&self) -> String {
+    pub(crate) fn tooltip(&self) -> String {
         let Self { name, cluster_name, nodes_alive, nodes_known, .. } = self;
         format!("Covey: {name} in {cluster_name}, {nodes_alive} of {nodes_known} computers")
     }
 
     /// Adds a nearby node, if it offers this one the membership.
-    fn add_offer(&mut self, near: &Value) {
-        let text = |field: &str| near.get(field).and_then(Value::as_str).map(str::to_owned);
+    fn add_offer(&mut self, nearby_node: &Value) {
+        let text = |field: &str| nearby_node.get(field).and_then(Value::as_str).map(str::to_owned);
         if self.offers.len() < MAX_OFFERS
-            && near.get("offers").and_then(Value::as_bool) == Some(true)
+            && nearby_node.get("offers").and_then(Value::as_bool) == Some(true)
             && let Some((node, name)) = text("node").zip(text("name"))
         {
             self.offers.entry(node).or_insert(name);
         }
     }
 
-    /// Returns the news since `before`. The first status reports join requests and questions only:
-    /// nodes that were down before the start are no news.
-    fn news_since(&self, before: Option<&Self>) -> Vec<News> {
-        let known: BTreeSet<&str> =
-            before.iter().flat_map(|old| &old.requests).map(|asker| asker.node.as_str()).collect();
-        let asked = self.requests.iter().filter(|asker| !known.contains(asker.node.as_str()));
-        let mut news: Vec<News> = asked
-            .map(|asker| {
+    /// Returns the notifications for what is new since `before`. The first status yields none for
+    /// problems, so that problems from before the start of the app are not announced.
+    fn notifications_since(&self, before: Option<&Self>) -> Vec<DesktopNotification> {
+        let known_requesters: BTreeSet<&str> = before
+            .iter()
+            .flat_map(|old| &old.requests)
+            .map(|request| request.node.as_str())
+            .collect();
+        let new_requests = self
+            .requests
+            .iter()
+            .filter(|request| !known_requesters.contains(request.node.as_str()));
+        let mut notifications: Vec<DesktopNotification> = new_requests
+            .map(|request| {
                 let text =
-                    format!("Compare the code {} on both screens, then accept.", asker.digits);
-                message(Subject::JoinRequests, format!("{} asks to join", asker.name), &text, "#/")
+                    format!("Compare the code {} on both screens, then accept.", request.digits);
+                new_notification(
+                    Subject::JoinRequests,
+                    format!("{} asks to join", request.name),
+                    &text,
+                    "#/",
+                )
             })
             .collect();
         let is_new_offer = |(node, _): &(&String, &String)| {
             before.is_none_or(|old| !old.offers.contains_key(*node))
         };
-        news.extend(self.offers.iter().filter(is_new_offer).map(|(_, name)| {
+        notifications.extend(self.offers.iter().filter(is_new_offer).map(|(_, name)| {
             let text = "Open Covey to join its cluster.";
-            message(Subject::JoinRequests, format!("{name} invites this computer"), text, "#/")
+            new_notification(
+                Subject::JoinRequests,
+                format!("{name} invites this computer"),
+                text,
+                "#/",
+            )
         }));
         let is_new = |question: &&Question| {
-            before.is_none_or(|old| old.questions.iter().all(|known| known.id != question.id))
+            before.is_none_or(|old| {
+                old.questions.iter().all(|old_question| old_question.id != question.id)
+            })
         };
-        news.extend(self.questions.iter().filter(is_new).map(|question| {
-            let by = question.agent.as_deref().unwrap_or("A program");
-            let text = format!("{by} waits for an answer. The first one counts.");
-            message(Subject::Questions, question.text.clone(), &text, "#/")
+        notifications.extend(self.questions.iter().filter(is_new).map(|question| {
+            let author = question.agent.as_deref().unwrap_or("A program");
+            let text = format!("{author} waits for an answer. The first one counts.");
+            new_notification(Subject::Questions, question.text.clone(), &text, "#/")
         }));
-        let Some(known) = before.and_then(|old| old.alerted.as_ref()) else { return news };
-        let mut fresh: BTreeMap<Subject, Vec<&Problem>> = BTreeMap::new();
+        let Some(alert_times) = before.and_then(|old| old.alerted.as_ref()) else {
+            return notifications;
+        };
+        let mut new_problems: BTreeMap<Subject, Vec<&Problem>> = BTreeMap::new();
         for problem in &self.problems {
-            if let (Some(at), Some(switch)) = (problem.alerted, problem.switch())
-                && known.get(&problem.key()) != Some(&at)
+            if let (Some(at), Some(subject)) = (problem.alerted, problem.notification_subject())
+                && alert_times.get(&problem.key()) != Some(&at)
             {
-                fresh.entry(switch).or_default().push(problem);
+                new_problems.entry(subject).or_default().push(problem);
             }
         }
-        news.extend(fresh.into_iter().filter_map(|(switch, problems)| {
-            let (first, more) = problems.split_first()?;
-            let text = match more.len() {
+        notifications.extend(new_problems.into_iter().filter_map(|(subject, problems)| {
+            let (first, other_problems) = problems.split_first()?;
+            let text = match other_problems.len() {
                 0 => first.detail.clone(),
                 count => format!("And {count} more; the page Home lists all."),
             };
-            Some(message(switch, first.text.clone(), &text, "#/"))
+            Some(new_notification(subject, first.text.clone(), &text, "#/"))
         }));
-        news
+        notifications
     }
 
-    /// Returns the status in a row of the topic `status`, with the remaining parts of `before`.
+    /// Parses a row of the topic `status`. The fields that this row does not contain are taken from
+    /// `before`.
     fn read(row: &Value, before: Option<&Self>) -> Option<Self> {
         let Self { requests, offers, alerted, .. } = before.cloned().unwrap_or_default();
         let status = Self::deserialize(row).ok()?;
         let mut alerted = alerted.unwrap_or_default();
-        alerted.extend(status.problems.iter().filter_map(|it| Some((it.key(), it.alerted?))));
+        alerted.extend(
+            status.problems.iter().filter_map(|problem| Some((problem.key(), problem.alerted?))),
+        );
         Some(Self { requests, offers, alerted: Some(alerted), ..status })
     }
 
@@ -204,8 +228,13 @@ impl Status {
     }
 }
 
-fn message(subject: Subject, title: String, text: &str, place: &str) -> News {
-    News { subject, title, text: text.to_owned(), place: place.to_owned() }
+fn new_notification(
+    subject: Subject,
+    title: String,
+    text: &str,
+    location: &str,
+) -> DesktopNotification {
+    DesktopNotification { subject, title, text: text.to_owned(), location: location.to_owned() }
 }
 
 /// Follows the node until the returned subscriptions are dropped.
@@ -214,25 +243,30 @@ fn message(subject: Subject, title: String, text: &str, place: &str) -> News {
 ///
 /// See [`Local::subscribe`](covey_node::control::Local::subscribe).
 pub(crate) fn follow(app: &AppHandle, core: &Core) -> Result<[Watching; 2], Box<ApiError>> {
-    let last: Arc<Mutex<Option<Status>>> = Arc::default();
+    let last_status: Arc<Mutex<Option<Status>>> = Arc::default();
     let status = {
         let app = app.clone();
-        let last = Arc::clone(&last);
+        let last_status = Arc::clone(&last_status);
         let mut view = TopicView::default();
         core.local().subscribe(0, "status", json!({}), move |frame| {
-            on_frame(&app, &last, row(&mut view, frame), |before, row| Status::read(row, before));
+            on_frame(&app, &last_status, row(&mut view, frame), |before, row| {
+                Status::read(row, before)
+            });
             true
         })?
     };
     let pairing = {
         let app = app.clone();
-        let last = Arc::clone(&last);
+        let last_status = Arc::clone(&last_status);
         let mut view = TopicView::default();
         core.local().subscribe(0, "pairing", json!({}), move |frame| {
-            on_frame(&app, &last, row(&mut view, frame), |before, row| {
+            on_frame(&app, &last_status, row(&mut view, frame), |before, row| {
                 let requests = Vec::deserialize(row.get("requests")?).ok()?;
                 let mut status = before.cloned().unwrap_or_default();
-                row.get("nearby")?.as_array()?.iter().for_each(|near| status.add_offer(near));
+                row.get("nearby")?
+                    .as_array()?
+                    .iter()
+                    .for_each(|nearby_node| status.add_offer(nearby_node));
                 Some(Status { requests, ..status })
             });
             true
@@ -250,31 +284,31 @@ fn row(view: &mut TopicView, frame: Frame) -> Option<&Value> {
 /// Merges `row` into the last status, updates the tray and sends notifications.
 fn on_frame(
     app: &AppHandle,
-    last: &Mutex<Option<Status>>,
+    last_status: &Mutex<Option<Status>>,
     row: Option<&Value>,
     merge: impl Fn(Option<&Status>, &Value) -> Option<Status>,
 ) {
     let Some(row) = row else { return };
-    let (now, news) = {
-        let mut last = last.lock().unwrap_or_else(PoisonError::into_inner);
-        let Some(now) = merge(last.as_ref(), row) else {
+    let (status, notifications) = {
+        let mut last_status = last_status.lock().unwrap_or_else(PoisonError::into_inner);
+        let Some(status) = merge(last_status.as_ref(), row) else {
             tracing::warn!("status is not understood");
             return;
         };
-        let news = now.news_since(last.as_ref());
-        *last = Some(now.clone());
-        (now, news)
+        let notifications = status.notifications_since(last_status.as_ref());
+        *last_status = Some(status.clone());
+        (status, notifications)
     };
     let handle = app.clone();
-    let shown = app.run_on_main_thread(move || {
-        tray::update(&handle, Some(&now));
-        if !news.is_empty() && !window::has_attention(&handle) {
+    let result = app.run_on_main_thread(move || {
+        tray::update(&handle, Some(&status));
+        if !notifications.is_empty() && !window::has_focus(&handle) {
             let muted = preferences::read(&handle).muted;
-            let wanted = news.into_iter().filter(|news| !muted.contains(&news.subject));
-            wanted.for_each(|news| notification::send(&handle, news));
+            let unmuted = notifications.into_iter().filter(|item| !muted.contains(&item.subject));
+            unmuted.for_each(|item| notification::send(&handle, item));
         }
     });
-    if let Err(error) = shown {
+    if let Err(error) = result {
         tracing::debug!(%error, "app is ending");
     }
 }
@@ -290,11 +324,11 @@ mod tests {
     #[test]
     fn join_request_is_notified_once() {
         let before = Status { requests: vec![request("a")], ..Status::example(1, 1, 0) };
-        let now = Status { requests: vec![request("a"), request("b")], ..before.clone() };
+        let after = Status { requests: vec![request("a"), request("b")], ..before.clone() };
 
-        assert_eq!(now.news_since(Some(&before)).len(), 1);
-        assert_eq!(now.news_since(Some(&now)), []);
-        assert_eq!(before.news_since(None).len(), 1);
+        assert_eq!(after.notifications_since(Some(&before)).len(), 1);
+        assert_eq!(after.notifications_since(Some(&after)), []);
+        assert_eq!(before.notifications_since(None).len(), 1);
     }
 
     #[test]
@@ -303,55 +337,67 @@ mod tests {
         status.add_offer(&json!({"node": "0a", "name": "heron", "offers": true}));
         status.add_offer(&json!({"node": "0b", "name": "wren", "offers": false}));
 
-        let news = status.news_since(None);
+        let notifications = status.notifications_since(None);
 
         assert_eq!(
-            news.iter().map(|news| &*news.title).collect::<Vec<_>>(),
+            notifications.iter().map(|item| &*item.title).collect::<Vec<_>>(),
             ["heron invites this computer"]
         );
         let before = status.clone();
         status.add_offer(&json!({"node": "0a", "name": "another name", "offers": true}));
-        assert_eq!(status.news_since(Some(&before)), []);
+        assert_eq!(status.notifications_since(Some(&before)), []);
         for node in 0..9 {
             status
                 .add_offer(&json!({"node": node.to_string(), "name": "stranger", "offers": true}));
         }
-        assert_eq!(status.news_since(Some(&before)).len(), MAX_OFFERS - 1);
+        assert_eq!(status.notifications_since(Some(&before)).len(), MAX_OFFERS - 1);
     }
 
     #[test]
     fn question_is_notified_once_and_also_at_start() {
         let question = |id| Question { id, text: "Deploy?".to_owned(), agent: None };
         let before = Status { questions: vec![question(1)], ..Status::example(1, 1, 0) };
-        let now = Status { questions: vec![question(1), question(2)], ..before.clone() };
+        let after = Status { questions: vec![question(1), question(2)], ..before.clone() };
 
-        assert_eq!([now.news_since(Some(&before)).len(), now.news_since(Some(&now)).len()], [1, 0]);
-        assert_eq!((before.news_since(None).len(), before.open_issues()), (1, 1));
+        assert_eq!(
+            [
+                after.notifications_since(Some(&before)).len(),
+                after.notifications_since(Some(&after)).len()
+            ],
+            [1, 0]
+        );
+        assert_eq!((before.notifications_since(None).len(), before.open_issues()), (1, 1));
     }
 
     #[test]
     fn problem_is_notified_once_when_raised_and_not_at_start() {
-        let open = crashing("photos", None);
+        let not_due = crashing("photos", None);
         let alerted = crashing("photos", Some(7));
-        let again = crashing("photos", Some(9));
+        let alerted_again = crashing("photos", Some(9));
         let second = crashing("mail", Some(9));
 
-        let is_signalled =
-            notified(&[&[], &[&open], &[&alerted], &[], &[&alerted], &[&again, &second]]);
+        let notifications = notifications_for(&[
+            &[],
+            &[&not_due],
+            &[&alerted],
+            &[],
+            &[&alerted],
+            &[&alerted_again, &second],
+        ]);
 
         assert_eq!(
-            is_signalled,
+            notifications,
             ["2 photos keeps crashing: cause", "5 photos keeps crashing: And 1 more"]
         );
-        assert_eq!(notified(&[&[&alerted], &[&alerted]]), [""; 0]);
+        assert_eq!(notifications_for(&[&[&alerted], &[&alerted]]), [""; 0]);
     }
 
     #[test]
     fn load_alerts_stay_in_the_panel_and_user_rules_notify() {
         let threshold = |rule: Value| json!({"kind": "threshold", "severity": "warning", "rule": rule, "text": "x", "alerted": 1});
 
-        assert_eq!(notified(&[&[], &[&threshold(json!("cpu"))]]), [""; 0]);
-        assert_eq!(notified(&[&[], &[&threshold(json!({"own": "late"}))]]).len(), 1);
+        assert_eq!(notifications_for(&[&[], &[&threshold(json!("cpu"))]]), [""; 0]);
+        assert_eq!(notifications_for(&[&[], &[&threshold(json!({"own": "late"}))]]).len(), 1);
     }
 
     fn crashing(agent: &str, alerted: Option<u64>) -> Value {
@@ -362,22 +408,26 @@ mod tests {
         })
     }
 
-    /// Returns the notifications for a series of lists, each with the index of its list.
-    fn notified(lists: &[&[&Value]]) -> Vec<String> {
-        let mut last = None;
-        let mut is_signalled = Vec::new();
+    /// Feeds a series of problem lists to `Status`, and returns the notifications, each prefixed
+    /// with the index of its list.
+    fn notifications_for(lists: &[&[&Value]]) -> Vec<String> {
+        let mut last_status = None;
+        let mut notifications = Vec::new();
         for (index, problems) in lists.iter().enumerate() {
-            let now = Status::read(&json!({ "problems": problems }), last.as_ref()).unwrap();
-            for News { title, text, .. } in now.news_since(last.as_ref()) {
-                is_signalled.push(format!("{index} {title}: {}", text.split(';').next().unwrap()));
+            let status =
+                Status::read(&json!({ "problems": problems }), last_status.as_ref()).unwrap();
+            for DesktopNotification { title, text, .. } in
+                status.notifications_since(last_status.as_ref())
+            {
+                notifications.push(format!("{index} {title}: {}", text.split(';').next().unwrap()));
             }
-            last = Some(now);
+            last_status = Some(status);
         }
-        is_signalled
+        notifications
     }
 
     #[test]
-    fn row_of_the_topic_is_understood() {
+    fn status_is_parsed_from_a_topic_row() {
         let row = json!({
             "name": "wren", "cluster_name": "home", "nodes_alive": 1, "nodes_known": 2,
             "problems": [
@@ -389,6 +439,6 @@ mod tests {
         let status: Status = serde_json::from_value(row).unwrap();
 
         assert_eq!(status.open_issues(), 1);
-        assert_eq!(status.sentence(), "Covey: wren in home, 1 of 2 computers");
+        assert_eq!(status.tooltip(), "Covey: wren in home, 1 of 2 computers");
     }
 }

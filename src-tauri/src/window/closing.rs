@@ -14,9 +14,9 @@ use crate::{
 };
 
 /// Handles a request to close the panel's window.
-pub(crate) fn requested(app: &AppHandle) {
+pub(crate) fn on_close_requested(app: &AppHandle) {
     if !tray_support::is_shown(app) {
-        notice::show(app, &question());
+        notice::show(app, &quit_question());
         return;
     }
     if let Err(error) = window::hide(app) {
@@ -24,14 +24,15 @@ pub(crate) fn requested(app: &AppHandle) {
         return;
     }
     if is_first_time(app) {
-        notice::show(app, &explanation());
+        notice::show(app, &tray_explanation());
     }
 }
 
 /// Hides all windows at once, lets the node leave the cluster gracefully, and ends the app.
 pub(crate) fn quit(app: &AppHandle) {
-    window::remember(app);
+    window::save_size(app);
     for window in app.webview_windows().into_values() {
+        // A window that fails to hide closes with the app.
         drop(window.hide());
     }
     let app = app.clone();
@@ -44,7 +45,7 @@ pub(crate) fn quit(app: &AppHandle) {
 }
 
 /// Gives the stopped node a new identity, and restarts the app.
-pub(crate) fn separate(app: &AppHandle) {
+pub(crate) fn restart_with_new_identity(app: &AppHandle) {
     if let Some(core) = app.try_state::<Core>()
         && let Err(error) = core.discard_identity()
     {
@@ -61,14 +62,14 @@ fn is_first_time(app: &AppHandle) -> bool {
     if marker.exists() {
         return false;
     }
-    let kept = fs::create_dir_all(&folder).and_then(|()| fs::write(&marker, ""));
-    if let Err(error) = kept {
+    let result = fs::create_dir_all(&folder).and_then(|()| fs::write(&marker, ""));
+    if let Err(error) = result {
         tracing::warn!(%error, "explanation will come again");
     }
     true
 }
 
-fn explanation() -> Notice {
+fn tray_explanation() -> Notice {
     Notice {
         label: "closing",
         title: "Covey keeps running in the tray".to_owned(),
@@ -84,7 +85,7 @@ fn explanation() -> Notice {
     }
 }
 
-fn question() -> Notice {
+fn quit_question() -> Notice {
     Notice {
         label: "closing",
         title: "Quit Covey on this computer?".to_owned(),

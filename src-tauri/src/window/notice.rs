@@ -1,8 +1,7 @@
 //! Notices: small windows with one message and buttons for the possible actions.
 //!
-//! The pages have no script, so notices work when the panel does not. The buttons are links that
-//! this
-//! module handles instead of following.
+//! The pages have no script, so notices work even when the panel does not. The buttons are links,
+//! which this module intercepts and executes.
 
 use std::{
     collections::BTreeMap,
@@ -82,11 +81,11 @@ pub(crate) fn show(app: &AppHandle, notice: &Notice) {
     let label = notice.label;
     {
         let state = app.state::<Notices>();
-        let mut open = state.0.lock().unwrap_or_else(PoisonError::into_inner);
-        open.insert(label, notice.clone());
+        let mut open_notices = state.0.lock().unwrap_or_else(PoisonError::into_inner);
+        open_notices.insert(label, notice.clone());
     }
-    if let Some(open) = app.get_webview_window(label) {
-        drop(open.set_focus());
+    if let Some(notice_window) = app.get_webview_window(label) {
+        drop(notice_window.set_focus());
         return;
     }
     if let Err(error) = build(app, notice) {
@@ -106,7 +105,7 @@ fn build(app: &AppHandle, notice: &Notice) -> tauri::Result<()> {
         .inner_size(560.0, 380.0)
         .resizable(true)
         .on_navigation(move |url| {
-            let Some(choice) = chosen(url) else { return is_notice(url) };
+            let Some(choice) = choice_from_url(url) else { return is_notice(url) };
             apply_choice(&handle, label, choice);
             false
         })
@@ -118,8 +117,8 @@ fn is_notice(url: &Url) -> bool {
     url.scheme() == SCHEME || url.host_str() == Some("notice.localhost")
 }
 
-/// Choice that the address of a button stands for.
-fn chosen(url: &Url) -> Option<Choice> {
+/// Parses the choice from the URL of a button.
+fn choice_from_url(url: &Url) -> Option<Choice> {
     let word = url.path().strip_prefix("/choose/").filter(|_| is_notice(url))?;
     Choice::ALL.into_iter().find(|choice| choice.word() == word)
 }
@@ -133,16 +132,16 @@ fn apply_choice(app: &AppHandle, label: &str, choice: Choice) {
         Choice::Stay => window::show(app),
         Choice::Quit => closing::quit(app),
         Choice::Restart => app.request_restart(),
-        Choice::Separate => closing::separate(app),
+        Choice::Separate => closing::restart_with_new_identity(app),
     }
 }
 
 /// Serves the page of a notice.
-pub(crate) fn answer(app: &AppHandle, request: &Request<Vec<u8>>) -> Response<Vec<u8>> {
+pub(crate) fn serve_page(app: &AppHandle, request: &Request<Vec<u8>>) -> Response<Vec<u8>> {
     let state = app.state::<Notices>();
-    let open = state.0.lock().unwrap_or_else(PoisonError::into_inner);
+    let open_notices = state.0.lock().unwrap_or_else(PoisonError::into_inner);
     let label = request.uri().path().trim_start_matches('/');
-    let page = open.get(label).map_or_else(String::new, page);
+    let page = open_notices.get(label).map_or_else(String::new, page);
     let mut response = Response::new(page.into_bytes());
     let headers = response.headers_mut();
     headers
@@ -221,7 +220,7 @@ mod tests {
 
     #[test]
     fn button_is_known_by_its_address_and_only_on_a_notice() {
-        let choice = |text: &str| chosen(&text.parse().unwrap());
+        let choice = |text: &str| choice_from_url(&text.parse().unwrap());
 
         assert_eq!(choice("notice://localhost/choose/quit"), Some(Choice::Quit));
         assert_eq!(choice("http://notice.localhost/choose/stay"), Some(Choice::Stay));

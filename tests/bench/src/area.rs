@@ -25,13 +25,13 @@ use clap::ValueEnum;
 use crate::{
     error::BenchError,
     figure::Report,
-    node::{Node, Place},
+    node::{Node, NodeNetwork},
     site::{Discovery, Site},
 };
 
-/// Measured runs, after one warm-up run.
+/// Number of measured runs. Loops over `0..=RUNS` use run 0 as the warm-up, and discard its sample.
 const RUNS: usize = 5;
-/// Reason for a missing ratio.
+/// Reason reported for a comparison with another program that was not measured.
 const NO_PEERS: &str = "`cargo xtask bench --peers` installs and measures the other program";
 
 /// A part of Covey with its own measurements.
@@ -116,8 +116,10 @@ impl Area {
         }
     }
 
-    /// Measures the area. `private` is set if no other process uses loopback; `peers` is the folder of
-    /// `LiteLLM` if other projects are measured, too.
+    /// Measures the area. `private` is `true` if no other process uses the loopback interface.
+    ///
+    /// `peers` is `Some` if other programs are measured for comparison, and holds the folder in
+    /// which `LiteLLM` is installed.
     pub(crate) async fn measure(
         self,
         report: &mut Report,
@@ -150,10 +152,10 @@ impl Area {
 async fn cluster(site: &Site, names: &[&str]) -> Result<Vec<Node>, BenchError> {
     let mut nodes = Vec::new();
     for name in names {
-        let mut node = Node::new(site, name, Discovery::Keyed, Place::Here)?;
+        let mut node = Node::new(site, name, Discovery::Keyed, NodeNetwork::Here)?;
         node.start().await?;
         nodes.push(node);
     }
-    supervision::together(&nodes).await?;
+    supervision::await_convergence(&nodes).await?;
     Ok(nodes)
 }

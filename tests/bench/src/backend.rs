@@ -34,23 +34,24 @@ use tokio::{io, net::TcpListener, task::yield_now};
 
 use crate::{error::BenchError, machine::shared_now};
 
-/// Bytes of a small answer.
-const SMALL: usize = 1_024;
-/// Bytes of a part of a large body, whose length is a multiple.
-pub(crate) const PART: usize = 64 << 10;
+/// Size of a small response body.
+const SMALL_BODY_BYTES: usize = 1_024;
+/// Size of one part of a large body, in bytes. The length of a large body is a multiple of this
+/// size.
+pub(crate) const PART_BYTES: usize = 64 << 10;
 /// Id of the model.
 pub(crate) const MODEL: &str = "bench";
 /// Path of chats with the model.
-pub(crate) const CHATS: &str = "/v1/chat/completions";
+pub(crate) const CHAT_PATH: &str = "/v1/chat/completions";
 /// Last event of a chat.
 pub(crate) const CHAT_END: &str = "data: [DONE]\n\n";
 
 /// Number of requests to `/wait`.
-static WAITS: AtomicU64 = AtomicU64::new(0);
+static WAIT_REQUESTS: AtomicU64 = AtomicU64::new(0);
 /// End of the last request to `/wait`, in nanoseconds on the shared clock.
-static LAST_END: AtomicU64 = AtomicU64::new(0);
+static LAST_WAIT_END_NS: AtomicU64 = AtomicU64::new(0);
 /// Events of a chat.
-static CHAT: LazyLock<Vec<Bytes>> = LazyLock::new(|| {
+static CHAT_EVENTS: LazyLock<Vec<Bytes>> = LazyLock::new(|| {
     let event = |delta: Value, finish_reason: Option<&str>| {
         let choice = json!({ "index": 0, "delta": delta, "finish_reason": finish_reason });
         let kind = "chat.completion.chunk";
@@ -65,7 +66,7 @@ static CHAT: LazyLock<Vec<Bytes>> = LazyLock::new(|| {
     words.into_iter().chain(end).map(Bytes::from).collect()
 });
 
-type Answer = Response<UnsyncBoxBody<Bytes, Infallible>>;
+type BackendResponse = Response<UnsyncBoxBody<Bytes, Infallible>>;
 
 /// Serves a port of loopback until the process is killed.
 pub(crate) async fn serve(port: u16) -> Result<(), BenchError> {
@@ -74,21 +75,22 @@ pub(crate) async fn serve(port: u16) -> Result<(), BenchError> {
     let listener = listener.map_err(BenchError::io("listen"))?;
     loop {
         let (stream, _) = listener.accept().await.map_err(BenchError::io("accept a client"))?;
+        // Fails only if the client has disconnected already.
         let _gone_already = stream.set_nodelay(true);
         let connection =
-            http1::Builder::new().serve_connection(TokioIo::new(stream), service_fn(answer));
+            http1::Builder::new().serve_connection(TokioIo::new(stream), service_fn(respond));
         drop(tokio::spawn(connection.with_upgrades()));
     }
 }
 
-async fn answer(request: Request<Incoming>) -> Result<Answer, hyper::Error> {
+async fn respond(request: Request<Incoming>) -> Result<BackendResponse, hyper::Error> {
     if request.headers().contains_key(UPGRADE) {
         drop(tokio::spawn(echo(request)));
-        let mut answer = text(Bytes::new());
-        *answer.status_mut() = StatusCode::SWITCHING_PROTOCOLS;
-        answer.headers_mut().insert(CONNECTION, HeaderValue::from_static("upgrade"));
-        answer.headers_mut().insert(UPGRADE, HeaderValue::from_static("websocket"));
-        return Ok(answer);
+        let mut response = text(Bytes::new());
+        *response.status_mut() = StatusCode::SWITCHING_PROTOCOLS;
+        response.headers_mut().insert(CONNECTION, HeaderValue::from_static("upgrade"));
+        response.headers_mut().insert(UPGRADE, HeaderValue::from_static("websocket"));
+        return Ok(response);
     }
     let path = request.uri().path().to_owned();
     if let Some(length) = path.strip_prefix("/bulk/").and_then(|length| length.parse().ok()) {
@@ -100,8 +102,8 @@ async fn answer(request: Request<Incoming>) -> Result<Answer, hyper::Error> {
             pending().await
         }
         "/waits" => {
-            let waits = WAITS.load(Ordering::SeqCst);
-            let end = LAST_END.load(Ordering::SeqCst);
+            let waits = WAIT_REQUESTS.load(Ordering::SeqCst);
+            let end = LAST_WAIT_END_NS.load(Ordering::SeqCst);
             Ok(text(format!("{waits} {end}")))
         }
         "/v1/models" => {
@@ -113,34 +115,35 @@ async fn answer(request: Request<Incoming>) -> Result<Answer, hyper::Error> {
             while let Some(frame) = body.frame().await {
                 frame?;
             }
-            Ok(if path == CHATS { chat() } else { text(vec![b'x'; SMALL]) })
+            Ok(if path == CHAT_PATH { chat() } else { text(vec![b'x'; SMALL_BODY_BYTES]) })
         }
     }
 }
 
-fn text(body: impl Into<Bytes>) -> Answer {
+fn text(body: impl Into<Bytes>) -> BackendResponse {
     Response::new(Full::new(body.into()).boxed_unsync())
 }
 
 /// Answers with `length` bytes, in parts.
-fn bulk(length: usize) -> Answer {
-    let part = Bytes::from(vec![b'x'; PART]);
-    let parts =
-        stream::repeat(part).take(length / PART).map(|part| Ok::<_, Infallible>(Frame::data(part)));
-    let mut answer = Response::new(StreamBody::new(parts).boxed_unsync());
-    answer.headers_mut().insert(CONTENT_LENGTH, length.into());
-    answer
+fn bulk(length: usize) -> BackendResponse {
+    let part = Bytes::from(vec![b'x'; PART_BYTES]);
+    let parts = stream::repeat(part)
+        .take(length / PART_BYTES)
+        .map(|part| Ok::<_, Infallible>(Frame::data(part)));
+    let mut response = Response::new(StreamBody::new(parts).boxed_unsync());
+    response.headers_mut().insert(CONTENT_LENGTH, length.into());
+    response
 }
 
 /// Answers a chat. Each event is sent on its own, as by a model.
-fn chat() -> Answer {
-    let events = stream::iter(CHAT.iter().cloned()).then(|event| async {
+fn chat() -> BackendResponse {
+    let events = stream::iter(CHAT_EVENTS.iter().cloned()).then(|event| async {
         yield_now().await;
         Ok::<_, Infallible>(Frame::data(event))
     });
-    let mut answer = Response::new(StreamBody::new(events).boxed_unsync());
-    answer.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("text/event-stream"));
-    answer
+    let mut response = Response::new(StreamBody::new(events).boxed_unsync());
+    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("text/event-stream"));
+    response
 }
 
 async fn echo(request: Request<Incoming>) -> io::Result<()> {
@@ -150,12 +153,13 @@ async fn echo(request: Request<Incoming>) -> io::Result<()> {
     Ok(())
 }
 
-/// Request without an answer, which ends when its client leaves.
+/// Guard for a request that gets no response. Its drop, when the client disconnects, records the
+/// time.
 struct WaitingRequest;
 
 impl WaitingRequest {
     fn begin() -> Self {
-        WAITS.fetch_add(1, Ordering::SeqCst);
+        WAIT_REQUESTS.fetch_add(1, Ordering::SeqCst);
         Self
     }
 }
@@ -163,6 +167,6 @@ impl WaitingRequest {
 impl Drop for WaitingRequest {
     fn drop(&mut self) {
         let now = shared_now().saturating_nanos();
-        LAST_END.store(now, Ordering::SeqCst);
+        LAST_WAIT_END_NS.store(now, Ordering::SeqCst);
     }
 }

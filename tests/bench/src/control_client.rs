@@ -13,8 +13,9 @@ use tokio::{
 use crate::error::BenchError;
 
 /// Timeout of a request.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
-/// Timeout of [`get`]: a node fetches a gibibyte before the answer, at ten megabytes a second or more.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
+/// Timeout of [`get`]. Before it responds, the node may fetch a gibibyte at ten megabytes a second
+/// or more.
 const FETCH_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Executes a command over a new connection.
@@ -24,16 +25,17 @@ pub(crate) async fn ask(
     command: &str,
     arguments: &Value,
 ) -> Result<Value, BenchError> {
-    let asked = timeout(ANSWER_TIMEOUT, exchange(stream, endpoint, command, arguments)).await;
-    let (status, body) =
-        asked.unwrap_or_else(|late| Err(late.into())).map_err(BenchError::io("ask a node"))?;
+    let result = timeout(REQUEST_TIMEOUT, exchange(stream, endpoint, command, arguments)).await;
+    let (status, body) = result
+        .unwrap_or_else(|elapsed| Err(elapsed.into()))
+        .map_err(BenchError::io("ask a node"))?;
     if status == 200 {
         return Ok(body);
     }
     Err(BenchError::Refused { command: command.to_owned(), answer: body.to_string() })
 }
 
-/// Requests an address below `/api`, and returns once a successful answer begins.
+/// Requests a path below `/api`, and returns once a successful response begins.
 pub(crate) async fn get(
     mut stream: TcpStream,
     endpoint: &Endpoint,
@@ -45,14 +47,16 @@ pub(crate) async fn get(
         authority(endpoint),
         endpoint.token,
     );
-    // `HTTP/1.1 200`
+    // Holds the start of the status line, such as `HTTP/1.1 200`.
     let mut status = [0; 12];
-    let answered = async {
+    let status_read = async {
         stream.write_all(request.as_bytes()).await?;
         stream.read_exact(&mut status).await
     };
-    let answered = timeout(FETCH_TIMEOUT, answered).await;
-    answered.unwrap_or_else(|late| Err(late.into())).map_err(BenchError::io("ask a node"))?;
+    let status_read = timeout(FETCH_TIMEOUT, status_read).await;
+    status_read
+        .unwrap_or_else(|elapsed| Err(elapsed.into()))
+        .map_err(BenchError::io("ask a node"))?;
     if status.ends_with(b" 200") {
         return Ok(());
     }
@@ -82,8 +86,8 @@ async fn exchange(
     stream.write_all(request.as_bytes()).await?;
     let mut answer = String::new();
     stream.read_to_string(&mut answer).await?;
-    let garbled = || io::Error::new(io::ErrorKind::InvalidData, format!("garbled: {answer:?}"));
-    let (head, body) = answer.split_once("\r\n\r\n").ok_or_else(garbled)?;
+    let malformed = || io::Error::new(io::ErrorKind::InvalidData, format!("garbled: {answer:?}"));
+    let (head, body) = answer.split_once("\r\n\r\n").ok_or_else(malformed)?;
     let status = head.split(' ').nth(1).and_then(|text| text.parse().ok());
-    Ok((status.ok_or_else(garbled)?, serde_json::from_str(body)?))
+    Ok((status.ok_or_else(malformed)?, serde_json::from_str(body)?))
 }

@@ -16,7 +16,7 @@ pub(crate) enum BenchError {
     Io { what: &'static str, source: io::Error },
     /// A condition was not met in time.
     #[error("not within {within:?}: {what}; the last state: {state}")]
-    Late { what: String, within: Duration, state: String },
+    TimedOut { what: String, within: Duration, state: String },
     /// A node rejected a command.
     #[error("{command} was refused: {answer}")]
     Refused { command: String, answer: String },
@@ -37,7 +37,7 @@ pub(crate) enum BenchError {
     Call(#[from] AgentCallError),
     /// The area exceeded its time limit.
     #[error("an area has ten minutes, and this one took more")]
-    Overrun,
+    AreaTimedOut,
 }
 
 impl BenchError {

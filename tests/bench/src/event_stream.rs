@@ -15,7 +15,7 @@ use hyper::{
 use hyper_util::rt::TokioIo;
 use tokio::{io, net::TcpStream, time::timeout};
 
-use crate::{error::BenchError, wait::PATIENCE};
+use crate::{error::BenchError, wait::STEP_TIMEOUT};
 
 /// POST request with a JSON body.
 #[derive(Clone, Debug)]
@@ -26,7 +26,7 @@ pub(crate) struct EventRequest {
     /// Value of the header `Authorization`.
     pub(crate) authorization: String,
     pub(crate) body: String,
-    /// Part of every successful answer.
+    /// Text that every successful response contains.
     pub(crate) expected: &'static str,
 }
 
@@ -51,34 +51,38 @@ impl EventStreamClient {
             request.map_err(io::Error::other).map_err(BenchError::io("make a request"))?;
         let stream = TcpStream::connect(address).await.map_err(BenchError::io("reach a server"))?;
         stream.set_nodelay(true).map_err(BenchError::io("reach a server"))?;
-        let connected = http1::handshake(TokioIo::new(stream)).await.map_err(io::Error::other);
-        let (sender, connection) = connected.map_err(BenchError::io("reach a server"))?;
-        // Requests report the failure of the connection.
+        let handshake_result =
+            http1::handshake(TokioIo::new(stream)).await.map_err(io::Error::other);
+        let (sender, connection) = handshake_result.map_err(BenchError::io("reach a server"))?;
+        // The result of the task is not needed: if the connection fails, the next request fails
+        // too.
         drop(tokio::spawn(connection));
         Ok(Self { sender, request, expected: *expected })
     }
 
-    /// Sends the request, and reads the answer to its end. Returns the time until the first event.
+    /// Sends the request, and reads the response to its end. Returns the time until the first
+    /// event.
     pub(crate) async fn ask(&mut self) -> Result<Duration, BenchError> {
-        let answered = timeout(PATIENCE, self.exchange()).await;
-        answered.unwrap_or_else(|late| Err(late.into())).map_err(BenchError::io("ask a server"))
+        let result = timeout(STEP_TIMEOUT, self.exchange()).await;
+        result.unwrap_or_else(|elapsed| Err(elapsed.into())).map_err(BenchError::io("ask a server"))
     }
 
     async fn exchange(&mut self) -> io::Result<Duration> {
-        let sent = Instant::now();
+        let sent_at = Instant::now();
         self.sender.ready().await.map_err(io::Error::other)?;
-        let answer = self.sender.send_request(self.request.clone()).await;
-        let (head, mut body) = answer.map_err(io::Error::other)?.into_parts();
-        let mut first = None;
+        let response = self.sender.send_request(self.request.clone()).await;
+        let (head, mut body) = response.map_err(io::Error::other)?.into_parts();
+        let mut first_event_time = None;
         let mut text = Vec::new();
         while let Some(frame) = body.frame().await {
             if let Ok(data) = frame.map_err(io::Error::other)?.into_data() {
-                first.get_or_insert_with(|| sent.elapsed());
+                first_event_time.get_or_insert_with(|| sent_at.elapsed());
                 text.extend_from_slice(&data);
             }
         }
         let text = String::from_utf8_lossy(&text);
-        let first = first.filter(|_| text.contains(self.expected));
-        first.ok_or_else(|| io::Error::other(format!("the answer is {}: {text}", head.status)))
+        let first_event_time = first_event_time.filter(|_| text.contains(self.expected));
+        first_event_time
+            .ok_or_else(|| io::Error::other(format!("the answer is {}: {text}", head.status)))
     }
 }

@@ -27,6 +27,7 @@ impl Report {
         Self { json, area: "", table: Vec::new() }
     }
 
+    /// Sets the area that the following measurements belong to.
     pub(crate) fn begin(&mut self, area: &'static str) {
         self.area = area;
     }
@@ -47,9 +48,9 @@ impl Report {
         let mut sorted = samples.to_vec();
         sorted.sort_by(f64::total_cmp);
         let n = sorted.len();
-        let place = (n * percent).div_ceil(100).saturating_sub(1);
+        let index = (n * percent).div_ceil(100).saturating_sub(1);
         let (Some(value), Some(min), Some(max)) =
-            (sorted.get(place), sorted.first(), sorted.last())
+            (sorted.get(index), sorted.first(), sorted.last())
         else {
             return;
         };
@@ -58,8 +59,8 @@ impl Report {
     }
 
     /// Reports the reason for a missing measurement.
-    pub(crate) fn absent(&self, name: &str, why: &str) {
-        eprintln!("absent: {} {name}: {why}", self.area);
+    pub(crate) fn absent(&self, name: &str, reason: &str) {
+        eprintln!("absent: {} {name}: {reason}", self.area);
     }
 
     /// Prints the table of the area.
@@ -94,17 +95,19 @@ pub(crate) fn median(mut samples: Vec<f64>) -> f64 {
     samples.get(samples.len() / 2).copied().unwrap_or_default()
 }
 
-/// Returns the ratio of each run: neighbours in time, which other load affects alike.
-pub(crate) fn ratios(ours: &[f64], theirs: &[f64]) -> Vec<f64> {
-    ours.iter().zip(theirs).map(|(ours, theirs)| ours / theirs).collect()
+/// Returns the ratio of the two samples of each run. Both samples were taken one after the other,
+/// so other load on the machine affects them alike.
+pub(crate) fn ratios(samples: &[f64], baseline: &[f64]) -> Vec<f64> {
+    samples.iter().zip(baseline).map(|(samples, baseline)| samples / baseline).collect()
 }
 
 /// Returns the difference of each run.
-pub(crate) fn differences(ours: &[f64], theirs: &[f64]) -> Vec<f64> {
-    ours.iter().zip(theirs).map(|(ours, theirs)| ours - theirs).collect()
+pub(crate) fn differences(samples: &[f64], baseline: &[f64]) -> Vec<f64> {
+    samples.iter().zip(baseline).map(|(samples, baseline)| samples - baseline).collect()
 }
 
-/// Rounds to the precision of the clock: three decimals below a hundred, none from ten thousand.
+/// Rounds to three decimals below a hundred, to one decimal below ten thousand, and to an integer
+/// from there on.
 fn rounded(value: f64) -> f64 {
     let scale = match value.abs() {
         0.0..100.0 => 1_000.0,

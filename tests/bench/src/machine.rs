@@ -27,8 +27,8 @@ pub(crate) fn peak_mib(pid: u32) -> Result<f64, BenchError> {
 
 /// Sets the greatest resident memory of a process to the current one.
 pub(crate) fn reset_peak(pid: u32) -> Result<(), BenchError> {
-    let reset = fs::write(format!("/proc/{pid}/clear_refs"), "5");
-    reset.map_err(BenchError::io("reset the memory peak of a node"))
+    let result = fs::write(format!("/proc/{pid}/clear_refs"), "5");
+    result.map_err(BenchError::io("reset the memory peak of a node"))
 }
 
 fn memory_mib(pid: u32, field: &str) -> Result<f64, BenchError> {

@@ -1,9 +1,8 @@
 //! `covey-bench`: measures a release build with real nodes, as separate processes on loopback.
 //!
-//! If the system permits, all nodes run in a separate network namespace: no packet reaches a
-//! network
-//! card, and all traffic on loopback belongs to the nodes. A measurement that is not possible is
-//! omitted, with the reason on standard error.
+//! If the system permits, all nodes run in a separate network namespace. No packet then reaches a
+//! network card, and all traffic on loopback belongs to the nodes. A measurement that is not
+//! possible is omitted, with the reason on standard error.
 #![expect(
     clippy::print_stdout,
     clippy::print_stderr,
@@ -69,7 +68,7 @@ fn main() -> ExitCode {
         && arguments.backend.is_none()
         && arguments.relay.is_empty()
         && !arguments.private
-        && let Some(code) = namespace::again()
+        && let Some(code) = namespace::rerun_in_namespace()
     {
         return code;
     }
@@ -101,13 +100,13 @@ fn run(arguments: Arguments) -> Result<ExitCode, BenchError> {
     for area in areas {
         eprintln!("measuring {} ...", area.name());
         report.begin(area.name());
-        let measured = runtime.block_on(async {
+        let measurement = runtime.block_on(async {
             let peers = arguments.peers.as_deref();
-            let measured = area.measure(&mut report, arguments.private, peers);
-            tokio::time::timeout(AREA_TIMEOUT, measured).await
+            let measurement = area.measure(&mut report, arguments.private, peers);
+            tokio::time::timeout(AREA_TIMEOUT, measurement).await
         });
         report.end();
-        if let Err(error) = measured.unwrap_or(Err(BenchError::Overrun)) {
+        if let Err(error) = measurement.unwrap_or(Err(BenchError::AreaTimedOut)) {
             eprintln!("{} ended early: {error}", area.name());
             code = ExitCode::FAILURE;
         }

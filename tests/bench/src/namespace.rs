@@ -5,23 +5,23 @@ use std::{
     process::{Command, ExitCode, Stdio},
 };
 
-/// Activates loopback and executes the benchmark.
-const INSIDE: &str = r#"ip link set lo up && exec "$0" --private "$@""#;
+/// Shell script that runs inside the namespace: activates loopback and executes the benchmark.
+const NAMESPACE_SCRIPT: &str = r#"ip link set lo up && exec "$0" --private "$@""#;
 
-/// Runs the benchmark in a network namespace; returns `None` and prints the reason if that is not
-/// possible.
-pub(crate) fn again() -> Option<ExitCode> {
+/// Runs this program again in a new network namespace, and returns its exit code. Returns `None`
+/// and prints the reason if no namespace can be created.
+pub(crate) fn rerun_in_namespace() -> Option<ExitCode> {
     let unshare = || {
         let mut command = Command::new("unshare");
         command.args(["--net", "--", "sh", "-c"]);
         command
     };
-    let quiet = |command: &mut Command| {
+    let succeeds_quietly = |command: &mut Command| {
         let command = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
         command.status().is_ok_and(|status| status.success())
     };
     let Some(bench) = env::current_exe().ok().filter(|_| {
-        rustix::process::geteuid().is_root() && quiet(unshare().arg("ip link set lo up"))
+        rustix::process::geteuid().is_root() && succeeds_quietly(unshare().arg("ip link set lo up"))
     }) else {
         eprintln!(
             "no network namespace (it takes Linux, root, `unshare` and `ip`): figures that count \
@@ -29,7 +29,7 @@ pub(crate) fn again() -> Option<ExitCode> {
         );
         return None;
     };
-    let status = unshare().arg(INSIDE).arg(bench).args(env::args_os().skip(1)).status();
+    let status = unshare().arg(NAMESPACE_SCRIPT).arg(bench).args(env::args_os().skip(1)).status();
     let code = status.ok().and_then(|status| u8::try_from(status.code()?).ok());
     Some(code.map_or(ExitCode::FAILURE, ExitCode::from))
 }

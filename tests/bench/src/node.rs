@@ -19,19 +19,19 @@ use crate::{
     control_client,
     error::BenchError,
     site::{self, Discovery, Site},
-    wait::{PATIENCE, until},
+    wait::{STEP_TIMEOUT, until},
 };
 
 /// Network of a node.
 #[derive(Clone, Debug)]
-pub(crate) enum Place {
+pub(crate) enum NodeNetwork {
     /// Network of this process.
     Here,
     /// Host of a virtual LAN.
     Host(Arc<Lan>, u8),
 }
 
-impl Place {
+impl NodeNetwork {
     /// Runs `work` in this network.
     fn inside<T: Send>(&self, work: impl FnOnce() -> T + Send) -> T {
         match self {
@@ -46,7 +46,7 @@ impl Place {
 pub(crate) struct Node {
     name: String,
     data: PathBuf,
-    place: Place,
+    place: NodeNetwork,
     process: Option<Child>,
     endpoint: Option<Endpoint>,
     id: String,
@@ -58,7 +58,7 @@ impl Node {
         site: &Site,
         name: &str,
         discovery: Discovery,
-        place: Place,
+        place: NodeNetwork,
     ) -> Result<Self, BenchError> {
         let data = site.data(name, discovery)?;
         let name = name.to_owned();
@@ -102,26 +102,26 @@ impl Node {
         let log = log.map_err(BenchError::io("make a log"))?;
         let mut command = self.command()?;
         command.arg("node").stdout(Stdio::null()).stderr::<File>(log);
-        let begun = Instant::now();
+        let started_at = Instant::now();
         let child = self.place.inside(|| command.spawn());
         self.process = Some(child.map_err(BenchError::io("run covey"))?);
-        Ok(begun)
+        Ok(started_at)
     }
 
     /// Waits until the control interface answers, and returns that time.
     pub(crate) async fn ready(&mut self) -> Result<Instant, BenchError> {
         let pid = self.pid()?;
-        let status = until(format!("{} answers", self.name), PATIENCE, async || {
-            let posted = Endpoint::find(&self.data).map_err(|error| error.to_string())?;
-            let posted = posted.filter(|posted| posted.pid == pid);
-            let posted = posted.ok_or_else(|| "it has posted no door".to_owned())?;
-            self.endpoint = Some(posted);
+        let status = until(format!("{} answers", self.name), STEP_TIMEOUT, async || {
+            let endpoint = Endpoint::find(&self.data).map_err(|error| error.to_string())?;
+            let endpoint = endpoint.filter(|endpoint| endpoint.pid == pid);
+            let endpoint = endpoint.ok_or_else(|| "it has posted no door".to_owned())?;
+            self.endpoint = Some(endpoint);
             self.ask("status.get", &json!({})).await.map_err(|error| error.to_string())
         });
         let status = status.await?;
-        let ready = Instant::now();
+        let ready_at = Instant::now();
         self.id = status.get("node").and_then(Value::as_str).unwrap_or_default().to_owned();
-        Ok(ready)
+        Ok(ready_at)
     }
 
     /// Starts the process and waits until the control interface answers.
@@ -142,21 +142,23 @@ impl Node {
 
     pub(crate) fn signal(&self, signal: Signal) -> Result<(), BenchError> {
         let pid = i32::try_from(self.pid()?).ok().and_then(Pid::from_raw);
-        let sent = pid.map(|pid| kill_process(pid, signal));
-        let ended = || BenchError::Ended { node: self.name.clone() };
-        sent.ok_or_else(ended)?.map_err(|error| BenchError::io("signal a node")(error.into()))
+        let result = pid.map(|pid| kill_process(pid, signal));
+        let ended_error = || BenchError::Ended { node: self.name.clone() };
+        result
+            .ok_or_else(ended_error)?
+            .map_err(|error| BenchError::io("signal a node")(error.into()))
     }
 
     /// Unplugs the cable of the host, if any.
     pub(crate) fn unplug(&self) {
-        if let Place::Host(lan, host) = &self.place {
+        if let NodeNetwork::Host(lan, host) = &self.place {
             lan.unplug(*host);
         }
     }
 
     /// Plugs the cable of the host back in.
     pub(crate) fn plug(&self) {
-        if let Place::Host(lan, host) = &self.place {
+        if let NodeNetwork::Host(lan, host) = &self.place {
             lan.plug(*host);
         }
     }
@@ -167,18 +169,18 @@ impl Node {
         control_client::ask(stream, endpoint, command, arguments).await
     }
 
-    /// Requests an address below `/api`, and returns once a successful answer begins.
+    /// Requests a path below `/api`, and returns once a successful response begins.
     pub(crate) async fn get(&self, path: &str) -> Result<(), BenchError> {
         let (stream, endpoint) = self.connect()?;
         control_client::get(stream, endpoint, path).await
     }
 
     fn connect(&self) -> Result<(TcpStream, &Endpoint), BenchError> {
-        let ended = || BenchError::Ended { node: self.name.clone() };
-        let endpoint = self.endpoint.as_ref().ok_or_else(ended)?;
+        let ended_error = || BenchError::Ended { node: self.name.clone() };
+        let endpoint = self.endpoint.as_ref().ok_or_else(ended_error)?;
         let address = self.address()?;
-        let limit = Duration::from_secs(1);
-        let connect = || std::net::TcpStream::connect_timeout(&address, limit);
+        let connect_timeout = Duration::from_secs(1);
+        let connect = || std::net::TcpStream::connect_timeout(&address, connect_timeout);
         let stream = self.place.inside(connect).and_then(|stream| {
             stream.set_nonblocking(true)?;
             TcpStream::from_std(stream)
@@ -188,8 +190,10 @@ impl Node {
 
     /// Returns the address of the control interface, which is also that of the gateway.
     pub(crate) fn address(&self) -> Result<SocketAddr, BenchError> {
-        let address =
-            self.endpoint.as_ref().and_then(|it| control_client::authority(it).parse().ok());
+        let address = self
+            .endpoint
+            .as_ref()
+            .and_then(|endpoint| control_client::authority(endpoint).parse().ok());
         address.ok_or_else(|| BenchError::Ended { node: self.name.clone() })
     }
 
@@ -203,7 +207,7 @@ impl Node {
 
     /// Returns the number of members that this node reports as alive, itself included, and the
     /// number that have converged.
-    pub(crate) async fn alive(&self) -> Result<(u64, u64), String> {
+    pub(crate) async fn member_counts(&self) -> Result<(u64, u64), String> {
         let status = self.ask("status.get", &json!({})).await.map_err(|error| error.to_string())?;
         let count = |field| status.get(field).and_then(Value::as_u64).unwrap_or_default();
         Ok((count("nodes_alive"), count("converged")))
@@ -214,8 +218,8 @@ impl Node {
     }
 
     pub(crate) fn pid(&self) -> Result<u32, BenchError> {
-        let ended = || BenchError::Ended { node: self.name.clone() };
-        self.process.as_ref().map(Child::id).ok_or_else(ended)
+        let ended_error = || BenchError::Ended { node: self.name.clone() };
+        self.process.as_ref().map(Child::id).ok_or_else(ended_error)
     }
 }
 

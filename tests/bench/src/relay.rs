@@ -1,4 +1,4 @@
-//! Relay that copies bytes between two TCP connections: the least work of any proxy.
+//! Relay that copies bytes between two TCP connections, which is the minimum work of any proxy.
 
 use std::net::Ipv4Addr;
 

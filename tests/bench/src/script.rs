@@ -10,44 +10,50 @@ use tokio::{
 
 use crate::{error::BenchError, figure::Report, site};
 
-/// Folder of the scripts: the benchmark runs where it was built.
+/// Folder of the scripts. The path is fixed at compile time, because the benchmark runs in the tree
+/// in which it was built.
 const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../panel");
 /// Time limit of a script.
 const SCRIPT_TIMEOUT: Duration = Duration::from_secs(480);
 
-/// A measurement of a script: name, unit and percentile.
+/// Figure that a script measures: name, unit and percentile to report.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Wanted(pub(crate) &'static str, pub(crate) &'static str, pub(crate) usize);
+pub(crate) struct FigureSpec(pub(crate) &'static str, pub(crate) &'static str, pub(crate) usize);
 
 /// Samples of one measurement.
 #[derive(Debug, Deserialize)]
-struct Measured {
+struct FigureSamples {
     name: String,
     samples: Vec<f64>,
 }
 
-/// Runs `measure.mjs WHAT` and reports the measurements; those without samples are omitted.
-/// `before` is the command that starts the script, if needed.
+/// Runs `measure.mjs SCENARIO` and reports the figures in `specs`; figures without samples are
+/// omitted. `wrapper` is a command that starts the script, and may be empty.
 pub(crate) async fn measure(
     report: &mut Report,
-    before: &[&str],
-    what: &str,
-    wanted: &[Wanted],
+    wrapper: &[&str],
+    scenario: &str,
+    specs: &[FigureSpec],
 ) -> Result<(), BenchError> {
-    let mut measured = Vec::new();
-    let ended = tokio::time::timeout(SCRIPT_TIMEOUT, run(before, what, &mut measured)).await;
-    for Wanted(name, unit, percent) in wanted {
-        match measured.iter().find(|figure| figure.name == *name) {
+    let mut results = Vec::new();
+    let outcome = tokio::time::timeout(SCRIPT_TIMEOUT, run(wrapper, scenario, &mut results)).await;
+    for FigureSpec(name, unit, percent) in specs {
+        match results.iter().find(|figure| figure.name == *name) {
             Some(figure) => report.quantile(name, unit, &figure.samples, *percent),
             None => report.absent(name, "its script did not come to an end"),
         }
     }
-    ended.unwrap_or(Err(BenchError::Overrun))
+    outcome.unwrap_or(Err(BenchError::AreaTimedOut))
 }
 
-async fn run(before: &[&str], what: &str, measured: &mut Vec<Measured>) -> Result<(), BenchError> {
+async fn run(
+    wrapper: &[&str],
+    scenario: &str,
+    results: &mut Vec<FigureSamples>,
+) -> Result<(), BenchError> {
     let covey = site::covey()?;
-    let words: Vec<&str> = before.iter().copied().chain(["node", "measure.mjs", what]).collect();
+    let words: Vec<&str> =
+        wrapper.iter().copied().chain(["node", "measure.mjs", scenario]).collect();
     let Some((program, arguments)) = words.split_first() else { return Ok(()) };
     let mut child = Command::new(program)
         .args(arguments)
@@ -63,7 +69,7 @@ async fn run(before: &[&str], what: &str, measured: &mut Vec<Measured>) -> Resul
     let mut lines = BufReader::new(output).lines();
     while let Some(line) = lines.next_line().await.map_err(BenchError::io("hear a script"))? {
         match serde_json::from_str(&line) {
-            Ok(figure) => measured.push(figure),
+            Ok(figure) => results.push(figure),
             // Programs that the session bus starts write to the same stream.
             Err(_) => eprintln!("{line}"),
         }
@@ -72,5 +78,5 @@ async fn run(before: &[&str], what: &str, measured: &mut Vec<Measured>) -> Resul
     if status.success() {
         return Ok(());
     }
-    Err(BenchError::Ended { node: format!("measure.mjs {what}") })
+    Err(BenchError::Ended { node: format!("measure.mjs {scenario}") })
 }

@@ -16,9 +16,9 @@ use crate::error::BenchError;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Discovery {
     /// No discovery.
-    Alone,
+    Disabled,
     /// Discovery through the shared folder; each join request is accepted by hand.
-    Asking,
+    ManualAdmission,
     /// Discovery through the shared folder; admission by join key.
     Keyed,
     /// Discovery by multicast, on a separate network.
@@ -43,16 +43,16 @@ impl Site {
     /// Creates the data folder and the settings file of a node.
     pub(crate) fn data(&self, node: &str, discovery: Discovery) -> Result<PathBuf, BenchError> {
         let data = self.path().join(node);
-        let meeting = format!("same_machine = {:?}", self.path().join("meeting"));
+        let shared_folder = format!("same_machine = {:?}", self.path().join("meeting"));
         let loopback = "mdns = false\nlisten = [\"127.0.0.1\"]";
-        let apart = "same_machine = false";
+        let no_shared_folder = "same_machine = false";
         let key = "join_key = \"key-of-the-bench\"";
         let discovery = match discovery {
-            Discovery::Alone => format!("{loopback}\n{apart}"),
-            Discovery::Asking => format!("{loopback}\n{meeting}"),
-            Discovery::Keyed => format!("{loopback}\n{meeting}\n{key}"),
-            Discovery::Multicast => apart.to_owned(),
-            Discovery::KeyedMulticast => format!("{apart}\n{key}"),
+            Discovery::Disabled => format!("{loopback}\n{no_shared_folder}"),
+            Discovery::ManualAdmission => format!("{loopback}\n{shared_folder}"),
+            Discovery::Keyed => format!("{loopback}\n{shared_folder}\n{key}"),
+            Discovery::Multicast => no_shared_folder.to_owned(),
+            Discovery::KeyedMulticast => format!("{no_shared_folder}\n{key}"),
         };
         let settings = format!("name = {node:?}\nprograms = \"cluster\"\n{discovery}\n");
         DirBuilder::new()

@@ -6,13 +6,13 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 use crate::error::BenchError;
 
-/// Timeout of steps that are not measured, on a busy machine.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
-/// Polling interval, below the durations measured by polling.
+/// Timeout of steps that are not measured; generous enough for a busy machine.
+pub(crate) const STEP_TIMEOUT: Duration = Duration::from_secs(60);
+/// Polling interval; shorter than the durations that are measured by polling.
 const CHECK_INTERVAL: Duration = Duration::from_millis(2);
 
-/// Polls until `check` returns a result; the error of `check` describes the current state. Ends a `check`
-/// that takes longer than the whole wait.
+/// Polls `check` until it succeeds, for at most `within`. The error of `check` describes the
+/// current state. A `check` that still runs at the deadline is cancelled.
 pub(crate) async fn until<T>(
     what: impl Into<String>,
     within: Duration,
@@ -23,11 +23,11 @@ pub(crate) async fn until<T>(
     loop {
         match timeout_at(deadline, check()).await {
             Ok(Ok(result)) => return Ok(result),
-            Ok(Err(current)) => state = current,
-            Err(_late) => {}
+            Ok(Err(current_state)) => state = current_state,
+            Err(_elapsed) => {}
         }
         if Instant::now() >= deadline {
-            return Err(BenchError::Late { what: what.into(), within, state });
+            return Err(BenchError::TimedOut { what: what.into(), within, state });
         }
         sleep(CHECK_INTERVAL).await;
     }

@@ -1,9 +1,9 @@
 //! Worker: a node in a separate process that reads commands from a pipe, for measurements that the
 //! control interface would slow down.
 //!
-//! A command is a line, `claim PREFIX COUNT`, `find PREFIX COUNT` or `resolve PREFIX COUNT LOST`;
-//! the
-//! answer is a line with the completion time on the shared clock. The worker ends with its input.
+//! A command is a line: `claim PREFIX COUNT`, `find PREFIX COUNT` or `resolve PREFIX COUNT LOST`.
+//! The response is a line with the completion time on the shared clock. The worker exits at the end
+//! of its input.
 
 use std::{
     path::{Path, PathBuf},
@@ -22,10 +22,10 @@ use tokio::{
     time::timeout,
 };
 
-use crate::{error::BenchError, machine, site, wait::PATIENCE};
+use crate::{error::BenchError, machine, site, wait::STEP_TIMEOUT};
 
 /// Names per command, as in the control interface.
-const BATCH: usize = 1_000;
+const NAMES_PER_COMMAND: usize = 1_000;
 /// Time for a stopping node to report the cause.
 const SHUTDOWN_GRACE: Duration = Duration::from_secs(5);
 /// Polling interval for a name.
@@ -35,8 +35,8 @@ const CHECK_INTERVAL: Duration = Duration::from_micros(100);
 #[derive(Debug)]
 pub(crate) struct Worker {
     child: Child,
-    orders: ChildStdin,
-    answers: Lines<BufReader<ChildStdout>>,
+    commands: ChildStdin,
+    responses: Lines<BufReader<ChildStdout>>,
 }
 
 impl Worker {
@@ -51,17 +51,17 @@ impl Worker {
             .kill_on_drop(true)
             .spawn();
         let mut child = child.map_err(BenchError::io("run a worker"))?;
-        let (Some(orders), Some(answers)) = (child.stdin.take(), child.stdout.take()) else {
-            return Err(ended());
+        let (Some(commands), Some(responses)) = (child.stdin.take(), child.stdout.take()) else {
+            return Err(worker_ended_error());
         };
-        let answers = BufReader::new(answers).lines();
-        let mut worker = Self { child, orders, answers };
-        worker.answer().await?;
+        let responses = BufReader::new(responses).lines();
+        let mut worker = Self { child, commands, responses };
+        worker.await_completion().await?;
         Ok(worker)
     }
 
     /// Sends a command.
-    pub(crate) async fn order(
+    pub(crate) async fn send_command(
         &mut self,
         verb: &str,
         prefix: &str,
@@ -70,7 +70,7 @@ impl Worker {
         self.write_line(&format!("{verb} {prefix} {count}\n")).await
     }
 
-    /// Sends the command to wait until the names resolve to a node other than `lost`.
+    /// Tells the worker to wait until the names resolve to a node other than `lost`.
     pub(crate) async fn resolve(
         &mut self,
         prefix: &str,
@@ -81,7 +81,7 @@ impl Worker {
     }
 
     async fn write_line(&mut self, line: &str) -> Result<(), BenchError> {
-        self.orders.write_all(line.as_bytes()).await.map_err(BenchError::io("order a worker"))
+        self.commands.write_all(line.as_bytes()).await.map_err(BenchError::io("order a worker"))
     }
 
     /// Kills the worker.
@@ -105,25 +105,26 @@ impl Worker {
         Ok(kill_process(pid, signal)?)
     }
 
-    /// Completion time of the oldest unanswered command.
-    pub(crate) async fn answer(&mut self) -> Result<Duration, BenchError> {
-        let line = timeout(PATIENCE, self.answers.next_line()).await;
-        let late = |_| BenchError::Late {
+    /// Waits for the response to the oldest pending command, and returns its completion time on the
+    /// shared clock.
+    pub(crate) async fn await_completion(&mut self) -> Result<Duration, BenchError> {
+        let line = timeout(STEP_TIMEOUT, self.responses.next_line()).await;
+        let timed_out = |_| BenchError::TimedOut {
             what: "a worker answers".to_owned(),
-            within: PATIENCE,
+            within: STEP_TIMEOUT,
             state: "silence".to_owned(),
         };
-        let line = line.map_err(late)?.map_err(BenchError::io("hear a worker"))?;
+        let line = line.map_err(timed_out)?.map_err(BenchError::io("hear a worker"))?;
         let time = line.and_then(|line| line.parse().ok()).map(Duration::from_nanos);
-        time.ok_or_else(ended)
+        time.ok_or_else(worker_ended_error)
     }
 
     pub(crate) fn pid(&self) -> Result<u32, BenchError> {
-        self.child.id().ok_or_else(ended)
+        self.child.id().ok_or_else(worker_ended_error)
     }
 }
 
-fn ended() -> BenchError {
+fn worker_ended_error() -> BenchError {
     BenchError::Ended { node: "a worker".to_owned() }
 }
 
@@ -137,17 +138,17 @@ pub(crate) async fn embed(data: PathBuf) -> Result<NodeHandle, BenchError> {
 /// Name `number` with this prefix.
 pub(crate) fn name(prefix: &str, number: usize) -> Result<Name, BenchError> {
     let text = format!("{prefix}-{number}");
-    Name::new(&text).map_err(|error| refused(&text, &error.to_string()))
+    Name::new(&text).map_err(|error| refused_error(&text, &error.to_string()))
 }
 
-/// Names 0 to `count` with this prefix.
+/// Returns the first `count` names with this prefix, numbered from 0.
 pub(crate) fn names(prefix: &str, count: usize) -> Result<Vec<Name>, BenchError> {
     (0..count).map(|number| name(prefix, number)).collect()
 }
 
 /// Registers names on `node`, in batches.
 pub(crate) async fn claim(node: &NodeHandle, names: &[Name]) -> Result<(), BenchError> {
-    for batch in names.chunks(BATCH) {
+    for batch in names.chunks(NAMES_PER_COMMAND) {
         let names = batch.iter().map(|name| (name.clone(), Default::default())).collect();
         match node.command(node.id(), Command::Register { names }).await? {
             CommandOutcome::Names(outcomes) if outcomes.iter().all(Result::is_ok) => {}
@@ -159,7 +160,7 @@ pub(crate) async fn claim(node: &NodeHandle, names: &[Name]) -> Result<(), Bench
             | CommandOutcome::Reported(_)) => {
                 let mut answer = format!("{other:?}");
                 answer.truncate(200);
-                return Err(refused("names.register", &answer));
+                return Err(refused_error("names.register", &answer));
             }
         }
     }
@@ -167,15 +168,15 @@ pub(crate) async fn claim(node: &NodeHandle, names: &[Name]) -> Result<(), Bench
 }
 
 /// Releases names, in batches.
-pub(crate) async fn give_up(node: &NodeHandle, names: &[Name]) -> Result<(), BenchError> {
-    for batch in names.chunks(BATCH) {
+pub(crate) async fn deregister(node: &NodeHandle, names: &[Name]) -> Result<(), BenchError> {
+    for batch in names.chunks(NAMES_PER_COMMAND) {
         let names = batch.to_vec();
         node.command(node.id(), Command::Deregister { names }).await?;
     }
     Ok(())
 }
 
-fn refused(command: &str, answer: &str) -> BenchError {
+fn refused_error(command: &str, answer: &str) -> BenchError {
     BenchError::Refused { command: command.to_owned(), answer: answer.to_owned() }
 }
 
@@ -183,10 +184,10 @@ fn refused(command: &str, answer: &str) -> BenchError {
 pub(crate) async fn serve(data: PathBuf) -> Result<(), BenchError> {
     let node = embed(data).await?;
     println!("{}", machine::shared_now().as_nanos());
-    while let Some(order) = next_order().await? {
-        let words: Vec<&str> = order.split(' ').collect();
-        let count = |count: &str| count.parse().map_err(|_| refused("worker", count));
-        let done = match words.as_slice() {
+    while let Some(command) = next_command().await? {
+        let words: Vec<&str> = command.split(' ').collect();
+        let count = |count: &str| count.parse().map_err(|_| refused_error("worker", count));
+        let completed_at = match words.as_slice() {
             ["claim", prefix, number] => {
                 if let Err(error) = claim(&node, &names(prefix, count(number)?)?).await {
                     let cause = timeout(SHUTDOWN_GRACE, node.stopped()).await;
@@ -195,33 +196,36 @@ pub(crate) async fn serve(data: PathBuf) -> Result<(), BenchError> {
                 }
                 machine::shared_now()
             }
-            ["find", prefix, number] => look(&node, names(prefix, count(number)?)?, None).await?,
-            ["resolve", prefix, number, lost] => {
-                let lost = lost.parse().map_err(|_| refused("worker", lost))?;
-                look(&node, names(prefix, count(number)?)?, Some(lost)).await?
+            ["find", prefix, number] => {
+                spawn_resolve(&node, names(prefix, count(number)?)?, None).await?
             }
-            _ => return Err(refused("worker", &order)),
+            ["resolve", prefix, number, lost] => {
+                let lost = lost.parse().map_err(|_| refused_error("worker", lost))?;
+                spawn_resolve(&node, names(prefix, count(number)?)?, Some(lost)).await?
+            }
+            _ => return Err(refused_error("worker", &command)),
         };
-        println!("{}", done.as_nanos());
+        println!("{}", completed_at.as_nanos());
     }
     node.kill().await;
     Ok(())
 }
 
-async fn next_order() -> Result<Option<String>, BenchError> {
-    let order = tokio::task::spawn_blocking(|| std::io::stdin().lines().next().transpose()).await;
-    let order = order.map_err(|error| refused("worker", &error.to_string()))?;
-    order.map_err(BenchError::io("hear an order"))
+async fn next_command() -> Result<Option<String>, BenchError> {
+    let line = tokio::task::spawn_blocking(|| std::io::stdin().lines().next().transpose()).await;
+    let line = line.map_err(|error| refused_error("worker", &error.to_string()))?;
+    line.map_err(BenchError::io("hear an order"))
 }
 
-async fn look(
+/// Runs `resolve` on a blocking thread.
+async fn spawn_resolve(
     node: &NodeHandle,
     names: Vec<Name>,
     lost: Option<NodeId>,
 ) -> Result<Duration, BenchError> {
     let node = node.clone();
-    let looked = tokio::task::spawn_blocking(move || resolve(&node, &names, lost)).await;
-    looked.map_err(|error| refused("worker", &error.to_string()))?
+    let result = tokio::task::spawn_blocking(move || resolve(&node, &names, lost)).await;
+    result.map_err(|error| refused_error("worker", &error.to_string()))?
 }
 
 /// Polls until every name resolves to a node other than `lost`, and returns the time.
@@ -230,13 +234,13 @@ pub(crate) fn resolve(
     names: &[Name],
     lost: Option<NodeId>,
 ) -> Result<Duration, BenchError> {
-    let begun = Instant::now();
+    let started_at = Instant::now();
     for name in names {
         while node.lookup(name).is_none_or(|route| Some(route.node) == lost) {
-            if begun.elapsed() > PATIENCE {
+            if started_at.elapsed() > STEP_TIMEOUT {
                 let what = format!("{name} is found");
                 let state = "it is not".to_owned();
-                return Err(BenchError::Late { what, within: PATIENCE, state });
+                return Err(BenchError::TimedOut { what, within: STEP_TIMEOUT, state });
             }
             thread::sleep(CHECK_INTERVAL);
         }

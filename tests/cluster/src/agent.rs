@@ -6,7 +6,7 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use serde_json::{Value, json};
 
 /// Runtime of a program that accepts messages.
-fn messages(command: &Value, files: &Value) -> Value {
+fn json_rpc_runtime(command: &Value, files: &Value) -> Value {
     json!({ "kind": "program", "stdio": "json_rpc", "command": command, "files": files })
 }
 
@@ -19,20 +19,20 @@ pub fn test_program(name: &str, arguments: &[&str]) -> Value {
     let files = json!([{ "path": "pupil.py", "contents": program }]);
     json!({
         "name": name,
-        "runtime": messages(&json!(command), &files),
+        "runtime": json_rpc_runtime(&json!(command), &files),
         "restart": { "max_restarts": 3, "window_ms": 60_000, "backoff_ms": 50 },
     })
 }
 
-/// An idle shell program that answers every call with an empty result: hundreds fit on a small
-/// machine.
+/// An idle shell program that answers every call with an empty result. Hundreds of these fit on a
+/// small machine.
 #[must_use]
 pub fn bystander(name: &str) -> Value {
     let program = STANDARD.encode(include_bytes!("../agents/bystander.sh"));
     let files = json!([{ "path": "bystander.sh", "contents": program }]);
     json!({
         "name": name,
-        "runtime": messages(&json!(["sh", "bystander.sh"]), &files),
+        "runtime": json_rpc_runtime(&json!(["sh", "bystander.sh"]), &files),
     })
 }
 
@@ -44,7 +44,7 @@ pub fn scribe(name: &str) -> Value {
     let files = json!([{ "path": "scribe.py", "contents": program }]);
     json!({
         "name": name,
-        "runtime": messages(&json!(["python3", "scribe.py"]), &files),
+        "runtime": json_rpc_runtime(&json!(["python3", "scribe.py"]), &files),
         "limits": { "handle_ms": 60_000 },
     })
 }
@@ -57,7 +57,7 @@ pub fn messenger(name: &str) -> Value {
     let files = json!([{ "path": "messenger.py", "contents": program }]);
     json!({
         "name": name,
-        "runtime": messages(&json!(["python3", "messenger.py"]), &files),
+        "runtime": json_rpc_runtime(&json!(["python3", "messenger.py"]), &files),
         "capabilities": ["hear"],
     })
 }
@@ -70,7 +70,7 @@ pub fn keeper(name: &str, ledger: &Path) -> Value {
     let files = json!([{ "path": "keeper.py", "contents": program }]);
     json!({
         "name": name,
-        "runtime": messages(&json!(["python3", "keeper.py", ledger]), &files),
+        "runtime": json_rpc_runtime(&json!(["python3", "keeper.py", ledger]), &files),
         "class": "exclusive",
         "limits": { "handle_ms": 2_000, "stop_ms": 2_000 },
     })
@@ -85,12 +85,12 @@ pub fn delegate(name: &str, rules: &[&str]) -> Value {
         ["python3", "agent.py"].into_iter().chain(rules.iter().copied()).collect();
     json!({
         "name": name,
-        "runtime": messages(&json!(command), &files),
+        "runtime": json_rpc_runtime(&json!(command), &files),
     })
 }
 
-/// The session participant from the examples that asks a language model, behind the API at `url`. States
-/// its price in credits for 1,000 tokens.
+/// The session participant from the examples that queries a language model through the API at
+/// `url`. `price` is in credits per 1,000 tokens.
 #[must_use]
 pub fn author(name: &str, url: &str, model: &str, role: &str, price: u64) -> Value {
     let program = STANDARD.encode(include_bytes!("../../../examples/agents/model/agent.py"));
@@ -99,36 +99,36 @@ pub fn author(name: &str, url: &str, model: &str, role: &str, price: u64) -> Val
     let command = json!(["env", url, "python3", "agent.py", "--model", model, "--role", role]);
     json!({
         "name": name,
-        "runtime": messages(&command, &files),
+        "runtime": json_rpc_runtime(&command, &files),
         "metadata": { "credits_per_1000_tokens": price.to_string() },
     })
 }
 
-/// The worker from the examples. Executes tasks of the capability `work`, each in `takes` seconds,
+/// The worker from the examples. Executes tasks of the capability `work`, each in `task_seconds` seconds,
 /// and appends each task to the file `effects` once.
 #[must_use]
-pub fn worker(name: &str, effects: &Path, takes: f64) -> Value {
+pub fn worker(name: &str, effects: &Path, task_seconds: f64) -> Value {
     let program = STANDARD.encode(include_bytes!("../../../examples/agents/worker/agent.py"));
     let files = json!([{ "path": "agent.py", "contents": program }]);
-    let command = json!(["python3", "agent.py", effects, takes.to_string()]);
+    let command = json!(["python3", "agent.py", effects, task_seconds.to_string()]);
     json!({
         "name": name,
         "capabilities": ["work"],
-        "runtime": messages(&json!(command), &files),
+        "runtime": json_rpc_runtime(&json!(command), &files),
         "restart": { "max_restarts": 1_000, "window_ms": 60_000, "backoff_ms": 50 },
     })
 }
 
-/// Program for tasks of the capability `burst`: records each start in the file `begun`, then runs
+/// Program for tasks of the capability `burst`: records each start in the file `starts_file`, then runs
 /// for the requested `seconds`, or crashes on a `bad` task.
 #[must_use]
-pub fn clerk(name: &str, begun: &Path) -> Value {
+pub fn clerk(name: &str, starts_file: &Path) -> Value {
     let program = STANDARD.encode(include_bytes!("../agents/clerk.py"));
     let files = json!([{ "path": "clerk.py", "contents": program }]);
     json!({
         "name": name,
         "capabilities": ["burst"],
-        "runtime": messages(&json!(["python3", "clerk.py", begun]), &files),
+        "runtime": json_rpc_runtime(&json!(["python3", "clerk.py", starts_file]), &files),
     })
 }
 
@@ -152,7 +152,7 @@ pub fn front(name: &str) -> Value {
     let files = json!([{ "path": "front.py", "contents": program }]);
     json!({
         "name": name,
-        "runtime": messages(&json!(["python3", "front.py"]), &files),
+        "runtime": json_rpc_runtime(&json!(["python3", "front.py"]), &files),
         "ports": [{}],
     })
 }

@@ -29,16 +29,16 @@ pub fn processes_of(agent: &str, nodes: &[Node]) -> Vec<AgentProcess> {
 #[must_use]
 pub fn all_processes(nodes: &[Node]) -> BTreeMap<String, Vec<AgentProcess>> {
     let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
-    let mut found: BTreeMap<String, Vec<AgentProcess>> = BTreeMap::new();
+    let mut processes_by_agent: BTreeMap<String, Vec<AgentProcess>> = BTreeMap::new();
     for entry in entries {
         if let Some((agent, process)) = agent_process(&entry)
-            && nodes.iter().any(|known| known.id() == process.node)
+            && nodes.iter().any(|node| node.id() == process.node)
         {
-            found.entry(agent).or_default().push(process);
+            processes_by_agent.entry(agent).or_default().push(process);
         }
     }
-    found.values_mut().for_each(|processes| processes.sort());
-    found
+    processes_by_agent.values_mut().for_each(|processes| processes.sort());
+    processes_by_agent
 }
 
 fn agent_process(entry: &DirEntry) -> Option<(String, AgentProcess)> {
@@ -61,13 +61,13 @@ fn environment(process: &Path) -> Option<BTreeMap<String, String>> {
     Some(pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect())
 }
 
-/// Returns `true` for the leader of a process group: children inherit the agent's environment, but
-/// only the agent leads.
+/// Returns `true` for the live leader of a process group. Children inherit the environment of an
+/// agent, but only the agent itself leads the group.
 fn leads_its_group(process: &Path) -> bool {
     let Ok(stat) = fs::read_to_string(process.join("stat")) else { return false };
-    // The name, in parentheses, may contain any character; then: state, parent, group.
-    let Some((before, after)) = stat.rsplit_once(") ") else { return false };
-    let state = after.split(' ').next();
-    let group = after.split(' ').nth(2);
-    state != Some("Z") && group.is_some() && group == before.split(' ').next()
+    // The format is `pid (name) state parent group …`, and the name may contain any character.
+    let Some((pid_and_name, fields)) = stat.rsplit_once(") ") else { return false };
+    let state = fields.split(' ').next();
+    let group = fields.split(' ').nth(2);
+    state != Some("Z") && group.is_some() && group == pid_and_name.split(' ').next()
 }

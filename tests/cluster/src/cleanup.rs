@@ -20,11 +20,11 @@ pub(crate) const PREFIX: &str = "covey-";
 pub(crate) const NODE_FOLDER: &str = "covey-node-";
 pub(crate) const ENGINE_FOLDER: &str = "covey-podman-";
 
-/// Retention of the folders of failed and killed tests: time to find out about the failure.
+/// Time for which the folders of failed and killed tests are kept for investigation.
 const RETENTION: Duration = Duration::from_hours(24);
 
-/// Attempts to remove a folder in which agents still write.
-const MAX_REMOVALS: usize = 100;
+/// Maximum number of attempts to remove a folder to which agents still write.
+const MAX_REMOVAL_ATTEMPTS: usize = 100;
 
 /// Removes the namespaces of ended test processes, with the nodes inside, and old folders.
 pub(crate) fn sweep() {
@@ -32,7 +32,8 @@ pub(crate) fn sweep() {
     let Ok(names) = fs::read_dir(NAMESPACES) else { return };
     for name in names.flatten() {
         let Ok(name) = name.file_name().into_string() else { continue };
-        if maker(&name).is_some_and(|pid| !Path::new("/proc").join(pid.to_string()).exists()) {
+        if creator_pid(&name).is_some_and(|pid| !Path::new("/proc").join(pid.to_string()).exists())
+        {
             remove(&name);
         }
     }
@@ -41,7 +42,7 @@ pub(crate) fn sweep() {
 fn remove_old_folders() {
     for entry in fs::read_dir(env::temp_dir()).into_iter().flatten().flatten() {
         let name = entry.file_name().to_string_lossy().into_owned();
-        let modified = entry.metadata().and_then(|found| found.modified());
+        let modified = entry.metadata().and_then(|metadata| metadata.modified());
         let age = modified.ok().and_then(|modified| modified.elapsed().ok());
         if [NODE_FOLDER, ENGINE_FOLDER].iter().any(|prefix| name.starts_with(prefix))
             && age > Some(RETENTION)
@@ -52,15 +53,17 @@ fn remove_old_folders() {
     }
 }
 
-/// Removes the folder of a node. Agents may still write to it: those of the node end a moment after
-/// it, and those of other nodes use files that a test has placed there.
+/// Removes the folder of a node, with retries. Agents may still write to the folder: the node's own
+/// agents end a moment after the node, and agents of other nodes use files that a test has placed
+/// there.
 pub(crate) fn remove_folder(folder: &Path) {
-    let is_written = |error: io::Error| error.kind() == ErrorKind::DirectoryNotEmpty;
-    let _removed = (0..MAX_REMOVALS).any(|_| !fs::remove_dir_all(folder).is_err_and(is_written));
+    let is_not_empty = |error: io::Error| error.kind() == ErrorKind::DirectoryNotEmpty;
+    let _removed =
+        (0..MAX_REMOVAL_ATTEMPTS).any(|_| !fs::remove_dir_all(folder).is_err_and(is_not_empty));
 }
 
 /// Id of the process that created a namespace, from its name.
-fn maker(namespace: &str) -> Option<u32> {
+fn creator_pid(namespace: &str) -> Option<u32> {
     namespace.strip_prefix(PREFIX)?.split('-').next()?.parse().ok()
 }
 

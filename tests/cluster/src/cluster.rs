@@ -8,7 +8,7 @@ use crate::{Lan, Node, eventually};
 
 /// Timeout of each pairing step on a busy machine; a separate test measures the duration of
 /// pairing.
-const PATIENCE: Duration = Duration::from_secs(30);
+const STEP_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Members of one cluster on one network.
 #[derive(Debug)]
@@ -20,26 +20,29 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    /// Returns a cluster of `size` operators on a network with `strangers` more hosts; `None` if
-    /// network namespaces are not available. Every member runs programs of the other members.
+    /// Returns a cluster of `size` operators, on a network with `strangers` additional hosts that
+    /// run no node.
+    ///
+    /// Every member runs programs of the other members. Returns `None` if network namespaces are
+    /// not available.
     #[must_use]
     pub fn new(size: u8, strangers: u8) -> Option<Self> {
-        Some(Self::admitted_as("operator", size, Lan::new(size + strangers)?))
+        Some(Self::with_role("operator", size, Lan::new(size + strangers)?))
     }
 
-    /// Returns a cluster of `size` admins, without strangers.
+    /// Returns a cluster of `size` admins, on a network without additional hosts.
     #[must_use]
     pub fn of_admins(size: u8) -> Option<Self> {
-        Some(Self::admitted_as("admin", size, Lan::new(size)?))
+        Some(Self::with_role("admin", size, Lan::new(size)?))
     }
 
     /// Returns a cluster of `size` admins on a network with a router.
     #[must_use]
     pub fn with_router(size: u8) -> Option<Self> {
-        Some(Self::admitted_as("admin", size, Lan::with_router(size)?))
+        Some(Self::with_role("admin", size, Lan::with_router(size)?))
     }
 
-    fn admitted_as(role: &str, size: u8, lan: Arc<Lan>) -> Self {
+    fn with_role(role: &str, size: u8, lan: Arc<Lan>) -> Self {
         let mut nodes: Vec<_> = (1..=size)
             .zip('a'..)
             .map(|(host, name)| Node::new(&lan, host, &name.to_string(), "programs = \"cluster\""))
@@ -60,16 +63,16 @@ impl Cluster {
     ///
     /// # Panics
     ///
-    /// If that takes longer than a busy machine explains.
+    /// If a node does not report that state within the timeout.
     pub fn await_all(&self) {
-        let all = u64::try_from(self.nodes.len()).ok();
-        // Sequential: reported loads change every second, so all nodes are seldom converged at one
-        // moment.
+        let node_count = u64::try_from(self.nodes.len()).ok();
+        // The nodes are checked one after another: reported loads change every second, so all nodes
+        // are seldom converged at the same moment.
         for node in &self.nodes {
-            eventually("it sees all alive and equal", PATIENCE, || {
+            eventually("it sees all alive and equal", STEP_TIMEOUT, || {
                 let status = node.get("status.get", &json!({}));
                 let count = |field| status.get(field).and_then(Value::as_u64);
-                if count("nodes_alive") == all && count("converged") == all {
+                if count("nodes_alive") == node_count && count("converged") == node_count {
                     Ok(())
                 } else {
                     Err(format!("{} says {status}", node.name()))
@@ -84,9 +87,9 @@ impl Cluster {
     ///
     /// If no node has this id.
     #[must_use]
-    pub fn place_of(&self, id: &str) -> usize {
-        let place = self.nodes.iter().position(|node| node.id() == id);
-        place.unwrap_or_else(|| panic!("{id:?} is none of the nodes"))
+    pub fn index_of(&self, id: &str) -> usize {
+        let index = self.nodes.iter().position(|node| node.id() == id);
+        index.unwrap_or_else(|| panic!("{id:?} is none of the nodes"))
     }
 
     /// Starts an agent from the first node and waits until every node can call it.
@@ -100,8 +103,8 @@ impl Cluster {
         drop(first.get("agent.start", &json!({ "spec": spec, "pin": pin })));
         let name = spec.get("name").and_then(Value::as_str).unwrap_or_default();
         for node in &self.nodes {
-            eventually(&format!("{} hears {name}", node.name()), PATIENCE, || {
-                node.call(name, "where", PATIENCE).map_err(|error| error.text)
+            eventually(&format!("{} hears {name}", node.name()), STEP_TIMEOUT, || {
+                node.call(name, "where", STEP_TIMEOUT).map_err(|error| error.text)
             });
         }
     }
@@ -119,33 +122,35 @@ pub fn pair(joiner: &Node, host: &Node) {
 /// Pairs two nodes; `joiner` gets this role.
 fn pair_as(role: &str, joiner: &Node, host: &Node) {
     let pairing = |node: &Node| node.get("pairing.get", &json!({}));
-    let of = |rows: Option<&Value>, id: &str| {
+    let find_row = |rows: Option<&Value>, id: &str| {
         let rows = rows.and_then(Value::as_array).map(Vec::as_slice).unwrap_or_default();
         rows.iter().find(|row| row.get("node").and_then(Value::as_str) == Some(id)).cloned()
     };
-    eventually(&format!("{} sees {} nearby", joiner.name(), host.name()), PATIENCE, || {
-        let seen = pairing(joiner);
-        of(seen.get("nearby"), host.id()).ok_or(seen.to_string())
+    eventually(&format!("{} sees {} nearby", joiner.name(), host.name()), STEP_TIMEOUT, || {
+        let view = pairing(joiner);
+        find_row(view.get("nearby"), host.id()).ok_or(view.to_string())
     });
     drop(joiner.get("pairing.request", &json!({ "node": host.id() })));
-    let what = format!("{} and {} show one code", joiner.name(), host.name());
-    eventually(&what, PATIENCE, || {
-        let asked = pairing(host);
-        let asks = pairing(joiner);
-        let state = || format!("asked: {asked}; asks: {asks}");
-        let request = of(asked.get("requests"), joiner.id()).ok_or_else(state)?;
-        let shown = asks.pointer("/own_request/phase/kind").is_some_and(|phase| phase == "waiting");
-        let same = ["/digits", "/words"].into_iter().all(|part| {
-            request.pointer(part) == asks.get("own_request").and_then(|ask| ask.pointer(part))
+    let description = format!("{} and {} show one code", joiner.name(), host.name());
+    eventually(&description, STEP_TIMEOUT, || {
+        let host_view = pairing(host);
+        let joiner_view = pairing(joiner);
+        let state = || format!("asked: {host_view}; asks: {joiner_view}");
+        let request = find_row(host_view.get("requests"), joiner.id()).ok_or_else(state)?;
+        let is_shown =
+            joiner_view.pointer("/own_request/phase/kind").is_some_and(|phase| phase == "waiting");
+        let codes_match = ["/digits", "/words"].into_iter().all(|part| {
+            request.pointer(part)
+                == joiner_view.get("own_request").and_then(|own_request| own_request.pointer(part))
         });
-        if shown && same { Ok(()) } else { Err(state()) }
+        if is_shown && codes_match { Ok(()) } else { Err(state()) }
     });
     drop(host.get("pairing.accept", &json!({ "node": joiner.id(), "role": role })));
-    for (node, other) in [(joiner, host), (host, joiner)] {
-        eventually(&format!("{} sees {} alive", node.name(), other.name()), PATIENCE, || {
-            let row = node.member(other.id());
-            let alive = row.get("state").is_some_and(|state| state == "alive");
-            if alive { Ok(()) } else { Err(row.to_string()) }
+    for (node, peer) in [(joiner, host), (host, joiner)] {
+        eventually(&format!("{} sees {} alive", node.name(), peer.name()), STEP_TIMEOUT, || {
+            let row = node.member(peer.id());
+            let is_alive = row.get("state").is_some_and(|state| state == "alive");
+            if is_alive { Ok(()) } else { Err(row.to_string()) }
         });
     }
 }

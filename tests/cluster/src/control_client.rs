@@ -29,17 +29,22 @@ pub struct Caller {
 }
 
 impl Caller {
-    /// Executes a command with the timeout `limit`.
+    /// Executes a command, and waits at most `timeout`.
     ///
     /// # Errors
     ///
     /// The error of the node, or a timeout.
-    pub fn ask(&self, command: &str, arguments: &Value, limit: Duration) -> Result<Value, Refused> {
-        self.lan.inside(self.host, || self.endpoint.ask(command, arguments, limit))
+    pub fn ask(
+        &self,
+        command: &str,
+        arguments: &Value,
+        timeout: Duration,
+    ) -> Result<Value, ErrorResponse> {
+        self.lan.inside(self.host, || self.endpoint.ask(command, arguments, timeout))
     }
 
     /// Sends a request to an address of the content store. Returns the connection, from which the
-    /// body of the answer can be read; each read may take `limit`.
+    /// body of the answer can be read; each read may take `timeout`.
     ///
     /// # Errors
     ///
@@ -49,15 +54,15 @@ impl Caller {
         method: &str,
         address: &str,
         body: &[u8],
-        limit: Duration,
+        timeout: Duration,
     ) -> io::Result<TcpStream> {
-        self.lan.inside(self.host, || self.endpoint.content(method, address, body, limit))
+        self.lan.inside(self.host, || self.endpoint.content(method, address, body, timeout))
     }
 }
 
 /// Error response of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Refused {
+pub struct ErrorResponse {
     /// Error code of the control interface; `unreachable_node` if nothing was sent, and `no_answer`
     /// if the connection broke before the answer.
     pub code: String,
@@ -67,7 +72,7 @@ pub struct Refused {
 
 impl ControlEndpoint {
     /// Parses `control.json`.
-    pub(crate) fn of(file: &Value) -> Option<Self> {
+    pub(crate) fn from_json(file: &Value) -> Option<Self> {
         let address = file.get("url")?.as_str()?.strip_prefix("http://")?.parse().ok()?;
         Some(Self { address, token: file.get("token")?.as_str()?.to_owned() })
     }
@@ -77,21 +82,21 @@ impl ControlEndpoint {
         &self,
         command: &str,
         arguments: &Value,
-        limit: Duration,
-    ) -> Result<Value, Refused> {
-        let failed = |code: &str| {
+        timeout: Duration,
+    ) -> Result<Value, ErrorResponse> {
+        let error_with_code = |code: &str| {
             let code = code.to_owned();
-            move |error| Refused { code, text: format!("no answer to {command}: {error}") }
+            move |error| ErrorResponse { code, text: format!("no answer to {command}: {error}") }
         };
-        let stream = TcpStream::connect_timeout(&self.address, limit);
-        let stream = stream.map_err(failed("unreachable_node"))?;
-        let answer = self.exchange(stream, command, arguments, limit);
-        let (status, body) = answer.map_err(failed("no_answer"))?;
+        let stream = TcpStream::connect_timeout(&self.address, timeout);
+        let stream = stream.map_err(error_with_code("unreachable_node"))?;
+        let response = self.exchange(stream, command, arguments, timeout);
+        let (status, body) = response.map_err(error_with_code("no_answer"))?;
         if status == 200 {
             return Ok(body);
         }
         let code = body.get("code").and_then(Value::as_str).unwrap_or("none").to_owned();
-        Err(Refused { code, text: body.to_string() })
+        Err(ErrorResponse { code, text: body.to_string() })
     }
 
     fn exchange(
@@ -99,9 +104,9 @@ impl ControlEndpoint {
         mut stream: TcpStream,
         command: &str,
         arguments: &Value,
-        limit: Duration,
+        timeout: Duration,
     ) -> io::Result<(u16, Value)> {
-        stream.set_read_timeout(Some(limit))?;
+        stream.set_read_timeout(Some(timeout))?;
         let body = arguments.to_string();
         write!(
             stream,
@@ -111,12 +116,13 @@ impl ControlEndpoint {
             self.token,
             body.len()
         )?;
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer)?;
-        let garbled = || io::Error::new(io::ErrorKind::InvalidData, format!("garbled: {answer:?}"));
-        let (head, body) = answer.split_once("\r\n\r\n").ok_or_else(garbled)?;
+        let mut response = String::new();
+        stream.read_to_string(&mut response)?;
+        let malformed_error =
+            || io::Error::new(io::ErrorKind::InvalidData, format!("garbled: {response:?}"));
+        let (head, body) = response.split_once("\r\n\r\n").ok_or_else(malformed_error)?;
         let status = head.split(' ').nth(1).and_then(|text| text.parse().ok());
-        Ok((status.ok_or_else(garbled)?, serde_json::from_str(body)?))
+        Ok((status.ok_or_else(malformed_error)?, serde_json::from_str(body)?))
     }
 }
 
@@ -148,11 +154,11 @@ impl ControlEndpoint {
         method: &str,
         address: &str,
         body: &[u8],
-        limit: Duration,
+        timeout: Duration,
     ) -> io::Result<TcpStream> {
         let mut stream = TcpStream::connect(self.address)?;
-        stream.set_read_timeout(Some(limit))?;
-        // In version 1.0, the body is not cut into chunks, and ends with the connection.
+        stream.set_read_timeout(Some(timeout))?;
+        // With HTTP/1.0 the response body is not chunked, and ends when the connection closes.
         write!(
             stream,
             "{method} /api/content/{address} HTTP/1.0\r\nHost: {}\r\nAuthorization: Bearer {}\r\n\
@@ -167,7 +173,7 @@ impl ControlEndpoint {
     }
 }
 
-/// Reads the head of an answer, and nothing after it; an error without the expected `status`.
+/// Reads the head of a response, and nothing after it. Fails if the status line lacks `status`.
 fn read_head(stream: &mut TcpStream, status: &str) -> io::Result<()> {
     let mut head = Vec::new();
     while !head.ends_with(b"\r\n\r\n") {
@@ -183,7 +189,7 @@ fn read_head(stream: &mut TcpStream, status: &str) -> io::Result<()> {
     }
 }
 
-impl fmt::Display for Refused {
+impl fmt::Display for ErrorResponse {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.text)
     }

@@ -13,26 +13,27 @@ pub(crate) fn ip(args: &[&str]) {
 }
 
 /// Runs `ip` commands, one per line, in a namespace.
-pub(crate) fn in_namespace(namespace: &str, orders: &str) {
-    feed(Command::new("ip").args(["-n", namespace, "-batch", "-"]), orders);
+pub(crate) fn in_namespace(namespace: &str, commands: &str) {
+    run_with_input(Command::new("ip").args(["-n", namespace, "-batch", "-"]), commands);
 }
 
 /// Loads `rules` into the packet filter of a namespace.
 pub(crate) fn filter(namespace: &str, rules: &str) {
-    feed(Command::new("ip").args(["netns", "exec", namespace, "nft", "-f", "-"]), rules);
+    run_with_input(Command::new("ip").args(["netns", "exec", namespace, "nft", "-f", "-"]), rules);
 }
 
 /// Runs `tc` commands, one per line, in a namespace.
-pub(crate) fn shape(namespace: &str, orders: &str) {
-    feed(Command::new("tc").args(["-n", namespace, "-batch", "-"]), orders);
+pub(crate) fn shape(namespace: &str, commands: &str) {
+    run_with_input(Command::new("tc").args(["-n", namespace, "-batch", "-"]), commands);
 }
 
-fn feed(command: &mut Command, input: &str) {
+/// Runs `command` with `input` on its standard input, and panics if the command fails.
+fn run_with_input(command: &mut Command, input: &str) {
     let child = command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::piped()).spawn();
     let mut child = child.unwrap_or_else(|error| panic!("{command:?} does not run: {error}"));
     if let Some(mut stdin) = child.stdin.take() {
-        let wrote = stdin.write_all(input.as_bytes());
-        wrote.unwrap_or_else(|error| panic!("{command:?} does not listen: {error}"));
+        let write_result = stdin.write_all(input.as_bytes());
+        write_result.unwrap_or_else(|error| panic!("{command:?} does not listen: {error}"));
     }
     let output = child.wait_with_output();
     let output = output.unwrap_or_else(|error| panic!("{command:?} was lost: {error}"));

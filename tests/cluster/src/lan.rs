@@ -43,7 +43,7 @@ impl Lan {
     pub fn new(hosts: u8) -> Option<Arc<Self>> {
         static COUNT: AtomicU32 = AtomicU32::new(0);
 
-        if !privileges::granted() {
+        if !privileges::has_namespaces() {
             return None;
         }
         sweep();
@@ -97,13 +97,13 @@ impl Lan {
             &format!("addr add {}/24 dev eth0\nlink set eth0 up\n", Self::ROUTER),
         );
         for host in 1..=hosts {
-            lan.arrange(host, &format!("route add default via {}\n", Self::ROUTER));
+            lan.configure_interfaces(host, &format!("route add default via {}\n", Self::ROUTER));
         }
         Some(lan)
     }
 
-    /// Switches the router off; all links stay up. The hosts `wired` share a switch and keep each
-    /// other, every other host reaches none.
+    /// Switches the router off; all links stay up. The hosts in `wired` share a switch and still
+    /// reach each other, while every other host is isolated.
     pub fn stop_router(&self, wired: &[u8]) {
         let others: Vec<u8> = (1..=self.hosts).filter(|host| !wired.contains(host)).collect();
         let detach = others.iter().map(|host| format!("link set p{host} nomaster\n"));
@@ -122,20 +122,20 @@ impl Lan {
     /// Gives the router another hardware address, such as `3c:a6:2f:00:00:02`.
     pub fn replace_router(&self, mac: &str) {
         in_namespace(&self.router(), &format!("link set eth0 address {mac}\n"));
-        (1..=self.hosts).for_each(|host| self.arrange(host, "neigh flush dev eth0\n"));
+        (1..=self.hosts).for_each(|host| self.configure_interfaces(host, "neigh flush dev eth0\n"));
     }
 
     /// Drops packets to the router that match one of the `nft` rules; replaces earlier rules.
-    pub fn shut_router(&self, received: &[&str]) {
-        drop_packets(&self.router(), received, &[]);
+    pub fn drop_packets_at_router(&self, inbound_rules: &[&str]) {
+        drop_packets(&self.router(), inbound_rules, &[]);
     }
 
-    /// Separates `hosts` from each other until [`Self::heal`]; each keeps the router and all other
-    /// hosts, as on an access point that isolates its clients.
+    /// Separates `hosts` from each other until [`Self::heal`]. Each still reaches the router and
+    /// all other hosts, as on an access point that isolates its clients.
     pub fn separate(&self, hosts: &[u8]) {
-        let orders =
+        let commands =
             hosts.iter().map(|host| format!("link set p{host} type bridge_slave isolated on\n"));
-        in_namespace(&self.switch(), &orders.collect::<String>());
+        in_namespace(&self.switch(), &commands.collect::<String>());
     }
 
     /// Address of a host.
@@ -155,31 +155,31 @@ impl Lan {
     }
 
     /// Splits the network: hosts of `groups` reach only their own group, with all cables plugged
-    /// in. Hosts in no group form another.
+    /// in. Hosts that are in no group form a further group.
     ///
     /// # Panics
     ///
     /// For more than [`Self::MAX_GROUPS`] groups.
     pub fn split(&self, groups: &[&[u8]]) {
         assert!(groups.len() <= Self::MAX_GROUPS, "{groups:?} are too many groups");
-        let orders = (1..).zip(groups).flat_map(|(number, group)| {
+        let commands = (1..).zip(groups).flat_map(|(number, group)| {
             group.iter().map(move |host| format!("link set p{host} master br{number}\n"))
         });
-        in_namespace(&self.switch(), &orders.collect::<String>());
+        in_namespace(&self.switch(), &commands.collect::<String>());
     }
 
     /// Connects all hosts to one switch again.
     pub fn heal(&self) {
-        let orders = (1..=self.hosts).map(|host| {
+        let commands = (1..=self.hosts).map(|host| {
             format!(
                 "link set p{host} master br0\nlink set p{host} type bridge_slave isolated off\n"
             )
         });
-        in_namespace(&self.switch(), &orders.collect::<String>());
+        in_namespace(&self.switch(), &commands.collect::<String>());
     }
 
     /// Drops `percent` of the packets that a host sends; 0 ends the loss.
-    pub fn lose(&self, host: u8, percent: u8) {
+    pub fn set_packet_loss(&self, host: u8, percent: u8) {
         let rule = match percent {
             0 => String::new(),
             100.. => "oif eth0 drop".to_owned(),
@@ -194,30 +194,31 @@ impl Lan {
     }
 
     /// Limits the rate at which a host sends, in Mbit/s.
-    pub fn limit(&self, host: u8, rate: u32) {
-        let order =
-            format!("qdisc replace dev eth0 root tbf rate {rate}mbit burst 256kb latency 50ms\n");
-        shape(&self.namespace(host), &order);
+    pub fn limit(&self, host: u8, mbit_per_second: u32) {
+        let command = format!(
+            "qdisc replace dev eth0 root tbf rate {mbit_per_second}mbit burst 256kb latency 50ms\n"
+        );
+        shape(&self.namespace(host), &command);
     }
 
     /// Drops packets of a host that match one of the `nft` rules, such as `udp dport 5353`;
     /// replaces earlier rules.
-    pub fn shut(&self, host: u8, received: &[&str], sent: &[&str]) {
-        drop_packets(&self.namespace(host), received, sent);
+    pub fn drop_matching_packets(&self, host: u8, inbound_rules: &[&str], outbound_rules: &[&str]) {
+        drop_packets(&self.namespace(host), inbound_rules, outbound_rules);
     }
 
     /// Replaces the address of a host, like a new DHCP lease.
     pub fn readdress(&self, host: u8, address: Ipv4Addr) {
-        let orders = format!(
+        let commands = format!(
             "addr flush dev eth0\naddr add {address}/24 dev eth0\n\
              route replace 224.0.0.0/4 dev eth0\n"
         );
-        in_namespace(&self.namespace(host), &orders);
+        in_namespace(&self.namespace(host), &commands);
     }
 
     /// Configures the interfaces of a host with lines for `ip -batch`.
-    pub fn arrange(&self, host: u8, orders: &str) {
-        in_namespace(&self.namespace(host), orders);
+    pub fn configure_interfaces(&self, host: u8, commands: &str) {
+        in_namespace(&self.namespace(host), commands);
     }
 
     /// Runs `work` in the network of a host; its sockets and processes stay there.
@@ -232,8 +233,8 @@ impl Lan {
             move_into_link_name_space(namespace.as_fd(), Some(LinkNameSpaceType::Network))?;
             Ok::<_, std::io::Error>(work())
         };
-        let done = thread::scope(|scope| scope.spawn(enter).join());
-        match done {
+        let thread_result = thread::scope(|scope| scope.spawn(enter).join());
+        match thread_result {
             Ok(Ok(result)) => result,
             Ok(Err(error)) => panic!("host {host} of {} cannot be entered: {error}", self.name),
             Err(panic) => std::panic::resume_unwind(panic),
@@ -265,14 +266,14 @@ impl Drop for Lan {
 }
 
 /// Replaces the rules by which a namespace drops received and sent packets.
-fn drop_packets(namespace: &str, received: &[&str], sent: &[&str]) {
+fn drop_packets(namespace: &str, inbound_rules: &[&str], outbound_rules: &[&str]) {
     let drops =
         |rules: &[&str]| rules.iter().map(|rule| format!("{rule} drop\n")).collect::<String>();
     let chain = |name: &str, rules: &[&str]| {
         format!("chain {name} {{\ntype filter hook {name} priority 0\n{}}}\n", drops(rules))
     };
-    let input = chain("input", received);
-    let output = chain("output", sent);
+    let input = chain("input", inbound_rules);
+    let output = chain("output", outbound_rules);
     let table = "table inet shut";
     filter(namespace, &format!("{table}\ndelete {table}\n{table} {{\n{input}{output}}}\n"));
 }

@@ -7,11 +7,11 @@
 //!
 //! The harness needs root, `ip` and `nft`. Without them [`Lan::new`] prints the reason and returns
 //! `None`, and the test is skipped; with `COVEY_REQUIRE_NETNS=1`, as in CI, it fails instead.
-//! [`Podman`] needs Debian's packages of the same name, and fails without them.
+//! [`Podman`] needs Debian's Podman packages, and fails without them.
 //!
 //! # Not here
 //!
-//! The build of the nodes: `cargo build --workspace` places `covey` beside the test.
+//! Building the `covey` program: `cargo build --workspace` places it beside the test executable.
 #![expect(
     clippy::panic,
     clippy::print_stderr,
@@ -42,9 +42,9 @@ pub use agent::{
 pub use capture::Tap;
 pub use census::{AgentProcess, all_processes, processes_of};
 pub use cluster::{Cluster, pair};
-pub use control_client::{Caller, Refused};
+pub use control_client::{Caller, ErrorResponse};
 pub use lan::Lan;
-pub use node::{Answer, Node};
+pub use node::{CliOutput, Node};
 pub use panel::Panel;
 pub use podman::Podman;
 pub use slow::{CpuShare, Delay};

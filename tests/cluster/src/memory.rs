@@ -13,7 +13,7 @@ impl Node {
     /// If the process does not run.
     #[must_use]
     pub fn reset_peak(&self) -> u64 {
-        // "5" resets the peak: proc_pid_clear_refs(5).
+        // Writing "5" resets the peak; see `proc_pid_clear_refs(5)`.
         let reset = fs::write(format!("/proc/{}/clear_refs", self.pid()), "5");
         reset.unwrap_or_else(|error| panic!("{} has no peak to reset: {error}", self.name()));
         self.memory_kib("VmRSS:")

@@ -17,14 +17,14 @@ use tempfile::TempDir;
 use crate::{
     Lan,
     cleanup::{NODE_FOLDER, remove_folder},
-    control_client::{Caller, ControlEndpoint, Refused},
+    control_client::{Caller, ControlEndpoint, ErrorResponse},
     eventually,
 };
 
 /// Timeout for opening the control endpoint on a busy machine.
 const START_TIMEOUT: Duration = Duration::from_secs(30);
 /// Timeout of commands that the node answers without other nodes.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(15);
 /// Number of log lines that a failed test prints.
 const LOG_LINES: usize = 80;
 
@@ -36,7 +36,7 @@ pub struct Node {
     host: u8,
     name: String,
     program: PathBuf,
-    /// Shell commands before the start of the process.
+    /// Shell commands that run in the process before it executes `covey`.
     preparation: String,
     folder: TempDir,
     process: Option<Child>,
@@ -46,7 +46,7 @@ pub struct Node {
 
 /// Result of a command line call.
 #[derive(Clone, Debug)]
-pub struct Answer {
+pub struct CliOutput {
     /// Exit code; `None` after a signal.
     pub code: Option<i32>,
     /// Standard output as JSON; null if it is not JSON.
@@ -83,23 +83,25 @@ impl Node {
             endpoint: None,
             id: String::new(),
         };
-        // The battery of the machine that runs the test does not count.
-        let fixed = if settings.contains("portable") { "" } else { "portable = false\n" };
+        // The battery of the machine that runs the test must not make the node portable.
+        let portable_setting =
+            if settings.contains("portable") { "" } else { "portable = false\n" };
         let settings = format!(
-            "name = {name:?}\n{fixed}same_machine = false\nlobby_port = {}\nfabric_port = {}\n{settings}\n",
+            "name = {name:?}\n{portable_setting}same_machine = false\nlobby_port = {}\nfabric_port = {}\n{settings}\n",
             Self::LOBBY_PORT,
             Self::FABRIC_PORT
         );
-        let made = DirBuilder::new()
+        let result = DirBuilder::new()
             .mode(0o700)
             .create(node.data())
             .and_then(|()| fs::write(node.data().join("covey.toml"), settings));
-        made.unwrap_or_else(|error| panic!("{name} has no data folder: {error}"));
+        result.unwrap_or_else(|error| panic!("{name} has no data folder: {error}"));
         node
     }
 
-    /// Sets the `covey` program for the next start; `None`: the one built beside the test.
-    pub fn update(&mut self, program: Option<&Path>) {
+    /// Sets the `covey` program for the next start. `None` selects the program built beside the
+    /// test.
+    pub fn set_program(&mut self, program: Option<&Path>) {
         self.program = program.map_or_else(executable, Path::to_owned);
     }
 
@@ -134,11 +136,12 @@ impl Node {
     /// If the process already runs, or cannot be started.
     pub fn launch_with(&mut self, arguments: &[&str]) {
         assert!(self.process.is_none(), "{} runs already", self.name);
-        // Below the need of hundreds of agents: the node must raise the soft limit itself.
-        let mut limited = Command::new("sh");
+        // A soft limit of 512 open files is too low for hundreds of agents, which tests that the
+        // node raises the limit itself.
+        let mut shell = Command::new("sh");
         let script = format!("{}\nulimit -Sn 512; exec \"$0\" \"$@\"", self.preparation);
-        limited.args(["-c", &script]).arg(&self.program);
-        let mut command = self.with_data(limited);
+        shell.args(["-c", &script]).arg(&self.program);
+        let mut command = self.with_data(shell);
         let log = OpenOptions::new().create(true).append(true).open(self.log_path());
         let log = log.and_then(|log| Ok((log.try_clone()?, log)));
         let (out, errors) = log.unwrap_or_else(|error| panic!("{} has no log: {error}", self.name));
@@ -154,17 +157,19 @@ impl Node {
     ///
     /// If the process ends, or opens no endpoint in time.
     pub fn await_endpoint(&mut self) {
-        let what = format!("{} opens its control door", self.name);
+        let description = format!("{} opens its control door", self.name);
         let pid = self.pid();
         let file = self.data().join("control.json");
-        let (endpoint, _) = eventually(&what, START_TIMEOUT, || {
+        let (endpoint, _) = eventually(&description, START_TIMEOUT, || {
             if let Some(status) = self.process.as_mut().and_then(|child| child.try_wait().ok()?) {
                 panic!("{} ended: {status}", self.name);
             }
             let text = fs::read_to_string(&file).map_err(|error| error.to_string())?;
-            let posted: Value = serde_json::from_str(&text).map_err(|error| error.to_string())?;
-            let ours = posted.get("pid").and_then(Value::as_u64) == Some(u64::from(pid));
-            ControlEndpoint::of(&posted).filter(|_| ours).ok_or(text)
+            let control_file: Value =
+                serde_json::from_str(&text).map_err(|error| error.to_string())?;
+            let is_own_process =
+                control_file.get("pid").and_then(Value::as_u64) == Some(u64::from(pid));
+            ControlEndpoint::from_json(&control_file).filter(|_| is_own_process).ok_or(text)
         });
         self.endpoint = Some(endpoint);
         let status = self.get("status.get", &json!({}));
@@ -179,8 +184,8 @@ impl Node {
     pub fn kill(&mut self) {
         self.signal(Signal::KILL);
         if let Some(mut child) = self.process.take() {
-            let ended = child.wait();
-            ended.unwrap_or_else(|error| panic!("{} is lost: {error}", self.name));
+            let status = child.wait();
+            status.unwrap_or_else(|error| panic!("{} is lost: {error}", self.name));
         }
         self.endpoint = None;
     }
@@ -190,9 +195,9 @@ impl Node {
     /// # Panics
     ///
     /// If the process does not end in time.
-    pub fn ended(&mut self, within: Duration) -> Option<i32> {
+    pub fn await_exit(&mut self, timeout: Duration) -> Option<i32> {
         let Some(child) = self.process.as_mut() else { panic!("{} does not run", self.name) };
-        let (status, _) = eventually(&format!("{} ends", self.name), within, || {
+        let (status, _) = eventually(&format!("{} ends", self.name), timeout, || {
             let status = child.try_wait().map_err(|error| error.to_string())?;
             status.ok_or_else(|| "it runs".to_owned())
         });
@@ -227,7 +232,7 @@ impl Node {
     ///
     /// If `covey` cannot be started.
     #[must_use]
-    pub fn cli(&self, arguments: &[&str]) -> Answer {
+    pub fn cli(&self, arguments: &[&str]) -> CliOutput {
         let mut command = self.covey();
         command.arg("--json").args(arguments).stdin(Stdio::null());
         let output = self.lan.inside(self.host, || command.output());
@@ -235,7 +240,7 @@ impl Node {
         let stdout = String::from_utf8_lossy(&output.stdout).into_owned();
         let json = serde_json::from_str(&stdout).unwrap_or_default();
         let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
-        Answer { code: output.status.code(), json, stdout, stderr }
+        CliOutput { code: output.status.code(), json, stdout, stderr }
     }
 
     /// Runs a `bash` script in `folder` on the node's host; `covey` in the script addresses this
@@ -263,14 +268,15 @@ impl Node {
     ///
     /// If the command fails.
     #[track_caller]
-    pub fn does(&self, arguments: &[&str]) -> Value {
-        let answer = self.cli(arguments);
+    pub fn cli_ok(&self, arguments: &[&str]) -> Value {
+        let output = self.cli(arguments);
         let line = arguments.join(" ");
-        // These print their report also while a problem is open, such as a busy processor.
+        // `status` and `doctor` print their report but exit with 5 while a problem is open, such as
+        // a high CPU load. That counts as success here.
         let is_report = ["status", "doctor"].contains(&line.as_str());
-        let code = answer.code.map(|code| if is_report && code == 5 { 0 } else { code });
-        assert_eq!(code, Some(0), "{}: `covey {line}`: {answer:#?}", self.name);
-        answer.json
+        let code = output.code.map(|code| if is_report && code == 5 { 0 } else { code });
+        assert_eq!(code, Some(0), "{}: `covey {line}`: {output:#?}", self.name);
+        output.json
     }
 
     /// Executes a command of the control interface.
@@ -282,11 +288,11 @@ impl Node {
     /// # Panics
     ///
     /// If the node was not started.
-    pub fn ask(&self, command: &str, arguments: &Value) -> Result<Value, Refused> {
-        self.ask_within(command, arguments, ANSWER_TIMEOUT)
+    pub fn ask(&self, command: &str, arguments: &Value) -> Result<Value, ErrorResponse> {
+        self.ask_within(command, arguments, RESPONSE_TIMEOUT)
     }
 
-    /// Executes a command of the control interface with the timeout `limit`.
+    /// Executes a command of the control interface, and waits at most `timeout`.
     ///
     /// # Errors
     ///
@@ -299,12 +305,12 @@ impl Node {
         &self,
         command: &str,
         arguments: &Value,
-        limit: Duration,
-    ) -> Result<Value, Refused> {
+        timeout: Duration,
+    ) -> Result<Value, ErrorResponse> {
         let endpoint = self.endpoint.as_ref();
         let endpoint =
             endpoint.unwrap_or_else(|| panic!("{} has no door: it does not run", self.name));
-        self.lan.inside(self.host, || endpoint.ask(command, arguments, limit))
+        self.lan.inside(self.host, || endpoint.ask(command, arguments, timeout))
     }
 
     /// Client of the control endpoint; `None` if the node does not run.
@@ -337,8 +343,8 @@ impl Node {
         let endpoint = self.endpoint.as_ref();
         let endpoint =
             endpoint.unwrap_or_else(|| panic!("{} has no door: it does not run", self.name));
-        let watched = self.lan.inside(self.host, || endpoint.watch(topic));
-        watched.unwrap_or_else(|error| panic!("{} shows no {topic}: {error}", self.name))
+        let stream = self.lan.inside(self.host, || endpoint.watch(topic));
+        stream.unwrap_or_else(|error| panic!("{} shows no {topic}: {error}", self.name))
     }
 
     /// Executes a command that must succeed.
@@ -348,21 +354,26 @@ impl Node {
     /// If the command fails.
     #[track_caller]
     pub fn get(&self, command: &str, arguments: &Value) -> Value {
-        let answer = self.ask(command, arguments);
-        answer.unwrap_or_else(|error| panic!("{}: {command} {arguments}: {error}", self.name))
+        let response = self.ask(command, arguments);
+        response.unwrap_or_else(|error| panic!("{}: {command} {arguments}: {error}", self.name))
     }
 
-    /// Calls an agent with the timeout `limit`.
+    /// Calls an agent, and waits at most `timeout`.
     ///
     /// # Errors
     ///
     /// As [`ask`](Self::ask).
-    pub fn call(&self, agent: &str, method: &str, limit: Duration) -> Result<Value, Refused> {
+    pub fn call(
+        &self,
+        agent: &str,
+        method: &str,
+        timeout: Duration,
+    ) -> Result<Value, ErrorResponse> {
         let arguments = json!({
             "name": agent,
             "method": method,
             "params": null,
-            "timeout_ms": u64::try_from(limit.as_millis()).unwrap_or(u64::MAX),
+            "timeout_ms": u64::try_from(timeout.as_millis()).unwrap_or(u64::MAX),
         });
         self.ask("agent.call", &arguments)
     }
@@ -370,18 +381,18 @@ impl Node {
     /// Agent in the view of this node; null if unknown.
     #[must_use]
     pub fn agent(&self, name: &str) -> Value {
-        row(self.get("agent.list", &json!({})), name)
+        find_row(self.get("agent.list", &json!({})), name)
     }
 
     /// Member in the view of this node; null if unknown.
     #[must_use]
     pub fn member(&self, id: &str) -> Value {
-        row(self.get("node.list", &json!({})), id)
+        find_row(self.get("node.list", &json!({})), id)
     }
 
     /// Returns `true` between start and kill.
     #[must_use]
-    pub fn runs(&self) -> bool {
+    pub fn is_running(&self) -> bool {
         self.endpoint.is_some()
     }
 
@@ -415,8 +426,8 @@ impl Node {
         self.folder.path().join("data")
     }
 
-    /// Address of the node's system bus, which exists only if the test starts one: no node takes locks
-    /// at the logind of the machine.
+    /// Address of the node's private system bus, which exists only if the test starts one. This
+    /// keeps nodes from taking inhibitor locks at the machine's real logind.
     #[must_use]
     pub fn system_bus(&self) -> String {
         format!("unix:path={}", self.folder.path().join("system_bus").display())
@@ -449,8 +460,8 @@ impl Node {
 
     fn signal(&self, signal: Signal) {
         let pid = i32::try_from(self.pid()).ok().and_then(Pid::from_raw);
-        let sent = pid.map(|pid| kill_process(pid, signal));
-        assert_eq!(sent, Some(Ok(())), "{} takes no signal {signal:?}", self.name);
+        let result = pid.map(|pid| kill_process(pid, signal));
+        assert_eq!(result, Some(Ok(())), "{} takes no signal {signal:?}", self.name);
     }
 
     fn log_path(&self) -> PathBuf {
@@ -478,18 +489,19 @@ impl Drop for Node {
     }
 }
 
-fn row(rows: Value, id: &str) -> Value {
+fn find_row(rows: Value, id: &str) -> Value {
     let rows = if let Value::Array(rows) = rows { rows } else { Vec::new() };
-    let found = rows.into_iter().find(|row| row.get("id").and_then(Value::as_str) == Some(id));
-    found.unwrap_or_default()
+    let matching_row =
+        rows.into_iter().find(|row| row.get("id").and_then(Value::as_str) == Some(id));
+    matching_row.unwrap_or_default()
 }
 
 /// The `covey` that was built beside the test.
 fn executable() -> PathBuf {
     let test = std::env::current_exe();
     let test = test.unwrap_or_else(|error| panic!("the test cannot find itself: {error}"));
-    let built = test.parent().and_then(Path::parent).map(|target| target.join("covey"));
-    let covey = built.filter(|path| path.is_file());
+    let candidate = test.parent().and_then(Path::parent).map(|target| target.join("covey"));
+    let covey = candidate.filter(|path| path.is_file());
     covey.unwrap_or_else(|| {
         panic!("no covey was built beside {}; run `cargo build --workspace`", test.display())
     })

@@ -14,8 +14,8 @@ use crate::Node;
 #[derive(Debug)]
 pub struct Panel {
     browser: Child,
-    asks: Option<ChildStdin>,
-    answers: BufReader<ChildStdout>,
+    requests: Option<ChildStdin>,
+    responses: BufReader<ChildStdout>,
 }
 
 impl Panel {
@@ -23,7 +23,7 @@ impl Panel {
     ///
     /// # Panics
     ///
-    /// If Node.js is missing, which drives the browser.
+    /// If Node.js, which drives the browser, is missing.
     #[must_use]
     pub fn open(node: &Node) -> Self {
         let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../panel/support/reading.mjs");
@@ -31,10 +31,10 @@ impl Panel {
         command.arg(script).arg(node.panel()).stdin(Stdio::piped()).stdout(Stdio::piped());
         let browser = node.lan().inside(node.host(), || command.spawn());
         let mut browser = browser.unwrap_or_else(|error| panic!("node does not run: {error}"));
-        let asks = browser.stdin.take();
-        let answers = browser.stdout.take();
-        let answers = answers.unwrap_or_else(|| panic!("the browser has no output"));
-        Self { browser, asks, answers: BufReader::new(answers) }
+        let requests = browser.stdin.take();
+        let responses = browser.stdout.take();
+        let responses = responses.unwrap_or_else(|| panic!("the browser has no output"));
+        Self { browser, requests, responses: BufReader::new(responses) }
     }
 
     /// Returns the content of the page: `link`, `bar`, `headline`, `problems` and `nodes`.
@@ -44,17 +44,19 @@ impl Panel {
     /// If the browser has ended; the reason is on standard error.
     pub fn read(&mut self) -> Value {
         let mut line = String::new();
-        let asked = self.asks.as_mut().map(|asks| asks.write_all(b"\n"));
-        let read = self.answers.read_line(&mut line);
+        let write_result = self.requests.as_mut().map(|requests| requests.write_all(b"\n"));
+        let read_result = self.responses.read_line(&mut line);
         let page = serde_json::from_str(&line);
-        page.unwrap_or_else(|error| panic!("no panel is read: {asked:?}, {read:?}, {error}"))
+        page.unwrap_or_else(|error| {
+            panic!("no panel is read: {write_result:?}, {read_result:?}, {error}")
+        })
     }
 }
 
 impl Drop for Panel {
     fn drop(&mut self) {
         // The browser ends at the end of its input.
-        self.asks = None;
+        self.requests = None;
         let _ended = self.browser.wait();
     }
 }

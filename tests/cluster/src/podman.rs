@@ -29,14 +29,15 @@ runtime = "runc"
 [network]
 network_backend = "netavark"
 "#;
-/// Runs the applet in the query, such as `nc+db+5432`, with the input `ping`.
-const APPLET: &str = r#"#!/busybox sh
+/// CGI script that runs the busybox applet named in the query, such as `nc+db+5432`, with the input
+/// `ping`.
+const APPLET_SCRIPT: &str = r#"#!/busybox sh
 printf 'Content-Type: text/plain\n\n'
 IFS=+
 echo ping | /busybox $QUERY_STRING 2>&1
 "#;
-/// Opens all ports of the agent, and waits for the end.
-const SERVE: &str = r#"#!/busybox sh
+/// Script that listens at all ports of the agent until the container is stopped.
+const SERVE_SCRIPT: &str = r#"#!/busybox sh
 for port in $(/busybox env | /busybox sed -n 's/^PORT_[A-Z0-9_]*=//p'); do
     /busybox nc -ll -p "$port" -e /busybox sh /answer &
 done
@@ -44,8 +45,8 @@ done
 trap exit TERM
 wait $!
 "#;
-/// Reads the head of a request, and answers it.
-const ANSWER: &str = r#"#!/busybox sh
+/// Script that reads the head of an HTTP request, and responds with the page.
+const RESPOND_SCRIPT: &str = r#"#!/busybox sh
 while read -r line && [ ${#line} -gt 1 ]; do :; done
 printf 'HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n'
 /busybox cat /www/index.html
@@ -62,12 +63,12 @@ pub struct Podman {
 
 impl Podman {
     /// Image that contains the program `/busybox` and the folder `/www` with [`Self::PAGE`], which it
-    /// serves at port 80. `/cgi-bin/run?APPLET+ARGUMENT` runs a part of busybox in the container.
+    /// serves at port 80. `/cgi-bin/run?APPLET_SCRIPT+ARGUMENT` runs a part of busybox in the container.
     pub const IMAGE: &str = "localhost/busybox:latest";
-    /// Name of the same image in the documents, as the engine stores it.
-    const SHOWN: &str = "docker.io/library/nginx:1";
-    /// Image in place of those of other projects.
-    const SERVER: &str = "localhost/server:latest";
+    /// Second name of `IMAGE`: the image that the documents use, as the engine stores its name.
+    const DOCUMENTED_IMAGE: &str = "docker.io/library/nginx:1";
+    /// Image that stands in for the images of third-party projects.
+    const STAND_IN_IMAGE: &str = "localhost/server:latest";
     /// Text of `/www/index.html`.
     pub const PAGE: &str = "hello from a container";
 
@@ -81,8 +82,8 @@ impl Podman {
         let folder = tempfile::Builder::new().prefix(ENGINE_FOLDER).tempdir();
         let folder = folder.unwrap_or_else(|error| panic!("there is no room for Podman: {error}"));
         let mut podman = Self { folder, service: None };
-        let made = podman.make_image();
-        made.unwrap_or_else(|error| panic!("there is no image: {error}"));
+        let image_result = podman.make_image();
+        image_result.unwrap_or_else(|error| panic!("there is no image: {error}"));
 
         // The harness starts nodes with the parent of their data folder as XDG_RUNTIME_DIR.
         let socket = node.data().with_file_name("podman").join("podman.sock");
@@ -90,14 +91,14 @@ impl Podman {
         service
             .args(["system", "service", "--time", "0"])
             .arg(format!("unix://{}", socket.display()));
-        let started = fs::create_dir_all(socket.parent().unwrap_or(Path::new("/")))
+        let child = fs::create_dir_all(socket.parent().unwrap_or(Path::new("/")))
             .and_then(|()| File::create(podman.log()))
             .and_then(|log| {
                 service.stderr(log);
                 node.lan().inside(node.host(), || service.spawn())
             });
         podman.service =
-            Some(started.unwrap_or_else(|error| panic!("Podman does not start: {error}")));
+            Some(child.unwrap_or_else(|error| panic!("Podman does not start: {error}")));
         eventually("Podman answers", START_TIMEOUT, || {
             UnixStream::connect(&socket).map_err(|error| error.to_string())
         });
@@ -110,8 +111,9 @@ impl Podman {
         self.run(&["ps", "--all", "--quiet"]).lines().count()
     }
 
-    /// Makes an image of each name, in place of the one on the internet. Its containers accept any
-    /// arguments, and answer requests at all ports of their agent by [`Self::PAGE`].
+    /// Creates a stand-in image under each name, so that nothing is pulled from the internet. Its
+    /// containers accept any arguments, and respond with [`Self::PAGE`] at all ports of their
+    /// agent.
     ///
     /// # Panics
     ///
@@ -119,34 +121,34 @@ impl Podman {
     pub fn provide(&self, names: &[&str]) {
         let archive = self.folder.path().join("image.tar").display().to_string();
         let entrypoint = r#"ENTRYPOINT ["/busybox", "sh", "/serve"]"#;
-        drop(self.run(&["import", "--change", entrypoint, &archive, Self::SERVER]));
+        drop(self.run(&["import", "--change", entrypoint, &archive, Self::STAND_IN_IMAGE]));
         let names: Vec<String> = names.iter().copied().map(stored_name).collect();
         let names = names.iter().map(String::as_str);
-        drop(self.run(&["tag", Self::SERVER].into_iter().chain(names).collect::<Vec<_>>()));
+        drop(self.run(&["tag", Self::STAND_IN_IMAGE].into_iter().chain(names).collect::<Vec<_>>()));
     }
 
     fn make_image(&self) -> std::io::Result<()> {
         let root = self.folder.path().join("image");
         let scripts = root.join("www/cgi-bin");
         fs::create_dir_all(&scripts)?;
-        fs::write(scripts.join("run"), APPLET)?;
+        fs::write(scripts.join("run"), APPLET_SCRIPT)?;
         fs::set_permissions(scripts.join("run"), fs::Permissions::from_mode(0o755))?;
         fs::write(root.join("www/index.html"), Self::PAGE)?;
         fs::copy("/bin/busybox", root.join("busybox"))?;
-        fs::write(root.join("serve"), SERVE)?;
-        fs::write(root.join("answer"), ANSWER)?;
+        fs::write(root.join("serve"), SERVE_SCRIPT)?;
+        fs::write(root.join("answer"), RESPOND_SCRIPT)?;
         fs::create_dir(root.join("bin"))?;
         for applet in ["sh", "sleep"] {
             symlink("/busybox", root.join("bin").join(applet))?;
         }
         fs::write(self.folder.path().join("containers.conf"), SETTINGS)?;
         let archive = root.with_extension("tar").display().to_string();
-        let packed =
+        let tar_status =
             Command::new("tar").args(["-cf", &archive, "-C"]).arg(&root).arg(".").status()?;
-        assert!(packed.success(), "tar fails: {packed}");
+        assert!(tar_status.success(), "tar fails: {tar_status}");
         let command = r#"CMD ["/busybox", "httpd", "-f", "-p", "80", "-h", "/www"]"#;
         drop(self.run(&["import", "--change", command, &archive, Self::IMAGE]));
-        drop(self.run(&["tag", Self::IMAGE, Self::SHOWN]));
+        drop(self.run(&["tag", Self::IMAGE, Self::DOCUMENTED_IMAGE]));
         Ok(())
     }
 
@@ -192,6 +194,7 @@ impl Drop for Podman {
             drop(service.kill());
             drop(service.wait());
         }
+        // Best effort: a destructor must not panic.
         drop(self.command().args(["rm", "--all", "--force", "--time", "0"]).output());
         if std::thread::panicking() {
             eprintln!("--- Podman:\n{}", fs::read_to_string(self.log()).unwrap_or_default());

@@ -2,20 +2,22 @@
 
 use std::process::{Command, Stdio};
 
-/// Variable that turns missing namespaces into a failure, where these tests must run.
-const REQUIRED: &str = "COVEY_REQUIRE_NETNS";
+/// Environment variable that, if set to 1, makes tests fail instead of being skipped without
+/// namespaces.
+const REQUIRE_VARIABLE: &str = "COVEY_REQUIRE_NETNS";
 
 /// Returns `true` if namespaces are available; otherwise prints the reason, or panics where they
 /// are required.
-pub(crate) fn granted() -> bool {
-    let Some(reason) = missing() else { return true };
-    let required = std::env::var_os(REQUIRED).is_some_and(|value| value == "1");
+pub(crate) fn has_namespaces() -> bool {
+    let Some(reason) = unavailability_reason() else { return true };
+    let required = std::env::var_os(REQUIRE_VARIABLE).is_some_and(|value| value == "1");
     assert!(!required, "network namespaces are required here, and there are none: {reason}");
     eprintln!("SKIPPED: it needs network namespaces, and there are none: {reason}");
     false
 }
 
-fn missing() -> Option<String> {
+/// Returns the reason why namespaces are not available, if there is one.
+fn unavailability_reason() -> Option<String> {
     if !cfg!(target_os = "linux") {
         return Some("this is not Linux".to_owned());
     }
@@ -23,7 +25,7 @@ fn missing() -> Option<String> {
         return Some("this user is not root".to_owned());
     }
     ["ip", "nft"].into_iter().find_map(|program| {
-        let runs = Command::new(program).arg("-V").stdout(Stdio::null()).status();
-        runs.is_err().then(|| format!("there is no program `{program}`"))
+        let status = Command::new(program).arg("-V").stdout(Stdio::null()).status();
+        status.is_err().then(|| format!("there is no program `{program}`"))
     })
 }

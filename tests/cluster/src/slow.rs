@@ -11,7 +11,8 @@ use tempfile::TempDir;
 
 use crate::{Lan, eventually, ip::in_namespace};
 
-/// Delay on the cable of a host, in both directions; on drop the cable carries nothing any more.
+/// Delay on the cable of a host, in both directions. After the drop, the cable carries no frames at
+/// all.
 ///
 /// Not every kernel has `netem`, so the frames pass through `wirefilter`.
 #[derive(Debug)]
@@ -29,7 +30,7 @@ impl Delay {
     #[must_use]
     pub fn on(lan: &Lan, host: u8, delay: Duration) -> Self {
         let switch = lan.switch();
-        let orders = format!(
+        let commands = format!(
             "tuntap add near{host} mode tap\n\
              tuntap add far{host} mode tap\n\
              link add slow{host} up type bridge mcast_snooping 0 forward_delay 0\n\
@@ -37,7 +38,7 @@ impl Delay {
              link set near{host} master slow{host} up\n\
              link set far{host} master br0 up\n"
         );
-        in_namespace(&switch, &orders);
+        in_namespace(&switch, &commands);
         let folder = tempfile::tempdir().unwrap_or_else(|error| panic!("no folder: {error}"));
         let hub = folder.path().join("hub");
         // Both programs end with their standard input.
@@ -47,13 +48,15 @@ impl Delay {
             let child = command.stdin(Stdio::piped()).stdout(Stdio::null()).spawn();
             child.unwrap_or_else(|error| panic!("`{line}` does not run: {error}"))
         };
-        let first = start(format!("vde_switch --hub --tap near{host} --sock {}", hub.display()));
+        let hub_process =
+            start(format!("vde_switch --hub --tap near{host} --sock {}", hub.display()));
         eventually("the hub listens", Duration::from_secs(30), || {
             fs::metadata(hub.join("ctl")).map_err(|error| error.to_string())
         });
         let ms = delay.as_millis();
-        let second = start(format!("wirefilter -v {}:tap://far{host} -d {ms}", hub.display()));
-        Self { processes: vec![first, second], _folder: folder }
+        let filter_process =
+            start(format!("wirefilter -v {}:tap://far{host} -d {ms}", hub.display()));
+        Self { processes: vec![hub_process, filter_process], _folder: folder }
     }
 }
 
@@ -92,7 +95,8 @@ impl CpuShare {
 
 impl Drop for CpuShare {
     fn drop(&mut self) {
-        // The guard of a killed node needs a moment to end its jobs.
+        // The group can be removed only when it is empty, and the guard process of a killed node
+        // needs a moment to end the node's jobs.
         for _ in 0..100 {
             if fs::remove_dir(&self.0).is_ok() || !self.0.exists() {
                 return;

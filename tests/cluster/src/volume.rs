@@ -30,7 +30,7 @@ impl Volume {
     #[must_use]
     pub fn under(node: &Node, mib: u32) -> Self {
         let volume = Self { path: node.data(), image: None };
-        volume.take(|path| {
+        volume.mount_over_folder(|path| {
             mount(&["-t", "tmpfs", "-o", &format!("size={mib}m,mode=0700"), "covey"], path);
         });
         volume
@@ -42,7 +42,7 @@ impl Volume {
     ///
     /// If the volume cannot be created or mounted.
     #[must_use]
-    pub fn that_may_break(node: &Node, mib: u32) -> Self {
+    pub fn read_only_after_error(node: &Node, mib: u32) -> Self {
         // A journal would take most of the space.
         Self::ext4(node, mib, "^has_journal")
     }
@@ -71,24 +71,28 @@ impl Volume {
 
     fn ext4(node: &Node, mib: u32, features: &str) -> Self {
         let image = node.data().with_extension("image");
-        let made = File::create(&image).and_then(|file| file.set_len(u64::from(mib) << 20));
-        made.unwrap_or_else(|error| panic!("no {}: {error}", image.display()));
+        let result = File::create(&image).and_then(|file| file.set_len(u64::from(mib) << 20));
+        result.unwrap_or_else(|error| panic!("no {}: {error}", image.display()));
         run("mkfs.ext4", Command::new("mkfs.ext4").args(["-q", "-O", features]).arg(&image));
         let volume = Self { path: node.data(), image: Some(image) };
-        volume.take(|_| volume.mount_image());
+        volume.mount_over_folder(|_| volume.mount_image());
         volume
     }
 
-    /// Mounts the volume, and copies the content of the folder there.
-    fn take(&self, mount: impl FnOnce(&Path)) {
-        let before = self.path.with_extension("before");
-        let moved = fs::rename(&self.path, &before).and_then(|()| fs::create_dir(&self.path));
-        moved.unwrap_or_else(|error| panic!("{} cannot be moved: {error}", self.path.display()));
+    /// Mounts the volume over the data folder by calling `mount`, and copies the previous content
+    /// of the folder to the volume.
+    fn mount_over_folder(&self, mount: impl FnOnce(&Path)) {
+        let old_folder = self.path.with_extension("before");
+        let move_result =
+            fs::rename(&self.path, &old_folder).and_then(|()| fs::create_dir(&self.path));
+        move_result
+            .unwrap_or_else(|error| panic!("{} cannot be moved: {error}", self.path.display()));
         mount(&self.path);
         // The journals of the node are mostly sparse.
         let mut copy = Command::new("cp");
-        run("cp", copy.args(["-a", "--sparse=always"]).arg(before.join(".")).arg(&self.path));
-        // A breakdown loses data that is not on the disk.
+        run("cp", copy.args(["-a", "--sparse=always"]).arg(old_folder.join(".")).arg(&self.path));
+        // Syncs the copy, because a later file system error would lose data that is not on the
+        // disk.
         run("sync", Command::new("sync").arg("-f").arg(&self.path));
     }
 
@@ -103,14 +107,14 @@ impl Volume {
     ///
     /// If the volume is in memory.
     pub fn trigger_error(&self) {
-        let found = Command::new("findmnt").args(["-no", "SOURCE"]).arg(&self.path).output();
-        let found = found.unwrap_or_else(|error| panic!("findmnt: {error}"));
-        let device = String::from_utf8_lossy(&found.stdout).trim().replace("/dev/", "");
-        let written = fs::write(format!("/sys/fs/ext4/{device}/trigger_fs_error"), "1");
-        written.unwrap_or_else(|error| panic!("{device} does not break: {error}"));
+        let output = Command::new("findmnt").args(["-no", "SOURCE"]).arg(&self.path).output();
+        let output = output.unwrap_or_else(|error| panic!("findmnt: {error}"));
+        let device = String::from_utf8_lossy(&output.stdout).trim().replace("/dev/", "");
+        let write_result = fs::write(format!("/sys/fs/ext4/{device}/trigger_fs_error"), "1");
+        write_result.unwrap_or_else(|error| panic!("{device} does not break: {error}"));
     }
 
-    /// Mounts the volume again after a breakdown.
+    /// Mounts the volume again after a file system error or a power cut.
     ///
     /// # Panics
     ///
@@ -126,7 +130,7 @@ impl Volume {
     ///
     /// If no file can be created.
     pub fn fill(&self) {
-        let file = File::create(self.ballast());
+        let file = File::create(self.filler_path());
         let mut file = file.unwrap_or_else(|error| panic!("no ballast: {error}"));
         while file.write_all(&[1; CHUNK_SIZE]).is_ok() {}
     }
@@ -137,8 +141,8 @@ impl Volume {
     ///
     /// If the volume was not filled.
     pub fn free(&self) {
-        let freed = fs::remove_file(self.ballast());
-        freed.unwrap_or_else(|error| panic!("no ballast: {error}"));
+        let result = fs::remove_file(self.filler_path());
+        result.unwrap_or_else(|error| panic!("no ballast: {error}"));
     }
 
     /// Makes the volume read-only; no file may be open for writing.
@@ -146,7 +150,8 @@ impl Volume {
         mount(&["-o", "remount,ro"], &self.path);
     }
 
-    fn ballast(&self) -> PathBuf {
+    /// Path of the file that fills the volume.
+    fn filler_path(&self) -> PathBuf {
         self.path.join("ballast")
     }
 }
@@ -154,8 +159,8 @@ impl Volume {
 impl Drop for Volume {
     fn drop(&mut self) {
         // Lazy unmount: a node may still run on the volume.
-        let unmounted = Command::new("umount").arg("-l").arg(&self.path).status();
-        if !unmounted.is_ok_and(|status| status.success()) {
+        let result = Command::new("umount").arg("-l").arg(&self.path).status();
+        if !result.is_ok_and(|status| status.success()) {
             eprintln!("{} is still mounted", self.path.display());
         }
     }
@@ -166,6 +171,6 @@ fn mount(arguments: &[&str], path: &Path) {
 }
 
 fn run(name: &str, command: &mut Command) {
-    let done = command.status();
-    assert!(done.as_ref().is_ok_and(std::process::ExitStatus::success), "{name}: {done:?}");
+    let status = command.status();
+    assert!(status.as_ref().is_ok_and(std::process::ExitStatus::success), "{name}: {status:?}");
 }

@@ -13,55 +13,58 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 ///
 /// # Panics
 ///
-/// After `within`, with the last state.
+/// After `timeout`, with the last state.
 pub fn eventually<T>(
-    what: &str,
-    within: Duration,
+    description: &str,
+    timeout: Duration,
     mut check: impl FnMut() -> Result<T, String>,
 ) -> (T, Duration) {
     let start = Instant::now();
     loop {
-        let last = match check() {
+        let last_state = match check() {
             Ok(result) => return (result, start.elapsed()),
             Err(state) => state,
         };
-        assert!(start.elapsed() < within, "not within {within:?}: {what}; the last state: {last}");
+        assert!(
+            start.elapsed() < timeout,
+            "not within {timeout:?}: {description}; the last state: {last_state}"
+        );
         thread::sleep(POLL_INTERVAL);
     }
 }
 
-/// Waits while a fault lasts.
-pub fn hold(fault: Duration) {
-    thread::sleep(fault);
+/// Sleeps for the duration of an injected fault.
+pub fn hold(duration: Duration) {
+    thread::sleep(duration);
 }
 
-/// Repetitions of a fault, as the product promises.
-const USUAL_ROUNDS: u32 = 10;
+/// Default number of repetitions of a fault, which is the number that Covey's guarantees state.
+const DEFAULT_ROUNDS: u32 = 10;
 
-/// Number of repetitions of a fault: `COVEY_ROUNDS`, or ten, as the product promises.
+/// Returns the number of repetitions of a fault: `COVEY_ROUNDS`, or ten by default.
 ///
 /// # Panics
 ///
 /// If the variable holds no number above 0.
 #[must_use]
 pub fn rounds() -> u32 {
-    rounds_or(USUAL_ROUNDS)
+    rounds_or(DEFAULT_ROUNDS)
 }
 
-/// Same, with `usual` as the default.
+/// Returns the number of repetitions of a fault: `COVEY_ROUNDS`, or else `default_rounds`.
 ///
 /// # Panics
 ///
 /// If the variable holds no number above 0.
 #[must_use]
-pub fn rounds_or(usual: u32) -> u32 {
-    let Some(value) = std::env::var_os("COVEY_ROUNDS") else { return usual };
+pub fn rounds_or(default_rounds: u32) -> u32 {
+    let Some(value) = std::env::var_os("COVEY_ROUNDS") else { return default_rounds };
     let rounds = value.to_str().and_then(|text| text.parse().ok()).filter(|rounds| *rounds > 0);
     rounds.unwrap_or_else(|| panic!("COVEY_ROUNDS={} is no count", value.display()))
 }
 
-/// Returns `true` in a run that takes a sample: `COVEY_ROUNDS` is less than usual.
+/// Returns `true` in a shortened run, in which `COVEY_ROUNDS` is below the default.
 #[must_use]
 pub fn is_sampled() -> bool {
-    rounds() < USUAL_ROUNDS
+    rounds() < DEFAULT_ROUNDS
 }

@@ -1,36 +1,38 @@
 //! Planted bugs in clients and stewards: the invariants detect each.
 
-use super::world::{MarketWorld, Planted, Storm};
+use super::world::{FaultRates, MarketWorld, Planted};
 use crate::harness::first_failure;
 
 #[test]
 fn retry_under_another_key_doubles_an_acknowledged_request() {
-    let found = found(Planted::FreshNumbers);
+    let reason = first_violation(Planted::FreshNumbers);
 
-    assert!(found.is_some_and(|why| why.contains("acknowledged")));
+    assert!(reason.is_some_and(|text| text.contains("acknowledged")));
 }
 
 #[test]
 fn steward_without_a_successor_leaves_auctions_open() {
-    let found = found(Planted::NoSuccessor);
+    let reason = first_violation(Planted::NoSuccessor);
 
-    assert!(found.is_some_and(|why| why.contains("ends")));
+    assert!(reason.is_some_and(|text| text.contains("ends")));
 }
 
 #[test]
 fn local_clock_instead_of_entry_time_makes_nodes_diverge() {
-    let found = found(Planted::OwnClock);
+    let reason = first_violation(Planted::OwnClock);
 
-    assert!(found.is_some_and(|why| why.contains("alike")));
+    assert!(reason.is_some_and(|text| text.contains("alike")));
 }
 
-fn found(planted: Planted) -> Option<String> {
+fn first_violation(planted: Planted) -> Option<String> {
     let failure = first_failure(0..50, |seed| {
-        let mut world =
-            MarketWorld::new(seed, Storm { planted: Some(planted), ..Storm::everything() });
-        world.mixed_traffic();
+        let mut world = MarketWorld::new(
+            seed,
+            FaultRates { planted: Some(planted), ..FaultRates::everything() },
+        );
+        world.start_mixed_traffic();
         world.run()?;
-        world.all_is_over()
+        world.check_final_state()
     });
-    failure.map(|(_, why)| why)
+    failure.map(|(_, text)| text)
 }

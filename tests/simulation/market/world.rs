@@ -17,22 +17,25 @@ use covey_types::{Credits, NodeId, Wall, account::Account, event::EventKind};
 /// Kinds of auction, by name.
 pub(super) const KINDS: [&str; 4] = ["english", "dutch", "first_price", "vickrey"];
 pub(super) const NODES: usize = 4;
+/// One millisecond in nanoseconds, the unit of all times in this file.
 const MILLISECOND: u64 = 1_000_000;
 pub(super) const SECOND: u64 = 1_000 * MILLISECOND;
 /// End of all faults; open auctions then end by themselves.
-pub(super) const STORM_ENDS: u64 = 20 * SECOND;
-const END: u64 = 120 * SECOND;
-const ISSUED: u64 = 5_000;
+pub(super) const FAULTS_END: u64 = 20 * SECOND;
+/// End of a run.
+const RUN_END: u64 = 120 * SECOND;
+/// Credits issued to each node at the start.
+const INITIAL_CREDITS: u64 = 5_000;
 
 /// Fault rates.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Storm {
+pub(super) struct FaultRates {
     /// Lost requests and responses, per thousand.
-    pub(super) lost: u32,
+    pub(super) loss_permille: u32,
     /// Mean interval between node failures in milliseconds; zero for none.
-    pub(super) every_ms: u64,
+    pub(super) failure_interval_ms: u64,
     /// Number of log entries after which the steward of the auction dies.
-    pub(super) dies: Option<usize>,
+    pub(super) kill_steward_after: Option<usize>,
     pub(super) planted: Option<Planted>,
 }
 
@@ -47,13 +50,18 @@ pub(super) enum Planted {
     OwnClock,
 }
 
-impl Storm {
+impl FaultRates {
     pub(super) fn everything() -> Self {
-        Self { lost: 150, every_ms: 700, dies: None, planted: None }
+        Self {
+            loss_permille: 150,
+            failure_interval_ms: 700,
+            kill_steward_after: None,
+            planted: None,
+        }
     }
 
-    pub(super) fn some() -> Self {
-        Self { lost: 50, every_ms: 0, dies: None, planted: None }
+    pub(super) fn light() -> Self {
+        Self { loss_permille: 50, failure_interval_ms: 0, kill_steward_after: None, planted: None }
     }
 }
 
@@ -61,7 +69,8 @@ impl Storm {
 pub(super) struct Node {
     pub(super) id: NodeId,
     up: bool,
-    reaches: bool,
+    /// `true` if the node reaches the Raft group.
+    is_connected: bool,
     /// State machine of this node.
     cluster_state: ClusterState,
     applied: usize,
@@ -74,26 +83,29 @@ pub(super) struct Node {
 /// Request of a bidder or seller, until it is answered.
 #[derive(Clone, Debug)]
 pub(super) struct Request {
+    /// Node that makes the request.
     by: usize,
     command: EconomicsCommand,
-    tries: u64,
-    answered: Option<ApplyResult>,
+    attempts: u64,
+    response: Option<ApplyResult>,
 }
 
+/// Scheduled event of the simulation. The numbers are indices of nodes, requests or steward
+/// proposals; a request also arrives with its attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Turn {
     /// A node checks for due steps.
-    Look(usize),
+    StewardTick(usize),
     /// A request is sent or retried.
-    Ask(usize),
+    SendRequest(usize),
     /// A request arrives.
-    Arrive(usize, u64),
+    RequestArrives(usize, u64),
     /// A response arrives.
-    Answer(usize),
+    ResponseArrives(usize),
     /// The proposal of a steward arrives.
     StewardProposal(usize, usize),
     /// A node applies log entries.
-    Follow(usize),
+    ApplyLog(usize),
     /// Bidders act.
     Trade,
     /// A node fails.
@@ -104,103 +116,107 @@ pub(super) enum Turn {
 
 pub(super) struct MarketWorld {
     pub(super) rng: SimRng,
-    storm: Storm,
+    storm: FaultRates,
     pub(super) now: u64,
+    /// Pending turns as (due time, sequence number, turn), earliest first.
     turns: BinaryHeap<std::cmp::Reverse<(u64, u64, Turn)>>,
-    count: u64,
+    /// Number of turns scheduled so far, which orders turns with equal times.
+    turn_count: u64,
     pub(super) nodes: Vec<Node>,
     pub(super) committed: ClusterState,
     log: Vec<ProposalEntry>,
-    /// Request behind each log entry, and `true` if the entry had an effect.
-    done: Vec<(Option<usize>, bool)>,
-    pub(super) wanted: Vec<Request>,
+    /// For each log entry: the index of the request behind it, and `true` if the entry had an
+    /// effect.
+    effects: Vec<(Option<usize>, bool)>,
+    pub(super) requests: Vec<Request>,
     steward_proposals: Vec<EconomicsCommand>,
-    /// Amount and nonce of each sealed bid.
+    /// Amount and nonce of each sealed bid, by auction and bidder.
     pub(super) sealed: BTreeMap<(u64, usize), (Credits, [u8; 32])>,
-    pub(super) trades: bool,
-    pub(super) kind: Option<&'static str>,
-    killed: bool,
+    pub(super) has_mixed_traffic: bool,
+    /// Kind of the single auction to run, until its bids are scheduled.
+    pub(super) single_auction_kind: Option<&'static str>,
+    was_steward_killed: bool,
 }
 
 impl MarketWorld {
-    pub(super) fn new(seed: u64, storm: Storm) -> Self {
-        let node = |place: usize| Node {
-            id: NodeId([u8::try_from(place + 1).unwrap_or(u8::MAX); 32]),
+    pub(super) fn new(seed: u64, storm: FaultRates) -> Self {
+        let node = |index: usize| Node {
+            id: NodeId([u8::try_from(index + 1).unwrap_or(u8::MAX); 32]),
             up: true,
-            reaches: true,
+            is_connected: true,
             cluster_state: ClusterState::default(),
             applied: 0,
             skew: 0,
             reachable: (0..NODES).collect(),
         };
-        let mut new = Self {
+        let mut world = Self {
             rng: SimRng::new(seed, 21),
             storm,
             now: 0,
             turns: BinaryHeap::new(),
-            count: 0,
+            turn_count: 0,
             nodes: (0..NODES).map(node).collect(),
             committed: ClusterState::default(),
             log: Vec::new(),
-            done: Vec::new(),
-            wanted: Vec::new(),
+            effects: Vec::new(),
+            requests: Vec::new(),
             steward_proposals: Vec::new(),
             sealed: BTreeMap::new(),
-            trades: false,
-            kind: None,
-            killed: false,
+            has_mixed_traffic: false,
+            single_auction_kind: None,
+            was_steward_killed: false,
         };
         if storm.planted == Some(Planted::OwnClock) {
-            for (place, node) in (0..).zip(&mut new.nodes) {
-                node.skew = place * 300 * MILLISECOND;
+            for (index, node) in (0..).zip(&mut world.nodes) {
+                node.skew = index * 300 * MILLISECOND;
             }
         }
         for node in 0..NODES {
-            let to = Account::Owner(new.nodes[node].id);
-            let amount = credits(ISSUED);
-            new.want(node, ledger::LedgerCommand::Issue { to, amount }.into());
-            new.after(0, Turn::Look(node));
-            new.after(0, Turn::Follow(node));
+            let to = Account::Owner(world.nodes[node].id);
+            let amount = credits(INITIAL_CREDITS);
+            world.submit(node, ledger::LedgerCommand::Issue { to, amount }.into());
+            world.schedule(0, Turn::StewardTick(node));
+            world.schedule(0, Turn::ApplyLog(node));
         }
-        if storm.every_ms > 0 {
-            new.after(0, Turn::Fail);
+        if storm.failure_interval_ms > 0 {
+            world.schedule(0, Turn::Fail);
         }
         if storm.planted != Some(Planted::NoSuccessor) {
             // After the faults, members see each other again.
             for node in 0..NODES {
-                new.after(STORM_ENDS + 5 * SECOND, Turn::RestoreLink(node));
+                world.schedule(FAULTS_END + 5 * SECOND, Turn::RestoreLink(node));
             }
         }
-        new
+        world
     }
 
     /// Starts random requests of all nodes.
-    pub(super) fn mixed_traffic(&mut self) {
-        self.trades = true;
-        self.after(SECOND / 2, Turn::Trade);
+    pub(super) fn start_mixed_traffic(&mut self) {
+        self.has_mixed_traffic = true;
+        self.schedule(SECOND / 2, Turn::Trade);
     }
 
     /// Starts a single auction, in which all nodes but the seller bid.
-    pub(super) fn one_auction(&mut self, kind: &str) {
-        self.kind = KINDS.into_iter().find(|known| *known == kind);
-        self.after(SECOND / 2, Turn::Trade);
+    pub(super) fn start_auction(&mut self, kind: &str) {
+        self.single_auction_kind = KINDS.into_iter().find(|name| *name == kind);
+        self.schedule(SECOND / 2, Turn::Trade);
     }
 
     /// Length of the log.
-    pub(super) fn entries(&self) -> usize {
+    pub(super) fn log_len(&self) -> usize {
         self.log.len()
     }
 
     /// Runs to the end, and checks the ledger after every entry.
     pub(super) fn run(&mut self) -> Result<(), Violation> {
         while let Some(std::cmp::Reverse((at, _, turn))) = self.turns.pop() {
-            if at > END {
+            if at > RUN_END {
                 break;
             }
             self.now = at;
-            let before = self.log.len();
-            self.take(turn);
-            if self.log.len() > before {
+            let old_len = self.log.len();
+            self.execute_turn(turn);
+            if self.log.len() > old_len {
                 self.check_books()?;
                 self.kill_the_steward();
             }
@@ -210,9 +226,9 @@ impl MarketWorld {
 
     /// Checks the end: no open auction or hold, equal state on all nodes, and each acknowledged
     /// request applied once.
-    pub(super) fn all_is_over(&mut self) -> Result<(), Violation> {
+    pub(super) fn check_final_state(&mut self) -> Result<(), Violation> {
         for node in 0..NODES {
-            self.follow(node, usize::MAX);
+            self.apply_log(node, usize::MAX);
         }
         let economics = self.committed.economics();
         let open = economics.auctions().open().count();
@@ -227,15 +243,15 @@ impl MarketWorld {
         }
         self.check_acknowledged()?;
         let events = self.committed.change_log().after(0, NodeId([0; 32]));
-        let mut ended = BTreeMap::<u64, u32>::new();
+        let mut end_counts = BTreeMap::<u64, u32>::new();
         for event in events {
             if let EventKind::AuctionClosed { auction, .. }
             | EventKind::AuctionCancelled { auction, .. } = event.fact
             {
-                *ended.entry(auction).or_default() += 1;
+                *end_counts.entry(auction).or_default() += 1;
             }
         }
-        match ended.iter().find(|(_, times)| **times != 1) {
+        match end_counts.iter().find(|(_, times)| **times != 1) {
             Some((auction, times)) => {
                 Err(violation("one outcome", format!("auction {auction} ended {times} times")))
             }
@@ -249,8 +265,9 @@ impl MarketWorld {
         if !economics.ledger().audit().faults.is_empty() {
             return Err(violation("$1, $2", format!("after entry {}", self.log.len())));
         }
-        for (number, it) in economics.auctions().closed() {
-            let Some(sale) = it.outcome.as_ref().and_then(|outcome| outcome.sale.as_ref()) else {
+        for (number, auction) in economics.auctions().closed() {
+            let Some(sale) = auction.outcome.as_ref().and_then(|outcome| outcome.sale.as_ref())
+            else {
                 continue;
             };
             if sale.price > sale.bid {
@@ -262,46 +279,47 @@ impl MarketWorld {
 
     /// Checks that each acknowledged request had its effect once.
     fn check_acknowledged(&self) -> Result<(), Violation> {
-        let mut times = vec![0_usize; self.wanted.len()];
-        for (number, did) in &self.done {
+        let mut effect_counts = vec![0_usize; self.requests.len()];
+        for (number, has_effect) in &self.effects {
             if let Some(number) = number {
-                times[*number] += usize::from(*did);
+                effect_counts[*number] += usize::from(*has_effect);
             }
         }
-        for (wanted, done) in self.wanted.iter().zip(times) {
-            let Some(answer) = &wanted.answered else { continue };
-            let once = usize::from(changed(answer));
-            if done < once || done > 1 {
-                let what = format!("{:?} was done {done} times: {answer:?}", wanted.command);
-                return Err(violation("acknowledged is done once", what));
+        for (request, effect_count) in self.requests.iter().zip(effect_counts) {
+            let Some(answer) = &request.response else { continue };
+            let min_count = usize::from(had_effect(answer));
+            if effect_count < min_count || effect_count > 1 {
+                let details =
+                    format!("{:?} was done {effect_count} times: {answer:?}", request.command);
+                return Err(violation("acknowledged is done once", details));
             }
         }
         Ok(())
     }
 
-    fn take(&mut self, turn: Turn) {
+    fn execute_turn(&mut self, turn: Turn) {
         match turn {
-            Turn::Look(node) => self.run_steward(node),
-            Turn::Ask(number) => self.ask(number),
-            Turn::Arrive(number, tries) => self.arrive(number, tries),
-            Turn::Answer(number) => self.answer(number),
+            Turn::StewardTick(node) => self.run_steward(node),
+            Turn::SendRequest(number) => self.send_request(number),
+            Turn::RequestArrives(number, attempts) => self.on_request(number, attempts),
+            Turn::ResponseArrives(number) => self.on_response(number),
             Turn::StewardProposal(node, number) => {
-                if self.reaches(node) {
+                if self.reaches_group(node) {
                     let command = self.steward_proposals[number].clone();
                     drop(self.commit(node, None, None, command));
                 }
             }
-            Turn::Follow(node) => {
-                let most = self.rng.index(100);
-                self.follow(node, most);
+            Turn::ApplyLog(node) => {
+                let max_entries = self.rng.index(100);
+                self.apply_log(node, max_entries);
                 let delay = self.rng.log_micros(1_000, 300_000) * 1_000;
-                self.after(delay, Turn::Follow(node));
+                self.schedule(delay, Turn::ApplyLog(node));
             }
             Turn::Trade => self.trade(),
             Turn::Fail => self.fail(),
             Turn::RestoreLink(node) => {
                 self.nodes[node].up = true;
-                self.nodes[node].reaches = true;
+                self.nodes[node].is_connected = true;
                 self.update_views();
             }
         }
@@ -310,66 +328,69 @@ impl MarketWorld {
     /// Proposes the due steps for which the node considers itself the steward.
     fn run_steward(&mut self, node: usize) {
         let delay = self.rng.micros(5_000, 100_000) * 1_000;
-        self.after(delay, Turn::Look(node));
+        self.schedule(delay, Turn::StewardTick(node));
         if !self.nodes[node].up {
             return;
         }
         let clock = self.now;
         let due = self.nodes[node].cluster_state.economics().due(clock);
-        for (key, command) in due.acts {
-            let seen = self.nodes[node].reachable.iter().map(|place| self.nodes[*place].id);
-            if steward(&key, seen) == Some(self.nodes[node].id) && !self.lost() {
+        for (key, command) in due.proposals {
+            let visible_nodes =
+                self.nodes[node].reachable.iter().map(|index| self.nodes[*index].id);
+            if steward(&key, visible_nodes) == Some(self.nodes[node].id)
+                && !self.draw_message_loss()
+            {
                 let number = self.steward_proposals.len();
                 self.steward_proposals.push(command);
                 let delay = self.rng.log_micros(200, 200_000) * 1_000;
-                self.after(delay, Turn::StewardProposal(node, number));
+                self.schedule(delay, Turn::StewardProposal(node, number));
             }
         }
     }
 
-    fn ask(&mut self, number: usize) {
+    fn send_request(&mut self, number: usize) {
         /// Maximum number of attempts.
-        const TRIES: u64 = 400;
+        const MAX_ATTEMPTS: u64 = 400;
 
-        let wanted = &mut self.wanted[number];
-        if wanted.answered.is_some() || wanted.tries >= TRIES {
+        let request = &mut self.requests[number];
+        if request.response.is_some() || request.attempts >= MAX_ATTEMPTS {
             return;
         }
-        wanted.tries += 1;
-        let tries = wanted.tries;
-        let again = self.rng.micros(50_000, 400_000) * 1_000;
-        self.after(again, Turn::Ask(number));
-        if self.nodes[self.wanted[number].by].up && !self.lost() {
+        request.attempts += 1;
+        let attempts = request.attempts;
+        let retry_delay = self.rng.micros(50_000, 400_000) * 1_000;
+        self.schedule(retry_delay, Turn::SendRequest(number));
+        if self.nodes[self.requests[number].by].up && !self.draw_message_loss() {
             let delay = self.rng.log_micros(200, 200_000) * 1_000;
-            self.after(delay, Turn::Arrive(number, tries));
+            self.schedule(delay, Turn::RequestArrives(number, attempts));
         }
     }
 
-    fn arrive(&mut self, number: usize, tries: u64) {
-        let Request { by, command, .. } = self.wanted[number].clone();
-        if !self.reaches(by) {
+    fn on_request(&mut self, number: usize, attempts: u64) {
+        let Request { by, command, .. } = self.requests[number].clone();
+        if !self.reaches_group(by) {
             return;
         }
-        let fresh = self.storm.planted == Some(Planted::FreshNumbers);
-        let process = if fresh { tries } else { 0 };
+        let uses_new_ids = self.storm.planted == Some(Planted::FreshNumbers);
+        let process = if uses_new_ids { attempts } else { 0 };
         let id = ProposalId { process, number: number.try_into().unwrap(), oldest: 0 };
         let outcome = self.commit(by, Some(number), Some(id), command);
-        if !self.lost() && self.wanted[number].answered.is_none() {
-            self.wanted[number].answered = Some(outcome);
+        if !self.draw_message_loss() && self.requests[number].response.is_none() {
+            self.requests[number].response = Some(outcome);
             let delay = self.rng.log_micros(200, 200_000) * 1_000;
-            self.after(delay, Turn::Answer(number));
+            self.schedule(delay, Turn::ResponseArrives(number));
         }
     }
 
     /// Reveals a sealed bid after its commitment was accepted.
-    fn answer(&mut self, number: usize) {
-        let Request { by, command, answered, .. } = self.wanted[number].clone();
+    fn on_response(&mut self, number: usize) {
+        let Request { by, command, response, .. } = self.requests[number].clone();
         let EconomicsCommand::Auction(auction::AuctionCommand::Offer { auction, offers }) = command
         else {
             return;
         };
         let Some((_, AuctionOffer::Commit(_))) = offers.first() else { return };
-        let committed = answered.as_ref().is_some_and(changed);
+        let committed = response.as_ref().is_some_and(had_effect);
         // Some bidders never reveal.
         if committed && !self.rng.chance(150) {
             let (amount, nonce) = self.sealed[&(auction, by)];
@@ -385,19 +406,19 @@ impl MarketWorld {
     /// Makes an offer some time after the auction has reached `phase`.
     fn offer_when(&mut self, by: usize, auction: u64, phase: AuctionPhase, offer: AuctionOffer) {
         let economics = self.committed.economics();
-        let Some(it) = economics.auctions().get(auction) else { return };
-        let due = if it.phase == phase { self.now } else { it.due().max(self.now) };
+        let Some(state) = economics.auctions().get(auction) else { return };
+        let due = if state.phase == phase { self.now } else { state.due().max(self.now) };
         let delay = due - self.now + self.rng.micros(1_000, 900_000) * 1_000;
         let offers = vec![(Party::Owner, offer)];
-        self.want_after(delay, by, auction::AuctionCommand::Offer { auction, offers }.into());
+        self.submit_after(delay, by, auction::AuctionCommand::Offer { auction, offers }.into());
     }
 
-    fn follow(&mut self, node: usize, most: usize) {
+    fn apply_log(&mut self, node: usize, max_entries: usize) {
         let follower = &mut self.nodes[node];
-        if !follower.up && most < usize::MAX {
+        if !follower.up && max_entries < usize::MAX {
             return;
         }
-        for entry in self.log.iter().skip(follower.applied).take(most) {
+        for entry in self.log.iter().skip(follower.applied).take(max_entries) {
             let mut entry = entry.clone();
             entry.clock += follower.skew;
             drop(follower.cluster_state.apply(entry));
@@ -408,7 +429,7 @@ impl MarketWorld {
     fn commit(
         &mut self,
         node: usize,
-        wanted: Option<usize>,
+        request: Option<usize>,
         id: Option<ProposalId>,
         command: EconomicsCommand,
     ) -> ApplyResult {
@@ -416,24 +437,24 @@ impl MarketWorld {
         let at = Wall(self.now / MILLISECOND);
         let entry = ProposalEntry { id, clock: self.now, ..ProposalEntry::new(actor, at, command) };
         let outcome = self.committed.apply(entry.clone());
-        // A repeated response has no effect.
-        let repeated = id.is_some() && self.log.iter().any(|entry| entry.id == id);
+        // A repeated proposal gets the stored response, and has no effect.
+        let is_repeated = id.is_some() && self.log.iter().any(|entry| entry.id == id);
         self.log.push(entry);
-        self.done.push((wanted, !repeated && changed(&outcome)));
+        self.effects.push((request, !is_repeated && had_effect(&outcome)));
         outcome
     }
 
     fn fail(&mut self) {
-        if self.now > STORM_ENDS {
+        if self.now > FAULTS_END {
             return;
         }
-        let next = self.rng.micros(1, self.storm.every_ms * 2_000) * 1_000;
-        self.after(next, Turn::Fail);
+        let next_delay = self.rng.micros(1, self.storm.failure_interval_ms * 2_000) * 1_000;
+        self.schedule(next_delay, Turn::Fail);
         let node = self.rng.index(NODES);
         if self.rng.chance(500) {
             self.nodes[node].up = false;
         } else {
-            self.nodes[node].reaches = false;
+            self.nodes[node].is_connected = false;
         }
         self.update_views();
         if self.storm.planted == Some(Planted::NoSuccessor) {
@@ -444,63 +465,65 @@ impl MarketWorld {
             return;
         }
         let delay = self.rng.micros(200_000, 4_000_000) * 1_000;
-        self.after(delay, Turn::RestoreLink(node));
+        self.schedule(delay, Turn::RestoreLink(node));
     }
 
     /// Kills the steward of the first auction for a while.
     fn kill_the_steward(&mut self) {
-        if self.killed || self.storm.dies != Some(self.log.len()) {
+        if self.was_steward_killed || self.storm.kill_steward_after != Some(self.log.len()) {
             return;
         }
-        self.killed = true;
-        let up = (0..NODES).filter(|node| self.nodes[*node].up);
-        let chosen = steward("auction/1", up.map(|node| self.nodes[node].id));
-        if let Some(node) = (0..NODES).find(|node| Some(self.nodes[*node].id) == chosen) {
+        self.was_steward_killed = true;
+        let live_nodes = (0..NODES).filter(|node| self.nodes[*node].up);
+        let steward_id = steward("auction/1", live_nodes.map(|node| self.nodes[node].id));
+        if let Some(node) = (0..NODES).find(|node| Some(self.nodes[*node].id) == steward_id) {
             self.nodes[node].up = false;
             self.update_views();
             let delay = self.rng.micros(1_000_000, 9_000_000) * 1_000;
-            self.after(delay, Turn::RestoreLink(node));
+            self.schedule(delay, Turn::RestoreLink(node));
         }
     }
 
-    /// Updates the nodes' views of the cluster, some late: there may be two stewards, or none.
+    /// Updates each node's view of the cluster. Some nodes miss the update, so there may be two
+    /// stewards, or none.
     fn update_views(&mut self) {
-        let up: BTreeSet<usize> =
-            (0..NODES).filter(|node| self.nodes[*node].up && self.nodes[*node].reaches).collect();
+        let up: BTreeSet<usize> = (0..NODES)
+            .filter(|node| self.nodes[*node].up && self.nodes[*node].is_connected)
+            .collect();
         for node in 0..NODES {
-            if self.now > STORM_ENDS || !self.rng.chance(200) {
+            if self.now > FAULTS_END || !self.rng.chance(200) {
                 self.nodes[node].reachable = up.clone();
                 self.nodes[node].reachable.insert(node);
             }
         }
     }
 
-    fn reaches(&self, node: usize) -> bool {
-        self.nodes[node].up && self.nodes[node].reaches
+    fn reaches_group(&self, node: usize) -> bool {
+        self.nodes[node].up && self.nodes[node].is_connected
     }
 
-    fn lost(&mut self) -> bool {
-        self.now < STORM_ENDS && self.rng.chance(self.storm.lost)
+    fn draw_message_loss(&mut self) -> bool {
+        self.now < FAULTS_END && self.rng.chance(self.storm.loss_permille)
     }
 
-    pub(super) fn want(&mut self, by: usize, command: EconomicsCommand) {
-        self.want_after(0, by, command);
+    pub(super) fn submit(&mut self, by: usize, command: EconomicsCommand) {
+        self.submit_after(0, by, command);
     }
 
-    pub(super) fn want_after(&mut self, delay: u64, by: usize, command: EconomicsCommand) {
-        let number = self.wanted.len();
-        self.wanted.push(Request { by, command, tries: 0, answered: None });
-        self.after(delay, Turn::Ask(number));
+    pub(super) fn submit_after(&mut self, delay: u64, by: usize, command: EconomicsCommand) {
+        let number = self.requests.len();
+        self.requests.push(Request { by, command, attempts: 0, response: None });
+        self.schedule(delay, Turn::SendRequest(number));
     }
 
-    pub(super) fn after(&mut self, delay: u64, turn: Turn) {
-        self.count += 1;
-        self.turns.push(std::cmp::Reverse((self.now + delay, self.count, turn)));
+    pub(super) fn schedule(&mut self, delay: u64, turn: Turn) {
+        self.turn_count += 1;
+        self.turns.push(std::cmp::Reverse((self.now + delay, self.turn_count, turn)));
     }
 }
 
 /// Returns `true` if the request had an effect.
-fn changed(outcome: &ApplyResult) -> bool {
+fn had_effect(outcome: &ApplyResult) -> bool {
     match outcome {
         Ok(ApplyResponse::Economics(economics::EconomicsResponse::Auction(
             auction::AuctionResponse::Offered(results),

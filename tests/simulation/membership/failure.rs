@@ -12,18 +12,18 @@ use crate::harness::{each_seed, is_sampled, name, run_agent, setup};
 /// With two to seven nodes.
 #[test]
 fn killed_process_is_dead_on_all_nodes_within_three_seconds() {
-    each_seed("membership::failure::killed", 0..1_000, killed);
+    each_seed("membership::failure::killed", 0..1_000, kill_and_detect);
 }
 
-pub(crate) fn killed(seed: u64) -> Result<(), Violation> {
+pub(crate) fn kill_and_detect(seed: u64) -> Result<(), Violation> {
     let machines = [2, 3, 4, 5, 6, 7][(seed % 6) as usize];
     let (mut world, victim) = world_and_victim(seed, machines);
 
     world.kill(victim);
 
-    let dead = |world: &World| everyone_sees(world, victim, &[NodeState::Down]);
-    let all = world.run_until(Duration::from_secs(3), dead);
-    expect(&sees(&world, victim), all)
+    let is_dead = |world: &World| everyone_sees(world, victim, &[NodeState::Down]);
+    let is_detected = world.run_until(Duration::from_secs(3), is_dead);
+    expect(&sees(&world, victim), is_detected)
 }
 
 /// With two to five nodes.
@@ -36,15 +36,15 @@ fn frozen_process_is_suspect_within_four_seconds_and_dead_within_ten() {
 
         world.freeze(victim);
 
-        let suspect =
+        let is_suspect =
             |world: &World| everyone_sees(world, victim, &[NodeState::Suspect, NodeState::Down]);
-        let all = world.run_until(Duration::from_secs(4), suspect);
-        expect(&sees(&world, victim), all)?;
-        let dead = |world: &World| everyone_sees(world, victim, &[NodeState::Down]);
-        let all = world.run_until(start + Duration::from_secs(10) - world.now(), dead);
-        expect(&sees(&world, victim), all)?;
-        let after = world.now() - start;
-        expect(&after, after > Duration::from_secs(6))
+        let is_detected = world.run_until(Duration::from_secs(4), is_suspect);
+        expect(&sees(&world, victim), is_detected)?;
+        let is_dead = |world: &World| everyone_sees(world, victim, &[NodeState::Down]);
+        let is_detected = world.run_until(start + Duration::from_secs(10) - world.now(), is_dead);
+        expect(&sees(&world, victim), is_detected)?;
+        let elapsed = world.now() - start;
+        expect(&elapsed, elapsed > Duration::from_secs(6))
     });
 }
 
@@ -53,19 +53,19 @@ fn frozen_process_that_resumes_in_time_restarts_nothing() {
     each_seed("membership::failure::frozen_process_that", 0..1_000, |seed| {
         let (mut world, _) = world_and_victim(seed, 3);
         let victim = run_agent(&mut world, 0, &name("counter"));
-        let before = world.starts.clone();
+        let old_starts = world.starts.clone();
         let span = SimRng::new(seed, 9).duration(Duration::from_secs(2), Duration::from_secs(6));
 
         world.freeze(victim);
         world.run_for(span);
         world.thaw(victim);
 
-        let ended =
+        let is_back =
             |world: &World| everyone_sees(world, victim, &[NodeState::Alive, NodeState::Resuming]);
         world.run_for(Duration::from_millis(1_500));
-        expect(&sees(&world, victim), ended(&world))?;
+        expect(&sees(&world, victim), is_back(&world))?;
         world.run_for(Duration::from_secs(6));
-        expect(&world.starts, world.starts == before)
+        expect(&world.starts, world.starts == old_starts)
     });
 }
 
@@ -77,7 +77,7 @@ fn link_loss_up_to_six_seconds_moves_nothing() {
         for agent in 0..3 {
             run_agent(&mut world, 0, &name(&format!("agent-{agent}")));
         }
-        let before = world.starts.clone();
+        let old_starts = world.starts.clone();
         let spans = [200, 2_000, 6_000].map(Duration::from_millis);
         let span = spans[usize::try_from(seed % 3).unwrap()];
 
@@ -86,7 +86,7 @@ fn link_loss_up_to_six_seconds_moves_nothing() {
         world.restore_link(cut);
         world.run_for(Duration::from_secs(8));
 
-        expect(&world.starts, world.starts == before)?;
+        expect(&world.starts, world.starts == old_starts)?;
         check_no_node_down(&world)
     });
 }
@@ -113,13 +113,13 @@ fn bad_network_moves_no_agent() {
         for agent in 0..6 {
             run_agent(&mut world, 0, &name(&format!("agent-{agent}")));
         }
-        let before = world.starts.clone();
+        let old_starts = world.starts.clone();
         world.network.link_quality =
             LinkQuality { loss: 200, heartbeat_loss: 200, jitter_ms: 200, ..LinkQuality::CALM };
 
         world.run_for(Duration::from_mins(minutes));
 
-        expect(&world.starts, world.starts == before)?;
+        expect(&world.starts, world.starts == old_starts)?;
         check_no_node_down(&world)
     });
 }
@@ -128,23 +128,25 @@ fn bad_network_moves_no_agent() {
 #[test]
 fn starved_node_declares_no_peer_dead() {
     each_seed("membership::failure::starved", 0..1_000, |seed| {
-        let (mut world, starved) = world_and_victim(seed, 4);
+        let (mut world, starved_machine) = world_and_victim(seed, 4);
         let mut rng = SimRng::new(seed, 9);
         world.network.link_quality = LinkQuality { heartbeat_loss: 300, ..LinkQuality::CALM };
 
         for _ in 0..60 {
-            world.freeze(starved);
+            world.freeze(starved_machine);
             world.run_for(rng.duration(Duration::from_millis(100), Duration::from_millis(800)));
-            world.thaw(starved);
+            world.thaw(starved_machine);
             world.run_for(Duration::from_millis(10));
         }
 
-        let wrong = |kind: &EventKind| matches!(kind, EventKind::MemberDown { .. });
-        let id = world.id(starved);
-        let events = &world.machine(starved).disk.events;
-        let accused: Vec<_> =
-            events.iter().filter(|event| event.origin == id && wrong(&event.fact)).collect();
-        expect(&accused, accused.is_empty())
+        let is_down_event = |kind: &EventKind| matches!(kind, EventKind::MemberDown { .. });
+        let id = world.id(starved_machine);
+        let events = &world.machine(starved_machine).disk.events;
+        let accusations: Vec<_> = events
+            .iter()
+            .filter(|event| event.origin == id && is_down_event(&event.fact))
+            .collect();
+        expect(&accusations, accusations.is_empty())
     });
 }
 

@@ -25,20 +25,21 @@ fn leave_shows_as_left_everywhere_within_a_second_and_alarms_nobody() {
 
         world.command(leaver, Command::Leave);
 
-        let left = |world: &World| {
+        let has_left = |world: &World| {
             (0..machines).filter(|index| *index != leaver).all(|index| {
                 world.sees(index, leaver).is_some_and(|view| view.state == NodeState::Left)
             })
         };
-        let all = world.run_until(start + Duration::from_secs(1) - world.now(), left);
-        expect(&sees(&world, leaver), all)?;
+        let is_known_everywhere =
+            world.run_until(start + Duration::from_secs(1) - world.now(), has_left);
+        expect(&sees(&world, leaver), is_known_everywhere)?;
         world.kill(leaver);
         world.run_for(Duration::from_secs(10));
-        expect(&sees(&world, leaver), left(&world))?;
+        expect(&sees(&world, leaver), has_left(&world))?;
         for (index, process) in world.live() {
             let problems = process.node.status().problems;
-            let alarm = |problem: &ProblemView| problem.kind == ProblemKind::NodeDown;
-            expect(&(index, &problems), !problems.iter().any(alarm))?;
+            let is_alarm = |problem: &ProblemView| problem.kind == ProblemKind::NodeDown;
+            expect(&(index, &problems), !problems.iter().any(is_alarm))?;
         }
         check_no_node_down(&world)
     });
@@ -56,23 +57,24 @@ fn earlier_incarnation_is_gone_within_two_seconds_and_never_comes_back() {
         }
         world.run_for(Duration::from_secs(1));
         world.network.link_quality = LinkQuality::FAIR;
-        let known = |world: &World, index: usize| {
+        let route_count = |world: &World, index: usize| {
             names.iter().filter(|name| world.route(index, name).is_some()).count()
         };
-        expect(&"names", known(&world, 3) == names.len())?;
+        expect(&"names", route_count(&world, 3) == names.len())?;
         let cut = world.isolate(&[3]);
 
         world.kill(2);
         world.boot(2);
 
-        let gone = |world: &World| [0, 1, 2].iter().all(|index| known(world, *index) == 0);
-        expect(&"an earlier life", world.run_until(Duration::from_secs(2), gone))?;
-        let back = world.run_until(Duration::from_secs(1), |world| !gone(world));
-        expect(&"back", !back)?;
+        let are_gone =
+            |world: &World| [0, 1, 2].iter().all(|index| route_count(world, *index) == 0);
+        expect(&"an earlier life", world.run_until(Duration::from_secs(2), are_gone))?;
+        let are_back = world.run_until(Duration::from_secs(1), |world| !are_gone(world));
+        expect(&"back", !are_back)?;
         world.restore_link(cut);
-        let back = world.run_until(Duration::from_secs(8), |world| !gone(world));
-        expect(&"back with the one that was cut off", !back)?;
-        expect(&known(&world, 3), known(&world, 3) == 0)
+        let are_back = world.run_until(Duration::from_secs(8), |world| !are_gone(world));
+        expect(&"back with the one that was cut off", !are_back)?;
+        expect(&route_count(&world, 3), route_count(&world, 3) == 0)
     });
 }
 

@@ -19,11 +19,11 @@ fn node_that_one_peer_cannot_reach_stays_alive_for_it() {
 
         world.cut(vec![(1, 2), (2, 1)]);
 
-        let doubted = world.run_until(Duration::from_secs(9), |world| {
+        let was_doubted = world.run_until(Duration::from_secs(9), |world| {
             !everyone_sees(world, 2, &[NodeState::Alive])
                 || !everyone_sees(world, 1, &[NodeState::Alive])
         });
-        expect(&(sees(&world, 1), sees(&world, 2)), !doubted)
+        expect(&(sees(&world, 1), sees(&world, 2)), !was_doubted)
     });
 }
 
@@ -34,7 +34,7 @@ fn false_accusation_ends_with_everyone_agreeing_on_alive() {
         let mut world = World::cluster(setup(seed, 4));
         let accused = run_agent(&mut world, 0, &name("counter"));
         let accuser = (accused + 1) % 4;
-        let before = world.starts.clone();
+        let old_starts = world.starts.clone();
         let stamp =
             LivenessStamp { incarnation: world.machine(accused).disk.incarnation, refuted: 0 };
         let accusation = DetectorMessage::Accusation { target: world.id(accused), stamp };
@@ -45,11 +45,11 @@ fn false_accusation_ends_with_everyone_agreeing_on_alive() {
             world.send_input(index, Input::Message { from, message });
         }
 
-        let fell = world.run_until(Duration::from_secs(4), |world| {
+        let was_doubted = world.run_until(Duration::from_secs(4), |world| {
             !everyone_sees(world, accused, &[NodeState::Alive])
         });
-        expect(&sees(&world, accused), !fell)?;
-        expect(&world.starts, world.starts == before)?;
+        expect(&sees(&world, accused), !was_doubted)?;
+        expect(&world.starts, world.starts == old_starts)?;
         check_no_node_down(&world)
     });
 }
@@ -65,9 +65,13 @@ fn differing_views_are_shown_with_their_reporters() {
 
         world.run_for(Duration::from_secs(8));
 
-        let mine = world.sees(0, 2).unwrap();
-        let theirs = world.sees(1, 2).unwrap();
-        assert_eq!((mine.state, theirs.state), (NodeState::Down, NodeState::Alive), "{seed}");
+        let restarted_view = world.sees(0, 2).unwrap();
+        let third_view = world.sees(1, 2).unwrap();
+        assert_eq!(
+            (restarted_view.state, third_view.state),
+            (NodeState::Down, NodeState::Alive),
+            "{seed}"
+        );
         let reported_state = |index: usize, other: usize| {
             let views = world.sees(index, other).unwrap().seen_by;
             views.into_iter().map(|view| (view.node, view.state)).collect::<Vec<_>>()

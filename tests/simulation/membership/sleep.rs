@@ -50,11 +50,11 @@ fn announced_sleep_is_no_death_and_its_agents_run_elsewhere_at_once() {
             let problems = world.node(index).map(|node| node.status().problems);
             expect(&problems, problems.as_ref().is_some_and(Vec::is_empty))?;
         }
-        let alarm = |kind: &EventKind| {
+        let is_alarm = |kind: &EventKind| {
             matches!(kind, EventKind::MemberDown { .. } | EventKind::MemberSuspected { .. })
         };
         let alarms = world.machine((sleeper + 1) % 3).disk.events.iter();
-        let alarms: Vec<_> = alarms.filter(|event| alarm(&event.fact)).collect();
+        let alarms: Vec<_> = alarms.filter(|event| is_alarm(&event.fact)).collect();
         expect(&alarms, alarms.is_empty())
     });
 }
@@ -67,12 +67,12 @@ fn node_returns_after_a_cancelled_sleep() {
 
         world.send_input(1, Input::Suspending);
 
-        let reported = |world: &World| {
+        let is_reported_sleeping = |world: &World| {
             [0, 2].iter().all(|index| {
                 world.sees(*index, 1).is_some_and(|view| view.state == NodeState::Sleeping)
             })
         };
-        expect(&sees(&world, 1), world.run_until(Duration::from_secs(1), reported))?;
+        expect(&sees(&world, 1), world.run_until(Duration::from_secs(1), is_reported_sleeping))?;
         settle(&mut world, Duration::from_secs(30))
     });
 }
@@ -91,18 +91,21 @@ fn sleep_and_wake(seed: u64, span: Duration) -> Result<(), Violation> {
     world.run_for(span);
     world.wake_up(sleeper, clock_paused);
 
-    let resumed = world.now();
+    let resumed_at = world.now();
     let claim = name("claim");
     let ticket = world.command(sleeper, register(&claim));
-    let others: Vec<usize> = (0..3).filter(|index| *index != sleeper).collect();
-    while world.now() < resumed + GRACE {
+    let peers: Vec<usize> = (0..3).filter(|index| *index != sleeper).collect();
+    while world.now() < resumed_at + GRACE {
         world.run_for(Duration::from_millis(100));
-        for other in &others {
-            let state = world.sees(sleeper, *other).map(|view| view.state);
-            expect(&(*other, state), state == Some(NodeState::Alive) || announce_sleep(state))?;
+        for peer in &peers {
+            let state = world.sees(sleeper, *peer).map(|view| view.state);
+            expect(
+                &(*peer, state),
+                state == Some(NodeState::Alive) || is_sleeping_or_resuming(state),
+            )?;
         }
-        let started = world.starts.iter().find(|s| s.machine == sleeper && s.at >= resumed);
-        expect(&started, started.is_none())?;
+        let early_start = world.starts.iter().find(|s| s.machine == sleeper && s.at >= resumed_at);
+        expect(&early_start, early_start.is_none())?;
         expect(&"a claim", world.reply(ticket).is_none())?;
     }
     settle(&mut world, Duration::from_secs(30))?;
@@ -115,6 +118,6 @@ fn sleep_and_wake(seed: u64, span: Duration) -> Result<(), Violation> {
     Ok(())
 }
 
-fn announce_sleep(state: Option<NodeState>) -> bool {
+fn is_sleeping_or_resuming(state: Option<NodeState>) -> bool {
     matches!(state, Some(NodeState::Resuming | NodeState::Sleeping))
 }

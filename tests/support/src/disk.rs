@@ -26,7 +26,7 @@ pub struct Disk {
     pub events: Vec<Arc<EventRecord>>,
     /// Snapshots of agent states.
     pub snapshots: BTreeMap<Name, Snapshot>,
-    /// Start of the node's writes to CRDT counters and variables.
+    /// Time from which the node has written to CRDT counters and variables.
     pub writes_since: Option<(Wall, u32)>,
     /// Node-local variables.
     pub locals: BTreeMap<Name, LocalVariable>,
@@ -38,7 +38,7 @@ pub struct Disk {
     /// Maximum duration of a write, in microseconds.
     pub sync_micros: u64,
     /// Set by the first rejected write of this process. All later writes are rejected too, because
-    /// events have no gaps.
+    /// they would leave a gap in the events.
     broken: bool,
     pending: VecDeque<(Ticket, Vec<StoreRecord>)>,
     busy_until: u64,
@@ -48,8 +48,8 @@ impl Disk {
     /// Duration of an `fsync` on an SSD with a queue.
     pub const CALM_SYNC_MICROS: u64 = 4_000;
 
-    /// Maximum number of events that one call deletes.
-    const CHUNK: usize = 200;
+    /// Maximum number of events that one call of `expire` deletes.
+    const MAX_DELETIONS: usize = 200;
 
     /// Returns an empty disk.
     #[must_use]
@@ -89,10 +89,10 @@ impl Disk {
         Some(Ok(ticket))
     }
 
-    /// Drops the writes in flight after the end of a process, except for the first `kept`, which
-    /// become durable.
-    pub(crate) fn crash(&mut self, kept: usize) {
-        for _ in 0..kept {
+    /// Handles the end of a process: the first `durable_count` writes in flight become durable, and
+    /// the others are lost.
+    pub(crate) fn crash(&mut self, durable_count: usize) {
+        for _ in 0..durable_count {
             self.sync();
         }
         self.pending.clear();
@@ -112,13 +112,14 @@ impl Disk {
         self.events.iter().skip(skip).cloned().collect()
     }
 
-    /// Events of `origin` from sequence number `from`.
+    /// Returns up to `limit` events of `origin` from sequence number `from`, or none if event
+    /// `from` has been deleted.
     pub(crate) fn load(&self, origin: NodeId, from: u64, limit: u32) -> Vec<Arc<EventRecord>> {
         let limit = usize::try_from(limit).unwrap_or(usize::MAX);
-        let held = self.event_extents.get(&origin).is_some_and(|held| held.first <= from);
-        let wanted =
-            |event: &&Arc<EventRecord>| held && event.origin == origin && event.seq >= from;
-        self.events.iter().filter(wanted).take(limit).cloned().collect()
+        let is_stored = self.event_extents.get(&origin).is_some_and(|range| range.first <= from);
+        let is_requested =
+            |event: &&Arc<EventRecord>| is_stored && event.origin == origin && event.seq >= from;
+        self.events.iter().filter(is_requested).take(limit).cloned().collect()
     }
 
     /// Size of all events in bytes, as the simulator counts them.
@@ -127,19 +128,22 @@ impl Disk {
         self.event_bytes
     }
 
-    /// Deletes expired events, at most [`Self::CHUNK`]. Returns the first remaining sequence number
+    /// Deletes expired events, at most [`Self::MAX_DELETIONS`]. Returns the first remaining sequence number
     /// by origin, and `true` if more events may have expired.
     pub(crate) fn expire(&mut self, expiry: Expiry) -> (Vec<(NodeId, u64)>, bool) {
         let mut firsts = BTreeMap::new();
-        for _ in 0..Self::CHUNK {
-            let may_go = |event: &&Arc<EventRecord>| {
-                let first = self.event_extents.get(&event.origin).map(|held| held.first);
-                let (me, own) = expiry.own;
-                first == Some(event.seq) && (event.origin != me || event.seq <= own)
+        for _ in 0..Self::MAX_DELETIONS {
+            // Only the oldest event of an origin may be deleted, so that no gap arises. The node's
+            // own events are deleted only up to the limit in `expiry`.
+            let is_deletable = |event: &&Arc<EventRecord>| {
+                let first = self.event_extents.get(&event.origin).map(|range| range.first);
+                let (own_id, own_limit) = expiry.own;
+                first == Some(event.seq) && (event.origin != own_id || event.seq <= own_limit)
             };
-            let full = self.event_bytes > expiry.bytes;
-            let goes = |event: &&Arc<EventRecord>| full || event.stamp.wall < expiry.before;
-            let oldest = self.events.iter().filter(may_go).filter(goes);
+            let is_over_limit = self.event_bytes > expiry.bytes;
+            let is_expired =
+                |event: &&Arc<EventRecord>| is_over_limit || event.stamp.wall < expiry.before;
+            let oldest = self.events.iter().filter(is_deletable).filter(is_expired);
             let Some(oldest) = oldest.min_by_key(|event| event.stamp) else {
                 return (firsts.into_iter().collect(), false);
             };
@@ -172,14 +176,14 @@ impl Disk {
             StoreRecord::Snapshot(name, None) => drop(self.snapshots.remove(&name)),
             StoreRecord::Profile(profile) => self.profile = Some(profile),
             StoreRecord::Event(event) => {
-                let held = self.event_extents.entry(event.origin).or_default();
+                let range = self.event_extents.entry(event.origin).or_default();
                 assert_eq!(
                     event.seq,
-                    held.next(),
+                    range.next(),
                     "disk: events of {:?} are written in order, without gaps",
                     event.origin
                 );
-                held.last = event.seq;
+                range.last = event.seq;
                 self.event_bytes += size(&event);
                 self.events.push(event);
             }

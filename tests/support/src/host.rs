@@ -23,14 +23,14 @@ pub enum InstanceState {
 #[derive(Clone, Debug)]
 struct Agent {
     state: InstanceState,
-    /// Requires a state before it handles messages.
-    waits: bool,
-    /// State that arrived before the instance was warm.
-    given: Option<Option<AgentState>>,
+    /// `true` if the instance needs a restored state before it handles messages.
+    needs_state: bool,
+    /// State to restore at the end of the start; `Some(None)` is an empty state.
+    pending_state: Option<Option<AgentState>>,
     /// Handled messages, including those of earlier instances in the restored state.
     count: u64,
     /// Count at the last snapshot.
-    told: u64,
+    snapshot_count: u64,
     /// Number of suspensions.
     suspensions: u64,
 }
@@ -39,14 +39,14 @@ struct Agent {
 #[derive(Clone, Debug, Default)]
 pub struct Host {
     instances: BTreeMap<(Name, Epoch), Agent>,
-    newest: BTreeMap<Name, Epoch>,
+    newest_epochs: BTreeMap<Name, Epoch>,
 }
 
-/// Result of a start.
+/// Outcome of `Host::complete_start`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Begun {
+pub(crate) enum StartOutcome {
     /// The instance has ended or is stopping.
-    Not,
+    Cancelled,
     /// The instance waits for its state.
     Warm,
     /// The instance handles messages.
@@ -58,44 +58,59 @@ impl Host {
     ///
     /// # Panics
     ///
-    /// If another instance of the agent has not ended here, or had this epoch or a later one.
-    pub(crate) fn start(&mut self, name: &Name, epoch: Epoch, waits: bool) {
-        let other = self.instances.keys().find(|(other, _)| other == name);
-        assert!(other.is_none(), "host: {name} starts as {epoch:?} while {other:?} has not ended");
-        let newest = self.newest.insert(name.clone(), epoch);
-        assert!(newest < Some(epoch), "host: {name} starts as {epoch:?} after {newest:?}");
+    /// If an earlier instance of the agent is still on this host, or had this epoch or a later one.
+    pub(crate) fn start(&mut self, name: &Name, epoch: Epoch, needs_state: bool) {
+        let existing = self.instances.keys().find(|(instance_name, _)| instance_name == name);
+        assert!(
+            existing.is_none(),
+            "host: {name} starts as {epoch:?} while {existing:?} has not ended"
+        );
+        let last_epoch = self.newest_epochs.insert(name.clone(), epoch);
+        assert!(last_epoch < Some(epoch), "host: {name} starts as {epoch:?} after {last_epoch:?}");
         let state = InstanceState::Starting;
-        let agent = Agent { state, waits, given: None, count: 0, told: 0, suspensions: 0 };
+        let agent = Agent {
+            state,
+            needs_state,
+            pending_state: None,
+            count: 0,
+            snapshot_count: 0,
+            suspensions: 0,
+        };
         self.instances.insert((name.clone(), epoch), agent);
     }
 
     /// Completes the start of an instance.
-    pub(crate) fn started(&mut self, name: &Name, epoch: Epoch) -> Begun {
+    pub(crate) fn complete_start(&mut self, name: &Name, epoch: Epoch) -> StartOutcome {
         let Some(agent) =
             self.agent(name, epoch).filter(|agent| agent.state == InstanceState::Starting)
         else {
-            return Begun::Not;
+            return StartOutcome::Cancelled;
         };
-        if agent.waits && agent.given.is_none() {
+        if agent.needs_state && agent.pending_state.is_none() {
             agent.state = InstanceState::Warm;
-            return Begun::Warm;
+            return StartOutcome::Warm;
         }
         agent.state = InstanceState::Running;
-        let count = agent.given.take().flatten().map_or(0, |state| count_of(&state));
-        (agent.count, agent.told) = (count, count);
-        Begun::Running
+        let count = agent.pending_state.take().flatten().map_or(0, |state| count_of(&state));
+        (agent.count, agent.snapshot_count) = (count, count);
+        StartOutcome::Running
     }
 
-    /// Restores the state of an instance, or an empty state. Returns `false` if the instance is not
-    /// warm yet.
-    pub(crate) fn give(&mut self, name: &Name, epoch: Epoch, state: Option<AgentState>) -> bool {
+    /// Passes an instance the state to restore; `None` is an empty state. Returns `true` if the
+    /// instance was waiting for it, so that the caller must complete the start again.
+    pub(crate) fn restore_state(
+        &mut self,
+        name: &Name,
+        epoch: Epoch,
+        state: Option<AgentState>,
+    ) -> bool {
         let Some(agent) = self.agent(name, epoch) else { return false };
-        agent.given = Some(state);
-        let ready = agent.state == InstanceState::Warm;
-        if ready {
+        agent.pending_state = Some(state);
+        let was_waiting = agent.state == InstanceState::Warm;
+        if was_waiting {
             agent.state = InstanceState::Starting;
         }
-        ready
+        was_waiting
     }
 
     /// Suspends an instance and returns the number of the suspension.
@@ -107,11 +122,17 @@ impl Host {
         Some(agent.suspensions)
     }
 
-    /// State of an instance if suspension number `nth` still lasts.
-    pub(crate) fn suspended(&mut self, name: &Name, epoch: Epoch, nth: u64) -> Option<AgentState> {
+    /// Returns the state of an instance if its suspension number `nth` has not ended yet.
+    pub(crate) fn suspended_state(
+        &mut self,
+        name: &Name,
+        epoch: Epoch,
+        nth: u64,
+    ) -> Option<AgentState> {
         let agent = self.agent(name, epoch)?;
-        let still = agent.state == InstanceState::Suspended && agent.suspensions == nth;
-        still.then(|| state_of(agent.count))
+        let is_still_suspended =
+            agent.state == InstanceState::Suspended && agent.suspensions == nth;
+        is_still_suspended.then(|| state_of(agent.count))
     }
 
     /// Resumes a suspended instance.
@@ -125,9 +146,9 @@ impl Host {
 
     /// State of a running instance if its count has changed since the last snapshot.
     pub(crate) fn snapshot(&mut self, name: &Name, epoch: Epoch) -> Option<AgentState> {
-        let agent = self.agent(name, epoch).filter(|agent| agent.waits)?;
-        let changed = agent.state == InstanceState::Running && agent.count != agent.told;
-        agent.told = agent.count;
+        let agent = self.agent(name, epoch).filter(|agent| agent.needs_state)?;
+        let changed = agent.state == InstanceState::Running && agent.count != agent.snapshot_count;
+        agent.snapshot_count = agent.count;
         changed.then(|| state_of(agent.count))
     }
 
@@ -140,22 +161,24 @@ impl Host {
         Some(agent.count)
     }
 
-    /// Stops an instance. Returns `false` if there is none to stop; and the final state, for an
-    /// agent that hands its state over.
+    /// Asks an instance to stop. Returns `true` if the instance exists and was not stopping
+    /// already, and the final state if the instance was running and keeps a state.
     pub(crate) fn stop(&mut self, name: &Name, epoch: Epoch) -> (bool, Option<AgentState>) {
-        let runs = |agent: &&mut Agent| agent.waits && agent.state == InstanceState::Running;
-        let last = self.agent(name, epoch).filter(runs).map(|agent| state_of(agent.count));
+        let has_live_state =
+            |agent: &&mut Agent| agent.needs_state && agent.state == InstanceState::Running;
+        let final_state =
+            self.agent(name, epoch).filter(has_live_state).map(|agent| state_of(agent.count));
         match self.agent(name, epoch) {
             Some(agent) if agent.state != InstanceState::Stopping => {
                 agent.state = InstanceState::Stopping;
-                (true, last)
+                (true, final_state)
             }
             Some(_) | None => (false, None),
         }
     }
 
     /// Removes an ended instance; `false` if there was none.
-    pub(crate) fn ended(&mut self, name: &Name, epoch: Epoch) -> bool {
+    pub(crate) fn remove(&mut self, name: &Name, epoch: Epoch) -> bool {
         self.instances.remove(&(name.clone(), epoch)).is_some()
     }
 
@@ -167,11 +190,12 @@ impl Host {
     /// Messages that the running instance of an agent has handled.
     #[must_use]
     pub fn count(&self, name: &Name) -> Option<u64> {
-        let runs = |agent: &Agent| {
+        let is_active = |agent: &Agent| {
             matches!(agent.state, InstanceState::Running | InstanceState::Suspended)
         };
-        let mut instances = self.instances.iter().filter(|((other, _), _)| other == name);
-        instances.find(|(_, agent)| runs(agent)).map(|(_, agent)| agent.count)
+        let mut instances =
+            self.instances.iter().filter(|((instance_name, _), _)| instance_name == name);
+        instances.find(|(_, agent)| is_active(agent)).map(|(_, agent)| agent.count)
     }
 
     fn agent(&mut self, name: &Name, epoch: Epoch) -> Option<&mut Agent> {
@@ -179,7 +203,7 @@ impl Host {
     }
 }
 
-/// State with a count.
+/// Encodes a message count as the state of an agent.
 pub(crate) fn state_of(count: u64) -> AgentState {
     count.to_string().into_bytes().into()
 }

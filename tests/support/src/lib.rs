@@ -1,13 +1,13 @@
 //! Deterministic simulator: a whole cluster in one thread, on simulated time, network and disk,
 //! derived from a seed.
 //!
-//! A [`World`] holds machines; a machine has a disk, a clock, and, while running, a process: a
+//! A [`World`] holds machines. A machine has a disk, a clock and, while it runs, a process: a
 //! [`covey_core::Node`] with an agent host. Tests inject [`fault`]s under a [`workload`], then end
-//! all
-//! faults and check every [`invariant`]. The world asserts safety properties at every step: a
-//! command
-//! is answered once and only after the write is durable, events have no gaps, a machine runs one
-//! instance of an agent at a time, and timers advance.
+//! all faults and check every [`invariant`].
+//!
+//! The world also asserts safety properties at every step: a command is answered once and only
+//! after its write is durable, events have no gaps, a machine runs one instance of an agent at a
+//! time, and timers advance.
 //!
 //! [`linear`] checks call histories for linearizability, from simulated Raft groups and from real
 //! processes.

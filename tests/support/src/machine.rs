@@ -33,8 +33,8 @@ impl Machine {
     /// quartz.
     pub(crate) fn new(index: usize, rng: &mut SimRng) -> Self {
         let key = SigningKey::from_bytes(&rng.bytes());
-        let signed = |rng: &mut SimRng, most: u64| {
-            i64::try_from(rng.below(2 * most + 1)).unwrap_or(0) - i64::try_from(most).unwrap_or(0)
+        let random_offset = |rng: &mut SimRng, max: u64| {
+            i64::try_from(rng.below(2 * max + 1)).unwrap_or(0) - i64::try_from(max).unwrap_or(0)
         };
         Self {
             index,
@@ -42,15 +42,16 @@ impl Machine {
             disk: Disk::new(),
             process: None,
             powered: true,
-            clock_offset_ms: signed(rng, 1_000),
-            clock_drift_ppm: signed(rng, 50),
+            clock_offset_ms: random_offset(rng, 1_000),
+            clock_drift_ppm: random_offset(rng, 50),
             boot_count: 0,
             unpowered_since: 0,
             key,
         }
     }
 
-    /// Wall clock at `now`, in microseconds since the start of the world.
+    /// Returns the wall clock in milliseconds. `now` is in microseconds since the start of the
+    /// world, and `epoch_ms` is the wall time of that start.
     pub(crate) fn wall_ms(&self, epoch_ms: u64, now: u64) -> u64 {
         let drift = i64::try_from(now / 1_000_000).unwrap_or(0) * self.clock_drift_ppm / 1_000;
         (epoch_ms + now / 1_000).saturating_add_signed(self.clock_offset_ms + drift)

@@ -1,11 +1,11 @@
 //! Simulated network: links with latency and loss, and connections over them.
 //!
-//! A link is one direction between two machines. A cut link neither delivers nor closes, like a
-//! pulled
-//! cable: streams deliver late if the link heals, and the sender breaks a connection with too much
-//! undelivered data. The end of a process closes all its connections at once. A machine without
-//! power
-//! closes none; peers notice at the next attempt to reach the machine.
+//! A link is one direction between two machines. A cut link neither delivers frames nor closes
+//! connections, like a pulled cable. Streams deliver late if the link heals, and the sender breaks
+//! a connection with too much undelivered data.
+//!
+//! The end of a process closes all its connections at once. A machine without power closes none,
+//! and its peers notice the loss at their next attempt to reach the machine.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -28,12 +28,14 @@ pub(crate) enum Frame {
     Close,
 }
 
-/// An end of a connection, and the frames on the way there.
+/// One end of a connection.
 #[derive(Debug)]
 pub(crate) struct End {
     pub(crate) machine: usize,
     pub(crate) open: bool,
-    pub(crate) held: VecDeque<Frame>,
+    /// Frames for this end that wait for a cut link to heal.
+    pub(crate) queued_frames: VecDeque<Frame>,
+    /// Last delivery time on each lane: failure detection, anti-entropy and migration.
     arrivals: [u64; 3],
 }
 
@@ -45,10 +47,15 @@ pub(crate) struct Connection {
 
 impl Connection {
     /// Maximum number of frames held for a broken path before the sender closes the connection.
-    pub(crate) const HELD_CAPACITY: usize = 1_000;
+    pub(crate) const MAX_QUEUED_FRAMES: usize = 1_000;
 
     pub(crate) fn new(dialer: usize, listener: usize) -> Self {
-        let end = |machine| End { machine, open: false, held: VecDeque::new(), arrivals: [0; 3] };
+        let end = |machine| End {
+            machine,
+            open: false,
+            queued_frames: VecDeque::new(),
+            arrivals: [0; 3],
+        };
         Self { ends: [end(dialer), end(listener)] }
     }
 
@@ -56,7 +63,7 @@ impl Connection {
         self.ends.iter_mut().find(|end| end.machine == machine)
     }
 
-    pub(crate) fn open_at(&self, machine: usize) -> bool {
+    pub(crate) fn is_open_at(&self, machine: usize) -> bool {
         self.ends.iter().any(|end| end.machine == machine && end.open)
     }
 
@@ -72,7 +79,8 @@ impl End {
         self.arrivals = [at; 3];
     }
 
-    /// Delivery time of `frame`, `earliest` at the earliest: after all previous frames.
+    /// Returns the delivery time of `frame`: not before `earliest`, and after the previous frames
+    /// of its lane. A close arrives after the frames of all lanes.
     pub(crate) fn arrival(&mut self, frame: &Frame, earliest: u64) -> u64 {
         let [detect, repair, moves] = &mut self.arrivals;
         match frame {
@@ -94,7 +102,9 @@ impl End {
 /// One direction between two machines.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Link {
+    /// Base latency, in microseconds.
     latency: u64,
+    /// Number of cuts in effect; the link works only at zero.
     cuts: u32,
     pub(crate) cut_since: u64,
 }
@@ -108,7 +118,7 @@ pub struct LinkQuality {
     pub duplication: u32,
     /// Transmissions that arrive 200 ms late.
     pub spikes: u32,
-    /// Liveness messages of members that are lost without retransmission, as if sent by datagram.
+    /// Failure-detection messages that are lost without retransmission, as if sent by datagram.
     pub heartbeat_loss: u32,
     /// Maximum random delay, in milliseconds rather than per thousand.
     pub jitter_ms: u32,
@@ -118,7 +128,7 @@ impl LinkQuality {
     /// Idle LAN.
     pub const CALM: Self =
         Self { loss: 0, duplication: 0, spikes: 0, heartbeat_loss: 0, jitter_ms: 0 };
-    /// Busy LAN: the queue of a peer overflows now and then.
+    /// Busy LAN, in which the queue of a peer overflows occasionally.
     pub const FAIR: Self = Self { loss: 5, duplication: 5, spikes: 2, ..Self::CALM };
     /// Poor radio link.
     pub const STORM: Self = Self { loss: 300, duplication: 100, spikes: 50, ..Self::CALM };
@@ -136,7 +146,7 @@ pub struct Network {
     open: Vec<BTreeMap<usize, Vec<ConnectionId>>>,
     pub(crate) meshes: Meshes,
     rng: SimRng,
-    made: ConnectionId,
+    last_connection_id: ConnectionId,
 }
 
 impl Network {
@@ -144,7 +154,7 @@ impl Network {
     pub const DIAL_TIMEOUT: u64 = 2_000_000;
     /// Delay of a latency spike and of a retransmission (Linux's minimum retransmission timeout),
     /// in microseconds.
-    const LATE: u64 = 200_000;
+    const DELAY_MICROS: u64 = 200_000;
 
     /// Returns the links among `machines`, with latencies from 50 µs to 5 ms.
     #[must_use]
@@ -159,7 +169,7 @@ impl Network {
             open: vec![BTreeMap::new(); machines],
             meshes: Meshes::new(machines),
             rng,
-            made: 0,
+            last_connection_id: 0,
         }
     }
 
@@ -171,9 +181,10 @@ impl Network {
         self.links.get_mut(from * self.machines + to)
     }
 
-    /// Gives every link a latency between half of `most` and `most`.
-    pub fn slow_down(&mut self, most: std::time::Duration) {
-        let half = u64::try_from(most.as_micros() / 2).unwrap_or(u64::MAX);
+    /// Gives every link a latency between half of `max_latency` and `max_latency`.
+    pub fn slow_down(&mut self, max_latency: std::time::Duration) {
+        // A transmission takes between one and two times the base latency.
+        let half = u64::try_from(max_latency.as_micros() / 2).unwrap_or(u64::MAX);
         self.links.iter_mut().for_each(|link| link.latency = half);
     }
 
@@ -183,7 +194,7 @@ impl Network {
         self.link(from, to).is_some_and(|link| link.cuts == 0)
     }
 
-    /// Cuts one direction; cuts are counted.
+    /// Cuts one direction. Cuts may overlap, and each needs its own `restore_link`.
     pub(crate) fn cut(&mut self, now: u64, from: usize, to: usize) {
         if let Some(link) = self.link_mut(from, to) {
             if link.cuts == 0 {
@@ -193,7 +204,7 @@ impl Network {
         }
     }
 
-    /// Removes one cut. Returns the duration of the outage if the direction passes again.
+    /// Removes one cut. Returns the duration of the outage if that was the last cut of the link.
     pub(crate) fn restore_link(&mut self, now: u64, from: usize, to: usize) -> Option<u64> {
         let link = self.link_mut(from, to)?;
         link.cuts = link.cuts.checked_sub(1)?;
@@ -203,10 +214,10 @@ impl Network {
     /// Latency of the next transmission.
     pub(crate) fn latency(&mut self, from: usize, to: usize) -> u64 {
         let base = self.link(from, to).map_or(1_000, |link| link.latency);
-        let spike = if self.rng.chance(self.link_quality.spikes) { Self::LATE } else { 0 };
+        let spike = if self.rng.chance(self.link_quality.spikes) { Self::DELAY_MICROS } else { 0 };
         let jitter = match self.link_quality.jitter_ms {
             0 => 0,
-            most => self.rng.below(u64::from(most) * 1_000),
+            max_ms => self.rng.below(u64::from(max_ms) * 1_000),
         };
         base + self.rng.below(base) + spike + jitter
     }
@@ -214,10 +225,10 @@ impl Network {
     /// Latency of the next stream segment, retransmissions included.
     pub(crate) fn stream_latency(&mut self, from: usize, to: usize) -> u64 {
         let mut latency = self.latency(from, to);
-        let mut again = Self::LATE;
-        while self.rng.chance(self.link_quality.loss) && again < 8 * Self::LATE {
-            latency += again;
-            again *= 2;
+        let mut backoff = Self::DELAY_MICROS;
+        while self.rng.chance(self.link_quality.loss) && backoff < 8 * Self::DELAY_MICROS {
+            latency += backoff;
+            backoff *= 2;
         }
         latency
     }
@@ -229,53 +240,53 @@ impl Network {
 
     /// Creates a connection with both ends closed.
     pub(crate) fn connect(&mut self, dialer: usize, listener: usize) -> ConnectionId {
-        self.made += 1;
-        self.connections.insert(self.made, Connection::new(dialer, listener));
-        self.made
+        self.last_connection_id += 1;
+        self.connections.insert(self.last_connection_id, Connection::new(dialer, listener));
+        self.last_connection_id
     }
 
     /// Opens one end of a connection.
     pub(crate) fn open_end(&mut self, connection: ConnectionId, machine: usize) {
-        let Some(found) = self.connections.get_mut(&connection) else { return };
-        let peer = found.peer_of(machine);
-        let Some(end) = found.end_mut(machine).filter(|end| !end.open) else { return };
+        let Some(entry) = self.connections.get_mut(&connection) else { return };
+        let peer = entry.peer_of(machine);
+        let Some(end) = entry.end_mut(machine).filter(|end| !end.open) else { return };
         end.open = true;
-        if let Some(open) = self.open.get_mut(machine) {
-            open.entry(peer).or_default().push(connection);
+        if let Some(by_peer) = self.open.get_mut(machine) {
+            by_peer.entry(peer).or_default().push(connection);
         }
-        if self.adjacent(machine, peer) {
-            self.meshes.join(machine, peer);
+        if self.is_adjacent(machine, peer) {
+            self.meshes.connect(machine, peer);
         }
     }
 
     /// Closes one end of a connection and returns the peer; `None` if the end was not open.
     pub(crate) fn close_end(&mut self, connection: ConnectionId, machine: usize) -> Option<usize> {
-        let found = self.connections.get_mut(&connection)?;
-        let peer = found.peer_of(machine);
-        let end = found.end_mut(machine).filter(|end| end.open)?;
+        let entry = self.connections.get_mut(&connection)?;
+        let peer = entry.peer_of(machine);
+        let end = entry.end_mut(machine).filter(|end| end.open)?;
         end.open = false;
-        end.held.clear();
-        if !found.ends.iter().any(|end| end.open) {
+        end.queued_frames.clear();
+        if !entry.ends.iter().any(|end| end.open) {
             self.connections.remove(&connection);
         }
         if let Some(open) = self.open.get_mut(machine)
-            && let Some(with) = open.get_mut(&peer)
+            && let Some(ids) = open.get_mut(&peer)
         {
-            with.retain(|other| *other != connection);
-            if with.is_empty() {
+            ids.retain(|id| *id != connection);
+            if ids.is_empty() {
                 open.remove(&peer);
             }
         }
-        if !self.adjacent(machine, peer) {
-            self.meshes.part(machine, peer);
+        if !self.is_adjacent(machine, peer) {
+            self.meshes.disconnect(machine, peer);
         }
         Some(peer)
     }
 
     /// Open connections of `machine` to `peer`, oldest first.
     pub(crate) fn open(&self, machine: usize, peer: usize) -> &[ConnectionId] {
-        let with = self.open.get(machine).and_then(|open| open.get(&peer));
-        with.map_or(&[], Vec::as_slice)
+        let ids = self.open.get(machine).and_then(|open| open.get(&peer));
+        ids.map_or(&[], Vec::as_slice)
     }
 
     /// Open connections of `machine`, oldest first.
@@ -287,8 +298,8 @@ impl Network {
     }
 
     /// Returns `true` if gossip passes directly between two machines.
-    pub(crate) fn adjacent(&self, from: usize, to: usize) -> bool {
-        let there = self.open(to, from);
-        self.open(from, to).iter().any(|connection| there.contains(connection))
+    pub(crate) fn is_adjacent(&self, from: usize, to: usize) -> bool {
+        let open_at_receiver = self.open(to, from);
+        self.open(from, to).iter().any(|connection| open_at_receiver.contains(connection))
     }
 }

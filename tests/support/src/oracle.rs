@@ -1,4 +1,4 @@
-//! Promises to clients, as the simulator observed them.
+//! Oracle that records what the nodes acknowledged to clients, for the invariants to check.
 //!
 //! Writers on two sides of a partition, with clocks that jump, are ordered by stamps alone, so the
 //! oracle does not predict the winning write. The oracle checks the guarantees of every run: at the
@@ -18,23 +18,24 @@ use crate::machine::Machine;
 /// Claims on a name.
 #[derive(Debug, Default)]
 pub struct Claims {
-    /// Processes that received a request to claim or release the name.
-    asked: BTreeSet<(usize, u64)>,
+    /// Processes that received a request to claim the name, each as machine and boot count.
+    claimants: BTreeSet<(usize, u64)>,
     /// Set if the release of the name was requested.
-    given_up: bool,
+    is_release_requested: bool,
     /// Process that was last granted the name.
-    reported_range: Option<(usize, u64)>,
+    grantee: Option<(usize, u64)>,
 }
 
-/// Pending commands, and promises given.
+/// Record of pending commands, and of the writes, claims and events that nodes acknowledged.
 #[derive(Debug, Default)]
 pub struct Oracle {
-    asked: BTreeMap<Ticket, ((usize, u64), Command)>,
+    /// Commands without a reply, each with the machine and boot count of the receiving process.
+    pending_commands: BTreeMap<Ticket, ((usize, u64), Command)>,
     written: BTreeMap<SharedKey, Stamp>,
     claims: BTreeMap<Name, Claims>,
     reported: Vec<(Wall, Receipt)>,
-    kept: u64,
-    refused: u64,
+    acknowledged_count: u64,
+    rejected_count: u64,
 }
 
 impl Oracle {
@@ -50,55 +51,60 @@ impl Oracle {
         &self.reported
     }
 
-    /// Names that a single process claimed, was granted and was never asked to release, with
-    /// machine and process number.
+    /// Returns the names that only one process claimed, that were granted, and whose release was
+    /// never requested, each with the machine and boot count of that process.
     pub fn undisputed(&self) -> impl Iterator<Item = (&Name, (usize, u64))> {
         self.claims.iter().filter_map(|(name, claims)| {
-            let alone = claims.asked.len() == 1 && !claims.given_up;
-            claims.reported_range.filter(|_| alone).map(|process| (name, process))
+            let is_undisputed = claims.claimants.len() == 1 && !claims.is_release_requested;
+            claims.grantee.filter(|_| is_undisputed).map(|process| (name, process))
         })
     }
 
     /// Number of acknowledged and of rejected commands.
     #[must_use]
     pub fn counts(&self) -> (u64, u64) {
-        (self.kept, self.refused)
+        (self.acknowledged_count, self.rejected_count)
     }
 
-    pub(crate) fn asked(&mut self, ticket: Ticket, process: (usize, u64), command: Command) {
+    pub(crate) fn record_command(
+        &mut self,
+        ticket: Ticket,
+        process: (usize, u64),
+        command: Command,
+    ) {
         if let Command::Register { names } = &command {
             for (name, _) in names {
-                self.claims.entry(name.clone()).or_default().asked.insert(process);
+                self.claims.entry(name.clone()).or_default().claimants.insert(process);
             }
         } else if let Command::Deregister { names } = &command {
             for name in names {
-                self.claims.entry(name.clone()).or_default().given_up = true;
+                self.claims.entry(name.clone()).or_default().is_release_requested = true;
             }
         } else if let Command::Name(NameCommand::CleanUp { namespace }) = &command {
             for (_, claims) in
                 self.claims.iter_mut().filter(|(name, _)| name.namespace() == namespace)
             {
-                claims.given_up = true;
+                claims.is_release_requested = true;
             }
         }
-        self.asked.insert(ticket, (process, command));
+        self.pending_commands.insert(ticket, (process, command));
     }
 
-    pub(crate) fn replied(
+    pub(crate) fn record_reply(
         &mut self,
         ticket: Ticket,
         result: &Result<CommandOutcome, CommandError>,
         machines: &[Machine],
         wall: Wall,
     ) {
-        let Some((process, command)) = self.asked.remove(&ticket) else { return };
+        let Some((process, command)) = self.pending_commands.remove(&ticket) else { return };
         let Ok(outcome) = result else {
-            self.refused += 1;
+            self.rejected_count += 1;
             return;
         };
-        self.kept += 1;
-        self.claimed(process, &command, outcome);
-        self.told(process, outcome, machines, wall);
+        self.acknowledged_count += 1;
+        self.record_grants(process, &command, outcome);
+        self.record_events(process, outcome, machines, wall);
         let disk = machines.get(process.0).map(|machine| &machine.disk);
         for key in written_by(&command) {
             let stamp = disk.and_then(|disk| disk.shared.get(&key)).map(|(stamp, _)| *stamp);
@@ -107,14 +113,14 @@ impl Oracle {
                 "oracle: n{} acknowledges {command:?} before {key:?} is on its disk",
                 process.0
             );
-            let least = self.written.entry(key).or_insert_with(|| stamp.unwrap_or(NEVER));
-            *least = (*least).max(stamp.unwrap_or(NEVER));
+            let min_stamp = self.written.entry(key).or_insert_with(|| stamp.unwrap_or(MIN_STAMP));
+            *min_stamp = (*min_stamp).max(stamp.unwrap_or(MIN_STAMP));
         }
     }
 
     /// Asserts that an acknowledged batch of events is on as many disks as reported, that of the
     /// acknowledging node included.
-    fn told(
+    fn record_events(
         &mut self,
         process: (usize, u64),
         outcome: &CommandOutcome,
@@ -123,16 +129,16 @@ impl Oracle {
     ) {
         let CommandOutcome::Reported(receipt) = outcome else { return };
         let last = receipt.first + u64::from(receipt.count) - 1;
-        let has = |machine: &Machine| {
-            let held = machine.disk.event_extents.get(&receipt.origin);
-            held.is_some_and(|held| held.last >= last)
+        let has_batch = |machine: &Machine| {
+            let range = machine.disk.event_extents.get(&receipt.origin);
+            range.is_some_and(|range| range.last >= last)
         };
         assert!(
-            machines.get(process.0).is_some_and(has),
+            machines.get(process.0).is_some_and(has_batch),
             "oracle: n{} acknowledges {receipt:?} before it is on its disk",
             process.0
         );
-        let copies = machines.iter().filter(|machine| has(machine)).count();
+        let copies = machines.iter().filter(|machine| has_batch(machine)).count();
         assert!(
             u32::try_from(copies).is_ok_and(|copies| copies >= receipt.copies),
             "oracle: n{} says that {receipt:?} is on more than {copies} disks",
@@ -141,12 +147,17 @@ impl Oracle {
         self.reported.push((wall, *receipt));
     }
 
-    fn claimed(&mut self, process: (usize, u64), command: &Command, outcome: &CommandOutcome) {
+    fn record_grants(
+        &mut self,
+        process: (usize, u64),
+        command: &Command,
+        outcome: &CommandOutcome,
+    ) {
         let CommandOutcome::Names(results) = outcome else { return };
         if let Command::Register { names } = command {
             for ((name, _), result) in names.iter().zip(results) {
                 if result.is_ok() {
-                    self.claims.entry(name.clone()).or_default().reported_range = Some(process);
+                    self.claims.entry(name.clone()).or_default().grantee = Some(process);
                 }
             }
         }
@@ -154,7 +165,7 @@ impl Oracle {
 }
 
 /// Stamp before all others.
-const NEVER: Stamp = Stamp { wall: Wall(0), counter: 0, node: covey_types::NodeId([0; 32]) };
+const MIN_STAMP: Stamp = Stamp { wall: Wall(0), counter: 0, node: covey_types::NodeId([0; 32]) };
 
 /// Shared keys that a command writes.
 fn written_by(command: &Command) -> Vec<SharedKey> {

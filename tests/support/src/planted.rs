@@ -1,4 +1,5 @@
-//! Planted bugs at the boundary of the nodes: the invariants must detect each.
+//! Bugs that the simulator plants at the boundary of the nodes. The invariants must detect each of
+//! them.
 
 use std::time::Duration;
 
@@ -30,35 +31,43 @@ pub enum Planted {
 }
 
 impl Planted {
-    /// Returns `true` if the bug drops this effect. `rivals` returns `true` if another machine runs
+    /// Returns `true` if the bug drops this effect. `runs_elsewhere` returns `true` if another machine runs
     /// the agent.
-    pub(crate) fn drops(self, effect: &Effect, rivals: impl FnOnce(&Name) -> bool) -> bool {
+    pub(crate) fn drops_effect(
+        self,
+        effect: &Effect,
+        runs_elsewhere: impl FnOnce(&Name) -> bool,
+    ) -> bool {
         match (self, effect) {
             (Self::NoRepair, Effect::Send { message, .. }) => matches!(message, Message::Repair(_)),
-            (Self::LoserRunsOn, Effect::StopAgent { name, .. }) => rivals(name),
+            (Self::LoserRunsOn, Effect::StopAgent { name, .. }) => runs_elsewhere(name),
             _ => false,
         }
     }
 
     /// Returns `true` if the bug drops this input.
-    pub(crate) fn swallows(self, input: &Input) -> bool {
+    pub(crate) fn drops_input(self, input: &Input) -> bool {
         let Input::Lease { lock, lease_update: LeaseUpdate::Over { .. }, .. } = input else {
             return false;
         };
         self == Self::EndlessLease && lock.kind == lease::LockKind::Names
     }
 
-    /// Modifies an input as the bug does. `held` returns the receiver's version of a shard.
-    pub(crate) fn twists(self, input: &mut Input, held: impl FnOnce(NodeId, RecordKind) -> u64) {
+    /// Modifies an input as the bug does. `version_of` returns the receiver's version of a shard.
+    pub(crate) fn corrupt_input(
+        self,
+        input: &mut Input,
+        version_of: impl FnOnce(NodeId, RecordKind) -> u64,
+    ) {
         if self == Self::SkippedChanges
             && let Input::Published {
                 publication: Publication::Delta(GossipDelta::Shard(delta)),
                 ..
             } = input
         {
-            let held = held(delta.origin, delta.kind);
-            if delta.from > held {
-                delta.from = held;
+            let version = version_of(delta.origin, delta.kind);
+            if delta.from > version {
+                delta.from = version;
             }
         }
         if self == Self::EndlessLease

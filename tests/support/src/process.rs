@@ -17,12 +17,15 @@ pub struct Process {
     pub routes: BTreeMap<Name, Route>,
     /// TCP ports at which the node listens for agents.
     pub listeners: BTreeMap<u16, Name>,
+    /// World time at which the node's monotonic clock was zero, in microseconds.
     pub(crate) started: u64,
+    /// Key of the node's next timeout in the event queue of the world.
     pub(crate) wake: Option<(u64, u64)>,
+    /// Peers with which the node permits connections.
     pub(crate) allowed: BTreeSet<NodeId>,
-    /// Inputs that arrive while the process is frozen.
+    /// Inputs that have arrived since the process was frozen; `None` unless it is frozen.
     pub(crate) parked: Option<Vec<Input>>,
-    /// Consecutive timeouts that requested another timeout at once.
+    /// Number of consecutive timeouts after which the next timeout was already due.
     pub(crate) spins: u32,
 }
 

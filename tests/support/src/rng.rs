@@ -8,7 +8,8 @@ use rand_chacha::{
     rand_core::{Rng as _, SeedableRng as _},
 };
 
-/// Random number generator with equal results for equal seeds on every platform: integers only.
+/// Random number generator that uses only integers, so that a seed yields the same results on every
+/// platform.
 #[derive(Clone, Debug)]
 pub struct SimRng(ChaCha8Rng);
 
@@ -52,24 +53,24 @@ impl SimRng {
         self.below(1_000) < u64::from(permille)
     }
 
-    /// Returns a duration from `least` to `most`, in microseconds.
-    pub fn micros(&mut self, least: u64, most: u64) -> u64 {
-        least + self.below(most.saturating_sub(least) + 1)
+    /// Returns a duration from `min` to `max`, in microseconds.
+    pub fn micros(&mut self, min: u64, max: u64) -> u64 {
+        min + self.below(max.saturating_sub(min) + 1)
     }
 
-    /// Returns a duration from `least` to `most` with a uniform order of magnitude, in
+    /// Returns a duration from `min` to `max` with a uniform order of magnitude, in
     /// microseconds.
-    pub fn log_micros(&mut self, least: u64, most: u64) -> u64 {
-        let low = least.max(1).ilog2();
-        let high = most.max(1).ilog2();
+    pub fn log_micros(&mut self, min: u64, max: u64) -> u64 {
+        let low = min.max(1).ilog2();
+        let high = max.max(1).ilog2();
         let bits = low + u32::try_from(self.below(u64::from(high - low) + 1)).unwrap_or(0);
         let floor = 1_u64 << bits;
-        (floor + self.below(floor)).clamp(least, most)
+        (floor + self.below(floor)).clamp(min, max)
     }
 
-    /// Returns a duration from `least` to `most`.
-    pub fn duration(&mut self, least: Duration, most: Duration) -> Duration {
-        Duration::from_micros(self.micros(micros(least), micros(most)))
+    /// Returns a duration from `min` to `max`.
+    pub fn duration(&mut self, min: Duration, max: Duration) -> Duration {
+        Duration::from_micros(self.micros(micros(min), micros(max)))
     }
 
     /// Returns a random element of `choices`; `None` if there is none.

@@ -25,20 +25,20 @@ pub struct Traffic {
 }
 
 /// Maximum stream payload of a segment: Ethernet's 1,500 bytes less IPv4, TCP and its timestamps.
-const SEGMENT: u64 = 1_448;
+const SEGMENT_PAYLOAD_BYTES: u64 = 1_448;
 /// Headers of IPv4 and TCP with timestamps.
-const HEADERS: u64 = 52;
+const HEADER_BYTES: u64 = 52;
 /// Yamux frame, the surrounding Noise frame (length and tag), and the length of the message.
-const FRAMES: u64 = 12 + 18 + 4;
+const FRAMING_BYTES: u64 = 12 + 18 + 4;
 /// Overhead of a signed gossipsub message: author, sequence number, topic, signature, tags.
-pub(crate) const SIGNED: u64 = 40 + 10 + 18 + 66 + 6;
+pub(crate) const GOSSIP_OVERHEAD_BYTES: u64 = 40 + 10 + 18 + 66 + 6;
 /// Size of a message id in an announcement (IHAVE), with tag and length.
-pub(crate) const NAMED: u64 = 22;
+pub(crate) const MESSAGE_ID_BYTES: u64 = 22;
 
 /// Bytes on the wire for a single message of `body` bytes.
-pub(crate) fn on_wire(body: u64) -> u64 {
-    let stream = body + FRAMES;
-    stream + stream.div_ceil(SEGMENT) * HEADERS
+pub(crate) fn wire_bytes(body: u64) -> u64 {
+    let stream = body + FRAMING_BYTES;
+    stream + stream.div_ceil(SEGMENT_PAYLOAD_BYTES) * HEADER_BYTES
 }
 
 impl Count {
@@ -54,7 +54,7 @@ impl Traffic {
     #[must_use]
     pub fn total(&self) -> Count {
         let parts = [self.detect, self.repair, self.moves, self.gossip];
-        let sum = |of: fn(&Count) -> u64| parts.iter().map(of).sum();
+        let sum = |field: fn(&Count) -> u64| parts.iter().map(field).sum();
         Count { messages: sum(|count| count.messages), bytes: sum(|count| count.bytes) }
     }
 }

@@ -1,10 +1,8 @@
 //! Discrete-event simulation of a cluster: one queue, one clock, one seed.
 //!
-//! The world is the shell of every node: it delivers inputs and performs effects; the seed
-//! determines
-//! durations and failures. All observations of a node follow from the seed, so the [`Trace`] of a
-//! run
-//! is reproducible.
+//! The world is the shell of every node: it delivers inputs and performs effects, and the seed
+//! determines durations and failures. All observations of a node follow from the seed, so the
+//! [`Trace`] of a run is reproducible.
 
 mod agents;
 mod bootstrap;
@@ -71,10 +69,12 @@ pub struct Setup {
     pub verbose: bool,
     /// Planted bug that the invariants must detect.
     pub planted: Option<Planted>,
-    /// Counts bytes and transmits them over gigabit links. A measured world keeps no trace, and the
-    /// disks of its nodes already list all members.
+    /// Counts bytes, and delays messages by their transmission over gigabit links. A measured world
+    /// keeps no trace and runs no discovery, so the disks of its nodes must already list all
+    /// members.
     pub measured: bool,
-    /// Machine that decodes its inputs from bytes instead of sharing memory with the senders.
+    /// Machine that decodes its inputs from bytes instead of sharing memory with the senders, so
+    /// that its memory use can be measured.
     pub decoding: Option<usize>,
     /// Event retention of every node.
     pub retention: Retention,
@@ -117,44 +117,50 @@ pub struct World {
     pub workload: Option<Workload>,
     /// Promises to clients.
     pub oracle: Oracle,
-    /// Maximum duration of an agent's calls, where not some milliseconds.
+    /// Maximum duration of an agent's calls, for agents that deviate from the default of 50 ms.
     pub slow_calls: BTreeMap<Name, Duration>,
-    /// Start duration of an agent, where not some milliseconds.
+    /// Duration of an agent's start, for agents that deviate from the default of up to 30 ms.
     pub slow_starts: BTreeMap<Name, Duration>,
     /// Machines that cannot run the program of an agent.
     pub lacking: BTreeSet<(usize, Name)>,
-    /// Duration of the transfer of a data folder's snapshot, where not some milliseconds.
+    /// Duration of the transfer of a data folder's snapshot; `None` for the default of up to 300
+    /// ms.
     pub slow_copies: Option<Duration>,
     /// Machines without room for snapshots of data folders.
     pub full: BTreeSet<usize>,
     /// Agents that write to their data folder when they start.
     pub writing_at_start: BTreeSet<Name>,
-    /// Share of state hand-overs that fail at either end, per thousand.
+    /// Probability, per thousand, that an agent fails to export or to restore its state.
     pub bad_states: u32,
     /// Number of messages sent on streams.
     pub sent: u64,
     setup: Setup,
+    /// World time, in microseconds.
     now: u64,
+    /// Counter that orders events with equal times, and numbers the cuts.
     order: u64,
+    /// Scheduled events by time and order.
     queue: BTreeMap<(u64, u64), SimEvent>,
     machines: Vec<Machine>,
     ids: BTreeMap<NodeId, usize>,
     rng: SimRng,
-    tickets: u64,
+    last_ticket: u64,
     replies: BTreeMap<Ticket, Result<CommandOutcome, CommandError>>,
+    /// Links that each cut interrupts, by id of the cut.
     cuts: BTreeMap<u64, Vec<(usize, usize)>>,
     data: data::DataDisks,
     uplinks: router::Uplinks,
     /// Machines with a fault that only a restart of the process ends.
     restarts: BTreeSet<usize>,
-    /// Pending lobby requests.
-    asking: BTreeSet<(usize, u64, Ticket)>,
-    /// Lobby request that a node handles at this moment: here, and there.
-    answering: Option<(Ticket, usize, u64, Ticket)>,
+    /// Pending lobby requests: machine, boot count and ticket of the requester.
+    pending_lobby_requests: BTreeSet<(usize, u64, Ticket)>,
+    /// Lobby request that a node is handling: its ticket at the receiver, followed by machine, boot
+    /// count and ticket of the requester.
+    current_lobby_request: Option<(Ticket, usize, u64, Ticket)>,
     /// Set while discovery works.
-    discovers: bool,
+    is_discovery_enabled: bool,
     /// Set once the workload has stopped and the load of machines is constant.
-    resting: bool,
+    is_resting: bool,
     /// Model of the Raft group.
     group: group::Group,
     /// Traffic of each machine, in a measured world.
@@ -166,7 +172,7 @@ impl World {
     pub const EPOCH_MS: u64 = 1_750_000_000_000;
     /// Interval at which [`Self::run_until`] evaluates its condition.
     const POLL_INTERVAL: Duration = Duration::from_millis(10);
-    /// Interval at which discovery reports every reachable node again.
+    /// Interval at which discovery reports every reachable node again, in microseconds.
     const DISCOVERY_INTERVAL: u64 = 10_000_000;
 
     /// Returns a world with all machines off.
@@ -202,15 +208,15 @@ impl World {
             machines,
             ids,
             rng,
-            tickets: 0,
+            last_ticket: 0,
             replies: BTreeMap::new(),
             cuts: BTreeMap::new(),
             uplinks: router::Uplinks::default(),
             restarts: BTreeSet::new(),
-            asking: BTreeSet::new(),
-            answering: None,
-            discovers: true,
-            resting: false,
+            pending_lobby_requests: BTreeSet::new(),
+            current_lobby_request: None,
+            is_discovery_enabled: true,
+            is_resting: false,
             group: group::Group::default(),
         };
         world.after(Self::DISCOVERY_INTERVAL, SimEvent::Discover);
@@ -272,20 +278,20 @@ impl World {
 
     /// Machines with a running process.
     pub fn live(&self) -> impl Iterator<Item = (usize, &Process)> {
-        let process = |machine: &'_ Machine| machine.process.is_some();
+        let has_process = |machine: &'_ Machine| machine.process.is_some();
         self.machines
             .iter()
-            .filter(move |machine| process(machine))
+            .filter(move |machine| has_process(machine))
             .filter_map(|machine| machine.process.as_ref().map(|process| (machine.index, process)))
     }
 
-    /// Number of open connections between two machines, at the end of `index`.
+    /// Number of connections to machine `other` that are open on machine `index`.
     #[must_use]
     pub fn connections(&self, index: usize, other: usize) -> usize {
         self.network.open(index, other).len()
     }
 
-    /// State of a node in the view of `index`.
+    /// Returns the node of machine `other` as the node of machine `index` sees it.
     #[must_use]
     pub fn sees(&self, index: usize, other: usize) -> Option<NodeView> {
         let id = self.id(other);
@@ -304,14 +310,16 @@ impl World {
         self.machine(index).process.as_ref()?.routes.get(name).copied()
     }
 
-    /// Actual instances of an agent, including those that start or stop.
+    /// Returns machine and epoch of each actual instance of an agent, including instances that are
+    /// starting or stopping.
     #[must_use]
     pub fn copies(&self, name: &Name) -> Vec<(usize, Epoch)> {
-        let of = |index: usize, process: &Process| {
-            let instances = process.host.instances().filter(|(other, _, _)| *other == name);
+        let instances_on = |index: usize, process: &Process| {
+            let instances =
+                process.host.instances().filter(|(instance_name, _, _)| *instance_name == name);
             instances.map(|(_, epoch, _)| (index, epoch)).collect::<Vec<_>>()
         };
-        self.live().flat_map(|(index, process)| of(index, process)).collect()
+        self.live().flat_map(|(index, process)| instances_on(index, process)).collect()
     }
 
     /// Names of all agents with an instance.
@@ -327,9 +335,9 @@ impl World {
         self.replies.remove(&ticket)
     }
 
-    /// Stops the workload and all changes of load: only unsettled state of the nodes still changes.
+    /// Stops the workload and all changes of load, so that the state of the nodes can settle.
     pub fn rest(&mut self) {
-        self.resting = true;
+        self.is_resting = true;
         self.workload = None;
     }
 
@@ -346,16 +354,16 @@ impl World {
 
     /// Stops discovery from now on, without notifying the nodes.
     pub fn silence_discovery(&mut self) {
-        self.discovers = false;
+        self.is_discovery_enabled = false;
     }
 
     /// Sends a command from the user of a machine.
     pub fn command(&mut self, index: usize, command: Command) -> Ticket {
-        self.tickets += 1;
-        let ticket = Ticket(self.tickets);
+        self.last_ticket += 1;
+        let ticket = Ticket(self.last_ticket);
         let boot_count = self.machine(index).boot_count;
         let actor = self.id(index);
-        self.oracle.asked(ticket, (index, boot_count), command.clone());
+        self.oracle.record_command(ticket, (index, boot_count), command.clone());
         let input = covey_core::Input::Command { ticket, actor, command };
         self.after(0, SimEvent::Deliver { machine: index, boot_count, input });
         ticket
@@ -381,7 +389,8 @@ impl World {
         self.now = end;
     }
 
-    /// Runs until `done` returns `true`, evaluated every ten milliseconds; `false` after `limit`.
+    /// Runs until `done` returns `true`, which is checked every ten milliseconds. Returns `false`
+    /// if `limit` passes first.
     pub fn run_until(&mut self, limit: Duration, mut done: impl FnMut(&Self) -> bool) -> bool {
         let end = self.now + micros(limit);
         while !done(self) {
@@ -400,6 +409,7 @@ impl World {
         self.handle_event(event);
     }
 
+    /// Schedules an event for the world time `at`, and returns its key in the queue.
     fn at(&mut self, at: u64, event: SimEvent) -> (u64, u64) {
         self.order += 1;
         let key = (at.max(self.now), self.order);
@@ -407,10 +417,12 @@ impl World {
         key
     }
 
+    /// Schedules an event `delay` microseconds from now, and returns its key in the queue.
     fn after(&mut self, delay: u64, event: SimEvent) -> (u64, u64) {
         self.at(self.now + delay, event)
     }
 
+    /// Returns `true` if both machines have power and the link from `from` to `to` is not cut.
     fn passes(&self, from: usize, to: usize) -> bool {
         self.machine(from).powered && self.machine(to).powered && self.network.passes(from, to)
     }

@@ -13,7 +13,8 @@ const LAYERS: [&str; 14] = [
     "base", "guard", "rpc", "content", "settings", "archive", "observe", "serve", "work", "decide",
     "driver", "handle", "control", "start",
 ];
-/// Layers that hold several independent modules, which form no cycle either.
+/// Layers that consist of several independent modules. Each is checked for cycles among its
+/// modules.
 const GROUPS: [&str; 5] = ["base", "observe", "serve", "work", "decide"];
 /// Root files of crates.
 const ROOTS: [&str; 2] = ["lib.rs", "main.rs"];
@@ -31,27 +32,29 @@ struct Import<'f> {
     to: Vec<String>,
 }
 
-/// Returns a cycle of each crate that has one, and each import from a higher layer of the node.
+/// Returns one import cycle of each crate that has any, and each import from a higher layer of the
+/// node.
 pub(super) fn findings(contents: &BTreeMap<String, String>) -> Vec<String> {
     let mut findings = Vec::new();
     let folders: BTreeSet<&str> = contents.keys().filter_map(|path| crate_folder(path)).collect();
     for folder in &folders {
         let imports = imports_of(folder, &folders, contents);
         if *folder == NODE {
-            findings.extend(imports.iter().filter_map(misplaced).collect::<BTreeSet<_>>());
+            findings.extend(imports.iter().filter_map(layer_violation).collect::<BTreeSet<_>>());
             for group in GROUPS {
-                let cycle = cycle_in(&graph_below(&[group], &imports));
-                findings.extend(cycle.map(|cycle| describe(&format!("{NODE}{group}/"), &cycle)));
+                let cycle = find_cycle(&graph_below(&[group], &imports));
+                findings
+                    .extend(cycle.map(|cycle| describe_cycle(&format!("{NODE}{group}/"), &cycle)));
             }
         } else {
-            let cycle = cycle_in(&graph_below(&[], &imports));
-            findings.extend(cycle.map(|cycle| describe(folder, &cycle)));
+            let cycle = find_cycle(&graph_below(&[], &imports));
+            findings.extend(cycle.map(|cycle| describe_cycle(folder, &cycle)));
         }
     }
     findings
 }
 
-fn describe(folder: &str, cycle: &[String]) -> String {
+fn describe_cycle(folder: &str, cycle: &[String]) -> String {
     format!("{folder}: import cycle {}", cycle.join(" -> "))
 }
 
@@ -61,7 +64,7 @@ fn crate_folder(path: &str) -> Option<&str> {
 }
 
 /// Returns the finding for an import of the node that runs against the order of its layers.
-fn misplaced(import: &Import<'_>) -> Option<String> {
+fn layer_violation(import: &Import<'_>) -> Option<String> {
     let Import { file, line, .. } = import;
     let from = *import.from.first()?;
     let to = import.to.first()?;
@@ -94,13 +97,13 @@ fn imports_of<'f>(
     contents: &'f BTreeMap<String, String>,
 ) -> Vec<Import<'f>> {
     let exports = exports_of(folder, contents);
-    let mut found = Vec::new();
+    let mut crate_imports = Vec::new();
     for (file, text) in contents {
         let Some(module) = file.strip_prefix(folder).and_then(|path| path.strip_suffix(".rs"))
         else {
             continue;
         };
-        let innermost = folders.iter().rfind(|other| file.starts_with(**other));
+        let innermost = folders.iter().rfind(|candidate| file.starts_with(**candidate));
         if innermost != Some(&folder) || crate_folder(file).is_some() || is_test(module) {
             continue;
         }
@@ -108,13 +111,13 @@ fn imports_of<'f>(
         let code = without_tests(text);
         for (line, path) in imports(code).into_iter().chain(paths_in_code(code)) {
             let Some(mut to) = resolve(&from, &path) else { continue };
-            if let Some(exported) = to.first().and_then(|item| exports.get(item)) {
-                to.clone_from(exported);
+            if let Some(export_path) = to.first().and_then(|item| exports.get(item)) {
+                to.clone_from(export_path);
             }
-            found.push(Import { file, line, from: from.clone(), to });
+            crate_imports.push(Import { file, line, from: from.clone(), to });
         }
     }
-    found
+    crate_imports
 }
 
 /// Returns the items that the root of a crate imports from its modules, each with its path.
@@ -130,25 +133,27 @@ fn exports_of(folder: &str, contents: &BTreeMap<String, String>) -> BTreeMap<Str
     roots.flat_map(|text| imports(text)).filter_map(export).collect()
 }
 
-/// Converts a path that begins with `crate` or `super` in the module `from` to one below the root.
+/// Resolves `path`, as written in the module `from`, to a path below the crate root. Returns `None`
+/// unless `path` begins with `crate` or `super`.
 fn resolve(from: &[&str], path: &str) -> Option<Vec<String>> {
     let parts: Vec<&str> = path.split_terminator("::").collect();
     let supers = parts.iter().take_while(|part| **part == "super").count();
-    let (above, below) = match parts.split_first()? {
-        (&"crate", below) => ([].as_slice(), below),
+    let (prefix, suffix) = match parts.split_first()? {
+        (&"crate", suffix) => ([].as_slice(), suffix),
         (&"super", _) => (from.get(..from.len().checked_sub(supers)?)?, parts.get(supers..)?),
         _ => return None,
     };
-    Some(above.iter().chain(below).map(|part| (*part).to_owned()).collect())
+    Some(prefix.iter().chain(suffix).map(|part| (*part).to_owned()).collect())
 }
 
 /// Returns the modules of a cycle in the order of their imports; the first is repeated at the end.
-fn cycle_in(graph: &Graph<'_>) -> Option<Vec<String>> {
+fn find_cycle(graph: &Graph<'_>) -> Option<Vec<String>> {
     let mut finished = BTreeSet::new();
     graph.keys().find_map(|module| visit(module, graph, &mut Vec::new(), &mut finished))
 }
 
-/// Follows the imports of `module` in depth; `path` leads to it.
+/// Searches depth-first for a cycle from `module`. `path` holds the modules that lead to `module`,
+/// and `finished` the modules that were searched already.
 fn visit(
     module: &str,
     graph: &Graph<'_>,
@@ -239,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn module_beside_the_layers_and_cycle_within_one_are_found() {
+    fn module_outside_the_layers_and_cycle_within_a_layer_are_found() {
         let files = [
             ("lib.rs", ""),
             ("backup.rs", "use crate::base::Base;\n"),

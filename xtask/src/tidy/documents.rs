@@ -3,35 +3,42 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Front page of the architecture, and its maximum size in bytes: one sitting of reading.
-const FRONT: (&str, usize) = ("ARCHITECTURE.md", 12_000);
+/// Front page of the architecture, and its maximum size in bytes, which keeps the page readable in
+/// one sitting.
+const FRONT_PAGE: (&str, usize) = ("ARCHITECTURE.md", 12_000);
 
 /// Broken references in all pages, and a front page that is too long. `files` are the paths of the
 /// tree, `contents` the texts of its source files.
 pub(super) fn findings(files: &[String], contents: &BTreeMap<String, String>) -> Vec<String> {
     let mut out = Vec::new();
     for (path, page) in contents.iter().filter(|(path, _)| path.ends_with(".md")) {
-        for (number, line) in prose(page) {
-            let links = targets(line);
-            let broken = links.iter().filter(|target| !resolves(path, target, files, contents));
-            out.extend(broken.map(|target| format!("{path}:{number}: {target} leads nowhere")));
-            let unknown = rust_items(line).filter(|(file, item)| !is_item(file, item, contents));
-            out.extend(unknown.map(|(file, item)| {
-                let missing = if item.is_empty() { file } else { item };
-                format!("{path}:{number}: {missing} is not in the tree")
+        for (number, line) in prose_lines(page) {
+            let links = link_targets(line);
+            let broken_links =
+                links.iter().filter(|target| !link_resolves(path, target, files, contents));
+            out.extend(
+                broken_links.map(|target| format!("{path}:{number}: {target} leads nowhere")),
+            );
+            let unknown_items =
+                rust_items(line).filter(|(file, item)| !item_exists(file, item, contents));
+            out.extend(unknown_items.map(|(file, item)| {
+                let missing_name = if item.is_empty() { file } else { item };
+                format!("{path}:{number}: {missing_name} is not in the tree")
             }));
         }
     }
-    let (front, most) = FRONT;
+    let (front, max_bytes) = FRONT_PAGE;
     let length = contents.get(front).map_or(0, String::len);
-    if length > most {
-        out.push(format!("{front}: {length} bytes, at most {most}: details go to docs/internals"));
+    if length > max_bytes {
+        out.push(format!(
+            "{front}: {length} bytes, at most {max_bytes}: details go to docs/internals"
+        ));
     }
     out
 }
 
 /// Lines of a page outside its code blocks, with their numbers.
-fn prose(page: &str) -> impl Iterator<Item = (usize, &str)> {
+fn prose_lines(page: &str) -> impl Iterator<Item = (usize, &str)> {
     let mut in_block = false;
     (1..).zip(page.lines()).filter(move |(_, line)| {
         let is_fence = line.trim_start().starts_with("```");
@@ -40,19 +47,20 @@ fn prose(page: &str) -> impl Iterator<Item = (usize, &str)> {
     })
 }
 
-/// Targets of the links in a line, those in code excepted.
-fn targets(line: &str) -> Vec<String> {
+/// Returns the targets of the links in `line`, ignoring code spans.
+fn link_targets(line: &str) -> Vec<String> {
     let text: String = line.split('`').step_by(2).collect();
-    let inline = text.split("](").skip(1).filter_map(|rest| rest.split_once(')'));
-    let defined = text.strip_prefix('[').and_then(|rest| rest.split_once("]: "));
-    let targets = inline.map(|(target, _)| target).chain(defined.map(|(_, target)| target));
+    let inline_links = text.split("](").skip(1).filter_map(|rest| rest.split_once(')'));
+    let link_definition = text.strip_prefix('[').and_then(|rest| rest.split_once("]: "));
+    let targets =
+        inline_links.map(|(target, _)| target).chain(link_definition.map(|(_, target)| target));
     // A title may follow the target.
     targets.filter_map(|target| target.split_whitespace().next()).map(str::to_owned).collect()
 }
 
 /// Returns `true` for links to other sites, and for links from `page` to an existing file, folder or
 /// heading.
-fn resolves(
+fn link_resolves(
     page: &str,
     target: &str,
     files: &[String],
@@ -62,13 +70,13 @@ fn resolves(
         return true;
     }
     let (path, anchor) = target.split_once('#').unwrap_or((target, ""));
-    let Some(path) = joined(page, path) else { return false };
-    let is_there = |file: &String| {
+    let Some(path) = resolve_path(page, path) else { return false };
+    let is_at_path = |file: &String| {
         file.strip_prefix(path.as_str())
             .is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
     };
     if anchor.is_empty() {
-        return files.iter().any(is_there);
+        return files.iter().any(is_at_path);
     }
     let text = contents.get(&path).filter(|_| path.ends_with(".md"));
     text.is_some_and(|text| anchors(text).contains(anchor))
@@ -76,7 +84,7 @@ fn resolves(
 
 /// Path of the link target `path` relative to the root of the tree; the page itself for an empty
 /// path, `None` outside the tree.
-fn joined(page: &str, path: &str) -> Option<String> {
+fn resolve_path(page: &str, path: &str) -> Option<String> {
     if path.is_empty() {
         return Some(page.to_owned());
     }
@@ -96,9 +104,9 @@ fn joined(page: &str, path: &str) -> Option<String> {
 
 /// Anchors of the headings of a page, formed as on GitHub: a repeated heading gets a number.
 fn anchors(page: &str) -> BTreeSet<String> {
-    let mut seen: BTreeMap<String, usize> = BTreeMap::new();
+    let mut counts: BTreeMap<String, usize> = BTreeMap::new();
     let mut anchors = BTreeSet::new();
-    for (_, line) in prose(page) {
+    for (_, line) in prose_lines(page) {
         let heading = line.trim_start_matches('#');
         if heading.len() == line.len() || !heading.starts_with(' ') {
             continue;
@@ -110,14 +118,15 @@ fn anchors(page: &str) -> BTreeSet<String> {
             .flat_map(char::to_lowercase)
             .map(|c| if c == ' ' { '-' } else { c })
             .collect();
-        let count = seen.entry(anchor.clone()).or_default();
+        let count = counts.entry(anchor.clone()).or_default();
         anchors.insert(if *count == 0 { anchor } else { format!("{anchor}-{count}") });
         *count += 1;
     }
     anchors
 }
 
-/// Rust files that a line names in code, each with the named item: `a/b.rs`, `a/b.rs::item`.
+/// Returns the (file, item) pairs in the code spans of `line`, from `a/b.rs::item`. The item is
+/// empty for `a/b.rs`.
 fn rust_items(line: &str) -> impl Iterator<Item = (&str, &str)> {
     line.split('`').skip(1).step_by(2).filter_map(|code| {
         let (file, item) = code.split_once("::").unwrap_or((code, ""));
@@ -125,13 +134,13 @@ fn rust_items(line: &str) -> impl Iterator<Item = (&str, &str)> {
     })
 }
 
-/// Returns `true` if a Rust file whose path, with or without `src`, ends with `file` contains the
-/// item.
-fn is_item(file: &str, item: &str, contents: &BTreeMap<String, String>) -> bool {
-    let is_named = |path: &str| {
+/// Returns `true` if a file whose path ends with `file` contains the text `item`. The folder `src`
+/// may be left out of `file`.
+fn item_exists(file: &str, item: &str, contents: &BTreeMap<String, String>) -> bool {
+    let ends_with_file = |path: &str| {
         path.strip_suffix(file).is_some_and(|rest| rest.is_empty() || rest.ends_with('/'))
     };
-    let is_named = |path: &str| is_named(path) || is_named(&path.replace("/src/", "/"));
+    let is_named = |path: &str| ends_with_file(path) || ends_with_file(&path.replace("/src/", "/"));
     contents.iter().any(|(path, text)| is_named(path) && text.contains(item))
 }
 
@@ -195,10 +204,10 @@ mod tests {
 
     #[test]
     fn front_page_has_a_maximum_size() {
-        let (front, most) = FRONT;
+        let (front, max_bytes) = FRONT_PAGE;
         let page = |length| BTreeMap::from([(front.to_owned(), "a".repeat(length))]);
 
-        assert_eq!(findings(&[], &page(most)), [""; 0]);
-        assert_eq!(findings(&[], &page(most + 1)).len(), 1);
+        assert_eq!(findings(&[], &page(max_bytes)), [""; 0]);
+        assert_eq!(findings(&[], &page(max_bytes + 1)).len(), 1);
     }
 }

@@ -8,8 +8,8 @@ const HEADING: &str = "# Code map";
 /// Indentation of each level of the map.
 const INDENT: usize = 2;
 
-/// Folders with all their subfolders in the map; the first is the root.
-const SHOWN_WHOLE: &[&str] = &[
+/// Folders whose direct subfolders must all appear in the map. The empty path is the root.
+const FULLY_LISTED_FOLDERS: &[&str] = &[
     "",
     "node-core/types/src",
     "node-core/state/src",
@@ -22,21 +22,22 @@ const SHOWN_WHOLE: &[&str] = &[
 
 /// Differences between the code map and the tree of `files`.
 pub(super) fn findings(page: &str, files: &[String]) -> Vec<String> {
-    let drawn = match folders_of(page) {
-        Ok(drawn) => drawn,
+    let map_entries = match folders_of(page) {
+        Ok(map_entries) => map_entries,
         Err(finding) => return vec![finding],
     };
-    let built: BTreeSet<&str> = files.iter().flat_map(|file| folders_above(file)).collect();
-    let gone = drawn
+    let tree_folders: BTreeSet<&str> = files.iter().flat_map(|file| parent_folders(file)).collect();
+    let stale_findings = map_entries
         .iter()
-        .filter(|(_, folder)| !built.contains(folder.as_str()))
+        .filter(|(_, folder)| !tree_folders.contains(folder.as_str()))
         .map(|(number, folder)| format!("{PAGE}:{number}: {folder} is drawn and does not exist"));
-    let named: BTreeSet<&str> = drawn.iter().map(|(_, folder)| folder.as_str()).collect();
-    let missing = built
+    let map_folders: BTreeSet<&str> =
+        map_entries.iter().map(|(_, folder)| folder.as_str()).collect();
+    let missing_findings = tree_folders
         .iter()
-        .filter(|folder| must_be_drawn(folder, files) && !named.contains(**folder))
+        .filter(|folder| must_be_in_map(folder, files) && !map_folders.contains(**folder))
         .map(|folder| format!("{PAGE}: {folder} exists and is not drawn"));
-    gone.chain(missing).collect()
+    stale_findings.chain(missing_findings).collect()
 }
 
 /// Folders in the code map, each with its line number.
@@ -50,7 +51,7 @@ fn folders_of(page: &str) -> Result<Vec<(usize, String)>, String> {
     if block.is_empty() {
         return Err(format!("{PAGE}: there is no drawing below \"{HEADING}\""));
     }
-    let mut above: Vec<&str> = Vec::new();
+    let mut ancestors: Vec<&str> = Vec::new();
     let mut folders = Vec::new();
     for (number, line) in block {
         let indent = line.len() - line.trim_start().len();
@@ -59,30 +60,30 @@ fn folders_of(page: &str) -> Result<Vec<(usize, String)>, String> {
             return Err(format!("{PAGE}:{number}: a line begins with a folder: `name/`"));
         };
         let depth = indent / INDENT;
-        if !indent.is_multiple_of(INDENT) || depth > above.len() {
+        if !indent.is_multiple_of(INDENT) || depth > ancestors.len() {
             return Err(format!("{PAGE}:{number}: {name} hangs on no folder above it"));
         }
-        above.truncate(depth);
-        above.push(name);
-        folders.push((number, above.join("/")));
+        ancestors.truncate(depth);
+        ancestors.push(name);
+        folders.push((number, ancestors.join("/")));
     }
     Ok(folders)
 }
 
 /// Parent folders: `a` and `a/b` of `a/b/c.rs`.
-fn folders_above(file: &str) -> impl Iterator<Item = &str> {
+fn parent_folders(file: &str) -> impl Iterator<Item = &str> {
     file.match_indices('/').filter_map(|(end, _)| file.get(..end))
 }
 
-/// Returns `true` for every crate and every subfolder of [`SHOWN_WHOLE`]; hidden folders belong to
-/// tools.
-fn must_be_drawn(folder: &str, files: &[String]) -> bool {
+/// Returns `true` for every crate and every direct subfolder of [`FULLY_LISTED_FOLDERS`]. Hidden folders
+/// belong to tools and are exempt.
+fn must_be_in_map(folder: &str, files: &[String]) -> bool {
     let (parent, name) = folder.rsplit_once('/').unwrap_or(("", folder));
     if name.starts_with('.') {
         return false;
     }
     let manifest = format!("{folder}/Cargo.toml");
-    SHOWN_WHOLE.contains(&parent) || files.contains(&manifest)
+    FULLY_LISTED_FOLDERS.contains(&parent) || files.contains(&manifest)
 }
 
 #[cfg(test)]
@@ -100,19 +101,19 @@ mod tests {
     #[test]
     fn drawing_that_matches_the_tree_passes() {
         let drawing = "node-core/      the shell\n  src/\n    rpc/  calls\ntests/\n";
-        let built = files(&["node-core/src/rpc/serve/a.rs", "tests/a.rs", ".ci/run", "README.md"]);
+        let tree = files(&["node-core/src/rpc/serve/a.rs", "tests/a.rs", ".ci/run", "README.md"]);
 
-        assert_eq!(findings(&page(drawing), &built), [""; 0]);
+        assert_eq!(findings(&page(drawing), &tree), [""; 0]);
     }
 
     #[test]
     fn folder_missing_from_drawing_or_tree_is_found() {
         let drawing = "node-core/\n  node/src/\n    rpc/\n    gone/\n";
-        let built =
+        let tree =
             files(&["node-core/node/src/rpc/a.rs", "node-core/node/src/guard/a.rs", "ui/a.ts"]);
 
         assert_eq!(
-            findings(&page(drawing), &built),
+            findings(&page(drawing), &tree),
             [
                 "docs/internals/code-map.md:13: node-core/node/src/gone is drawn and does not exist",
                 "docs/internals/code-map.md: node-core/node/src/guard exists and is not drawn",
@@ -122,17 +123,17 @@ mod tests {
     }
 
     #[test]
-    fn crate_below_a_folder_is_drawn() {
-        let built = files(&["a/b/c/Cargo.toml", "a/b/d/e.rs"]);
+    fn nested_crate_must_be_in_the_map() {
+        let tree = files(&["a/b/c/Cargo.toml", "a/b/d/e.rs"]);
 
         assert_eq!(
-            findings(&page("a/\n"), &built),
+            findings(&page("a/\n"), &tree),
             ["docs/internals/code-map.md: a/b/c exists and is not drawn"]
         );
     }
 
     #[test]
-    fn page_without_a_tree_is_found() {
+    fn missing_or_malformed_map_is_found() {
         assert_eq!(findings("# A\n", &[]).len(), 1);
         assert_eq!(findings(&page("    a/\n"), &[]).len(), 1);
         assert_eq!(findings(&page("a.rs\n"), &[]).len(), 1);

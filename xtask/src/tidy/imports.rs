@@ -8,8 +8,12 @@ struct Rule {
     banned: &'static [&'static str],
 }
 
-/// The event loop and the control interface use networks and storage through their crates, the window
-/// uses the control interface, the simulation no real time, the cluster tests no internals.
+/// Import rules:
+/// - The event loop and the control interface reach networks and storage only through Covey's
+///   crates.
+/// - The window uses only the control interface.
+/// - The simulation uses no real time.
+/// - The cluster tests use no internals of the node.
 const RULES: &[Rule] = &[
     Rule { folder: "node-core/node/src/driver", banned: &["libp2p", "sqlx"] },
     Rule { folder: "node-core/node/src/control", banned: &["covey_net", "libp2p", "sqlx"] },
@@ -27,9 +31,12 @@ pub(super) fn findings(path: &str, content: &str) -> Vec<String> {
     let mut out = Vec::new();
     let rules = RULES.iter().filter(|rule| path.ends_with(".rs") && covers(rule.folder, path));
     for rule in rules {
-        // Imports may split a path into groups; other code names the path in one piece.
-        let code = (1..).zip(content.lines()).map(|(number, line)| (number, code(line).to_owned()));
-        let named: BTreeSet<(usize, &str)> = code
+        // A `use` declaration may split a path into groups, so its expanded paths are searched in
+        // addition to the lines of code.
+        let code = (1..)
+            .zip(content.lines())
+            .map(|(number, line)| (number, strip_comment(line).to_owned()));
+        let banned_uses: BTreeSet<(usize, &str)> = code
             .chain(imports(content))
             .flat_map(|(number, text)| {
                 let banned = rule.banned.iter().filter(move |name| text.contains(**name));
@@ -37,15 +44,16 @@ pub(super) fn findings(path: &str, content: &str) -> Vec<String> {
             })
             .collect();
         let folder = rule.folder;
-        let found = named.into_iter();
+        let violations = banned_uses.into_iter();
         out.extend(
-            found.map(|(number, name)| format!("{path}:{number}: {folder} does not know {name}")),
+            violations
+                .map(|(number, name)| format!("{path}:{number}: {folder} does not know {name}")),
         );
     }
     out
 }
 
-fn code(line: &str) -> &str {
+fn strip_comment(line: &str) -> &str {
     line.split("//").next().unwrap_or(line)
 }
 
@@ -53,28 +61,30 @@ fn code(line: &str) -> &str {
 /// with `::`, so an imported module matches too.
 pub(super) fn imports(content: &str) -> Vec<(usize, String)> {
     let mut out = Vec::new();
-    let mut words = (1..)
-        .zip(content.lines())
-        .flat_map(|(number, line)| split(code(line)).into_iter().map(move |word| (number, word)));
-    let mut before = ";";
+    let mut words = (1..).zip(content.lines()).flat_map(|(number, line)| {
+        tokenize(strip_comment(line)).into_iter().map(move |word| (number, word))
+    });
+    let mut previous_word = ";";
     while let Some((_, word)) = words.next() {
-        // `use<…>` of a type follows other tokens.
-        let begins = matches!(before, ";" | "{" | "}" | "]" | ")" | "pub");
-        if word == "use" && begins {
-            written_out("", &mut words, &mut out);
-            before = ";";
+        // The `use<…>` bound of a type is no declaration; it never stands at the start of an item.
+        let starts_item = matches!(previous_word, ";" | "{" | "}" | "]" | ")" | "pub");
+        if word == "use" && starts_item {
+            expand_use_tree("", &mut words, &mut out);
+            previous_word = ";";
         } else {
-            before = word;
+            previous_word = word;
         }
     }
     out
 }
 
-/// Every path with several parts in the code, and its line. A group of imports ends its path.
+/// Returns every path in the code that contains `::`, with its line number. For a group of imports,
+/// only the prefix before the brace is returned.
 pub(super) fn paths_in_code(content: &str) -> Vec<(usize, String)> {
     let lines = (1..).zip(content.lines());
-    let words = lines
-        .flat_map(|(number, line)| split(code(line)).into_iter().map(move |word| (number, word)));
+    let words = lines.flat_map(|(number, line)| {
+        tokenize(strip_comment(line)).into_iter().map(move |word| (number, word))
+    });
     words
         .filter(|(_, word)| word.contains("::"))
         .map(|(number, word)| (number, word.to_owned()))
@@ -92,7 +102,7 @@ pub(super) fn is_test(path: &str) -> bool {
 }
 
 /// Splits a line into paths, colons included, and single characters.
-fn split(mut line: &str) -> Vec<&str> {
+fn tokenize(mut line: &str) -> Vec<&str> {
     let is_path = |c: char| c.is_alphanumeric() || matches!(c, '_' | ':' | '*' | '#');
     let mut words = Vec::new();
     while let Some(first) = line.trim_start().chars().next() {
@@ -105,20 +115,20 @@ fn split(mut line: &str) -> Vec<&str> {
     words
 }
 
-/// Expands one tree of imports below `above`. Returns the token that ended the tree: a comma, a
-/// brace or a semicolon.
-fn written_out<'c>(
-    above: &str,
+/// Expands one `use` tree into `out`, with `prefix` before each path. Returns the token that ended
+/// the tree: a comma, a brace or a semicolon.
+fn expand_use_tree<'c>(
+    prefix: &str,
     words: &mut impl Iterator<Item = (usize, &'c str)>,
     out: &mut Vec<(usize, String)>,
 ) -> &'c str {
-    let mut path = above.to_owned();
+    let mut path = prefix.to_owned();
     let mut is_group = false;
     while let Some((number, word)) = words.next() {
         match word {
             "{" => {
                 is_group = true;
-                while written_out(&path, words, out) == "," {}
+                while expand_use_tree(&path, words, out) == "," {}
             }
             "," | "}" | ";" => return word,
             "as" => drop(words.next()),
@@ -157,16 +167,16 @@ mod tests {
     fn import_in_a_group_is_found_on_its_line() {
         let content = "//! A.\npub(crate) use {\n    clock,\n    covey_core::{net::{self as disk, Row}, node}, // sqlx::\n    wire::{a::{b}, c},\n};\n";
 
-        let found = findings("tests/cluster/agent.rs", content);
+        let violations = findings("tests/cluster/agent.rs", content);
 
         assert_eq!(
-            found,
+            violations,
             ["tests/cluster/agent.rs:4: tests/cluster does not know covey_core::node"]
         );
     }
 
     #[test]
-    fn imports_are_written_out() {
+    fn import_groups_are_expanded() {
         let content =
             "use {a::b, c};\nuse d::{self, e::{f, g as h}, i::*};\nfn x() -> impl use<'a> T {}\n";
 

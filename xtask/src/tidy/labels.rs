@@ -1,27 +1,27 @@
-//! Labels of invariants in comments: the head of a module defines them.
+//! Checks that each invariant label that opens a doc comment is defined in the head of a module.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Doc comments that open with a label that neither the file nor a module above it defines.
 pub(super) fn findings(contents: &BTreeMap<String, String>) -> Vec<String> {
-    let code = || contents.iter().filter(|(path, _)| path.ends_with(".rs"));
-    let defined: Vec<(&str, BTreeSet<&str>)> =
-        code().map(|(path, text)| (module(path), labels_of(text))).collect();
+    let rust_files = || contents.iter().filter(|(path, _)| path.ends_with(".rs"));
+    let definitions: Vec<(&str, BTreeSet<&str>)> =
+        rust_files().map(|(path, text)| (module(path), labels_of(text))).collect();
     let mut out = Vec::new();
-    for (path, text) in code() {
-        let is_above = |folder: &str| {
+    for (path, text) in rust_files() {
+        let is_ancestor = |folder: &str| {
             module(path)
                 .strip_prefix(folder)
                 .is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
         };
-        let known = |label: &str| {
-            defined.iter().any(|(folder, labels)| labels.contains(label) && is_above(folder))
+        let is_defined = |label: &str| {
+            definitions.iter().any(|(folder, labels)| labels.contains(label) && is_ancestor(folder))
         };
         for (number, line) in (1..).zip(text.lines()) {
             let comment = line.trim_start();
             let comment = comment.strip_prefix("/// ").or_else(|| comment.strip_prefix("//! "));
             let opening = comment.and_then(|text| text.split([' ', ':', ',', '.']).next());
-            if let Some(label) = opening.filter(|word| is_label(word) && !known(word)) {
+            if let Some(label) = opening.filter(|word| is_label(word) && !is_defined(word)) {
                 out.push(format!("{path}:{number}: {label} is defined by no module above"));
             }
         }

@@ -1,16 +1,16 @@
 //! Language of the code: openings and pronouns of comments, missing docs, phrases that the glossary
 //! replaces, and type names that are defined twice.
 //!
-//! Shares are measured separately for the Rust code, its tests, and the panel. The bounds may
-//! only be lowered.
+//! The shares of vague openings and of pronouns are measured separately for the Rust code, its
+//! tests, and the panel. The limits may only be lowered.
 
 use std::collections::BTreeMap;
 
-/// Words that do not open a doc comment: a verb or a noun phrase does.
-const VAGUE: [&str; 10] =
+/// Words that must not open a doc comment, which begins with a verb or a noun phrase.
+const VAGUE_OPENINGS: [&str; 10] =
     ["what", "who", "whom", "whose", "which", "whether", "how", "it", "where", "if"];
-/// Greatest share of doc comments that open with one of [`VAGUE`], in per mille.
-const MOST_VAGUE: usize = 20;
+/// Greatest share of doc comments that open with one of [`VAGUE_OPENINGS`], in per mille.
+const MAX_VAGUE_PER_MILLE: usize = 20;
 
 const PRONOUNS: [&str; 44] = [
     "it",
@@ -59,17 +59,17 @@ const PRONOUNS: [&str; 44] = [
     "which",
 ];
 /// Greatest share of pronouns among the words of comments, in per mille.
-const MOST_PRONOUNS: usize = 50;
+const MAX_PRONOUNS_PER_MILLE: usize = 50;
 
-/// Words after `pub` that begin an item with a doc comment; fields may go without.
-const DOCUMENTED: [&str; 9] =
+/// Keywords after `pub` that begin an item that needs a doc comment. Fields need no doc comment.
+const ITEM_KEYWORDS: [&str; 9] =
     ["async", "const", "enum", "fn", "static", "struct", "trait", "type", "union"];
 
-/// Lines with one of [`REPLACED`] that remain.
-const MOST_REPLACED: usize = 0;
+/// Number of uses of [`REPLACED_PHRASES`] that the check tolerates.
+const MAX_REPLACED_LINES: usize = 0;
 /// Phrases that `docs/glossary.md` replaces, in documents, in texts that people read, and as parts of
 /// identifiers.
-const REPLACED: [&str; 30] = [
+const REPLACED_PHRASES: [&str; 30] = [
     "anew",
     "afresh",
     "whoever",
@@ -113,17 +113,18 @@ pub(super) fn findings(contents: &BTreeMap<String, String>) -> Vec<String> {
     let mut comments = Comments::default();
     for (path, content) in code() {
         comments.add(path, without_tests(content));
-        out.extend(undocumented(path, without_tests(content)));
+        out.extend(undocumented_items(path, without_tests(content)));
     }
     out.extend(comments.findings());
     out.extend(test_findings(contents));
     out.extend(panel_findings(contents));
     let texts = contents.iter().filter(|(path, _)| has_texts(path));
-    let found: Vec<String> = texts.flat_map(|(path, content)| replaced(path, content)).collect();
-    if found.len() > MOST_REPLACED {
-        out.extend(found);
+    let phrase_findings: Vec<String> =
+        texts.flat_map(|(path, content)| replaced_phrases(path, content)).collect();
+    if phrase_findings.len() > MAX_REPLACED_LINES {
+        out.extend(phrase_findings);
     }
-    out.extend(double_names(code()));
+    out.extend(duplicate_type_names(code()));
     out
 }
 
@@ -178,7 +179,9 @@ fn without_tests(content: &str) -> &str {
 /// Counts over the comments of all files.
 #[derive(Debug, Default)]
 struct Comments {
+    /// Number of doc comments.
     openings: usize,
+    /// Findings for the doc comments with a vague opening.
     vague: Vec<String>,
     words: usize,
     pronouns: usize,
@@ -186,41 +189,41 @@ struct Comments {
 
 impl Comments {
     fn add(&mut self, path: &str, content: &str) {
-        let mut is_open = false;
+        let mut in_doc_comment = false;
         for (number, line) in (1..).zip(content.lines()) {
             let line = line.trim_start();
             let doc = line.strip_prefix("///").or_else(|| line.strip_prefix("//!"));
             let Some(text) = doc.or_else(|| line.strip_prefix("//")) else {
-                is_open = false;
+                in_doc_comment = false;
                 continue;
             };
             let prose: String = text.split('`').step_by(2).collect();
             let words =
                 || prose.split(|c: char| !c.is_alphabetic()).filter(|word| !word.is_empty());
             let is_one_of = |list: &[&str], word: &str| {
-                list.iter().any(|listed| word.eq_ignore_ascii_case(listed))
+                list.iter().any(|entry| word.eq_ignore_ascii_case(entry))
             };
             self.words += words().count();
             self.pronouns += words().filter(|word| is_one_of(&PRONOUNS, word)).count();
-            if doc.is_some() && !is_open {
+            if doc.is_some() && !in_doc_comment {
                 self.openings += 1;
                 let opens_with_code = text.trim_start().starts_with(['`', '[']);
                 if let Some(word) = words().next().filter(|_| !opens_with_code)
-                    && is_one_of(&VAGUE, word)
+                    && is_one_of(&VAGUE_OPENINGS, word)
                 {
                     self.vague.push(format!("{path}:{number}: opens with {word:?}"));
                 }
             }
-            is_open = doc.is_some();
+            in_doc_comment = doc.is_some();
         }
     }
 
     fn findings(&self) -> Vec<String> {
         let mut out = Vec::new();
-        if self.vague.len() * 1_000 > self.openings * MOST_VAGUE {
+        if self.vague.len() * 1_000 > self.openings * MAX_VAGUE_PER_MILLE {
             out.extend(self.vague.iter().cloned());
         }
-        if self.pronouns * 1_000 > self.words * MOST_PRONOUNS {
+        if self.pronouns * 1_000 > self.words * MAX_PRONOUNS_PER_MILLE {
             let pronouns = self.pronouns;
             let words = self.words;
             out.push(format!(
@@ -232,15 +235,15 @@ impl Comments {
 }
 
 /// Public items of one file without a doc comment.
-fn undocumented(path: &str, content: &str) -> Vec<String> {
+fn undocumented_items(path: &str, content: &str) -> Vec<String> {
     let mut out = Vec::new();
     let mut has_doc = false;
     for (number, line) in (1..).zip(content.lines()) {
         let line = line.trim();
-        // A macro passes the docs of its items on.
+        // `$(#[` in a macro forwards the doc comments of the macro's input.
         has_doc |= line.starts_with("///") || line.starts_with("$(#[");
         let word = line.strip_prefix("pub ").and_then(|rest| rest.split(' ').next());
-        if !has_doc && word.is_some_and(|word| DOCUMENTED.contains(&word)) {
+        if !has_doc && word.is_some_and(|word| ITEM_KEYWORDS.contains(&word)) {
             out.push(format!("{path}:{number}: a public item needs a doc comment"));
         }
         has_doc &= !line.is_empty() && !line.ends_with(['{', '}', ';']);
@@ -248,15 +251,15 @@ fn undocumented(path: &str, content: &str) -> Vec<String> {
     out
 }
 
-/// Phrases of [`REPLACED`] in one file, with their lines.
-fn replaced(path: &str, content: &str) -> Vec<String> {
+/// Phrases of [`REPLACED_PHRASES`] in one file, with their lines.
+fn replaced_phrases(path: &str, content: &str) -> Vec<String> {
     let mut out = Vec::new();
     for (number, line) in (1..).zip(content.lines()) {
         let line = line.to_lowercase();
         let words: Vec<&str> = line.split(|c: char| !c.is_alphanumeric()).collect();
-        for phrase in REPLACED {
+        for phrase in REPLACED_PHRASES {
             let parts: Vec<&str> = phrase.split(' ').collect();
-            if words.windows(parts.len()).any(|there| there == parts) {
+            if words.windows(parts.len()).any(|window| window == parts) {
                 out.push(format!("{path}:{number}: {phrase:?} has a term in docs/glossary.md"));
             }
         }
@@ -265,28 +268,31 @@ fn replaced(path: &str, content: &str) -> Vec<String> {
 }
 
 /// Types that one crate defines under the same name in several modules.
-fn double_names<'c>(code: impl Iterator<Item = (&'c String, &'c String)>) -> Vec<String> {
+fn duplicate_type_names<'c>(code: impl Iterator<Item = (&'c String, &'c String)>) -> Vec<String> {
     let mut types: BTreeMap<(&str, &str), Vec<&str>> = BTreeMap::new();
     for (path, content) in code {
         let Some((folder, _)) = path.split_once("/src/") else { continue };
-        for name in without_tests(content).lines().filter_map(defined) {
+        for name in without_tests(content).lines().filter_map(defined_type_name) {
             types.entry((folder, name)).or_default().push(path);
         }
     }
-    let is_shared = |name: &str| SHARED_NAMES.iter().any(|(shared, _)| *shared == name);
-    let double = types.iter().filter(|((_, name), paths)| paths.len() > 1 && !is_shared(name));
-    double.map(|((_, name), paths)| format!("{name} is defined in {}", paths.join(", "))).collect()
+    let is_shared = |name: &str| SHARED_NAMES.iter().any(|(shared_name, _)| *shared_name == name);
+    let duplicates = types.iter().filter(|((_, name), paths)| paths.len() > 1 && !is_shared(name));
+    duplicates
+        .map(|((_, name), paths)| format!("{name} is defined in {}", paths.join(", ")))
+        .collect()
 }
 
 /// Name of the type that a line at the top level of a module defines.
-fn defined(line: &str) -> Option<&str> {
-    let visible = line.strip_prefix("pub").map_or(line, |rest| {
+fn defined_type_name(line: &str) -> Option<&str> {
+    let declaration = line.strip_prefix("pub").map_or(line, |rest| {
         rest.split_once(") ").filter(|_| rest.starts_with('(')).map_or(rest, |(_, rest)| rest)
     });
     let kinds = ["struct ", "enum ", "trait ", "type ", "union "];
-    let rest = kinds.iter().find_map(|kind| visible.trim_start_matches(' ').strip_prefix(kind))?;
-    let is_top = !line.starts_with(' ');
-    rest.split(|c: char| !c.is_alphanumeric() && c != '_').next().filter(|_| is_top)
+    let rest =
+        kinds.iter().find_map(|kind| declaration.trim_start_matches(' ').strip_prefix(kind))?;
+    let is_top_level = !line.starts_with(' ');
+    rest.split(|c: char| !c.is_alphanumeric() && c != '_').next().filter(|_| is_top_level)
 }
 
 #[cfg(test)]
@@ -299,16 +305,16 @@ mod tests {
 
     #[test]
     fn vague_opening_is_found() {
-        let found = findings(&files("/// Whether a peer\n/// has a name.\nfn a() {}\n"));
-        assert_eq!(found, [r#"a/src/b.rs:1: opens with "Whether""#]);
+        let violations = findings(&files("/// Whether a peer\n/// has a name.\nfn a() {}\n"));
+        assert_eq!(violations, [r#"a/src/b.rs:1: opens with "Whether""#]);
         assert!(findings(&files("/// Returns a peer\n/// of a name.\nfn a() {}\n")).is_empty());
     }
 
     #[test]
     fn vague_opening_is_found_in_the_panel() {
         let source = "/**\n * Whether a peer\n * has a name.\n */\nlet a;\n".to_owned();
-        let found = findings(&BTreeMap::from([("ui/src/a.ts".to_owned(), source)]));
-        assert_eq!(found, [r#"ui/src/a.ts:2: opens with "Whether""#]);
+        let violations = findings(&BTreeMap::from([("ui/src/a.ts".to_owned(), source)]));
+        assert_eq!(violations, [r#"ui/src/a.ts:2: opens with "Whether""#]);
     }
 
     #[test]
@@ -327,24 +333,24 @@ mod tests {
 
     #[test]
     fn public_item_without_docs_is_found() {
-        let found =
+        let violations =
             findings(&files("/// Lease.\n#[derive(Debug)]\npub struct A;\npub fn b() {}\n"));
-        assert_eq!(found, ["a/src/b.rs:4: a public item needs a doc comment"]);
+        assert_eq!(violations, ["a/src/b.rs:4: a public item needs a doc comment"]);
         assert!(findings(&files("/// Lease.\npub struct A {\n    pub b: u64,\n}\n")).is_empty());
     }
 
     #[test]
     fn replaced_phrase_is_found_in_texts_and_identifiers() {
-        assert_eq!(replaced("a.rs", "fn begin_anew() {}\n").len(), 1);
-        assert_eq!(replaced("a.rs", "const A: &str = \"not in sight\";\n").len(), 1);
-        assert!(replaced("a.rs", "fn renewed() {}\n").is_empty());
+        assert_eq!(replaced_phrases("a.rs", "fn begin_anew() {}\n").len(), 1);
+        assert_eq!(replaced_phrases("a.rs", "const A: &str = \"not in sight\";\n").len(), 1);
+        assert!(replaced_phrases("a.rs", "fn renewed() {}\n").is_empty());
     }
 
     #[test]
     fn type_that_is_defined_twice_is_found() {
-        let mut two = files("pub(crate) struct Lease;\n");
-        assert!(findings(&two).is_empty());
-        two.insert("a/src/c.rs".to_owned(), "enum Lease {}\n".to_owned());
-        assert_eq!(findings(&two), ["Lease is defined in a/src/b.rs, a/src/c.rs"]);
+        let mut contents = files("pub(crate) struct Lease;\n");
+        assert!(findings(&contents).is_empty());
+        contents.insert("a/src/c.rs".to_owned(), "enum Lease {}\n".to_owned());
+        assert_eq!(findings(&contents), ["Lease is defined in a/src/b.rs, a/src/c.rs"]);
     }
 }

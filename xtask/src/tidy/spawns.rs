@@ -1,4 +1,4 @@
-//! Asynchronous tasks without an owner: a bare spawn in the product.
+//! Finds bare spawns in the product, which create asynchronous tasks without an owner.
 
 use super::imports::{imports, is_test, paths_in_code, without_tests};
 
@@ -52,9 +52,9 @@ mod tests {
 
     #[test]
     fn owned_tasks_and_tests_may_spawn() {
-        let owned = "Task::spawn(a);\ntasks.spawn(b);\ntask::spawn_blocking(c);\n";
+        let code = "Task::spawn(a);\ntasks.spawn(b);\ntask::spawn_blocking(c);\n";
 
-        assert_eq!(findings(FILE, owned), [""; 0]);
+        assert_eq!(findings(FILE, code), [""; 0]);
         assert_eq!(findings("node-core/net/src/tests/lobby.rs", "tokio::spawn(a);"), [""; 0]);
     }
 }

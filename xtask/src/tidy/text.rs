@@ -1,7 +1,7 @@
 //! Text rules for one file: module head, wording, and forbidden text.
 
-/// Empty words, from the style guide.
-const EMPTY_WORDS: [&str; 11] = [
+/// Filler words that the style guide forbids.
+const FILLER_WORDS: [&str; 11] = [
     "comprehensive",
     "robust",
     "powerful",
@@ -15,19 +15,20 @@ const EMPTY_WORDS: [&str; 11] = [
     "utilise",
 ];
 
-/// Empty parts of type names.
-const EMPTY_NAMES: [&str; 6] = ["Manager", "Processor", "Helper", "Util", "Common", "Misc"];
+/// Parts of type names that carry no meaning.
+const VAGUE_NAME_PARTS: [&str; 6] = ["Manager", "Processor", "Helper", "Util", "Common", "Misc"];
 
-/// Attributes that hide a finding; split, so that this file contains none.
-const HIDING: [&str; 4] = [
+/// Attributes that hide a finding. Each is split by `concat!`, so that this file passes the check.
+const SUPPRESSING_ATTRIBUTES: [&str; 4] = [
     concat!("#[ig", "nore"),
     concat!("#[al", "low("),
     concat!("#![al", "low("),
     concat!("#[should_", "panic"),
 ];
 
-/// Folders of one machine; split for the same reason.
-const MACHINE: [&str; 3] = [concat!("/wo", "rk/"), concat!("/ro", "ot/"), concat!("/Us", "ers/")];
+/// Folders that exist only on one developer's machine; split like `SUPPRESSING_ATTRIBUTES`.
+const MACHINE_SPECIFIC_FOLDERS: [&str; 3] =
+    [concat!("/wo", "rk/"), concat!("/ro", "ot/"), concat!("/Us", "ers/")];
 
 /// Returns `true` for kinds of files that people write.
 pub(super) fn is_source(path: &str) -> bool {
@@ -51,20 +52,22 @@ pub(super) fn findings(path: &str, content: &str) -> Vec<String> {
         out.push(format!("{path}:1: opens with one sentence on what it is for"));
     }
     for (number, line) in (1..).zip(content.lines()) {
-        let mut tell = |what: String| out.push(format!("{path}:{number}: {what}"));
-        for place in MACHINE.iter().filter(|place| line.contains(**place)) {
-            tell(format!("names a folder of one machine: {place}"));
+        let mut report = |message: String| out.push(format!("{path}:{number}: {message}"));
+        for folder in MACHINE_SPECIFIC_FOLDERS.iter().filter(|folder| line.contains(**folder)) {
+            report(format!("names a folder of one machine: {folder}"));
         }
         if path.ends_with(".rs") {
-            for hidden in HIDING.iter().filter(|hidden| line.contains(**hidden)) {
-                tell(format!("hides a finding: {hidden}"));
+            for attribute in
+                SUPPRESSING_ATTRIBUTES.iter().filter(|attribute| line.contains(**attribute))
+            {
+                report(format!("hides a finding: {attribute}"));
             }
-            if let Some(name) = empty_name(line) {
-                tell(format!("{name} does not say what it is"));
+            if let Some(name) = vague_name(line) {
+                report(format!("{name} does not say what it is"));
             }
         }
-        for word in empty_words(path, line) {
-            tell(format!("{word:?} says nothing"));
+        for word in filler_words(path, line) {
+            report(format!("{word:?} says nothing"));
         }
     }
     out
@@ -80,20 +83,23 @@ fn has_head(path: &str, content: &str) -> bool {
     }
 }
 
-/// Type or module that a line declares, if its name has an empty part.
-fn empty_name(line: &str) -> Option<&str> {
+/// Returns the name of the type or module that `line` declares, if the name contains one of
+/// `VAGUE_NAME_PARTS`.
+fn vague_name(line: &str) -> Option<&str> {
     let mut words = line.split([' ', '(', '<', '{', ';', ':']).filter(|word| !word.is_empty());
     words.find(|word| ["struct", "enum", "trait", "mod"].contains(word))?;
     let name = words.next()?;
     let first = line.trim_start().split(' ').next()?;
-    let declares = ["struct", "enum", "trait", "mod", "pub", "pub(crate)", "pub(super)"];
-    let empty =
-        EMPTY_NAMES.iter().any(|part| name.contains(part) || name.eq_ignore_ascii_case(part));
-    (declares.contains(&first) && empty).then_some(name)
+    let declaration_keywords =
+        ["struct", "enum", "trait", "mod", "pub", "pub(crate)", "pub(super)"];
+    let is_vague =
+        VAGUE_NAME_PARTS.iter().any(|part| name.contains(part) || name.eq_ignore_ascii_case(part));
+    (declaration_keywords.contains(&first) && is_vague).then_some(name)
 }
 
-/// Empty words in a line's prose: the whole line in Markdown, comments elsewhere.
-fn empty_words<'l>(path: &str, line: &'l str) -> Vec<&'l str> {
+/// Returns the filler words in the prose of a line: the whole line in Markdown, the comment in
+/// Rust.
+fn filler_words<'l>(path: &str, line: &'l str) -> Vec<&'l str> {
     let prose = if path.ends_with(".md") {
         line
     } else if path.ends_with(".rs") {
@@ -101,8 +107,9 @@ fn empty_words<'l>(path: &str, line: &'l str) -> Vec<&'l str> {
     } else {
         ""
     };
-    let is_empty = |word: &&str| EMPTY_WORDS.iter().any(|empty| word.eq_ignore_ascii_case(empty));
-    prose.split(|c: char| !c.is_alphanumeric() && c != '`' && c != '_').filter(is_empty).collect()
+    let is_filler =
+        |word: &&str| FILLER_WORDS.iter().any(|filler| word.eq_ignore_ascii_case(filler));
+    prose.split(|c: char| !c.is_alphanumeric() && c != '`' && c != '_').filter(is_filler).collect()
 }
 
 #[cfg(test)]
@@ -110,18 +117,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn empty_word_is_found_in_prose_and_not_in_code() {
-        assert_eq!(empty_words("a.rs", concat!("let just = 1; /", "/ Simply one.")), ["Simply"]);
-        assert_eq!(empty_words("a.md", "A robust thing, `just` as robustness."), ["robust"]);
-        assert!(empty_words("a.rs", "let just = 1;").is_empty());
+    fn filler_word_is_found_in_prose_and_not_in_code() {
+        assert_eq!(filler_words("a.rs", concat!("let just = 1; /", "/ Simply one.")), ["Simply"]);
+        assert_eq!(filler_words("a.md", "A robust thing, `just` as robustness."), ["robust"]);
+        assert!(filler_words("a.rs", "let just = 1;").is_empty());
     }
 
     #[test]
-    fn empty_name_is_found_where_it_is_declared() {
-        assert_eq!(empty_name("pub(crate) struct NodeManager {"), Some("NodeManager"));
-        assert_eq!(empty_name("mod util;"), Some("util"));
-        assert_eq!(empty_name("    let mod_util = NodeManager::new();"), None);
-        assert_eq!(empty_name("pub struct Community;"), None);
+    fn vague_name_is_found_where_it_is_declared() {
+        assert_eq!(vague_name("pub(crate) struct NodeManager {"), Some("NodeManager"));
+        assert_eq!(vague_name("mod util;"), Some("util"));
+        assert_eq!(vague_name("    let mod_util = NodeManager::new();"), None);
+        assert_eq!(vague_name("pub struct Community;"), None);
     }
 
     #[test]

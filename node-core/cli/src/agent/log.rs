@@ -48,7 +48,7 @@ pub(super) async fn run(client: &Client, out: &Out, args: LogsArgs) -> CliResult
     for node in &log.silent {
         out.note(&format!("no answer from {}: lines may be missing", names.of(*node)));
     }
-    out.result(&log, || text(&log.lines, &args.name, &mut None, &names));
+    out.result(&log, || format_log(&log.lines, &args.name, &mut None, &names));
     Ok(())
 }
 
@@ -91,22 +91,23 @@ async fn follow(
     while let Some(rows) = feed.next_rows(out).await? {
         let lines = rows.into_iter().map(serde_json::from_value::<LogLine>);
         let lines: Vec<_> =
-            lines.collect::<Result<_, _>>().map_err(|_invalid| CliError::Garbled)?;
+            // The serde error would not help the user: the node sent a row that is not a log line.
+            lines.collect::<Result<_, _>>().map_err(|_invalid| CliError::MalformedResponse)?;
         let lines = filter.newest(lines, limit).into_iter();
         let lines: Vec<_> = lines.map(|line| AgentLine { agent, line }).collect();
-        // Only the first frame has lines that were written before.
+        // The limit applies only to the first frame, which holds the earlier lines.
         limit = usize::MAX;
         if out.json {
             lines.iter().for_each(|line| out.json_line(line));
         } else if !lines.is_empty() {
-            out.line(&text(&lines, &args.name, &mut source, names));
+            out.line(&format_log(&lines, &args.name, &mut source, names));
         }
     }
     Ok(())
 }
 
-/// Formats the log of `name`. Each line of a service begins with its replica.
-fn text(
+/// Formats the log of `name`. Each line of a service begins with the name of its replica.
+fn format_log(
     lines: &[AgentLine<'_>],
     name: &Name,
     source: &mut Option<NodeId>,
@@ -120,11 +121,12 @@ fn text(
     lines.collect::<Vec<_>>().join("\n")
 }
 
-/// Formats log lines, with a heading where the lines of another node than `source` begin.
+/// Formats log lines, with a heading wherever the node changes. `source` is the node of the
+/// previous line, and is updated.
 fn log_text(lines: &[LogLine], source: &mut Option<NodeId>, names: &NodeNameTable) -> String {
-    let first = lines.first().and_then(|line| line.node);
-    if source.is_none() && lines.iter().all(|line| line.node == first) {
-        *source = first;
+    let first_node = lines.first().and_then(|line| line.node);
+    if source.is_none() && lines.iter().all(|line| line.node == first_node) {
+        *source = first_node;
     }
     let mut text = Vec::new();
     for line in lines {
@@ -138,12 +140,12 @@ fn log_text(lines: &[LogLine], source: &mut Option<NodeId>, names: &NodeNameTabl
 }
 
 fn log_line(line: &LogLine) -> String {
-    let mark = match line.stream {
+    let prefix = match line.stream {
         LogStream::Stdout | LogStream::Stderr | LogStream::Log => "",
         LogStream::Host => "covey: ",
     };
     let times = if line.times > 1 { format!("  ({} times)", line.times) } else { String::new() };
-    format!("{}  {mark}{}{times}", text::format_time(line.at), line.text)
+    format!("{}  {prefix}{}{times}", text::format_time(line.at), line.text)
 }
 
 #[cfg(test)]
@@ -167,12 +169,12 @@ mod tests {
         };
         let mut source = None;
 
-        let alone = text(&[line(1, 1), line(1, 2)], &mut source);
-        let next = text(&[line(2, 3)], &mut source);
-        let both = text(&[line(1, 1), line(2, 2)], &mut None);
+        let single_node = text(&[line(1, 1), line(1, 2)], &mut source);
+        let after_move = text(&[line(2, 3)], &mut source);
+        let two_nodes = text(&[line(1, 1), line(2, 2)], &mut None);
 
-        assert_eq!(alone.lines().count(), 2, "{alone}");
-        assert_eq!(next.lines().next(), Some("--- 02020202 ---"));
-        assert_eq!(both.lines().count(), 4, "{both}");
+        assert_eq!(single_node.lines().count(), 2, "{single_node}");
+        assert_eq!(after_move.lines().next(), Some("--- 02020202 ---"));
+        assert_eq!(two_nodes.lines().count(), 4, "{two_nodes}");
     }
 }

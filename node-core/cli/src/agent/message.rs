@@ -19,7 +19,7 @@ use covey_types::{
 use crate::{
     CliError, CliResult,
     args::{BroadcastArgs, CallArgs, TopicVerb},
-    client::{ANSWER_TIMEOUT, Client},
+    client::{Client, RESPONSE_TIMEOUT},
     node,
     out::{Out, table},
     text::{self, NodeNameTable},
@@ -27,34 +27,34 @@ use crate::{
 
 pub(super) async fn call(client: &Client, out: &Out, args: CallArgs) -> CliResult<()> {
     let CallArgs { name, method, params, timeout, session, key, notice, later, trace } = args;
-    let traceparent = trace.map(|stated| stated.map_or_else(new_trace, Ok)).transpose()?;
+    let traceparent = trace.map(|parent| parent.map_or_else(new_trace, Ok)).transpose()?;
     if let Some(context) = traceparent {
         out.note(&format!("trace: covey trace show {}", context.trace));
     }
-    let limit = timeout.unwrap_or(CallAgent::MAX_TIMEOUT) + ANSWER_TIMEOUT;
+    let limit = timeout.unwrap_or(CallAgent::MAX_TIMEOUT) + RESPONSE_TIMEOUT;
     let timeout_ms = timeout.map(text::millis);
     let call = CallAgent { name, method, params, timeout_ms, session, key, traceparent };
     if notice {
         let name = call.name.clone();
         let result = client.request_within(&NotifyAgent(call), limit).await?;
-        let took = text::span(Duration::from_micros(result.duration_us));
-        let text = || format!("delivered to {name} on node {} in {took}", result.node.short());
+        let duration = text::span(Duration::from_micros(result.duration_us));
+        let text = || format!("delivered to {name} on node {} in {duration}", result.node.short());
         out.result(&result, text);
         return Ok(());
     }
     if later {
         return client.show(out, &SubmitCall { call }, |handle| handle.handle.to_string()).await;
     }
-    let answer = client.request_within(&call, limit).await?;
-    show(out, &answer);
+    let response = client.request_within(&call, limit).await?;
+    print_response(out, &response);
     Ok(())
 }
 
 /// Returns the context of a new trace.
 fn new_trace() -> CliResult<TraceContext> {
-    let failed = |error: EntropyError| CliError::Failed(error.to_string());
-    let trace = entropy::bytes().map_err(failed)?;
-    let span = entropy::bytes().map_err(failed)?;
+    let to_cli_error = |error: EntropyError| CliError::Failed(error.to_string());
+    let trace = entropy::bytes().map_err(to_cli_error)?;
+    let span = entropy::bytes().map_err(to_cli_error)?;
     Ok(TraceContext { trace: TraceId(trace), span: SpanId(span), sampled: true })
 }
 
@@ -65,39 +65,39 @@ pub(super) async fn result(
     wait: Duration,
 ) -> CliResult<()> {
     let request = GetResult { handle, wait_ms: Some(text::millis(wait)) };
-    let state = client.request_within(&request, wait + ANSWER_TIMEOUT).await?;
+    let state = client.request_within(&request, wait + RESPONSE_TIMEOUT).await?;
     if out.json && state.error.is_none() {
         out.result(&state, String::new);
     }
-    let answer = answer_of(&state)?;
+    let response = response_of(&state)?;
     if !out.json {
-        show(out, answer);
+        print_response(out, response);
     }
     Ok(())
 }
 
 /// Returns the response to a submitted call, or the reason for its absence.
-fn answer_of(state: &CallState) -> CliResult<&CallAnswer> {
+fn response_of(state: &CallState) -> CliResult<&CallAnswer> {
     match (&state.answer, &state.error) {
-        (Some(answer), _) => Ok(answer),
+        (Some(response), _) => Ok(response),
         (None, Some(error)) => Err(error.clone().into()),
         (None, None) => Err(CliError::TimedOut("the agent has not answered yet".to_owned())),
     }
 }
 
-fn show(out: &Out, answer: &CallAnswer) {
+fn print_response(out: &Out, response: &CallAnswer) {
     if out.json {
-        out.result(answer, String::new);
+        out.result(response, String::new);
         return;
     }
-    out.text(&format!("{:#}", answer.value));
-    let took = text::span(Duration::from_micros(answer.duration_us));
-    out.note(&format!("node {} answered in {took}", answer.node.short()));
+    out.text(&format!("{:#}", response.value));
+    let duration = text::span(Duration::from_micros(response.duration_us));
+    out.note(&format!("node {} answered in {duration}", response.node.short()));
 }
 
 pub(super) async fn broadcast(client: &Client, out: &Out, args: BroadcastArgs) -> CliResult<()> {
     let BroadcastArgs { method, params, to, cap, timeout, notice } = args;
-    let limit = timeout.unwrap_or(CallAgent::MAX_TIMEOUT) + ANSWER_TIMEOUT;
+    let limit = timeout.unwrap_or(CallAgent::MAX_TIMEOUT) + RESPONSE_TIMEOUT;
     let request = Broadcast {
         names: to,
         capabilities: cap,
@@ -114,47 +114,51 @@ pub(super) async fn broadcast(client: &Client, out: &Out, args: BroadcastArgs) -
     check_all_reached(failed, outcomes.len())
 }
 
-/// Returns an error if some of `all` agents did not get a message, or did not respond.
-fn check_all_reached(failed: usize, all: usize) -> CliResult<()> {
+/// Returns an error if some of `total` agents did not get a message, or did not respond.
+fn check_all_reached(failed: usize, total: usize) -> CliResult<()> {
     if failed == 0 {
         return Ok(());
     }
-    Err(CliError::Failed(format!("{failed} of {all} agents failed")))
+    Err(CliError::Failed(format!("{failed} of {total} agents failed")))
 }
 
 fn outcome_table(outcomes: &[TargetOutcome], names: &NodeNameTable) -> String {
     let row = |outcome: &TargetOutcome| {
-        let (node, took, text) = match (&outcome.answer, &outcome.error) {
-            (Some(answer), _) => {
-                let took = text::span(Duration::from_micros(answer.duration_us));
-                (names.of(answer.node), took, answer.value.to_string())
+        let (node, duration, text) = match (&outcome.answer, &outcome.error) {
+            (Some(response), _) => {
+                let duration = text::span(Duration::from_micros(response.duration_us));
+                (names.of(response.node), duration, response.value.to_string())
             }
             (None, Some(error)) => ("-".to_owned(), "-".to_owned(), error.to_string()),
             (None, None) => Default::default(),
         };
-        vec![outcome.name.to_string(), node, took, text]
+        vec![outcome.name.to_string(), node, duration, text]
     };
     let rows: Vec<_> = outcomes.iter().map(row).collect();
     let failed = outcomes.iter().filter(|outcome| outcome.error.is_some()).count();
-    let sum = format!("{} of {} answered", outcomes.len() - failed, outcomes.len());
-    format!("{}\n{sum}", table(&["AGENT", "NODE", ">TOOK", "ANSWER"], &rows))
+    let summary = format!("{} of {} answered", outcomes.len() - failed, outcomes.len());
+    format!("{}\n{summary}", table(&["AGENT", "NODE", ">TOOK", "ANSWER"], &rows))
 }
 
 pub(crate) async fn topic(client: &Client, out: &Out, verb: TopicVerb) -> CliResult<()> {
     match verb {
         TopicVerb::Publish { topic, body } => {
             let request = Publish { topic, body, timeout_ms: None, session: None };
-            let done =
-                client.request_within(&request, CallAgent::MAX_TIMEOUT + ANSWER_TIMEOUT).await?;
-            out.result(&done, || {
-                let failed = done.failed.iter().filter_map(|outcome| {
+            let report =
+                client.request_within(&request, CallAgent::MAX_TIMEOUT + RESPONSE_TIMEOUT).await?;
+            out.result(&report, || {
+                let failed = report.failed.iter().filter_map(|outcome| {
                     let error = outcome.error.as_ref()?;
                     Some(format!("\n{}: {error}", outcome.name))
                 });
-                format!("delivered to {} subscribers{}", done.delivered, failed.collect::<String>())
+                format!(
+                    "delivered to {} subscribers{}",
+                    report.delivered,
+                    failed.collect::<String>()
+                )
             });
-            let failed = done.failed.len();
-            let delivered = done.delivered;
+            let failed = report.failed.len();
+            let delivered = report.delivered;
             let delivered = usize::try_from(delivered).unwrap_or(usize::MAX);
             check_all_reached(failed, delivered.saturating_add(failed))?;
         }
@@ -198,7 +202,7 @@ mod tests {
         let code = |error: Option<ErrorCode>| {
             let state =
                 CallState { pending: error.is_none(), answer: None, error: error.map(Into::into) };
-            answer_of(&state).unwrap_err().exit_code()
+            response_of(&state).unwrap_err().exit_code()
         };
 
         assert_eq!(code(None), ExitCode::from(4));

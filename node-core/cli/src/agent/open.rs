@@ -9,15 +9,16 @@ use crate::{CliResult, client::Client, out::Out};
 /// Opens the address of an agent in the browser; without a name, the panel. Prints the address too,
 /// for machines without a browser.
 pub(super) async fn run(client: &Client, out: &Out, name: Option<&Name>) -> CliResult<()> {
-    let (url, opened) = match name {
+    let (url, browser_url) = match name {
         Some(name) => {
             let url = web_address(client, name).await?;
             (url.clone(), url)
         }
-        None => (client.panel().await?, client.login().await?),
+        // The browser gets the login address of the panel, which is not printed.
+        None => (client.panel_url().await?, client.login_url().await?),
     };
     out.result(&serde_json::json!({ "url": url }), || url.clone());
-    if let Err(error) = desktop::open(&opened) {
+    if let Err(error) = desktop::open(&browser_url) {
         out.note(&format!("no browser was opened: {error}; open the address on this computer"));
     }
     Ok(())

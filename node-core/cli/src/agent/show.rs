@@ -19,7 +19,7 @@ use crate::{
     text::{self, NodeNameTable},
 };
 
-/// Agent or replica, as programs get it.
+/// Agent or replica in the JSON output.
 #[derive(Serialize)]
 struct AgentDetails<'a> {
     agent: &'a AgentView,
@@ -55,24 +55,24 @@ pub(super) async fn run(client: &Client, out: &Out, name: &Name) -> CliResult<Ve
     Ok(agents)
 }
 
-/// Lists what the agent runs and its addresses, one per line. Values of variables may be passwords,
-/// and are left to `--json`.
+/// Lists what the agent runs and its addresses, one per line. The values of variables may be
+/// passwords, so only `--json` shows them.
 fn specification_text(runtime: &Runtime, addresses: &[String]) -> String {
-    let quoted =
+    let shell_join =
         |words: &[String]| shlex::try_join(words.iter().map(String::as_str)).unwrap_or_default();
     let mut fields = match runtime {
         Runtime::Builtin { agent } => {
             vec![("builtin", to_json(agent).as_str().unwrap_or_default().to_owned())]
         }
         Runtime::Program(program) => vec![
-            ("command", quoted(&program.command)),
+            ("command", shell_join(&program.command)),
             ("folder", program.folder.clone().unwrap_or_default()),
             ("variables", program.env.keys().cloned().collect::<Vec<_>>().join(" ")),
         ],
         Runtime::Container(container) => vec![
             ("image", container.image.clone()),
-            ("command", quoted(&container.command)),
-            ("volumes", quoted(&container.volumes)),
+            ("command", shell_join(&container.command)),
+            ("volumes", shell_join(&container.volumes)),
             ("variables", container.env.keys().cloned().collect::<Vec<_>>().join(" ")),
         ],
         Runtime::Endpoint { port, url } => {
@@ -88,9 +88,9 @@ fn specification_text(runtime: &Runtime, addresses: &[String]) -> String {
 fn lease_line(lease: &AgentLeaseView, names: &NodeNameTable) -> String {
     let span = |ms: u64| text::span(Duration::from_millis(ms));
     let AgentLeaseView { node, token, lease_ms, remaining_ms } = lease;
-    let until = remaining_ms.map_or_else(String::new, |left| {
-        let ends = Wall(clock::wall().0.saturating_add(left));
-        format!(", ends at {} unless renewed", text::format_time(ends))
+    let until = remaining_ms.map_or_else(String::new, |ms| {
+        let end = Wall(clock::wall().0.saturating_add(ms));
+        format!(", ends at {} unless renewed", text::format_time(end))
     });
     format!(
         "Lease: held by {}, token {token}, duration {}{until}.",

@@ -236,7 +236,8 @@ pub(crate) struct StartArgs {
 }
 
 impl StartArgs {
-    /// Returns the name if the arguments state nothing to run, and thus refer to an existing agent.
+    /// Returns the name if the arguments specify nothing to run, and thus refer to an existing
+    /// agent.
     pub(crate) fn existing_agent(&self) -> Option<&Name> {
         let is_new = !self.command.is_empty()
             || self.image.is_some()
@@ -247,7 +248,8 @@ impl StartArgs {
     }
 }
 
-/// Makes an option of a specification require something to run: an existing agent would ignore it.
+/// Makes an option require an argument that specifies what to run. Without one, `covey start`
+/// resumes an existing agent, and would ignore the option.
 fn require_runtime(argument: Arg) -> Arg {
     let id = argument.get_id().as_str();
     let stands_alone = ["name", "wait"].contains(&id) || RUNTIME_ARGUMENTS.contains(&id);

@@ -184,12 +184,13 @@ pub(crate) enum LedgerFormat {
 }
 
 impl LedgerFormat {
-    /// Returns the chosen format, or else the default; `json` is the option for programs.
+    /// Returns the chosen format, or else the default, which depends on the global option `--json`.
     pub(crate) fn of(chosen: Option<Self>, json: bool) -> Self {
         chosen.unwrap_or(if json { Self::Ndjson } else { Self::Csv })
     }
 }
 
+/// Parses a whole number of credits.
 pub(crate) fn credits(text: &str) -> Result<Credits, String> {
     let amount =
         text.parse().map_err(|_no_number: std::num::ParseIntError| "expected whole credits")?;
@@ -216,6 +217,7 @@ impl std::str::FromStr for AccountArg {
     }
 }
 
+/// Parses an option of an auction, `name=number`.
 fn option(text: &str) -> Result<(String, u64), String> {
     let parts = text.split_once('=').and_then(|(name, value)| Some((name, value.parse().ok()?)));
     let (name, value) = parts.ok_or("expected name=number")?;

@@ -1,8 +1,10 @@
-//! Enums of the control interface as arguments: their names, with `-` for `_`, and help texts.
+//! Enums of the control interface as values of arguments. Each value has the name of its variant,
+//! with `-` for `_`, and a help text.
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use serde::de::DeserializeOwned;
 
+/// Name and help text of each value.
 type Choices = &'static [(&'static str, &'static str)];
 
 /// Returns a parser for the values of `T` that `choices` names.
@@ -128,7 +130,7 @@ mod tests {
     use covey_node::control::ExportFormat;
 
     #[test]
-    fn every_value_has_its_name() {
+    fn choices_match_the_variants_of_their_enums() {
         assert_eq!(names(ROLES), variants::<Role>());
         assert_eq!(names(PROGRAMS), variants::<ProgramPolicy>());
         assert_eq!(names(BUILTINS), variants::<Builtin>());

@@ -293,16 +293,16 @@ pub(crate) enum DecisionVerb {
     },
 }
 
-/// Parses a value by its name in the control interface.
+/// Parses an enum variant from its serialized name, as the control interface spells it.
 fn parse_word<T: DeserializeOwned>(text: &str) -> Result<T, String> {
     serde_json::from_value(text.into()).map_err(|error| error.to_string())
 }
 
 /// Parses a lock and its fencing token.
 fn parse_fence(text: &str) -> Result<Fence, String> {
-    let wrong = || "expected a lock and its token, like backup:17".to_owned();
-    let (lock, token) = text.rsplit_once(':').ok_or_else(wrong)?;
+    let syntax_error = || "expected a lock and its token, like backup:17".to_owned();
+    let (lock, token) = text.rsplit_once(':').ok_or_else(syntax_error)?;
     let lock = Name::new(lock).map_err(|error| error.to_string())?;
-    let token = token.parse().map_err(|_| wrong())?;
+    let token = token.parse().map_err(|_| syntax_error())?;
     Ok(Fence { lock: LockKey::lock(lock), token })
 }

@@ -54,9 +54,10 @@ pub(crate) struct WindowArgs {
     pub(crate) step: Option<Duration>,
 }
 
-/// Returns the chosen format, or else the default; `json` is the option for programs.
-pub(crate) fn export_format(chosen: Option<ExportFormat>, json: bool) -> ExportFormat {
-    chosen.unwrap_or(if json { ExportFormat::Json } else { ExportFormat::Csv })
+/// Returns the format of `--format`. Without that option, `--json` selects JSON, and the default is
+/// CSV.
+pub(crate) fn export_format(format: Option<ExportFormat>, json: bool) -> ExportFormat {
+    format.unwrap_or(if json { ExportFormat::Json } else { ExportFormat::Csv })
 }
 
 #[cfg(test)]
@@ -64,7 +65,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn scripts_get_json_unless_a_format_is_chosen() {
+    fn json_option_selects_json_unless_a_format_is_chosen() {
         assert_eq!(export_format(None, true), ExportFormat::Json);
         assert_eq!(export_format(None, false), ExportFormat::Csv);
         assert_eq!(export_format(Some(ExportFormat::Csv), true), ExportFormat::Csv);

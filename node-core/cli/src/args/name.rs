@@ -135,10 +135,10 @@ pub(crate) struct TermArgs {
     #[arg(long, value_name = "K")]
     pub(crate) lacks: Vec<String>,
     /// Field that is an integer of at least this value; repeatable
-    #[arg(long, value_name = "K=N", value_parser = bound)]
+    #[arg(long, value_name = "K=N", value_parser = parse_bound)]
     pub(crate) min: Vec<(String, i64)>,
     /// Field that is an integer of at most this value; repeatable
-    #[arg(long, value_name = "K=N", value_parser = bound)]
+    #[arg(long, value_name = "K=N", value_parser = parse_bound)]
     pub(crate) max: Vec<(String, i64)>,
 }
 
@@ -194,7 +194,8 @@ pub(crate) enum NamespaceVerb {
     },
 }
 
-fn bound(text: &str) -> Result<(String, i64), String> {
+/// Parses `field=number`, the value of `--min` and `--max`.
+fn parse_bound(text: &str) -> Result<(String, i64), String> {
     let (field, number) = pair(text)?;
     let number =
         number.parse().map_err(|error| format!("{number:?} is no whole number: {error}"))?;

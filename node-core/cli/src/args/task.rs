@@ -109,7 +109,7 @@ pub(crate) enum BalancerVerb {
     /// Simulate a burst of tasks under current loads, compared with the current strategy
     Preview {
         /// Strategy to simulate
-        #[arg(value_parser = strategy)]
+        #[arg(value_parser = parse_strategy)]
         strategy: StrategyKind,
         /// Required capability of the tasks; if repeated, all are required
         #[arg(long, value_name = "CAPABILITY", required = true)]
@@ -121,7 +121,7 @@ pub(crate) enum BalancerVerb {
     /// Choose the strategy by which agents are selected
     Set {
         /// Strategy, from `covey balancer`
-        #[arg(value_parser = strategy)]
+        #[arg(value_parser = parse_strategy)]
         strategy: StrategyKind,
         /// Only for one queue: its capabilities joined by '+'; default: all queues without a
         /// strategy
@@ -135,11 +135,13 @@ pub(crate) enum BalancerVerb {
     },
 }
 
-pub(crate) fn key(text: &str) -> Option<IdempotencyKey> {
+/// Parses an idempotency key; returns `None` if its length is invalid.
+pub(crate) fn parse_key(text: &str) -> Option<IdempotencyKey> {
     IdempotencyKey::new(text)
 }
 
-fn strategy(text: &str) -> Result<StrategyKind, String> {
-    let words = || StrategyKind::ALL.iter().map(|kind| kind.word()).collect::<Vec<_>>().join(", ");
-    StrategyKind::named(text).ok_or_else(|| format!("one of {}", words()))
+fn parse_strategy(text: &str) -> Result<StrategyKind, String> {
+    let valid_names =
+        || StrategyKind::ALL.iter().map(|kind| kind.word()).collect::<Vec<_>>().join(", ");
+    StrategyKind::named(text).ok_or_else(|| format!("one of {}", valid_names()))
 }

@@ -7,7 +7,7 @@ use covey_node::control::{
 use covey_state::economics::ledger::{PostingView, csv};
 use covey_types::account::Account;
 
-use super::{account_of, tables};
+use super::{resolve_account, tables};
 use crate::{
     CliError, CliResult,
     args::{AccountArg, LedgerFormat, LedgerVerb},
@@ -25,31 +25,32 @@ pub(crate) async fn run(client: &Client, out: &Out, verb: LedgerVerb) -> CliResu
             out.result(&accounts, || tables::accounts(&accounts, &names));
         }
         LedgerVerb::Statement { account, limit } => {
-            return statement(client, out, account, limit).await;
+            return print_statement(client, out, account, limit).await;
         }
         LedgerVerb::Issue { to, amount } => {
-            let to = account_of(client, to).await?;
-            let posted = client.request(&IssueCredits { to, amount, key: None }).await?;
-            out.result(&posted, || format!("issued, as posting {}", posted.posting));
+            let to = resolve_account(client, to).await?;
+            let receipt = client.request(&IssueCredits { to, amount, key: None }).await?;
+            out.result(&receipt, || format!("issued, as posting {}", receipt.posting));
         }
         LedgerVerb::Transfer { to, amount } => {
-            let to = account_of(client, to).await?;
-            let posted = client.request(&TransferCredits { to, amount, key: None }).await?;
-            out.result(&posted, || format!("transferred, as posting {}", posted.posting));
+            let to = resolve_account(client, to).await?;
+            let receipt = client.request(&TransferCredits { to, amount, key: None }).await?;
+            out.result(&receipt, || format!("transferred, as posting {}", receipt.posting));
         }
         LedgerVerb::Hold { to, amount, span } => {
-            let to = account_of(client, to).await?;
+            let to = resolve_account(client, to).await?;
             let duration_ms = text::millis(span);
-            let held = client.request(&HoldCredits { to, amount, duration_ms, key: None }).await?;
-            out.result(&held, || format!("held, as hold {}", held.hold));
+            let new_hold =
+                client.request(&HoldCredits { to, amount, duration_ms, key: None }).await?;
+            out.result(&new_hold, || format!("held, as hold {}", new_hold.hold));
         }
         LedgerVerb::Capture { hold, amount } => {
-            let posted = client.request(&CaptureHold { hold, amount, key: None }).await?;
-            out.result(&posted, || format!("captured, as posting {}", posted.posting));
+            let receipt = client.request(&CaptureHold { hold, amount, key: None }).await?;
+            out.result(&receipt, || format!("captured, as posting {}", receipt.posting));
         }
         LedgerVerb::Release { hold } => {
-            let posted = client.request(&ReleaseHold { hold }).await?;
-            out.result(&posted, || format!("released, as posting {}", posted.posting));
+            let receipt = client.request(&ReleaseHold { hold }).await?;
+            out.result(&receipt, || format!("released, as posting {}", receipt.posting));
         }
         LedgerVerb::Holds => {
             let holds = client.request(&ListHolds {}).await?;
@@ -64,18 +65,18 @@ pub(crate) async fn run(client: &Client, out: &Out, verb: LedgerVerb) -> CliResu
     Ok(())
 }
 
-async fn statement(
+async fn print_statement(
     client: &Client,
     out: &Out,
     account: Option<AccountArg>,
     limit: u32,
 ) -> CliResult<()> {
     let account = match account {
-        Some(account) => account_of(client, account).await?,
+        Some(account) => resolve_account(client, account).await?,
         None => Account::Owner(client.request(&GetStatus {}).await?.node),
     };
-    let asked = GetStatement { account, limit: Some(limit), stale: false };
-    let statement = client.request(&asked).await?;
+    let request = GetStatement { account, limit: Some(limit), stale: false };
+    let statement = client.request(&request).await?;
     let names = node::names_for(client, out).await?;
     out.result(&statement, || tables::statement(&statement, &names));
     Ok(())
@@ -92,29 +93,30 @@ async fn audit(client: &Client, out: &Out) -> CliResult<()> {
 
 /// Exports page by page, to bound the size of each response.
 async fn export(client: &Client, out: &Out, format: LedgerFormat) -> CliResult<()> {
-    const PAGE: u32 = 5_000;
+    const PAGE_SIZE: u32 = 5_000;
 
     let mut after = 0;
-    let mut header = true;
+    let mut with_header = true;
     loop {
-        let page = client.request(&ExportLedger { after, limit: Some(PAGE) }).await?;
+        let page = client.request(&ExportLedger { after, limit: Some(PAGE_SIZE) }).await?;
         let Some(last) = page.last() else { return Ok(()) };
         after = last.posting;
-        print(out, format, &page, header);
-        header = false;
+        print_page(out, format, &page, with_header);
+        with_header = false;
         if out.closed() {
             return Ok(());
         }
     }
 }
 
-fn print(out: &Out, format: LedgerFormat, page: &[PostingView], header: bool) {
+fn print_page(out: &Out, format: LedgerFormat, page: &[PostingView], with_header: bool) {
     match format {
         LedgerFormat::Ndjson => page.iter().for_each(|posting| out.json_line(posting)),
         LedgerFormat::Csv => {
             let table = csv(page);
-            let skipped = usize::from(!header);
-            table.lines().skip(skipped).for_each(|line| out.text(&format!("{line}\r")));
+            let skipped_lines = usize::from(!with_header);
+            // `lines` strips the CRLF of each CSV row, and `Out::text` adds only the LF.
+            table.lines().skip(skipped_lines).for_each(|line| out.text(&format!("{line}\r")));
         }
     }
 }

@@ -18,18 +18,19 @@ pub(super) fn list(auctions: &[AuctionView], names: &NodeNameTable) -> String {
     if auctions.is_empty() {
         return "No auctions yet. Open one with `covey auction create`.".to_owned();
     }
-    let row = |it: &AuctionView| {
-        let leads = it.leader.as_ref().map_or_else(String::new, |leader| account(leader, names));
+    let row = |view: &AuctionView| {
+        let leader_name =
+            view.leader.as_ref().map_or_else(String::new, |leader| account(leader, names));
         vec![
-            it.auction.to_string(),
-            it.kind.clone(),
-            it.lot.clone(),
-            account(&it.seller, names),
-            it.phase.to_string(),
-            remaining(it.remaining_ms),
-            it.bids.to_string(),
-            it.min_bid.map_or_else(String::new, |bid| bid.to_string()),
-            sale(it.outcome.as_ref(), names).unwrap_or(leads),
+            view.auction.to_string(),
+            view.kind.clone(),
+            view.lot.clone(),
+            account(&view.seller, names),
+            view.phase.to_string(),
+            format_span(view.remaining_ms),
+            view.bids.to_string(),
+            view.min_bid.map_or_else(String::new, |bid| bid.to_string()),
+            sale_text(view.outcome.as_ref(), names).unwrap_or(leader_name),
         ]
     };
     let titles =
@@ -37,30 +38,37 @@ pub(super) fn list(auctions: &[AuctionView], names: &NodeNameTable) -> String {
     table(&titles, &auctions.iter().map(row).collect::<Vec<_>>())
 }
 
-pub(super) fn auction(it: &AuctionView, names: &NodeNameTable) -> String {
+pub(super) fn auction(view: &AuctionView, names: &NodeNameTable) -> String {
     let mut parts = vec![format!(
         "Auction {} ({}) of {} by {} is {}.\n{}",
-        it.auction,
-        it.kind,
-        it.lot,
-        account(&it.seller, names),
-        it.phase,
-        it.rule,
+        view.auction,
+        view.kind,
+        view.lot,
+        account(&view.seller, names),
+        view.phase,
+        view.rule,
     )];
-    if let Some(due) = it.remaining_ms {
-        parts.push(format!("Next phase in {}.", remaining(Some(due))));
+    if let Some(remaining_ms) = view.remaining_ms {
+        parts.push(format!("Next phase in {}.", format_span(Some(remaining_ms))));
     }
-    if let Some(bidding) = &it.bidding {
+    if let Some(bidding) = &view.bidding {
         parts.push(bids_text(bidding, names));
     }
-    let asked: u32 = it.solicitations.iter().map(|tally| tally.solicited).sum();
-    let silent: Vec<&str> =
-        it.solicitations.iter().flat_map(|tally| &tally.silent).map(|name| name.as_str()).collect();
-    if asked > 0 {
-        let silent = if silent.is_empty() { "none".to_owned() } else { silent.join(", ") };
-        parts.push(format!("{asked} agents were asked; without an answer: {silent}."));
+    let solicited_count: u32 = view.solicitations.iter().map(|tally| tally.solicited).sum();
+    let silent_agents: Vec<&str> = view
+        .solicitations
+        .iter()
+        .flat_map(|tally| &tally.silent)
+        .map(|name| name.as_str())
+        .collect();
+    if solicited_count > 0 {
+        let silent_agents =
+            if silent_agents.is_empty() { "none".to_owned() } else { silent_agents.join(", ") };
+        parts.push(format!(
+            "{solicited_count} agents were asked; without an answer: {silent_agents}."
+        ));
     }
-    if let Some(outcome) = &it.outcome {
+    if let Some(outcome) = &view.outcome {
         parts.push(outcome_text(outcome, names));
     }
     parts.join("\n\n")
@@ -69,11 +77,13 @@ pub(super) fn auction(it: &AuctionView, names: &NodeNameTable) -> String {
 fn bids_text(bidding: &AuctionBidsView, names: &NodeNameTable) -> String {
     match bidding {
         AuctionBidsView::Ascending { reserve, increment, buy_now, extended, rows } => {
-            let buy = buy_now.map_or_else(String::new, |price| format!(", buy now at {price}"));
-            let moved =
+            let buy_now_text =
+                buy_now.map_or_else(String::new, |price| format!(", buy now at {price}"));
+            let extensions_text =
                 if *extended > 0 { format!("; extended {extended} times") } else { String::new() };
-            let terms = format!("Reserve {reserve}, steps of {increment}{buy}{moved}.");
-            format!("{terms}\n\n{}", bids(rows, names))
+            let terms =
+                format!("Reserve {reserve}, steps of {increment}{buy_now_text}{extensions_text}.");
+            format!("{terms}\n\n{}", bids_table(rows, names))
         }
         AuctionBidsView::Descending {
             start,
@@ -85,35 +95,35 @@ fn bids_text(bidding: &AuctionBidsView, names: &NodeNameTable) -> String {
             winning_bid,
             ..
         } => {
-            let interval = remaining(Some(*interval_ms));
-            let next = next_step_ms.map_or_else(
+            let interval = format_span(Some(*interval_ms));
+            let next_step_text = next_step_ms.map_or_else(
                 || "its minimum".to_owned(),
-                |ms| format!("next step in {}", remaining(Some(ms))),
+                |ms| format!("next step in {}", format_span(Some(ms))),
             );
             let terms = format!(
-                "From {start} to {floor} by {step} every {interval}; the price is {price}, {next}."
+                "From {start} to {floor} by {step} every {interval}; the price is {price}, {next_step_text}."
             );
             match winning_bid {
-                Some(bid) => format!("{terms}\n\n{}", bids(std::slice::from_ref(bid), names)),
+                Some(bid) => format!("{terms}\n\n{}", bids_table(std::slice::from_ref(bid), names)),
                 None => terms,
             }
         }
         AuctionBidsView::Sealed { reserve, reveal_ms, rows } => {
-            let window = remaining(Some(*reveal_ms));
+            let window = format_span(Some(*reveal_ms));
             let terms = format!("Reserve {reserve}, bids are revealed within {window}.");
-            format!("{terms}\n\n{}", bids(rows, names))
+            format!("{terms}\n\n{}", bids_table(rows, names))
         }
     }
 }
 
-fn bids(rows: &[BidRow], names: &NodeNameTable) -> String {
+fn bids_table(rows: &[BidRow], names: &NodeNameTable) -> String {
     let row = |row: &BidRow| {
         vec![
             row.position.to_string(),
             account(&row.bidder, names),
             row.amount.map_or_else(|| "sealed".to_owned(), |amount| amount.to_string()),
-            remaining(Some(row.after_ms)),
-            state(row.state).to_owned(),
+            format_span(Some(row.after_ms)),
+            bid_state_text(row.state).to_owned(),
         ]
     };
     if rows.is_empty() {
@@ -132,15 +142,15 @@ fn outcome_text(outcome: &AuctionOutcome, names: &NodeNameTable) -> String {
         }
         None => "Not sold.".to_owned(),
     }];
-    let row = |flow: &covey_state::economics::auction::AuctionPayment| {
-        let cause = match flow.reason {
+    let row = |payment: &covey_state::economics::auction::AuctionPayment| {
+        let cause = match payment.reason {
             PaymentReason::Payment => "payment",
             PaymentReason::Refund => "refund",
             PaymentReason::Forfeit => "forfeit: not revealed",
         };
-        let from = account(&flow.from, names);
-        let to = account(&flow.to, names);
-        vec![cause.to_owned(), from, to, flow.amount.to_string()]
+        let from = account(&payment.from, names);
+        let to = account(&payment.to, names);
+        vec![cause.to_owned(), from, to, payment.amount.to_string()]
     };
     if !outcome.payments.is_empty() {
         let rows: Vec<_> = outcome.payments.iter().map(row).collect();
@@ -149,12 +159,13 @@ fn outcome_text(outcome: &AuctionOutcome, names: &NodeNameTable) -> String {
     parts.join("\n\n")
 }
 
-fn sale(outcome: Option<&AuctionOutcome>, names: &NodeNameTable) -> Option<String> {
+/// Formats the winner and the price; returns `None` unless the lot is sold.
+fn sale_text(outcome: Option<&AuctionOutcome>, names: &NodeNameTable) -> Option<String> {
     let sale = outcome?.sale.as_ref()?;
     Some(format!("{} for {}", account(&sale.winner, names), sale.price))
 }
 
-fn state(state: BidState) -> &'static str {
+fn bid_state_text(state: BidState) -> &'static str {
     match state {
         BidState::Leads => "leads",
         BidState::Outbid => "outbid",
@@ -168,30 +179,31 @@ fn state(state: BidState) -> &'static str {
 }
 
 pub(super) fn kinds(kinds: &[AuctionKindView]) -> String {
-    let part = |kind: &AuctionKindView| {
+    let format_kind = |kind: &AuctionKindView| {
         let row = |option: &covey_state::economics::auction::AuctionOptionView| {
             let unit = match option.unit {
                 AuctionUnit::Credits => "credits",
                 AuctionUnit::Ms => "ms",
             };
-            let default = option.default.map_or_else(|| "required".to_owned(), |it| it.to_string());
+            let default =
+                option.default.map_or_else(|| "required".to_owned(), |value| value.to_string());
             vec![option.name.clone(), unit.to_owned(), default, option.description.clone()]
         };
         let rows: Vec<_> = kind.options.iter().map(row).collect();
         let options = table(&["OPTION", "UNIT", "DEFAULT", ""], &rows);
         format!("{}\n{}\n{}\n\n{options}", kind.name, kind.description, kind.rule)
     };
-    kinds.iter().map(part).collect::<Vec<_>>().join("\n\n")
+    kinds.iter().map(format_kind).collect::<Vec<_>>().join("\n\n")
 }
 
 pub(super) fn accounts(accounts: &[AccountView], names: &NodeNameTable) -> String {
-    let row = |it: &AccountView| {
-        let whose = match &it.account {
+    let row = |view: &AccountView| {
+        let node_name = match &view.account {
             Account::Owner(node) => names.of(*node),
-            Account::Agent(_) => it.node.map_or_else(String::new, |node| names.of(node)),
+            Account::Agent(_) => view.node.map_or_else(String::new, |node| names.of(node)),
             Account::Issue | Account::Fees | Account::Escrow => String::new(),
         };
-        vec![it.account.to_string(), whose, it.balance.to_string(), it.held.to_string()]
+        vec![view.account.to_string(), node_name, view.balance.to_string(), view.held.to_string()]
     };
     table(&["ACCOUNT", "NODE", "CREDITS", "HELD"], &accounts.iter().map(row).collect::<Vec<_>>())
 }
@@ -200,29 +212,30 @@ pub(super) fn holds(holds: &[CreditHoldView], names: &NodeNameTable) -> String {
     if holds.is_empty() {
         return "No holds.".to_owned();
     }
-    let row = |it: &CreditHoldView| {
-        let end = context(it.auction, it.task).unwrap_or_else(|| remaining(it.remaining_ms));
-        let to = it.to.as_ref().map_or_else(String::new, |to| account(to, names));
-        vec![it.hold.to_string(), account(&it.from, names), to, it.amount.to_string(), end]
+    let row = |hold: &CreditHoldView| {
+        let end = auction_or_task(hold.auction, hold.task)
+            .unwrap_or_else(|| format_span(hold.remaining_ms));
+        let to = hold.to.as_ref().map_or_else(String::new, |to| account(to, names));
+        vec![hold.hold.to_string(), account(&hold.from, names), to, hold.amount.to_string(), end]
     };
     let rows: Vec<_> = holds.iter().map(row).collect();
     table(&["HOLD", "FROM", "FOR", "CREDITS", "ENDS"], &rows)
 }
 
 /// Names the auction or task that a hold or posting belongs to.
-fn context(auction: Option<u64>, task: Option<u64>) -> Option<String> {
+fn auction_or_task(auction: Option<u64>, task: Option<u64>) -> Option<String> {
     let auction = auction.map(|number| format!("auction {number}"));
     auction.or(task.map(|number| format!("task {number}")))
 }
 
 pub(super) fn statement(statement: &Statement, names: &NodeNameTable) -> String {
     let row = |line: &covey_state::economics::ledger::StatementLine| {
-        let within = context(line.auction, line.task);
-        let within = within.map(|within| format!(", {within}"));
+        let reference = auction_or_task(line.auction, line.task);
+        let reference = reference.map(|reference| format!(", {reference}"));
         vec![
             line.posting.to_string(),
             format_time(line.at),
-            format!("{}{}", line.reason.as_str(), within.unwrap_or_default()),
+            format!("{}{}", line.reason.as_str(), reference.unwrap_or_default()),
             account(&line.counterparty, names),
             format!("{:+}", line.change),
             line.balance.to_string(),
@@ -242,18 +255,19 @@ pub(super) fn statement(statement: &Statement, names: &NodeNameTable) -> String 
 
 pub(super) fn audit(audit: &LedgerAudit) -> String {
     let LedgerAudit { accounts, postings, posted, holds, issued, held, faults } = audit;
-    let sum = format!(
+    let summary = format!(
         "{issued} credits are issued, {held} of them held in {holds} holds; {accounts} accounts were \
          recomputed from {postings} of {posted} postings and their opening balances."
     );
     if faults.is_empty() {
-        return format!("{sum}\nThe ledger is consistent.");
+        return format!("{summary}\nThe ledger is consistent.");
     }
     let faults: Vec<String> = faults.iter().map(ToString::to_string).collect();
-    format!("{sum}\nThe ledger is INCONSISTENT:\n{}", faults.join("\n"))
+    format!("{summary}\nThe ledger is INCONSISTENT:\n{}", faults.join("\n"))
 }
 
-fn remaining(ms: Option<u64>) -> String {
+/// Formats a time span of `ms` milliseconds; `None` becomes an empty table cell.
+fn format_span(ms: Option<u64>) -> String {
     match ms {
         None => String::new(),
         Some(ms) if ms < 10_000 => format!("{}.{} s", ms / 1_000, ms % 1_000 / 100),

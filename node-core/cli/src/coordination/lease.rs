@@ -9,7 +9,7 @@ use covey_types::lease::LockKey;
 use crate::{
     CliResult,
     args::{ElectionVerb, HoldArgs, LockVerb, SemaphoreVerb},
-    client::{ANSWER_TIMEOUT, Client},
+    client::{Client, RESPONSE_TIMEOUT},
     node,
     out::Out,
     text::{self, NodeNameTable},
@@ -84,7 +84,7 @@ async fn acquire(
     hold: HoldArgs,
 ) -> CliResult<()> {
     let HoldArgs { session, lease, wait, key } = hold;
-    let asked = AcquireLease {
+    let request = AcquireLease {
         lock,
         permits: Some(permits),
         session,
@@ -92,9 +92,9 @@ async fn acquire(
         wait_ms: wait.map(text::millis),
         key,
     };
-    let limit = wait.unwrap_or_default().saturating_add(ANSWER_TIMEOUT);
-    let held = client.request_within(&asked, limit).await?;
-    out.result(&held, || held.token.to_string());
+    let limit = wait.unwrap_or_default().saturating_add(RESPONSE_TIMEOUT);
+    let grant = client.request_within(&request, limit).await?;
+    out.result(&grant, || grant.token.to_string());
     Ok(())
 }
 
@@ -105,37 +105,39 @@ async fn renew(client: &Client, out: &Out, lock: LockKey, token: u64) -> CliResu
 /// Prints the leader and each successor. Short terms may be missed, but no term is printed twice.
 async fn observe(client: &Client, out: &Out, lock: LockKey, once: bool) -> CliResult<()> {
     let names = node::names_for(client, out).await?;
-    let mut known = None;
+    let mut last_token = None;
     let mut wait = Duration::ZERO;
     while !out.closed() {
-        let asked = WatchLease { lock: lock.clone(), known, wait_ms: Some(text::millis(wait)) };
-        let read = client.request_within(&asked, wait.saturating_add(ANSWER_TIMEOUT)).await?;
-        let token = token(read.found.as_ref());
-        if token != known || wait.is_zero() {
+        let request =
+            WatchLease { lock: lock.clone(), known: last_token, wait_ms: Some(text::millis(wait)) };
+        let response =
+            client.request_within(&request, wait.saturating_add(RESPONSE_TIMEOUT)).await?;
+        let token = leader_token(response.found.as_ref());
+        if token != last_token || wait.is_zero() {
             if out.json {
-                out.json_line(&read);
+                out.json_line(&response);
             } else {
-                out.line(&leader(read.found.as_ref(), &names));
+                out.line(&leader_text(response.found.as_ref(), &names));
             }
         }
         if once {
             return Ok(());
         }
-        known = token;
+        last_token = token;
         wait = WATCH_TIMEOUT;
     }
     Ok(())
 }
 
-fn token(found: Option<&LockView>) -> Option<u64> {
-    found.and_then(|lock| lock.leases.first()).map(|hold| hold.token)
+fn leader_token(view: Option<&LockView>) -> Option<u64> {
+    view.and_then(|lock| lock.leases.first()).map(|lease| lease.token)
 }
 
-fn leader(found: Option<&LockView>, names: &NodeNameTable) -> String {
-    match found.and_then(|lock| lock.leases.first()) {
-        Some(hold) => {
-            let node = names.of(hold.holder.node);
-            format!("{} on {node} leads in term {}", hold.holder.session, hold.token)
+fn leader_text(view: Option<&LockView>, names: &NodeNameTable) -> String {
+    match view.and_then(|lock| lock.leases.first()) {
+        Some(lease) => {
+            let node = names.of(lease.holder.node);
+            format!("{} on {node} leads in term {}", lease.holder.session, lease.token)
         }
         None => "no leader".to_owned(),
     }

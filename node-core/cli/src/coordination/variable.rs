@@ -8,11 +8,11 @@ use covey_node::control::{
 use covey_state::coordination::{ConflictView, ValueRule, VariableView};
 use covey_types::Name;
 
-use super::found;
+use super::print_or_fail;
 use crate::{
     CliError, CliResult,
     args::VariableVerb,
-    client::{ANSWER_TIMEOUT, Client},
+    client::{Client, RESPONSE_TIMEOUT},
     find, node,
     out::{Out, table},
     text::{self, NodeNameTable},
@@ -25,36 +25,36 @@ pub(super) async fn run(client: &Client, out: &Out, verb: VariableVerb) -> CliRe
     match verb {
         VariableVerb::Register { variable, value, scope, strategy, rule, writers } => {
             let nodes = client.request(&ListNodes {}).await?;
-            let named = find::named(&nodes);
+            let node_names = find::named(&nodes);
             let writers: CliResult<_> =
-                writers.iter().map(|text| find::node(text, &named)).collect();
-            let rule = rule.rule();
+                writers.iter().map(|text| find::node(text, &node_names)).collect();
+            let rule = rule.into_rule();
             let writers = writers?;
-            let asked =
+            let request =
                 RegisterVariable { variable, value, scope, strategy, rule, writers, key: None };
-            client.show(out, &asked, |set| set.version.to_string()).await?;
+            client.show(out, &request, |reply| reply.version.to_string()).await?;
         }
         VariableVerb::Set { variable, value, scope, expect, fence, key } => {
-            let asked = SetVariable { variable, scope, value, expected: expect, fence, key };
-            client.show(out, &asked, |set| set.version.to_string()).await?;
+            let request = SetVariable { variable, scope, value, expected: expect, fence, key };
+            client.show(out, &request, |reply| reply.version.to_string()).await?;
         }
         VariableVerb::Get { variable, scope, stale } => {
-            let asked = ReadVariable { variable: variable.clone(), scope, stale };
-            let read = client.request(&asked).await?;
-            let value = read.found.as_ref().map(value);
-            found(out, &read, value, || missing(&variable))?;
+            let request = ReadVariable { variable: variable.clone(), scope, stale };
+            let response = client.request(&request).await?;
+            let value = response.found.as_ref().map(value_text);
+            print_or_fail(out, &response, value, || missing_error(&variable))?;
         }
         VariableVerb::History { variable, scope } => {
-            let asked = ReadVariable { variable: variable.clone(), scope, stale: false };
-            let read = client.request(&asked).await?;
+            let request = ReadVariable { variable: variable.clone(), scope, stale: false };
+            let response = client.request(&request).await?;
             let names = node::names_for(client, out).await?;
-            let text = read.found.as_ref().map(|found| history(found, &names));
-            found(out, &read, text, || missing(&variable))?;
+            let text = response.found.as_ref().map(|view| history_text(view, &names));
+            print_or_fail(out, &response, text, || missing_error(&variable))?;
         }
         VariableVerb::Watch { variable, since } => watch(client, out, variable, since).await?,
         VariableVerb::Rm { variable, scope, expect } => {
-            let asked = RemoveVariable { variable, scope, expected: expect, key: None };
-            client.change(out, &asked, "variable removed").await?;
+            let request = RemoveVariable { variable, scope, expected: expect, key: None };
+            client.change(out, &request, "variable removed").await?;
         }
     }
     Ok(())
@@ -62,35 +62,35 @@ pub(super) async fn run(client: &Client, out: &Out, verb: VariableVerb) -> CliRe
 
 /// Prints each write after version `since`, and a note where writes are no longer retained.
 async fn watch(client: &Client, out: &Out, variable: Name, since: u64) -> CliResult<()> {
-    let mut known = since;
+    let mut last_version = since;
     while !out.closed() {
         let variable = variable.clone();
         let wait_ms = text::millis(WATCH_TIMEOUT);
-        let asked = WatchVariable { variable, scope: None, known, wait_ms };
-        let found =
-            client.request_within(&asked, WATCH_TIMEOUT.saturating_add(ANSWER_TIMEOUT)).await?;
-        if !found.complete {
+        let request = WatchVariable { variable, scope: None, known: last_version, wait_ms };
+        let response =
+            client.request_within(&request, WATCH_TIMEOUT.saturating_add(RESPONSE_TIMEOUT)).await?;
+        if !response.complete {
             out.note("some writes are missing: only recent ones are stored");
         }
-        for written in found.writes {
-            known = written.version;
+        for write in response.writes {
+            last_version = write.version;
             if out.json {
-                out.json_line(&written);
+                out.json_line(&write);
             } else {
-                out.line(&format!("{}  {}", written.version, written.value));
+                out.line(&format!("{}  {}", write.version, write.value));
             }
         }
     }
     Ok(())
 }
 
-fn history(view: &VariableView, names: &NodeNameTable) -> String {
-    let last = (view.version, view.by, value(view));
-    let before =
+fn history_text(view: &VariableView, names: &NodeNameTable) -> String {
+    let current_write = (view.version, view.by, value_text(view));
+    let earlier_writes =
         view.history.iter().rev().map(|write| (write.version, write.by, write.value.clone()));
     let row =
         |(version, by, value): (u64, _, String)| vec![version.to_string(), names.of(by), value];
-    let rows: Vec<_> = [last].into_iter().chain(before).map(row).collect();
+    let rows: Vec<_> = [current_write].into_iter().chain(earlier_writes).map(row).collect();
     let writers: Vec<_> = view.terms.writers.iter().map(|node| names.of(*node)).collect();
     let writers = if writers.is_empty() { "any node".to_owned() } else { writers.join(", ") };
     let rule = match &view.terms.rule {
@@ -111,18 +111,18 @@ fn history(view: &VariableView, names: &NodeNameTable) -> String {
     if view.conflict.is_empty() {
         return format!("{scope}: {rule}, written by {writers}\n{history}");
     }
-    let beside = |write: &ConflictView| vec![names.of(write.by), write.value.clone()];
-    let beside: Vec<_> = view.conflict.iter().map(beside).collect();
-    let beside = table(&["CONCURRENT WRITE BY", "VALUE"], &beside);
-    format!("{scope}: {rule}, written by {writers}\n{history}\n\n{beside}")
+    let conflict_row = |write: &ConflictView| vec![names.of(write.by), write.value.clone()];
+    let conflict_rows: Vec<_> = view.conflict.iter().map(conflict_row).collect();
+    let conflicts = table(&["CONCURRENT WRITE BY", "VALUE"], &conflict_rows);
+    format!("{scope}: {rule}, written by {writers}\n{history}\n\n{conflicts}")
 }
 
 /// Formats the value; concurrent writes stand on separate lines.
-fn value(view: &VariableView) -> String {
-    let beside = view.conflict.iter().map(|write| write.value.as_str());
-    view.value.clone().unwrap_or_else(|| beside.collect::<Vec<_>>().join("\n"))
+fn value_text(view: &VariableView) -> String {
+    let concurrent_values = view.conflict.iter().map(|write| write.value.as_str());
+    view.value.clone().unwrap_or_else(|| concurrent_values.collect::<Vec<_>>().join("\n"))
 }
 
-fn missing(variable: &Name) -> CliError {
+fn missing_error(variable: &Name) -> CliError {
     CliError::Failed(format!("there is no variable {variable}"))
 }

@@ -13,8 +13,8 @@ use crate::{
 };
 
 /// Formats a row for each name with data.
-pub(super) fn agents(all: &[DataHistory], names: &NodeNameTable) -> String {
-    if all.is_empty() {
+pub(super) fn agents(histories: &[DataHistory], names: &NodeNameTable) -> String {
+    if histories.is_empty() {
         return "No agent keeps data. `covey start --keep-data` gives an agent a folder."
             .to_owned();
     }
@@ -26,18 +26,22 @@ pub(super) fn agents(all: &[DataHistory], names: &NodeNameTable) -> String {
             (has(SnapshotStanding::Conflict), "conflict"),
             (has(SnapshotStanding::Removed), "removed agent"),
         ];
-        let notes: Vec<&str> = notes.iter().filter(|(is, _)| *is).map(|(_, note)| *note).collect();
-        let shown = newest(data).or(data.snapshots.first());
+        let notes: Vec<&str> =
+            notes.iter().filter(|(applies, _)| *applies).map(|(_, note)| *note).collect();
+        let latest = newest(data).or(data.snapshots.first());
         let cell = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
         vec![
             data.name.to_string(),
-            cell(shown.map(|snapshot| text::format_time(snapshot.taken))),
-            cell(shown.map(|snapshot| size(snapshot.size))),
-            cell(shown.map(|snapshot| listed(&snapshot.nodes, names, ", "))),
+            cell(latest.map(|snapshot| text::format_time(snapshot.taken))),
+            cell(latest.map(|snapshot| size(snapshot.size))),
+            cell(latest.map(|snapshot| join_node_names(&snapshot.nodes, names, ", "))),
             notes.join(", "),
         ]
     };
-    table(&["NAME", "NEWEST", ">SIZE", "NODES", "NOTE"], &all.iter().map(row).collect::<Vec<_>>())
+    table(
+        &["NAME", "NEWEST", ">SIZE", "NODES", "NOTE"],
+        &histories.iter().map(row).collect::<Vec<_>>(),
+    )
 }
 
 /// Formats a row for each snapshot.
@@ -60,7 +64,7 @@ pub(super) fn snapshots(history: &DataHistory, names: &NodeNameTable) -> String 
             text::format_time(snapshot.taken),
             snapshot.files.to_string(),
             size(snapshot.size),
-            listed(&snapshot.nodes, names, ", "),
+            join_node_names(&snapshot.nodes, names, ", "),
             notes.collect::<Vec<_>>().join(", "),
         ]
     };
@@ -68,32 +72,34 @@ pub(super) fn snapshots(history: &DataHistory, names: &NodeNameTable) -> String 
     table(&["ID", "TIME", ">FILES", ">SIZE", "NODES", "NOTE"], &rows)
 }
 
-/// Describes the newest snapshot, and all that needs a person.
+/// Describes the newest snapshot, followed by the `remarks` on the data.
 pub(super) fn summary(data: &DataHistory, names: &NodeNameTable, now: Wall) -> String {
-    let first = newest(data).map_or("Data: no snapshot yet.".to_owned(), |snapshot| {
-        let mut others = snapshot.nodes.clone();
-        others.retain(|node| *node != snapshot.node);
-        let copies = match others.as_slice() {
+    let headline = newest(data).map_or("Data: no snapshot yet.".to_owned(), |snapshot| {
+        let mut other_nodes = snapshot.nodes.clone();
+        other_nodes.retain(|node| *node != snapshot.node);
+        let copies = match other_nodes.as_slice() {
             [] => "not copied yet".to_owned(),
-            others => format!("copied to {}", listed(others, names, " and ")),
+            other_nodes => format!("copied to {}", join_node_names(other_nodes, names, " and ")),
         };
         format!(
             "Data: {}; the newest snapshot, {}, was taken {} ago on {}, and is {copies}.",
-            extent(snapshot),
+            files_and_size(snapshot),
             snapshot.short_id(),
             text::ago(now, snapshot.taken),
             names.of(snapshot.node),
         )
     });
-    [first].into_iter().chain(remarks(data, names)).collect::<Vec<_>>().join("\n")
+    [headline].into_iter().chain(remarks(data, names)).collect::<Vec<_>>().join("\n")
 }
 
-/// Returns a sentence, with the remedy, for the wait, each risk and each conflict.
+/// Returns one sentence for each problem of the data, with its remedy: the wait for a lost node, a
+/// risk, and each conflict.
 pub(super) fn remarks(data: &DataHistory, names: &NodeNameTable) -> Vec<String> {
     let name = &data.name;
     let wait = data.wait.iter().map(|wait| {
-        let empty = || format!(" `covey data accept-loss {name}` starts it without any files.");
-        let offer = wait.offer.as_ref().map_or_else(empty, |offer| {
+        let empty_start =
+            || format!(" `covey data accept-loss {name}` starts it without any files.");
+        let offer = wait.offer.as_ref().map_or_else(empty_start, |offer| {
             format!(
                 " `covey data accept-loss {name}` starts it on {} without its changes after {}.",
                 names.of(offer.node),
@@ -116,7 +122,8 @@ pub(super) fn remarks(data: &DataHistory, names: &NodeNameTable) -> Vec<String> 
     wait.chain(data.risk.clone()).chain(conflicts).collect()
 }
 
-/// Describes the changes that a person gave up.
+/// Describes the outcome of `covey data accept-loss`: where the agent starts, and which changes it
+/// lacks.
 pub(super) fn accepted_loss(name: &Name, wait: &DataWaitView, names: &NodeNameTable) -> String {
     let holder = names.of(wait.holder);
     let start = wait.offer.as_ref().map_or(format!("starting {name} without any files"), |offer| {
@@ -135,16 +142,16 @@ pub(super) fn files(listing: &FileListing) -> String {
         return "The folder is empty.".to_owned();
     }
     let rows = listing.entries.iter().map(|file| {
-        let (end, size) = match file.kind {
+        let (suffix, size) = match file.kind {
             ListedKind::Folder => ("/", size(file.size)),
             ListedKind::File => ("", size(file.size)),
             ListedKind::Link => ("", "link".to_owned()),
         };
         let time = file.modified.map_or("-".to_owned(), text::format_time);
-        vec![time, size, format!("{}{end}", file.name)]
+        vec![time, size, format!("{}{suffix}", file.name)]
     });
     let rows: Vec<_> = rows.collect();
-    table(&["CHANGED", ">SIZE", "NAME"], &rows) + &rest(listing.total, rows.len())
+    table(&["CHANGED", ">SIZE", "NAME"], &rows) + &omitted_line(listing.total, rows.len())
 }
 
 /// Formats the differences between two snapshots.
@@ -161,33 +168,34 @@ pub(super) fn changes(changes: &FileChanges) -> String {
         vec![kind.to_owned(), change.path.clone()]
     });
     let rows: Vec<_> = rows.collect();
-    table(&["CHANGE", "PATH"], &rows) + &rest(changes.total, rows.len())
+    table(&["CHANGE", "PATH"], &rows) + &omitted_line(changes.total, rows.len())
 }
 
 /// Formats the number and the size of the files of a snapshot.
-pub(super) fn extent(snapshot: &SnapshotView) -> String {
-    format!("{} ({})", counted(snapshot.files, "file"), size(snapshot.size))
+pub(super) fn files_and_size(snapshot: &SnapshotView) -> String {
+    format!("{} ({})", count_with_noun(snapshot.files, "file"), size(snapshot.size))
 }
 
 /// Names a snapshot by its id and time.
-pub(super) fn snapshot_words(snapshot: &SnapshotView) -> String {
+pub(super) fn snapshot_label(snapshot: &SnapshotView) -> String {
     format!("snapshot {} of {}", snapshot.short_id(), text::format_time(snapshot.taken))
 }
 
-pub(super) fn counted(count: u64, noun: &str) -> String {
+pub(super) fn count_with_noun(count: u64, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
-fn rest(total: u64, shown: usize) -> String {
-    match total.saturating_sub(shown as u64) {
+/// Returns a last line that counts the rows beyond the `shown_count` listed ones, if there are any.
+fn omitted_line(total: u64, shown_count: usize) -> String {
+    match total.saturating_sub(shown_count as u64) {
         0 => String::new(),
         more => format!("\nand {more} more"),
     }
 }
 
-fn listed(nodes: &[NodeId], names: &NodeNameTable, joint: &str) -> String {
+fn join_node_names(nodes: &[NodeId], names: &NodeNameTable, separator: &str) -> String {
     let nodes: Vec<String> = nodes.iter().map(|node| names.of(*node)).collect();
-    if nodes.is_empty() { "no computer".to_owned() } else { nodes.join(joint) }
+    if nodes.is_empty() { "no computer".to_owned() } else { nodes.join(separator) }
 }
 
 fn size(bytes: u64) -> String {

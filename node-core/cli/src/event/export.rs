@@ -14,7 +14,7 @@ use crate::{
     text,
 };
 
-const HEAD: &str = "origin,seq,time,wall_ms,counter,actor,kind,type,correlation,parent,fact";
+const CSV_HEADER: &str = "origin,seq,time,wall_ms,counter,actor,kind,type,correlation,parent,fact";
 
 pub(super) async fn run(
     client: &Client,
@@ -24,9 +24,9 @@ pub(super) async fn run(
 ) -> CliResult<()> {
     let order = Some(EventOrder::Oldest);
     let limit = Some(EventQuery::MAX_LIMIT);
-    let mut query = EventQuery { order, limit, ..super::read(client, filter).await? };
+    let mut query = EventQuery { order, limit, ..super::query_from_filter(client, filter).await? };
     if format == EventExportFormat::Csv {
-        out.text(HEAD);
+        out.text(CSV_HEADER);
     }
     while !out.closed() {
         let page = client.request(&query).await?;
@@ -44,7 +44,7 @@ pub(super) async fn run(
     Ok(())
 }
 
-/// Formats an event as a CSV row with the columns of [`HEAD`].
+/// Formats an event as a CSV row with the columns of [`CSV_HEADER`].
 fn row(event: &EventRecord) -> String {
     let kind = covey_node::control::to_json(&event.fact);
     let report = event.report();
@@ -59,7 +59,10 @@ fn row(event: &EventRecord) -> String {
         text(kind.get("kind").and_then(serde_json::Value::as_str)),
         text(report.map(|report| report.kind.as_str())),
         text(report.and_then(|report| report.correlation.as_deref())),
-        report.and_then(|it| it.parent).map(|parent| parent.to_string()).unwrap_or_default(),
+        report
+            .and_then(|report| report.parent)
+            .map(|parent| parent.to_string())
+            .unwrap_or_default(),
         kind.to_string(),
     ];
     csv::row(cells)

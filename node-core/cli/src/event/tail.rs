@@ -8,13 +8,13 @@ use super::line;
 use crate::{
     CliError, CliResult,
     args::TailArgs,
-    client::{ANSWER_TIMEOUT, Client},
+    client::{Client, RESPONSE_TIMEOUT},
     node,
     out::Out,
 };
 
 /// Long-poll timeout of one request for events.
-const WAIT: Duration = Duration::from_secs(20);
+const POLL_TIMEOUT: Duration = Duration::from_secs(20);
 
 pub(super) async fn run(client: &Client, out: &Out, args: TailArgs) -> CliResult<()> {
     match args.from {
@@ -27,40 +27,42 @@ pub(super) async fn run(client: &Client, out: &Out, args: TailArgs) -> CliResult
 async fn follow(client: &Client, out: &Out, mut position: String, once: bool) -> CliResult<()> {
     let mut names = node::names_for(client, out).await?;
     while !out.closed() {
-        let wait = if once { Duration::ZERO } else { WAIT };
+        let wait = if once { Duration::ZERO } else { POLL_TIMEOUT };
         let request = FollowEvents {
             position,
             limit: Some(EventQuery::MAX_LIMIT),
             wait_ms: u32::try_from(wait.as_millis()).unwrap_or(u32::MAX),
         };
-        let followed = client.request_within(&request, wait + ANSWER_TIMEOUT).await?;
-        for gap in &followed.gaps {
+        let page = client.request_within(&request, wait + RESPONSE_TIMEOUT).await?;
+        for gap in &page.gaps {
             if out.json {
                 out.json_line(&serde_json::json!({ "gap": gap }));
             } else {
-                let whose = names.of(gap.origin);
+                let origin_name = names.of(gap.origin);
                 out.line(&format!(
-                    "events {} to {} of {whose} are no longer stored",
+                    "events {} to {} of {origin_name} are no longer stored",
                     gap.from, gap.to
                 ));
             }
         }
-        for event in &followed.events {
+        for event in &page.events {
             if out.json {
                 out.json_line(event);
                 continue;
             }
+            // The origin may have joined after the names were loaded.
             if !event.fact.is_cluster_change() && !names.0.contains_key(&event.origin) {
                 names = node::names(client).await?;
             }
             out.line(&line(event, &names));
         }
-        let idle = followed.events.is_empty() && followed.gaps.is_empty();
-        position = followed.position;
-        if out.json && !idle {
+        let is_empty = page.events.is_empty() && page.gaps.is_empty();
+        position = page.position;
+        if out.json && !is_empty {
             out.json_line(&serde_json::json!({ "position": position }));
         }
-        if once && !followed.more && request.position != FollowEvents::NEWEST {
+        // A request from `newest` returns only a position, so `--once` needs a second request.
+        if once && !page.more && request.position != FollowEvents::NEWEST {
             out.note(&format!("continue with --from {position}"));
             return Ok(());
         }
@@ -72,16 +74,17 @@ async fn follow(client: &Client, out: &Out, mut position: String, once: bool) ->
 async fn watch(client: &Client, out: &Out, lines: usize) -> CliResult<()> {
     let mut names = node::names(client).await?;
     let mut feed = client.watch(&Topic::Events).await?;
-    let mut first = true;
+    let mut is_first_frame = true;
     while let Some(rows) = feed.next_rows(out).await? {
-        let skipped = if first { rows.len().saturating_sub(lines) } else { 0 };
-        first = false;
-        for row in rows.into_iter().skip(skipped) {
+        let skipped_rows = if is_first_frame { rows.len().saturating_sub(lines) } else { 0 };
+        is_first_frame = false;
+        for row in rows.into_iter().skip(skipped_rows) {
             if out.json {
                 out.json_line(&row);
                 continue;
             }
-            let event: EventView = serde_json::from_value(row).map_err(|_| CliError::Garbled)?;
+            let event: EventView =
+                serde_json::from_value(row).map_err(|_| CliError::MalformedResponse)?;
             if !event.fact.is_cluster_change() && !names.0.contains_key(&event.origin) {
                 names = node::names(client).await?;
             }

@@ -42,10 +42,10 @@ struct ConfiguredServer {
     others: BTreeMap<String, Value>,
 }
 
-/// Folders for settings within a project.
+/// Folders in which editors keep the settings of a project. The project folder is their parent.
 const SETTINGS_FOLDERS: [&str; 2] = [".vscode", ".cursor"];
-/// Beginning of a value that an assistant asks for.
-const INPUT: &str = "${input:";
+/// Prefix of a placeholder for a value that the assistant asks its user for.
+const INPUT_PREFIX: &str = "${input:";
 
 /// Returns the plan for the configuration of an assistant.
 pub(super) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
@@ -89,7 +89,7 @@ pub(super) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
             let note = format!("{key}: it has no counterpart");
             notes.add(ImportNoteKind::NotTakenOver, Some(&name), note);
         }
-        let mut spec = spec(agent_name(source.prefix, &name)?, server, project);
+        let mut spec = server_spec(agent_name(source.prefix, &name)?, server, project);
         if spec.placement.strategy == PlacementStrategy::Pinned {
             let note = "stays on this computer, where its files are".to_owned();
             notes.add(ImportNoteKind::Changed, Some(&name), note);
@@ -109,28 +109,31 @@ pub(super) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
     ImportPlan::new(agents, notes)
 }
 
-/// Replaces references such as `${HOME}`, `${PORT:-8000}` and `${env:HOME}`. A `$` alone is no
-/// reference.
+/// Replaces references such as `${HOME}`, `${PORT:-8000}` and `${env:HOME}`. A `$` without a brace
+/// is kept as it is.
 fn expand(text: &str, variables: &mut Variables) -> Result<String, String> {
+    // Escape every other `$` as `$$`, because `Variables` also expands `$NAME`.
     let parts: Vec<String> = text.split("${").map(|part| part.replace('$', "$$")).collect();
     variables.expand(&parts.join("${").replace("${env:", "${"))
 }
 
-/// Returns `true` if an assistant asks for a part of the command or of a variable. Only the whole value
-/// of a variable can be a secret.
+/// Returns `true` if an `${input:…}` placeholder occurs in the command, or as only a part of a
+/// variable's value. Such a server cannot be imported, because only a whole value can become a
+/// secret.
 fn has_partial_input(server: &ConfiguredServer) -> bool {
     let words = server.args.iter().chain([&server.command]).chain(&server.cwd);
     let values = server.env.values().filter(|value| !is_input(value));
-    words.chain(values).any(|text| text.contains(INPUT))
+    words.chain(values).any(|text| text.contains(INPUT_PREFIX))
 }
 
-/// Returns `true` for a value that an assistant asks for as a whole.
+/// Returns `true` if the whole `value` is one `${input:…}` placeholder.
 fn is_input(value: &str) -> bool {
-    let id = value.strip_prefix(INPUT).and_then(|rest| rest.strip_suffix('}'));
+    let id = value.strip_prefix(INPUT_PREFIX).and_then(|rest| rest.strip_suffix('}'));
     id.is_some_and(|id| !id.contains('}'))
 }
 
-/// Removes the variables whose values an assistant asks for, and returns them as secrets.
+/// Removes the variables whose value is an `${input:…}` placeholder, and returns their names as
+/// secrets.
 fn take_inputs(
     env: &mut BTreeMap<String, String>,
     server: &str,
@@ -147,21 +150,22 @@ fn take_inputs(
     Ok(secrets)
 }
 
-/// Returns the specification of a server. One with files of this computer stays here.
-fn spec(name: Name, server: ConfiguredServer, project: &Path) -> AgentSpec {
+/// Returns the specification of a server. A server that uses files of this computer is pinned to
+/// it.
+fn server_spec(name: Name, server: ConfiguredServer, project: &Path) -> AgentSpec {
     let ConfiguredServer { command, args, env, cwd, .. } = server;
     let is_file =
         |word: &String| (word.contains('/') || word.contains('.')) && project.join(word).exists();
-    let has_relative =
+    let has_relative_path =
         args.iter().chain([&command]).any(|word| !word.starts_with('/') && is_file(word));
-    let folder = cwd.or_else(|| has_relative.then(|| project.display().to_string()));
-    let is_tied = folder.is_some() || args.iter().any(is_file);
+    let folder = cwd.or_else(|| has_relative_path.then(|| project.display().to_string()));
+    let uses_local_files = folder.is_some() || args.iter().any(is_file);
     let command = std::iter::once(command).chain(args).collect();
     let program = Program { command, env, folder, stdio: Stdio::Mcp, ..Program::default() };
     let mut spec = AgentSpec::new(name, Runtime::Program(program));
     spec.limits.memory_mib = AgentLimits::MAX_MEMORY_MIB;
     spec.limits.start_ms = SERVER_START_MS;
-    if is_tied {
+    if uses_local_files {
         spec.placement.strategy = PlacementStrategy::Pinned;
     }
     spec

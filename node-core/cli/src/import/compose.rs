@@ -24,10 +24,11 @@ pub(super) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
     let mut variables = variables.map_err(|error| format!(".env: {error}"))?;
     let root = Yaml::read(&source.text, |text| variables.expand(text))?;
     let mut notes = ImportNotes::default();
-    note_keys(&root, &mut notes);
-    let stated = root.get("name").and_then(Yaml::text);
-    let project = stated.or_else(|| variables.get("COMPOSE_PROJECT_NAME")).map(str::to_owned);
-    let project = project.unwrap_or_else(|| folder_project(source));
+    note_unsupported_keys(&root, &mut notes);
+    let declared_name = root.get("name").and_then(Yaml::text);
+    let project =
+        declared_name.or_else(|| variables.get("COMPOSE_PROJECT_NAME")).map(str::to_owned);
+    let project = project.unwrap_or_else(|| default_project_name(source));
     let profiles = variables.get("COMPOSE_PROFILES").unwrap_or_default().to_owned();
     let profiles: Vec<&str> =
         source.profiles.iter().map(String::as_str).chain(profiles.split(',')).collect();
@@ -41,12 +42,15 @@ pub(super) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
     };
     let mut services = Vec::new();
     for (name, value) in root.get("services").ok_or("the file has no `services`")?.pairs() {
-        let own = value.get("profiles").into_iter().flat_map(Yaml::items).filter_map(Yaml::text);
-        let own: Vec<&str> = own.collect();
-        if let [first, ..] = *own
-            && !own.iter().any(|profile| profiles.contains(profile) || profiles.contains(&"*"))
+        let service_profiles =
+            value.get("profiles").into_iter().flat_map(Yaml::items).filter_map(Yaml::text);
+        let service_profiles: Vec<&str> = service_profiles.collect();
+        if let [first_profile, ..] = *service_profiles
+            && !service_profiles
+                .iter()
+                .any(|profile| profiles.contains(profile) || profiles.contains(&"*"))
         {
-            let note = format!("belongs to a profile; add `--with-profile {first}`");
+            let note = format!("belongs to a profile; add `--with-profile {first_profile}`");
             reader.notes.add(ImportNoteKind::LeftOut, Some(name), note);
             continue;
         }
@@ -56,12 +60,12 @@ pub(super) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
         let note = format!("the variable {name} is not set, and stands for an empty text");
         notes.add(ImportNoteKind::ToDo, None, note);
     }
-    let agents = agents::agents(services, &mut notes);
+    let agents = agents::from_services(services, &mut notes);
     ImportPlan::new(agents, notes)
 }
 
-/// Notes the keys of the file itself that have no counterpart.
-fn note_keys(root: &Yaml, notes: &mut ImportNotes) {
+/// Adds a note for each top-level key and volume option that agents do not support.
+fn note_unsupported_keys(root: &Yaml, notes: &mut ImportNotes) {
     let mut note = |kind, text: String| notes.add(kind, None, text);
     for (key, _) in root.pairs() {
         match key.as_str() {
@@ -71,7 +75,7 @@ fn note_keys(root: &Yaml, notes: &mut ImportNotes) {
                             config`, which contains them";
                 note(ImportNoteKind::LeftOut, text.to_owned());
             }
-            // Extensions are for use by anchors.
+            // Extension fields only hold YAML anchors for use elsewhere in the file.
             key if key.starts_with("x-") => {}
             key => note(ImportNoteKind::NotTakenOver, format!("{key}: {}", keys::reason(key))),
         }
@@ -87,8 +91,9 @@ fn note_keys(root: &Yaml, notes: &mut ImportNotes) {
     }
 }
 
-/// Returns the name that Compose gives to a project without one: that of its folder.
-fn folder_project(source: &ImportSource<'_>) -> String {
+/// Returns the default project name of Compose, which is derived from the name of the file's
+/// folder.
+fn default_project_name(source: &ImportSource<'_>) -> String {
     let name = source.folder.file_name().unwrap_or_default().to_string_lossy().to_lowercase();
     let name: String =
         name.chars().filter(|c| c.is_ascii_alphanumeric() || "_-".contains(*c)).collect();

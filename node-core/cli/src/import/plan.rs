@@ -13,7 +13,7 @@ use crate::out::{clean, table};
 /// Agents that an import starts, and their differences from the file.
 #[derive(Debug, Serialize)]
 pub(super) struct ImportPlan {
-    /// In the order of their start: an agent follows those that it waits for.
+    /// Agents in start order: each comes after the agents that it waits for.
     pub(super) agents: Vec<ImportedAgent>,
     pub(super) notes: ImportNotes,
 }
@@ -26,7 +26,7 @@ pub(super) struct ImportedAgent {
     pub(super) spec: AgentSpec,
     /// Agents that start earlier, in addition to the dependencies.
     pub(super) after: Vec<Name>,
-    /// `true` if the agents that follow start only once this one has ended successfully.
+    /// `true` if the following agents start only after this agent has exited successfully.
     pub(super) ends_first: bool,
     /// Keys of the file that the specification contains.
     pub(super) taken_over: BTreeSet<String>,
@@ -40,7 +40,7 @@ pub(super) struct ImportNotes(Vec<ImportNote>);
 #[derive(Debug, Serialize)]
 struct ImportNote {
     kind: ImportNoteKind,
-    /// Services that the note is about; none for the whole file.
+    /// Services that the note is about; empty for a note about the whole file.
     services: Vec<String>,
     text: String,
 }
@@ -49,37 +49,45 @@ struct ImportNote {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum ImportNoteKind {
-    /// Service without an agent.
+    /// Service that does not become an agent.
     LeftOut,
-    /// Step of a person before the start.
+    /// Step that the user must take before the start.
     ToDo,
     /// Value that differs in the agent.
     Changed,
-    /// Key without a counterpart.
+    /// Key that agents do not support.
     NotTakenOver,
 }
 
 impl ImportPlan {
-    /// Puts the agents in the order of their start.
-    pub(super) fn new(mut waiting: Vec<ImportedAgent>, notes: ImportNotes) -> Result<Self, String> {
+    /// Creates a plan with the agents sorted into start order. Fails on a circular dependency.
+    pub(super) fn new(
+        mut unsorted: Vec<ImportedAgent>,
+        notes: ImportNotes,
+    ) -> Result<Self, String> {
         let mut agents = Vec::new();
-        while !waiting.is_empty() {
+        while !unsorted.is_empty() {
             let is_ready = |agent: &ImportedAgent| {
-                let mut needs =
-                    agent.spec.depends_on.iter().map(|needs| &needs.on).chain(&agent.after);
-                !needs.any(|name| waiting.iter().any(|other| other.spec.name == *name))
+                let mut prerequisites = agent
+                    .spec
+                    .depends_on
+                    .iter()
+                    .map(|dependency| &dependency.on)
+                    .chain(&agent.after);
+                !prerequisites
+                    .any(|name| unsorted.iter().any(|candidate| candidate.spec.name == *name))
             };
-            let Some(next) = waiting.iter().position(is_ready) else {
-                let names: Vec<&str> = waiting.iter().map(|agent| &*agent.service).collect();
+            let Some(next) = unsorted.iter().position(is_ready) else {
+                let names: Vec<&str> = unsorted.iter().map(|agent| &*agent.service).collect();
                 return Err(format!("circular dependency among {}", names.join(", ")));
             };
-            agents.push(waiting.remove(next));
+            agents.push(unsorted.remove(next));
         }
         Ok(Self { agents, notes })
     }
 
-    /// Returns the address at which the other containers reach one of them; `None` without a TCP
-    /// port.
+    /// Returns an example of an address at which the containers reach each other. Returns `None`
+    /// for a single agent, or if no container has a TCP port.
     fn service_address(&self) -> Option<String> {
         let address = |agent: &ImportedAgent| {
             let is_container = agent.spec.runtime.kind() == RuntimeKind::Container;
@@ -93,7 +101,7 @@ impl ImportPlan {
     pub(super) fn text(&self) -> String {
         let row = |agent: &ImportedAgent| {
             let spec = &agent.spec;
-            let runs = match &spec.runtime {
+            let workload = match &spec.runtime {
                 Runtime::Program(program) => match &*program.command {
                     [shell, option, line] if shell == "sh" && option == "-c" => line.clone(),
                     command => command.join(" "),
@@ -102,9 +110,14 @@ impl ImportPlan {
                 Runtime::Builtin { .. } => "-".to_owned(),
                 Runtime::Endpoint { port, .. } => format!("port {port}"),
             };
-            let copies =
+            let replica_count =
                 if spec.replicas > 1 { format!(" ({})", spec.replicas) } else { String::new() };
-            vec![agent.service.clone(), format!("{}{copies}", spec.name), runs, addresses(spec)]
+            vec![
+                agent.service.clone(),
+                format!("{}{replica_count}", spec.name),
+                workload,
+                addresses(spec),
+            ]
         };
         let rows: Vec<_> = self.agents.iter().map(row).collect();
         let mut parts = vec![table(&["SERVICE", "AGENT", "RUNS", "ADDRESS"], &rows)];
@@ -123,11 +136,11 @@ impl ImportPlan {
                 parts.push(format!("{title}:\n{}", lines.join("\n")));
             }
         }
-        let taken: BTreeSet<&str> =
+        let supported_keys: BTreeSet<&str> =
             self.agents.iter().flat_map(|agent| &agent.taken_over).map(String::as_str).collect();
-        if !taken.is_empty() {
-            let taken: Vec<&str> = taken.into_iter().collect();
-            parts.push(format!("Taken over: {}", taken.join(", ")));
+        if !supported_keys.is_empty() {
+            let supported_keys: Vec<&str> = supported_keys.into_iter().collect();
+            parts.push(format!("Taken over: {}", supported_keys.join(", ")));
         }
         parts.join("\n\n")
     }
@@ -136,9 +149,9 @@ impl ImportPlan {
 impl ImportNotes {
     /// Adds a note about a service, or about the whole file.
     pub(super) fn add(&mut self, kind: ImportNoteKind, service: Option<&str>, text: String) {
-        let found = self.0.iter_mut().find(|note| note.kind == kind && note.text == text);
-        match (found, service) {
-            (Some(note), Some(service)) if !note.services.iter().any(|known| known == service) => {
+        let same_note = self.0.iter_mut().find(|note| note.kind == kind && note.text == text);
+        match (same_note, service) {
+            (Some(note), Some(service)) if !note.services.iter().any(|name| name == service) => {
                 note.services.push(service.to_owned());
             }
             (Some(_), _) => {}
@@ -152,7 +165,8 @@ impl ImportNotes {
 
 impl ImportNote {
     fn line(&self) -> String {
-        // Text of the file must not begin a line, which would look like a part of the plan.
+        // Replace control characters: a newline from the imported file could forge a line of the
+        // plan.
         let text = clean(&self.text);
         if self.services.is_empty() {
             format!("  {text}")
@@ -167,9 +181,9 @@ fn addresses(spec: &AgentSpec) -> String {
     let http = spec.ports.iter().any(|port| port.speaks.is_http());
     let http = http.then(|| http_address(&spec.name));
     let tcp = spec.ports.iter().filter_map(Port::tcp_number);
-    let all: Vec<String> =
+    let address_list: Vec<String> =
         http.into_iter().chain(tcp.map(|number| format!("localhost:{number}"))).collect();
-    if all.is_empty() { "-".to_owned() } else { all.join(", ") }
+    if address_list.is_empty() { "-".to_owned() } else { address_list.join(", ") }
 }
 
 /// Returns the address of an agent with an HTTP port, at the usual port of the panel.
@@ -179,8 +193,8 @@ pub(super) fn http_address(agent: &Name) -> String {
 
 /// Returns the name of the agent for a service: lower-case letters, digits and hyphens.
 pub(super) fn agent_name(prefix: Option<&Name>, service: &str) -> Result<Name, String> {
-    let part = |c: char| if c.is_ascii_alphanumeric() { c.to_ascii_lowercase() } else { '-' };
-    let name: String = service.chars().map(part).collect();
+    let sanitize = |c: char| if c.is_ascii_alphanumeric() { c.to_ascii_lowercase() } else { '-' };
+    let name: String = service.chars().map(sanitize).collect();
     let name = name.trim_matches('-');
     let name = prefix.map_or_else(|| name.to_owned(), |prefix| format!("{prefix}-{name}"));
     Name::new(&name).map_err(|error| format!("{service}: no name for an agent: {error}"))

@@ -11,9 +11,9 @@ use super::{
 };
 use crate::spec::SERVER_START_MS;
 
-/// Process that serves HTTP at the port `PORT`.
+/// Name of the process that serves HTTP at the port `PORT`.
 const WEB: &str = "web";
-/// Process that ends before the start of all others.
+/// Name of the process that runs to completion before all others start.
 const RELEASE: &str = "release";
 
 /// Returns the plan for a Procfile.

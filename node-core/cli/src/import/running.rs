@@ -7,8 +7,8 @@ use covey_node::control::{ListModels, ModelOffer};
 use super::plan::{ImportNotes, ImportPlan, ImportedAgent};
 use crate::{CliError, CliResult, client::Client};
 
-/// Reason why there is nothing to share.
-pub(super) const NONE: &str = "no further model server answers on this computer; one that has \
+/// Error message for `--running` if no model server is found.
+pub(super) const NO_SERVER_MESSAGE: &str = "no further model server answers on this computer; one that has \
     started is found within seconds, and `docs/models.md` tells how to share a server at another port";
 
 /// Returns the agents that share the servers of this computer.

@@ -21,58 +21,65 @@ const START_TIMEOUT: Duration = Duration::from_mins(15);
 /// Checks that the names of the agents are free, unless `replace` is `true`, and that their secrets
 /// are set.
 pub(super) async fn check(client: &Client, plan: &ImportPlan, replace: bool) -> CliResult<()> {
-    let known = client.request(&ListAgents {}).await?;
-    let known: Vec<&Name> =
-        known.iter().map(|agent| agent.replica_of.as_ref().unwrap_or(&agent.id)).collect();
+    let existing_agents = client.request(&ListAgents {}).await?;
+    let existing_agents: Vec<&Name> = existing_agents
+        .iter()
+        .map(|agent| agent.replica_of.as_ref().unwrap_or(&agent.id))
+        .collect();
     let names = plan.agents.iter().map(|agent| &agent.spec.name);
-    let taken: Vec<&str> = names.filter(|name| known.contains(name)).map(Name::as_str).collect();
-    if !taken.is_empty() && !replace {
+    let taken_names: Vec<&str> =
+        names.filter(|name| existing_agents.contains(name)).map(Name::as_str).collect();
+    if !taken_names.is_empty() && !replace {
         return Err(CliError::Failed(format!(
             "agents of these names exist: {}; replace them with `--replace`, or choose other names \
              with `--prefix`",
-            taken.join(", ")
+            taken_names.join(", ")
         )));
     }
-    let set = client.request(&ListSecrets {}).await?;
-    let needed = plan.agents.iter().flat_map(|agent| &agent.spec.secrets);
-    let missing = needed.filter(|name| !set.iter().any(|secret| secret.name == **name));
-    let missing: Vec<&str> = missing.map(SecretName::as_str).collect();
-    if missing.is_empty() {
+    let stored_secrets = client.request(&ListSecrets {}).await?;
+    let required_secrets = plan.agents.iter().flat_map(|agent| &agent.spec.secrets);
+    let missing_secrets =
+        required_secrets.filter(|name| !stored_secrets.iter().any(|secret| secret.name == **name));
+    let missing_secrets: Vec<&str> = missing_secrets.map(SecretName::as_str).collect();
+    if missing_secrets.is_empty() {
         return Ok(());
     }
-    let names = missing.join(", ");
+    let names = missing_secrets.join(", ");
     Err(CliError::Failed(format!("these secrets are not set: {names}; see `covey secret set`")))
 }
 
-/// Starts the agents one after the other, each once the last one runs.
+/// Starts the agents in order; each starts after the previous one is running or has completed.
 pub(super) async fn start(
     client: &Client,
     out: &Out,
     plan: &ImportPlan,
     replace: bool,
 ) -> CliResult<()> {
-    let mut started = Vec::new();
+    let mut started_instances = Vec::new();
     for agent in &plan.agents {
         match start_one(client, out, agent, replace).await {
-            Ok(instances) => started.extend(instances),
+            Ok(instances) => started_instances.extend(instances),
             Err(error) => {
                 let names = plan.agents.iter().map(|agent| agent.spec.name.as_str());
-                let done = names.clone().take_while(|name| agent.spec.name.as_str() != *name);
-                let done: Vec<&str> = done.collect();
-                let rest: Vec<&str> = names.skip(done.len() + 1).collect();
+                let started_names =
+                    names.clone().take_while(|name| agent.spec.name.as_str() != *name);
+                let started_names: Vec<&str> = started_names.collect();
+                let remaining_names: Vec<&str> = names.skip(started_names.len() + 1).collect();
                 let list = |names: &[&str]| {
                     if names.is_empty() { "none".to_owned() } else { names.join(", ") }
                 };
                 let name = &agent.spec.name;
-                let done = list(&done);
-                let rest = list(&rest);
-                out.note(&format!("started: {done}; failed: {name}; not started: {rest}"));
+                let started_names = list(&started_names);
+                let remaining_names = list(&remaining_names);
+                out.note(&format!(
+                    "started: {started_names}; failed: {name}; not started: {remaining_names}"
+                ));
                 return Err(error);
             }
         }
     }
     if out.json {
-        out.result(&json!({ "plan": plan, "started": started }), String::new);
+        out.result(&json!({ "plan": plan, "started": started_instances }), String::new);
     }
     Ok(())
 }
@@ -97,17 +104,18 @@ async fn start_one(
         }
         phase => phase == Some(AgentPhase::Running) && !agent.ends_first,
     };
-    let mut started = Vec::new();
+    let mut instances = Vec::new();
     for name in spec.instances() {
-        let before = agents.iter().find(|agent| agent.id == name);
-        let view = agent::wait_for(client, out, &name, before, START_TIMEOUT, is_done).await?;
+        let previous_view = agents.iter().find(|agent| agent.id == name);
+        let view =
+            agent::wait_for(client, out, &name, previous_view, START_TIMEOUT, is_done).await?;
         let node = view.node.unwrap_or(view.owner);
         if !out.json {
-            let titles = node::names(client).await?;
+            let node_names = node::names(client).await?;
             let state = if view.phase == Some(AgentPhase::Running) { "runs" } else { "has run" };
-            out.line(&format!("{name} {state} on {}", titles.of(node)));
+            out.line(&format!("{name} {state} on {}", node_names.of(node)));
         }
-        started.push(json!({ "name": name, "node": node }));
+        instances.push(json!({ "name": name, "node": node }));
     }
-    Ok(started)
+    Ok(instances)
 }

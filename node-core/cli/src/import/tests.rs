@@ -6,10 +6,11 @@ use clap::Parser as _;
 use covey_types::agent::{AgentLimits, Runtime};
 use serde_json::json;
 
-use super::{plan::ImportPlan, read, variables::Variables, yaml::Yaml};
+use super::{plan::ImportPlan, plan_from_file, variables::Variables, yaml::Yaml};
 use crate::args::{Covey, Verb};
 
-/// Folders with a file to import, further arguments, and the plan in `plan.txt`.
+/// Test cases as `(folder, file to import, further arguments)`. Each folder holds the expected plan
+/// in `plan.txt`.
 const FILES: [(&str, &str, &[&str]); 12] = [
     ("shop", "compose.yaml", &[]),
     ("blog", "docker-compose.yml", &[]),
@@ -47,13 +48,14 @@ fn plan_states_every_difference_from_the_file() {
     }
 }
 
-/// Checks that the plan takes over or names every key of its services.
+/// Checks that every key of every service is either supported or mentioned in a note.
 fn assert_complete(plan: &ImportPlan, file: &str) {
     let text = fs::read_to_string(file).unwrap();
     let root = Yaml::read(&text, |text| Ok(text.to_owned())).unwrap();
     let notes = serde_json::to_value(&plan.notes).unwrap();
     for agent in &plan.agents {
-        let service = root.get("services").and_then(|all| all.get(&agent.service)).unwrap();
+        let service =
+            root.get("services").and_then(|services| services.get(&agent.service)).unwrap();
         for (key, _) in service.pairs() {
             let is_named = notes.as_array().unwrap().iter().any(|note| {
                 let services = note["services"].as_array().unwrap();
@@ -83,9 +85,9 @@ fn invalid_file_is_refused_with_the_position_of_the_error() {
         let file = folder.path().join("compose.yaml");
         fs::write(&file, text).unwrap();
 
-        let refused = plan(file.to_str().unwrap(), &[]).unwrap_err();
+        let message = plan(file.to_str().unwrap(), &[]).unwrap_err();
 
-        assert!(refused.contains(error), "{refused}");
+        assert!(message.contains(error), "{message}");
     }
 }
 
@@ -145,7 +147,7 @@ volumes:
     assert_eq!(plan.agents.len(), 2, "empty texts are those of the image");
 }
 
-/// People copy the commands of a plan.
+/// Users copy commands from the plan into a shell.
 #[test]
 fn file_content_cannot_inject_commands_or_lines_into_the_plan() {
     let folder = tempfile::tempdir().unwrap();
@@ -199,9 +201,9 @@ fn exponential_expansion_is_refused_before_it_fills_the_memory() {
     let lines = (1..60).map(|line| format!("V{line}=$V{0}$V{0}\n", line - 1));
     let file = format!("V0=xx\n{}", lines.collect::<String>());
 
-    let refused = Variables::new(BTreeMap::new(), &file).unwrap_err();
+    let message = Variables::new(BTreeMap::new(), &file).unwrap_err();
 
-    assert!(refused.contains("more than"), "{refused}");
+    assert!(message.contains("more than"), "{message}");
 }
 
 #[test]
@@ -215,9 +217,9 @@ fn own_keys_take_precedence_over_merged_ones() {
     assert_eq!(merged, [("x", Some("3")), ("y", Some("1")), ("z", Some("2"))]);
 }
 
-/// The plan for a file, without variables of the environment.
+/// Returns the plan for a file, with an empty environment.
 fn plan(file: &str, options: &[&str]) -> Result<ImportPlan, String> {
     let line = ["covey", "import", file].into_iter().chain(options.iter().copied());
     let Verb::Import(args) = Covey::parse_from(line).verb else { panic!("no import") };
-    read(args.file.as_ref().unwrap(), &args, BTreeMap::new())
+    plan_from_file(args.file.as_ref().unwrap(), &args, BTreeMap::new())
 }

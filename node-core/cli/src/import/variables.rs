@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Debug)]
 pub(super) struct Variables {
     values: BTreeMap<String, String>,
-    /// References without a value.
+    /// Names that were referenced but have no value.
     unset: BTreeSet<String>,
 }
 
@@ -28,12 +28,13 @@ impl Variables {
         self.values.get(name).map(String::as_str)
     }
 
-    /// Returns the references without a value, which stand for an empty text.
+    /// Returns the names that were referenced without a value, and so expanded to an empty text.
     pub(super) fn unset(&self) -> impl Iterator<Item = &str> {
         self.unset.iter().map(String::as_str)
     }
 
-    /// Returns the variables of an environment file; references elsewhere do not find them.
+    /// Returns the variables of an environment file. They are visible to references within that
+    /// file, but not to later expansions.
     pub(super) fn read_file(&mut self, text: &str) -> Result<Vec<(String, String)>, String> {
         let values = self.values.clone();
         let pairs = self.read_lines(text);
@@ -97,76 +98,77 @@ impl Variables {
         }
     }
 
-    /// Reads lines of `NAME=value`; a name alone stands for the variable of that name. References
-    /// in further lines find the variables.
+    /// Reads lines of `NAME=value`; a line with only a name takes the existing value of that
+    /// variable. Later lines can reference the variables of earlier ones.
     fn read_lines(&mut self, text: &str) -> Result<Vec<(String, String)>, String> {
         let mut pairs = Vec::new();
         let mut rest = text.trim_start();
         while !rest.is_empty() {
-            let (line, below) = rest.split_once('\n').unwrap_or((rest, ""));
+            let (line, next_lines) = rest.split_once('\n').unwrap_or((rest, ""));
             let (entry, has_value) =
                 line.split_once('=').map_or((line, false), |(name, _)| (name, true));
             let name = entry.strip_prefix("export ").unwrap_or(entry).trim();
             if line.starts_with('#') {
-                rest = below;
+                rest = next_lines;
             } else if has_value {
                 let (_, value) = rest.split_once('=').unwrap_or_default();
-                let (value, below) = self.file_value(value)?;
+                let (value, next_lines) = self.read_value(value)?;
                 self.values.entry(name.to_owned()).or_insert_with(|| value.clone());
                 pairs.push((name.to_owned(), value));
-                rest = below;
+                rest = next_lines;
             } else {
                 pairs.extend(self.get(name).map(|value| (name.to_owned(), value.to_owned())));
-                rest = below;
+                rest = next_lines;
             }
             rest = rest.trim_start();
         }
         Ok(pairs)
     }
 
-    /// Splits `text` after a value, which may have quotes and then several lines. References are
-    /// replaced, except in single quotes.
-    fn file_value<'t>(&mut self, text: &'t str) -> Result<(String, &'t str), String> {
+    /// Parses the value at the start of `text`, and returns it with the remaining lines. A quoted
+    /// value may span several lines. References are expanded, except within single quotes.
+    fn read_value<'t>(&mut self, text: &'t str) -> Result<(String, &'t str), String> {
         let value = text.trim_start_matches([' ', '\t']);
-        let open = || "a value has a quote at its beginning alone".to_owned();
+        let unclosed_quote = || "a value has a quote at its beginning alone".to_owned();
         if let Some(inner) = value.strip_prefix('\'') {
-            let (value, after) = inner.split_once('\'').ok_or_else(open)?;
+            let (value, after) = inner.split_once('\'').ok_or_else(unclosed_quote)?;
             return Ok((value.to_owned(), after.split_once('\n').unwrap_or_default().1));
         }
         if let Some(inner) = value.strip_prefix('"') {
-            let (value, after) = unescape(inner).ok_or_else(open)?;
+            let (value, after) = unescape(inner).ok_or_else(unclosed_quote)?;
             return Ok((self.expand(&value)?, after.split_once('\n').unwrap_or_default().1));
         }
-        let (line, below) = text.split_once('\n').unwrap_or((text, ""));
+        let (line, next_lines) = text.split_once('\n').unwrap_or((text, ""));
         let value = line.split_once(" #").map_or(line, |(value, _)| value);
-        Ok((self.expand(value.trim())?, below))
+        Ok((self.expand(value.trim())?, next_lines))
     }
 }
 
 /// Splits `text` after the name of a variable.
 fn split_name(text: &str) -> (&str, &str) {
-    let is_part = |c: char| c.is_ascii_alphanumeric() || c == '_';
-    let end = text.find(|c: char| !is_part(c)).unwrap_or(text.len());
+    let is_name_char = |c: char| c.is_ascii_alphanumeric() || c == '_';
+    let end = text.find(|c: char| !is_name_char(c)).unwrap_or(text.len());
     text.split_at(if text.starts_with(|c: char| c.is_ascii_digit()) { 0 } else { end })
 }
 
 /// Returns the position of the brace that ends a reference; references may contain others.
 fn closing_brace(text: &str) -> Option<usize> {
     let mut depth = 0_usize;
-    let mut before = ' ';
+    let mut previous_char = ' ';
     for (position, c) in text.char_indices() {
         match c {
-            '{' if before == '$' => depth += 1,
+            '{' if previous_char == '$' => depth += 1,
             '}' if depth == 0 => return Some(position),
             '}' => depth -= 1,
             _ => {}
         }
-        before = c;
+        previous_char = c;
     }
     None
 }
 
-/// Reads text up to its closing double quote. An escaped `$` becomes `$$`, which is no reference.
+/// Unescapes `text` up to its closing double quote, and returns it with the rest. `\$` becomes
+/// `$$`, so that `expand` does not treat it as a reference.
 fn unescape(text: &str) -> Option<(String, &str)> {
     let mut value = String::new();
     let mut chars = text.chars();

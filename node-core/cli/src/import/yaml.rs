@@ -84,13 +84,15 @@ impl Yaml {
         match self {
             Self::Null => Value::Null,
             Self::Scalar(text) => {
-                let typed = serde_json::from_str(text).ok();
+                let parsed_value = serde_json::from_str(text).ok();
                 let is_scalar = |value: &Value| value.is_number() || value.is_boolean();
-                typed.filter(is_scalar).unwrap_or_else(|| text.as_str().into())
+                parsed_value.filter(is_scalar).unwrap_or_else(|| text.as_str().into())
             }
             Self::Quoted(text) => text.as_str().into(),
             Self::List(items) => items.iter().map(Self::to_json).collect(),
-            Self::Map(pairs) => pairs.iter().map(|(key, it)| (key.clone(), it.to_json())).collect(),
+            Self::Map(pairs) => {
+                pairs.iter().map(|(key, item)| (key.clone(), item.to_json())).collect()
+            }
         }
     }
 }
@@ -142,6 +144,7 @@ impl<'t, F: FnMut(&str) -> Result<String, String>> YamlReader<'t, F> {
             | Event::SequenceEnd
             | Event::MappingEnd => return Err(format!("line {line}: expected a value")),
         };
+        // The parser reports 0 for a value without an anchor.
         if anchor > 0 {
             self.anchors.insert(anchor, value.clone());
         }
@@ -162,7 +165,7 @@ impl<'t, F: FnMut(&str) -> Result<String, String>> YamlReader<'t, F> {
     /// Reads a mapping. Its own keys take precedence over those of the merge keys `<<`.
     fn map(&mut self, depth: usize) -> Result<Yaml, String> {
         let mut pairs: Vec<(String, Yaml)> = Vec::new();
-        let mut merged: Vec<Yaml> = Vec::new();
+        let mut merge_sources: Vec<Yaml> = Vec::new();
         loop {
             let (event, line) = self.next_event()?;
             if event == Event::MappingEnd {
@@ -174,14 +177,14 @@ impl<'t, F: FnMut(&str) -> Result<String, String>> YamlReader<'t, F> {
             let (event, line) = self.next_event()?;
             let value = self.value(event, line, depth + 1)?;
             if key == "<<" {
-                merged.extend_from_slice(value.items());
+                merge_sources.extend_from_slice(value.items());
             } else if pairs.iter().any(|(name, _)| *name == key) {
                 return Err(format!("line {line}: the key {key} stands here a second time"));
             } else {
                 pairs.push((key.into_owned(), value));
             }
         }
-        for (key, value) in merged.iter().flat_map(Yaml::pairs) {
+        for (key, value) in merge_sources.iter().flat_map(Yaml::pairs) {
             if !pairs.iter().any(|(name, _)| name == key) {
                 pairs.push((key.clone(), value.clone()));
             }

@@ -1,8 +1,8 @@
-//! Fetched files of jobs on their way into the folders of the caller.
+//! Downloads the output files of jobs into the folders of the caller.
 //!
-//! A fetched file replaces an older one of its name, as with `cp`. Both are kept if the existing
-//! file stems from another job of the same command, was changed while the command ran, or would be
-//! replaced by the leftovers of a failed job.
+//! A fetched file replaces an existing file of the same name, as with `cp`. The existing file is
+//! kept, and the fetched one gets another name, in three cases: another job of the same command
+//! wrote it, it changed while the command ran, or the job failed.
 
 use std::{
     collections::BTreeSet,
@@ -21,58 +21,63 @@ use tokio::task::spawn_blocking;
 
 use crate::{CliError, CliResult, client::Client};
 
-/// Pattern of files to fetch, with the folder of the caller that stands for the folder of the job.
+/// Pattern of files to fetch, with the local folder into which they are written.
 #[derive(Clone, Debug)]
 pub(super) struct FetchPattern {
     pub(super) pattern: String,
     pub(super) folder: PathBuf,
 }
 
-/// Fetched files of one command; cheap to clone.
+/// State that the downloads of all jobs of one command share; cheap to clone.
 #[derive(Clone, Debug)]
 pub(super) struct Downloads {
-    begun: SystemTime,
-    written: Arc<Mutex<BTreeSet<PathBuf>>>,
+    /// Start time of the command.
+    started_at: SystemTime,
+    /// Paths that jobs of the command have written.
+    written_paths: Arc<Mutex<BTreeSet<PathBuf>>>,
 }
 
 /// Fetched files of one job.
 #[derive(Debug)]
 struct JobDownload {
-    all: Downloads,
+    downloads: Downloads,
     job: u64,
     has_succeeded: bool,
-    /// Descriptions of the files that got another name.
+    /// One message for each file that was written under another name.
     conflicts: Vec<String>,
 }
 
 impl FetchPattern {
     /// Checks a pattern before its job runs.
     pub(super) fn new(pattern: &str, folder: &Path) -> CliResult<Self> {
-        let invalid = |reason: &str| CliError::Usage(format!("cannot fetch {pattern}: {reason}"));
-        let outside = || invalid("only files in the folder of the job are fetched");
-        let pattern = JobSpec::relative_pattern(pattern).ok_or_else(outside)?;
-        Pattern::new(&pattern).map_err(|error| invalid(error.msg))?;
+        let usage_error =
+            |reason: &str| CliError::Usage(format!("cannot fetch {pattern}: {reason}"));
+        let outside_error = || usage_error("only files in the folder of the job are fetched");
+        let pattern = JobSpec::relative_pattern(pattern).ok_or_else(outside_error)?;
+        Pattern::new(&pattern).map_err(|error| usage_error(error.msg))?;
         Ok(Self { pattern, folder: folder.to_owned() })
     }
 
-    /// Returns `true` if the pattern leads to or through the entry `name` of the job's folder.
+    /// Returns `true` if the first component of the pattern matches `name`, an entry of the job's
+    /// folder.
     fn begins_with(&self, name: &str) -> bool {
-        let first = self.pattern.split('/').next().unwrap_or_default();
-        Pattern::new(first).is_ok_and(|first| first.matches(name))
+        let first_component = self.pattern.split('/').next().unwrap_or_default();
+        Pattern::new(first_component).is_ok_and(|first_component| first_component.matches(name))
     }
 }
 
 impl Downloads {
     /// Begins the downloads of a command that is about to submit its jobs.
     pub(super) fn begin() -> Self {
-        Self { begun: SystemTime::now(), written: Arc::default() }
+        Self { started_at: SystemTime::now(), written_paths: Arc::default() }
     }
 
     /// Writes the fetched files of a job. No file is replaced before all have arrived.
     ///
     /// # Errors
     ///
-    /// [`CliError::Failed`] if files got other names; all files are written then.
+    /// [`CliError::Failed`] if a file was written under another name because of a conflict. All
+    /// files are written even then.
     pub(super) async fn fetch(
         &self,
         client: &Client,
@@ -81,43 +86,47 @@ impl Downloads {
     ) -> CliResult<()> {
         let Some(result) = &view.result else { return Ok(()) };
         let Some(id) = result.fetched else { return Ok(()) };
-        let failed = |source| CliError::Io { what: "write the files", source };
+        let write_error = |source| CliError::Io { what: "write the files", source };
         let mut conflicts = Vec::new();
         for folder in patterns.iter().map(|pattern| &pattern.folder).collect::<BTreeSet<_>>() {
-            let stage = tempfile::tempdir_in(folder).map_err(failed)?;
-            client.fetch_files(&format!("content/tree/{id}"), stage.path(), false).await?;
-            let all = self.clone();
+            let staging_folder = tempfile::tempdir_in(folder).map_err(write_error)?;
+            client.fetch_files(&format!("content/tree/{id}"), staging_folder.path(), false).await?;
+            let downloads = self.clone();
             let has_succeeded = result.exit.is_success();
-            let download = JobDownload { all, job: view.job, has_succeeded, conflicts };
+            let download = JobDownload { downloads, job: view.job, has_succeeded, conflicts };
             let patterns = patterns.to_vec();
             let folder = folder.clone();
-            let moved = spawn_blocking(move || download.move_all(stage.path(), &folder, &patterns));
-            conflicts = moved.await.map_err(io::Error::other).flatten().map_err(failed)?;
+            let move_task = spawn_blocking(move || {
+                download.move_all(staging_folder.path(), &folder, &patterns)
+            });
+            conflicts = move_task.await.map_err(io::Error::other).flatten().map_err(write_error)?;
         }
         if conflicts.is_empty() { Ok(()) } else { Err(CliError::Failed(conflicts.join("\n"))) }
     }
 }
 
 impl JobDownload {
-    /// Moves the entries of `stage` that belong to `folder` there, and returns the conflicts.
+    /// Moves the entries of `staging_folder` into `folder`, except those whose pattern names
+    /// another folder. Returns the conflicts.
     fn move_all(
         mut self,
-        stage: &Path,
+        staging_folder: &Path,
         folder: &Path,
         patterns: &[FetchPattern],
     ) -> io::Result<Vec<String>> {
-        for entry in fs::read_dir(stage)?.collect::<io::Result<Vec<_>>>()? {
+        for entry in fs::read_dir(staging_folder)?.collect::<io::Result<Vec<_>>>()? {
             let name = entry.file_name();
-            let own = patterns.iter().find(|pattern| pattern.begins_with(&name.to_string_lossy()));
-            if own.is_none_or(|pattern| pattern.folder == folder) {
+            let matching_pattern =
+                patterns.iter().find(|pattern| pattern.begins_with(&name.to_string_lossy()));
+            if matching_pattern.is_none_or(|pattern| pattern.folder == folder) {
                 self.move_entry(&entry.path(), &folder.join(name))?;
             }
         }
         Ok(self.conflicts)
     }
 
-    /// Moves a file, a link, or the contents of a folder. Follows no link: an earlier job may have
-    /// returned one that leads anywhere.
+    /// Moves a file, a link, or the contents of a folder. Never follows a link, because an earlier
+    /// job may have returned one that points outside the folder.
     fn move_entry(&mut self, from: &Path, to: &Path) -> io::Result<()> {
         let new = from.symlink_metadata()?;
         let old = match to.symlink_metadata() {
@@ -128,19 +137,21 @@ impl JobDownload {
             && let Some(reason) = self.reason_to_keep(to, old, &new)
             && !is_same(from, to)
         {
-            let other = free_name(to, self.job);
+            let alternative_path = unused_path(to, self.job);
             let job = self.job;
-            let kept = to.display();
-            let beside = other.display();
-            self.conflicts.push(format!("{kept} is kept, as {reason}; job {job} wrote {beside}"));
-            return self.move_entry(from, &other);
+            let existing_name = to.display();
+            let alternative_name = alternative_path.display();
+            self.conflicts.push(format!(
+                "{existing_name} is kept, as {reason}; job {job} wrote {alternative_name}"
+            ));
+            return self.move_entry(from, &alternative_path);
         }
         if !new.is_dir() {
-            self.all.written.lock().insert(to.to_owned());
+            self.downloads.written_paths.lock().insert(to.to_owned());
             return fs::rename(from, to);
         }
         fs::create_dir_all(to)?;
-        // A folder may forbid changes to its entries.
+        // Make the staged folder writable, or its entries cannot be moved out.
         #[cfg(unix)]
         fs::set_permissions(from, std::os::unix::fs::PermissionsExt::from_mode(0o700))?;
         for entry in fs::read_dir(from)?.collect::<io::Result<Vec<_>>>()? {
@@ -149,13 +160,14 @@ impl JobDownload {
         if old.is_none() { fs::set_permissions(to, new.permissions()) } else { Ok(()) }
     }
 
-    /// Returns the reason why the entry `old` at `path` must not give way to `new`.
+    /// Returns the reason why the existing entry `old` at `path` must not be replaced by `new`;
+    /// `None` if it may be.
     fn reason_to_keep(&self, path: &Path, old: &Metadata, new: &Metadata) -> Option<&'static str> {
         if old.is_dir() || new.is_dir() {
             (old.is_dir() != new.is_dir()).then_some("only one of the two is a folder")
-        } else if self.all.written.lock().contains(path) {
+        } else if self.downloads.written_paths.lock().contains(path) {
             Some("an earlier job wrote it")
-        } else if changed_at(old).is_some_and(|time| time > self.all.begun) {
+        } else if changed_at(old).is_some_and(|time| time > self.downloads.started_at) {
             Some("it has changed meanwhile")
         } else {
             (!self.has_succeeded).then_some("the job failed")
@@ -163,46 +175,49 @@ impl JobDownload {
     }
 }
 
-/// Returns an unused path beside `path`, for the file of a job.
-fn free_name(path: &Path, job: u64) -> PathBuf {
-    let mut other = path.to_owned();
-    while other.symlink_metadata().is_ok() {
-        other.as_mut_os_string().push(format!(".job-{job}"));
+/// Returns an unused path, made by appending `.job-N` to `path` as often as needed.
+fn unused_path(path: &Path, job: u64) -> PathBuf {
+    let mut candidate = path.to_owned();
+    while candidate.symlink_metadata().is_ok() {
+        candidate.as_mut_os_string().push(format!(".job-{job}"));
     }
-    other
+    candidate
 }
 
 /// Returns `true` for two files with the same bytes, and for two links with the same target.
-fn is_same(one: &Path, other: &Path) -> bool {
-    if one.is_symlink() || other.is_symlink() {
-        return one.read_link().ok() == other.read_link().ok();
+fn is_same(left_path: &Path, right_path: &Path) -> bool {
+    if left_path.is_symlink() || right_path.is_symlink() {
+        return left_path.read_link().ok() == right_path.read_link().ok();
     }
-    one.is_file() && other.is_file() && has_same_bytes(one, other).unwrap_or(false)
+    left_path.is_file()
+        && right_path.is_file()
+        && has_same_bytes(left_path, right_path).unwrap_or(false)
 }
 
-fn has_same_bytes(one: &Path, other: &Path) -> io::Result<bool> {
-    let mut one = BufReader::new(File::open(one)?);
-    let mut other = BufReader::new(File::open(other)?);
+fn has_same_bytes(left_file: &Path, right_file: &Path) -> io::Result<bool> {
+    let mut left_file = BufReader::new(File::open(left_file)?);
+    let mut right_file = BufReader::new(File::open(right_file)?);
     loop {
-        let first = one.fill_buf()?;
-        let second = other.fill_buf()?;
-        let length = first.len().min(second.len());
-        if length == 0 || first.get(..length) != second.get(..length) {
-            return Ok(first == second);
+        let left_bytes = left_file.fill_buf()?;
+        let right_bytes = right_file.fill_buf()?;
+        let length = left_bytes.len().min(right_bytes.len());
+        if length == 0 || left_bytes.get(..length) != right_bytes.get(..length) {
+            return Ok(left_bytes == right_bytes);
         }
-        one.consume(length);
-        other.consume(length);
+        left_file.consume(length);
+        right_file.consume(length);
     }
 }
 
-/// Returns the time of the last change by the clock of this computer; the time of modification of a
-/// fetched file stems from another one.
+/// Returns the `ctime` of a file, which this computer's clock has set. The `mtime` is not used,
+/// because for a fetched file it comes from the clock of another computer.
 #[cfg(unix)]
 fn changed_at(file: &Metadata) -> Option<SystemTime> {
     use std::{os::unix::fs::MetadataExt as _, time::Duration};
 
-    let since = Duration::new(file.ctime().try_into().ok()?, file.ctime_nsec().try_into().ok()?);
-    SystemTime::UNIX_EPOCH.checked_add(since)
+    let since_epoch =
+        Duration::new(file.ctime().try_into().ok()?, file.ctime_nsec().try_into().ok()?);
+    SystemTime::UNIX_EPOCH.checked_add(since_epoch)
 }
 
 #[cfg(not(unix))]
@@ -218,12 +233,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn older_file_is_replaced_by_the_first_job_alone() {
+    fn only_the_first_job_replaces_an_existing_file() {
         let folder = folder_with(&[("out/a", "old")]);
-        let all = begun_later();
+        let downloads = downloads_starting_later();
 
         let conflicts = [(1, "one"), (2, "one"), (3, "three")]
-            .map(|(job, text)| deliver(download(&all, job), text, folder.path()));
+            .map(|(job, text)| deliver(download(&downloads, job), text, folder.path()));
 
         assert_eq!(conflicts, [0, 0, 1]);
         assert_eq!([read(&folder, "out/a"), read(&folder, "out/a.job-3")], ["one", "three"]);
@@ -231,9 +246,11 @@ mod tests {
 
     #[test]
     fn file_is_kept_if_it_has_changed_or_the_job_failed() {
-        let earlier = Downloads { begun: SystemTime::UNIX_EPOCH, ..Downloads::begin() };
-        let failed = JobDownload { has_succeeded: false, ..download(&begun_later(), 1) };
-        for download in [download(&earlier, 1), failed] {
+        let earlier_downloads =
+            Downloads { started_at: SystemTime::UNIX_EPOCH, ..Downloads::begin() };
+        let failed_download =
+            JobDownload { has_succeeded: false, ..download(&downloads_starting_later(), 1) };
+        for download in [download(&earlier_downloads, 1), failed_download] {
             let folder = folder_with(&[("out/a", "good")]);
 
             assert_eq!(deliver(download, "new", folder.path()), 1);
@@ -243,22 +260,28 @@ mod tests {
     }
 
     #[test]
-    fn fetched_file_does_not_pass_through_a_link() {
+    fn fetched_file_is_not_written_through_a_link() {
         let folder = folder_with(&[]);
-        let elsewhere = folder_with(&[("a", "private")]);
-        symlink(elsewhere.path(), folder.path().join("out")).unwrap();
+        let link_target = folder_with(&[("a", "private")]);
+        symlink(link_target.path(), folder.path().join("out")).unwrap();
 
-        deliver(download(&begun_later(), 1), "new", folder.path());
+        deliver(download(&downloads_starting_later(), 1), "new", folder.path());
 
-        assert_eq!([read(&elsewhere, "a"), read(&folder, "out.job-1/a")], ["private", "new"]);
+        assert_eq!([read(&link_target, "a"), read(&folder, "out.job-1/a")], ["private", "new"]);
     }
 
-    fn begun_later() -> Downloads {
-        Downloads { begun: SystemTime::now() + Duration::from_hours(1), ..Downloads::begin() }
+    /// Returns downloads that start in the future, so that no file counts as changed meanwhile.
+    fn downloads_starting_later() -> Downloads {
+        Downloads { started_at: SystemTime::now() + Duration::from_hours(1), ..Downloads::begin() }
     }
 
-    fn download(all: &Downloads, job: u64) -> JobDownload {
-        JobDownload { all: all.clone(), job, has_succeeded: true, conflicts: Vec::new() }
+    fn download(downloads: &Downloads, job: u64) -> JobDownload {
+        JobDownload {
+            downloads: downloads.clone(),
+            job,
+            has_succeeded: true,
+            conflicts: Vec::new(),
+        }
     }
 
     /// Delivers the file `out/a`, and returns the number of conflicts.

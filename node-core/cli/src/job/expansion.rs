@@ -17,8 +17,8 @@ use crate::{CliError, CliResult};
 
 /// Word before each list of arguments.
 const SEPARATOR: &str = ":::";
-/// Other separators of GNU parallel, which would become arguments.
-const UNSUPPORTED: [&str; 3] = [":::+", "::::", "::::+"];
+/// Separators of GNU parallel that Covey rejects, because they would otherwise pass as arguments.
+const UNSUPPORTED_SEPARATORS: [&str; 3] = [":::+", "::::", "::::+"];
 
 /// Command and paths with replacement strings, and the lists of arguments.
 #[derive(Debug)]
@@ -39,32 +39,35 @@ pub(super) struct MapJob {
 }
 
 impl MapCommand {
-    /// Reads the words after `--`, and the paths of the options. Without a separator, `lists` is
-    /// empty, and the command expects one list.
+    /// Parses the words after `--`, and the paths of `--send` and `--fetch`. Without a `:::`,
+    /// `lists` is empty, and the caller must add the single list from standard input.
     pub(super) fn parse(words: &[OsString], send: &[String], fetch: &[String]) -> CliResult<Self> {
-        let is_used = |other: &&&str| words.iter().any(|word| word == **other);
-        if let Some(other) = UNSUPPORTED.iter().find(is_used) {
-            let text = format!("'{other}' is not supported: use '{SEPARATOR}' or standard input");
+        let is_used = |separator: &&&str| words.iter().any(|word| word == **separator);
+        if let Some(separator) = UNSUPPORTED_SEPARATORS.iter().find(is_used) {
+            let text =
+                format!("'{separator}' is not supported: use '{SEPARATOR}' or standard input");
             return Err(CliError::Usage(text));
         }
         let mut parts = words.split(|word| word == SEPARATOR);
-        let text = |word: &OsString| {
-            let invalid = || CliError::Usage(format!("{} is not valid UTF-8", word.display()));
-            word.to_str().map(str::to_owned).ok_or_else(invalid)
+        let to_text = |word: &OsString| {
+            let utf8_error = || CliError::Usage(format!("{} is not valid UTF-8", word.display()));
+            word.to_str().map(str::to_owned).ok_or_else(utf8_error)
         };
-        let command = parts.next().unwrap_or_default().iter().map(text);
+        let command = parts.next().unwrap_or_default().iter().map(to_text);
         let command = command.collect::<CliResult<Vec<_>>>()?;
         if command.is_empty() {
             return Err(CliError::Usage(format!("a command is missing before '{SEPARATOR}'")));
         }
         let lists: Vec<_> = parts.map(<[_]>::to_vec).collect();
-        let count = lists.len().max(1);
+        let list_count = lists.len().max(1);
         let parse = |texts: &[String]| -> CliResult<Vec<Template>> {
-            texts.iter().map(|text| Template::parse(text, count)).collect()
+            texts.iter().map(|text| Template::parse(text, list_count)).collect()
         };
-        let mut command = script::parse_command(&command, count)?;
+        let mut command = script::parse_command(&command, list_count)?;
+        // Without any replacement string, append the arguments as `{1} {2} …`.
         if command.iter().all(Template::is_literal) {
-            command.extend(parse(&(1..=count).map(|n| format!("{{{n}}}")).collect::<Vec<_>>())?);
+            command
+                .extend(parse(&(1..=list_count).map(|n| format!("{{{n}}}")).collect::<Vec<_>>())?);
         }
         Ok(Self { command, send: parse(send)?, fetch: parse(fetch)?, lists })
     }
@@ -74,69 +77,71 @@ impl MapCommand {
         self.lists.iter().map(Vec::len).fold(1, usize::saturating_mul)
     }
 
-    /// Returns the job at `place`, from 0.
+    /// Returns the job with the zero-based `index`.
     ///
-    /// Of a sent file outside of the current folder, the job has the name alone. Its argument is
-    /// shortened alike, or the command would work on the original.
-    pub(super) fn job(&self, place: usize) -> CliResult<MapJob> {
-        let mut arguments = self.arguments(place);
-        let stated = replacement(&arguments, place);
-        let send = self.send.iter().map(|path| Ok(os_string(path.apply(&stated)?).into()));
+    /// A sent file from outside the current folder arrives in the job's folder under its file name
+    /// only. The argument is shortened to match; otherwise the command would use the original path.
+    pub(super) fn job(&self, index: usize) -> CliResult<MapJob> {
+        let mut arguments = self.arguments(index);
+        let original_values = replacement(&arguments, index);
+        let send = self.send.iter().map(|path| Ok(os_string(path.apply(&original_values)?).into()));
         let send = send.collect::<CliResult<Vec<PathBuf>>>()?;
         let mut origins = Vec::new();
         for (list, argument) in arguments.iter_mut().enumerate() {
             let origin = self.origin(list, Path::new(argument), &send);
             if let Some(rest) = origin.and_then(|from| Path::new(argument).strip_prefix(from).ok())
             {
-                *argument = operand(rest);
+                *argument = as_operand(rest);
             }
             origins.push(origin);
         }
-        let local = replacement(&arguments, place);
-        let word = |template: &Template| {
-            let word = os_string(template.apply(&local)?);
+        let job_values = replacement(&arguments, index);
+        let expand_word = |template: &Template| {
+            let word = os_string(template.apply(&job_values)?);
             let path = Path::new(&word);
-            // A path such as `/srv/{}`, both in `--send` and in the command.
-            let is_sent = !template.is_literal() && send.iter().any(|sent| sent == path);
-            Ok(if is_sent && !is_inside(path) { operand(&sent_name(path)) } else { word })
+            // Shorten a path such as `/srv/{}` too, if it occurs both in `--send` and in the
+            // command.
+            let is_sent = !template.is_literal() && send.iter().any(|sent_path| sent_path == path);
+            Ok(if is_sent && !is_inside(path) { as_operand(&sent_name(path)) } else { word })
         };
-        // The characters of an argument stand for themselves, as the brackets in `a [1].wav`.
+        // Escape glob characters in arguments, such as the brackets in `a [1].wav`.
         let escape = |argument: &OsString| Pattern::escape(&argument.to_string_lossy()).into();
-        let escaped = replacement(&arguments.iter().map(escape).collect::<Vec<_>>(), place);
-        let pattern = |template: &Template| {
+        let escaped_values = replacement(&arguments.iter().map(escape).collect::<Vec<_>>(), index);
+        let expand_pattern = |template: &Template| {
             let origin = template.folder_list().and_then(|list| *origins.get(list)?);
-            let pattern = template.apply(&escaped)?;
+            let pattern = template.apply(&escaped_values)?;
             FetchPattern::new(&String::from_utf8_lossy(&pattern), origin.unwrap_or(Path::new(".")))
         };
         Ok(MapJob {
-            command: self.command.iter().map(word).collect::<CliResult<_>>()?,
-            fetch: self.fetch.iter().map(pattern).collect::<CliResult<_>>()?,
+            command: self.command.iter().map(expand_word).collect::<CliResult<_>>()?,
+            fetch: self.fetch.iter().map(expand_pattern).collect::<CliResult<_>>()?,
             send,
         })
     }
 
     /// Returns the arguments of a job: the last list changes fastest.
-    fn arguments(&self, mut place: usize) -> Vec<OsString> {
+    fn arguments(&self, mut index: usize) -> Vec<OsString> {
         let mut arguments = Vec::new();
         for list in self.lists.iter().rev() {
             let length = list.len().max(1);
-            arguments.extend(list.get(place % length).cloned());
-            place /= length;
+            arguments.extend(list.get(index % length).cloned());
+            index /= length;
         }
         arguments.reverse();
         arguments
     }
 
-    /// Returns the folder that the job's folder stands for in the path `argument`; `None` if that is
-    /// the current folder, or if the argument names nothing that is sent.
+    /// Returns the local folder from which the file `argument` is sent, and which the job's folder
+    /// therefore replaces in that path. Returns `None` for a file within the current folder, or one
+    /// that is not sent.
     fn origin<'s>(&self, list: usize, argument: &Path, send: &'s [PathBuf]) -> Option<&'s Path> {
-        let is_meant = |(template, path): &(&Template, &PathBuf)| {
-            let is_beside =
+        let covers_argument = |(template, path): &(&Template, &PathBuf)| {
+            let is_sibling =
                 template.folder_list() == Some(list) && path.parent() == argument.parent();
-            !is_inside(path) && (argument.starts_with(path) || is_beside)
+            !is_inside(path) && (argument.starts_with(path) || is_sibling)
         };
-        let (_, path) = self.send.iter().zip(send).find(is_meant)?;
-        // Of a path such as `..`, the contents are sent.
+        let (_, path) = self.send.iter().zip(send).find(covers_argument)?;
+        // For a path without a file name, such as `..`, the contents of the folder are sent.
         if path.file_name().is_some() { path.parent() } else { Some(path) }
     }
 }
@@ -150,13 +155,13 @@ pub(super) fn split_input(input: &[u8], separator: u8) -> Vec<OsString> {
     input.split_inclusive(|byte| *byte == separator).map(argument).collect()
 }
 
-fn replacement(arguments: &[OsString], place: usize) -> Replacement {
+fn replacement(arguments: &[OsString], index: usize) -> Replacement {
     let arguments = arguments.iter().map(|argument| argument.as_encoded_bytes().to_vec());
-    Replacement { arguments: arguments.collect(), number: place + 1 }
+    Replacement { arguments: arguments.collect(), number: index + 1 }
 }
 
 /// Returns a relative path in a form that no program reads as an option.
-fn operand(path: &Path) -> OsString {
+fn as_operand(path: &Path) -> OsString {
     let is_plain = path.as_os_str().as_encoded_bytes().first().is_some_and(|first| *first != b'-');
     if is_plain { path.into() } else { Path::new(".").join(path).into() }
 }
@@ -180,18 +185,18 @@ mod tests {
 
     #[test]
     fn several_lists_yield_all_combinations_in_the_order_of_gnu_parallel() {
-        let combined = commands("e {2}{1} ::: a b ::: 1 2", "", "");
+        let command_lines = commands("e {2}{1} ::: a b ::: 1 2", "", "");
 
-        assert_eq!(combined, ["e 1a", "e 2a", "e 1b", "e 2b"]);
+        assert_eq!(command_lines, ["e 1a", "e 2a", "e 1b", "e 2b"]);
         assert_eq!(commands("e ::: a ::: 1", "", ""), ["e a 1"]);
         assert!(map("e ::: a :::+ 1", "", "").is_err());
     }
 
     #[test]
-    fn argument_names_the_file_that_was_sent() {
-        let sent = commands("gzip {} ::: /srv/x/a ../b sub/c /srv/-d", "{}", "");
+    fn argument_is_rewritten_to_the_path_of_the_sent_file() {
+        let command_lines = commands("gzip {} ::: /srv/x/a ../b sub/c /srv/-d", "{}", "");
 
-        assert_eq!(sent, ["gzip a", "gzip b", "gzip sub/c", "gzip ./-d"]);
+        assert_eq!(command_lines, ["gzip a", "gzip b", "gzip sub/c", "gzip ./-d"]);
         assert_eq!(commands("gzip {} ::: /srv/x/a", "{//}", ""), ["gzip x/a"]);
         assert_eq!(commands("gzip {}.wav ::: /srv/x/a", "{}.wav", ""), ["gzip a.wav"]);
         assert_eq!(commands("gzip /srv/{} ::: a", "/srv/{}", ""), ["gzip a"]);
@@ -223,7 +228,7 @@ mod tests {
 
     fn commands(line: &str, send: &str, fetch: &str) -> Vec<OsString> {
         let map = map(line, send, fetch).unwrap();
-        let command = |place| map.job(place).unwrap().command.join(OsString::from(" ").as_os_str());
+        let command = |index| map.job(index).unwrap().command.join(OsString::from(" ").as_os_str());
         (0..map.count()).map(command).collect()
     }
 }

@@ -1,4 +1,5 @@
-//! Files between the current folder and the content store of the node, as tar archives.
+//! Uploads the files, the standard input and long commands of jobs to the node's content store, as
+//! tar archives.
 
 use std::{
     collections::BTreeMap,
@@ -15,32 +16,35 @@ use tokio::{task::spawn_blocking, time::timeout};
 
 use crate::{CliError, CliResult, client::Client, out::Out};
 
-/// Time after which the wait for the end of standard input is explained.
-const SILENCE: Duration = Duration::from_secs(1);
-/// Maximum size of the command in a specification, as JSON: half of the parameters of a task.
-const COMMAND_SIZE: usize = 16 << 10;
+/// Time after which the command prints that it waits for the end of standard input.
+const INPUT_NOTE_DELAY: Duration = Duration::from_secs(1);
+/// Maximum size in bytes of the command in a specification, as JSON. This is half the limit for the
+/// parameters of a task.
+const MAX_COMMAND_LEN: usize = 16 << 10;
 
-/// Sends files and folders to the node; `None` without any.
+/// Uploads files and folders to the node; returns `None` if `paths` is empty.
 pub(crate) async fn send(client: &Client, paths: Vec<PathBuf>) -> CliResult<Option<ContentId>> {
     if paths.is_empty() {
         return Ok(None);
     }
     let mut names = BTreeMap::new();
     for path in &paths {
-        let unreadable =
+        let read_error =
             |error| CliError::Usage(format!("cannot read {}: {error}", path.display()));
-        fs::metadata(path).map_err(unreadable)?;
-        if let Some(other) = names.insert(sent_name(path), path).filter(|other| *other != path) {
-            let one = other.display();
-            let other = path.display();
+        fs::metadata(path).map_err(read_error)?;
+        if let Some(earlier) =
+            names.insert(sent_name(path), path).filter(|earlier| *earlier != path)
+        {
+            let first_path = earlier.display();
+            let second_path = path.display();
             return Err(CliError::Usage(format!(
-                "{one} and {other} would have one name in the job"
+                "{first_path} and {second_path} would have one name in the job"
             )));
         }
     }
-    let stored =
+    let upload =
         client.store_files(move |archive| paths.iter().try_for_each(|path| add(archive, path)));
-    Ok(Some(stored.await?.id))
+    Ok(Some(upload.await?.id))
 }
 
 /// Sends standard input to the node, if it is a pipe or a file with any content.
@@ -48,67 +52,70 @@ pub(super) async fn send_input(client: &Client, out: &Out) -> CliResult<Option<C
     if !has_input() {
         return Ok(None);
     }
-    let mut reading = spawn_blocking(|| {
-        // An archive begins with the length.
+    let mut read_task = spawn_blocking(|| {
+        // Buffer the input in a file, because the tar header needs its length in advance.
         let mut file = tempfile::tempfile()?;
         let length = io::copy(&mut io::stdin().lock(), &mut file)?;
         file.rewind()?;
         Ok((file, length))
     });
-    let read = match timeout(SILENCE, &mut reading).await {
-        Ok(read) => read,
+    let result = match timeout(INPUT_NOTE_DELAY, &mut read_task).await {
+        Ok(result) => result,
         Err(_) => {
             out.note("waiting for the end of standard input; `-n` sends none ...");
-            reading.await
+            read_task.await
         }
     };
-    let failed = |source| CliError::Io { what: "read standard input", source };
-    let (file, length): (File, u64) = read.map_err(io::Error::other).flatten().map_err(failed)?;
+    let read_error = |source| CliError::Io { what: "read standard input", source };
+    let (file, length): (File, u64) =
+        result.map_err(io::Error::other).flatten().map_err(read_error)?;
     if length == 0 {
         return Ok(None);
     }
-    let stored = client.store_files(move |archive| {
+    let upload = client.store_files(move |archive| {
         let mut header = Header::new_gnu();
         header.set_mode(0o600);
         header.set_size(length);
         archive.append_data(&mut header, "stdin", file)
     });
-    Ok(Some(stored.await?.id))
+    Ok(Some(upload.await?.id))
 }
 
-/// Returns the specification `common` with a command. From the first word on that does not fit into a
-/// specification, by its length or as it is no UTF-8, the words are sent to the node as a file.
+/// Returns `base_spec` with the command `words`.
+///
+/// The first word that exceeds `MAX_COMMAND_LEN` or is not UTF-8, and all words after it, are
+/// uploaded to the node as a file instead.
 pub(super) async fn with_command(
     client: &Client,
     words: &[OsString],
-    common: JobSpec,
+    base_spec: JobSpec,
 ) -> CliResult<JobSpec> {
     let mut size = 0;
-    let fitting = words.iter().map_while(|word| {
+    let inline_words = words.iter().map_while(|word| {
         let word = word.to_str()?;
         size += serde_json::Value::from(word).to_string().len() + 1;
-        (size <= COMMAND_SIZE).then(|| word.to_owned())
+        (size <= MAX_COMMAND_LEN).then(|| word.to_owned())
     });
-    let command: Vec<String> = fitting.collect();
+    let command: Vec<String> = inline_words.collect();
     if command.is_empty() {
         return Err(CliError::Usage("the name of the program is too long, or no UTF-8".to_owned()));
     }
     let rest = words.iter().skip(command.len());
     let rest: Vec<u8> = rest.flat_map(|word| [word.as_encoded_bytes(), b"\0"].concat()).collect();
     if rest.is_empty() {
-        return Ok(JobSpec { command, ..common });
+        return Ok(JobSpec { command, ..base_spec });
     }
-    let stored = client.store_files(move |archive| {
+    let upload = client.store_files(move |archive| {
         let mut header = Header::new_gnu();
         header.set_mode(0o600);
         header.set_size(rest.len() as u64);
         archive.append_data(&mut header, JobSpec::ARGUMENTS_FILE, &*rest)
     });
-    Ok(JobSpec { command, arguments: Some(stored.await?.id), ..common })
+    Ok(JobSpec { command, arguments: Some(upload.await?.id), ..base_spec })
 }
 
-/// Adds a file, or a folder with everything in it. Links in the folder stay links: they may lead nowhere,
-/// or back to the folder.
+/// Adds a file, or a folder with everything in it. Links in the folder are not followed, because
+/// they may be dangling or form a cycle.
 fn add(archive: &mut Builder<impl io::Write>, path: &Path) -> io::Result<()> {
     archive.follow_symlinks(false);
     add_entry(archive, path, &fs::metadata(path)?, &sent_name(path))
@@ -122,39 +129,43 @@ fn add_entry(
     metadata: &Metadata,
     name: &Path,
 ) -> io::Result<()> {
-    let at =
+    let with_path =
         |error: io::Error| io::Error::new(error.kind(), format!("{}: {error}", path.display()));
     if metadata.is_symlink() {
         archive.append_path_with_name(path, name)?;
     } else if metadata.is_file() {
-        let mut file = File::open(path).map_err(at)?;
+        let mut file = File::open(path).map_err(with_path)?;
         let mut header = Header::new_gnu();
         header.set_metadata(metadata);
-        // The archive states the length first, and others may write to the file, such as a log.
-        archive.append_data(&mut header, name, file.by_ref().take(metadata.len())).map_err(at)?;
+        // Read exactly the length that the header states: the file may grow meanwhile, like a log.
+        archive
+            .append_data(&mut header, name, file.by_ref().take(metadata.len()))
+            .map_err(with_path)?;
         if file.stream_position()? < metadata.len() {
-            return Err(at(io::Error::other("the file became shorter while it was read")));
+            return Err(with_path(io::Error::other("the file became shorter while it was read")));
         }
     } else if metadata.is_dir() {
         if name != Path::new("") {
             archive.append_dir(name, path)?;
         }
-        for entry in fs::read_dir(path).map_err(at)? {
-            let entry = entry.map_err(at)?;
+        for entry in fs::read_dir(path).map_err(with_path)? {
+            let entry = entry.map_err(with_path)?;
             let path = entry.path();
             let name = name.join(entry.file_name());
-            let found = entry.metadata();
-            match found.and_then(|found| add_entry(archive, &path, &found, &name)) {
+            let entry_metadata = entry.metadata();
+            match entry_metadata
+                .and_then(|entry_metadata| add_entry(archive, &path, &entry_metadata, &name))
+            {
                 Err(error) if error.kind() == ErrorKind::NotFound => {}
-                added => added?,
+                result => result?,
             }
         }
     }
     Ok(())
 }
 
-/// Returns the path of a sent file in the folder of its job: a path in the current folder stays the
-/// same, and of others only the name is left.
+/// Returns the path of a sent file in the folder of its job. A path within the current folder stays
+/// the same; any other path is reduced to its file name.
 pub(super) fn sent_name(path: &Path) -> PathBuf {
     if is_inside(path) {
         return path.components().filter(|part| *part != Component::CurDir).collect();
@@ -214,10 +225,10 @@ mod tests {
 
         let archive = archive.into_inner().unwrap();
         let mut archive = tar::Archive::new(&archive[..]);
-        let mut found = BTreeMap::new();
+        let mut entry_types = BTreeMap::new();
         for entry in archive.entries().unwrap() {
             let entry = entry.unwrap();
-            found.insert(entry.path().unwrap().into_owned(), entry.header().entry_type());
+            entry_types.insert(entry.path().unwrap().into_owned(), entry.header().entry_type());
         }
         let file = tar::EntryType::Regular;
         let link = tar::EntryType::Symlink;
@@ -229,7 +240,7 @@ mod tests {
             ("sent/nowhere", link),
         ];
         let expected = expected.map(|(name, kind)| (PathBuf::from(name), kind));
-        assert_eq!(found, BTreeMap::from(expected));
+        assert_eq!(entry_types, BTreeMap::from(expected));
     }
 
     #[cfg(unix)]

@@ -1,4 +1,5 @@
-//! One job for each argument, with the outputs in the order of the arguments.
+//! Implements `covey map`: runs one job for each argument, and prints the outputs in the order of
+//! the arguments.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -31,31 +32,34 @@ use crate::{
     out::{Out, failure},
 };
 
-/// Default number of jobs that are pending or running at a time. The cluster accepts ten times as
-/// many, and a hundred computers have fewer CPUs.
-const OPEN: usize = 2_000;
-/// Size in bytes after which a submission is complete. One more job fits into the 64 KiB of a
-/// submission.
+/// Default limit on jobs that are queued or running at a time. It is a tenth of the cluster's
+/// limit, and more than the CPUs of a hundred computers.
+const DEFAULT_MAX_OPEN_JOBS: usize = 2_000;
+/// Size in bytes at which a batch of jobs is closed. The job that crosses this size still fits into
+/// the limit of 64 KiB for a submission.
 const BATCH_SIZE: usize = 28 << 10;
-/// Size in bytes of a job besides its specification.
-const JOB_SIZE: usize = 64;
-/// Number of attempts, for jobs whose computers are lost.
-const ATTEMPTS: u32 = 5;
-/// Interval between attempts to send files to a full node, and the maximum number of attempts after
-/// all jobs have ended. The node releases their files within 15 seconds.
-const ROOM_ATTEMPTS: (Duration, u32) = (Duration::from_secs(5), 4);
+/// Size in bytes that a job adds to a submission besides its specification.
+const JOB_OVERHEAD: usize = 64;
+/// Maximum number of attempts of a job; a job is retried if its computer is lost.
+const MAX_ATTEMPTS: u32 = 5;
+/// Interval between attempts to upload files while the node's content store is full.
+const UPLOAD_RETRY_INTERVAL: Duration = Duration::from_secs(5);
+/// Maximum number of retries of an upload after all open jobs have ended. The node releases the
+/// files of ended jobs within 15 seconds.
+const MAX_IDLE_UPLOAD_RETRIES: u32 = 4;
 /// Highest exit code, as in GNU parallel. It means that more than 100 jobs have failed.
-const MANY: usize = 101;
+const MAX_EXIT_CODE: usize = 101;
 
 /// Source of the specifications of the jobs.
 struct JobSource<'a> {
     common: JobSpec,
     command: &'a MapCommand,
-    /// Number of open jobs; `None` before the first.
+    /// Number of open jobs; `None` until the first job is submitted.
     open: watch::Receiver<Option<usize>>,
 }
 
-/// Jobs of one call.
+/// Jobs of one `covey map`. The *index* of a job is its position in the order of the arguments; its
+/// *number* is assigned by the node.
 struct JobSeries<'a> {
     client: &'a Client,
     out: &'a Out,
@@ -65,15 +69,16 @@ struct JobSeries<'a> {
     name: Option<Name>,
     /// Number of all jobs.
     total: usize,
-    /// Places of submitted jobs that the node has not numbered yet.
+    /// Indexes of the jobs of each submission for which the node has not returned numbers yet.
     submitted: VecDeque<Vec<usize>>,
-    /// Places of open jobs; equal jobs may share a result.
+    /// Indexes of the open jobs by job number; identical jobs may share a number.
     open: BTreeMap<u64, Vec<usize>>,
-    /// Jobs that have ended before an earlier one, or whose files cannot be read.
+    /// Results that are not printed yet, by index; an error if the job's files cannot be read.
     ended: BTreeMap<usize, CliResult<JobView>>,
     /// Number of printed jobs.
-    printed: usize,
-    failed: usize,
+    printed_count: usize,
+    /// Number of failed jobs.
+    failed_count: usize,
     /// Progress line on a terminal; dropping it clears the line.
     progress: Option<ProgressBar>,
 }
@@ -87,13 +92,15 @@ pub(crate) async fn run(client: &Client, out: &Out, args: MapArgs) -> CliResult<
     } else if null {
         return Err(CliError::Usage("`--null` is for arguments on standard input".to_owned()));
     }
-    let unknown = format!("{{{}}}", command.lists.len() + 1);
-    if words.iter().any(|word| word == &*unknown) {
-        out.note(&format!("covey: {unknown} stays as it is: each list of arguments follows ':::'"));
+    let excess_placeholder = format!("{{{}}}", command.lists.len() + 1);
+    if words.iter().any(|word| word == &*excess_placeholder) {
+        out.note(&format!(
+            "covey: {excess_placeholder} stays as it is: each list of arguments follows ':::'"
+        ));
     }
-    let (count, open) = watch::channel(None);
+    let (open_count_sender, open) = watch::channel(None);
     let source = JobSource { common: spec(client, job).await?, command: &command, open };
-    let most = jobs.map_or(OPEN, usize::from);
+    let max_open = jobs.map_or(DEFAULT_MAX_OPEN_JOBS, usize::from);
     let mut series = JobSeries {
         client,
         out,
@@ -105,26 +112,27 @@ pub(crate) async fn run(client: &Client, out: &Out, args: MapArgs) -> CliResult<
         submitted: VecDeque::new(),
         open: BTreeMap::new(),
         ended: BTreeMap::new(),
-        printed: 0,
-        failed: 0,
+        printed_count: 0,
+        failed_count: 0,
         progress: None,
     };
     let specs = stream::iter(0..series.total);
-    let mut specs = pin!(specs.then(|place| source.spec(client, place)));
-    while series.printed < series.total {
+    let mut specs = pin!(specs.then(|index| source.spec(client, index)));
+    while series.printed_count < series.total {
         let open = series.count_open();
-        let has_begun = series.printed + series.ended.len() + open > 0;
-        count.send_replace(has_begun.then_some(open));
-        let room = most.saturating_sub(open);
+        let has_begun = series.printed_count + series.ended.len() + open > 0;
+        open_count_sender.send_replace(has_begun.then_some(open));
+        let free_slots = max_open.saturating_sub(open);
         tokio::select! {
-            Some(first) = specs.next(), if room > 0 => {
-                // Files of the next job may still be on their way.
+            Some(first_spec) = specs.next(), if free_slots > 0 => {
+                // Batch only the jobs that are ready; the files of the next one may still be
+                // uploading.
                 let next = || specs.next().now_or_never().flatten();
-                let (batch, unsent) = ready_batch(room, first, next);
+                let (batch, spec_error) = ready_batch(free_slots, first_spec, next);
                 if !batch.is_empty() {
                     series.submit(batch).await?;
                 }
-                match unsent {
+                match spec_error {
                     Some(error) if keep_going && is_unreadable(&error) => series.skip(error),
                     Some(error) => return Err(error),
                     None => {}
@@ -132,9 +140,9 @@ pub(crate) async fn run(client: &Client, out: &Out, args: MapArgs) -> CliResult<
             }
             message = series.socket.next() => series.on_message(message?),
         }
-        let is_over = series.failed > 0 && !keep_going;
-        series.print(is_over).await?;
-        if is_over || out.closed() {
+        let should_stop = series.failed_count > 0 && !keep_going;
+        series.print(should_stop).await?;
+        if should_stop || out.closed() {
             break;
         }
         series.show_progress();
@@ -144,33 +152,33 @@ pub(crate) async fn run(client: &Client, out: &Out, args: MapArgs) -> CliResult<
 
 /// Reads the arguments from standard input.
 async fn read_arguments(separator: u8) -> CliResult<Vec<OsString>> {
-    let reading = spawn_blocking(move || {
+    let read_task = spawn_blocking(move || {
         let mut input = Vec::new();
         io::stdin().read_to_end(&mut input).map(|_| split_input(&input, separator))
     });
-    let failed = |source| CliError::Io { what: "read standard input", source };
-    reading.await.map_err(io::Error::other).flatten().map_err(failed)
+    let read_error = |source| CliError::Io { what: "read standard input", source };
+    read_task.await.map_err(io::Error::other).flatten().map_err(read_error)
 }
 
-/// Returns the jobs that can be submitted together, at most `room`, and the reason why the one after them
-/// cannot be submitted.
+/// Collects the jobs that are ready into a batch of at most `free_slots`. Also returns the error of
+/// the job that ended the batch, if any.
 fn ready_batch(
-    room: usize,
+    free_slots: usize,
     first: CliResult<JobSpec>,
     mut next: impl FnMut() -> Option<CliResult<JobSpec>>,
 ) -> (Vec<JobSpec>, Option<CliError>) {
     let mut size = 0;
     let mut batch = Vec::new();
-    let mut ready = Some(first);
-    while let Some(spec) = ready {
+    let mut next_spec = Some(first);
+    while let Some(spec) = next_spec {
         match spec {
             Ok(spec) => {
-                size += to_json(&spec).to_string().len() + JOB_SIZE;
+                size += to_json(&spec).to_string().len() + JOB_OVERHEAD;
                 batch.push(spec);
             }
             Err(error) => return (batch, Some(error)),
         }
-        ready = if batch.len() < room && size < BATCH_SIZE { next() } else { None };
+        next_spec = if batch.len() < free_slots && size < BATCH_SIZE { next() } else { None };
     }
     (batch, None)
 }
@@ -181,34 +189,36 @@ fn is_unreadable(error: &CliError) -> bool {
 }
 
 impl JobSource<'_> {
-    /// Returns the specification of the job at `place`, after sending its files to the node.
-    async fn spec(&self, client: &Client, place: usize) -> CliResult<JobSpec> {
-        let MapJob { command, send, fetch } = self.command.job(place)?;
-        let send = await_room(&self.open, || files::send(client, send.clone())).await?;
+    /// Returns the specification of the job at `index`, after sending its files to the node.
+    async fn spec(&self, client: &Client, index: usize) -> CliResult<JobSpec> {
+        let MapJob { command, send, fetch } = self.command.job(index)?;
+        let send = retry_while_full(&self.open, || files::send(client, send.clone())).await?;
         let fetch = fetch.into_iter().map(|fetch| fetch.pattern).collect();
         let spec = JobSpec { send, fetch, ..self.common.clone() };
-        await_room(&self.open, || files::with_command(client, &command, spec.clone())).await
+        retry_while_full(&self.open, || files::with_command(client, &command, spec.clone())).await
     }
 }
 
-/// Repeats `send` while other jobs, whose number is `open`, use the room for files on the node.
-async fn await_room<T, S: Future<Output = CliResult<T>>>(
+/// Runs `send`, and retries it while the node's content store is full and open jobs may still free
+/// space. `open` is the number of these jobs.
+async fn retry_while_full<T, S: Future<Output = CliResult<T>>>(
     open: &watch::Receiver<Option<usize>>,
     mut send: impl FnMut() -> S,
 ) -> CliResult<T> {
-    let (interval, max_idle) = ROOM_ATTEMPTS;
-    let mut idle = 0;
+    let mut idle_retries = 0;
     loop {
-        let sent = send().await;
+        let result = send().await;
         let is_full = matches!(
-            &sent,
+            &result,
             Err(CliError::Refused(error))
                 if matches!(error.cause, ErrorCode::Unavailable { .. } | ErrorCode::ReadOnly { .. })
         );
         let open = *open.borrow();
-        let Some(count) = open.filter(|_| is_full && idle < max_idle) else { return sent };
-        idle = if count > 0 { 0 } else { idle + 1 };
-        sleep(interval).await;
+        let Some(count) = open.filter(|_| is_full && idle_retries < MAX_IDLE_UPLOAD_RETRIES) else {
+            return result;
+        };
+        idle_retries = if count > 0 { 0 } else { idle_retries + 1 };
+        sleep(UPLOAD_RETRY_INTERVAL).await;
     }
 }
 
@@ -217,9 +227,9 @@ impl JobSeries<'_> {
         self.submitted.iter().chain(self.open.values()).map(Vec::len).sum()
     }
 
-    /// Returns the place of the next job.
-    fn next_place(&self) -> usize {
-        self.printed + self.ended.len() + self.count_open()
+    /// Returns the index of the next job to submit.
+    fn next_index(&self) -> usize {
+        self.printed_count + self.ended.len() + self.count_open()
     }
 
     fn show_progress(&mut self) {
@@ -228,39 +238,39 @@ impl JobSeries<'_> {
             let style = style.unwrap_or_else(|_| ProgressStyle::default_bar());
             ProgressBar::new(self.total as u64).with_style(style)
         });
-        bar.update(|state| state.set_pos((self.printed + self.ended.len()) as u64));
-        bar.set_message(format!("{} failed", self.failed));
+        bar.update(|state| state.set_pos((self.printed_count + self.ended.len()) as u64));
+        bar.set_message(format!("{} failed", self.failed_count));
     }
 
     /// Counts the next job as failed.
     fn skip(&mut self, error: CliError) {
-        self.failed += 1;
-        self.ended.insert(self.next_place(), Err(error));
+        self.failed_count += 1;
+        self.ended.insert(self.next_index(), Err(error));
     }
 
     async fn submit(&mut self, jobs: Vec<JobSpec>) -> CliResult<()> {
-        let first = self.next_place();
+        let first = self.next_index();
         self.submitted.push_back((first..first + jobs.len()).collect());
         let name = self.name.clone();
-        let attempts = Some(ATTEMPTS);
+        let attempts = Some(MAX_ATTEMPTS);
         self.socket.run(RunJobs { jobs, name, attempts, parent: parent() }).await
     }
 
     fn on_message(&mut self, message: JobMessage) {
         match message {
             JobMessage::Accepted(numbers) => {
-                let places = self.submitted.pop_front().unwrap_or_default();
-                for (number, place) in numbers.into_iter().zip(places) {
-                    self.open.entry(number).or_default().push(place);
+                let indexes = self.submitted.pop_front().unwrap_or_default();
+                for (number, index) in numbers.into_iter().zip(indexes) {
+                    self.open.entry(number).or_default().push(index);
                 }
             }
             JobMessage::Ended(views) => {
                 for view in views {
-                    let places = self.open.remove(&view.job).unwrap_or_default();
+                    let indexes = self.open.remove(&view.job).unwrap_or_default();
                     if !is_success(&view) {
-                        self.failed += places.len();
+                        self.failed_count += indexes.len();
                     }
-                    self.ended.extend(places.into_iter().map(|place| (place, Ok(view.clone()))));
+                    self.ended.extend(indexes.into_iter().map(|index| (index, Ok(view.clone()))));
                 }
             }
             // Only `JobSocket::print` requests output.
@@ -268,23 +278,24 @@ impl JobSeries<'_> {
         }
     }
 
-    /// Prints the jobs that have ended, in order; with `all`, also those after an open one.
-    async fn print(&mut self, all: bool) -> CliResult<()> {
+    /// Prints the ended jobs in order, up to the first job that is still open. With `skip_open`,
+    /// prints those after it too.
+    async fn print(&mut self, skip_open: bool) -> CliResult<()> {
         while let Some(entry) = self.ended.first_entry()
-            && (all || *entry.key() == self.printed)
+            && (skip_open || *entry.key() == self.printed_count)
         {
-            let (place, ended) = entry.remove_entry();
+            let (index, result) = entry.remove_entry();
             self.progress = None;
-            match ended {
-                Ok(view) => self.print_one(place, &view).await?,
+            match result {
+                Ok(view) => self.print_one(index, &view).await?,
                 Err(error) => self.out.error(&error),
             }
-            self.printed += 1;
+            self.printed_count += 1;
         }
         Ok(())
     }
 
-    async fn print_one(&mut self, place: usize, view: &JobView) -> CliResult<()> {
+    async fn print_one(&mut self, index: usize, view: &JobView) -> CliResult<()> {
         if self.out.json {
             self.out.json_line(view);
         }
@@ -303,25 +314,27 @@ impl JobSeries<'_> {
         if let Some(text) = describe_missing_files(view) {
             self.out.note(&text);
         }
-        let patterns = self.command.job(place)?.fetch;
+        let patterns = self.command.job(index)?.fetch;
         if let Err(error) = self.downloads.fetch(self.client, view, &patterns).await {
             self.out.note(&failure(&error));
             // A job that failed by itself is counted already.
-            self.failed += usize::from(is_success(view));
+            self.failed_count += usize::from(is_success(view));
         }
         Ok(())
     }
 
     fn finish(mut self) -> CliResult<()> {
         self.progress = None;
-        let open = self.total - self.printed;
-        if open > 0 && !self.out.closed() {
-            let rest = format!("{open} jobs were not run to their end; `--keep-going` runs all");
+        let unfinished_count = self.total - self.printed_count;
+        if unfinished_count > 0 && !self.out.closed() {
+            let rest = format!(
+                "{unfinished_count} jobs were not run to their end; `--keep-going` runs all"
+            );
             self.out.note(&format!("covey: stopped after a failure: {rest}"));
         }
-        match u8::try_from(self.failed.min(MANY)) {
+        match u8::try_from(self.failed_count.min(MAX_EXIT_CODE)) {
             Ok(0) => Ok(()),
-            failed => Err(CliError::Exit(failed.unwrap_or(u8::MAX))),
+            exit_code => Err(CliError::Exit(exit_code.unwrap_or(u8::MAX))),
         }
     }
 }
@@ -340,23 +353,23 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn uploads_wait_for_space_that_other_jobs_use() {
-        let (count, open) = watch::channel(Some(1));
-        let full = || -> Result<(), CliError> {
+        let (open_count_sender, open) = watch::channel(Some(1));
+        let full_error = || -> Result<(), CliError> {
             let reason = "the content store is full".to_owned();
             Err(ApiError::from(ErrorCode::Unavailable { reason }).into())
         };
         let mut attempts = 0;
 
-        let sent = await_room(&open, || {
+        let upload = retry_while_full(&open, || {
             attempts += 1;
-            ready(if attempts < 9 { full() } else { Ok(()) })
+            ready(if attempts < 9 { full_error() } else { Ok(()) })
         });
 
-        sent.await.unwrap();
+        upload.await.unwrap();
         assert_eq!(attempts, 9);
-        for without_jobs in [Some(0), None] {
-            count.send_replace(without_jobs);
-            assert!(await_room(&open, || ready(full())).await.is_err());
+        for open_count in [Some(0), None] {
+            open_count_sender.send_replace(open_count);
+            assert!(retry_while_full(&open, || ready(full_error())).await.is_err());
         }
     }
 
@@ -364,12 +377,12 @@ mod tests {
     fn job_with_missing_files_ends_the_batch() {
         let job = || Ok(JobSpec::default());
         let unreadable = || Err(CliError::Usage("cannot read a".to_owned()));
-        let mut following = [job(), unreadable(), job()].into_iter();
+        let mut next_specs = [job(), unreadable(), job()].into_iter();
 
-        let (batch, unsent) = ready_batch(9, job(), || following.next());
+        let (batch, spec_error) = ready_batch(9, job(), || next_specs.next());
 
-        assert_eq!((batch.len(), following.len()), (2, 1));
-        assert!(unsent.is_some_and(|error| is_unreadable(&error)));
+        assert_eq!((batch.len(), next_specs.len()), (2, 1));
+        assert!(spec_error.is_some_and(|error| is_unreadable(&error)));
         assert_eq!(ready_batch(2, job(), || Some(job())).0.len(), 2);
         assert!(!is_unreadable(&CliError::Lost));
     }

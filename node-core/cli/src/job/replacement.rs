@@ -2,7 +2,8 @@
 
 use crate::{CliError, CliResult};
 
-/// Arguments of one job, one of each list, and the number of the job.
+/// Values for the replacement strings of one job: one argument from each list, and the job's
+/// number.
 #[derive(Clone, Debug)]
 pub(super) struct Replacement {
     pub(super) arguments: Vec<Vec<u8>>,
@@ -30,7 +31,7 @@ pub(super) enum TemplatePart {
 /// Replacement string that stands for an argument.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Placeholder {
-    /// List of the argument, from 0.
+    /// Zero-based index of the argument list.
     pub(super) list: usize,
     pub(super) form: PathForm,
 }
@@ -46,19 +47,21 @@ pub(super) enum PathForm {
 }
 
 impl Template {
-    /// Reads the strings `{}`, `{.}`, `{/}`, `{//}`, `{/.}` and `{#}`, and those with the number of
-    /// one of the `lists` of arguments, such as `{2}` and `{1/.}`. `${1}` and `${#}` are text.
-    pub(super) fn parse(text: &str, lists: usize) -> CliResult<Self> {
+    /// Parses the replacement strings `{}`, `{.}`, `{/}`, `{//}`, `{/.}` and `{#}`, and their forms
+    /// with a list number up to `list_count`, such as `{2}` and `{1/.}`. The shell variables `${1}`
+    /// and `${#}` stay text.
+    pub(super) fn parse(text: &str, list_count: usize) -> CliResult<Self> {
         let mut template = Self::default();
         let mut rest = text;
         while let Some((before, after)) = rest.split_once('{') {
             template.push_text(before);
-            let (inside, behind) = after.split_once('}').unwrap_or(("{", ""));
+            // Without a closing brace, `{` stands in as content that is no replacement string.
+            let (inside, after_closing) = after.split_once('}').unwrap_or(("{", ""));
             let is_variable = before.ends_with('$')
                 && inside.starts_with(|c: char| c == '#' || c.is_ascii_digit());
-            if !is_variable && let Some(part) = TemplatePart::parse(inside, lists)? {
+            if !is_variable && let Some(part) = TemplatePart::parse(inside, list_count)? {
                 template.0.push(part);
-                rest = behind;
+                rest = after_closing;
             } else {
                 template.push_text("{");
                 rest = after;
@@ -81,7 +84,8 @@ impl Template {
         self.0.iter().all(|part| matches!(part, TemplatePart::Text(_)))
     }
 
-    /// Returns the list whose argument determines the folder of this path, as in `{.}.mp3`.
+    /// Returns the index of the list whose argument supplies the folder of this path, as in
+    /// `{.}.mp3`; `None` if the path does not begin with an argument's folder.
     pub(super) fn folder_list(&self) -> Option<usize> {
         let Some(TemplatePart::Value(Placeholder { list, form })) = self.0.first() else {
             return None;
@@ -118,10 +122,10 @@ impl Template {
 
 impl TemplatePart {
     /// Reads the text between two braces; `None` if it is no replacement string.
-    fn parse(inside: &str, lists: usize) -> CliResult<Option<Self>> {
-        let ending = inside.trim_start_matches(|c: char| c.is_ascii_digit());
-        let form = match ending {
-            "#" if inside == ending => return Ok(Some(Self::Number)),
+    fn parse(inside: &str, list_count: usize) -> CliResult<Option<Self>> {
+        let suffix = inside.trim_start_matches(|c: char| c.is_ascii_digit());
+        let form = match suffix {
+            "#" if inside == suffix => return Ok(Some(Self::Number)),
             "" => PathForm::Whole,
             "." => PathForm::WithoutExtension,
             "/" => PathForm::Name,
@@ -129,17 +133,17 @@ impl TemplatePart {
             "/." => PathForm::Stem,
             _ => return Ok(None),
         };
-        let number = match inside.strip_suffix(ending).unwrap_or_default() {
-            "" if lists > 1 => {
+        let number = match inside.strip_suffix(suffix).unwrap_or_default() {
+            "" if list_count > 1 => {
                 return Err(CliError::Usage(format!(
-                    "{{{ending}}} is ambiguous with {lists} lists of arguments: write \
-                     {{1{ending}}} or {{2{ending}}}"
+                    "{{{suffix}}} is ambiguous with {list_count} lists of arguments: write \
+                     {{1{suffix}}} or {{2{suffix}}}"
                 )));
             }
             "" => 1,
             digits => digits.parse().unwrap_or(0),
         };
-        let list = usize::checked_sub(number, 1).filter(|list| *list < lists);
+        let list = usize::checked_sub(number, 1).filter(|list| *list < list_count);
         Ok(list.map(|list| Self::Value(Placeholder { list, form })))
     }
 }
@@ -160,15 +164,15 @@ impl Placeholder {
 
 /// Returns the folder of a path, as `dirname` does.
 fn folder(path: &[u8]) -> &[u8] {
-    match split_at_last(without_end_slashes(path), b'/') {
+    match split_at_last(without_trailing_slashes(path), b'/') {
         Some(([], _)) => b"/",
-        Some((folder, _)) => without_end_slashes(folder),
+        Some((folder, _)) => without_trailing_slashes(folder),
         None => b".",
     }
 }
 
-/// Returns a path without the slashes at its end; the root keeps its own.
-fn without_end_slashes(mut path: &[u8]) -> &[u8] {
+/// Returns a path without trailing slashes; the root stays `/`.
+fn without_trailing_slashes(mut path: &[u8]) -> &[u8] {
     while let [rest @ .., b'/'] = path
         && !rest.is_empty()
     {
@@ -196,21 +200,21 @@ mod tests {
 
     #[test]
     fn strings_are_replaced_as_in_gnu_parallel() {
-        assert_eq!(of(&["a.b/c d.wav"], "{}|{.}|{/}"), "a.b/c d.wav|a.b/c d|c d.wav");
-        assert_eq!(of(&["a.b/c d.wav"], "{//}|{/.}|{#}"), "a.b|c d|7");
-        assert_eq!(of(&["a.b/c"], "{.}|{/.}"), "a.b/c|c");
-        assert_eq!(of(&["{#}"], "{//}|{}|{x}|{{}}|{"), ".|{#}|{x}|{{#}}|{");
-        assert_eq!(of(&["/a"], "{//}"), "/");
-        assert_eq!(of(&["d/", "a/b/", "a//b"], "{1//} {2//} {3//}"), ". a a");
+        assert_eq!(expand(&["a.b/c d.wav"], "{}|{.}|{/}"), "a.b/c d.wav|a.b/c d|c d.wav");
+        assert_eq!(expand(&["a.b/c d.wav"], "{//}|{/.}|{#}"), "a.b|c d|7");
+        assert_eq!(expand(&["a.b/c"], "{.}|{/.}"), "a.b/c|c");
+        assert_eq!(expand(&["{#}"], "{//}|{}|{x}|{{}}|{"), ".|{#}|{x}|{{#}}|{");
+        assert_eq!(expand(&["/a"], "{//}"), "/");
+        assert_eq!(expand(&["d/", "a/b/", "a//b"], "{1//} {2//} {3//}"), ". a a");
     }
 
     #[test]
     fn numbered_strings_select_a_list() {
-        assert_eq!(of(&["a/b.c", "d"], "{2} {1/.} {3} {0} ${1} ${#}"), "d b {3} {0} ${1} ${#}");
+        assert_eq!(expand(&["a/b.c", "d"], "{2} {1/.} {3} {0} ${1} ${#}"), "d b {3} {0} ${1} ${#}");
         assert!(Template::parse("{.}", 2).is_err());
     }
 
-    fn of(arguments: &[&str], text: &str) -> String {
+    fn expand(arguments: &[&str], text: &str) -> String {
         let template = Template::parse(text, arguments.len()).unwrap();
         let arguments = arguments.iter().map(|argument| argument.as_bytes().to_vec()).collect();
         String::from_utf8(template.apply(&Replacement { arguments, number: 7 }).unwrap()).unwrap()

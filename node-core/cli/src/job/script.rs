@@ -1,15 +1,16 @@
 //! Replacement strings in code, such as the script of `sh -c`.
 //!
-//! An argument is never pasted into a script. It is assigned to a variable at the beginning, where
-//! the rules of quoting are known, and each replacement string becomes a reference to its variable.
-//! If [`ScriptScanner`] misjudges a script, the shell may split an argument, but does not run it.
+//! An argument is never pasted into a script. It is assigned to a variable at the start of the
+//! script, where the quoting rules are known, and each replacement string becomes a reference to
+//! that variable. If [`ScriptScanner`] misjudges a script, the shell may split an argument into
+//! words, but never executes it.
 
 use super::replacement::{Template, TemplatePart};
 use crate::{CliError, CliResult};
 
 /// Shells with the syntax of POSIX.
 const SHELLS: [&str; 8] = ["sh", "bash", "dash", "ash", "ksh", "mksh", "zsh", "yash"];
-/// Other interpreters, with the letters of the options that code follows.
+/// Other interpreters, each with the letters of its options that take code, like `-c` and `-e`.
 const INTERPRETERS: [(&str, &str); 8] = [
     ("fish", "c"),
     ("csh", "c"),
@@ -30,7 +31,8 @@ enum ScriptContext {
     Parentheses,
     Arithmetic,
     Comment,
-    /// Lasts until the end of the script: the delimiter is not looked for.
+    /// Here-document. It is assumed to last until the end of the script, because the scanner does
+    /// not track the delimiter.
     HereDocument,
 }
 
@@ -40,25 +42,28 @@ struct ScriptScanner {
     /// Open contexts, the innermost last.
     open: Vec<ScriptContext>,
     is_in_word: bool,
-    /// `true` once the next line begins a here-document.
+    /// `true` after `<<`, so that the next line begins a here-document.
     has_here_document: bool,
 }
 
-/// Reads the words of a command, so that no argument of a job becomes code of an interpreter that
-/// the command names.
-pub(super) fn parse_command(words: &[String], lists: usize) -> CliResult<Vec<Template>> {
-    let parsed = words.iter().map(|word| Template::parse(word, lists));
-    let mut templates = parsed.collect::<CliResult<Vec<_>>>()?;
-    for (place, word) in words.iter().enumerate() {
+/// Parses the words of a command into templates, and prevents code injection by arguments.
+///
+/// The script of a POSIX shell is rewritten to read its arguments from variables. A replacement
+/// string in the code of another interpreter is an error.
+pub(super) fn parse_command(words: &[String], list_count: usize) -> CliResult<Vec<Template>> {
+    let results = words.iter().map(|word| Template::parse(word, list_count));
+    let mut templates = results.collect::<CliResult<Vec<_>>>()?;
+    for (index, word) in words.iter().enumerate() {
         let name = word.rsplit('/').next().unwrap_or(word);
         let name = name.trim_end_matches(|c: char| c.is_ascii_digit() || c == '.');
-        let other = INTERPRETERS.iter().find(|(known, _)| *known == name);
-        let letters = other.map(|(_, letters)| *letters);
+        let interpreter =
+            INTERPRETERS.iter().find(|(interpreter_name, _)| *interpreter_name == name);
+        let letters = interpreter.map(|(_, letters)| *letters);
         let Some(letters) = letters.or(SHELLS.contains(&name).then_some("c")) else { continue };
-        let code = find_code(words, place + 1, letters);
+        let code = find_code(words, index + 1, letters);
         let Some(code) = code.and_then(|code| templates.get_mut(code)) else { continue };
-        if other.is_none() {
-            *code = protect(code)?;
+        if interpreter.is_none() {
+            *code = move_arguments_to_variables(code)?;
         } else if code.0.iter().any(|part| matches!(part, TemplatePart::Value(_))) {
             return Err(CliError::Usage(format!(
                 "{{}} in the code of {word} would run each argument as code: put it after the code, \
@@ -70,17 +75,17 @@ pub(super) fn parse_command(words: &[String], lists: usize) -> CliResult<Vec<Tem
     Ok(templates)
 }
 
-/// Returns the place of the code after the options of an interpreter, which begin at `first`;
-/// `None` unless an option has one of the `letters`.
+/// Returns the index of the word with an interpreter's code, which is the first word after the
+/// options that start at index `first`. Returns `None` unless an option has one of the `letters`.
 fn find_code(words: &[String], first: usize, letters: &str) -> Option<usize> {
     let mut rest = words.iter().enumerate().skip(first);
     let mut has_code = false;
-    while let Some((place, word)) = rest.next() {
-        let Some(flags) = word.strip_prefix(['-', '+']) else { return has_code.then_some(place) };
+    while let Some((index, word)) = rest.next() {
+        let Some(flags) = word.strip_prefix(['-', '+']) else { return has_code.then_some(index) };
         let is_short = flags.chars().all(|c| c.is_ascii_alphanumeric());
         has_code |= is_short && flags.contains(|c| letters.contains(c));
         has_code |= matches!(flags, "-eval" | "-print" | "-command");
-        // Options with a value, as in `-euo pipefail`.
+        // Skip the value of an option that takes one, as in `-euo pipefail`.
         if (is_short && flags.ends_with(['o', 'O', 'W', 'X'])) || flags == "-rcfile" {
             rest.next();
         }
@@ -88,8 +93,9 @@ fn find_code(words: &[String], first: usize, letters: &str) -> Option<usize> {
     None
 }
 
-/// Returns a script whose arguments are in variables.
-fn protect(script: &Template) -> CliResult<Template> {
+/// Rewrites `script` to assign each argument to a variable `covey_N` first, and to reference that
+/// variable in place of the replacement string.
+fn move_arguments_to_variables(script: &Template) -> CliResult<Template> {
     let mut scanner = ScriptScanner::default();
     let mut body = Template::default();
     let mut variables = Vec::new();
@@ -110,7 +116,8 @@ fn protect(script: &Template) -> CliResult<Template> {
                         .to_owned(),
                 ));
             }
-            // Bash runs commands in the variables of an arithmetic expression.
+            // Bash executes commands hidden in the variables of an arithmetic expression, so only
+            // an integer is allowed here.
             Some(ScriptContext::Arithmetic) => {
                 body.0.push(TemplatePart::Integer(placeholder));
                 continue;
@@ -124,17 +131,17 @@ fn protect(script: &Template) -> CliResult<Template> {
         if !variables.contains(&placeholder) {
             variables.push(placeholder);
         }
-        let number = 1 + variables.iter().take_while(|known| **known != placeholder).count();
+        let number = 1 + variables.iter().take_while(|variable| **variable != placeholder).count();
         body.push_text(&format!("{quote}${{covey_{number}}}{quote}"));
     }
-    let mut protected = Template::default();
+    let mut rewritten_script = Template::default();
     for (index, placeholder) in variables.into_iter().enumerate() {
-        protected.push_text(&format!("covey_{}=", index + 1));
-        protected.0.push(TemplatePart::Quoted(placeholder));
-        protected.push_text("; ");
+        rewritten_script.push_text(&format!("covey_{}=", index + 1));
+        rewritten_script.0.push(TemplatePart::Quoted(placeholder));
+        rewritten_script.push_text("; ");
     }
-    protected.0.extend(body.0);
-    Ok(protected)
+    rewritten_script.0.extend(body.0);
+    Ok(rewritten_script)
 }
 
 impl ScriptScanner {
@@ -153,7 +160,7 @@ impl ScriptScanner {
             Arithmetic, Backquotes, Comment, DoubleQuotes, HereDocument, Parentheses, SingleQuotes,
         };
 
-        let (length, opened): (usize, &[ScriptContext]) = match (self.open.last(), rest) {
+        let (length, new_contexts): (usize, &[ScriptContext]) = match (self.open.last(), rest) {
             (Some(SingleQuotes), [b'\'', ..])
             | (Some(DoubleQuotes), [b'"', ..])
             | (Some(Backquotes), [b'`', ..])
@@ -164,6 +171,7 @@ impl ScriptScanner {
             }
             (Some(SingleQuotes | Comment | HereDocument), _) => (1, &[]),
             (_, [b'\\', ..]) => (2, &[]),
+            // Arithmetic is pushed twice, because each of the two closing parentheses pops once.
             (_, [b'$', b'(', b'(', ..]) => (3, &[Arithmetic, Arithmetic]),
             (_, [b'$', b'(', ..]) => (2, &[Parentheses]),
             (_, [b'`', ..]) => (1, &[Backquotes]),
@@ -182,7 +190,7 @@ impl ScriptScanner {
             (_, [b'\n', ..]) if self.has_here_document => (1, &[HereDocument]),
             _ => (1, &[]),
         };
-        self.open.extend(opened);
+        self.open.extend(new_contexts);
         length
     }
 }
@@ -195,7 +203,7 @@ mod tests {
     use super::*;
     use crate::job::replacement::Replacement;
 
-    const HOSTILE: [&[u8]; 9] = [
+    const HOSTILE_ARGUMENTS: [&[u8]; 9] = [
         b"x; echo INJECTED",
         b"$(echo INJECTED)",
         b"`echo INJECTED`",
@@ -216,17 +224,17 @@ mod tests {
                 r#"printf %s "$(printf '<%s>' {})""#,
                 "# it's a comment\nf() { printf '<%s>' \"$1\"; }; (f {})",
             ] {
-                for argument in HOSTILE {
-                    let printed = run(&[shell, &[script]].concat(), argument).unwrap();
+                for argument in HOSTILE_ARGUMENTS {
+                    let output = run(&[shell, &[script]].concat(), argument).unwrap();
 
-                    assert_eq!(printed, [b"<", argument, b">"].concat(), "{script}");
+                    assert_eq!(output, [b"<", argument, b">"].concat(), "{script}");
                 }
             }
         }
     }
 
     #[test]
-    fn shell_computes_with_integers_alone() {
+    fn arithmetic_expression_accepts_only_integers() {
         let command = ["bash", "-c", "echo $(( ({} + 1) * 2 )) {}"];
 
         assert_eq!(run(&command, b"20").unwrap(), b"42 20\n");

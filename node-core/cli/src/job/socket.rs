@@ -36,14 +36,14 @@ impl JobSocket {
         self.send(&JobRequest::Run(jobs)).await
     }
 
-    /// Requests the output of a job, with `follows` until the job has ended.
+    /// Requests the output of a job. With `follows`, the output continues until the job has ended.
     pub(super) async fn read(&mut self, job: u64, follows: bool) -> CliResult<()> {
         self.send(&JobRequest::Read { job, follows }).await
     }
 
     async fn send(&mut self, request: &JobRequest) -> CliResult<()> {
-        let sent = self.0.send(Message::text(to_json(request).to_string())).await;
-        sent.map_err(|_lost| CliError::Lost)
+        let result = self.0.send(Message::text(to_json(request).to_string())).await;
+        result.map_err(|_lost| CliError::Lost)
     }
 
     /// Returns the next message.
@@ -52,7 +52,7 @@ impl JobSocket {
             match self.0.next().await {
                 Some(Ok(Message::Text(text))) => {
                     let reply = serde_json::from_str::<JobReply>(text.as_str()).ok();
-                    return match reply.ok_or(CliError::Garbled)? {
+                    return match reply.ok_or(CliError::MalformedResponse)? {
                         JobReply::Accepted(jobs) => Ok(JobMessage::Accepted(jobs)),
                         JobReply::Ended(jobs) => Ok(JobMessage::Ended(jobs)),
                         JobReply::Error(error) => Err(error.into()),
@@ -80,14 +80,16 @@ impl JobSocket {
         follows: bool,
     ) -> CliResult<Vec<JobMessage>> {
         self.read(job, follows).await?;
-        let mut others = Vec::new();
+        let mut other_messages = Vec::new();
         while !out.closed() {
             match self.next().await? {
                 JobMessage::Output(stream, bytes) => out.job_output(stream, &bytes),
                 JobMessage::OutputEnd => break,
-                other @ (JobMessage::Accepted(_) | JobMessage::Ended(_)) => others.push(other),
+                message @ (JobMessage::Accepted(_) | JobMessage::Ended(_)) => {
+                    other_messages.push(message)
+                }
             }
         }
-        Ok(others)
+        Ok(other_messages)
     }
 }

@@ -53,7 +53,7 @@ pub(super) async fn namespaces(client: &Client, out: &Out, verb: NamespaceVerb) 
             let views = client.request(&ListNamespaces {}).await?;
             let names = node::names(client).await?;
             out.result(&views, || {
-                views.iter().map(|view| lines(view, &names)).collect::<Vec<_>>().join("\n")
+                views.iter().map(|view| namespace_text(view, &names)).collect::<Vec<_>>().join("\n")
             });
         }
         NamespaceVerb::Set { namespace, backend } => {
@@ -71,12 +71,17 @@ pub(super) async fn namespaces(client: &Client, out: &Out, verb: NamespaceVerb) 
     Ok(())
 }
 
-fn lines(view: &NamespaceView, names: &NodeNameTable) -> String {
-    let NamespaceView { id, backend, names: held, agents, nodes } = view;
+fn namespace_text(view: &NamespaceView, names: &NodeNameTable) -> String {
+    let NamespaceView { id, backend, names: name_count, agents, nodes } = view;
     let backend = backend_label(*backend);
-    let parts = nodes.iter().map(|part| {
-        format!("\n  {}  {} names, {} agents", names.of(part.node), part.names, part.agents)
+    let node_lines = nodes.iter().map(|node_counts| {
+        format!(
+            "\n  {}  {} names, {} agents",
+            names.of(node_counts.node),
+            node_counts.names,
+            node_counts.agents
+        )
     });
-    let parts: String = parts.collect();
-    format!("{id}  {held} names, {agents} agents, backend {backend}{parts}")
+    let node_lines: String = node_lines.collect();
+    format!("{id}  {name_count} names, {agents} agents, backend {backend}{node_lines}")
 }

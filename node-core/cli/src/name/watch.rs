@@ -16,7 +16,8 @@ pub(super) async fn run(client: &Client, out: &Out, prefix: String) -> CliResult
                 out.json_line(&row);
                 continue;
             }
-            let change: ChangeView = serde_json::from_value(row).map_err(|_| CliError::Garbled)?;
+            let change: ChangeView =
+                serde_json::from_value(row).map_err(|_| CliError::MalformedResponse)?;
             out.line(&line(&change, &names));
         }
     }
@@ -25,20 +26,20 @@ pub(super) async fn run(client: &Client, out: &Out, prefix: String) -> CliResult
 
 fn line(change: &ChangeView, names: &NodeNameTable) -> String {
     let name = change.name.as_ref().map_or("", |name| name.as_str());
-    let on = |held: &HeldView| names.of(held.node);
+    let node_name = |holder: &HeldView| names.of(holder.node);
     match &change.change {
         ChangeKind::Registered { owner } => {
-            format!("{name}  registered on {}  {}", on(owner), fields(&owner.metadata))
+            format!("{name}  registered on {}  {}", node_name(owner), fields(&owner.metadata))
         }
         ChangeKind::Updated { owner } => format!("{name}  updated  {}", fields(&owner.metadata)),
-        ChangeKind::Removed { owner } => format!("{name}  removed from {}", on(owner)),
+        ChangeKind::Removed { owner } => format!("{name}  removed from {}", node_name(owner)),
         ChangeKind::Conflict { winner, loser, reason } => {
             let reason = match reason {
                 Precedence::Epoch => "its agent started later",
                 Precedence::Earlier => "it claimed the name first",
                 Precedence::SmallerId => "simultaneous claims, smaller node id",
             };
-            format!("{name}  {} wins against {}: {reason}", on(winner), on(loser))
+            format!("{name}  {} wins against {}: {reason}", node_name(winner), node_name(loser))
         }
         ChangeKind::Joined { member } => {
             format!("{name}  joined by {}", member_name(member, names))

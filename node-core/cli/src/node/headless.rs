@@ -15,50 +15,51 @@ use covey_node::{
 use crate::{CliError, CliResult, args::NodeArgs, out::Out};
 
 /// Environment variable with the join key; an argument would appear in process lists.
-const JOIN_KEY: &str = "COVEY_JOIN_KEY";
+const JOIN_KEY_VARIABLE: &str = "COVEY_JOIN_KEY";
 
 /// Runs a node until a signal, a stop request or a fatal error.
 pub(super) async fn run(mut options: StartOptions, args: NodeArgs, out: &Out) -> CliResult<()> {
     logging::to_stderr();
-    apply(&mut options, args)?;
+    apply_arguments(&mut options, args)?;
     let data = options.data_dir.clone();
     let address = options.control;
     let handle = covey_node::start(options).await?;
     let control = Control::new(handle.clone());
-    let opened = HttpEndpoint::open_in(control.clone(), address, &data).await;
-    let (endpoint, posted) = match opened {
-        Ok(opened) => opened,
+    let result = HttpEndpoint::open_in(control.clone(), address, &data).await;
+    let (endpoint, control_file) = match result {
+        Ok(endpoint_and_file) => endpoint_and_file,
         Err(error) => {
             handle.stop("the control endpoint did not open").await;
             return Err(error.into());
         }
     };
     if out.json {
-        out.json_line(posted.endpoint());
+        out.json_line(control_file.endpoint());
     } else {
-        out.text(&format!("panel: {}", posted.endpoint().panel()));
+        out.text(&format!("panel: {}", control_file.endpoint().panel()));
     }
-    let (reason, broken) = tokio::select! {
+    let (reason, failure) = tokio::select! {
         () = control.stop_requested() => ("user", None),
         signal = termination_signal() => (signal, None),
-        // A shutdown of the computer stops the node too.
+        // A shutdown of the computer also stops the node, on request, which is no failure.
         cause = handle.stopped() => {
             ("", Some(cause).filter(|cause| !matches!(**cause, StopCause::Asked { .. })))
         }
     };
     endpoint.close().await;
-    match broken {
+    match failure {
         Some(cause) => Err(CliError::Stopped(cause)),
         None => {
             handle.stop(reason).await;
-            drop(posted);
+            // Removing the control file last tells `covey node stop` that the node has stopped.
+            drop(control_file);
             Ok(())
         }
     }
 }
 
 /// Overrides the settings file with the arguments.
-fn apply(options: &mut StartOptions, args: NodeArgs) -> CliResult<()> {
+fn apply_arguments(options: &mut StartOptions, args: NodeArgs) -> CliResult<()> {
     let key = join_key(&args)?;
     if let Some(name) = args.name {
         options.name = Some(name);
@@ -90,8 +91,8 @@ fn apply(options: &mut StartOptions, args: NodeArgs) -> CliResult<()> {
     if let Some(weight) = args.weight {
         options.weight = weight;
     }
-    if let Some(most) = args.max_agents {
-        options.max_agents = most;
+    if let Some(max_agents) = args.max_agents {
+        options.max_agents = max_agents;
     }
     if !args.label.is_empty() {
         let labels = options::node_labels(args.label.into_iter().collect());
@@ -106,7 +107,7 @@ fn join_key(args: &NodeArgs) -> CliResult<Option<String>> {
         Some(path) => Some(std::fs::read_to_string(path).map_err(|error| {
             CliError::Usage(format!("cannot read the join key {}: {error}", path.display()))
         })?),
-        None => env::var(JOIN_KEY).ok(),
+        None => env::var(JOIN_KEY_VARIABLE).ok(),
     };
     let key = key.map(|key| key.trim().to_owned());
     if key.as_ref().is_some_and(|key| key.chars().count() < MIN_KEY_LEN) {
@@ -124,20 +125,20 @@ async fn termination_signal() -> &'static str {
     use tokio::signal::unix::{SignalKind, signal};
 
     let Ok(mut terminate) = signal(SignalKind::terminate()) else {
-        return interrupted().await;
+        return ctrl_c_signal().await;
     };
     tokio::select! {
-        reason = interrupted() => reason,
+        reason = ctrl_c_signal() => reason,
         _ = terminate.recv() => "SIGTERM",
     }
 }
 
 #[cfg(not(unix))]
 async fn termination_signal() -> &'static str {
-    interrupted().await
+    ctrl_c_signal().await
 }
 
-async fn interrupted() -> &'static str {
+async fn ctrl_c_signal() -> &'static str {
     match tokio::signal::ctrl_c().await {
         Ok(()) => "Ctrl-C",
         // Without a Ctrl-C handler the node still stops on request.

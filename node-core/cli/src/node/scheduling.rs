@@ -62,7 +62,8 @@ async fn preview(client: &Client, out: &Out) -> CliResult<()> {
     let preview = client.request(&PreviewRebalance {}).await?;
     let names = node::names_for(client, out).await?;
     out.result(&preview, || {
-        let rows: Vec<_> = preview.moves.iter().map(|planned| row(planned, &names)).collect();
+        let rows: Vec<_> =
+            preview.moves.iter().map(|planned_move| move_row(planned_move, &names)).collect();
         let mut lines = vec![match rows.len() {
             0 if preview.immovable.is_empty() => {
                 "Already balanced: no agent has to move.".to_owned()
@@ -73,10 +74,10 @@ async fn preview(client: &Client, out: &Out) -> CliResult<()> {
         if preview.restarts > 0 {
             lines.push(format!("{} agents restart without their state", preview.restarts));
         }
-        let stays = |ImmovableAgents { node, agents, reason }: &ImmovableAgents| {
+        let immovable_line = |ImmovableAgents { node, agents, reason }: &ImmovableAgents| {
             format!("{agents} stay on {}: {reason}", names.of(*node))
         };
-        lines.extend(preview.immovable.iter().map(stays));
+        lines.extend(preview.immovable.iter().map(immovable_line));
         lines.join("\n")
     });
     Ok(())
@@ -121,7 +122,8 @@ fn plan_text(plan: &PlanView, names: &NodeNameTable) -> String {
                 MoveState::Failed => "failed",
                 MoveState::Superseded => "superseded",
             };
-            let mut row = row(&step.planned, names);
+            let mut row = move_row(&step.planned, names);
+            // Replace the reason for the move by its state and error.
             row.truncate(3);
             row.extend([state.to_owned(), step.error.clone().unwrap_or_else(|| "-".to_owned())]);
             row
@@ -130,7 +132,7 @@ fn plan_text(plan: &PlanView, names: &NodeNameTable) -> String {
     format!("plan      {phase}\n{}", table(&["AGENT", "FROM", "TO", "STATE", "REASON"], &rows))
 }
 
-fn row(planned: &PlannedMove, names: &NodeNameTable) -> Vec<String> {
-    let PlannedMove { name, from, to, reason } = planned;
+fn move_row(planned_move: &PlannedMove, names: &NodeNameTable) -> Vec<String> {
+    let PlannedMove { name, from, to, reason } = planned_move;
     vec![name.to_string(), names.of(*from), names.of(*to), reason.clone()]
 }

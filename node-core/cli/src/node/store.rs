@@ -11,7 +11,7 @@ use crate::{CliError, CliResult, args::StoreVerb, out::Out};
 pub(super) async fn run(options: &StartOptions, out: &Out, verb: &StoreVerb) -> CliResult<()> {
     match verb {
         StoreVerb::Quarantine => {
-            let done = driver::quarantine_database(options).await.map_err(|error| match error {
+            let outcome = driver::quarantine_database(options).await.map_err(|error| match error {
                 StoreQuarantineError::Aside(QuarantineDatabaseError::Whole) => {
                     CliError::Failed(format!(
                         "the database in {} is not damaged; select another node with `--data` or \
@@ -24,31 +24,31 @@ pub(super) async fn run(options: &StartOptions, out: &Out, verb: &StoreVerb) -> 
                 }
             })?;
             let json =
-                serde_json::json!({ "path": done.path, "knows_cluster": done.knows_cluster });
-            out.result(&json, || describe_quarantine(&done));
+                serde_json::json!({ "path": outcome.path, "knows_cluster": outcome.knows_cluster });
+            out.result(&json, || describe_quarantine(&outcome));
             Ok(())
         }
     }
 }
 
 /// Describes the quarantine and the next step.
-pub(crate) fn describe_quarantine(done: &QuarantinedDatabase) -> String {
-    let place = match &done.path {
+pub(crate) fn describe_quarantine(outcome: &QuarantinedDatabase) -> String {
+    let summary = match &outcome.path {
         Some(path) => format!("moved the damaged database to {}", path.display()),
         None => "the database was empty or missing".to_owned(),
     };
-    if done.knows_cluster && !done.others_fill {
+    if outcome.knows_cluster && !outcome.others_fill {
         format!(
-            "{place}; start the node: it keeps its identity, and its database is empty, because no \
+            "{summary}; start the node: it keeps its identity, and its database is empty, because no \
              other member has a copy"
         )
-    } else if done.knows_cluster {
+    } else if outcome.knows_cluster {
         format!(
-            "{place}; start the node: it rejoins its cluster, and other members refill the database"
+            "{summary}; start the node: it rejoins its cluster, and other members refill the database"
         )
     } else {
         format!(
-            "{place}; the recovery file is lost as well: the node starts in a cluster of its own, \
+            "{summary}; the recovery file is lost as well: the node starts in a cluster of its own, \
              and can request to join again"
         )
     }

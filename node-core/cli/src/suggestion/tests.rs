@@ -36,8 +36,8 @@ fn commands_of_other_tools_work() {
 }
 
 #[test]
-fn unknown_word_gets_the_command_that_was_meant() {
-    for (line, meant) in [
+fn error_for_an_unknown_word_suggests_the_intended_command() {
+    for (line, expected_tip) in [
         ("kill web", "`covey stop AGENT`"),
         ("agent kill web", "`covey stop AGENT`"),
         ("--json --profile second exec web sh", "`covey run --on NODE -- COMMAND`"),
@@ -60,7 +60,7 @@ fn unknown_word_gets_the_command_that_was_meant() {
     ] {
         let error = parse(line).unwrap_err().to_string();
 
-        assert!(error.contains(meant), "{line}: {error}");
+        assert!(error.contains(expected_tip), "{line}: {error}");
     }
 }
 

@@ -1,4 +1,4 @@
-//! Errors are readable, and their advice holds when followed.
+//! Tests that error messages are readable, and that the commands they suggest work.
 
 use clap::Parser as _;
 use covey_core::problems::Remedy;
@@ -20,7 +20,8 @@ use super::{
 };
 
 /// Settings of a node without discovery.
-pub(super) const ALONE: &str = "listen = [\"127.0.0.1\"]\nmdns = false\nsame_machine = false\n";
+pub(super) const ISOLATED_SETTINGS: &str =
+    "listen = [\"127.0.0.1\"]\nmdns = false\nsame_machine = false\n";
 
 #[tokio::test]
 async fn settings_error_is_shown_with_a_marker_at_its_position() {
@@ -49,7 +50,7 @@ fn report_on_a_damaged_database_keeps_its_lines() {
 #[tokio::test]
 async fn damaged_database_of_a_lone_node_is_replaced_as_the_error_says() {
     let folder = Scratch::new("damaged");
-    fs::write(folder.0.join(StartOptions::FILE), ALONE).unwrap();
+    fs::write(folder.0.join(StartOptions::FILE), ISOLATED_SETTINGS).unwrap();
     let options = StartOptions::in_folder(folder.0.clone()).unwrap();
     let node = covey_node::start(options.clone()).await.unwrap();
     let id = node.id();
@@ -64,10 +65,10 @@ async fn damaged_database_of_a_lone_node_is_replaced_as_the_error_says() {
         matches!(args.verb, Some(NodeVerb::Store { verb: StoreVerb::Quarantine })),
         "{command}"
     );
-    let done = driver::quarantine_database(&covey.place.options().unwrap()).await.unwrap();
+    let outcome = driver::quarantine_database(&covey.place.options().unwrap()).await.unwrap();
 
-    let next = store::describe_quarantine(&done);
-    assert!(next.contains("no other member has a copy") && !next.contains("fill"), "{next}");
+    let advice = store::describe_quarantine(&outcome);
+    assert!(advice.contains("no other member has a copy") && !advice.contains("fill"), "{advice}");
     let node = covey_node::start(options).await.unwrap();
     assert_eq!(node.id(), id, "it is the same one");
     node.kill().await;
@@ -99,7 +100,7 @@ fn remedy_is_a_valid_command_line_and_a_known_command() {
         assert!(is_valid_command(remedy.line.strip_prefix("covey ").unwrap()), "{remedy:?}");
         let Some(action) = &remedy.action else { continue };
         let command = &serde_json::json!(action)["command"];
-        let is_known = covey_node::control::COMMANDS.iter().any(|known| command == known.name);
+        let is_known = covey_node::control::COMMANDS.iter().any(|entry| command == entry.name);
         assert!(is_known || command == "open", "{remedy:?}");
     }
 }

@@ -8,32 +8,32 @@ use super::Covey;
 
 #[test]
 fn command_lines_of_the_documents_parse() {
-    let mut lines = 0;
-    for (place, text) in documents() {
+    let mut line_count = 0;
+    for (path, text) in documents() {
         let mut fence = "";
         for (number, line) in (1..).zip(text.lines()) {
             if let Some(language) = line.strip_prefix("```") {
                 fence = if fence.is_empty() { language } else { "" };
                 continue;
             }
-            let shown = match fence {
+            let invocations = match fence {
                 "sh" => commands(line),
                 "console" => line.strip_prefix("$ ").map(commands).unwrap_or_default(),
                 _ => Vec::new(),
             };
-            for command in shown {
-                lines += 1;
-                let taken = Covey::try_parse_from(command.into_iter().map(value));
-                assert!(taken.is_ok(), "{place}:{number}: {}", taken.unwrap_err());
+            for command in invocations {
+                line_count += 1;
+                let result = Covey::try_parse_from(command.into_iter().map(expand_word));
+                assert!(result.is_ok(), "{path}:{number}: {}", result.unwrap_err());
             }
         }
     }
-    assert!(lines > 80, "{lines} command lines were found");
+    assert!(line_count > 80, "{line_count} command lines were found");
 }
 
 #[test]
 fn commands_that_the_prose_names_exist() {
-    for (place, text) in documents() {
+    for (path, text) in documents() {
         for (number, line) in (1..).zip(text.lines()) {
             let code = line.split('`').skip(1).step_by(2);
             // This is the prefix of a sealed bid's text, not a command.
@@ -41,22 +41,23 @@ fn commands_that_the_prose_names_exist() {
             for command in code.flat_map(commands) {
                 let Err(error) = Covey::try_parse_from(&command) else { continue };
                 // Prose omits arguments, or uses placeholders such as NAME.
-                let known = !matches!(
+                let is_known = !matches!(
                     error.kind(),
                     ErrorKind::InvalidSubcommand | ErrorKind::UnknownArgument
                 );
-                assert!(known, "{place}:{number}: {error}");
+                assert!(is_known, "{path}:{number}: {error}");
             }
         }
     }
 }
 
-/// Expands a word as the shell would. A variable becomes a number, or the digits of a handle.
-fn value(word: String) -> String {
+/// Replaces a shell variable by a number that is also valid as a handle; other words stay
+/// unchanged.
+fn expand_word(word: String) -> String {
     if word.starts_with('$') { "1000000000000001".to_owned() } else { word }
 }
 
-/// Returns the documents for users, with their paths.
+/// Returns the documents for users, as `(path, text)`.
 fn documents() -> Vec<(String, String)> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let pages = fs::read_dir(root.join("docs")).unwrap().map(|entry| entry.unwrap().path());
@@ -73,7 +74,7 @@ fn commands(line: &str) -> Vec<Vec<String>> {
     let mut quote = None;
     for c in line.chars().chain([' ']) {
         match (quote, c) {
-            (Some(open), c) if c == open => quote = None,
+            (Some(open_quote), c) if c == open_quote => quote = None,
             (Some(_), c) => word.get_or_insert_default().push(c),
             (None, '\'' | '"') => {
                 quote = Some(c);
@@ -91,8 +92,8 @@ fn commands(line: &str) -> Vec<Vec<String>> {
             (None, c) => word.get_or_insert_default().push(c),
         }
     }
-    let of_covey = |command: &Vec<String>| command.first().is_some_and(|first| first == "covey");
-    commands.into_iter().filter(of_covey).collect()
+    let is_covey = |command: &Vec<String>| command.first().is_some_and(|first| first == "covey");
+    commands.into_iter().filter(is_covey).collect()
 }
 
 #[test]

@@ -9,125 +9,128 @@ use covey_node::{
 use covey_types::ids::unhex;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
-use super::{CliError, Client, Endpoint, GetStatus, Scratch, TcpListener, advice::ALONE, fs};
+use super::{
+    CliError, Client, Endpoint, GetStatus, Scratch, TcpListener, advice::ISOLATED_SETTINGS, fs,
+};
 
 const TOKEN: [u8; 32] = [7; 32];
 
 /// Client of a data folder in use, with a control file that leads to a port of this test.
-struct Posted {
+struct ClientFixture {
     client: Client,
     server: std::net::TcpListener,
-    _used: (Scratch, fs::File),
+    _folder_and_lock: (Scratch, fs::File),
 }
 
-impl Posted {
+impl ClientFixture {
     fn new(name: &str) -> Self {
-        Self::held_by(name, "12\n")
+        Self::with_holder(name, "12\n")
     }
 
-    /// `holder` is the content of the lock file.
-    fn held_by(name: &str, holder: &str) -> Self {
+    /// Creates the fixture with `holder` as the content of the lock file.
+    fn with_holder(name: &str, holder: &str) -> Self {
         let folder = Scratch::new(name);
         let server = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let url = format!("http://{}", server.local_addr().unwrap());
         let endpoint = Endpoint { url, token: Token::new(TOKEN).reveal(), pid: 12 };
-        let _posted = endpoint.post(&folder.0).unwrap();
+        let _control_file = endpoint.write_to(&folder.0).unwrap();
         fs::write(folder.0.join("lock"), holder).unwrap();
         let lock = fs::File::open(folder.0.join("lock")).unwrap();
         lock.lock().unwrap();
-        Self { client: Client::find(&folder.0).unwrap(), server, _used: (folder, lock) }
+        Self { client: Client::find(&folder.0).unwrap(), server, _folder_and_lock: (folder, lock) }
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn silent_port_times_out_and_gets_no_token() {
-    let Posted { client, server, _used } = Posted::new("silent");
+    let ClientFixture { client, server, _folder_and_lock } = ClientFixture::new("silent");
 
-    let refused = client.request(&GetStatus {}).await.unwrap_err();
+    let error = client.request(&GetStatus {}).await.unwrap_err();
 
-    assert_eq!(refused.exit_code(), ExitCode::from(4), "{refused}");
+    assert_eq!(error.exit_code(), ExitCode::from(4), "{error}");
     let (mut stream, _) = server.accept().unwrap();
     stream.set_nonblocking(true).unwrap();
-    let mut asked = vec![0; 4_096];
-    let length = stream.read(&mut asked).unwrap_or(0);
-    let asked = String::from_utf8_lossy(&asked[..length]);
-    assert!(!asked.contains(&Token::new(TOKEN).reveal()), "{asked}");
+    let mut request = vec![0; 4_096];
+    let length = stream.read(&mut request).unwrap_or(0);
+    let request = String::from_utf8_lossy(&request[..length]);
+    assert!(!request.contains(&Token::new(TOKEN).reveal()), "{request}");
 }
 
 #[tokio::test]
 async fn port_of_another_covey_gets_no_token() {
-    let Posted { client, server, _used } = Posted::new("other");
+    let ClientFixture { client, server, _folder_and_lock } = ClientFixture::new("other");
     server.set_nonblocking(true).unwrap();
     let server = TcpListener::from_std(server).unwrap();
-    let other = async {
+    let other_node = async {
         let (mut stream, _) = server.accept().await.unwrap();
-        let asked = prove(&mut stream, [8; 32]).await;
+        let request = send_proof(&mut stream, [8; 32]).await;
         let mut rest = String::new();
         stream.read_to_string(&mut rest).await.unwrap();
-        asked + &rest
+        request + &rest
     };
 
-    let (refused, asked) = tokio::join!(client.request(&GetStatus {}), other);
+    let (result, request) = tokio::join!(client.request(&GetStatus {}), other_node);
 
-    assert_eq!(refused.unwrap_err().exit_code(), ExitCode::from(3));
-    assert!(!asked.contains(&Token::new(TOKEN).reveal()), "{asked}");
+    assert_eq!(result.unwrap_err().exit_code(), ExitCode::from(3));
+    assert!(!request.contains(&Token::new(TOKEN).reveal()), "{request}");
 }
 
 #[tokio::test]
 async fn node_is_found_after_its_machine_got_another_name() {
-    let Posted { client, server, _used } = Posted::held_by("renamed", "12 laptop.cafe\n");
+    let ClientFixture { client, server, _folder_and_lock } =
+        ClientFixture::with_holder("renamed", "12 laptop.cafe\n");
     server.set_nonblocking(true).unwrap();
     let server = TcpListener::from_std(server).unwrap();
     let node = async {
         let (mut stream, _) = server.accept().await.unwrap();
-        prove(&mut stream, TOKEN).await;
+        send_proof(&mut stream, TOKEN).await;
         stream
     };
 
-    let (panel, _stream) = tokio::join!(client.panel(), node);
+    let (panel, _stream) = tokio::join!(client.panel_url(), node);
 
     assert!(panel.is_ok(), "{panel:?}");
     drop(server);
-    let gone = client.panel().await.unwrap_err();
-    assert_eq!(gone.exit_code(), ExitCode::from(3));
-    assert!(gone.to_string().contains("laptop.cafe"), "{gone}");
+    let error = client.panel_url().await.unwrap_err();
+    assert_eq!(error.exit_code(), ExitCode::from(3));
+    assert!(error.to_string().contains("laptop.cafe"), "{error}");
 }
 
 /// "No node runs" would be wrong: the user would start one and repeat the command.
 #[tokio::test]
 async fn command_whose_node_is_lost_may_have_been_executed() {
-    let Posted { client, server, _used } = Posted::new("lost");
+    let ClientFixture { client, server, _folder_and_lock } = ClientFixture::new("lost");
     server.set_nonblocking(true).unwrap();
     let server = TcpListener::from_std(server).unwrap();
     let node = async {
         let (mut stream, _) = server.accept().await.unwrap();
-        prove(&mut stream, TOKEN).await;
+        send_proof(&mut stream, TOKEN).await;
         stream.read(&mut [0; 4_096]).await.unwrap()
     };
 
-    let (lost, _) = tokio::join!(client.request(&GetStatus {}), node);
+    let (result, _) = tokio::join!(client.request(&GetStatus {}), node);
 
-    let error = lost.unwrap_err();
+    let error = result.unwrap_err();
     assert!(matches!(error, CliError::Lost), "{error}");
     assert_eq!(error.exit_code(), ExitCode::from(1));
 }
 
 /// Answers the request for a proof, and returns the request.
-async fn prove(stream: &mut tokio::net::TcpStream, token: [u8; 32]) -> String {
-    let mut asked = vec![0; 4_096];
-    let length = stream.read(&mut asked).await.unwrap();
-    let asked = String::from_utf8(asked[..length].to_vec()).unwrap();
-    let nonce = asked.split([' ', '/']).nth(4).and_then(unhex).unwrap();
+async fn send_proof(stream: &mut tokio::net::TcpStream, token: [u8; 32]) -> String {
+    let mut request = vec![0; 4_096];
+    let length = stream.read(&mut request).await.unwrap();
+    let request = String::from_utf8(request[..length].to_vec()).unwrap();
+    let nonce = request.split([' ', '/']).nth(4).and_then(unhex).unwrap();
     let proof = Token::new(token).proof(&nonce, stream.local_addr().unwrap().port());
-    let answer = format!("HTTP/1.1 200 OK\r\nContent-Length: {}\r\n\r\n{proof}", proof.len());
-    stream.write_all(answer.as_bytes()).await.unwrap();
-    asked
+    let response = format!("HTTP/1.1 200 OK\r\nContent-Length: {}\r\n\r\n{proof}", proof.len());
+    stream.write_all(response.as_bytes()).await.unwrap();
+    request
 }
 
 #[tokio::test]
 async fn panel_under_another_host_name_explains_port_forwarding() {
     let folder = Scratch::new("forward");
-    fs::write(folder.0.join(StartOptions::FILE), ALONE).unwrap();
+    fs::write(folder.0.join(StartOptions::FILE), ISOLATED_SETTINGS).unwrap();
     let options = StartOptions::in_folder(folder.0.clone()).unwrap();
     let node = covey_node::start(options).await.unwrap();
     let control = Control::new(node.clone());

@@ -19,11 +19,11 @@ use crate::{
 };
 
 /// Nanoseconds per second.
-const SECOND: i64 = 1_000_000_000;
-/// Maximum length of an extended attribute, and of the list of their names, in bytes: that of Linux.
+const NANOS_PER_SECOND: i64 = 1_000_000_000;
+/// Limit of Linux on the length of an extended attribute, and of the list of their names, in bytes.
 const MAX_ATTRIBUTE_LEN: usize = 64 << 10;
-/// Extended attribute that the policy of each computer assigns.
-const LABEL: &[u8] = b"security.selinux";
+/// Name of the `SELinux` label. It is not stored, because the policy of each computer assigns it.
+const SELINUX_LABEL: &[u8] = b"security.selinux";
 
 /// Returns the access rights of a file.
 pub(super) fn mode(metadata: &Metadata) -> u32 {
@@ -34,7 +34,10 @@ pub(super) fn mode(metadata: &Metadata) -> u32 {
 pub(super) fn inode(metadata: &Metadata) -> Option<Inode> {
     Some(Inode {
         id: FileId { device: metadata.dev(), number: metadata.ino() },
-        changed: metadata.ctime().saturating_mul(SECOND).saturating_add(metadata.ctime_nsec()),
+        changed: metadata
+            .ctime()
+            .saturating_mul(NANOS_PER_SECOND)
+            .saturating_add(metadata.ctime_nsec()),
         links: metadata.nlink(),
         owner: FileOwner { user: metadata.uid(), group: metadata.gid() },
     })
@@ -50,12 +53,12 @@ pub(crate) fn open_file(path: &Path) -> io::Result<File> {
     let flags = OFlags::RDONLY | OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::CLOEXEC;
     let file = match rustix::fs::open(path, flags, Mode::empty()) {
         Err(Errno::LOOP | Errno::NXIO) => return Err(ErrorKind::NotFound.into()),
-        opened => File::from(opened?),
+        result => File::from(result?),
     };
     if file.metadata()?.is_file() { Ok(file) } else { Err(ErrorKind::NotFound.into()) }
 }
 
-/// Fills `bytes` from a place in a file.
+/// Fills `bytes` from `offset` in a file.
 pub(crate) fn read_at(file: &File, bytes: &mut [u8], offset: u64) -> io::Result<()> {
     file.read_exact_at(bytes, offset)
 }
@@ -66,7 +69,7 @@ pub(crate) fn link(target: &Bytes, path: &Path) -> io::Result<()> {
 }
 
 /// Returns the extended attributes of a file or folder, in the order of their names.
-pub(crate) fn extended(path: &Path) -> io::Result<Vec<(Bytes, Bytes)>> {
+pub(crate) fn extended_attributes(path: &Path) -> io::Result<Vec<(Bytes, Bytes)>> {
     if matches!(rustix::fs::llistxattr(path, &mut [0_u8; 0][..]), Ok(0) | Err(Errno::NOTSUP)) {
         return Ok(Vec::new());
     }
@@ -74,16 +77,19 @@ pub(crate) fn extended(path: &Path) -> io::Result<Vec<(Bytes, Bytes)>> {
     let mut value = vec![0_u8; MAX_ATTRIBUTE_LEN];
     let length = rustix::fs::llistxattr(path, &mut names[..])?;
     names.truncate(length);
-    let mut found = Vec::new();
-    for name in names.split(|byte| *byte == 0).filter(|name| !name.is_empty() && *name != LABEL) {
+    let mut attributes = Vec::new();
+    for name in
+        names.split(|byte| *byte == 0).filter(|name| !name.is_empty() && *name != SELINUX_LABEL)
+    {
         let length = match rustix::fs::lgetxattr(path, name, &mut value[..]) {
             Err(Errno::NODATA) => continue,
             length => length?,
         };
-        found.push((Bytes(name.to_vec()), Bytes(value.get(..length).unwrap_or_default().to_vec())));
+        attributes
+            .push((Bytes(name.to_vec()), Bytes(value.get(..length).unwrap_or_default().to_vec())));
     }
-    found.sort_unstable();
-    Ok(found)
+    attributes.sort_unstable();
+    Ok(attributes)
 }
 
 /// Sets the owner and the extended attributes, where they differ; [`set_mode_and_time`] has to follow.
@@ -92,28 +98,32 @@ pub(crate) fn set_owner_and_extended(path: &Path, attributes: &Attributes) -> io
     use ErrorKind::{InvalidInput, PermissionDenied};
 
     let stat = Stat::at(path)?;
-    let is_other = |owner: &FileOwner| stat.inode.is_some_and(|inode| inode.owner != *owner);
+    let is_different = |owner: &FileOwner| stat.inode.is_some_and(|inode| inode.owner != *owner);
     // A new owner clears the capabilities of a file, which are an extended attribute.
-    if let Some(FileOwner { user, group }) = attributes.owner.filter(is_other) {
+    if let Some(FileOwner { user, group }) = attributes.owner.filter(is_different) {
         match lchown(path, Some(user), Some(group)) {
+            // The node is not `root`, or the ids do not exist in its user namespace.
             Err(error) if matches!(error.kind(), InvalidInput | PermissionDenied) => {}
-            changed => changed?,
+            result => result?,
         }
     }
     if stat.kind == StatKind::Link { Ok(()) } else { set_extended(path, &attributes.extended) }
 }
 
-fn set_extended(path: &Path, wanted: &[(Bytes, Bytes)]) -> io::Result<()> {
-    let present = extended(path)?;
-    if present == wanted {
+fn set_extended(path: &Path, desired: &[(Bytes, Bytes)]) -> io::Result<()> {
+    let current = extended_attributes(path)?;
+    if current == desired {
         return Ok(());
     }
-    // The access control list is set last, because it may remove the write access that user
-    // attributes need.
+    // Setting user attributes needs write access. The attributes are set in reverse order of their
+    // names, so that the access control list, which may remove that access, follows the user
+    // attributes.
     fs::set_permissions(path, Permissions::from_mode(0o700))?;
-    let surplus = present.iter().filter(|(name, _)| wanted.iter().all(|(other, _)| other != name));
-    let removals = surplus.map(|(name, _)| (name, rustix::fs::lremovexattr(path, &*name.0)));
-    let changes = wanted.iter().rev().map(|(name, value)| {
+    let obsolete = current
+        .iter()
+        .filter(|(name, _)| desired.iter().all(|(desired_name, _)| desired_name != name));
+    let removals = obsolete.map(|(name, _)| (name, rustix::fs::lremovexattr(path, &*name.0)));
+    let changes = desired.iter().rev().map(|(name, value)| {
         (name, rustix::fs::lsetxattr(path, &*name.0, &value.0, XattrFlags::empty()))
     });
     for (name, result) in removals.chain(changes) {
@@ -135,8 +145,10 @@ pub(crate) fn set_mode_and_time(path: &Path, mode: u32, modified: Option<i64>) -
         fs::set_permissions(path, Permissions::from_mode(mode & 0o7777))?;
     }
     if let Some(time) = modified.filter(|time| *time != stat.modified) {
-        let last_modification =
-            Timespec { tv_sec: time.div_euclid(SECOND), tv_nsec: time.rem_euclid(SECOND) };
+        let last_modification = Timespec {
+            tv_sec: time.div_euclid(NANOS_PER_SECOND),
+            tv_nsec: time.rem_euclid(NANOS_PER_SECOND),
+        };
         let last_access = Timespec { tv_sec: 0, tv_nsec: UTIME_OMIT };
         let times = Timestamps { last_access, last_modification };
         rustix::fs::utimensat(CWD, path, &times, AtFlags::SYMLINK_NOFOLLOW)?;

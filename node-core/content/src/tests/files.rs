@@ -26,11 +26,11 @@ use crate::{
 pub(super) fn varied_folder() -> TempDir {
     let folder = tempdir().unwrap();
     let path = |name: &str| folder.path().join(name);
-    let latin = folder.path().join(OsStr::from_bytes(b"caf\xe9"));
+    let latin1_path = folder.path().join(OsStr::from_bytes(b"caf\xe9"));
     write(&folder, "bin/run", bytes(1, 500_000));
     write(&folder, "bin-notes", "");
     fs::create_dir(path("bin/shared")).unwrap();
-    fs::write(&latin, "menu").unwrap();
+    fs::write(&latin1_path, "menu").unwrap();
     fs::hard_link(path("bin/run"), path("again")).unwrap();
     symlink(OsStr::from_bytes(b"/etc/\xff"), path("bin/link")).unwrap();
     for name in ["bin", "bin-notes"] {
@@ -42,7 +42,8 @@ pub(super) fn varied_folder() -> TempDir {
     for (name, mode) in [("bin/run", 0o4750), ("bin/shared", 0o3777), ("bin-notes", 0o444)] {
         fs::set_permissions(path(name), Permissions::from_mode(mode)).unwrap();
     }
-    for path in ["bin/run", "bin/shared", "bin-notes", "bin"].map(path).iter().chain([&latin]) {
+    for path in ["bin/run", "bin/shared", "bin-notes", "bin"].map(path).iter().chain([&latin1_path])
+    {
         set_modified(path, 1_000_000_000);
     }
     folder
@@ -50,16 +51,16 @@ pub(super) fn varied_folder() -> TempDir {
 
 #[test]
 fn names_links_modes_and_extended_attributes_survive() {
-    let (_folder, store) = store(AMPLE);
+    let (_folder, store) = store(AMPLE_QUOTA);
     let source = varied_folder();
-    let stored = snapshot(&store, source.path());
-    let restored = tempdir().unwrap();
-    let updated = tempdir().unwrap();
+    let summary = snapshot(&store, source.path());
+    let restore_target = tempdir().unwrap();
+    let update_target = tempdir().unwrap();
 
-    store.restore(stored.content, restored.path()).unwrap();
-    store.update_folder(stored.content, updated.path()).unwrap();
+    store.restore(summary.content, restore_target.path()).unwrap();
+    store.update_folder(summary.content, update_target.path()).unwrap();
 
-    for folder in [restored.path(), updated.path()] {
+    for folder in [restore_target.path(), update_target.path()] {
         let stat = |name: &str| fs::metadata(folder.join(name)).unwrap();
         assert_eq!(fs::read(folder.join(OsStr::from_bytes(b"caf\xe9"))).unwrap(), b"menu");
         assert_eq!(stat("again").ino(), stat("bin/run").ino());
@@ -67,17 +68,18 @@ fn names_links_modes_and_extended_attributes_survive() {
             ["again", "bin/shared"].map(|name| stat(name).mode() & 0o7777),
             [0o4750, 0o3777]
         );
-        let extended = |folder: &Path| disk::extended(&folder.join("bin-notes")).unwrap();
+        let extended =
+            |folder: &Path| disk::extended_attributes(&folder.join("bin-notes")).unwrap();
         assert_eq!(extended(folder), extended(source.path()));
-        assert_eq!(snapshot(&store, folder), stored);
+        assert_eq!(snapshot(&store, folder), summary);
     }
-    assert_eq!((stored.size, stored.files), (1_000_004, 5));
-    assert_eq!(store.summary(stored.content).unwrap(), stored);
+    assert_eq!((summary.size, summary.files), (1_000_004, 5));
+    assert_eq!(store.summary(summary.content).unwrap(), summary);
 }
 
 #[test]
 fn archive_contains_its_whole_tree() {
-    let (_folder, store) = store(AMPLE);
+    let (_folder, store) = store(AMPLE_QUOTA);
     let source = varied_folder();
     let id = store.put_tree(source.path()).unwrap();
     let mut archive = Vec::new();
@@ -90,7 +92,7 @@ fn archive_contains_its_whole_tree() {
 
 #[test]
 fn archive_of_a_path_has_only_the_files_below_it() {
-    let (_folder, store) = store(AMPLE);
+    let (_folder, store) = store(AMPLE_QUOTA);
     let source = varied_folder();
     let id = store.put_tree(source.path()).unwrap();
     let mut archive = Vec::new();
@@ -100,15 +102,19 @@ fn archive_of_a_path_has_only_the_files_below_it() {
     let part = store.put_archive(&archive[..]).unwrap();
     let files = store.list(part, "".as_ref()).unwrap();
     assert_eq!(files, store.list(id, "bin".as_ref()).unwrap());
-    let found: Vec<_> = files.iter().map(|file| (file.path.to_str().unwrap(), file.size)).collect();
-    assert_eq!(found, [("bin", 0), ("bin/link", 0), ("bin/run", 500_000), ("bin/shared", 0)]);
-    let absent = store.archive_path(id, "bi".as_ref(), io::sink());
-    assert!(matches!(absent, Err(ContentError::NoFile { .. })), "{absent:?}");
+    let paths_and_sizes: Vec<_> =
+        files.iter().map(|file| (file.path.to_str().unwrap(), file.size)).collect();
+    assert_eq!(
+        paths_and_sizes,
+        [("bin", 0), ("bin/link", 0), ("bin/run", 500_000), ("bin/shared", 0)]
+    );
+    let result = store.archive_path(id, "bi".as_ref(), io::sink());
+    assert!(matches!(result, Err(ContentError::NoFile { .. })), "{result:?}");
 }
 
 #[test]
 fn pipe_in_an_archive_is_refused() {
-    let (_folder, store) = store(AMPLE);
+    let (_folder, store) = store(AMPLE_QUOTA);
     let mut archive = tar::Builder::new(Vec::new());
     let mut header = tar::Header::new_gnu();
     header.set_entry_type(tar::EntryType::Fifo);
@@ -116,14 +122,14 @@ fn pipe_in_an_archive_is_refused() {
     header.set_size(0);
     archive.append_data(&mut header, "pipe", io::empty()).unwrap();
 
-    let stored = store.put_archive(&*archive.into_inner().unwrap());
+    let result = store.put_archive(&*archive.into_inner().unwrap());
 
-    assert!(matches!(stored, Err(ContentError::Path { .. })), "{stored:?}");
+    assert!(matches!(result, Err(ContentError::Path { .. })), "{result:?}");
 }
 
 #[test]
 fn digest_covers_content_and_no_attributes() {
-    let (_folder, store) = store(AMPLE);
+    let (_folder, store) = store(AMPLE_QUOTA);
     let source = varied_folder();
     let first = snapshot(&store, source.path());
 
@@ -141,20 +147,20 @@ fn digest_covers_content_and_no_attributes() {
 
 #[test]
 fn patterns_exclude_names_that_are_not_unicode() {
-    let (_folder, store) = store(AMPLE);
+    let (_folder, store) = store(AMPLE_QUOTA);
     let source = varied_folder();
     let exclude = ["caf*".to_owned(), "bin/**".to_owned()];
 
-    let stored = store.put_data(&agent(), source.path(), &exclude, None).unwrap();
+    let summary = store.put_data(&agent(), source.path(), &exclude, None).unwrap();
 
-    let files = store.list(stored.content, "".as_ref()).unwrap();
+    let files = store.list(summary.content, "".as_ref()).unwrap();
     let paths: Vec<_> = files.iter().map(|file| file.path.to_str().unwrap()).collect();
     assert_eq!(paths, ["again", "bin", "bin-notes"]);
 }
 
 #[test]
 fn files_that_vanish_during_a_scan_are_left_out() {
-    let (_folder, store) = store(AMPLE);
+    let (_folder, store) = store(AMPLE_QUOTA);
     let source = tempdir().unwrap();
     let path = |name: &str| source.path().join(name);
     for name in ["gone", "folder/file", "replaced", "stays"] {
@@ -167,14 +173,14 @@ fn files_that_vanish_during_a_scan_are_left_out() {
     fs::remove_file(path("replaced")).unwrap();
     symlink("/etc/passwd", path("replaced")).unwrap();
 
-    let stored = scan.finish().unwrap();
+    let summary = scan.finish().unwrap();
 
-    assert_eq!((stored.files, stored.size), (1, 4));
+    assert_eq!((summary.files, summary.size), (1, 4));
 }
 
 #[test]
-fn folder_that_vanishes_during_a_scan_is_not_empty() {
-    let (_folder, store) = store(AMPLE);
+fn scan_fails_if_its_folder_is_renamed() {
+    let (_folder, store) = store(AMPLE_QUOTA);
     let source = tempdir().unwrap();
     write(&source, "data/file", "text");
     let scan = Scan::new(&store, &source.path().join("data"), Some(&agent()), &[], None).unwrap();
@@ -185,77 +191,82 @@ fn folder_that_vanishes_during_a_scan_is_not_empty() {
 
 #[test]
 fn changed_file_gets_the_same_chunks_as_a_new_one() {
-    let (_folder, store) = store(AMPLE);
+    let (_folder, store) = store(AMPLE_QUOTA);
     let source = tempdir().unwrap();
-    let old = bytes(1, 5 << 20);
-    write(&source, "file", &old);
+    let old_bytes = bytes(1, 5 << 20);
+    write(&source, "file", &old_bytes);
     let base = snapshot(&store, source.path()).content;
     let change = |at: usize, removed: usize, added: usize| {
-        [&old[..at], &bytes(2, added), &old[at + removed..]].concat()
+        [&old_bytes[..at], &bytes(2, added), &old_bytes[at + removed..]].concat()
     };
-    let middle = old.len() / 2;
-    let cut = store.object(&chunks(&store, base, "file")[0]).unwrap().unwrap().len();
-    for new in [
+    let middle = old_bytes.len() / 2;
+    let first_chunk_end = store.object(&chunks(&store, base, "file")[0]).unwrap().unwrap().len();
+    for new_bytes in [
         change(middle, 500_000, 500_000),
         change(0, 1, 1),
-        change(cut, 1, 1),
+        change(first_chunk_end, 1, 1),
         change(middle, 0, 7),
-        change(old.len(), 0, 500_000),
+        change(old_bytes.len(), 0, 500_000),
         change(middle, middle, 0),
-        change(0, old.len(), 0),
+        change(0, old_bytes.len(), 0),
     ] {
-        write(&source, "file", &new);
+        write(&source, "file", &new_bytes);
         store.0.records.lock().clear();
 
-        let stored = store.put_data(&agent(), source.path(), &[], Some(base)).unwrap();
+        let summary = store.put_data(&agent(), source.path(), &[], Some(base)).unwrap();
 
-        assert_eq!(stored, snapshot(&store, source.path()), "{} bytes", new.len());
+        assert_eq!(summary, snapshot(&store, source.path()), "{} bytes", new_bytes.len());
     }
 }
 
 #[cfg(target_os = "linux")]
 #[test]
 fn scan_reads_only_changed_files() {
-    let (_folder, store) = store(AMPLE);
+    let (_folder, store) = store(AMPLE_QUOTA);
     let source = tempdir().unwrap();
     (0..300).for_each(|number| write(&source, &format!("{number}"), bytes(number, 2_000)));
     write(&source, "150-large", bytes(1, 1 << 20));
     let scan = |last| {
         let mut scan = Scan::new(&store, source.path(), Some(&agent()), &[], last).unwrap();
+        // Lets the files appear a minute old, so that they get stamps.
         scan.started = Wall(scan.started.0 + 60_000);
         scan.finish().unwrap()
     };
     let first = scan(None);
     write(&source, "150", "changed");
 
-    let (second, read, written) = traffic(|| scan(Some(first.content)));
+    let (second, bytes_read, bytes_written) = measure_io(|| scan(Some(first.content)));
 
-    assert!(read < 100_000 && written < 100_000, "{read} bytes read, {written} written");
+    assert!(
+        bytes_read < 100_000 && bytes_written < 100_000,
+        "{bytes_read} bytes read, {bytes_written} written"
+    );
     assert_eq!(second, snapshot(&store, source.path()));
 }
 
 #[cfg(target_os = "linux")]
 #[test]
 fn large_file_is_not_read_again_after_its_neighbour_was_touched() {
-    let (_folder, store) = store(AMPLE);
+    let (_folder, store) = store(AMPLE_QUOTA);
     let source = tempdir().unwrap();
     write(&source, "film", bytes(1, 4 << 20));
     write(&source, "lock", "");
     let scan = |last| {
         let mut scan = Scan::new(&store, source.path(), Some(&agent()), &[], last).unwrap();
+        // Lets the files appear a minute old, so that they get stamps.
         scan.started = Wall(scan.started.0 + 60_000);
         Some(scan.finish().unwrap().content)
     };
-    let kept = scan(None);
-    store.keep("data/db", kept.as_slice()).unwrap();
+    let first_tree = scan(None);
+    store.keep("data/db", first_tree.as_slice()).unwrap();
     set_modified(&source.path().join("lock"), 1);
-    let touched = scan(kept);
+    let second_tree = scan(first_tree);
     store.collect().unwrap();
 
-    let (again, read, _) = traffic(|| scan(touched));
+    let (third_tree, bytes_read, _) = measure_io(|| scan(second_tree));
 
-    assert!(read < 10_000, "{read}");
-    assert_eq!(again, touched);
+    assert!(bytes_read < 10_000, "{bytes_read}");
+    assert_eq!(third_tree, second_tree);
 }
 
 #[cfg(target_os = "linux")]
@@ -274,7 +285,7 @@ print(flush=True)
 sys.stdin.read()
 memory[0] = 2";
     const TMPFS: u32 = 0x0102_1994;
-    let (_folder, store) = store(AMPLE);
+    let (_folder, store) = store(AMPLE_QUOTA);
     let source = tempdir().unwrap();
     let path = source.path().join("db");
     write(&source, "db", bytes(1, 8_192));
@@ -298,10 +309,10 @@ memory[0] = 2";
     assert_ne!(second.digest, first.digest);
 }
 
-/// The temporary folder has reflinks only on some machines.
+/// Covers clones only on machines whose temporary folder supports reflinks.
 #[test]
 fn frozen_folder_is_snapshotted_at_one_instant() {
-    let (folder, store) = store(AMPLE);
+    let (folder, store) = store(AMPLE_QUOTA);
     let source = tempdir().unwrap();
     write(&source, "database", bytes(1, 5 << 20));
     write(&source, "log", "first");
@@ -318,25 +329,25 @@ fn frozen_folder_is_snapshotted_at_one_instant() {
 
 #[test]
 fn restored_file_has_holes_in_place_of_zeros() {
-    let (_folder, store) = store(AMPLE);
+    let (_folder, store) = store(AMPLE_QUOTA);
     let source = tempdir().unwrap();
-    let restored = tempdir().unwrap();
-    let [image, copy] = [&source, &restored].map(|folder| folder.path().join("image"));
+    let target = tempdir().unwrap();
+    let [image, copy] = [&source, &target].map(|folder| folder.path().join("image"));
     let file = File::create(&image).unwrap();
-    (0..64).for_each(|place| file.write_all_at(b"block", place << 17).unwrap());
+    (0..64).for_each(|index| file.write_all_at(b"block", index << 17).unwrap());
     file.set_len(16 << 20).unwrap();
     let id = store.put_tree(source.path()).unwrap();
 
-    store.restore(id, restored.path()).unwrap();
+    store.restore(id, target.path()).unwrap();
 
     assert!(fs::read(&copy).unwrap() == fs::read(&image).unwrap(), "the file has other bytes");
-    let used = fs::metadata(&copy).unwrap().blocks() * 512;
-    assert!(used < 1_000_000, "{used}");
+    let allocated_bytes = fs::metadata(&copy).unwrap().blocks() * 512;
+    assert!(allocated_bytes < 1_000_000, "{allocated_bytes}");
 }
 
 #[test]
 fn path_that_leaves_the_folder_is_refused() {
-    let (_folder, store) = store(AMPLE);
+    let (_folder, store) = store(AMPLE_QUOTA);
     let outside = tempdir().unwrap();
     let path = |names: &[&str]| {
         names.iter().fold(TreePath::default(), |path, name| path.join(name.as_ref()))
@@ -355,46 +366,48 @@ fn path_that_leaves_the_folder_is_refused() {
         let id = tree.finish(None, None).unwrap().0.content;
         let target = tempdir().unwrap();
 
-        let restored = store.restore(id, target.path());
+        let restore_result = store.restore(id, target.path());
         assert_eq!(fs::read_dir(target.path()).unwrap().count(), 0);
-        let salvaged = store.salvage(id, target.path()).map(drop);
-        let updated = store.update_folder(id, target.path());
+        let salvage_result = store.salvage(id, target.path()).map(drop);
+        let update_result = store.update_folder(id, target.path());
 
-        for result in [restored, salvaged, updated] {
+        for result in [restore_result, salvage_result, update_result] {
             assert!(matches!(result, Err(ContentError::Path { .. })), "{result:?}");
         }
         assert_eq!(fs::read_dir(outside.path()).unwrap().count(), 0);
     }
 }
 
-/// Only `root` may change the owner of the file, and other users restore their own files.
+/// Checks foreign owners only when run as `root`. For other users `chown` fails, and the files keep
+/// their owner.
 #[test]
 fn files_of_a_data_folder_keep_their_owner() {
-    let (_folder, store) = store(AMPLE);
+    let (_folder, store) = store(AMPLE_QUOTA);
     let source = tempdir().unwrap();
-    let restored = tempdir().unwrap();
+    let target = tempdir().unwrap();
     write(&source, "database", "rows");
     for name in ["", "database"] {
         drop(chown(source.path().join(name), Some(1_234), Some(5_678)));
     }
 
-    store.update_folder(snapshot(&store, source.path()).content, restored.path()).unwrap();
+    store.update_folder(snapshot(&store, source.path()).content, target.path()).unwrap();
 
     let owner = |path: PathBuf| fs::metadata(path).map(|stat| (stat.uid(), stat.gid())).unwrap();
     for name in ["", "database"] {
-        assert_eq!(owner(restored.path().join(name)), owner(source.path().join(name)));
+        assert_eq!(owner(target.path().join(name)), owner(source.path().join(name)));
     }
 }
 
 #[test]
 fn only_the_root_of_a_data_folder_names_its_agent() {
-    let (_folder, store) = store(AMPLE);
+    let (_folder, store) = store(AMPLE_QUOTA);
     let source = varied_folder();
     let files = store.put_tree(source.path()).unwrap();
 
     let trees = [snapshot(&store, source.path()), store.put_as_data(&agent(), files).unwrap()];
 
-    let named = |id: ContentId| ContentStore::agent_of(&store.object(&id.into()).unwrap().unwrap());
-    assert_eq!(trees.map(|tree| named(tree.content)), [Some(agent()), Some(agent())]);
-    assert_eq!((named(files), trees[0].digest), (None, trees[1].digest));
+    let agent_of_tree =
+        |id: ContentId| ContentStore::agent_of(&store.object(&id.into()).unwrap().unwrap());
+    assert_eq!(trees.map(|tree| agent_of_tree(tree.content)), [Some(agent()), Some(agent())]);
+    assert_eq!((agent_of_tree(files), trees[0].digest), (None, trees[1].digest));
 }

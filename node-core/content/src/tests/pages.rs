@@ -8,7 +8,8 @@ use crate::{
     path::{Bytes, TreePath},
 };
 
-/// Stores one folder of `count` files without a disk; `content` returns the bytes of each, if it exists.
+/// Stores a tree with up to `count` files in one folder, without reading them from a disk.
+/// `content` returns the bytes of each file, or `None` to omit it.
 pub(super) fn many_files(
     store: &ContentStore,
     count: u32,
@@ -27,13 +28,13 @@ pub(super) fn many_files(
 
 #[test]
 fn changed_line_among_50_000_files_sends_less_than_100_kb() {
-    let (_one, holder) = store(AMPLE);
-    let (_other, standby) = store(AMPLE);
+    let (_holder_folder, holder) = store(AMPLE_QUOTA);
+    let (_standby_folder, standby) = store(AMPLE_QUOTA);
     let first = many_files(&holder, 50_000, |number| Some(bytes(number, 200)));
     transfer(first, &holder, &standby);
-    let longer = |number| Some(bytes(number, if number == 25_000 { 280 } else { 200 }));
+    let changed_content = |number| Some(bytes(number, if number == 25_000 { 280 } else { 200 }));
 
-    let second = many_files(&holder, 50_000, longer);
+    let second = many_files(&holder, 50_000, changed_content);
 
     let (count, size) = transfer(second, &holder, &standby);
     println!("{count} objects, {size} bytes");
@@ -42,17 +43,17 @@ fn changed_line_among_50_000_files_sends_less_than_100_kb() {
 
 #[test]
 fn small_files_share_objects() {
-    let (folder, store) = store(AMPLE);
+    let (folder, store) = store(AMPLE_QUOTA);
 
     many_files(&store, 2_000, |number| Some(bytes(number, 2_000)));
 
     assert!(objects(&folder).len() < 400, "{}", objects(&folder).len());
 }
 
-/// The file has 6 GiB, and its chunks are invented.
+/// Uses made-up chunk ids for a file of 6 GiB.
 #[test]
 fn changed_chunk_of_a_huge_file_changes_few_pages() {
-    let (folder, store) = store(AMPLE);
+    let (folder, store) = store(AMPLE_QUOTA);
     let part = |seed: u32| Part { id: store::hash(&seed.to_le_bytes()), length: 64 << 10 };
     let mut parts: Vec<Part> = (0..100_000).map(part).collect();
     store.put_parts(parts.clone(), Class::Data).unwrap();
@@ -64,8 +65,8 @@ fn changed_chunk_of_a_huge_file_changes_few_pages() {
     };
 
     let size = |path| fs::metadata(path).unwrap().len();
-    let added: u64 = objects(&folder).difference(&before).map(size).sum();
-    assert!(added < 30_000, "{added}");
+    let added_bytes: u64 = objects(&folder).difference(&before).map(size).sum();
+    assert!(added_bytes < 30_000, "{added_bytes}");
     assert!(
         store
             .chunks(&list)
@@ -78,8 +79,8 @@ fn changed_chunk_of_a_huge_file_changes_few_pages() {
 
 #[test]
 fn versions_of_a_file_share_most_chunks() {
-    let (_one, holder) = store(AMPLE);
-    let (_other, standby) = store(AMPLE);
+    let (_holder_folder, holder) = store(AMPLE_QUOTA);
+    let (_standby_folder, standby) = store(AMPLE_QUOTA);
     let content = bytes(1, 4 << 20);
     transfer(holder.put_bytes("a", &content).unwrap(), &holder, &standby);
     let content = [&content[..1_000_000], b"an insertion", &content[1_000_000..]].concat();
@@ -92,7 +93,7 @@ fn versions_of_a_file_share_most_chunks() {
 #[cfg(target_os = "linux")]
 #[test]
 fn keeping_a_further_snapshot_reads_only_its_new_pages() {
-    let (_folder, store) = store(AMPLE);
+    let (_folder, store) = store(AMPLE_QUOTA);
     let version = |version: u32| {
         many_files(&store, 2_000, |number| {
             Some(bytes(number + u32::from(number == version), 1_000))
@@ -101,18 +102,18 @@ fn keeping_a_further_snapshot_reads_only_its_new_pages() {
     let history: Vec<ContentId> = (0..4).map(|number| version(number * 400)).collect();
     store.keep("data/db", &history[..3]).unwrap();
 
-    let (_, read, _) = traffic(|| {
+    let (_, bytes_read, _) = measure_io(|| {
         store.keep("data/db", &history[1..]).unwrap();
         store.collect().unwrap();
     });
 
-    assert!(read < 50_000, "{read}");
+    assert!(bytes_read < 50_000, "{bytes_read}");
     assert!(history[1..].iter().all(|id| store.verify(*id).unwrap().is_empty()));
 }
 
 #[test]
 fn diff_lists_added_removed_and_changed_files() {
-    let (_folder, store) = store(AMPLE);
+    let (_folder, store) = store(AMPLE_QUOTA);
     let before = many_files(&store, 3_000, |number| Some(bytes(number, 200)));
     let after = many_files(&store, 3_001, |number| match number {
         7 => None,

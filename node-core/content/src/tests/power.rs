@@ -1,4 +1,5 @@
-//! Power cuts, on a file system in an image: a copy of the image has only what has reached the disk.
+//! Simulated power cuts on a file system in an image file. A copy of the image contains only the
+//! writes that have reached the disk.
 
 use std::process::Command;
 
@@ -9,36 +10,36 @@ struct Disk(PathBuf);
 
 #[test]
 fn kept_trees_and_updated_folders_survive_a_power_cut() {
-    let place = tempdir().unwrap();
+    let work_folder = tempdir().unwrap();
     let source = tempdir().unwrap();
-    let image = place.path().join("image");
+    let image = work_folder.path().join("image");
     File::create(&image).unwrap().set_len(128 << 20).unwrap();
     let is_made = succeeds(Command::new("mkfs.ext4").arg("-q").arg(&image));
     let Some(disk) = is_made.then(|| Disk::mount(&image)).flatten() else {
         return println!("not checked: a disk takes root, a loop device and mkfs.ext4");
     };
-    let store = ContentStore::open(disk.0.join("content"), AMPLE).unwrap();
-    let cut = |name: String| {
-        let copy = place.path().join(name);
+    let store = ContentStore::open(disk.0.join("content"), AMPLE_QUOTA).unwrap();
+    let cut_power = |name: String| {
+        let copy = work_folder.path().join(name);
         assert!(succeeds(Command::new("cp").arg("--sparse=always").arg(&image).arg(&copy)));
         Disk::mount(&copy).unwrap()
     };
-    // Many files are synced together, and few one by one.
+    // Covers both ways to sync: the whole volume for many files, and file by file for a few.
     for count in [80, 1] {
         for number in 0..count {
             write(&source, &format!("folder/{number}"), bytes(count + number, 10_000));
         }
-        let stored = snapshot(&store, source.path());
+        let summary = snapshot(&store, source.path());
 
-        store.keep("data/db", &[stored.content]).unwrap();
-        let after_keep = cut(format!("kept-{count}"));
-        store.update_folder(stored.content, &disk.0.join("standby")).unwrap();
-        let after_update = cut(format!("updated-{count}"));
+        store.keep("data/db", &[summary.content]).unwrap();
+        let after_keep = cut_power(format!("kept-{count}"));
+        store.update_folder(summary.content, &disk.0.join("standby")).unwrap();
+        let after_update = cut_power(format!("updated-{count}"));
 
-        let restarted = ContentStore::open(after_keep.0.join("content"), AMPLE).unwrap();
-        assert_eq!(restarted.owners().unwrap()["data/db"], [stored.content]);
-        assert_eq!(restarted.verify(stored.content).unwrap(), []);
-        assert_eq!(snapshot(&restarted, &after_update.0.join("standby")), stored);
+        let reopened_store = ContentStore::open(after_keep.0.join("content"), AMPLE_QUOTA).unwrap();
+        assert_eq!(reopened_store.owners().unwrap()["data/db"], [summary.content]);
+        assert_eq!(reopened_store.verify(summary.content).unwrap(), []);
+        assert_eq!(snapshot(&reopened_store, &after_update.0.join("standby")), summary);
     }
 }
 

@@ -6,26 +6,26 @@ use super::*;
 fn eviction_spares_kept_and_recently_used_content() {
     let (folder, store) = store(1 << 20);
     let put = |seed| store.put_bytes("a", &bytes(seed, 300 << 10));
-    let [kept, old, recent] = [1, 2, 3].map(|seed| put(seed).unwrap());
-    store.keep("job/1", &[kept]).unwrap();
+    let [kept_id, old_id, recent_id] = [1, 2, 3].map(|seed| put(seed).unwrap());
+    store.keep("job/1", &[kept_id]).unwrap();
 
-    let new = put(4).unwrap();
+    let new_id = put(4).unwrap();
 
-    assert!(!is_complete(&store, old));
-    assert!([kept, recent, new].into_iter().all(|id| is_complete(&store, id)));
-    store.keep("job/2", &[recent, new]).unwrap();
-    let restarted = reopen(&folder, 1 << 20);
-    let full = restarted.put_bytes("a", &bytes(5, 300 << 10));
-    assert!(matches!(full, Err(ContentError::NoSpace { .. })), "{full:?}");
-    assert!([kept, recent, new].into_iter().all(|id| is_complete(&restarted, id)));
-    restarted.release("job/1").unwrap();
-    restarted.put_bytes("a", &bytes(5, 300 << 10)).unwrap();
-    assert!(!is_complete(&restarted, kept));
+    assert!(!is_complete(&store, old_id));
+    assert!([kept_id, recent_id, new_id].into_iter().all(|id| is_complete(&store, id)));
+    store.keep("job/2", &[recent_id, new_id]).unwrap();
+    let reopened_store = reopen(&folder, 1 << 20);
+    let result = reopened_store.put_bytes("a", &bytes(5, 300 << 10));
+    assert!(matches!(result, Err(ContentError::NoSpace { .. })), "{result:?}");
+    assert!([kept_id, recent_id, new_id].into_iter().all(|id| is_complete(&reopened_store, id)));
+    reopened_store.release("job/1").unwrap();
+    reopened_store.put_bytes("a", &bytes(5, 300 << 10)).unwrap();
+    assert!(!is_complete(&reopened_store, kept_id));
 }
 
 #[test]
-fn content_in_use_is_evicted_once_it_is_free() {
-    let (_folder, store) = store(AMPLE);
+fn guarded_content_is_evicted_after_the_guard_is_dropped() {
+    let (_folder, store) = store(AMPLE_QUOTA);
     let guard = store.guard();
     let id = store.put_bytes("a", &bytes(1, 500_000)).unwrap();
 
@@ -39,8 +39,8 @@ fn content_in_use_is_evicted_once_it_is_free() {
 
 #[test]
 fn chunks_of_old_snapshots_are_freed_and_the_cache_stays() {
-    let (one, holder) = store(AMPLE);
-    let (other, standby) = store(AMPLE);
+    let (holder_folder, holder) = store(AMPLE_QUOTA);
+    let (standby_folder, standby) = store(AMPLE_QUOTA);
     let source = tempdir().unwrap();
     let input = holder.put_bytes("input", &bytes(0, 300_000)).unwrap();
     transfer(input, &holder, &standby);
@@ -55,7 +55,7 @@ fn chunks_of_old_snapshots_are_freed_and_the_cache_stays() {
         }
     }
 
-    for (folder, store) in [(one, holder), (other, standby)] {
+    for (folder, store) in [(holder_folder, holder), (standby_folder, standby)] {
         store.trim().unwrap();
         let size: u64 = objects(&folder).iter().map(|path| fs::metadata(path).unwrap().len()).sum();
         assert!((600_000..620_000).contains(&size), "{size}");
@@ -65,19 +65,19 @@ fn chunks_of_old_snapshots_are_freed_and_the_cache_stays() {
 
 #[test]
 fn guard_protects_what_a_new_tree_shares_with_a_released_one() {
-    let (_folder, store) = store(AMPLE);
+    let (_folder, store) = store(AMPLE_QUOTA);
     let source = tempdir().unwrap();
     write(&source, "db", bytes(1, 2 << 20));
-    let old = snapshot(&store, source.path()).content;
-    store.keep("data/db", &[old]).unwrap();
+    let old_id = snapshot(&store, source.path()).content;
+    store.keep("data/db", &[old_id]).unwrap();
     let _guard = store.guard();
-    let new = store.put_as_data(&Name::new("other").unwrap(), old).unwrap().content;
-    assert!(is_complete(&store, new));
+    let new_id = store.put_as_data(&Name::new("other").unwrap(), old_id).unwrap().content;
+    assert!(is_complete(&store, new_id));
 
     store.release("data/db").unwrap();
     store.collect().unwrap();
 
-    assert_eq!(store.verify(new).unwrap(), []);
+    assert_eq!(store.verify(new_id).unwrap(), []);
 }
 
 #[test]
@@ -105,7 +105,7 @@ fn default_quota_is_half_of_the_disk() {
 
     let (_, capacity) = covey_os::volume::usable_room(folder.path()).unwrap();
 
-    // Other programs write meanwhile.
+    // Allows a margin, because other programs write to the volume meanwhile.
     assert!(store.quota().abs_diff(capacity / 2) < capacity / 100);
 }
 
@@ -114,22 +114,22 @@ fn last_tenth_of_the_disk_stays_free() {
     let (folder, store) = store(u64::MAX);
     let (free, capacity) = covey_os::volume::usable_room(folder.path()).unwrap();
 
-    let made = store.make_room(&mut store.index().unwrap(), free - capacity / 20);
+    let result = store.make_room(&mut store.index().unwrap(), free - capacity / 20);
 
-    assert!(matches!(made, Err(ContentError::Reserve { .. })), "{made:?}");
+    assert!(matches!(result, Err(ContentError::Reserve { .. })), "{result:?}");
 }
 
 #[test]
 fn incomplete_tree_gets_no_owner() {
-    let (_one, holder) = store(AMPLE);
-    let (_other, standby) = store(AMPLE);
+    let (_holder_folder, holder) = store(AMPLE_QUOTA);
+    let (_standby_folder, standby) = store(AMPLE_QUOTA);
     let [first, second] = [1, 2].map(|seed| holder.put_bytes("a", &bytes(seed, 10_000)).unwrap());
     transfer(first, &holder, &standby);
     standby.keep("data/db", &[first]).unwrap();
     standby.put_object(&second.into(), &holder.object(&second.into()).unwrap().unwrap()).unwrap();
 
-    let kept = standby.keep("data/db", &[second]);
+    let result = standby.keep("data/db", &[second]);
 
-    assert!(matches!(kept, Err(ContentError::Missing(id)) if id == second), "{kept:?}");
+    assert!(matches!(result, Err(ContentError::Missing(id)) if id == second), "{result:?}");
     assert_eq!(standby.owners().unwrap()["data/db"], [first]);
 }

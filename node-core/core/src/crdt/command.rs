@@ -39,7 +39,7 @@ pub enum VariableCommand {
     /// Writes the variable, or creates it with terms that permit everything.
     Write {
         value: String,
-        /// Version on this node required for the write; 0: the variable must not exist.
+        /// Version that the variable must have on this node; 0 requires that it does not exist.
         expected: Option<u64>,
     },
     /// Removes the variable.
@@ -50,7 +50,8 @@ pub enum VariableCommand {
 }
 
 impl VariableCommand {
-    /// Returns an error unless `version` is the required version; 0: the variable does not exist.
+    /// Returns an error unless `version` is the version that the command expects. Version 0 stands
+    /// for a variable that does not exist.
     pub(super) fn check_version(
         &self,
         variable: &Name,

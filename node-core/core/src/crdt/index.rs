@@ -13,20 +13,21 @@ use crate::{
 #[derive(Clone, Debug, Default)]
 pub(super) struct CrdtIndex {
     counters: BTreeMap<Name, BTreeSet<WriterId>>,
+    /// Writers of each variable, with the size of their entries in bytes.
     variables: BTreeMap<Name, BTreeMap<WriterId, usize>>,
     bytes: usize,
 }
 
 impl CrdtIndex {
     /// Adds or updates an entry.
-    pub(super) fn note(&mut self, key: &SharedKey, value: &SharedValue) {
+    pub(super) fn update(&mut self, key: &SharedKey, value: &SharedValue) {
         if let SharedKey::Tally(counter, writer) = key {
             self.counters.entry(counter.clone()).or_default().insert(*writer);
         } else if let SharedKey::Variable(variable, writer) = key {
             let bytes = variable_entry(value).map_or(0, VariableEntry::bytes);
             let writers = self.variables.entry(variable.clone()).or_default();
-            let before = writers.insert(*writer, bytes).unwrap_or(0);
-            self.bytes = self.bytes - before + bytes;
+            let old_bytes = writers.insert(*writer, bytes).unwrap_or(0);
+            self.bytes = self.bytes - old_bytes + bytes;
         }
     }
 

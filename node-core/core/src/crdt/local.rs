@@ -18,9 +18,9 @@ pub(super) struct LocalVariables {
 }
 
 impl LocalVariables {
-    pub(super) fn new(kept: Vec<(Name, LocalVariable)>) -> Self {
-        let variables: BTreeMap<_, _> = kept.into_iter().collect();
-        let bytes = variables.values().map(|there| there.value.len()).sum();
+    pub(super) fn new(stored_variables: Vec<(Name, LocalVariable)>) -> Self {
+        let variables: BTreeMap<_, _> = stored_variables.into_iter().collect();
+        let bytes = variables.values().map(|variable| variable.value.len()).sum();
         Self { variables, bytes }
     }
 
@@ -32,7 +32,7 @@ impl LocalVariables {
         self.variables.iter()
     }
 
-    /// Applies a change and returns the new state; `None`: the variable is removed.
+    /// Applies a change, and returns the variable's new state; `None` if the variable was removed.
     pub(super) fn change(
         &mut self,
         wall: u64,
@@ -40,10 +40,10 @@ impl LocalVariables {
         variable: &Name,
         command: VariableCommand,
     ) -> Result<Option<&LocalVariable>, CoordinationError> {
-        let there = self.variables.get(variable);
-        let version = there.map_or(0, |there| there.version);
+        let current = self.variables.get(variable);
+        let version = current.map_or(0, |current| current.version);
         command.check_version(variable, version)?;
-        let terms = there.map(|there| there.terms.clone());
+        let terms = current.map(|current| current.terms.clone());
         let (value, terms) = match command {
             VariableCommand::Register { value, merge } => (Some(value), merge.terms),
             VariableCommand::Write { value, .. } => (Some(value), terms.unwrap_or_default()),
@@ -55,34 +55,38 @@ impl LocalVariables {
         if !terms.admits(actor) {
             return Err(CoordinationError::NotWriter { variable: variable.clone() });
         }
-        let freed = there.map_or(0, |there| there.value.len());
+        let freed_bytes = current.map_or(0, |current| current.value.len());
         let Some(value) = value else {
             self.variables.remove(variable);
-            self.bytes -= freed;
+            self.bytes -= freed_bytes;
             return Ok(None);
         };
         if !terms.rule.allows(&value) {
             return Err(CoordinationError::InvalidValue { variable: variable.clone() });
         }
-        fits(value.len(), self.bytes - freed)?;
+        check_size(value.len(), self.bytes - freed_bytes)?;
         if version == 0 && self.variables.len() >= CrdtState::CAPACITY {
             return Err(CoordinationError::Full { capacity: CrdtState::CAPACITY });
         }
-        self.bytes = self.bytes - freed + value.len();
-        let next = LocalVariable { value, version: wall.max(version.saturating_add(1)), terms };
-        self.variables.insert(variable.clone(), next);
+        self.bytes = self.bytes - freed_bytes + value.len();
+        // Starting from the wall clock keeps the version growing when a variable is removed and
+        // created again.
+        let new_variable =
+            LocalVariable { value, version: wall.max(version.saturating_add(1)), terms };
+        self.variables.insert(variable.clone(), new_variable);
         Ok(self.variables.get(variable))
     }
 }
 
-/// Returns an error if a value is too large or would exceed the total size limit.
-pub(super) fn fits(bytes: usize, there: usize) -> Result<(), CoordinationError> {
+/// Returns an error if a value of `bytes` is too large, or would exceed the total size limit
+/// together with the `used_bytes` of the other values.
+pub(super) fn check_size(bytes: usize, used_bytes: usize) -> Result<(), CoordinationError> {
     let capacity = Variable::MAX_LEN;
     if bytes > capacity {
         return Err(CoordinationError::TooLarge { bytes, capacity });
     }
     let capacity = CrdtState::MAX_BYTES;
-    if there.saturating_add(bytes) > capacity {
+    if used_bytes.saturating_add(bytes) > capacity {
         return Err(CoordinationError::OutOfSpace { capacity });
     }
     Ok(())

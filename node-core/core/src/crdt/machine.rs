@@ -14,7 +14,7 @@ use crate::{
     crdt::{
         CrdtCommand, CrdtScope, VariableCommand,
         index::CrdtIndex,
-        local::{LocalVariables, fits},
+        local::{LocalVariables, check_size},
     },
     gossip::GossipState,
     outbox::{CrdtOutcome, InternalEvent, Outbox, StoreRecord},
@@ -24,7 +24,8 @@ use crate::{
 /// Shared value with key and stamp.
 type StampedEntry = (SharedKey, Stamp, SharedValue);
 
-/// CRDT counters and variables of this node, with its own entries until they are on disk.
+/// CRDT counters and variables of this node. Holds back the node's own entries until they are on
+/// disk (C2).
 #[derive(Debug)]
 pub struct CrdtState {
     pub(super) me: NodeId,
@@ -33,10 +34,11 @@ pub struct CrdtState {
     pub(super) locals: LocalVariables,
     pub(super) index: CrdtIndex,
     /// Entries written in the current step.
-    fresh: Vec<StampedEntry>,
+    step_entries: Vec<StampedEntry>,
     /// Entries of pending disk writes.
     unsynced: BTreeMap<Ticket, Vec<StampedEntry>>,
-    /// Latest entry under each key, until written to disk.
+    /// Latest entry of this node under each key that is not on disk yet. Local reads see these
+    /// entries before they are published.
     pub(super) latest: BTreeMap<SharedKey, (Stamp, SharedValue)>,
 }
 
@@ -57,7 +59,7 @@ impl CrdtState {
             since,
             locals: LocalVariables::new(locals),
             index: CrdtIndex::default(),
-            fresh: Vec::new(),
+            step_entries: Vec::new(),
             unsynced: BTreeMap::new(),
             latest: BTreeMap::new(),
         }
@@ -67,7 +69,7 @@ impl CrdtState {
     pub fn rebuild_index(&mut self, gossip: &GossipState) {
         self.index = CrdtIndex::default();
         for (key, value) in gossip.shared().iter() {
-            self.index.note(key, value);
+            self.index.update(key, value);
         }
     }
 
@@ -76,7 +78,7 @@ impl CrdtState {
     pub fn reset_for_new_cluster(&mut self) {
         self.since = None;
         self.index = CrdtIndex::default();
-        self.fresh.clear();
+        self.step_entries.clear();
         self.unsynced.clear();
         self.latest.clear();
     }
@@ -95,7 +97,9 @@ impl CrdtState {
         out: &mut Outbox,
     ) -> Result<CrdtOutcome, CoordinationError> {
         match command {
-            CrdtCommand::Count { counter, by } => self.count(now, counter, by, gossip, out),
+            CrdtCommand::Count { counter, by } => {
+                self.add_to_counter(now, counter, by, gossip, out)
+            }
             CrdtCommand::Variable { variable, reach: CrdtScope::Local, command } => {
                 if self.variable(&variable, gossip).is_some() {
                     return Err(CoordinationError::OtherScope {
@@ -103,9 +107,9 @@ impl CrdtState {
                         scope: ReplicationScope::Global,
                     });
                 }
-                let changed = self.locals.change(now.wall.0, actor, &variable, command)?.cloned();
-                let version = changed.as_ref().map(|it| it.version);
-                out.record(StoreRecord::Local(variable, changed));
+                let new_state = self.locals.change(now.wall.0, actor, &variable, command)?.cloned();
+                let version = new_state.as_ref().map(|local| local.version);
+                out.record(StoreRecord::Local(variable, new_state));
                 Ok(version.map_or(CrdtOutcome::Erased, |version| CrdtOutcome::Wrote { version }))
             }
             CrdtCommand::Variable { variable, reach: CrdtScope::Global, command } => {
@@ -115,12 +119,12 @@ impl CrdtState {
                         scope: ReplicationScope::Local,
                     });
                 }
-                self.change(now, actor, variable, command, gossip, out)
+                self.change_variable(now, actor, variable, command, gossip, out)
             }
         }
     }
 
-    fn count(
+    fn add_to_counter(
         &mut self,
         now: Now,
         counter: Name,
@@ -129,12 +133,12 @@ impl CrdtState {
         out: &mut Outbox,
     ) -> Result<CrdtOutcome, CoordinationError> {
         if !self.index.has_counter(&counter) {
-            room(self.index.counters().len())?;
+            check_capacity(self.index.counters().len())?;
         }
-        let own = self.own_counter_entry(&counter, gossip);
+        let own_entry = self.own_counter_entry(&counter, gossip);
         let value = self.counter(&counter, gossip).value + i128::from(by);
-        let changed = own.change(by);
-        let (Some(tally), Ok(_)) = (changed, i64::try_from(value)) else {
+        let new_entry = own_entry.change(by);
+        let (Some(tally), Ok(_)) = (new_entry, i64::try_from(value)) else {
             return Err(CoordinationError::Overflow { counter });
         };
         let writer = self.writer(now, out);
@@ -142,7 +146,7 @@ impl CrdtState {
         Ok(CrdtOutcome::Counted { value })
     }
 
-    fn change(
+    fn change_variable(
         &mut self,
         now: Now,
         actor: NodeId,
@@ -152,9 +156,9 @@ impl CrdtState {
         out: &mut Outbox,
     ) -> Result<CrdtOutcome, CoordinationError> {
         let entries = self.variable_entries(&variable, gossip);
-        let there = entries.read();
-        command.check_version(&variable, there.as_ref().map_or(0, |_| entries.version()))?;
-        let merge = there.as_ref().map(|there| there.merge.clone());
+        let current = entries.read();
+        command.check_version(&variable, current.as_ref().map_or(0, |_| entries.version()))?;
+        let merge = current.as_ref().map(|current| current.merge.clone());
         let (value, merge) = match command {
             VariableCommand::Register { value, merge } => (Some(value), merge),
             VariableCommand::Write { value, .. } => (Some(value), merge.unwrap_or_default()),
@@ -173,19 +177,19 @@ impl CrdtState {
             if !merge.terms.rule.allows(value) || !merge.strategy.supports(value) {
                 return Err(CoordinationError::InvalidValue { variable });
             }
-            fits(value.len(), self.index.bytes() - self.own_bytes(&entries))?;
+            check_size(value.len(), self.index.bytes() - self.own_bytes(&entries))?;
             if !self.index.has_variable(&variable) {
-                room(self.index.variables().len())?;
+                check_capacity(self.index.variables().len())?;
             }
         }
-        let erased = value.is_none();
+        let is_erase = value.is_none();
         let writer = self.writer(now, out);
         let stamp = out.stamp(now);
         let at = (stamp.wall, stamp.counter);
         let clock = entries.clock(writer);
         let entry = VariableEntry::Write(CrdtWrite { value, clock, at, merge });
-        self.write(now, SharedKey::Variable(variable.clone(), writer), variable_of(entry), out);
-        if erased {
+        self.write(now, SharedKey::Variable(variable.clone(), writer), to_shared_value(entry), out);
+        if is_erase {
             return Ok(CrdtOutcome::Erased);
         }
         Ok(CrdtOutcome::Wrote { version: self.variable_entries(&variable, gossip).version() })
@@ -202,21 +206,21 @@ impl CrdtState {
     ) {
         let InternalEvent::SharedChanged(key) = event else { return };
         let Some(value) = gossip.shared().get(key) else { return };
-        self.index.note(key, value);
+        self.index.update(key, value);
         let (SharedKey::Variable(variable, _), Some(since)) = (key, self.since) else { return };
         let writer = WriterId { node: self.me, since };
         let entries = self.variable_entries(variable, gossip);
         if entries.is_superseded(writer) {
             let count = entries.0.get(&writer).map_or(0, |entry| entry.count(&writer));
             let key = SharedKey::Variable(variable.clone(), writer);
-            self.write(now, key, variable_of(VariableEntry::Withdrawn { count }), out);
+            self.write(now, key, to_shared_value(VariableEntry::Withdrawn { count }), out);
         }
     }
 
     /// Assigns the entries of this step to the disk write `ticket`.
     pub fn on_append(&mut self, ticket: Ticket) {
-        if !self.fresh.is_empty() {
-            self.unsynced.insert(ticket, std::mem::take(&mut self.fresh));
+        if !self.step_entries.is_empty() {
+            self.unsynced.insert(ticket, std::mem::take(&mut self.step_entries));
         }
     }
 
@@ -232,7 +236,7 @@ impl CrdtState {
         entries
     }
 
-    /// Returns this node as a writer, which is registered before the first write.
+    /// Returns the writer id of this node, and creates and stores the id before the first write.
     fn writer(&mut self, now: Now, out: &mut Outbox) -> WriterId {
         if let Some(since) = self.since {
             return WriterId { node: self.me, since };
@@ -246,18 +250,18 @@ impl CrdtState {
     fn write(&mut self, now: Now, key: SharedKey, value: SharedValue, out: &mut Outbox) {
         let stamp = out.stamp(now);
         out.record(StoreRecord::Shared { key: key.clone(), stamp, value: value.clone() });
-        self.index.note(&key, &value);
+        self.index.update(&key, &value);
         self.latest.insert(key.clone(), (stamp, value.clone()));
-        self.fresh.push((key, stamp, value));
+        self.step_entries.push((key, stamp, value));
     }
 }
 
 /// Returns an error if the number of names has reached the capacity.
-fn room(there: usize) -> Result<(), CoordinationError> {
+fn check_capacity(name_count: usize) -> Result<(), CoordinationError> {
     let capacity = CrdtState::CAPACITY;
-    if there < capacity { Ok(()) } else { Err(CoordinationError::Full { capacity }) }
+    if name_count < capacity { Ok(()) } else { Err(CoordinationError::Full { capacity }) }
 }
 
-fn variable_of(entry: VariableEntry) -> SharedValue {
+fn to_shared_value(entry: VariableEntry) -> SharedValue {
     SharedValue::Variable(Arc::new(entry))
 }

@@ -82,8 +82,8 @@ impl CrdtState {
 
     /// Returns the bytes that another write by this node would free.
     pub(super) fn own_bytes(&self, entries: &VariableEntries) -> usize {
-        let own = self.since.map(|since| WriterId { node: self.me, since });
-        own.and_then(|own| entries.0.get(&own)).map_or(0, VariableEntry::bytes)
+        let own_id = self.since.map(|since| WriterId { node: self.me, since });
+        own_id.and_then(|own_id| entries.0.get(&own_id)).map_or(0, VariableEntry::bytes)
     }
 
     /// Returns the entries in a key range, including pending entries of this node.

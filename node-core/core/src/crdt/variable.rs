@@ -30,11 +30,13 @@ impl VariableEntries {
     /// Returns the writes that no other known write supersedes, newest last.
     fn current_writes(&self) -> Vec<(WriterId, &CrdtWrite)> {
         let writes = || self.0.iter().filter_map(|(writer, entry)| write_of(*writer, entry));
-        let superseded = |writer: WriterId| {
+        let is_superseded = |writer: WriterId| {
             let count = self.0.get(&writer).map_or(0, |entry| entry.count(&writer));
-            writes().any(|(other, write)| other != writer && write.clock.count(&writer) >= count)
+            writes().any(|(other_writer, write)| {
+                other_writer != writer && write.clock.count(&writer) >= count
+            })
         };
-        let mut current: Vec<_> = writes().filter(|(writer, _)| !superseded(*writer)).collect();
+        let mut current: Vec<_> = writes().filter(|(writer, _)| !is_superseded(*writer)).collect();
         current.sort_by_key(|(writer, write)| (write.at, *writer));
         current
     }
@@ -42,7 +44,7 @@ impl VariableEntries {
     /// Returns `true` if another write supersedes the write of `writer`.
     pub(super) fn is_superseded(&self, writer: WriterId) -> bool {
         matches!(self.0.get(&writer), Some(VariableEntry::Write(_)))
-            && self.current_writes().iter().all(|(other, _)| *other != writer)
+            && self.current_writes().iter().all(|(current_writer, _)| *current_writer != writer)
     }
 
     /// Merges all writes; `None` if the variable does not exist.
@@ -53,6 +55,8 @@ impl VariableEntries {
             Some((_, write)) => write.merge.clone(),
             None => return None,
         };
+        // A removal wins over concurrent writes only under `LastWriteWins`, and only if it is the
+        // latest.
         if merge.strategy == MergeStrategy::LastWriteWins && last.value.is_none() {
             return None;
         }
@@ -69,14 +73,15 @@ impl VariableEntries {
     /// Withdrawn writes are left out, because their tombstones keep them from reappearing.
     pub(super) fn clock(&self, writer: WriterId) -> VectorClock {
         let mut clock = VectorClock::default();
-        for (other, entry) in &self.0 {
+        for (other_writer, entry) in &self.0 {
             if let VariableEntry::Write(write) = entry {
                 clock.merge(&write.clock);
             }
-            clock.observe(*other, entry.count(other));
+            clock.observe(*other_writer, entry.count(other_writer));
         }
-        clock.prune(|other| {
-            *other != writer && matches!(self.0.get(other), Some(VariableEntry::Withdrawn { .. }))
+        clock.prune(|other_writer| {
+            *other_writer != writer
+                && matches!(self.0.get(other_writer), Some(VariableEntry::Withdrawn { .. }))
         });
         clock.increment(writer);
         clock

@@ -30,10 +30,11 @@ impl MergedValue {
     #[must_use]
     pub fn view(self, name: &Name, version: u64) -> Option<VariableView> {
         let by = self.writes.last().map(|(writer, _)| writer.node)?;
-        let several = self.writes.len() > 1;
-        let conflict = self.writes.into_iter().filter(|_| several).filter_map(|(writer, write)| {
-            Some(ConflictView { value: write.value?, by: writer.node, at: write.at.0 })
-        });
+        let is_conflict = self.writes.len() > 1;
+        let conflict =
+            self.writes.into_iter().filter(|_| is_conflict).filter_map(|(writer, write)| {
+                Some(ConflictView { value: write.value?, by: writer.node, at: write.at.0 })
+            });
         Some(VariableView {
             name: name.clone(),
             scope: ReplicationScope::Global,

@@ -1,4 +1,4 @@
-//! Decisions of people about data.
+//! Commands by which a user decides about an agent's data.
 
 use std::sync::Arc;
 
@@ -40,7 +40,7 @@ impl DataService {
         Ok(())
     }
 
-    /// Has every member delete one side of a conflict, or the data of a removed agent.
+    /// Makes every member delete one side of a conflict, or the data of a removed agent.
     ///
     /// # Errors
     ///
@@ -57,43 +57,51 @@ impl DataService {
         else {
             return Err(DataError::NotDiscardable { name, id });
         };
-        let kept = lineage.head_version().filter(|_| lineage.is_current(&tip.version));
-        let mut all = discarded(view.gossip, &name).to_vec();
-        all.drain(..all.len().saturating_sub(Discarded::CAPACITY - 1));
-        all.push(Discarded { version: tip.version.clone(), kept });
-        out.write_shared(SharedKey::Discarded(name.clone()), SharedValue::Discarded(Arc::new(all)));
+        let kept_version = lineage.head_version().filter(|_| lineage.is_current(&tip.version));
+        let mut entries = discarded(view.gossip, &name).to_vec();
+        entries.drain(..entries.len().saturating_sub(Discarded::CAPACITY - 1));
+        entries.push(Discarded { version: tip.version.clone(), kept: kept_version });
+        out.write_shared(
+            SharedKey::Discarded(name.clone()),
+            SharedValue::Discarded(Arc::new(entries)),
+        );
         out.event_by(actor, EventKind::DataDiscarded { name, snapshot: id });
         Ok(())
     }
 
-    /// Returns the present state of a stopped agent, of which files of a person become the child.
+    /// Returns the current data of a stopped agent. Files that a user supplies become a child of
+    /// this version.
     ///
     /// # Errors
     ///
-    /// The agent has no folder, has not stopped, or its present state is in no reachable snapshot.
+    /// The agent has no folder, has not stopped, or its current data is in no reachable snapshot.
     pub fn base(name: &Name, view: LocalView<'_>) -> Result<DataStart, DataError> {
         let lineage = Lineage::of(name, view);
-        let owned = || name.clone();
-        let start = lineage.start().ok_or_else(|| DataError::NoFolder { name: owned() })?;
+        let owned_name = || name.clone();
+        let start = lineage.start().ok_or_else(|| DataError::NoFolder { name: owned_name() })?;
         let runs_on = |node| {
             let status = status_of(view.gossip, node, name);
-            view.membership.is_present(node) && status.is_some_and(|it| it.phase.is_active())
+            view.membership.is_present(node)
+                && status.is_some_and(|status| status.phase.is_active())
         };
-        let should_run = desired_state(view.gossip, name).is_some_and(|it| it.intent.run);
+        let should_run = desired_state(view.gossip, name).is_some_and(|desired| desired.intent.run);
         if should_run || view.roster.iter().any(|(node, _)| runs_on(node)) {
-            return Err(DataError::InUse { name: owned() });
+            return Err(DataError::InUse { name: owned_name() });
         }
         match lineage.gate() {
             DataGate::Open => Ok(start),
-            DataGate::Closing(_) => Err(DataError::InUse { name: owned() }),
+            DataGate::Closing(_) => Err(DataError::InUse { name: owned_name() }),
             DataGate::Only(node) => {
                 let reason = lineage.record(node).and_then(|record| record.failure.clone());
-                Err(DataError::SnapshotFailed { name: owned(), reason: reason.unwrap_or_default() })
+                Err(DataError::SnapshotFailed {
+                    name: owned_name(),
+                    reason: reason.unwrap_or_default(),
+                })
             }
             DataGate::Awaits(node) => {
                 let summary = summary_of(view.gossip, node);
                 let node = summary.map_or_else(|| node.short(), |summary| summary.name.clone());
-                Err(DataError::HolderAbsent { name: owned(), node })
+                Err(DataError::HolderAbsent { name: owned_name(), node })
             }
         }
     }

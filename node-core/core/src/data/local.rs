@@ -15,31 +15,34 @@ pub(super) struct LocalData {
     pub(super) catalog: Arc<Catalog>,
     /// Latest known holder; ahead of the catalog until the host has written it.
     pub(super) holder: Option<Holder>,
-    /// Versions of the open folder, oldest first, each with the last time that the folder equalled it.
+    /// Versions of the open folder, oldest first, each with the last time at which the host
+    /// verified that the folder had this version.
     verified: VecDeque<(Version, Instant)>,
+    /// Reason for the failure of the last snapshot.
     failure: Option<String>,
-    /// Reason why no snapshot is fetched, and its end.
+    /// Reason why this node refuses to fetch snapshots, and the end of the refusal.
     refusal: Option<(String, Instant)>,
     /// Earliest time of the next fetch; `None` during a fetch.
     fetch_at: Option<Instant>,
     /// Recent operations, each with the time from which it may be repeated.
-    requested: Vec<(DataOperation, Instant)>,
+    recent_operations: Vec<(DataOperation, Instant)>,
     /// `true` if the host may keep files ready for a takeover.
     pub(super) is_standby: bool,
     /// Start of the wait for an absent holder.
     pub(super) waiting_since: Option<Instant>,
-    /// Time from which the present lack of a second copy is a risk.
+    /// Time from which the missing second copy is reported as a risk.
     pub(super) risk_from: Option<Instant>,
 }
 
 impl LocalData {
-    /// Interval at which an operation without effect is repeated; a snapshot may read every file.
+    /// Interval at which an operation is repeated if it had no effect. The interval is long,
+    /// because a snapshot may read every file.
     const RETRY_INTERVAL: Duration = Duration::from_secs(30);
     /// Pause after a fetch that no source completed.
     const FETCH_PAUSE: Duration = Duration::from_secs(1);
-    /// Duration of a refusal. A full node may fetch many files before it refuses again, so retries
-    /// should be rare.
-    const REFUSAL_TIME: Duration = Duration::from_mins(2);
+    /// Duration of a refusal. A node with a full disk may fetch many files before it refuses again,
+    /// so retries should be rare.
+    const REFUSAL_DURATION: Duration = Duration::from_mins(2);
 
     pub(super) fn new(now: Instant, catalog: Arc<Catalog>) -> Self {
         let holder = catalog.holder.clone();
@@ -55,7 +58,8 @@ impl LocalData {
                 self.failure = None;
                 if let Some(folder) = &catalog.folder {
                     let version = &folder.version;
-                    self.verified.retain(|(it, _)| it != version && version.descends_from(it));
+                    self.verified
+                        .retain(|(older, _)| older != version && version.descends_from(older));
                     self.verified.push_back((version.clone(), now));
                 }
             }
@@ -63,14 +67,14 @@ impl LocalData {
             DataOutcome::Fetched => self.fetch_at = Some(now),
             DataOutcome::Unavailable => self.fetch_at = Some(now + Self::FETCH_PAUSE),
             DataOutcome::Refused(reason) => {
-                let until = now + Self::REFUSAL_TIME;
+                let until = now + Self::REFUSAL_DURATION;
                 (self.refusal, self.fetch_at) = (Some((reason, until)), Some(until));
             }
             DataOutcome::Done => {}
         }
         if catalog.revision >= self.catalog.revision {
             if let Some(holder) = &catalog.holder {
-                self.raise_holder(holder);
+                self.adopt_holder(holder);
             }
             self.catalog = catalog;
         }
@@ -79,32 +83,37 @@ impl LocalData {
         }
     }
 
-    fn raise_holder(&mut self, holder: &Holder) {
+    /// Adopts a holder from the catalog if it supersedes the known one, or if the catalog has
+    /// switched to another data set.
+    fn adopt_holder(&mut self, holder: &Holder) {
         let is_new = Some(holder) != self.catalog.holder.as_ref();
-        if self
-            .holder
-            .as_ref()
-            .is_none_or(|it| holder.supersedes(it) || is_new && it.set != holder.set)
-        {
+        if self.holder.as_ref().is_none_or(|known_holder| {
+            holder.supersedes(known_holder) || is_new && known_holder.set != holder.set
+        }) {
             self.holder = Some(holder.clone());
         }
     }
 
-    /// Forgets what has expired; a version is current for `max_loss`.
+    /// Drops expired verifications, refusals and requests. A verification is valid for `max_loss`.
     pub(super) fn expire(&mut self, now: Instant, max_loss: Duration) {
         self.verified.retain(|(_, at)| now.since(*at) <= max_loss);
         self.refusal.take_if(|(_, until)| *until <= now);
-        self.requested.retain(|(_, until)| now < *until);
+        self.recent_operations.retain(|(_, until)| now < *until);
     }
 
     /// Returns the record to publish; `None` if this node knows nothing about the data.
     pub(super) fn record(&self) -> Option<DataRecord> {
         let folder = self.catalog.folder.clone();
-        let is_watched = self.failure.is_none() && folder.as_ref().is_some_and(|it| it.is_open());
+        let is_watched =
+            self.failure.is_none() && folder.as_ref().is_some_and(|folder| folder.is_open());
         let record = DataRecord {
             holder: self.holder.clone(),
             tips: self.catalog.tips().cloned().collect(),
-            current: self.verified.front().filter(|_| is_watched).map(|(it, _)| it.clone()),
+            current: self
+                .verified
+                .front()
+                .filter(|_| is_watched)
+                .map(|(version, _)| version.clone()),
             folder,
             failure: self.failure.clone(),
             refusal: self.refusal.as_ref().map(|(reason, _)| reason.clone()),
@@ -123,10 +132,13 @@ impl LocalData {
     }
 
     /// Records the request of an operation; returns `false` if it was requested recently.
-    pub(super) fn begin(&mut self, now: Instant, operation: &DataOperation) -> bool {
-        let is_new = self.requested.iter().all(|(requested, _)| requested != operation);
+    pub(super) fn begin_operation(&mut self, now: Instant, operation: &DataOperation) -> bool {
+        let is_new = self
+            .recent_operations
+            .iter()
+            .all(|(recent_operation, _)| recent_operation != operation);
         if is_new {
-            self.requested.push((operation.clone(), now + Self::RETRY_INTERVAL));
+            self.recent_operations.push((operation.clone(), now + Self::RETRY_INTERVAL));
         }
         is_new
     }

@@ -19,7 +19,7 @@ use crate::{
     data::{
         DataRisk, DataStatus, DataWait,
         local::LocalData,
-        standby::{keepers, obsolete, spare_folder},
+        standby::{keepers, obsolete_snapshots, spare_folder},
         status::is_only_on,
         takeover::{LossEvidence, refutation, restate, takeover_wait, verdict},
     },
@@ -39,7 +39,8 @@ pub struct DataService {
     agents: BTreeMap<Name, LocalData>,
     /// Agents to evaluate.
     dirty: BTreeSet<Name>,
-    /// Members whose records this node has compared since they became present, and since its last resume.
+    /// Members with which this node has synchronized its records since they became present, and
+    /// since this node last resumed.
     synced: BTreeSet<NodeId>,
     /// `true` from a sweep until its evaluations are done.
     is_sweeping: bool,
@@ -51,7 +52,7 @@ struct Evaluation<'a> {
     me: NodeId,
     name: &'a Name,
     /// Desired state; `None` for an agent that was removed, or has no data folder.
-    wanted: Option<DesiredState<'a>>,
+    desired: Option<DesiredState<'a>>,
     lineage: Lineage<'a>,
     /// See [`LossEvidence::is_informed`].
     is_informed: bool,
@@ -60,13 +61,15 @@ struct Evaluation<'a> {
 }
 
 impl DataService {
-    /// Interval at which all agents are evaluated: waits and ages have the precision of a second.
+    /// Interval of a sweep, which evaluates all agents. Waits and ages thus have a precision of one
+    /// second.
     const SWEEP_INTERVAL: Duration = Duration::from_secs(1);
-    /// Time that the last snapshot of a stopped agent has to reach a second node, before its lack is a
-    /// risk.
-    const COPY_TIME: Duration = Duration::from_secs(30);
-    /// Time after the takeover wait in which a takeover by evidence has begun.
-    const VERDICT_TIME: Duration = Duration::from_secs(5);
+    /// Time that the last snapshot of a stopped agent gets to reach a second node, before the
+    /// missing copy is reported as a risk.
+    const COPY_GRACE: Duration = Duration::from_secs(30);
+    /// Time that an automatic takeover gets to begin once it is permitted. After this time, the
+    /// status reports that the agent waits.
+    const TAKEOVER_GRACE: Duration = Duration::from_secs(5);
 
     /// Creates the service with the catalogs on the disk.
     #[must_use]
@@ -119,7 +122,7 @@ impl DataService {
                 self.dirty.insert(name.clone());
             }
             InternalEvent::AgentAwaitsData(name, epoch) => {
-                self.give_data(name, *epoch, view, out);
+                self.provide_data(name, *epoch, view, out);
             }
             InternalEvent::Synced(node) => drop(self.synced.insert(*node)),
             InternalEvent::LivenessChanged(node, liveness) => {
@@ -136,9 +139,11 @@ impl DataService {
         }
     }
 
-    /// Passes its data to an instance that starts here. A restart is not placed again, so its
-    /// precondition may have ended: the instance is then released.
-    fn give_data(&self, name: &Name, epoch: Epoch, view: LocalView<'_>, out: &mut Outbox) {
+    /// Passes the agent's data to an instance that starts here.
+    ///
+    /// A restart does not go through placement again, so this node may no longer be allowed to
+    /// start the agent. In that case the instance is released.
+    fn provide_data(&self, name: &Name, epoch: Epoch, view: LocalView<'_>, out: &mut Outbox) {
         let lineage = Lineage::of(name, view);
         let Some(start) = lineage.start_on(self.me) else {
             return out.internal_event(InternalEvent::AgentReleased(name.clone()));
@@ -182,21 +187,22 @@ impl DataService {
         let mut unsynced = BTreeSet::new();
         for name in std::mem::take(&mut self.dirty) {
             let Some(local) = self.agents.get_mut(&name) else { continue };
-            let desired = desired_state(view.gossip, &name).filter(|it| it.spec.data.is_some());
+            let desired =
+                desired_state(view.gossip, &name).filter(|desired| desired.spec.data.is_some());
             let lineage = Lineage::of(&name, view);
             let me = self.me;
             let name = &name;
             let candidates = &candidates[..];
             let holder = lineage.holder().map(|holder| holder.node);
             let is_informed = holder.is_some_and(|node| self.synced.contains(&node));
-            unsynced.extend(holder.filter(|it| is_sweeping && !is_informed && *it != me));
+            unsynced.extend(holder.filter(|node| is_sweeping && !is_informed && *node != me));
             let evaluation =
-                Evaluation { me, name, wanted: desired, lineage, is_informed, candidates, view };
-            evaluation.follow(local);
+                Evaluation { me, name, desired, lineage, is_informed, candidates, view };
+            evaluation.update_local(local);
             if supervision.is_settled() && !supervision.is_leaving() {
-                evaluation.judge(local, is_sweeping);
+                evaluation.decide_holder(local, is_sweeping);
             }
-            evaluation.operate(local, supervision, out);
+            evaluation.request_operations(local, supervision, out);
             let record = local.record();
             if record.as_ref() != data_record(view.gossip, me, name) {
                 publish(name, local, out);
@@ -212,8 +218,10 @@ impl DataService {
         }
     }
 
-    /// Returns `true` if other members have all that they can get of this node's data, and know the
-    /// folders that it has closed.
+    /// Returns `true` if this node can leave without stranding data.
+    ///
+    /// For each agent whose holder or only source is this node, another keeper must store the head
+    /// and know the current holder, unless there is no other keeper.
     #[must_use]
     pub fn is_handed_over(&self, supervision: &Supervision, view: LocalView<'_>) -> bool {
         let candidates = supervision.candidates(view);
@@ -222,15 +230,18 @@ impl DataService {
             let Some((desired, head)) = desired_state(view.gossip, name).zip(lineage.head()) else {
                 return true;
             };
-            let others = keepers(head, &desired, &lineage, &candidates, view);
-            let mut others = others.into_iter().filter(|node| *node != self.me).peekable();
+            let other_keepers = keepers(head, &desired, &lineage, &candidates, view);
+            let mut other_keepers =
+                other_keepers.into_iter().filter(|node| *node != self.me).peekable();
             let sources = lineage.sources(&head.version);
-            let has_all = |node: NodeId| {
-                let known = lineage.record(node).and_then(|record| record.holder.as_ref());
-                sources.contains(&node) && known == local.holder.as_ref()
+            let is_up_to_date = |node: NodeId| {
+                let known_holder = lineage.record(node).and_then(|record| record.holder.as_ref());
+                sources.contains(&node) && known_holder == local.holder.as_ref()
             };
-            let is_own = local.holder.as_ref().is_some_and(|holder| holder.node == self.me);
-            !is_own && sources != [self.me] || others.peek().is_none() || others.any(has_all)
+            let is_holder = local.holder.as_ref().is_some_and(|holder| holder.node == self.me);
+            !is_holder && sources != [self.me]
+                || other_keepers.peek().is_none()
+                || other_keepers.any(is_up_to_date)
         })
     }
 
@@ -250,25 +261,28 @@ impl DataService {
     pub fn status(&self, name: &Name, view: LocalView<'_>) -> Option<DataStatus> {
         let local = self.agents.get(name)?;
         let lineage = Lineage::of(name, view);
-        let mut status = DataStatus::of(&lineage);
-        let lasts =
-            |since: Option<Instant>, time| since.is_some_and(|it| view.now.at.since(it) >= time);
+        let mut status = DataStatus::from_lineage(&lineage);
+        let has_lasted = |since: Option<Instant>, time| {
+            since.is_some_and(|start| view.now.at.since(start) >= time)
+        };
         let is_running = lineage.holder().is_some_and(|holder| holder.state == HolderState::Open);
         status.risk.take_if(|risk| {
-            let is_copying = !is_running && local.risk_from.is_none_or(|it| view.now.at < it);
+            let is_copying =
+                !is_running && local.risk_from.is_none_or(|risk_from| view.now.at < risk_from);
             matches!(risk, DataRisk::NoSecondCopy { .. }) && is_copying
         });
         let desired = desired_state(view.gossip, name).filter(|desired| desired.intent.run);
-        let folder = desired.as_ref().and_then(|wanted| wanted.spec.data.as_ref());
+        let folder = desired.as_ref().and_then(|desired| desired.spec.data.as_ref());
         if let (DataGate::Awaits(holder), Some(folder)) = (lineage.gate(), folder) {
-            let is_decided = match view.membership.loss(view.now, holder) {
-                Some(Loss::Announced) => lasts(local.waiting_since, Self::VERDICT_TIME),
+            let is_wait_overdue = match view.membership.loss(view.now, holder) {
+                Some(Loss::Announced) => has_lasted(local.waiting_since, Self::TAKEOVER_GRACE),
                 Some(Loss::Seen { silent_for }) => {
-                    silent_for >= takeover_wait(folder) + Self::VERDICT_TIME
+                    silent_for >= takeover_wait(folder) + Self::TAKEOVER_GRACE
                 }
-                Some(Loss::Unseen) | None => lasts(local.waiting_since, Self::COPY_TIME),
+                Some(Loss::Unseen) | None => has_lasted(local.waiting_since, Self::COPY_GRACE),
             };
-            status.wait = is_decided.then(|| DataWait { holder, offer: lineage.head().cloned() });
+            status.wait =
+                is_wait_overdue.then(|| DataWait { holder, offer: lineage.head().cloned() });
         }
         Some(status)
     }
@@ -282,79 +296,103 @@ impl DataService {
 }
 
 impl Evaluation<'_> {
-    /// Adopts the latest holder, and measures the waits.
-    fn follow(&self, local: &mut LocalData) {
+    /// Adopts the latest holder that any member knows, and updates the start of the wait and of the
+    /// risk.
+    fn update_local(&self, local: &mut LocalData) {
         let now = self.view.now.at;
         let lineage = &self.lineage;
-        let folder = self.wanted.as_ref().and_then(|wanted| wanted.spec.data.as_ref());
+        let folder = self.desired.as_ref().and_then(|desired| desired.spec.data.as_ref());
         local.expire(now, folder.map(DataFolder::max_loss).unwrap_or_default());
         if let Some(latest) = lineage.holder()
-            && local.holder.as_ref().is_none_or(|it| it.set != latest.set || latest.supersedes(it))
+            && local
+                .holder
+                .as_ref()
+                .is_none_or(|holder| holder.set != latest.set || latest.supersedes(holder))
         {
             local.holder = Some(latest.clone());
         }
-        let waits = matches!(lineage.gate(), DataGate::Awaits(_));
-        local.waiting_since = waits.then(|| local.waiting_since.unwrap_or(now));
+        let is_waiting = matches!(lineage.gate(), DataGate::Awaits(_));
+        local.waiting_since = is_waiting.then(|| local.waiting_since.unwrap_or(now));
         let is_uncopied = lineage.present().any(|(node, _)| is_only_on(lineage, node));
         let is_running = lineage.holder().is_some_and(|holder| holder.state == HolderState::Open);
         // A risk that was reported while the agent ran does not end with its stop.
-        let due = if is_running { now } else { now + DataService::COPY_TIME };
-        local.risk_from = is_uncopied.then(|| local.risk_from.map_or(due, |it| it.min(due)));
+        let due = if is_running { now } else { now + DataService::COPY_GRACE };
+        local.risk_from =
+            is_uncopied.then(|| local.risk_from.map_or(due, |risk_from| risk_from.min(due)));
     }
 
-    /// Releases the holder, declares it lost, or defends it. Only a sweep repeats a verdict.
-    /// Otherwise members that reach different snapshots would contradict each other endlessly.
-    fn judge(&self, local: &mut LocalData, is_sweeping: bool) {
-        let known = self.lineage.holder().filter(|known| Some(*known) == local.holder.as_ref());
-        let Some((wanted, known)) = self.wanted.as_ref().zip(known) else { return };
+    /// Changes the state of the holder: releases it, declares it lost, or refutes such a statement
+    /// about this node.
+    ///
+    /// A holder that is lost already is judged again only during a sweep. Otherwise members that
+    /// reach different snapshots would contradict each other endlessly.
+    fn decide_holder(&self, local: &mut LocalData, is_sweeping: bool) {
+        let holder = self.lineage.holder().filter(|holder| Some(*holder) == local.holder.as_ref());
+        let Some((desired, holder)) = self.desired.as_ref().zip(holder) else { return };
         let LocalView { now, membership, .. } = self.view;
-        let own =
+        let own_folder =
             local.catalog.folder.as_ref().filter(|_| self.phase() == Some(AgentPhase::Running));
-        if let Some(refuted) = own.and_then(|folder| refutation(self.me, folder, known, membership))
+        if let Some(refuting_holder) =
+            own_folder.and_then(|folder| refutation(self.me, folder, holder, membership))
         {
-            local.holder = Some(refuted);
-        } else if let (HolderState::Closed(last), false) = (&known.state, wanted.intent.run) {
-            // No node opens the folder of a stopped agent without a person.
-            local.holder = Some(restate(known, HolderState::Released(last.clone())));
+            local.holder = Some(refuting_holder);
+        } else if let (HolderState::Closed(last), false) = (&holder.state, desired.intent.run) {
+            // The agent was stopped, and only a user can start it again, so the closed folder stays
+            // unchanged and can be released.
+            local.holder = Some(restate(holder, HolderState::Released(last.clone())));
         } else if let Some(since) = local.waiting_since
-            && (is_sweeping || !matches!(known.state, HolderState::Lost(_)))
-            && let Some(loss) = membership.loss(now, known.node)
+            && (is_sweeping || !matches!(holder.state, HolderState::Lost(_)))
+            && let Some(loss) = membership.loss(now, holder.node)
         {
             let evidence =
                 LossEvidence { loss, waited: now.at.since(since), is_informed: self.is_informed };
-            let state = verdict(&self.lineage, wanted, evidence, self.view);
-            if let Some(state) = state.filter(|state| *state != known.state) {
-                local.holder = Some(restate(known, state));
+            let state = verdict(&self.lineage, desired, evidence, self.view);
+            if let Some(state) = state.filter(|state| *state != holder.state) {
+                local.holder = Some(restate(holder, state));
             }
         }
     }
 
     /// Requests the operations that the host has to perform.
-    fn operate(&self, local: &mut LocalData, supervision: &Supervision, out: &mut Outbox) {
+    fn request_operations(
+        &self,
+        local: &mut LocalData,
+        supervision: &Supervision,
+        out: &mut Outbox,
+    ) {
         let now = self.view.now;
         let catalog = Arc::clone(&local.catalog);
-        let is_unused = self.phase().is_none_or(|it| !it.is_active() && it != AgentPhase::Arriving);
+        let is_unused =
+            self.phase().is_none_or(|phase| !phase.is_active() && phase != AgentPhase::Arriving);
         let mut operations = Vec::new();
         if let Some(holder) =
-            local.holder.as_ref().filter(|it| Some(*it) != catalog.holder.as_ref())
+            local.holder.as_ref().filter(|holder| Some(*holder) != catalog.holder.as_ref())
         {
             operations.push(DataOperation::RecordHolder(holder.clone()));
         }
-        if let Some(folder) = catalog.folder.as_ref().filter(|it| is_unused && it.is_open()) {
+        if let Some(folder) = catalog.folder.as_ref().filter(|folder| is_unused && folder.is_open())
+        {
             operations.push(DataOperation::Close(folder.holder.clone()));
         }
         let is_keeper = self.fetch(local, out);
         if supervision.is_settled() {
             let spare = spare_folder(self.me, &catalog, &self.lineage).filter(|_| is_unused);
             operations.extend(spare.cloned().map(DataOperation::Retire));
-            let ids = obsolete(self.me, &catalog, &self.lineage, (!is_keeper).then_some(now.wall));
-            let is_forgotten = catalog.snapshots.is_empty() && catalog.folder.is_none();
-            if !ids.is_empty() {
-                operations.push(DataOperation::Forget(ids));
-            } else if is_forgotten && self.wanted.is_none() && local.holder.take().is_some() {
-                operations = vec![DataOperation::Forget(ids)];
+            let obsolete_ids = obsolete_snapshots(
+                self.me,
+                &catalog,
+                &self.lineage,
+                (!is_keeper).then_some(now.wall),
+            );
+            let is_empty = catalog.snapshots.is_empty() && catalog.folder.is_none();
+            if !obsolete_ids.is_empty() {
+                operations.push(DataOperation::Forget(obsolete_ids));
+            } else if is_empty && self.desired.is_none() && local.holder.take().is_some() {
+                // Nothing is left of a removed agent, so the host may forget its holder too.
+                operations = vec![DataOperation::Forget(obsolete_ids)];
             }
-            // A folder that is retired, and the files of a move that failed, stay ready as well.
+            // A retired folder and the files of a failed move also remain as standby files, which
+            // must be cleaned up later.
             local.is_standby |= catalog.folder.is_some() || !is_unused;
             let has_folder = catalog.folder.is_some() || local.is_fetching();
             if local.is_standby && !is_keeper && is_unused && !has_folder {
@@ -364,9 +402,11 @@ impl Evaluation<'_> {
                 out.effect(Effect::Data { name, operation });
             }
         }
-        for operation in operations.into_iter().filter(|it| local.begin(now.at, it)) {
+        for operation in
+            operations.into_iter().filter(|operation| local.begin_operation(now.at, operation))
+        {
             if let DataOperation::Retire(version) = &operation
-                && let Some(conflict) = self.lineage.conflicts().find(|it| it.version == *version)
+                && let Some(conflict) = self.lineage.conflicts().find(|tip| tip.version == *version)
             {
                 let name = self.name.clone();
                 let snapshot = conflict.id();
@@ -379,17 +419,18 @@ impl Evaluation<'_> {
     /// Fetches the next snapshot that this node should store and lacks. Returns `true` if this node
     /// should store the head.
     fn fetch(&self, local: &mut LocalData, out: &mut Outbox) -> bool {
-        let Some(wanted) = &self.wanted else { return false };
+        let Some(desired) = &self.desired else { return false };
         let lineage = &self.lineage;
         let head = self.lineage.head();
         let mut is_keeper = false;
         for tip in head.into_iter().chain(lineage.conflicts()) {
-            if !keepers(tip, wanted, lineage, self.candidates, self.view).contains(&self.me) {
+            if !keepers(tip, desired, lineage, self.candidates, self.view).contains(&self.me) {
                 continue;
             }
             let is_standby = Some(tip) == head;
             is_keeper |= is_standby;
-            let is_stored = local.catalog.tips().any(|own| own.version.descends_from(&tip.version));
+            let is_stored =
+                local.catalog.tips().any(|own_tip| own_tip.version.descends_from(&tip.version));
             if !is_stored && local.begin_fetch(self.view.now.at) {
                 local.is_standby |= is_standby;
                 let snapshot = tip.clone();

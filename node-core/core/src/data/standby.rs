@@ -1,4 +1,5 @@
-//! Nodes that store a snapshot, and what the others may delete.
+//! Selection of the nodes that store a snapshot, called its keepers, and of the data that a node
+//! may delete.
 
 use std::{cmp::Reverse, time::Duration};
 
@@ -20,10 +21,13 @@ use crate::{
 const COPIES: usize = 2;
 /// Age at which a former standby deletes its history. It exceeds the history that the current
 /// standbys keep.
-const HISTORY_TIME: Duration = Duration::from_hours(5 * 7 * 24);
+const HISTORY_RETENTION: Duration = Duration::from_hours(5 * 7 * 24);
 
-/// Returns the present nodes that should store a snapshot: the node that took it, and those on which
-/// the agent would continue. Nodes that are drained or leave come last, so that their data is copied.
+/// Returns the present nodes that should store a snapshot: the node that took it, and those on
+/// which the agent would continue.
+///
+/// Cordoned nodes, which are being drained or leave, rank last, so that their data is copied to
+/// other nodes.
 pub(super) fn keepers(
     snapshot: &DataSnapshot,
     desired: &DesiredState<'_>,
@@ -35,26 +39,28 @@ pub(super) fn keepers(
     let has_room = |node| lineage.record(node).is_none_or(|record| record.refusal.is_none());
     let mut eligible: Vec<&PlacementCandidate<'_>> = candidates
         .iter()
-        .filter(|it| view.membership.is_present(it.node))
-        .filter(|it| sources.contains(&it.node) || has_room(it.node))
-        .filter(|it| may_have_state(desired, it.node, view))
+        .filter(|candidate| view.membership.is_present(candidate.node))
+        .filter(|candidate| sources.contains(&candidate.node) || has_room(candidate.node))
+        .filter(|candidate| may_have_state(desired, candidate.node, view))
         .collect();
-    eligible.sort_by_key(|it| {
-        let fits = it.summary.is_some_and(|it| placement::is_suitable(&desired.spec.placement, it));
-        let is_fixed = it.summary.is_some_and(|summary| !summary.portable);
-        let is_preferred = desired.intent.pin == Some(it.node);
-        let score = placement::score(desired.name.as_str(), it.node, it.weight());
+    eligible.sort_by_key(|candidate| {
+        let is_suitable = candidate
+            .summary
+            .is_some_and(|summary| placement::is_suitable(&desired.spec.placement, summary));
+        let is_fixed = candidate.summary.is_some_and(|summary| !summary.portable);
+        let is_preferred = desired.intent.pin == Some(candidate.node);
+        let score = placement::score(desired.name.as_str(), candidate.node, candidate.weight());
         Reverse((
-            !it.cordoned,
-            it.node == snapshot.node,
+            !candidate.cordoned,
+            candidate.node == snapshot.node,
             is_preferred,
-            fits,
+            is_suitable,
             is_fixed,
             score,
-            it.node,
+            candidate.node,
         ))
     });
-    eligible.into_iter().take(COPIES).map(|it| it.node).collect()
+    eligible.into_iter().take(COPIES).map(|candidate| candidate.node).collect()
 }
 
 /// Returns the version of the closed folder of `me` if the folder is no longer needed (D4): a person
@@ -67,31 +73,38 @@ pub(super) fn spare_folder<'c>(
     let folder = catalog.folder.as_ref().filter(|folder| !folder.is_open())?;
     let version = &folder.version;
     let is_replaced = !lineage.is_current(version)
-        || lineage.holder().is_some_and(|it| it.node != me && it.state == HolderState::Open);
+        || lineage
+            .holder()
+            .is_some_and(|holder| holder.node != me && holder.state == HolderState::Open);
     let is_safe = version.is_empty() || lineage.sources(version).iter().any(|node| *node != me);
     (lineage.is_discarded(version) || is_replaced && is_safe).then_some(version)
 }
 
-/// Returns the snapshots to delete: discarded ones, and on a node that is no keeper, old ancestors of a
-/// head that two other members store. Two clocks have to agree that a snapshot is old.
-pub(super) fn obsolete(
+/// Returns the snapshots to delete: discarded ones, and old ancestors of a head that two other
+/// members store.
+///
+/// Old ancestors are deleted only if `former_keeper_at` is set: it holds the current time on a node
+/// that is no keeper. Both that time and the head's timestamp must show that a snapshot is old, so
+/// that one wrong clock deletes nothing.
+pub(super) fn obsolete_snapshots(
     me: NodeId,
     catalog: &Catalog,
     lineage: &Lineage<'_>,
     former_keeper_at: Option<Wall>,
 ) -> Vec<SnapshotId> {
-    let others =
-        |head: &DataSnapshot| lineage.sources(&head.version).into_iter().filter(|it| *it != me);
-    let head = lineage.head().filter(|head| others(head).count() >= COPIES);
-    let is_outlived = |snapshot: &DataSnapshot| {
+    let other_sources =
+        |head: &DataSnapshot| lineage.sources(&head.version).into_iter().filter(|node| *node != me);
+    let head = lineage.head().filter(|head| other_sources(head).count() >= COPIES);
+    let is_expired = |snapshot: &DataSnapshot| {
         head.zip(former_keeper_at).is_some_and(|(head, now)| {
             let age = now.min(head.taken).0.saturating_sub(snapshot.taken.0);
-            Duration::from_millis(age) > HISTORY_TIME
+            Duration::from_millis(age) > HISTORY_RETENTION
                 && head.version.descends_from(&snapshot.version)
         })
     };
     let base = catalog.folder_snapshot();
-    let spare = catalog.snapshots.iter().filter(|snapshot| Some(*snapshot) != base);
-    let spare = spare.filter(|it| lineage.is_discarded(&it.version) || is_outlived(it));
-    spare.map(DataSnapshot::id).collect()
+    let deletable = catalog.snapshots.iter().filter(|snapshot| Some(*snapshot) != base);
+    let deletable = deletable
+        .filter(|snapshot| lineage.is_discarded(&snapshot.version) || is_expired(snapshot));
+    deletable.map(DataSnapshot::id).collect()
 }

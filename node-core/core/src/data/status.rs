@@ -14,7 +14,8 @@ pub struct DataStatus {
     pub newest: Option<StoredSnapshot>,
     /// Node that used the folder last.
     pub holder: Option<NodeId>,
-    /// Sides without which the agent continued; each stays until a person discards it.
+    /// Diverged snapshots that the agent did not continue from; each stays until a person discards
+    /// it.
     pub conflicts: Vec<DataConflict>,
     /// Last snapshots of removed agents of this name, and of those of another cluster.
     pub earlier: Vec<StoredSnapshot>,
@@ -54,29 +55,29 @@ pub enum DataRisk {
     SnapshotsFail { node: NodeId, reason: String },
     /// No second member has a current snapshot; `refusal` names a member without room, and its reason.
     NoSecondCopy { node: NodeId, refusal: Option<(NodeId, String)> },
-    /// The newest snapshot is that of a program which `node` killed at its stop timeout.
+    /// The newest snapshot was taken after `node` killed the program at its stop timeout.
     Killed { node: NodeId },
 }
 
 impl DataStatus {
     /// Returns the status without a grace period: any missing second replica counts as a risk.
-    pub(super) fn of(lineage: &Lineage<'_>) -> Self {
-        let stored = |snapshot: &DataSnapshot| StoredSnapshot {
+    pub(super) fn from_lineage(lineage: &Lineage<'_>) -> Self {
+        let with_nodes = |snapshot: &DataSnapshot| StoredSnapshot {
             snapshot: snapshot.clone(),
             nodes: lineage.members_with(&snapshot.version).collect(),
         };
         let head = lineage.head_version();
         let conflict = |snapshot: &DataSnapshot| {
             let is_one_change =
-                head.as_ref().map(|it| snapshot.version.changes_beyond(it)) == Some(1);
+                head.as_ref().map(|head| snapshot.version.changes_beyond(head)) == Some(1);
             let is_minor = snapshot.cause == SnapshotCause::Crashed && is_one_change;
-            DataConflict { snapshot: snapshot.clone(), nodes: stored(snapshot).nodes, is_minor }
+            DataConflict { snapshot: snapshot.clone(), nodes: with_nodes(snapshot).nodes, is_minor }
         };
         Self {
-            newest: lineage.head().map(stored),
+            newest: lineage.head().map(with_nodes),
             holder: lineage.holder().map(|holder| holder.node),
             conflicts: lineage.conflicts().map(conflict).collect(),
-            earlier: lineage.earlier().map(stored).collect(),
+            earlier: lineage.earlier().map(with_nodes).collect(),
             wait: None,
             risk: risk(lineage),
         }
@@ -89,22 +90,26 @@ fn risk(lineage: &Lineage<'_>) -> Option<DataRisk> {
     if let Some((node, reason)) = failure {
         return Some(DataRisk::SnapshotsFail { node, reason });
     }
-    if let Some(node) = lineage.present().map(|(node, _)| node).find(|it| is_only_on(lineage, *it))
+    if let Some(node) =
+        lineage.present().map(|(node, _)| node).find(|node| is_only_on(lineage, *node))
     {
-        let refusal = lineage.present().find_map(|(node, it)| Some((node, it.refusal.clone()?)));
+        let refusal =
+            lineage.present().find_map(|(node, record)| Some((node, record.refusal.clone()?)));
         return Some(DataRisk::NoSecondCopy { node, refusal });
     }
-    let killed = lineage.head().filter(|head| head.cause == SnapshotCause::Killed)?;
-    Some(DataRisk::Killed { node: killed.node })
+    let killed_head = lineage.head().filter(|head| head.cause == SnapshotCause::Killed)?;
+    Some(DataRisk::Killed { node: killed_head.node })
 }
 
-/// Returns `true` if `node` may have data of the agent that no other member has, beyond the changes
-/// within the bound of a running instance.
+/// Returns `true` if `node` may have data of the agent that no other member has, apart from the
+/// recent changes that a running instance is allowed to lose.
 pub(super) fn is_only_on(lineage: &Lineage<'_>, node: NodeId) -> bool {
     let is_elsewhere = |version: &Version| {
-        version.is_empty() || lineage.members_with(version).any(|other| other != node)
+        version.is_empty() || lineage.members_with(version).any(|member| member != node)
     };
-    let Some(record) = lineage.present().find(|(other, _)| *other == node).map(|(_, it)| it) else {
+    let Some(record) =
+        lineage.present().find(|(member, _)| *member == node).map(|(_, record)| record)
+    else {
         let holder = lineage.holder().filter(|holder| holder.node == node);
         return holder.is_some_and(|holder| match &holder.state {
             HolderState::Open => true,
@@ -112,11 +117,16 @@ pub(super) fn is_only_on(lineage: &Lineage<'_>, node: NodeId) -> bool {
             HolderState::Lost(_) => false,
         });
     };
-    let open = record.folder.as_ref().filter(|it| it.is_open() && lineage.is_current(&it.version));
-    if open.is_some() && !record.current.as_ref().is_some_and(is_elsewhere) {
+    let open_folder = record
+        .folder
+        .as_ref()
+        .filter(|folder| folder.is_open() && lineage.is_current(&folder.version));
+    if open_folder.is_some() && !record.current.as_ref().is_some_and(is_elsewhere) {
         return true;
     }
     let tips = record.tips.iter().map(|tip| &tip.version);
-    tips.filter(|tip| lineage.is_current(tip) && open.is_none_or(|folder| folder.version != **tip))
-        .any(|tip| !is_elsewhere(tip))
+    tips.filter(|tip| {
+        lineage.is_current(tip) && open_folder.is_none_or(|folder| folder.version != **tip)
+    })
+    .any(|tip| !is_elsewhere(tip))
 }

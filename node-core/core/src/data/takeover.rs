@@ -1,4 +1,5 @@
-//! Statements about a holder: its release, its loss, and its own reply to both.
+//! Changes of a holder's state: other nodes release it or declare it lost, and a running holder
+//! refutes both.
 
 use std::time::Duration;
 
@@ -37,26 +38,29 @@ pub(super) fn verdict(
     if is_unattended || desired.spec.class == PartitionClass::AnyPartition {
         return lineage.head().map(|head| HolderState::Lost(head.version.clone()));
     }
-    // A holder that restarts has no summary for a moment, and may be a portable computer.
+    // A holder that is restarting has no summary for a moment, and may be a portable computer.
     let may_travel = desired.travels(view) || summary_of(view.gossip, holder.node).is_none();
     if may_travel && desired.intent.pin == Some(holder.node) {
         return None;
     }
-    let least = match (evidence.loss, &holder.state) {
+    // The takeover needs a snapshot that contains at least this version.
+    let min_version = match (evidence.loss, &holder.state) {
         (Loss::Announced, HolderState::Closed(last)) => {
             return Some(HolderState::Released(last.clone()));
         }
-        // A holder that left in order without a last snapshot is known to have later data.
+        // A holder that left gracefully without a last snapshot is known to have later data. An
+        // unseen loss proves nothing.
         (Loss::Announced | Loss::Unseen, _) => return None,
         (Loss::Seen { silent_for }, _) if silent_for < takeover_wait(folder) => return None,
         (Loss::Seen { .. }, HolderState::Closed(last) | HolderState::Released(last)) => last,
         (Loss::Seen { .. }, HolderState::Open | HolderState::Lost(_)) => {
             let record = lineage.record(holder.node).filter(|_| evidence.is_informed)?;
-            let own = record.folder.as_ref().filter(|it| it.holder.term == holder.term)?;
-            if own.is_open() { record.current.as_ref()? } else { &own.version }
+            let holder_folder =
+                record.folder.as_ref().filter(|state| state.holder.term == holder.term)?;
+            if holder_folder.is_open() { record.current.as_ref()? } else { &holder_folder.version }
         }
     };
-    lineage.latest_from(least).map(HolderState::Lost)
+    lineage.latest_from(min_version).map(HolderState::Lost)
 }
 
 /// Returns the time from the last message of a holder until its takeover.
@@ -64,30 +68,34 @@ pub(super) fn takeover_wait(folder: &DataFolder) -> Duration {
     Duration::from_secs(folder.takeover_after_s)
 }
 
-/// Returns a statement with this state that supersedes `known`.
-pub(super) fn restate(known: &Holder, state: HolderState) -> Holder {
-    let same_round = Holder { state, ..known.clone() };
-    let round = known.round + u64::from(!same_round.supersedes(known));
+/// Returns a copy of `holder` with the new `state`, in a later round if that is needed to supersede
+/// `holder`.
+pub(super) fn restate(holder: &Holder, state: HolderState) -> Holder {
+    let same_round = Holder { state, ..holder.clone() };
+    let round = holder.round + u64::from(!same_round.supersedes(holder));
     Holder { round, ..same_round }
 }
 
-/// Returns the statement by which the running holder `me` refutes a later statement of its own
-/// term. That statement declares the holder lost, or names a node that took over concurrently.
+/// Returns the statement by which the running holder `me` refutes `latest`, a later statement in
+/// its own term.
+///
+/// `latest` either declares the holder lost or released, or names a node that took over
+/// concurrently.
 pub(super) fn refutation(
     me: NodeId,
     folder: &FolderState,
-    known: &Holder,
+    latest: &Holder,
     membership: &Membership,
 ) -> Option<Holder> {
-    let own = &folder.holder;
-    if !folder.is_open() || known.term != own.term || !known.supersedes(own) {
+    let own_holder = &folder.holder;
+    if !folder.is_open() || latest.term != own_holder.term || !latest.supersedes(own_holder) {
         return None;
     }
-    let is_open = known.state == HolderState::Open;
-    if known.node == me {
-        return (!is_open).then(|| Holder { round: known.round + 1, ..own.clone() });
+    let is_open = latest.state == HolderState::Open;
+    if latest.node == me {
+        return (!is_open).then(|| Holder { round: latest.round + 1, ..own_holder.clone() });
     }
-    // Of two present instances, the registry stops one first.
-    let is_running = is_open && membership.is_present(known.node);
-    (!is_running).then(|| Holder { term: own.term + 1, round: 0, ..own.clone() })
+    // If both instances run on present nodes, the registry stops one of them first.
+    let is_running = is_open && membership.is_present(latest.node);
+    (!is_running).then(|| Holder { term: own_holder.term + 1, round: 0, ..own_holder.clone() })
 }

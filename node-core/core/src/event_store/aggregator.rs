@@ -1,10 +1,10 @@
 //! Aggregation of repeated automatic events: one event with a count stands for many.
 //!
-//! The first occurrence is recorded at once. Repetitions wait: one second at first, then twice as
-//! long each time. If many agents are affected at once, those beyond the first twenty wait a
-//! second. All waiting events are recorded together, in the order of their last occurrence, so the
-//! latest event of an agent or node shows its current state. Waiting events are only in memory: a
-//! crash loses them, and a graceful leave records them.
+//! The first occurrence is recorded at once. Repetitions are deferred: by one second at first, then
+//! twice as long each time. If many agents are affected at once, the events beyond the first twenty
+//! are deferred by a second. All deferred events are recorded together, in the order of their last
+//! occurrence, so the latest event of an agent or node shows its current state. Deferred events are
+//! only in memory: a crash loses them, and a graceful leave records them.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -23,23 +23,23 @@ type Key = (String, Subject);
 /// Schedules the recording of repeated events.
 #[derive(Debug, Default)]
 pub(super) struct Aggregator {
-    recorded: BTreeMap<Key, Pace>,
+    backoffs: BTreeMap<Key, Backoff>,
     /// Moment at which the full burst of new events is available again.
-    rested: Instant,
-    waiting: Vec<PendingFact>,
+    budget_full_at: Instant,
+    deferred: Vec<PendingFact>,
     due: Option<Instant>,
     /// Last removal of old entries.
-    swept: Instant,
+    swept_at: Instant,
 }
 
-/// Moment of the last record of an event, and the delay of its repetitions.
+/// Time at which an event was last recorded, and the delay before its next repetition is recorded.
 #[derive(Debug)]
-struct Pace {
+struct Backoff {
     at: Instant,
     wait: Duration,
 }
 
-/// Similar events that wait.
+/// Deferred events of one group, merged into one.
 #[derive(Debug)]
 struct PendingFact {
     group: String,
@@ -51,49 +51,54 @@ struct PendingFact {
 }
 
 impl Aggregator {
-    /// Short enough for a user who watches the events.
+    /// Delay of the first repetition; short enough for a user who watches the events.
     const FIRST_WAIT: Duration = Duration::from_secs(1);
-    /// A condition that lasts a day yields about 150 events.
+    /// Maximum delay of a repetition. A condition that lasts a day yields about 150 events.
     const MAX_WAIT: Duration = Duration::from_mins(10);
     /// Time after which an event counts as new again.
-    const MEMORY: Duration = Duration::from_mins(20);
-    /// New events that are recorded at once: twenty, and then five a second.
+    const FORGET_AFTER: Duration = Duration::from_mins(20);
+    /// Rate limit of new events: each uses up `INTERVAL` of a budget of `BURST`. This allows twenty
+    /// events at once, and then five a second.
     const BURST: Duration = Duration::from_secs(4);
     const INTERVAL: Duration = Duration::from_millis(200);
     /// Maximum number of subjects of one event: with the longest names the event takes 64 KiB.
     const MAX_SUBJECTS: usize = 1_000;
 
-    /// Returns `true` if the event has to wait, and stores it.
-    pub(super) fn defers(&mut self, now: Now, (group, subject): Key, kind: &EventKind) -> bool {
-        self.forget(now.at);
+    /// Defers the event and returns `true`, or returns `false` if the event should be recorded now.
+    pub(super) fn try_defer(&mut self, now: Now, (group, subject): Key, kind: &EventKind) -> bool {
+        self.forget_old(now.at);
         let key = (group, subject);
-        let due = match self.recorded.get(&key) {
-            Some(pace) => pace.at + pace.wait,
-            None if self.rested.since(now.at) < Self::BURST => {
-                self.rested = self.rested.max(now.at) + Self::INTERVAL;
+        let due = match self.backoffs.get(&key) {
+            Some(backoff) => backoff.at + backoff.wait,
+            None if self.budget_full_at.since(now.at) < Self::BURST => {
+                self.budget_full_at = self.budget_full_at.max(now.at) + Self::INTERVAL;
                 now.at
             }
             None => now.at + Self::FIRST_WAIT,
         };
         if due <= now.at {
-            self.note(now.at, key);
+            self.mark_recorded(now.at, key);
             return false;
         }
         let (group, subject) = key;
-        let alike = |it: &PendingFact| it.group == group && it.subjects.len() < Self::MAX_SUBJECTS;
-        let found = self.waiting.iter().rposition(alike).map(|index| self.waiting.remove(index));
-        let (times, since) = found.as_ref().map_or((0, now.wall), |it| (it.times, it.since));
-        let mut subjects = found.map(|it| it.subjects).unwrap_or_default();
+        let is_mergeable = |pending: &PendingFact| {
+            pending.group == group && pending.subjects.len() < Self::MAX_SUBJECTS
+        };
+        let previous =
+            self.deferred.iter().rposition(is_mergeable).map(|index| self.deferred.remove(index));
+        let (times, since) =
+            previous.as_ref().map_or((0, now.wall), |pending| (pending.times, pending.since));
+        let mut subjects = previous.map(|pending| pending.subjects).unwrap_or_default();
         subjects.insert(subject);
         let kind = kind.clone();
-        self.waiting.push(PendingFact { group, subjects, fact: kind, times: times + 1, since });
+        self.deferred.push(PendingFact { group, subjects, fact: kind, times: times + 1, since });
         self.due = Some(self.due.map_or(due, |at| at.min(due)));
         true
     }
 
-    /// Returns `true` if an event about `subject` waits.
-    pub(super) fn holds(&self, subject: &Subject) -> bool {
-        self.waiting.iter().any(|it| it.subjects.contains(subject))
+    /// Returns `true` if an event about `subject` is deferred.
+    pub(super) fn has_deferred(&self, subject: &Subject) -> bool {
+        self.deferred.iter().any(|pending| pending.subjects.contains(subject))
     }
 
     /// Returns the time at which the waiting events are due.
@@ -104,24 +109,25 @@ impl Aggregator {
     /// Removes and returns the waiting events.
     pub(super) fn take(&mut self, now: Instant) -> Vec<EventKind> {
         self.due = None;
-        let waiting = std::mem::take(&mut self.waiting);
-        for PendingFact { group, subjects, .. } in &waiting {
+        let deferred = std::mem::take(&mut self.deferred);
+        for PendingFact { group, subjects, .. } in &deferred {
             for subject in subjects {
-                self.note(now, (group.clone(), subject.clone()));
+                self.mark_recorded(now, (group.clone(), subject.clone()));
             }
         }
-        waiting.into_iter().map(PendingFact::into_fact).collect()
+        deferred.into_iter().map(PendingFact::into_fact).collect()
     }
 
-    fn note(&mut self, at: Instant, key: Key) {
-        let wait = self.recorded.get(&key).map(|pace| (pace.wait * 2).min(Self::MAX_WAIT));
-        self.recorded.insert(key, Pace { at, wait: wait.unwrap_or(Self::FIRST_WAIT) });
+    /// Records that an event was recorded at `at`, and doubles the delay of its next repetition.
+    fn mark_recorded(&mut self, at: Instant, key: Key) {
+        let wait = self.backoffs.get(&key).map(|backoff| (backoff.wait * 2).min(Self::MAX_WAIT));
+        self.backoffs.insert(key, Backoff { at, wait: wait.unwrap_or(Self::FIRST_WAIT) });
     }
 
-    fn forget(&mut self, now: Instant) {
-        if now.since(self.swept) >= Self::MAX_WAIT {
-            self.swept = now;
-            self.recorded.retain(|_, pace| now.since(pace.at) < Self::MEMORY);
+    fn forget_old(&mut self, now: Instant) {
+        if now.since(self.swept_at) >= Self::MAX_WAIT {
+            self.swept_at = now;
+            self.backoffs.retain(|_, backoff| now.since(backoff.at) < Self::FORGET_AFTER);
         }
     }
 }

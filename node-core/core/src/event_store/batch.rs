@@ -11,19 +11,21 @@ pub(super) fn complete_batches(mut events: Vec<Arc<EventRecord>>) -> Vec<Arc<Eve
     events
 }
 
-/// Splits events into messages of at most `count` events and `bytes`; a larger batch forms a
+/// Splits events into messages of at most `max_count` events and `max_bytes`; a larger batch forms a
 /// message alone.
 pub(super) fn split_into_messages(
     events: Vec<Arc<EventRecord>>,
-    count: usize,
-    bytes: usize,
+    max_count: usize,
+    max_bytes: usize,
 ) -> Vec<Vec<Arc<EventRecord>>> {
     let mut messages: Vec<Vec<_>> = Vec::new();
     let mut current: Vec<Arc<EventRecord>> = Vec::new();
     let mut size = 0;
     for batch in batches(events) {
         let weight = weight(&batch);
-        if !current.is_empty() && (current.len() + batch.len() > count || size + weight > bytes) {
+        if !current.is_empty()
+            && (current.len() + batch.len() > max_count || size + weight > max_bytes)
+        {
             messages.push(std::mem::take(&mut current));
             size = 0;
         }
@@ -45,9 +47,9 @@ fn batches(events: Vec<Arc<EventRecord>>) -> Vec<Vec<Arc<EventRecord>>> {
     let mut batches = Vec::new();
     let mut batch = Vec::new();
     for event in events {
-        let ends = event.ends_batch();
+        let is_last = event.ends_batch();
         batch.push(event);
-        if ends {
+        if is_last {
             batches.push(std::mem::take(&mut batch));
         }
     }

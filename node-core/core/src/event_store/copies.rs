@@ -28,13 +28,13 @@ pub struct EventLag {
 /// Known replicas of events.
 #[derive(Debug, Default)]
 pub(super) struct EventCopies {
-    /// Latest event per origin on this disk.
+    /// Number of the latest event on this disk, by origin.
     durable: BTreeMap<NodeId, u64>,
     /// Last acknowledgement sent to each origin, and its time.
     sent_acks: BTreeMap<NodeId, (u64, Instant)>,
     /// Origins with a pending acknowledgement.
     pending_acks: BTreeSet<NodeId>,
-    /// Latest stored event of this node, by member.
+    /// Number of the latest event of this node that each member has acknowledged.
     acked: BTreeMap<NodeId, u64>,
     waiters: Vec<PendingReceipt>,
 }
@@ -44,7 +44,7 @@ pub(super) struct EventCopies {
 struct PendingReceipt {
     ticket: Ticket,
     receipt: Receipt,
-    until: Instant,
+    deadline: Instant,
 }
 
 impl PendingReceipt {
@@ -77,19 +77,19 @@ impl EventCopies {
     /// Returns `true` if a member that sent acknowledgements has not yet acknowledged event `seq`
     /// of this node.
     pub(super) fn has_pending_acks(&self, seq: u64) -> bool {
-        self.acked.values().any(|kept| *kept < seq)
+        self.acked.values().any(|acked_seq| *acked_seq < seq)
     }
 
     /// Records that events of `origin` are on this disk.
-    pub(super) fn written(&mut self, me: NodeId, origin: NodeId, last: u64) {
+    pub(super) fn on_written(&mut self, me: NodeId, origin: NodeId, last: u64) {
         self.durable.insert(origin, last);
         if origin != me {
             self.pending_acks.insert(origin);
         }
     }
 
-    /// Cancels the acknowledgement for an origin that is not a node.
-    pub(super) fn has_no_origin(&mut self, origin: NodeId) {
+    /// Cancels the acknowledgement for an origin that is not a node, but the Raft group.
+    pub(super) fn cancel_ack(&mut self, origin: NodeId) {
         self.pending_acks.remove(&origin);
     }
 
@@ -102,10 +102,10 @@ impl EventCopies {
     }
 
     /// Records that a member has this node's events up to `last` on disk.
-    pub(super) fn on_ack(&mut self, member: NodeId, last: u64, own: u64) {
+    pub(super) fn on_ack(&mut self, member: NodeId, last: u64, own_last: u64) {
         // A member cannot have more events than exist.
-        let kept = self.acked.entry(member).or_default();
-        *kept = (*kept).max(last.min(own));
+        let acked_seq = self.acked.entry(member).or_default();
+        *acked_seq = (*acked_seq).max(last.min(own_last));
     }
 
     /// Forgets former members.
@@ -113,32 +113,32 @@ impl EventCopies {
         self.acked.retain(|node, _| is_member(*node));
     }
 
-    pub(super) fn lag(&self, member: NodeId, own: u64) -> EventLag {
-        let kept = self.acked.get(&member).copied().unwrap_or(0);
-        EventLag { node: member, events: own.saturating_sub(kept) }
+    pub(super) fn lag(&self, member: NodeId, own_last: u64) -> EventLag {
+        let acked_seq = self.acked.get(&member).copied().unwrap_or(0);
+        EventLag { node: member, events: own_last.saturating_sub(acked_seq) }
     }
 
     /// Adds a request that waits for a second replica of its events.
     pub(super) fn add_waiter(&mut self, now: Now, ticket: Ticket, receipt: Receipt) {
-        self.waiters.push(PendingReceipt { ticket, receipt, until: now.at + Self::TIMEOUT });
+        self.waiters.push(PendingReceipt { ticket, receipt, deadline: now.at + Self::TIMEOUT });
     }
 
     /// Fails the requests whose events are not on this disk, after a write error.
     pub(super) fn fail(&mut self, me: NodeId, reason: &str, out: &mut Outbox) {
         let durable = self.durable(me);
-        for wait in self.waiters.extract_if(.., |wait| wait.last() > durable) {
+        for waiter in self.waiters.extract_if(.., |waiter| waiter.last() > durable) {
             let result = Err(CommandError::ReadOnly { reason: reason.to_owned() });
-            out.effect(Effect::Reply { ticket: wait.ticket, result });
+            out.effect(Effect::Reply { ticket: waiter.ticket, result });
         }
     }
 
-    /// Sends pending acknowledgements, and answers requests that are complete or timed out;
-    /// `others` returns `true` if another member is up.
+    /// Sends pending acknowledgements, and answers requests that are complete or timed out.
+    /// `has_live_peer` returns `true` if another member is up.
     pub(super) fn finish_step(
         &mut self,
         now: Now,
         me: NodeId,
-        others: impl FnOnce() -> bool,
+        has_live_peer: impl FnOnce() -> bool,
         out: &mut Outbox,
     ) {
         self.send_acks(now, out);
@@ -146,23 +146,23 @@ impl EventCopies {
             return;
         }
         let durable = self.durable(me);
-        let others = others();
+        let has_live_peer = has_live_peer();
         let acked = &self.acked;
-        self.waiters.retain(|wait| {
-            if wait.last() > durable {
+        self.waiters.retain(|waiter| {
+            if waiter.last() > durable {
                 return true;
             }
-            let copies = acked.values().filter(|kept| **kept >= wait.last()).count();
-            let Receipt { first, count, .. } = wait.receipt;
-            let result = if copies > 0 || !others {
+            let copies = acked.values().filter(|acked_seq| **acked_seq >= waiter.last()).count();
+            let Receipt { first, count, .. } = waiter.receipt;
+            let result = if copies > 0 || !has_live_peer {
                 let copies = u32::try_from(copies).unwrap_or(u32::MAX).saturating_add(1);
-                Ok(CommandOutcome::Reported(Receipt { copies, ..wait.receipt }))
-            } else if wait.until <= now.at {
+                Ok(CommandOutcome::Reported(Receipt { copies, ..waiter.receipt }))
+            } else if waiter.deadline <= now.at {
                 Err(CommandError::Unconfirmed { first, count })
             } else {
                 return true;
             };
-            out.effect(Effect::Reply { ticket: wait.ticket, result });
+            out.effect(Effect::Reply { ticket: waiter.ticket, result });
             false
         });
     }
@@ -187,9 +187,9 @@ impl EventCopies {
     /// Returns the time at which [`Self::finish_step`] is due.
     pub(super) fn next_timeout(&self, me: NodeId) -> Option<Instant> {
         let durable = self.durable(me);
-        let unreported = self.pending_acks.iter().filter_map(|origin| self.sent_acks.get(origin));
-        let tell = unreported.map(|(_, at)| *at + Self::MIN_SEND_INTERVAL);
-        let waits = self.waiters.iter().filter(|wait| wait.last() <= durable);
-        tell.chain(waits.map(|wait| wait.until)).min()
+        let last_acks = self.pending_acks.iter().filter_map(|origin| self.sent_acks.get(origin));
+        let ack_times = last_acks.map(|(_, at)| *at + Self::MIN_SEND_INTERVAL);
+        let waiters = self.waiters.iter().filter(|waiter| waiter.last() <= durable);
+        ack_times.chain(waiters.map(|waiter| waiter.deadline)).min()
     }
 }

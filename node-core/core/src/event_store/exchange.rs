@@ -21,7 +21,7 @@ impl EventStore {
     const CHUNK_SIZE: usize = 1_000;
     /// Maximum number of events pushed by gossip, which signs and forwards each message several
     /// times; more events are only announced.
-    const BURST: usize = 500;
+    const MAX_PUSH_EVENTS: usize = 500;
     /// Maximum number of concurrent disk reads for other members; further requests wait for the
     /// next digest.
     const MAX_LOADING: usize = 64;
@@ -29,7 +29,7 @@ impl EventStore {
     /// exchanges.
     pub(super) const GAP_TIMEOUT: Duration = Duration::from_secs(3);
 
-    /// Stores events of another node, pushed by this or a third node.
+    /// Stores events of another node, which their origin or a third node has pushed.
     pub fn on_events(
         &mut self,
         now: Now,
@@ -52,28 +52,29 @@ impl EventStore {
 
     /// Stores requested events, and requests the next ones if `from` has more.
     pub fn on_chunk(&mut self, now: Now, from: NodeId, batch: EventBatch, out: &mut Outbox) {
-        let EventBatch { origin, held, events } = batch;
+        let EventBatch { origin, held: peer_range, events } = batch;
         if !self.accepts(origin) {
             return;
         }
-        let before = self.next(origin);
-        // Missing events are requested below.
-        let _lacking = self.append_contiguous(now, events, out);
+        let next_before = self.next(origin);
+        // A gap needs no handling here: the missing events are requested below.
+        let _gap = self.append_contiguous(now, events, out);
         let next = self.next(origin);
-        if next < held.first {
-            self.on_gap(now, origin, held, out);
+        if next < peer_range.first {
+            self.on_gap(now, origin, peer_range, out);
         }
         let next = self.next(origin);
-        if next > before && origin == self.me {
+        if next > next_before && origin == self.me {
             self.extend_recovery(now);
         }
-        if next > before && next <= held.last {
+        if next > next_before && next <= peer_range.last {
             self.requested.remove(&origin);
             self.request_events(now, from, origin, next, out);
         }
     }
 
-    /// Stores events that continue the held ones; returns the first missing event at a gap.
+    /// Stores the events that directly follow the stored ones. At a gap, fails with the origin and
+    /// the number of the first missing event.
     fn append_contiguous(
         &mut self,
         now: Now,
@@ -96,22 +97,22 @@ impl EventStore {
             out.follow(now, event.stamp);
             self.check_date(now, &event, out);
             self.ranges.entry(event.origin).or_default().last = event.seq;
-            self.fresh.push(Arc::clone(&event));
+            self.step_events.push(Arc::clone(&event));
             self.store(event, out);
         }
         self.store_contiguous(now, out);
         Ok(())
     }
 
-    /// Handles a member that has dropped the next event of `origin`: after [`Self::GAP_TIMEOUT`]
-    /// the event is abandoned.
-    fn on_gap(&mut self, now: Now, origin: NodeId, held: SeqRange, out: &mut Outbox) {
+    /// Handles a member that has already dropped the next event of `origin`. If no other member
+    /// supplies the event within [`Self::GAP_TIMEOUT`], it is skipped.
+    fn on_gap(&mut self, now: Now, origin: NodeId, peer_range: SeqRange, out: &mut Outbox) {
         let since = *self.gaps.entry(origin).or_insert(now.at);
         if now.at.since(since) < Self::GAP_TIMEOUT {
             return;
         }
         self.gaps.remove(&origin);
-        self.skip_to(origin, held.first, out);
+        self.skip_to(origin, peer_range.first, out);
     }
 
     /// Returns the number of the next event of `origin`.
@@ -121,14 +122,15 @@ impl EventStore {
 
     /// Answers a request for events of `origin`.
     pub fn on_event_request(&mut self, from: NodeId, origin: NodeId, first: u64, out: &mut Outbox) {
-        let Some(held) = self.ranges.get(&origin).copied().filter(|held| held.last >= first) else {
+        let Some(range) = self.ranges.get(&origin).copied().filter(|range| range.last >= first)
+        else {
             return;
         };
-        if first < held.first {
-            let batch = EventBatch { origin, held, events: Vec::new() };
+        if first < range.first {
+            let batch = EventBatch { origin, held: range, events: Vec::new() };
             send(from, batch, out);
         } else if let Some(events) = self.cached_events(origin, first) {
-            send_event_batch(from, origin, held, events, out);
+            send_event_batch(from, origin, range, events, out);
         } else if self.loading.len() < Self::MAX_LOADING {
             let ticket = out.ticket();
             self.loading.insert(ticket, (from, origin));
@@ -140,41 +142,45 @@ impl EventStore {
     /// Sends events read from disk to the member that requested them.
     pub fn on_loaded(&mut self, ticket: Ticket, events: Vec<Arc<EventRecord>>, out: &mut Outbox) {
         let Some((to, origin)) = self.loading.remove(&ticket) else { return };
-        let Some(held) = self.ranges.get(&origin).copied() else { return };
-        send_event_batch(to, origin, held, events, out);
+        let Some(range) = self.ranges.get(&origin).copied() else { return };
+        send_event_batch(to, origin, range, events, out);
     }
 
     /// Returns the events of `origin` from number `first` on, if they are in memory and on this
     /// disk: a member that lags usually lacks only the latest.
     fn cached_events(&self, origin: NodeId, first: u64) -> Option<Vec<Arc<EventRecord>>> {
         let durable = self.copies.durable(origin);
-        let wanted = |event: &&Arc<EventRecord>| {
+        let is_requested = |event: &&Arc<EventRecord>| {
             event.origin == origin && (first..=durable).contains(&event.seq)
         };
         let mut next = first;
-        let follows = |event: &&Arc<EventRecord>| {
+        let is_contiguous = |event: &&Arc<EventRecord>| {
             let follows = event.follows(next);
             next = event.seq + 1;
             follows
         };
-        let events = self.recent.range(self.place_of(origin, first)..);
-        let events = events.filter(wanted).take_while(follows).take(Self::CHUNK_SIZE);
+        let events = self.recent.range(self.position_of(origin, first)..);
+        let events = events.filter(is_requested).take_while(is_contiguous).take(Self::CHUNK_SIZE);
         let events = batch::complete_batches(events.cloned().collect());
         (!events.is_empty()).then_some(events)
     }
 
-    /// Returns the position in memory of the events of `origin` from number `first` on. All later
-    /// events of the origin follow that position, so the search runs backwards.
-    fn place_of(&self, origin: NodeId, first: u64) -> usize {
-        let after = self.next(origin).saturating_sub(first);
-        let from = self.recent.len().saturating_sub(usize::try_from(after).unwrap_or(usize::MAX));
-        let before = |event: &Arc<EventRecord>| event.origin == origin && event.seq <= first;
-        self.recent.iter().take(from + 1).rposition(before).unwrap_or(0)
+    /// Returns a position in `recent` at or before event `first` of `origin`.
+    ///
+    /// All later events of the origin lie behind that event, which bounds its position. The search
+    /// runs backwards from that bound.
+    fn position_of(&self, origin: NodeId, first: u64) -> usize {
+        let later_count = self.next(origin).saturating_sub(first);
+        let upper_bound =
+            self.recent.len().saturating_sub(usize::try_from(later_count).unwrap_or(usize::MAX));
+        let is_at_or_before =
+            |event: &Arc<EventRecord>| event.origin == origin && event.seq <= first;
+        self.recent.iter().take(upper_bound + 1).rposition(is_at_or_before).unwrap_or(0)
     }
 
-    /// Requests the events in `theirs` that this node lacks.
-    pub fn on_digest(&mut self, now: Now, from: NodeId, theirs: &Digest, out: &mut Outbox) {
-        for (origin, range) in &theirs.events {
+    /// Requests the events in `peer_digest` that this node lacks.
+    pub fn on_digest(&mut self, now: Now, from: NodeId, peer_digest: &Digest, out: &mut Outbox) {
+        for (origin, range) in &peer_digest.events {
             if *origin == self.me {
                 self.detect_lost_events(range.last, out);
             }
@@ -198,13 +204,13 @@ impl EventStore {
         first: u64,
         out: &mut Outbox,
     ) {
-        let recently = |at: &Instant| now.at.since(*at) < REPAIR_INTERVAL / 4;
-        if self.requested.get(&origin).is_some_and(recently) {
+        let is_recent = |at: &Instant| now.at.since(*at) < REPAIR_INTERVAL / 4;
+        if self.requested.get(&origin).is_some_and(is_recent) {
             return;
         }
         self.requested.insert(origin, now.at);
-        let want = SyncMessage::WantEvents { origin, from: first };
-        out.effect(Effect::Send { to: from, message: Message::Repair(want) });
+        let request = SyncMessage::WantEvents { origin, from: first };
+        out.effect(Effect::Send { to: from, message: Message::Repair(request) });
     }
 
     /// Records and pushes the events that are due.
@@ -222,7 +228,8 @@ impl EventStore {
     fn push(&mut self, out: &mut Outbox) {
         let events = std::mem::take(&mut self.unpushed);
         let last = events.last().map_or(0, |event| event.seq);
-        let batches = batch::split_into_messages(events, Self::BURST, PUSH_SIZE);
+        let batches = batch::split_into_messages(events, Self::MAX_PUSH_EVENTS, PUSH_SIZE);
+        // Too much for gossip: only the last number is announced, and the members fetch the events.
         if batches.len() > 1 || batches.iter().any(|batch| batch::weight(batch) > PUSH_SIZE) {
             return out.effect(Effect::Publish(Publication::EventNews(last)));
         }
@@ -236,7 +243,7 @@ impl EventStore {
 fn send_event_batch(
     to: NodeId,
     origin: NodeId,
-    held: SeqRange,
+    range: SeqRange,
     events: Vec<Arc<EventRecord>>,
     out: &mut Outbox,
 ) {
@@ -247,7 +254,7 @@ fn send_event_batch(
     )
     .into_iter()
     .next();
-    send(to, EventBatch { origin, held, events: events.unwrap_or_default() }, out);
+    send(to, EventBatch { origin, held: range, events: events.unwrap_or_default() }, out);
 }
 
 fn send(to: NodeId, batch: EventBatch, out: &mut Outbox) {

@@ -19,22 +19,22 @@ impl EventStore {
     /// Adds events derived from the Raft log; events already received from other members are
     /// skipped.
     pub fn on_log_events(&mut self, now: Now, events: Vec<Arc<EventRecord>>, out: &mut Outbox) {
-        self.early.extend(events);
-        let spare = self.early.len().saturating_sub(Self::MAX_AHEAD);
-        self.early.drain(..spare);
+        self.pending_log_events.extend(events);
+        let excess = self.pending_log_events.len().saturating_sub(Self::MAX_AHEAD);
+        self.pending_log_events.drain(..excess);
         self.store_contiguous(now, out);
     }
 
-    /// Stores waiting events without a gap before them. At a gap, other members get time to deliver
-    /// the missing events.
+    /// Stores the waiting events up to the first gap. Other members get `GAP_TIMEOUT` to deliver
+    /// the missing events; after that, the gap is skipped.
     pub(super) fn store_contiguous(&mut self, now: Now, out: &mut Outbox) {
-        while let Some(event) = self.early.pop_front() {
+        while let Some(event) = self.pending_log_events.pop_front() {
             let next = self.next(event.origin);
             if event.seq < next {
                 continue;
             }
             if event.seq > next && !self.gap_expired(now, event.origin) {
-                self.early.push_front(event);
+                self.pending_log_events.push_front(event);
                 return;
             }
             if event.seq > next {
@@ -42,7 +42,7 @@ impl EventStore {
             }
             self.gaps.remove(&event.origin);
             self.ranges.entry(event.origin).or_default().last = event.seq;
-            self.fresh.push(Arc::clone(&event));
+            self.step_events.push(Arc::clone(&event));
             self.store(event, out);
         }
     }
@@ -62,7 +62,7 @@ impl EventStore {
 
     /// Returns the time at which missing events are abandoned.
     pub(super) fn gap_timeout(&self) -> Option<Instant> {
-        let since = self.gaps.get(&self.early.front()?.origin)?;
+        let since = self.gaps.get(&self.pending_log_events.front()?.origin)?;
         Some(*since + Self::GAP_TIMEOUT)
     }
 }

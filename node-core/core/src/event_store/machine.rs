@@ -33,9 +33,10 @@ pub struct EventStore {
     pub(super) recent: VecDeque<Arc<EventRecord>>,
     /// Approximate size of the latest events in bytes.
     recent_weight: usize,
-    /// Events of this step, and of steps not yet synced to disk: a number seen by another node must
-    /// not be assigned again after a crash (E2).
-    pub(super) fresh: Vec<Arc<EventRecord>>,
+    /// Events of the current step. Like those in `unsynced`, they are published only once they are
+    /// on disk: a number seen by another node must not be assigned again after a crash (E2).
+    pub(super) step_events: Vec<Arc<EventRecord>>,
+    /// Events of pending disk writes.
     unsynced: BTreeMap<Ticket, Vec<Arc<EventRecord>>>,
     pub(super) unpushed: Vec<Arc<EventRecord>>,
     pub(super) push_at: Option<Instant>,
@@ -43,15 +44,16 @@ pub struct EventStore {
     pub(super) loading: BTreeMap<Ticket, (NodeId, NodeId)>,
     /// Time of the last request for missing events, per origin.
     pub(super) requested: BTreeMap<NodeId, Instant>,
-    /// Time since which all asked members have dropped the next event of an origin.
+    /// For each origin, the time since which members have reported its next event as dropped.
     pub(super) gaps: BTreeMap<NodeId, Instant>,
     /// Events derived from the cluster state that wait for missing predecessors.
-    pub(super) early: VecDeque<Arc<EventRecord>>,
+    pub(super) pending_log_events: VecDeque<Arc<EventRecord>>,
     /// First event number of this node since the loss of its disk.
-    pub(super) own_from: u64,
+    pub(super) first_own_seq: u64,
     pub(super) recovery: Option<EventRecovery>,
-    /// Highest number of a lost event of this node held by other members, once reported.
-    pub(super) forgotten: u64,
+    /// Highest number of this node's events that other members hold and this disk has lost, as far
+    /// as reported.
+    pub(super) highest_lost: u64,
     pub(super) copies: EventCopies,
     pub(super) aggregator: Aggregator,
     schedule: Schedule,
@@ -64,13 +66,13 @@ impl EventStore {
     /// At thousands of events per second, disk reads for each member would slow the node down.
     const UNACKED_RETENTION_MS: u64 = 10_000;
     /// Approximate maximum size of all events in memory, in bytes.
-    const RECENT_SIZE: usize = 16 * 1024 * 1024;
+    const MAX_RECENT_BYTES: usize = 16 * 1024 * 1024;
     /// Time to collect events before a push. Users do not notice the delay, and no node waits for
     /// the events of another.
     const COLLECT_DELAY: Duration = Duration::from_millis(20);
     /// Duration of the warning after an event from the future. By then the clock alert, which
     /// compares clocks continuously, has taken over.
-    const CLOCK_WARNING: Duration = Duration::from_secs(45);
+    const CLOCK_WARNING_DURATION: Duration = Duration::from_secs(45);
 
     /// Starts with the events on disk.
     #[must_use]
@@ -89,17 +91,17 @@ impl EventStore {
             fast_clocks: BTreeMap::new(),
             recent_weight: batch::weight(&events),
             recent: events.into(),
-            fresh: Vec::new(),
+            step_events: Vec::new(),
             unsynced: BTreeMap::new(),
             unpushed: Vec::new(),
             push_at: None,
             loading: BTreeMap::new(),
             requested: BTreeMap::new(),
             gaps: BTreeMap::new(),
-            early: VecDeque::new(),
-            own_from: 1,
+            pending_log_events: VecDeque::new(),
+            first_own_seq: 1,
             recovery: None,
-            forgotten: 0,
+            highest_lost: 0,
             copies: EventCopies::new(durable),
             aggregator: Aggregator::default(),
             schedule,
@@ -120,12 +122,13 @@ impl EventStore {
     /// Returns the replication lag of these members.
     #[must_use]
     pub fn lags(&self, members: impl Iterator<Item = NodeId>) -> Vec<EventLag> {
-        let own = self.copies.durable(self.me);
-        let others = members.filter(|member| *member != self.me);
-        others.map(|member| self.copies.lag(member, own)).collect()
+        let own_last = self.copies.durable(self.me);
+        let peers = members.filter(|member| *member != self.me);
+        peers.map(|member| self.copies.lag(member, own_last)).collect()
     }
 
-    /// Returns the time by which data may be deleted for its age: no wrong clock moves it at once.
+    /// Returns the time against which the age of data is measured for deletion. A wrong wall clock
+    /// moves this time only gradually.
     #[must_use]
     pub fn trusted_time(&self, now: Now) -> Wall {
         self.schedule.trusted_time(now).min(now.wall)
@@ -134,7 +137,9 @@ impl EventStore {
     /// Returns `true` if the latest event of `node` arrived recently, with a date in the future.
     #[must_use]
     pub fn is_clock_ahead(&self, node: NodeId, now: Now) -> bool {
-        self.fast_clocks.get(&node).is_some_and(|at| now.at.since(*at) < Self::CLOCK_WARNING)
+        self.fast_clocks
+            .get(&node)
+            .is_some_and(|at| now.at.since(*at) < Self::CLOCK_WARNING_DURATION)
     }
 
     /// Compares the date of a remote event with the local clock.
@@ -153,22 +158,22 @@ impl EventStore {
         self.schedule.retention
     }
 
-    /// Appends an event of this node. A repeated automatic event waits, and is counted.
+    /// Appends an event of this node. A repeated automatic event is deferred, and counted.
     pub fn append(&mut self, now: Now, actor: Option<NodeId>, kind: EventKind, out: &mut Outbox) {
         if let Some(subject) = kind.subject() {
             if let (None, Some(group)) = (actor, kind.group())
-                && self.aggregator.defers(now, (group, subject.clone()), &kind)
+                && self.aggregator.try_defer(now, (group, subject.clone()), &kind)
             {
                 return;
             }
-            if self.aggregator.holds(&subject) {
+            if self.aggregator.has_deferred(&subject) {
                 self.record_waiting(now, out);
             }
         }
         self.record(now, actor, kind, out);
     }
 
-    /// Records the waiting repetitions.
+    /// Records the deferred repetitions.
     pub fn record_waiting(&mut self, now: Now, out: &mut Outbox) {
         for kind in self.aggregator.take(now.at) {
             self.record(now, None, kind, out);
@@ -176,14 +181,14 @@ impl EventStore {
     }
 
     fn record(&mut self, now: Now, actor: Option<NodeId>, kind: EventKind, out: &mut Outbox) {
-        if let Some(kind) = self.hold(now, actor, kind, out) {
+        if let Some(kind) = self.buffer_during_recovery(now, actor, kind, out) {
             let stamp = out.event_stamp(now);
-            self.number(stamp, actor, kind, out);
+            self.append_numbered(stamp, actor, kind, out);
         }
     }
 
-    /// Assigns the next number to an event.
-    pub(super) fn number(
+    /// Assigns the next number to an event of this node, and stores it.
+    pub(super) fn append_numbered(
         &mut self,
         stamp: Stamp,
         actor: Option<NodeId>,
@@ -194,7 +199,7 @@ impl EventStore {
         range.last += 1;
         let event =
             Arc::new(EventRecord { origin: self.me, seq: range.last, stamp, actor, fact: kind });
-        self.fresh.push(Arc::clone(&event));
+        self.step_events.push(Arc::clone(&event));
         self.store(event, out);
     }
 
@@ -214,19 +219,20 @@ impl EventStore {
         out: &mut Outbox,
     ) -> Result<Option<Receipt>, ReportError> {
         AppEvent::check(&reports)?;
-        let unknown = |parent: &EventId| !self.knows(*parent);
-        if let Some(parent) = reports.iter().filter_map(|report| report.parent).find(unknown) {
+        let is_unknown = |parent: &EventId| !self.is_known(*parent);
+        if let Some(parent) = reports.iter().filter_map(|report| report.parent).find(is_unknown) {
             return Err(ReportError::UnknownParent { parent });
         }
         let first = self.ranges.get(&self.me).copied().unwrap_or_default().next();
-        let of = u32::try_from(reports.len()).unwrap_or(u32::MAX);
+        let count = u32::try_from(reports.len()).unwrap_or(u32::MAX);
         for (index, report) in (0..).zip(reports) {
-            let batch = (of > 1).then_some(BatchPlace { index, of });
+            let batch = (count > 1).then_some(BatchPlace { index, of: count });
             let kind = EventKind::Reported(AppEvent { class, batch, ..report });
-            // Waiting repetitions must not separate the events of a batch.
+            // Bypasses `append`, because deferred repetitions must not be recorded between the
+            // events of a batch.
             self.record(now, Some(actor), kind, out);
         }
-        let receipt = Receipt { origin: self.me, first, count: of, copies: 1 };
+        let receipt = Receipt { origin: self.me, first, count, copies: 1 };
         if class == EventClass::Local {
             return Ok(Some(receipt));
         }
@@ -235,15 +241,15 @@ impl EventStore {
     }
 
     /// Returns `true` if the event is known to exist, even if dropped since.
-    fn knows(&self, event: EventId) -> bool {
+    fn is_known(&self, event: EventId) -> bool {
         let range = self.ranges.get(&event.origin);
         range.is_some_and(|range| (1..=range.last).contains(&event.seq))
     }
 
     /// Associates the events of the step with the disk write `ticket`.
     pub fn on_append(&mut self, ticket: Ticket) {
-        if !self.fresh.is_empty() {
-            self.unsynced.insert(ticket, std::mem::take(&mut self.fresh));
+        if !self.step_events.is_empty() {
+            self.unsynced.insert(ticket, std::mem::take(&mut self.step_events));
         }
     }
 
@@ -251,13 +257,14 @@ impl EventStore {
     pub fn on_appended(&mut self, now: Now, ticket: Ticket) {
         let events = self.unsynced.remove(&ticket).unwrap_or_default();
         for event in events {
-            self.copies.written(self.me, event.origin, event.seq);
+            self.copies.on_written(self.me, event.origin, event.seq);
             if event.fact.is_cluster_change() {
-                self.copies.has_no_origin(event.origin);
+                self.copies.cancel_ack(event.origin);
             }
-            if event.origin == self.me && event.seq >= self.own_from {
-                let urgent = event.report().is_some_and(|it| it.class == EventClass::Replicated);
-                let delay = if urgent { PUSH_DELAY } else { Self::COLLECT_DELAY };
+            if event.origin == self.me && event.seq >= self.first_own_seq {
+                let is_urgent =
+                    event.report().is_some_and(|report| report.class == EventClass::Replicated);
+                let delay = if is_urgent { PUSH_DELAY } else { Self::COLLECT_DELAY };
                 let at = now.at + delay;
                 self.push_at = Some(self.push_at.map_or(at, |due| due.min(at)));
                 self.unpushed.push(event);
@@ -298,29 +305,33 @@ impl EventStore {
         self.schedule.schedule_now(now);
     }
 
-    /// Updates the ranges after the disk dropped the oldest events.
-    pub fn on_dropped(&mut self, now: Now, firsts: &[(NodeId, u64)], more: bool) {
+    /// Updates the ranges after the disk dropped the oldest events. `firsts` has the first
+    /// remaining number of each origin; `has_more` is set if more events are due to be dropped.
+    pub fn on_dropped(&mut self, now: Now, firsts: &[(NodeId, u64)], has_more: bool) {
         for (origin, first) in firsts {
             if let Some(range) = self.ranges.get_mut(origin) {
                 range.first = range.first.max(*first);
             }
         }
-        self.schedule.done(now, more);
+        self.schedule.on_run_finished(now, has_more);
     }
 
     /// Ends a step: sends and answers due acknowledgements, and drops expired events. `context`
     /// returns the reachability of other members.
     pub fn finish_step(&mut self, now: Now, context: impl Fn() -> StoreContext, out: &mut Outbox) {
         if self.is_recovering() {
-            self.end_recovery(now, context() == StoreContext::Single, out);
+            self.end_recovery_if_due(now, context() == StoreContext::Single, out);
         }
-        let up = || context() == StoreContext::Accompanied;
-        self.copies.finish_step(now, self.me, up, out);
+        let has_live_peer = || context() == StoreContext::PeerUp;
+        self.copies.finish_step(now, self.me, has_live_peer, out);
         if self.schedule.next_timeout().is_some_and(|at| at <= now.at) {
-            let all = context() == StoreContext::Single;
-            let own =
-                if all { self.copies.durable(self.me) } else { self.copies.replicated_up_to() };
-            if let Some(expiry) = self.schedule.take_due(now, self.me, own) {
+            let is_only_member = context() == StoreContext::Single;
+            let own_limit = if is_only_member {
+                self.copies.durable(self.me)
+            } else {
+                self.copies.replicated_up_to()
+            };
+            if let Some(expiry) = self.schedule.take_due(now, self.me, own_limit) {
                 out.effect(Effect::DropEvents(expiry));
             }
         }
@@ -338,7 +349,7 @@ impl EventStore {
     pub(super) fn store(&mut self, event: Arc<EventRecord>, out: &mut Outbox) {
         out.record(StoreRecord::Event(Arc::clone(&event)));
         self.recent_weight += event.weight();
-        // Drops the oldest first: exceeding the capacity would double the allocation.
+        // Evicts before the push, because exceeding the capacity would double the allocation.
         while let Some(oldest) =
             self.recent.front().filter(|oldest| self.is_evictable(oldest, &event))
         {
@@ -352,11 +363,11 @@ impl EventStore {
     fn is_evictable(&self, oldest: &EventRecord, newest: &EventRecord) -> bool {
         let age = newest.stamp.wall.0.saturating_sub(oldest.stamp.wall.0);
         let is_awaited = || {
-            let recent = oldest.origin == self.me && age < Self::UNACKED_RETENTION_MS;
-            recent && self.copies.has_pending_acks(oldest.seq)
+            let is_recent = oldest.origin == self.me && age < Self::UNACKED_RETENTION_MS;
+            is_recent && self.copies.has_pending_acks(oldest.seq)
         };
-        let full = self.recent.len() >= Self::RECENT_CAPACITY;
-        self.recent_weight > Self::RECENT_SIZE || (full && !is_awaited())
+        let is_full = self.recent.len() >= Self::RECENT_CAPACITY;
+        self.recent_weight > Self::MAX_RECENT_BYTES || (is_full && !is_awaited())
     }
 }
 
@@ -366,7 +377,7 @@ pub enum StoreContext {
     /// The cluster has no other member.
     Single,
     /// No other member is up.
-    Lonely,
+    PeersDown,
     /// Another member is up.
-    Accompanied,
+    PeerUp,
 }

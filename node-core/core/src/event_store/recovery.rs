@@ -27,14 +27,14 @@ impl EventStore {
     const FIRST_RECOVERY_TIMEOUT: Duration = Duration::from_secs(10);
     /// Time to wait for further events after the last: three digest exchanges.
     const QUIET_PERIOD: Duration = Duration::from_secs(3);
-    /// Maximum number of events that wait for the recovery: some megabytes.
-    const MAX_HELD: usize = 10_000;
+    /// Maximum number of events that are buffered during the recovery; they take some megabytes.
+    const MAX_BUFFERED: usize = 10_000;
 
     /// Numbers new events from `from` on; if earlier events may exist that this disk lacks, they
     /// are fetched first.
     #[must_use]
     pub fn with_next_number(mut self, now: Now, from: u64) -> Self {
-        self.own_from = from;
+        self.first_own_seq = from;
         if self.next(self.me) < from {
             let until = now.at + Self::FIRST_RECOVERY_TIMEOUT;
             self.recovery = Some(EventRecovery { until, event_kinds: Vec::new() });
@@ -48,26 +48,26 @@ impl EventStore {
         self.recovery.is_some()
     }
 
-    /// Retains an event during the recovery; returns the event if no recovery is pending.
-    pub(super) fn hold(
+    /// Buffers an event during the recovery; returns the event if no recovery is pending.
+    pub(super) fn buffer_during_recovery(
         &mut self,
         now: Now,
         actor: Option<NodeId>,
         kind: EventKind,
         out: &mut Outbox,
     ) -> Option<EventKind> {
-        let Some(regain) = &mut self.recovery else { return Some(kind) };
-        regain.event_kinds.push((out.event_stamp(now), actor, kind));
-        if regain.event_kinds.len() >= Self::MAX_HELD {
-            self.advance(now, out);
+        let Some(recovery) = &mut self.recovery else { return Some(kind) };
+        recovery.event_kinds.push((out.event_stamp(now), actor, kind));
+        if recovery.event_kinds.len() >= Self::MAX_BUFFERED {
+            self.complete_recovery(now, out);
         }
         None
     }
 
     /// Extends the wait, because other members hold further events of this node.
     pub(super) fn extend_recovery(&mut self, now: Now) {
-        if let Some(regain) = &mut self.recovery {
-            regain.until = now.at + Self::QUIET_PERIOD;
+        if let Some(recovery) = &mut self.recovery {
+            recovery.until = now.at + Self::QUIET_PERIOD;
         }
     }
 
@@ -75,8 +75,8 @@ impl EventStore {
     /// published only once they are on disk, so a missing event shows that the disk lost its latest
     /// data.
     pub(super) fn detect_lost_events(&mut self, last: u64, out: &mut Outbox) {
-        if self.recovery.is_none() && last >= self.next(self.me) && last > self.forgotten {
-            self.forgotten = last;
+        if self.recovery.is_none() && last >= self.next(self.me) && last > self.highest_lost {
+            self.highest_lost = last;
             out.effect(Effect::Forgotten { last });
         }
     }
@@ -87,34 +87,38 @@ impl EventStore {
     }
 
     /// Ends the recovery if no other member exists, or the time is up.
-    pub(super) fn end_recovery(&mut self, now: Now, single: bool, out: &mut Outbox) {
-        if single || self.recovery_timeout().is_some_and(|until| until <= now.at) {
-            self.advance(now, out);
+    pub(super) fn end_recovery_if_due(&mut self, now: Now, is_only_member: bool, out: &mut Outbox) {
+        if is_only_member || self.recovery_timeout().is_some_and(|until| until <= now.at) {
+            self.complete_recovery(now, out);
         }
     }
 
     pub(super) fn recovery_timeout(&self) -> Option<Instant> {
-        self.recovery.as_ref().map(|regain| regain.until)
+        self.recovery.as_ref().map(|recovery| recovery.until)
     }
 
-    fn advance(&mut self, now: Now, out: &mut Outbox) {
-        let Some(EventRecovery { event_kinds: held, .. }) = self.recovery.take() else { return };
+    /// Ends the recovery: records the numbers that stay lost, and numbers the buffered events.
+    fn complete_recovery(&mut self, now: Now, out: &mut Outbox) {
+        let Some(EventRecovery { event_kinds: buffered_events, .. }) = self.recovery.take() else {
+            return;
+        };
         let next = self.next(self.me);
-        if next < self.own_from {
-            let lost = EventKind::EventsLost { from: next, to: self.own_from - 1 };
-            self.skip_lost_events(self.me, self.own_from, out);
-            let stamp = held.first().map_or_else(|| out.event_stamp(now), |(stamp, ..)| *stamp);
-            self.number(stamp, None, lost, out);
+        if next < self.first_own_seq {
+            let loss_event = EventKind::EventsLost { from: next, to: self.first_own_seq - 1 };
+            self.skip_lost_events(self.me, self.first_own_seq, out);
+            let stamp =
+                buffered_events.first().map_or_else(|| out.event_stamp(now), |(stamp, ..)| *stamp);
+            self.append_numbered(stamp, None, loss_event, out);
         }
-        for (stamp, actor, kind) in held {
-            self.number(stamp, actor, kind, out);
+        for (stamp, actor, kind) in buffered_events {
+            self.append_numbered(stamp, actor, kind, out);
         }
     }
 
     /// Skips to event `seq` of `origin`: missing events before it are lost.
     pub(super) fn skip_lost_events(&mut self, origin: NodeId, seq: u64, out: &mut Outbox) {
-        let held = self.ranges.get(&origin).copied().unwrap_or_default();
-        if held.count() == 0 {
+        let range = self.ranges.get(&origin).copied().unwrap_or_default();
+        if range.count() == 0 {
             self.skip_to(origin, seq, out);
         } else {
             self.ranges.entry(origin).or_default().last = seq - 1;

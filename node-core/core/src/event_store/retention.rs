@@ -20,7 +20,8 @@ pub struct Retention {
 }
 
 impl Default for Retention {
-    /// A month, to cover a holiday; and about three million events, which fit on a phone.
+    /// Returns an age of a month, which covers a holiday, and a size of about three million events,
+    /// which fits on a phone.
     fn default() -> Self {
         Self { age: Duration::from_hours(30 * 24), bytes: 1 << 30 }
     }
@@ -32,8 +33,8 @@ pub(super) struct Schedule {
     pub(super) retention: Retention,
     due: Instant,
     /// `true` while the disk drops events.
-    busy: bool,
-    /// Time by which ages were last judged.
+    is_running: bool,
+    /// Trusted time at the last run, from which the trusted time advances.
     trusted: Now,
 }
 
@@ -44,10 +45,12 @@ impl Schedule {
     /// Factor by which the trusted time may outrun the monotonic clock. It is enough to catch up on
     /// the hours in which a computer sleeps or is off.
     const CATCH_UP_FACTOR: u32 = 4;
-    /// Gap between two events after which dates are trusted only once they span as long.
+    /// Gap between two consecutive events that suggests a jump of the clock. The dates after such a
+    /// gap are trusted only once they span this time themselves.
     const MAX_TRUSTED_GAP: Duration = Duration::from_hours(24);
 
-    /// Starts with the `dates` of the latest events on disk.
+    /// Starts with the `dates` of the latest events on disk. The trusted time starts at the latest
+    /// date, or at the last date before a recent jump of the clock.
     pub(super) fn new(now: Now, retention: Retention, dates: impl Iterator<Item = Wall>) -> Self {
         let mut dates: Vec<Wall> = dates.filter(|date| date.is_set()).collect();
         dates.sort_unstable();
@@ -57,13 +60,18 @@ impl Schedule {
                 && latest.since(**after) < Self::MAX_TRUSTED_GAP
         });
         let wall = before_leap.map_or(latest, |(before, _)| *before);
-        Self { retention, due: now.at + Self::INTERVAL, busy: false, trusted: Now { wall, ..now } }
+        Self {
+            retention,
+            due: now.at + Self::INTERVAL,
+            is_running: false,
+            trusted: Now { wall, ..now },
+        }
     }
 
     /// Returns a time that follows the wall clock forwards, at a bounded rate.
     pub(super) fn trusted_time(&self, now: Now) -> Wall {
-        let most = self.trusted.wall + now.at.since(self.trusted.at) * Self::CATCH_UP_FACTOR;
-        now.wall.clamp(self.trusted.wall, most)
+        let upper_bound = self.trusted.wall + now.at.since(self.trusted.at) * Self::CATCH_UP_FACTOR;
+        now.wall.clamp(self.trusted.wall, upper_bound)
     }
 
     /// Schedules the next check at once.
@@ -71,18 +79,19 @@ impl Schedule {
         self.due = now.at;
     }
 
-    /// Records the end of a run; `more` schedules the next run at once.
-    pub(super) fn done(&mut self, now: Now, more: bool) {
-        self.busy = false;
-        self.due = if more { now.at } else { now.at + Self::INTERVAL };
+    /// Records the end of a run; `has_more` schedules the next run at once.
+    pub(super) fn on_run_finished(&mut self, now: Now, has_more: bool) {
+        self.is_running = false;
+        self.due = if has_more { now.at } else { now.at + Self::INTERVAL };
     }
 
-    /// Returns the conditions if a run is due; `own` limits the dropped events of this node.
+    /// Returns the limits for a run of the retention, if one is due. Events of the node `me` are
+    /// dropped only up to the number `last`.
     pub(super) fn take_due(&mut self, now: Now, me: NodeId, last: u64) -> Option<Expiry> {
-        if self.busy || now.at < self.due {
+        if self.is_running || now.at < self.due {
             return None;
         }
-        self.busy = true;
+        self.is_running = true;
         let age = self.retention.age.saturating_millis();
         self.trusted = Now { wall: self.trusted_time(now), ..now };
         let before = Wall(self.trusted.wall.min(now.wall).0.saturating_sub(age));
@@ -90,7 +99,7 @@ impl Schedule {
     }
 
     pub(super) fn next_timeout(&self) -> Option<Instant> {
-        (!self.busy).then_some(self.due)
+        (!self.is_running).then_some(self.due)
     }
 }
 
@@ -112,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn right_clock_is_trusted() {
+    fn correct_clock_is_trusted() {
         assert_eq!(horizon(&[Wall(5), TODAY], TODAY + MINUTE), TODAY + 2 * MINUTE);
     }
 

@@ -25,7 +25,7 @@ use crate::{
 const ME: NodeId = NodeId([1; 32]);
 const OTHER: NodeId = NodeId([2; 32]);
 const THIRD: NodeId = NodeId([3; 32]);
-const ASKED: Ticket = Ticket(900);
+const REPORT_TICKET: Ticket = Ticket(900);
 
 #[test]
 fn local_events_are_acknowledged_without_another_node() {
@@ -41,27 +41,27 @@ fn replicated_events_wait_until_another_disk_has_them() {
     let mut store = Store::new();
     assert_eq!(store.report(vec![report(), report()], EventClass::Replicated), Ok(None));
     store.sync();
-    assert_eq!(store.settle(StoreContext::Accompanied), []);
+    assert_eq!(store.finish_step(StoreContext::PeerUp), []);
 
     store.receive_ack(OTHER, 1);
-    assert_eq!(store.settle(StoreContext::Accompanied), []);
+    assert_eq!(store.finish_step(StoreContext::PeerUp), []);
     store.receive_ack(OTHER, 2);
 
     let receipt = Receipt { origin: ME, first: 1, count: 2, copies: 2 };
-    assert_eq!(store.settle(StoreContext::Accompanied), [Ok(CommandOutcome::Reported(receipt))]);
+    assert_eq!(store.finish_step(StoreContext::PeerUp), [Ok(CommandOutcome::Reported(receipt))]);
 }
 
 #[test]
 fn replicated_events_on_a_lone_node_report_one_replica() {
-    for context in [StoreContext::Single, StoreContext::Lonely] {
+    for context in [StoreContext::Single, StoreContext::PeersDown] {
         let mut store = Store::new();
         assert_eq!(store.report(vec![report()], EventClass::Replicated), Ok(None));
-        assert_eq!(store.settle(context), []);
+        assert_eq!(store.finish_step(context), []);
 
         store.sync();
 
         let receipt = Receipt { origin: ME, first: 1, count: 1, copies: 1 };
-        assert_eq!(store.settle(context), [Ok(CommandOutcome::Reported(receipt))]);
+        assert_eq!(store.finish_step(context), [Ok(CommandOutcome::Reported(receipt))]);
     }
 }
 
@@ -71,12 +71,12 @@ fn replication_timeout_is_reported() {
     store.report(vec![report()], EventClass::Replicated).unwrap();
     store.sync();
 
-    store.pass(Duration::from_millis(4_999));
-    assert_eq!(store.settle(StoreContext::Accompanied), []);
-    store.pass(Duration::from_millis(1));
+    store.advance(Duration::from_millis(4_999));
+    assert_eq!(store.finish_step(StoreContext::PeerUp), []);
+    store.advance(Duration::from_millis(1));
 
-    let refused = Err(CommandError::Unconfirmed { first: 1, count: 1 });
-    assert_eq!(store.settle(StoreContext::Accompanied), [refused]);
+    let error = Err(CommandError::Unconfirmed { first: 1, count: 1 });
+    assert_eq!(store.finish_step(StoreContext::PeerUp), [error]);
 }
 
 #[test]
@@ -86,8 +86,8 @@ fn disk_failure_answers_requests_that_wait_for_a_replica() {
 
     store.events.on_append_failed("full", &mut store.out);
 
-    let refused = Err(CommandError::ReadOnly { reason: "full".to_owned() });
-    assert_eq!(store.settle(StoreContext::Accompanied), [refused]);
+    let error = Err(CommandError::ReadOnly { reason: "full".to_owned() });
+    assert_eq!(store.finish_step(StoreContext::PeerUp), [error]);
 }
 
 #[test]
@@ -99,8 +99,8 @@ fn unknown_parent_is_refused() {
     assert!(store.report(child(ME, 1), EventClass::Local).is_ok());
     for (origin, seq) in [(ME, 0), (ME, 3), (OTHER, 1)] {
         let parent = EventId { origin, seq };
-        let refused = store.report(child(origin, seq), EventClass::Local);
-        assert_eq!(refused, Err(ReportError::UnknownParent { parent }));
+        let result = store.report(child(origin, seq), EventClass::Local);
+        assert_eq!(result, Err(ReportError::UnknownParent { parent }));
     }
     assert_eq!(store.events.ranges()[&ME], SeqRange::up_to(2));
 }
@@ -110,12 +110,12 @@ fn origin_is_acknowledged_only_after_the_write() {
     let mut store = Store::new();
 
     store.receive(vec![event(OTHER, 1, None)]);
-    assert_eq!(store.settle(StoreContext::Accompanied), []);
-    assert!(store.sent().is_empty());
+    assert_eq!(store.finish_step(StoreContext::PeerUp), []);
+    assert!(store.take_messages().is_empty());
     store.sync();
-    store.settle(StoreContext::Accompanied);
+    store.finish_step(StoreContext::PeerUp);
 
-    assert_eq!(store.sent(), [(OTHER, Message::Events(EventSync::Kept(1)))]);
+    assert_eq!(store.take_messages(), [(OTHER, Message::Events(EventSync::Kept(1)))]);
 }
 
 #[test]
@@ -123,19 +123,19 @@ fn acknowledgements_to_the_origin_are_batched() {
     let mut store = Store::new();
     store.receive(vec![event(OTHER, 1, None)]);
     store.sync();
-    store.settle(StoreContext::Accompanied);
-    store.sent();
+    store.finish_step(StoreContext::PeerUp);
+    store.take_messages();
 
     for seq in 2..10 {
         store.receive(vec![event(OTHER, seq, None)]);
         store.sync();
-        store.settle(StoreContext::Accompanied);
+        store.finish_step(StoreContext::PeerUp);
     }
-    assert!(store.sent().is_empty());
-    store.pass(Duration::from_millis(10));
-    store.settle(StoreContext::Accompanied);
+    assert!(store.take_messages().is_empty());
+    store.advance(Duration::from_millis(10));
+    store.finish_step(StoreContext::PeerUp);
 
-    assert_eq!(store.sent(), [(OTHER, Message::Events(EventSync::Kept(9)))]);
+    assert_eq!(store.take_messages(), [(OTHER, Message::Events(EventSync::Kept(9)))]);
 }
 
 #[test]
@@ -143,23 +143,23 @@ fn returning_origin_is_acknowledged_again() {
     let mut store = Store::new();
     store.receive(vec![event(OTHER, 1, None)]);
     store.sync();
-    store.settle(StoreContext::Accompanied);
-    store.sent();
+    store.finish_step(StoreContext::PeerUp);
+    store.take_messages();
 
     store.events.on_connected(OTHER);
-    store.settle(StoreContext::Accompanied);
+    store.finish_step(StoreContext::PeerUp);
 
-    assert_eq!(store.sent(), [(OTHER, Message::Events(EventSync::Kept(1)))]);
+    assert_eq!(store.take_messages(), [(OTHER, Message::Events(EventSync::Kept(1)))]);
 }
 
 #[test]
 fn partial_batch_is_not_accepted() {
     let mut store = Store::new();
-    let part = |index| event(OTHER, 2 + u64::from(index), place(index, 3));
-    let batch: Vec<_> = (0..3).map(part).collect();
-    let pushed = [vec![event(OTHER, 1, None)], batch.clone()].concat();
+    let batch_event = |index| event(OTHER, 2 + u64::from(index), batch_place(index, 3));
+    let batch: Vec<_> = (0..3).map(batch_event).collect();
+    let events = [vec![event(OTHER, 1, None)], batch.clone()].concat();
 
-    store.receive(pushed[..3].to_vec());
+    store.receive(events[..3].to_vec());
     assert_eq!(store.events.ranges()[&OTHER], SeqRange::up_to(1));
     store.receive(batch);
 
@@ -169,21 +169,21 @@ fn partial_batch_is_not_accepted() {
 #[test]
 fn batch_of_any_size_is_pushed_in_one_message() {
     let mut store = Store::new();
-    let large = |_| {
+    let large_event = |_| {
         let body = serde_json::json!({ "text": "x".repeat(10_000) });
         AppEvent { body: body.as_object().cloned().unwrap().into(), ..report() }
     };
-    store.report((0..50).map(large).collect(), EventClass::Local).unwrap();
-    let written = store.sync();
+    store.report((0..50).map(large_event).collect(), EventClass::Local).unwrap();
+    let stored_events = store.sync();
 
     store.events.on_event_request(OTHER, ME, 1, &mut store.out);
 
-    let held = SeqRange::up_to(50);
-    let piece = EventBatch { origin: ME, held, events: written };
-    assert_eq!(store.sent(), [(OTHER, Message::Repair(SyncMessage::Events(piece)))]);
+    let range = SeqRange::up_to(50);
+    let batch = EventBatch { origin: ME, held: range, events: stored_events };
+    assert_eq!(store.take_messages(), [(OTHER, Message::Repair(SyncMessage::Events(batch)))]);
 }
 
-/// Events of other nodes lie between them.
+/// The cache holds the events of other nodes in between the requested ones.
 #[test]
 fn peer_thousands_of_events_behind_is_served_from_memory() {
     let mut store = Store::new();
@@ -196,18 +196,18 @@ fn peer_thousands_of_events_behind_is_served_from_memory() {
 
     store.events.on_event_request(OTHER, ME, 1_001, &mut store.out);
 
-    let [(OTHER, Message::Repair(SyncMessage::Events(piece)))] = &*store.sent() else {
+    let [(OTHER, Message::Repair(SyncMessage::Events(batch)))] = &*store.take_messages() else {
         panic!("nothing is sent")
     };
-    assert_eq!(piece.events.first().map(|event| event.seq), Some(1_001));
-    assert!(piece.events.iter().all(|event| event.origin == ME));
+    assert_eq!(batch.events.first().map(|event| event.seq), Some(1_001));
+    assert!(batch.events.iter().all(|event| event.origin == ME));
 }
 
 #[test]
 fn events_beyond_the_cache_are_read_from_disk() {
     let mut store = Store::new();
     store.report(vec![report(); 9], EventClass::Local).unwrap();
-    let written = store.sync();
+    let stored_events = store.sync();
     for _ in 0..EventStore::RECENT_CAPACITY / 1_000 {
         store.report(vec![report(); 1_000], EventClass::Local).unwrap();
     }
@@ -218,10 +218,10 @@ fn events_beyond_the_cache_are_read_from_disk() {
     let Some(Effect::LoadEvents { ticket, from: 1, .. }) = store.out.poll_effect() else {
         panic!("nothing is read")
     };
-    store.events.on_loaded(ticket, written.clone(), &mut store.out);
-    let held = SeqRange::up_to(2_009);
-    let piece = EventBatch { origin: ME, held, events: written };
-    assert_eq!(store.sent(), [(OTHER, Message::Repair(SyncMessage::Events(piece)))]);
+    store.events.on_loaded(ticket, stored_events.clone(), &mut store.out);
+    let range = SeqRange::up_to(2_009);
+    let batch = EventBatch { origin: ME, held: range, events: stored_events };
+    assert_eq!(store.take_messages(), [(OTHER, Message::Repair(SyncMessage::Events(batch)))]);
 }
 
 /// E2: otherwise a number that peers have seen would be reused after a crash.
@@ -235,14 +235,14 @@ fn unsynced_events_are_sent_to_no_peer() {
     store.events.on_event_request(OTHER, ME, 1, &mut store.out);
     store.events.on_event_request(THIRD, ME, 2, &mut store.out);
 
-    let Some(Effect::Send { message: Message::Repair(SyncMessage::Events(piece)), .. }) =
+    let Some(Effect::Send { message: Message::Repair(SyncMessage::Events(batch)), .. }) =
         store.out.poll_effect()
     else {
         panic!("nothing is sent")
     };
-    assert_eq!(piece.events.len(), 1);
-    let read = store.out.poll_effect();
-    assert!(matches!(read, Some(Effect::LoadEvents { from: 2, .. })), "{read:?}");
+    assert_eq!(batch.events.len(), 1);
+    let effect = store.out.poll_effect();
+    assert!(matches!(effect, Some(Effect::LoadEvents { from: 2, .. })), "{effect:?}");
 }
 
 #[test]
@@ -253,11 +253,11 @@ fn burst_is_announced_instead_of_pushed() {
     }
     store.sync();
 
-    store.pass(Duration::from_millis(20));
+    store.advance(Duration::from_millis(20));
     store.events.on_timeout(store.now, &mut store.out);
 
-    let published = store.published();
-    assert!(matches!(published[..], [Publication::EventNews(1_000)]), "{published:?}");
+    let publications = store.take_publications();
+    assert!(matches!(publications[..], [Publication::EventNews(1_000)]), "{publications:?}");
 }
 
 #[test]
@@ -266,20 +266,20 @@ fn announcement_of_missing_events_triggers_a_fetch() {
 
     store.events.on_head(store.now, OTHER, 7, &mut store.out);
 
-    let want = SyncMessage::WantEvents { origin: OTHER, from: 1 };
-    assert_eq!(store.sent(), [(OTHER, Message::Repair(want))]);
+    let request = SyncMessage::WantEvents { origin: OTHER, from: 1 };
+    assert_eq!(store.take_messages(), [(OTHER, Message::Repair(request))]);
 }
 
 #[test]
 fn peer_with_more_events_is_asked_again_at_once() {
     let mut store = Store::new();
-    let held = SeqRange::up_to(5);
-    let piece = EventBatch { origin: OTHER, held, events: vec![event(OTHER, 1, None)] };
+    let range = SeqRange::up_to(5);
+    let batch = EventBatch { origin: OTHER, held: range, events: vec![event(OTHER, 1, None)] };
 
-    store.events.on_chunk(store.now, THIRD, piece, &mut store.out);
+    store.events.on_chunk(store.now, THIRD, batch, &mut store.out);
 
-    let want = SyncMessage::WantEvents { origin: OTHER, from: 2 };
-    assert_eq!(store.sent(), [(THIRD, Message::Repair(want))]);
+    let request = SyncMessage::WantEvents { origin: OTHER, from: 2 };
+    assert_eq!(store.take_messages(), [(THIRD, Message::Repair(request))]);
 }
 
 #[test]
@@ -291,60 +291,60 @@ fn request_for_deleted_events_returns_the_remaining_ones() {
 
     store.events.on_event_request(OTHER, ME, 2, &mut store.out);
 
-    let held = SeqRange { first: 5, last: 9 };
-    let piece = EventBatch { origin: ME, held, events: Vec::new() };
-    assert_eq!(store.sent(), [(OTHER, Message::Repair(SyncMessage::Events(piece)))]);
+    let range = SeqRange { first: 5, last: 9 };
+    let batch = EventBatch { origin: ME, held: range, events: Vec::new() };
+    assert_eq!(store.take_messages(), [(OTHER, Message::Repair(SyncMessage::Events(batch)))]);
 }
 
 #[test]
 fn gap_is_skipped_when_no_peer_fills_it() {
     let mut store = Store::new();
     store.receive(vec![event(OTHER, 1, None)]);
-    let gone =
+    let empty_batch =
         EventBatch { origin: OTHER, held: SeqRange { first: 5, last: 9 }, events: Vec::new() };
 
-    store.events.on_chunk(store.now, OTHER, gone.clone(), &mut store.out);
+    store.events.on_chunk(store.now, OTHER, empty_batch.clone(), &mut store.out);
     assert_eq!(store.events.ranges()[&OTHER], SeqRange::up_to(1));
-    store.pass(Duration::from_secs(3));
+    store.advance(Duration::from_secs(3));
     store.out.take_records();
-    store.events.on_chunk(store.now, OTHER, gone, &mut store.out);
+    store.events.on_chunk(store.now, OTHER, empty_batch, &mut store.out);
 
     assert_eq!(store.events.ranges()[&OTHER], SeqRange { first: 5, last: 4 });
     assert_eq!(store.out.take_records(), [StoreRecord::EventsFrom { origin: OTHER, first: 5 }]);
-    let want = SyncMessage::WantEvents { origin: OTHER, from: 5 };
-    assert_eq!(store.sent(), [(OTHER, Message::Repair(want))]);
+    let request = SyncMessage::WantEvents { origin: OTHER, from: 5 };
+    assert_eq!(store.take_messages(), [(OTHER, Message::Repair(request))]);
 }
 
 #[test]
 fn gap_that_a_peer_fills_is_not_skipped() {
     let mut store = Store::new();
-    let gone =
+    let empty_batch =
         EventBatch { origin: OTHER, held: SeqRange { first: 2, last: 2 }, events: Vec::new() };
-    store.events.on_chunk(store.now, THIRD, gone.clone(), &mut store.out);
-    store.pass(Duration::from_secs(2));
+    store.events.on_chunk(store.now, THIRD, empty_batch.clone(), &mut store.out);
+    store.advance(Duration::from_secs(2));
 
     store.receive(vec![event(OTHER, 1, None)]);
-    store.pass(Duration::from_secs(2));
-    store.events.on_chunk(store.now, THIRD, gone, &mut store.out);
+    store.advance(Duration::from_secs(2));
+    store.events.on_chunk(store.now, THIRD, empty_batch, &mut store.out);
 
     assert_eq!(store.events.ranges()[&OTHER], SeqRange::up_to(1));
 }
 
 #[test]
 fn retention_deletes_own_events_only_if_replicated() {
-    for (context, own) in
-        [(StoreContext::Lonely, 3), (StoreContext::Accompanied, 3), (StoreContext::Single, 5)]
+    for (context, own_limit) in
+        [(StoreContext::PeersDown, 3), (StoreContext::PeerUp, 3), (StoreContext::Single, 5)]
     {
         let mut store = Store::new();
         store.report(vec![report(); 5], EventClass::Local).unwrap();
         store.sync();
         store.receive_ack(OTHER, 3);
 
-        store.pass(Duration::from_secs(60));
-        store.settle(context);
+        store.advance(Duration::from_secs(60));
+        store.finish_step(context);
 
-        let expiry = store.dropped().unwrap();
-        assert_eq!(expiry.own, (ME, own), "{context:?}");
+        let expiry = store.take_expiry().unwrap();
+        assert_eq!(expiry.own, (ME, own_limit), "{context:?}");
         assert_eq!(expiry.bytes, Retention::default().bytes);
     }
 }
@@ -356,12 +356,12 @@ fn changed_retention_applies_at_once() {
     let bytes = 1_000;
 
     store.events.on_retention(store.now, Retention { age, bytes });
-    store.settle(StoreContext::Single);
+    store.finish_step(StoreContext::Single);
 
     let before = Wall(store.now.wall.0 - 5_000);
-    assert_eq!(store.dropped(), Some(Expiry { before, bytes, own: (ME, 0) }));
-    store.settle(StoreContext::Single);
-    assert_eq!(store.dropped(), None, "the disk is at it");
+    assert_eq!(store.take_expiry(), Some(Expiry { before, bytes, own: (ME, 0) }));
+    store.finish_step(StoreContext::Single);
+    assert_eq!(store.take_expiry(), None, "the disk is at it");
 }
 
 #[test]
@@ -387,10 +387,10 @@ struct Store {
 impl Store {
     fn new() -> Self {
         let now = Now { at: Instant(1_000_000), wall: Wall(1_700_000_000_000) };
-        let extents = BTreeMap::new();
+        let ranges = BTreeMap::new();
         let events = Vec::new();
         Self {
-            events: EventStore::new(now, ME, extents, events, Retention::default()),
+            events: EventStore::new(now, ME, ranges, events, Retention::default()),
             out: Outbox::new(Clock::new(ME, Wall(0)), [1; 32]),
             now,
             effects: Vec::new(),
@@ -403,7 +403,7 @@ impl Store {
         reports: Vec<AppEvent>,
         class: EventClass,
     ) -> Result<Option<Receipt>, ReportError> {
-        self.events.report(self.now, ASKED, ME, reports, class, &mut self.out)
+        self.events.report(self.now, REPORT_TICKET, ME, reports, class, &mut self.out)
     }
 
     fn receive(&mut self, events: Vec<Arc<EventRecord>>) {
@@ -426,51 +426,51 @@ impl Store {
         self.out.take_records().into_iter().filter_map(event).collect()
     }
 
-    fn pass(&mut self, span: Duration) {
+    fn advance(&mut self, span: Duration) {
         self.now.at = self.now.at + span;
     }
 
     /// Ends a step, and returns its responses.
-    fn settle(&mut self, context: StoreContext) -> Vec<Result<CommandOutcome, CommandError>> {
+    fn finish_step(&mut self, context: StoreContext) -> Vec<Result<CommandOutcome, CommandError>> {
         self.events.finish_step(self.now, || context, &mut self.out);
-        self.collect();
+        self.collect_effects();
         let is_reply = |effect: &mut Effect| matches!(effect, Effect::Reply { .. });
         let replies: Vec<_> = self.effects.extract_if(.., is_reply).collect();
-        let answer = |effect| {
+        let to_result = |effect| {
             let Effect::Reply { ticket, result } = effect else { return None };
-            assert_eq!(ticket, ASKED);
+            assert_eq!(ticket, REPORT_TICKET);
             Some(result)
         };
-        replies.into_iter().filter_map(answer).collect()
+        replies.into_iter().filter_map(to_result).collect()
     }
 
-    fn collect(&mut self) {
+    fn collect_effects(&mut self) {
         while let Some(effect) = self.out.poll_effect() {
             self.effects.push(effect);
         }
     }
 
-    fn sent(&mut self) -> Vec<(NodeId, Message)> {
-        self.collect();
-        let sent = |effect| {
+    fn take_messages(&mut self) -> Vec<(NodeId, Message)> {
+        self.collect_effects();
+        let to_message = |effect| {
             if let Effect::Send { to, message } = effect { Some((to, message)) } else { None }
         };
-        std::mem::take(&mut self.effects).into_iter().filter_map(sent).collect()
+        std::mem::take(&mut self.effects).into_iter().filter_map(to_message).collect()
     }
 
-    fn published(&mut self) -> Vec<Publication> {
-        self.collect();
+    fn take_publications(&mut self) -> Vec<Publication> {
+        self.collect_effects();
         let publication = |effect| {
             if let Effect::Publish(publication) = effect { Some(publication) } else { None }
         };
         std::mem::take(&mut self.effects).into_iter().filter_map(publication).collect()
     }
 
-    fn dropped(&mut self) -> Option<Expiry> {
-        self.collect();
-        let asked =
+    fn take_expiry(&mut self) -> Option<Expiry> {
+        self.collect_effects();
+        let to_expiry =
             |effect| if let Effect::DropEvents(expiry) = effect { Some(expiry) } else { None };
-        std::mem::take(&mut self.effects).into_iter().find_map(asked)
+        std::mem::take(&mut self.effects).into_iter().find_map(to_expiry)
     }
 }
 
@@ -481,7 +481,7 @@ fn report() -> AppEvent {
     AppEvent { kind, body, correlation: None, parent: None, class, batch: None, source: None }
 }
 
-fn place(index: u32, of: u32) -> Option<BatchPlace> {
+fn batch_place(index: u32, of: u32) -> Option<BatchPlace> {
     Some(BatchPlace { index, of })
 }
 

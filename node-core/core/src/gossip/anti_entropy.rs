@@ -30,7 +30,7 @@ impl GossipState {
 
     /// Schedules a sync session with `peer`.
     pub fn schedule_sync(&mut self, now: Now, peer: NodeId, events: &SeqRanges, out: &mut Outbox) {
-        self.sessions.call(peer);
+        self.sessions.schedule(peer);
         self.start_next_session(now, events, out);
     }
 
@@ -48,7 +48,7 @@ impl GossipState {
 
     /// Starts the next scheduled sync session, unless one is active.
     pub(super) fn start_next_session(&mut self, now: Now, events: &SeqRanges, out: &mut Outbox) {
-        if let Some((peer, turn)) = self.sessions.next(now, out) {
+        if let Some((peer, turn)) = self.sessions.start_next(now, out) {
             send(peer, SyncMessage::Offer { turn, hash: self.hash(events) }, out);
         }
     }
@@ -58,23 +58,23 @@ impl GossipState {
         &mut self,
         now: Now,
         from: NodeId,
-        repair: SyncMessage,
+        message: SyncMessage,
         events: &SeqRanges,
         out: &mut Outbox,
     ) {
         // Only messages of the session extend its timeout, since a peer may send other messages
         // indefinitely.
-        if !matches!(repair, SyncMessage::Offer { .. } | SyncMessage::Busy { .. }) {
+        if !matches!(message, SyncMessage::Offer { .. } | SyncMessage::Busy { .. }) {
             self.sessions.extend_timeout(now, from);
         }
-        match repair {
+        match message {
             SyncMessage::Offer { turn, hash } => {
                 self.on_offer(now, from, turn, hash, events, out);
             }
             SyncMessage::Equal => {
                 self.sessions.on_answer(now, None);
                 self.sessions.finish_equal(from);
-                self.sessions.note(from, true);
+                self.sessions.set_equal(from, true);
                 out.internal_event(InternalEvent::Synced(from));
             }
             SyncMessage::Busy { turn } => {
@@ -85,7 +85,7 @@ impl GossipState {
             }
             SyncMessage::Differ { turn, outline } => {
                 self.sessions.on_answer(now, Some(turn));
-                self.sessions.note(from, false);
+                self.sessions.set_equal(from, false);
                 if self.is_current(now, from, turn, out) {
                     self.on_outline(from, turn, &outline, events, out);
                 }
@@ -93,14 +93,15 @@ impl GossipState {
             SyncMessage::Compare { turn, digest } => {
                 if self.is_current(now, from, turn, out) {
                     self.send_missing(from, &digest, out);
-                    let mine = self.digest_of(digest.groups, events);
-                    send(from, SyncMessage::Lack(mine), out);
+                    let own_digest = self.digest_of(digest.groups, events);
+                    send(from, SyncMessage::Lack(own_digest), out);
                 }
             }
-            SyncMessage::Lack(theirs) => {
-                self.send_missing(from, &theirs, out);
+            SyncMessage::Lack(peer_state) => {
+                self.send_missing(from, &peer_state, out);
                 send(from, SyncMessage::Complete, out);
-                // The peer has already sent all data missing here.
+                // The peer sent the data that this node lacked before its `Lack` message, so the
+                // session is complete.
                 self.sessions.finish_different(now, from);
                 out.internal_event(InternalEvent::Synced(from));
             }
@@ -108,19 +109,19 @@ impl GossipState {
                 self.sessions.finish_different(now, from);
                 out.internal_event(InternalEvent::Synced(from));
             }
-            SyncMessage::Buckets(theirs) => self.on_buckets(from, &theirs, out),
+            SyncMessage::Buckets(peer_state) => self.on_buckets(from, &peer_state, out),
             SyncMessage::WantShared(keys) => self.send_shared(from, &keys, out),
             SyncMessage::WantShard { origin, incarnation, kind, from: version } => {
-                if let Some(held) = self.holdings.get(&origin)
-                    && held.incarnation() >= incarnation
+                if let Some(replica) = self.holdings.get(&origin)
+                    && replica.incarnation() >= incarnation
                 {
-                    let start = if held.incarnation() == incarnation { version } else { 0 };
-                    send_shard(from, held.shard(kind), start, out);
+                    let start = if replica.incarnation() == incarnation { version } else { 0 };
+                    send_shard(from, replica.shard(kind), start, out);
                 }
             }
             SyncMessage::WantWhole { origin, kind } => {
-                if let Some(held) = self.holdings.get(&origin) {
-                    send_delta(from, held.shard(kind).full_copy(), out);
+                if let Some(replica) = self.holdings.get(&origin) {
+                    send_delta(from, replica.shard(kind).full_copy(), out);
                 }
             }
             SyncMessage::Changes(_) | SyncMessage::WantEvents { .. } | SyncMessage::Events(_) => {}
@@ -137,9 +138,9 @@ impl GossipState {
         events: &SeqRanges,
         out: &mut Outbox,
     ) {
-        let equal = self.hash(events) == hash;
-        self.sessions.note(from, equal);
-        if equal {
+        let is_equal = self.hash(events) == hash;
+        self.sessions.set_equal(from, is_equal);
+        if is_equal {
             out.internal_event(InternalEvent::Synced(from));
             send(from, SyncMessage::Equal, out);
         } else if self.sessions.has_precedence(now, from) {
@@ -155,23 +156,23 @@ impl GossipState {
         &self,
         from: NodeId,
         turn: u64,
-        theirs: &StateOutline,
+        peer_outline: &StateOutline,
         events: &SeqRanges,
         out: &mut Outbox,
     ) {
         // Shared values first: certificates, specifications and intents are small, and the rest
         // depends on them.
-        let buckets = self.shared.differing(&theirs.shared);
+        let buckets = self.shared.differing_buckets(&peer_outline.shared);
         if !buckets.is_empty() {
             send(from, SyncMessage::Buckets(self.shared.buckets(&buckets)), out);
         }
-        let groups = self.outline(events).differing(theirs);
+        let groups = self.outline(events).differing_groups(peer_outline);
         let digest = self.digest_of(groups, events);
         send(from, SyncMessage::Compare { turn, digest }, out);
     }
 
-    /// Returns `true` if the session is active on this node too. A peer that this node made wait is
-    /// notified that this node will start a session.
+    /// Returns `true` if the session is active on this node too. If this node is busy with another
+    /// peer, postpones the session instead.
     fn is_current(&mut self, now: Now, peer: NodeId, turn: u64, out: &mut Outbox) -> bool {
         match self.sessions.state(now, peer, turn) {
             SyncState::Current => true,
@@ -185,77 +186,88 @@ impl GossipState {
 
     /// Notifies a peer that this node is busy and will start a session later.
     fn postpone_session(&mut self, peer: NodeId, turn: u64, out: &mut Outbox) {
-        self.sessions.call(peer);
+        self.sessions.schedule(peer);
         send(peer, SyncMessage::Busy { turn }, out);
     }
 
-    /// Sends the changes that `theirs` lacks, smallest and most important kinds first, and requests
-    /// shards with a wrong content.
-    fn send_missing(&self, to: NodeId, theirs: &Digest, out: &mut Outbox) {
-        let known: BTreeMap<NodeId, &HoldingDigest> =
-            theirs.holdings.iter().map(|digest| (digest.origin, digest)).collect();
-        let mut wrong = Vec::new();
-        for (place, kind) in RecordKind::ALL.into_iter().enumerate() {
-            for group in &theirs.groups {
-                for (origin, holding) in self.holdings.range(lowest_of_group(*group)..=last(*group))
+    /// Sends the changes that the peer lacks according to `peer_digest`, smallest and most
+    /// important kinds first. Requests the shards whose content has diverged on this node.
+    fn send_missing(&self, to: NodeId, peer_digest: &Digest, out: &mut Outbox) {
+        let peer_copies: BTreeMap<NodeId, &HoldingDigest> =
+            peer_digest.holdings.iter().map(|digest| (digest.origin, digest)).collect();
+        let mut diverged_shards = Vec::new();
+        for (shard_index, kind) in RecordKind::ALL.into_iter().enumerate() {
+            for group in &peer_digest.groups {
+                for (origin, replica) in
+                    self.holdings.range(lowest_of_group(*group)..=highest_of_group(*group))
                 {
-                    let shard = holding.shard(kind);
-                    let held = match known.get(origin) {
-                        Some(held) if held.incarnation > holding.incarnation() => continue,
-                        Some(held) if held.incarnation == holding.incarnation() => {
-                            held.shards.get(place).copied()
+                    let shard = replica.shard(kind);
+                    let peer_shard = match peer_copies.get(origin) {
+                        Some(peer_copy) if peer_copy.incarnation > replica.incarnation() => {
+                            continue;
+                        }
+                        Some(peer_copy) if peer_copy.incarnation == replica.incarnation() => {
+                            peer_copy.shards.get(shard_index).copied()
                         }
                         Some(_) | None => None,
                     };
-                    let Some(held) = held else {
+                    let Some(peer_shard) = peer_shard else {
                         send_shard(to, shard, 0, out);
                         continue;
                     };
-                    let mine = shard.digest();
-                    if held.version != mine.version || held.hash == mine.hash {
-                        send_shard(to, shard, held.version, out);
+                    let own_shard = shard.digest();
+                    if peer_shard.version != own_shard.version || peer_shard.hash == own_shard.hash
+                    {
+                        send_shard(to, shard, peer_shard.version, out);
                         continue;
                     }
                     // With equal versions but different hashes, the origin is right; between two
                     // other nodes, the greater hash wins.
-                    if *origin != self.me && (*origin == to || held.hash > mine.hash) {
-                        wrong.push((*origin, kind));
+                    if *origin != self.me && (*origin == to || peer_shard.hash > own_shard.hash) {
+                        diverged_shards.push((*origin, kind));
                     } else {
                         send_delta(to, shard.full_copy(), out);
                     }
                 }
             }
         }
-        for (origin, kind) in wrong {
+        for (origin, kind) in diverged_shards {
             send(to, SyncMessage::WantWhole { origin, kind }, out);
         }
     }
 
+    /// Compares the stamps in the peer's buckets: sends the values that are newer here, and
+    /// requests those that are older.
     fn on_buckets(
         &mut self,
         from: NodeId,
-        theirs: &[(u8, Vec<(SharedKey, Stamp)>)],
+        peer_buckets: &[(u8, Vec<(SharedKey, Stamp)>)],
         out: &mut Outbox,
     ) {
-        let wanted: Vec<u8> = theirs.iter().map(|(bucket, _)| *bucket).collect();
-        let held: BTreeMap<&SharedKey, Stamp> =
-            theirs.iter().flat_map(|(_, keys)| keys).map(|(key, stamp)| (key, *stamp)).collect();
-        let newer: Vec<SharedKey> = self
+        let bucket_ids: Vec<u8> = peer_buckets.iter().map(|(bucket, _)| *bucket).collect();
+        let peer_stamps: BTreeMap<&SharedKey, Stamp> = peer_buckets
+            .iter()
+            .flat_map(|(_, keys)| keys)
+            .map(|(key, stamp)| (key, *stamp))
+            .collect();
+        let newer_keys: Vec<SharedKey> = self
             .shared
-            .buckets(&wanted)
+            .buckets(&bucket_ids)
             .into_iter()
             .flat_map(|(_, keys)| keys)
-            .filter(|(key, stamp)| held.get(key).is_none_or(|theirs| theirs < stamp))
+            .filter(|(key, stamp)| peer_stamps.get(key).is_none_or(|peer_stamp| peer_stamp < stamp))
             .map(|(key, _)| key)
             .collect();
-        self.send_shared(from, &newer, out);
-        let older: Vec<SharedKey> = held
+        self.send_shared(from, &newer_keys, out);
+        let older_keys: Vec<SharedKey> = peer_stamps
             .into_iter()
-            .filter(|(key, stamp)| self.shared.stamp(key).is_none_or(|mine| mine < *stamp))
+            .filter(|(key, stamp)| {
+                self.shared.stamp(key).is_none_or(|own_stamp| own_stamp < *stamp)
+            })
             .map(|(key, _)| key.clone())
             .collect();
-        if !older.is_empty() {
-            send(from, SyncMessage::WantShared(older), out);
+        if !older_keys.is_empty() {
+            send(from, SyncMessage::WantShared(older_keys), out);
         }
     }
 
@@ -276,17 +288,20 @@ impl GossipState {
             self.shared.digest().into_iter().map(|(bucket, hash)| mix([bucket.into(), hash]));
         let events = events.iter().map(|(origin, range)| event_mark(*origin, *range));
         mix([
-            self.sum,
+            self.records_hash,
             shared.fold(0, std::ops::BitXor::bitxor),
             events.fold(0, std::ops::BitXor::bitxor),
         ])
     }
 
+    /// Returns a hash for each group of nodes and each bucket of shared values. A group consists of
+    /// the nodes whose ids have the same first byte.
     fn outline(&self, events: &SeqRanges) -> StateOutline {
         let mut groups: BTreeMap<u8, u64> = BTreeMap::new();
-        let holdings = self.holdings.iter().map(|(origin, held)| (*origin, held.mark()));
-        let counts = events.iter().map(|(origin, range)| (*origin, event_mark(*origin, *range)));
-        for (origin, mark) in holdings.chain(counts).filter(|(_, mark)| *mark > 0) {
+        let holdings = self.holdings.iter().map(|(origin, replica)| (*origin, replica.mark()));
+        let event_marks =
+            events.iter().map(|(origin, range)| (*origin, event_mark(*origin, *range)));
+        for (origin, mark) in holdings.chain(event_marks).filter(|(_, mark)| *mark > 0) {
             *groups.entry(group_of(origin)).or_default() ^= mark;
         }
         StateOutline { groups: groups.into_iter().collect(), shared: self.shared.digest() }
@@ -297,11 +312,11 @@ impl GossipState {
         let mut digest = Digest { groups, ..Digest::default() };
         for group in &digest.groups {
             let first = lowest_of_group(*group);
-            let last = last(*group);
+            let last = highest_of_group(*group);
             let holdings = self.holdings.range(first..=last);
-            digest.holdings.extend(holdings.filter_map(|(_, held)| held.digest()));
-            let counts = events.range(first..=last);
-            digest.events.extend(counts.map(|(origin, range)| (*origin, *range)));
+            digest.holdings.extend(holdings.filter_map(|(_, replica)| replica.digest()));
+            let event_ranges = events.range(first..=last);
+            digest.events.extend(event_ranges.map(|(origin, range)| (*origin, *range)));
         }
         digest
     }
@@ -320,15 +335,17 @@ fn lowest_of_group(group: u8) -> NodeId {
 }
 
 /// Returns the highest node id of a group.
-fn last(group: u8) -> NodeId {
+fn highest_of_group(group: u8) -> NodeId {
     let mut id = [u8::MAX; 32];
     id[0] = group;
     NodeId(id)
 }
 
-/// Hashes only the end of a range, as each node has its own retention.
+/// Returns the hash of an origin's events. Only the end of the range counts, because each node has
+/// its own retention.
 fn event_mark(origin: NodeId, range: SeqRange) -> u64 {
-    // Distinct from the hash of node records, which has more words.
+    // The input has fewer words than that of a hash of node records, so the two kinds of hashes
+    // differ.
     mix(words(&origin.0).chain([range.last]))
 }
 
@@ -342,6 +359,6 @@ fn send_delta(to: NodeId, delta: ShardDelta, out: &mut Outbox) {
     send(to, SyncMessage::Changes(GossipDelta::Shard(delta)), out);
 }
 
-pub(super) fn send(to: NodeId, repair: SyncMessage, out: &mut Outbox) {
-    out.effect(Effect::Send { to, message: Message::Repair(repair) });
+pub(super) fn send(to: NodeId, message: SyncMessage, out: &mut Outbox) {
+    out.effect(Effect::Send { to, message: Message::Repair(message) });
 }

@@ -18,37 +18,41 @@ use crate::{
 impl GossipState {
     /// Applies a delta of peer `from`, and requests the changes missing before it.
     ///
-    /// `members` selects the nodes whose records are accepted.
+    /// `is_member` selects the nodes whose records are accepted.
     pub fn on_delta(
         &mut self,
         now: Now,
         from: NodeId,
         delta: GossipDelta,
-        members: &impl Fn(NodeId) -> bool,
+        is_member: &impl Fn(NodeId) -> bool,
         out: &mut Outbox,
     ) {
         match delta {
             GossipDelta::Shard(delta) => {
-                let whose =
+                // The kind of a key from a later protocol version is unknown, so such a key is
+                // accepted.
+                let has_shard_kind =
                     |key: &NodeRecordKey| key.as_later().is_some() || key.kind() == delta.kind;
-                let whose = delta.changes.iter().all(|(_, key, _)| whose(key));
+                let are_keys_valid = delta.changes.iter().all(|(_, key, _)| has_shard_kind(key));
                 if delta.origin != self.me
-                    && members(delta.origin)
+                    && is_member(delta.origin)
                     && delta.to >= delta.from
-                    && whose
+                    && are_keys_valid
                 {
                     self.on_shard(now, from, delta, out);
                 }
             }
             GossipDelta::Shared(entries) => self.on_shared(now, entries, out),
             GossipDelta::SharedHints(hints) => {
-                let wanted: Vec<SharedKey> = hints
+                let missing_keys: Vec<SharedKey> = hints
                     .into_iter()
-                    .filter(|(key, stamp)| self.shared.stamp(key).is_none_or(|held| held < *stamp))
+                    .filter(|(key, stamp)| {
+                        self.shared.stamp(key).is_none_or(|own_stamp| own_stamp < *stamp)
+                    })
                     .map(|(key, _)| key)
                     .collect();
-                if !wanted.is_empty() {
-                    send(from, SyncMessage::WantShared(wanted), out);
+                if !missing_keys.is_empty() {
+                    send(from, SyncMessage::WantShared(missing_keys), out);
                 }
             }
         }
@@ -69,7 +73,9 @@ impl GossipState {
     }
 
     fn on_shard(&mut self, now: Now, from: NodeId, delta: ShardDelta, out: &mut Outbox) {
-        let ShardDelta { origin, incarnation, kind, from: start, to, whole, changes } = delta;
+        let ShardDelta { origin, incarnation, kind, from: start, to, whole: is_whole, changes } =
+            delta;
+        // Advances the clock and the epochs past those in the records.
         for (_, _, value) in &changes {
             match value.as_ref().map(NodeRecord::known) {
                 Some(NodeRecord::Claim(claim)) => {
@@ -80,7 +86,7 @@ impl GossipState {
                 Some(NodeRecord::Agent(status)) => {
                     out.observe_epoch(now, status.epoch.max(status.fell), origin);
                 }
-                Some(NodeRecord::Kept(kept)) => out.observe_epoch(now, kept.epoch, origin),
+                Some(NodeRecord::Kept(record)) => out.observe_epoch(now, record.epoch, origin),
                 Some(
                     NodeRecord::Summary(_)
                     | NodeRecord::Views(_)
@@ -95,16 +101,17 @@ impl GossipState {
             }
         }
         let id = ShardId { origin, incarnation, kind };
-        let held = self.holdings.get(&origin).filter(|held| held.incarnation() >= incarnation);
-        match held {
-            Some(held) if held.incarnation() > incarnation => return,
-            Some(held) => {
-                let version = held.shard(kind).digest().version;
+        let replica =
+            self.holdings.get(&origin).filter(|replica| replica.incarnation() >= incarnation);
+        match replica {
+            Some(replica) if replica.incarnation() > incarnation => return,
+            Some(replica) => {
+                let version = replica.shard(kind).digest().version;
                 if start > version {
                     self.request_shard(now, from, id, version, out);
                     return;
                 }
-                if to < version || (to == version && !whole) {
+                if to < version || (to == version && !is_whole) {
                     return;
                 }
             }
@@ -114,17 +121,17 @@ impl GossipState {
             }
             None => {
                 self.drop_records(origin, out);
-                let fresh = NodeCopy::new(origin, incarnation);
-                self.sum ^= fresh.mark();
-                self.holdings.insert(origin, fresh);
+                let new_replica = NodeCopy::new(origin, incarnation);
+                self.records_hash ^= new_replica.mark();
+                self.holdings.insert(origin, new_replica);
             }
         }
         self.requested.remove(&(origin, kind));
-        let changed = self.change(origin, |holding| {
-            let shard = holding.shard_mut(kind);
-            if whole { shard.replace(to, changes) } else { shard.extend(to, changes) }
+        let changed_keys = self.change(origin, |node_copy| {
+            let shard = node_copy.shard_mut(kind);
+            if is_whole { shard.replace(to, changes) } else { shard.extend(to, changes) }
         });
-        for key in changed.unwrap_or_default() {
+        for key in changed_keys.unwrap_or_default() {
             out.internal_event(InternalEvent::RecordChanged(origin, key));
         }
     }
@@ -140,13 +147,13 @@ impl GossipState {
         out: &mut Outbox,
     ) {
         if self.sessions.is_busy(now) {
-            self.sessions.call(from);
+            self.sessions.schedule(from);
             return;
         }
         // A burst of pushes after a lost message causes a single request.
-        let recently = |at: &Instant| now.at.since(*at) < REPAIR_INTERVAL / 4;
+        let is_recent = |at: &Instant| now.at.since(*at) < REPAIR_INTERVAL / 4;
         let ShardId { origin, incarnation, kind } = id;
-        if self.requested.get(&(origin, kind)).is_some_and(recently) {
+        if self.requested.get(&(origin, kind)).is_some_and(is_recent) {
             return;
         }
         self.requested.insert((origin, kind), now.at);

@@ -10,9 +10,9 @@ pub(super) fn hash(bytes: &[u8]) -> u64 {
 
 /// Mixes several words into one; every input bit affects every output bit.
 ///
-/// Finaliser of `SplitMix64` (Steele, Lea, Flood: *Fast Splittable Pseudorandom Number Generators*,
-/// 2014, figure 15) over a running sum: a fiftieth of the time of [`hash`], which matters because
-/// each comparison covers a thousand nodes.
+/// Applies the finaliser of `SplitMix64` (Steele, Lea, Flood: *Fast Splittable Pseudorandom Number
+/// Generators*, 2014, figure 15) to a running sum. This takes a fiftieth of the time of [`hash`],
+/// which matters because each comparison may cover a thousand nodes.
 #[must_use]
 pub(crate) fn mix(words: impl IntoIterator<Item = u64>) -> u64 {
     words.into_iter().fold(0x9e37_79b9_7f4a_7c15, |sum, word| {

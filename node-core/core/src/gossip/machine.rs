@@ -24,9 +24,10 @@ use crate::{
 #[derive(Debug)]
 pub struct GossipState {
     pub(super) me: NodeId,
+    /// Replica of the records of each node, including this one.
     pub(super) holdings: BTreeMap<NodeId, NodeCopy>,
     /// XOR of the hashes of all node records.
-    pub(super) sum: u64,
+    pub(super) records_hash: u64,
     pub(super) shared: SharedValues,
     /// Versions of this node's shards that gossip has pushed.
     pub(super) pushed: BTreeMap<RecordKind, u64>,
@@ -52,11 +53,11 @@ impl GossipState {
         for (key, stamp, value) in shared {
             values.merge(key, stamp, value);
         }
-        let own = NodeCopy::new(me, incarnation);
+        let own_replica = NodeCopy::new(me, incarnation);
         Self {
             me,
-            sum: own.mark(),
-            holdings: BTreeMap::from([(me, own)]),
+            records_hash: own_replica.mark(),
+            holdings: BTreeMap::from([(me, own_replica)]),
             shared: values,
             pushed: BTreeMap::new(),
             unpushed: BTreeSet::new(),
@@ -104,9 +105,9 @@ impl GossipState {
     /// Returns the version of the agent records of `origin`.
     #[must_use]
     pub fn agent_records_version(&self, origin: NodeId) -> Option<RecordVersion> {
-        let held = self.holdings.get(&origin)?;
-        let version = held.shard(RecordKind::Agents).version();
-        Some(RecordVersion { incarnation: held.incarnation(), version })
+        let replica = self.holdings.get(&origin)?;
+        let version = replica.shard(RecordKind::Agents).version();
+        Some(RecordVersion { incarnation: replica.incarnation(), version })
     }
 
     /// Returns `true` if the last sync session with `peer` found no differences.
@@ -131,8 +132,10 @@ impl GossipState {
     ) {
         let me = self.me;
         let kind = key.kind();
-        if self.change(me, |own| own.shard_mut(kind).write(key.clone(), value)) == Some(true) {
-            self.push_timer.note(now.at);
+        if self.change(me, |own_replica| own_replica.shard_mut(kind).write(key.clone(), value))
+            == Some(true)
+        {
+            self.push_timer.on_change(now.at);
             out.internal_event(InternalEvent::RecordChanged(me, key));
         }
     }
@@ -167,13 +170,13 @@ impl GossipState {
         value: SharedValue,
         out: &mut Outbox,
     ) -> bool {
-        let later = self.shared.merge(key.clone(), stamp, value);
-        if later {
+        let is_newer = self.shared.merge(key.clone(), stamp, value);
+        if is_newer {
             self.unpushed.insert(key.clone());
-            self.push_timer.note(now.at);
+            self.push_timer.on_change(now.at);
             out.internal_event(InternalEvent::SharedChanged(key));
         }
-        later
+        is_newer
     }
 
     /// Changes the records of `origin`, if there are any, and updates the hash.
@@ -182,10 +185,10 @@ impl GossipState {
         origin: NodeId,
         change: impl FnOnce(&mut NodeCopy) -> T,
     ) -> Option<T> {
-        let holding = self.holdings.get_mut(&origin)?;
-        let before = holding.mark();
-        let result = change(holding);
-        self.sum ^= before ^ holding.mark();
+        let replica = self.holdings.get_mut(&origin)?;
+        let old_mark = replica.mark();
+        let result = change(replica);
+        self.records_hash ^= old_mark ^ replica.mark();
         Some(result)
     }
 
@@ -230,9 +233,12 @@ impl GossipState {
     /// Drops the records of earlier incarnations of `node`, even before any record of `incarnation`
     /// arrives.
     pub fn begin_incarnation(&mut self, node: NodeId, incarnation: Incarnation, out: &mut Outbox) {
-        if self.incarnation(node).is_some_and(|held| held < incarnation) && node != self.me {
+        if self.incarnation(node).is_some_and(|stored_incarnation| stored_incarnation < incarnation)
+            && node != self.me
+        {
             self.drop_records(node, out);
-            // Empty records do not affect comparisons, but block those of earlier incarnations.
+            // An empty replica has the hash 0, so it does not affect comparisons, but it blocks the
+            // records of earlier incarnations.
             self.holdings.insert(node, NodeCopy::new(node, incarnation));
         }
     }
@@ -240,9 +246,9 @@ impl GossipState {
     /// Drops the records of `node`.
     pub(super) fn drop_records(&mut self, node: NodeId, out: &mut Outbox) {
         self.requested.retain(|(origin, _), _| *origin != node);
-        if let Some(held) = self.holdings.remove(&node) {
-            self.sum ^= held.mark();
-            for (key, _) in held.iter() {
+        if let Some(replica) = self.holdings.remove(&node) {
+            self.records_hash ^= replica.mark();
+            for (key, _) in replica.iter() {
                 out.internal_event(InternalEvent::RecordChanged(node, key.clone()));
             }
         }
@@ -251,7 +257,11 @@ impl GossipState {
     /// Drops the records of earlier incarnations of `node`, and rejects them from peers that still
     /// hold them.
     pub fn fence_incarnation(&mut self, node: NodeId, incarnation: Incarnation, out: &mut Outbox) {
-        if node != self.me && self.incarnation(node).is_some_and(|held| held < incarnation) {
+        if node != self.me
+            && self
+                .incarnation(node)
+                .is_some_and(|stored_incarnation| stored_incarnation < incarnation)
+        {
             self.drop_records(node, out);
             self.holdings.insert(node, NodeCopy::new(node, incarnation));
         }
@@ -259,8 +269,8 @@ impl GossipState {
 
     /// Drops all data except this node's own shards, because the node joins another cluster.
     pub fn reset_for_new_cluster(&mut self, out: &mut Outbox) {
-        let others: Vec<NodeId> = self.holdings.keys().copied().collect();
-        for node in others {
+        let nodes: Vec<NodeId> = self.holdings.keys().copied().collect();
+        for node in nodes {
             self.forget(node, out);
         }
         self.shared = SharedValues::default();

@@ -12,20 +12,21 @@ use crate::{
 impl GossipState {
     /// Publishes the local changes since the last push.
     pub(super) fn push(&mut self, out: &mut Outbox) {
-        if let Some(own) = self.holdings.get(&self.me) {
+        if let Some(own_replica) = self.holdings.get(&self.me) {
             for kind in RecordKind::ALL {
-                let shard = own.shard(kind);
-                let pushed = self.pushed.entry(kind).or_default();
-                for delta in shard.changes_after(*pushed, PUSH_SIZE) {
+                let shard = own_replica.shard(kind);
+                let pushed_version = self.pushed.entry(kind).or_default();
+                for delta in shard.changes_after(*pushed_version, PUSH_SIZE) {
                     publish(GossipDelta::Shard(delta), out);
                 }
-                *pushed = shard.digest().version;
+                *pushed_version = shard.digest().version;
             }
         }
         let mut hints = Vec::new();
         let mut entries = Vec::new();
         for key in std::mem::take(&mut self.unpushed) {
             let Some((stamp, value)) = self.shared.entry(&key) else { continue };
+            // A large value is only announced by its key and stamp, and the peers fetch it.
             if wire::encode(value).len() > PUSH_SIZE {
                 hints.push((key, stamp));
             } else {
@@ -50,20 +51,20 @@ pub(super) fn split_into_batches<T: serde::Serialize>(
     items: impl Iterator<Item = T>,
     size: usize,
 ) -> Vec<Vec<T>> {
-    let mut done = Vec::new();
+    let mut batches = Vec::new();
     let mut batch = Vec::new();
-    let mut used = 0;
+    let mut batch_bytes = 0;
     for item in items {
         let length = wire::encode(&item).len();
-        if used + length > size && !batch.is_empty() {
-            done.push(std::mem::take(&mut batch));
-            used = 0;
+        if batch_bytes + length > size && !batch.is_empty() {
+            batches.push(std::mem::take(&mut batch));
+            batch_bytes = 0;
         }
-        used += length;
+        batch_bytes += length;
         batch.push(item);
     }
     if !batch.is_empty() {
-        done.push(batch);
+        batches.push(batch);
     }
-    done
+    batches
 }

@@ -15,7 +15,7 @@ pub(super) struct PushTimer {
 
 impl PushTimer {
     /// Schedules a push for a new change.
-    pub(super) fn note(&mut self, now: Instant) {
+    pub(super) fn on_change(&mut self, now: Instant) {
         self.due.get_or_insert(self.earliest.max(now + PUSH_DELAY));
     }
 
@@ -26,11 +26,11 @@ impl PushTimer {
 
     /// Returns `true` if a push is due, and starts the next interval.
     pub(super) fn take_due(&mut self, now: Instant) -> bool {
-        let pushes = self.due.take_if(|at| *at <= now).is_some();
-        if pushes {
+        let is_due = self.due.take_if(|at| *at <= now).is_some();
+        if is_due {
             self.earliest = now + PUSH_INTERVAL;
         }
-        pushes
+        is_due
     }
 }
 
@@ -40,22 +40,22 @@ mod tests {
 
     #[test]
     fn single_change_waits_only_for_the_delay() {
-        let mut pace = PushTimer::default();
+        let mut timer = PushTimer::default();
         for at in [0, 1_000_000] {
-            pace.note(Instant(at));
-            assert_eq!(pace.due(), Some(Instant(at) + PUSH_DELAY));
-            assert!(!pace.take_due(Instant(at)));
-            assert!(pace.take_due(Instant(at) + PUSH_DELAY));
+            timer.on_change(Instant(at));
+            assert_eq!(timer.due(), Some(Instant(at) + PUSH_DELAY));
+            assert!(!timer.take_due(Instant(at)));
+            assert!(timer.take_due(Instant(at) + PUSH_DELAY));
         }
     }
 
     #[test]
     fn continuous_changes_are_pushed_once_per_interval() {
-        let mut pace = PushTimer::default();
+        let mut timer = PushTimer::default();
         let end = Instant::default() + PUSH_INTERVAL * 100;
         let pushes = (0..end.0).step_by(100).filter(|at| {
-            pace.note(Instant(*at));
-            pace.take_due(Instant(*at))
+            timer.on_change(Instant(*at));
+            timer.take_due(Instant(*at))
         });
         assert_eq!(pushes.count(), 100);
     }

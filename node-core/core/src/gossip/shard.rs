@@ -29,8 +29,10 @@ pub struct Shard {
     id: ShardId,
     version: u64,
     hash: u64,
+    /// Current records, each with the version of its last change.
     entries: BTreeMap<NodeRecordKey, (u64, NodeRecord)>,
-    /// Last change of each key by version, including remembered removals.
+    /// Key of each change by version. Only the last change of a key is kept, including remembered
+    /// removals.
     changes: BTreeMap<u64, NodeRecordKey>,
     /// Removed keys in [`Self::changes`], with the version of the removal.
     removed: BTreeMap<NodeRecordKey, u64>,
@@ -94,7 +96,8 @@ impl Shard {
     /// Returns the changes after version `from` in contiguous batches of about `size` bytes; empty
     /// if there are none.
     ///
-    /// An empty replica needs no removals, so version 0 never requires the whole shard.
+    /// An empty replica needs no removals, so `from == 0` is served incrementally even if removals
+    /// were forgotten.
     #[must_use]
     pub fn changes_after(&self, from: u64, size: usize) -> Vec<ShardDelta> {
         if from >= self.version {
@@ -105,18 +108,18 @@ impl Shard {
         }
         let mut batches = Vec::new();
         let mut changes = Vec::new();
-        let mut used = 0;
+        let mut batch_bytes = 0;
         let mut start = from;
         let mut last = from;
         let batch = |from, to, changes| self.delta(from, to, false, changes);
         for (version, key) in self.changes.range((Bound::Excluded(from), Bound::Unbounded)) {
-            let change = (*version, key.clone(), self.whole_value(key).cloned());
+            let change = (*version, key.clone(), self.raw_value(key).cloned());
             let length = wire::encode(&change).len();
-            if used + length > size && !changes.is_empty() {
+            if batch_bytes + length > size && !changes.is_empty() {
                 batches.push(batch(start, last, std::mem::take(&mut changes)));
-                (start, used) = (last, 0);
+                (start, batch_bytes) = (last, 0);
             }
-            used += length;
+            batch_bytes += length;
             last = *version;
             changes.push(change);
         }
@@ -131,7 +134,7 @@ impl Shard {
             .changes
             .iter()
             .filter_map(|(version, key)| {
-                Some((*version, key.clone(), Some(self.whole_value(key)?.clone())))
+                Some((*version, key.clone(), Some(self.raw_value(key)?.clone())))
             })
             .collect();
         self.delta(0, self.version, true, changes)
@@ -158,13 +161,13 @@ impl Shard {
         to: u64,
         changes: Vec<(u64, NodeRecordKey, Option<NodeRecord>)>,
     ) -> Vec<NodeRecordKey> {
-        let mut changed = Vec::new();
+        let mut changed_keys = Vec::new();
         for (version, key, value) in changes {
-            let known = self.entries.get(&key).map(|(version, _)| *version);
-            let known = known.or_else(|| self.removed.get(&key).copied()).unwrap_or(0);
-            if version > known && version <= to {
+            let key_version = self.entries.get(&key).map(|(version, _)| *version);
+            let key_version = key_version.or_else(|| self.removed.get(&key).copied()).unwrap_or(0);
+            if version > key_version && version <= to {
                 if self.get(&key) != value.as_ref().map(NodeRecord::known) {
-                    changed.push(key.clone());
+                    changed_keys.push(key.clone());
                 }
                 self.put(version, key, value);
             }
@@ -172,7 +175,7 @@ impl Shard {
         assert!(to >= self.version, "R2: a shard's version went back");
         self.version = to;
         self.purge_tombstones();
-        changed
+        changed_keys
     }
 
     /// Replaces this replica with a whole shard, and returns the keys that differ, without a
@@ -182,25 +185,25 @@ impl Shard {
         to: u64,
         changes: Vec<(u64, NodeRecordKey, Option<NodeRecord>)>,
     ) -> Vec<NodeRecordKey> {
-        let mut fresh = Self::new(self.id);
-        fresh.extend(to, changes);
-        fresh.floor = to;
-        let old = std::mem::replace(self, fresh);
-        let gone = old.entries.keys().filter(|key| self.get(key).is_none());
-        let other = self.iter().filter(|(key, value)| old.get(key) != Some(*value));
-        gone.chain(other.map(|(key, _)| key)).cloned().collect()
+        let mut new_shard = Self::new(self.id);
+        new_shard.extend(to, changes);
+        new_shard.floor = to;
+        let old = std::mem::replace(self, new_shard);
+        let removed_keys = old.entries.keys().filter(|key| self.get(key).is_none());
+        let changed_entries = self.iter().filter(|(key, value)| old.get(key) != Some(*value));
+        removed_keys.chain(changed_entries.map(|(key, _)| key)).cloned().collect()
     }
 
     /// Returns the value of `key`, including fields of later protocol versions.
-    fn whole_value(&self, key: &NodeRecordKey) -> Option<&NodeRecord> {
+    fn raw_value(&self, key: &NodeRecordKey) -> Option<&NodeRecord> {
         self.entries.get(key).map(|(_, value)| value)
     }
 
     fn put(&mut self, version: u64, key: NodeRecordKey, value: Option<NodeRecord>) {
-        if let Some(old) = self.removed.remove(&key) {
-            self.changes.remove(&old);
+        if let Some(old_version) = self.removed.remove(&key) {
+            self.changes.remove(&old_version);
         }
-        let before = match value {
+        let old_entry = match value {
             Some(value) => {
                 self.hash ^= entry_hash(version, &key, &value);
                 self.entries.insert(key.clone(), (version, value))
@@ -210,9 +213,9 @@ impl Shard {
                 self.entries.remove(&key)
             }
         };
-        if let Some((old, before)) = before {
-            self.changes.remove(&old);
-            self.hash ^= entry_hash(old, &key, &before);
+        if let Some((old_version, old_entry)) = old_entry {
+            self.changes.remove(&old_version);
+            self.hash ^= entry_hash(old_version, &key, &old_entry);
         }
         self.changes.insert(version, key);
         debug_assert!(
@@ -221,6 +224,7 @@ impl Shard {
         );
     }
 
+    /// Forgets the older half of the removals once there are too many.
     fn purge_tombstones(&mut self) {
         if self.removed.len() <= Self::MAX_REMOVALS {
             return;

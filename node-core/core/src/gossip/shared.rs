@@ -78,10 +78,10 @@ impl SharedValues {
         if old.is_some_and(|old| old >= stamp) {
             return false;
         }
-        let flip = mark(&key, stamp);
-        let undo = old.map_or(0, |old| mark(&key, old));
+        let new_mark = mark(&key, stamp);
+        let old_mark = old.map_or(0, |old| mark(&key, old));
         let [bucket, ..] = hash(&wire::encode(&key)).to_le_bytes();
-        *self.buckets.entry(bucket).or_default() ^= flip ^ undo;
+        *self.buckets.entry(bucket).or_default() ^= new_mark ^ old_mark;
         self.entries.insert(key, SharedEntry { stamp, value, bucket });
         true
     }
@@ -92,29 +92,29 @@ impl SharedValues {
         self.buckets.iter().map(|(bucket, hash)| (*bucket, *hash)).collect()
     }
 
-    /// Returns the buckets whose hash differs from `other`.
+    /// Returns the buckets whose hash differs from `peer_digest`.
     #[must_use]
-    pub fn differing(&self, other: &[(u8, u64)]) -> Vec<u8> {
-        let other: BTreeMap<u8, u64> = other.iter().copied().collect();
+    pub fn differing_buckets(&self, peer_digest: &[(u8, u64)]) -> Vec<u8> {
+        let peer_digest: BTreeMap<u8, u64> = peer_digest.iter().copied().collect();
         (0..=u8::MAX)
             .filter(|bucket| {
                 self.buckets.get(bucket).copied().unwrap_or(0)
-                    != other.get(bucket).copied().unwrap_or(0)
+                    != peer_digest.get(bucket).copied().unwrap_or(0)
             })
             .collect()
     }
 
-    /// Returns the keys and stamps in the buckets `wanted`.
+    /// Returns the keys and stamps in the buckets `bucket_ids`.
     #[must_use]
-    pub fn buckets(&self, wanted: &[u8]) -> Vec<(u8, Vec<(SharedKey, Stamp)>)> {
-        let mut found: BTreeMap<u8, Vec<(SharedKey, Stamp)>> =
-            wanted.iter().map(|bucket| (*bucket, Vec::new())).collect();
+    pub fn buckets(&self, bucket_ids: &[u8]) -> Vec<(u8, Vec<(SharedKey, Stamp)>)> {
+        let mut keys_by_bucket: BTreeMap<u8, Vec<(SharedKey, Stamp)>> =
+            bucket_ids.iter().map(|bucket| (*bucket, Vec::new())).collect();
         for (key, entry) in &self.entries {
-            if let Some(keys) = found.get_mut(&entry.bucket) {
+            if let Some(keys) = keys_by_bucket.get_mut(&entry.bucket) {
                 keys.push((key.clone(), entry.stamp));
             }
         }
-        found.into_iter().collect()
+        keys_by_bucket.into_iter().collect()
     }
 }
 

@@ -67,7 +67,7 @@ impl SyncSessions {
     const TIMEOUT: Duration = Duration::from_millis(1_000);
     /// Maximum pause after a busy peer: a few round trips on a LAN. The pause is random, so that
     /// three nodes that offer to each other in a circle do not repeat the conflict.
-    const PAUSE: Duration = Duration::from_millis(20);
+    const MAX_BUSY_PAUSE: Duration = Duration::from_millis(20);
 
     /// Number of offers whose late responses are measured.
     const MEASURED_OFFERS: usize = 8;
@@ -91,15 +91,15 @@ impl SyncSessions {
         }
     }
 
-    /// Returns the timeout for a silent peer. A single late response is no evidence of a slow
-    /// network.
+    /// Returns the timeout for a silent peer. Uses the shorter of the last two round trips, because
+    /// a single late response is no evidence of a slow network.
     fn timeout(&self) -> Duration {
-        let [one, other] = self.round_trips;
-        (3 * one.min(other)).clamp(Self::TIMEOUT, SILENCE_TIMEOUT)
+        let [previous, latest] = self.round_trips;
+        (3 * previous.min(latest)).clamp(Self::TIMEOUT, SILENCE_TIMEOUT)
     }
 
-    /// Measures the round trip of the offer `turn`, whose session may be over; `None` stands for the
-    /// latest offer.
+    /// Measures the round trip of the offer `turn`, even if its session is over; `None` stands for
+    /// the latest offer.
     pub(super) fn on_answer(&mut self, now: Now, turn: Option<u64>) {
         let turn = turn.unwrap_or(self.turns);
         if let Some((_, at)) = self.offers.iter().find(|(offer, _)| *offer == turn) {
@@ -112,8 +112,8 @@ impl SyncSessions {
         self.equal.contains(&peer)
     }
 
-    pub(super) fn note(&mut self, peer: NodeId, equal: bool) {
-        if equal {
+    pub(super) fn set_equal(&mut self, peer: NodeId, is_equal: bool) {
+        if is_equal {
             self.equal.insert(peer);
         } else {
             self.equal.remove(&peer);
@@ -121,7 +121,7 @@ impl SyncSessions {
     }
 
     /// Schedules a session with `peer`.
-    pub(super) fn call(&mut self, peer: NodeId) {
+    pub(super) fn schedule(&mut self, peer: NodeId) {
         if !self.queue.contains(&peer) {
             self.queue.push(peer);
         }
@@ -140,12 +140,12 @@ impl SyncSessions {
             }
         }
         if let Some(peer) = self.round.pop() {
-            self.call(peer);
+            self.schedule(peer);
         }
     }
 
     /// Starts the next scheduled session; returns the peer and the session number.
-    pub(super) fn next(&mut self, now: Now, out: &mut Outbox) -> Option<(NodeId, u64)> {
+    pub(super) fn start_next(&mut self, now: Now, out: &mut Outbox) -> Option<(NodeId, u64)> {
         if self.is_busy(now) || now.at < self.pause_until || self.queue.is_empty() {
             return None;
         }
@@ -159,10 +159,11 @@ impl SyncSessions {
         Some((peer, self.turns))
     }
 
-    /// Returns the time at which [`Self::next`] can start a session.
+    /// Returns the time at which [`Self::start_next`] can start a session.
     pub(super) fn next_timeout(&self) -> Option<Instant> {
-        let free = self.current.map_or(Instant(0), |session| session.last_message + self.timeout());
-        (!self.queue.is_empty()).then(|| free.max(self.pause_until))
+        let free_at =
+            self.current.map_or(Instant(0), |session| session.last_message + self.timeout());
+        (!self.queue.is_empty()).then(|| free_at.max(self.pause_until))
     }
 
     /// Returns `true` if a session is active.
@@ -177,12 +178,12 @@ impl SyncSessions {
 
     /// Accepts an offer of `peer`, unless a session with another peer is active.
     pub(super) fn accept(&mut self, now: Now, peer: NodeId, turn: u64) -> bool {
-        let free = !self.is_busy(now) || self.is_with(peer);
-        if free {
+        let is_free = !self.is_busy(now) || self.is_with(peer);
+        if is_free {
             self.current =
                 Some(SyncSession { peer, turn, is_offerer: false, last_message: now.at });
         }
-        free
+        is_free
     }
 
     /// Returns the state of session `turn` with `peer`.
@@ -229,15 +230,15 @@ impl SyncSessions {
     /// Ends the session with a busy `peer`, which will offer one later.
     pub(super) fn on_busy(&mut self, now: Now, peer: NodeId, out: &mut Outbox) {
         self.end(peer);
-        let longest = Self::PAUSE + self.timeout().saturating_sub(Self::TIMEOUT);
-        let longest = longest.saturating_micros();
-        self.pause_until = now.at + Duration::from_micros(out.random_below(longest));
+        let max_pause = Self::MAX_BUSY_PAUSE + self.timeout().saturating_sub(Self::TIMEOUT);
+        let max_pause = max_pause.saturating_micros();
+        self.pause_until = now.at + Duration::from_micros(out.random_below(max_pause));
     }
 
     /// Forgets a disconnected peer.
     pub(super) fn forget(&mut self, peer: NodeId) {
         self.end(peer);
-        self.queue.retain(|other| *other != peer);
+        self.queue.retain(|queued_peer| *queued_peer != peer);
         self.equal.remove(&peer);
     }
 }

@@ -15,12 +15,13 @@ pub struct PhiEstimator {
 }
 
 impl PhiEstimator {
-    /// Gaps remembered: half a minute of heartbeats.
+    /// Number of gaps that are remembered: half a minute of heartbeats.
     const WINDOW: usize = 60;
     /// Minimum deviation: with less, a scheduling hiccup of a busy machine would look like a
     /// failure.
     const MIN_DEVIATION: Duration = Duration::from_millis(200);
-    /// Threshold of doubt: one false alarm in 10^8 gaps, if they are distributed as assumed.
+    /// Value of φ above which a peer is suspicious: one false alarm in 10^8 gaps, if they are
+    /// distributed as assumed.
     pub const THRESHOLD: f64 = 8.0;
 
     /// Records a heartbeat.
@@ -60,13 +61,16 @@ impl PhiEstimator {
         if y > 0.0 { -(tail / (1.0 + tail)).log10() } else { -(1.0 - 1.0 / (1.0 + tail)).log10() }
     }
 
-    /// Returns `true` if φ of a silence exceeds [`Self::THRESHOLD`]. A silence within the heartbeat
-    /// interval never does and costs no arithmetic: a node checks every peer ten times a second.
+    /// Returns `true` if φ of a silence exceeds [`Self::THRESHOLD`].
+    ///
+    /// A silence within the heartbeat interval is never suspicious. That shortcut saves the
+    /// arithmetic, since a node checks every peer ten times a second.
     #[must_use]
     pub fn is_suspicious(&self, silence: Duration) -> bool {
         silence > HEARTBEAT_INTERVAL && self.value(silence) > Self::THRESHOLD
     }
 
+    /// Returns the mean and the standard deviation of the gaps, in seconds.
     fn distribution(&self) -> (f64, f64) {
         let expected = HEARTBEAT_INTERVAL.as_secs_f64();
         let count = u32::try_from(self.gaps.len()).map_or(1.0, f64::from);

@@ -1,4 +1,4 @@
-//! Health of the local timers, and the patience with peers derived from it.
+//! Health of the local timers, which scales the timeouts for peers.
 
 use std::time::Duration;
 
@@ -10,9 +10,9 @@ use covey_types::time::Instant;
 /// After Dadgar, Phillips, Currey, *Lifeguard: Local Health Awareness for More Accurate Failure
 /// Detection*, DSN-W 2018, section IV.A.
 ///
-/// A late timer adds a point, a second without late timers removes a point. Every point adds a
-/// quarter to all thresholds; with the paper's maximum of eight, a struggling node needs three
-/// times as long to accuse, and no longer.
+/// A late timer adds a point, and a second without late timers removes a point. Every point adds a
+/// quarter to all thresholds. With the paper's maximum of eight points, an overloaded node takes at
+/// most three times as long to accuse a peer.
 #[derive(Clone, Copy, Debug)]
 pub struct Health {
     points: u32,
@@ -20,13 +20,14 @@ pub struct Health {
 }
 
 impl Health {
-    const MAX: u32 = 8;
-    const POINTS_PER_WHOLE: u32 = 4;
+    const MAX_POINTS: u32 = 8;
+    /// Number of points that double the thresholds.
+    const POINTS_TO_DOUBLE: u32 = 4;
     /// Delay that marks a local timer as late: the runtime's timers are accurate to some
     /// milliseconds.
     const LATE_TIMER_THRESHOLD: Duration = Duration::from_millis(100);
     /// Time without late timers that removes a point.
-    const RECOVERY: Duration = Duration::from_millis(1_000);
+    const RECOVERY_INTERVAL: Duration = Duration::from_millis(1_000);
 
     /// Creates the state of a healthy node.
     #[must_use]
@@ -34,12 +35,12 @@ impl Health {
         Self { points: 0, good_since: now }
     }
 
-    /// Records a timer that fired at `now`, `late` after its due time.
-    pub fn ticked(&mut self, now: Instant, late: Duration) {
-        if late > Self::LATE_TIMER_THRESHOLD {
-            self.points = (self.points + 1).min(Self::MAX);
+    /// Records a timer that fired at `now`, `delay` after its due time.
+    pub fn on_timer(&mut self, now: Instant, delay: Duration) {
+        if delay > Self::LATE_TIMER_THRESHOLD {
+            self.points = (self.points + 1).min(Self::MAX_POINTS);
             self.good_since = now;
-        } else if now.since(self.good_since) >= Self::RECOVERY {
+        } else if now.since(self.good_since) >= Self::RECOVERY_INTERVAL {
             self.points = self.points.saturating_sub(1);
             self.good_since = now;
         }
@@ -48,12 +49,12 @@ impl Health {
     /// Returns `threshold`, stretched by the points of this node.
     #[must_use]
     pub fn stretch(self, threshold: Duration) -> Duration {
-        threshold * (Self::POINTS_PER_WHOLE + self.points) / Self::POINTS_PER_WHOLE
+        threshold * (Self::POINTS_TO_DOUBLE + self.points) / Self::POINTS_TO_DOUBLE
     }
 
-    /// Returns `silence` as a healthy node would weigh it.
+    /// Returns `silence`, scaled down by the factor by which `stretch` scales a threshold up.
     #[must_use]
     pub fn shrink(self, silence: Duration) -> Duration {
-        silence * Self::POINTS_PER_WHOLE / (Self::POINTS_PER_WHOLE + self.points)
+        silence * Self::POINTS_TO_DOUBLE / (Self::POINTS_TO_DOUBLE + self.points)
     }
 }

@@ -17,15 +17,15 @@ use crate::{
 };
 
 impl Membership {
-    /// Heartbeats per requested echo.
-    const ECHO_EVERY: u64 = 2;
+    /// Number of heartbeats after which a peer echoes one.
+    const HEARTBEATS_PER_ECHO: u64 = 2;
 
     pub(super) fn send_heartbeat(&mut self, now: Now, node: NodeId, out: &mut Outbox) {
         let stamp = self.stamp;
         let seq = self.seq;
         let resuming = self.is_resuming(self.me);
         if let Some(peer) = self.peers.get_mut(&node)
-            && seq.is_multiple_of(Self::ECHO_EVERY)
+            && seq.is_multiple_of(Self::HEARTBEATS_PER_ECHO)
         {
             peer.on_echo_requested(now.at, seq);
         }
@@ -47,7 +47,10 @@ impl Membership {
         if stamp < peer.stamp || peer.left == Some(incarnation) {
             return;
         }
-        if peer.sleep_start.is_some_and(|(slept, last)| slept == incarnation && seq <= last) {
+        // Heartbeats that the peer sent before it announced its sleep are late messages too.
+        if peer.sleep_start.is_some_and(|(sleep_incarnation, last_seq)| {
+            sleep_incarnation == incarnation && seq <= last_seq
+        }) {
             return;
         }
         peer.sleep_start = None;
@@ -59,15 +62,16 @@ impl Membership {
         peer.phi.record_heartbeat(now.at);
         peer.heard_at = now.at;
         peer.heartbeats = peer.heartbeats.saturating_add(1);
-        peer.clear();
+        peer.clear_suspicion();
         if peer.heartbeats == 1 && !peer.state.is_present() {
             out.internal_event(InternalEvent::IncarnationSeen(from, incarnation));
         }
-        if seq.is_multiple_of(Self::ECHO_EVERY) {
+        if seq.is_multiple_of(Self::HEARTBEATS_PER_ECHO) {
             send(from, DetectorMessage::Echo { seq }, out);
         }
+        // A single heartbeat may be a late message, so it takes two to make a peer alive.
         if peer.heartbeats >= 2 && peer.state != PeerState::Alive {
-            self.set(now, from, PeerChange::Alive, out);
+            self.set_state(now, from, PeerChange::Alive, out);
         }
     }
 
@@ -83,7 +87,7 @@ impl Membership {
         {
             peer.stamp = peer.stamp.max(LivenessStamp { incarnation, refuted: 0 });
             peer.left = Some(incarnation);
-            self.set(now, from, PeerChange::Gone(DownCause::Left), out);
+            self.set_state(now, from, PeerChange::Gone(DownCause::Left), out);
         }
     }
 

@@ -16,8 +16,8 @@ impl Membership {
 
     /// Checks a peer: judges its silence and redials.
     pub(super) fn check(&mut self, now: Now, node: NodeId, out: &mut Outbox) {
-        let present = self.state(node).is_present();
-        if present && self.may_accuse() {
+        let is_present = self.state(node).is_present();
+        if is_present && self.may_accuse() {
             self.judge(now, node, out);
         }
         self.redial(now, node, out);
@@ -26,35 +26,36 @@ impl Membership {
     fn judge(&mut self, now: Now, node: NodeId, out: &mut Outbox) {
         let health = self.health;
         let Some(peer) = self.peers.get_mut(&node) else { return };
-        let direct = peer.phi.silence(now.at);
-        let doubtful =
-            direct > health.stretch(SUSPECT_AFTER) || peer.phi.is_suspicious(health.shrink(direct));
-        if !doubtful {
+        let direct_silence = peer.phi.silence(now.at);
+        let is_doubtful = direct_silence > health.stretch(SUSPECT_AFTER)
+            || peer.phi.is_suspicious(health.shrink(direct_silence));
+        if !is_doubtful {
             peer.doubtful_since = None;
             return;
         }
-        let doubted = *peer.doubtful_since.get_or_insert(now.at);
+        let doubtful_since = *peer.doubtful_since.get_or_insert(now.at);
         let silence = peer.silence(now.at);
         let state = peer.state;
-        let confirmed = peer.accusers.len();
+        let accuser_count = peer.accusers.len();
         let incarnation = peer.stamp.incarnation;
-        let asks = peer.probe_at <= now.at;
-        if asks {
+        let is_probe_due = peer.probe_at <= now.at;
+        if is_probe_due {
             peer.probe_at = now.at + Self::PROBE_INTERVAL;
         }
-        let possible = self.witnesses_for(node).count();
-        if silence >= health.stretch(suspicion::timeout(confirmed, possible)) {
-            self.set(now, node, PeerChange::Gone(DownCause::Silent), out);
+        let witness_count = self.witnesses_for(node).count();
+        if silence >= health.stretch(suspicion::timeout(accuser_count, witness_count)) {
+            self.set_state(now, node, PeerChange::Gone(DownCause::Silent), out);
             return;
         }
-        if asks {
+        if is_probe_due {
             self.probe(node, incarnation, out);
         }
-        let answered = possible == 0 || now.at.since(doubted) >= Self::PROBE_TIMEOUT;
-        if state == PeerState::Alive && answered && silence > health.stretch(SUSPECT_AFTER) {
-            self.set(now, node, PeerChange::Suspect, out);
+        let is_probing_done =
+            witness_count == 0 || now.at.since(doubtful_since) >= Self::PROBE_TIMEOUT;
+        if state == PeerState::Alive && is_probing_done && silence > health.stretch(SUSPECT_AFTER) {
+            self.set_state(now, node, PeerChange::Suspect, out);
             self.accuse(node, true, out);
-        } else if state == PeerState::Suspect && asks {
+        } else if state == PeerState::Suspect && is_probe_due {
             self.accuse(node, false, out);
         }
     }

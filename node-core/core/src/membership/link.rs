@@ -25,11 +25,11 @@ impl Membership {
 
     /// Dials a member that was discovered, unless a connection exists.
     pub fn on_discovered(&mut self, now: Now, node: NodeId) {
-        let turn = self.dial_turn(node);
+        let dial_delay = self.dial_delay(node);
         if let Some(peer) = self.peers.get_mut(&node)
             && !peer.connected
         {
-            peer.dial_at = peer.dial_at.min(now.at + turn);
+            peer.dial_at = peer.dial_at.min(now.at + dial_delay);
             peer.backoff = Peer::BACKOFF.0;
         }
     }
@@ -59,8 +59,8 @@ impl Membership {
     /// Sends a heartbeat at once over a newer connection: the older connection may be dead, and the
     /// path may be intact only for a moment.
     pub fn on_reconnected(&mut self, now: Now, node: NodeId, out: &mut Outbox) {
-        let mute = self.leaving || self.is_asleep();
-        if !mute && self.peers.get(&node).is_some_and(|peer| peer.connected) {
+        let is_silent = self.leaving || self.is_asleep();
+        if !is_silent && self.peers.get(&node).is_some_and(|peer| peer.connected) {
             self.seq += 1;
             self.send_heartbeat(now, node, out);
         }
@@ -70,7 +70,7 @@ impl Membership {
     pub fn on_disconnected(&mut self, now: Now, node: NodeId, out: &mut Outbox) {
         let Some(peer) = self.peers.get_mut(&node) else { return };
         peer.connected = false;
-        peer.sent = None;
+        peer.pending_echo = None;
         if !peer.state.is_present() {
             peer.dial_at = now.at + peer.backoff;
             return;
@@ -90,7 +90,7 @@ impl Membership {
         failure: DialFailure,
         out: &mut Outbox,
     ) {
-        let accuses = self.may_accuse();
+        let may_accuse = self.may_accuse();
         let Some(peer) = self.peers.get_mut(&node) else { return };
         if peer.connected {
             return;
@@ -107,20 +107,21 @@ impl Membership {
         if failure == DialFailure::Refused {
             peer.refused = Some(now.at);
         }
-        if failure == DialFailure::Refused && peer.state.is_present() && accuses {
-            let answer = DetectorMessage::ProbeAnswer {
+        if failure == DialFailure::Refused && peer.state.is_present() && may_accuse {
+            let report = DetectorMessage::ProbeAnswer {
                 target: node,
                 incarnation: peer.stamp.incarnation,
                 reach: Reachability::Refused,
             };
-            self.broadcast(node, answer, out);
+            self.broadcast(node, report, out);
             self.judge_refused(now, node, out);
             self.ask_for_witness(node, out);
         }
     }
 
-    /// Asks for a second witness of a refusal: a member that considered `node` as down before it
-    /// knew this node as alive has not reported its own refusal.
+    /// Asks the members for a second witness of a refusal. A member may have marked `node` as down
+    /// before it saw this node as alive; such a member has not reported its own refusal to this
+    /// node.
     fn ask_for_witness(&self, node: NodeId, out: &mut Outbox) {
         let Some(peer) = self.peers.get(&node).filter(|peer| peer.state.is_present()) else {
             return;
@@ -132,29 +133,34 @@ impl Membership {
     /// Applies M2: marks `node` as down if it refuses connections of this node and, where further
     /// members are alive, of a second member.
     pub(super) fn judge_refused(&mut self, now: Now, node: NodeId, out: &mut Outbox) {
-        let others =
-            self.peers.iter().any(|(other, peer)| *other != node && peer.state == PeerState::Alive);
+        let has_other_members = self
+            .peers
+            .iter()
+            .any(|(other_node, peer)| *other_node != node && peer.state == PeerState::Alive);
         let Some(peer) = self.peers.get(&node) else { return };
-        let recent = |at: &Instant| now.at.since(*at) < Self::REFUSAL_TTL;
-        let witnessed = peer.witnesses.values().any(recent);
-        if !peer.connected && peer.refused.as_ref().is_some_and(recent) && (witnessed || !others) {
-            self.set(now, node, PeerChange::Gone(DownCause::Refused), out);
+        let is_recent = |at: &Instant| now.at.since(*at) < Self::REFUSAL_TTL;
+        let is_witnessed = peer.witnesses.values().any(is_recent);
+        if !peer.connected
+            && peer.refused.as_ref().is_some_and(is_recent)
+            && (is_witnessed || !has_other_members)
+        {
+            self.set_state(now, node, PeerChange::Gone(DownCause::Refused), out);
         }
     }
 
     pub(super) fn redial(&mut self, now: Now, node: NodeId, out: &mut Outbox) {
-        let mute = self.leaving || self.is_asleep();
-        let resumed = self.resumed_at();
+        let is_suspended = self.leaving || self.is_asleep();
+        let resumed_at = self.resumed_at();
         let Some(peer) = self.peers.get_mut(&node) else { return };
-        // A silent peer is dialled in addition to its existing connection, even when it is down.
-        // After 30 seconds of silence, TCP waits another 30 seconds before it retransmits. The same
-        // applies to a peer without a heartbeat since this machine resumed, because its connection
-        // may have ended meanwhile.
-        let unheard =
-            resumed.is_some_and(|resumed| now.at.since(resumed) <= peer.phi.silence(now.at));
-        let silent = peer.doubtful_since.is_some() || peer.state == PeerState::Down;
-        let idle = peer.connected && !silent && !unheard;
-        if idle || peer.dial_at > now.at || mute {
+        // A silent peer is dialled even if it still has a connection, and even when it is down,
+        // because after 30 seconds of silence TCP waits another 30 seconds before it retransmits. A
+        // peer without a heartbeat since this machine resumed is dialled too, because its
+        // connection may have ended during the sleep.
+        let is_silent_since_resume = resumed_at
+            .is_some_and(|resumed_at| now.at.since(resumed_at) <= peer.phi.silence(now.at));
+        let is_silent = peer.doubtful_since.is_some() || peer.state == PeerState::Down;
+        let is_healthy = peer.connected && !is_silent && !is_silent_since_resume;
+        if is_healthy || peer.dial_at > now.at || is_suspended {
             return;
         }
         let wait = if peer.state.is_present() { Self::REDIAL_INTERVAL } else { peer.backoff };

@@ -26,22 +26,22 @@ pub enum Loss {
         /// Time since the last message of the member.
         silent_for: Duration,
     },
-    /// The member may be running: this node has started, woken or reconnected since its last message,
-    /// or may be the one that is cut off.
+    /// The member may be running: this node has started, resumed or reconnected since the member's
+    /// last message, or may be the one that is cut off.
     Unseen,
 }
 
 /// Circumstances in which a present member became absent.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Absence {
-    /// Time of the verdict.
+    /// Time at which the member was declared absent.
     at: Instant,
     /// Latest time at which a message of the member may have arrived, here or at a probed member.
     silent_since: Instant,
     cause: AbsenceCause,
     /// Number of members that may have run until the loss, including this node.
     up_before: usize,
-    /// Number of those that remained reachable.
+    /// Number of those members that remained reachable after the loss.
     stayed: usize,
 }
 
@@ -60,8 +60,8 @@ impl Membership {
     /// Silence after which a majority needs no witness. A router restarts within five minutes, even
     /// after an update.
     pub const ROUTER_RESTART: Duration = Duration::from_mins(5);
-    /// Time after a resume in which messages do not prove liveness. They may have waited in a
-    /// socket during the sleep.
+    /// Time after a resume in which messages do not prove liveness, because they may have waited in
+    /// a socket during the sleep.
     const BACKLOG_TIME: Duration = Duration::from_secs(1);
 
     /// Returns the evidence about an absent member (M6); `None` while the member is present.
@@ -77,7 +77,8 @@ impl Membership {
         let silent_for = now.at.since(absence.silent_since);
         let is_awake = self.awake_since < peer.heard_at && !self.is_asleep();
         let is_unbroken = self.witness.is_unbroken(peer.heard_at, now.at);
-        // The last heartbeat precedes a cut by less than this, so a later probe has met the cut.
+        // The last heartbeat precedes a network cut by less than `SUSPECT_AFTER`. A probe of the
+        // witness that succeeded after that time thus shows that this node was not cut off.
         let is_confirmed = self.witness.has_confirmed(absence.silent_since + SUSPECT_AFTER);
         let is_witnessed = is_unbroken && is_confirmed && absence.stayed * 2 >= absence.up_before;
         let is_outvoted = || silent_for >= Self::ROUTER_RESTART && self.keeps_majority(absence);
@@ -102,14 +103,15 @@ impl Membership {
     pub fn reachable_since(&self, now: Now, node: NodeId) -> Option<Instant> {
         let absence = self.peers.get(&node).and_then(|peer| peer.absence);
         let silent_since = absence.map(|absence| absence.silent_since).unwrap_or_default();
-        // A router that was silent while the member was reachable proves nothing. Neither does a
-        // link, which may end at the member.
+        // This node counts as cut off only if its router fell silent together with the member, or
+        // later. A router that was silent while the member was still reachable proves nothing.
+        // Neither does a lost link, because the member may be at the other end of the cable.
         let is_cut_off = self.witness.kind() == Witness::Router
             && self
                 .witness
                 .lost_since(now.at)
-                .is_some_and(|lost| lost + SUSPECT_AFTER >= silent_since);
-        (!is_cut_off).then(|| silent_since.max(self.witness.interrupted()))
+                .is_some_and(|lost_at| lost_at + SUSPECT_AFTER >= silent_since);
+        (!is_cut_off).then(|| silent_since.max(self.witness.interrupted_until()))
     }
 
     /// Returns the kind of this node's witness.
@@ -123,9 +125,10 @@ impl Membership {
         self.witness.on_probed(now.at, uplink);
     }
 
-    /// Requests a probe of the uplink if one is due, and ends the evidence of refusals that ceased.
+    /// Requests a probe of the uplink if one is due. A member that no longer refuses connections
+    /// counts as silent from now on.
     pub(super) fn watch_uplink(&mut self, now: Now, out: &mut Outbox) {
-        let mut rate = if self.peers.is_empty() { ProbeRate::Alone } else { ProbeRate::Resting };
+        let mut rate = if self.peers.is_empty() { ProbeRate::Alone } else { ProbeRate::Idle };
         for peer in self.peers.values_mut() {
             let is_refusing = is_refusing(peer, now.at);
             let is_present = peer.state.is_present();
@@ -145,13 +148,14 @@ impl Membership {
         }
     }
 
-    /// Discards the evidence from before a resume.
+    /// Discards the evidence from before this node resumed from sleep.
     pub(super) fn interrupt_witness(&mut self, now: Now) {
         self.awake_since = now.at + Self::BACKLOG_TIME;
         self.witness.interrupt(self.awake_since);
     }
 
-    /// Records the circumstances of a change of a peer's state, before the change.
+    /// Records when and why a peer becomes absent, or when it becomes present. Must be called
+    /// before the state of the peer changes.
     pub(super) fn record_presence(&mut self, now: Now, node: NodeId, change: PeerChange) {
         let Some(peer) = self.peers.get(&node) else { return };
         let was_present = peer.state.is_present();
@@ -175,22 +179,28 @@ impl Membership {
         }
     }
 
-    /// Counts the members around a loss. Members that fell silent at the same time are still present,
+    /// Creates the record of an absence, with the number of members that were up before it and that
+    /// stayed reachable.
+    ///
+    /// Members that fell silent at the same time count as up before: they are either still present,
     /// or were declared down a moment earlier.
     fn absence(&self, now: Now, silent_since: Instant, cause: AbsenceCause) -> Absence {
         let was_up = |peer: &&Peer| {
-            let fell = |it: Absence| it.cause == AbsenceCause::Silent && it.at >= silent_since;
-            peer.state.is_present() || peer.absence.is_some_and(fell)
+            let fell_silent_too = |absence: Absence| {
+                absence.cause == AbsenceCause::Silent && absence.at >= silent_since
+            };
+            peer.state.is_present() || peer.absence.is_some_and(fell_silent_too)
         };
         let has_stayed = |peer: &&Peer| {
-            let heard = now.at.ago(peer.silence(now.at));
-            peer.state.is_present() && heard > silent_since + SUSPECT_AFTER
+            let heard_at = now.at.ago(peer.silence(now.at));
+            peer.state.is_present() && heard_at > silent_since + SUSPECT_AFTER
         };
         let is_alive = |peer: &&Peer| peer.state == PeerState::Alive;
         let up_before = 1 + self.peers.values().filter(was_up).count();
         let stayed = match cause {
             AbsenceCause::Silent => 1 + self.peers.values().filter(has_stayed).count(),
-            // No time has passed in which others could be heard; this node stands in for the member.
+            // The loss is known at once, before any other member could be heard again, so all live
+            // peers count. The lost member is still among them and stands for this node.
             AbsenceCause::Announced | AbsenceCause::Refused => {
                 self.peers.values().filter(is_alive).count().max(1)
             }
@@ -205,6 +215,7 @@ impl Membership {
     }
 }
 
+/// Returns `true` if `peer` is disconnected and has refused a connection within `REFUSAL_TTL`.
 fn is_refusing(peer: &Peer, now: Instant) -> bool {
     !peer.connected && peer.refused.is_some_and(|at| now.since(at) < Membership::REFUSAL_TTL)
 }

@@ -27,8 +27,11 @@ pub struct Membership {
     pub(super) me: NodeId,
     pub(super) stamp: LivenessStamp,
     pub(super) peers: BTreeMap<NodeId, Peer>,
+    /// Sequence number of the latest heartbeat of this node.
     pub(super) seq: u64,
+    /// Due time of the next heartbeat.
     pub(super) heartbeat_at: Instant,
+    /// Due time of the next check of all peers.
     pub(super) check_at: Instant,
     pub(super) health: Health,
     pub(super) sleep_state: SleepState,
@@ -51,7 +54,8 @@ pub(super) enum PeerChange {
 }
 
 impl Membership {
-    /// Head start of the smaller id, which dials first so that a pair has one connection.
+    /// Head start in dialing for the node with the smaller id, so that two nodes open only one
+    /// connection between them.
     const DIAL_HEAD_START: Duration = Duration::from_millis(1_000);
 
     /// Creates an empty table.
@@ -91,24 +95,25 @@ impl Membership {
     /// fault is then more likely than the failure of every member.
     #[must_use]
     pub fn is_isolated(&self, members: impl Iterator<Item = NodeId>) -> bool {
-        let mut lost = 0;
+        let mut down_count = 0;
         for member in members.filter(|member| *member != self.me) {
             match self.state(member) {
                 PeerState::Alive | PeerState::Suspect => return false,
-                PeerState::Down => lost += 1,
+                PeerState::Down => down_count += 1,
                 PeerState::Unseen | PeerState::Left | PeerState::Sleeping => {}
             }
         }
-        lost > 1
+        down_count > 1
     }
 
-    /// Returns the peer.
+    /// Returns the local knowledge about `node`; `None` for this node and for non-members.
     #[must_use]
     pub fn peer(&self, node: NodeId) -> Option<&Peer> {
         self.peers.get(&node)
     }
 
-    /// Returns `true` if the record of `node` counts; the record of this node always does.
+    /// Returns `true` if `node` is this node, or is alive or suspect. Only the node records of
+    /// present members are used.
     #[must_use]
     pub fn is_present(&self, node: NodeId) -> bool {
         node == self.me || self.state(node).is_present()
@@ -122,19 +127,19 @@ impl Membership {
             .is_some_and(|peer| peer.state == PeerState::Unseen && now.at < peer.awaited_until)
     }
 
-    /// Returns the reported state: a member without a heartbeat since the start of this node counts
-    /// as down once the time to connect has passed.
+    /// Returns the state of `node` for display. A member without a heartbeat since the start of
+    /// this node is reported as down once its time to connect has passed.
     #[must_use]
     pub fn reported(&self, now: Now, node: NodeId) -> PeerState {
         let state = self.state(node);
-        let missed = state == PeerState::Unseen && !self.is_awaited(now, node);
-        if missed { PeerState::Down } else { state }
+        let is_overdue = state == PeerState::Unseen && !self.is_awaited(now, node);
+        if is_overdue { PeerState::Down } else { state }
     }
 
-    /// Returns `true` if every other member is in `heard` or known to be gone.
+    /// Returns `true` if every other member is in `responders` or known to be gone.
     #[must_use]
-    pub fn covers_all_members(&self, heard: &BTreeSet<NodeId>) -> bool {
-        self.peers.iter().all(|(node, peer)| heard.contains(node) || peer.state.is_gone())
+    pub fn covers_all_members(&self, responders: &BTreeSet<NodeId>) -> bool {
+        self.peers.iter().all(|(node, peer)| responders.contains(node) || peer.state.is_gone())
     }
 
     /// Returns the connected peers.
@@ -148,26 +153,33 @@ impl Membership {
         let members = roster.members();
         for node in &members {
             if *node != self.me && !self.peers.contains_key(node) {
-                let peer = Peer::new(now.at, now.at + self.dial_turn(*node), now.wall);
+                let peer = Peer::new(now.at, now.at + self.dial_delay(*node), now.wall);
                 self.peers.insert(*node, peer);
             }
         }
-        let gone: Vec<NodeId> =
+        let former_members: Vec<NodeId> =
             self.peers.keys().filter(|node| !members.contains(node)).copied().collect();
-        for node in gone {
+        for node in former_members {
             self.peers.remove(&node);
             out.effect(Effect::Disconnect { peer: node });
             out.internal_event(InternalEvent::LivenessChanged(node, Liveness::Absent));
         }
     }
 
-    pub(super) fn dial_turn(&self, node: NodeId) -> Duration {
+    /// Returns the time that this node waits before it dials `node`.
+    pub(super) fn dial_delay(&self, node: NodeId) -> Duration {
         if self.me < node { Duration::ZERO } else { Self::DIAL_HEAD_START }
     }
 
     /// Handles a message of the failure detector.
-    pub fn on_detect(&mut self, now: Now, from: NodeId, detect: DetectorMessage, out: &mut Outbox) {
-        match detect {
+    pub fn on_detect(
+        &mut self,
+        now: Now,
+        from: NodeId,
+        message: DetectorMessage,
+        out: &mut Outbox,
+    ) {
+        match message {
             DetectorMessage::Heartbeat { stamp, seq, resuming } => {
                 self.on_heartbeat(now, from, stamp, seq, resuming, out);
             }
@@ -202,14 +214,15 @@ impl Membership {
         if self.heartbeat_at <= now.at {
             self.heartbeat_at = now.at + HEARTBEAT_INTERVAL;
             self.seq += 1;
-            // A node that left stays silent; a heartbeat would mark it as returned.
-            let mute = self.leaving || self.is_asleep();
-            for node in if mute { Vec::new() } else { self.connected() } {
+            // A node that is leaving or asleep sends no heartbeats, because its peers would mark it
+            // as alive again.
+            let is_muted = self.leaving || self.is_asleep();
+            for node in if is_muted { Vec::new() } else { self.connected() } {
                 self.send_heartbeat(now, node, out);
             }
         }
         if self.check_at <= now.at {
-            self.health.ticked(now.at, now.at.since(self.check_at));
+            self.health.on_timer(now.at, now.at.since(self.check_at));
             self.check_at = now.at + DETECT_INTERVAL;
             self.advance_sleep_state(now, out);
             let nodes: Vec<NodeId> = self.peers.keys().copied().collect();
@@ -228,7 +241,7 @@ impl Membership {
     }
 
     /// Returns the connected and present peers, without `except`.
-    pub(super) fn audience(&self, except: NodeId) -> Vec<NodeId> {
+    pub(super) fn present_peers_except(&self, except: NodeId) -> Vec<NodeId> {
         self.peers
             .iter()
             .filter(|(node, peer)| **node != except && peer.connected && peer.state.is_present())
@@ -238,27 +251,34 @@ impl Membership {
 
     /// Sends a message to the connected peers that are present or have recently connected, without
     /// `except`.
-    pub(super) fn broadcast(&self, except: NodeId, detect: DetectorMessage, out: &mut Outbox) {
+    pub(super) fn broadcast(&self, except: NodeId, message: DetectorMessage, out: &mut Outbox) {
         for (node, peer) in &self.peers {
-            let counts = peer.state.is_present() || peer.state == PeerState::Unseen;
-            if *node != except && peer.connected && counts {
-                send(*node, detect, out);
+            let is_recipient = peer.state.is_present() || peer.state == PeerState::Unseen;
+            if *node != except && peer.connected && is_recipient {
+                send(*node, message, out);
             }
         }
     }
 
-    pub(super) fn set(&mut self, now: Now, node: NodeId, verdict: PeerChange, out: &mut Outbox) {
-        self.record_presence(now, node, verdict);
+    /// Changes the state of a peer, and emits the events for that change.
+    pub(super) fn set_state(
+        &mut self,
+        now: Now,
+        node: NodeId,
+        change: PeerChange,
+        out: &mut Outbox,
+    ) {
+        self.record_presence(now, node, change);
         let Some(peer) = self.peers.get_mut(&node) else { return };
-        let state = match verdict {
+        let state = match change {
             PeerChange::Alive => PeerState::Alive,
             PeerChange::Suspect => PeerState::Suspect,
             PeerChange::Sleeping => PeerState::Sleeping,
             PeerChange::Gone(DownCause::Left) => PeerState::Left,
             PeerChange::Gone(DownCause::Refused | DownCause::Silent) => PeerState::Down,
         };
-        let old = std::mem::replace(&mut peer.state, state);
-        if old == state {
+        let old_state = std::mem::replace(&mut peer.state, state);
+        if old_state == state {
             return;
         }
         peer.since = now.wall;
@@ -273,8 +293,8 @@ impl Membership {
             peer.dial_at = now.at + Peer::BACKOFF.0;
             peer.backoff = Peer::BACKOFF.0;
         }
-        match verdict {
-            PeerChange::Alive if old == PeerState::Suspect => {}
+        match change {
+            PeerChange::Alive if old_state == PeerState::Suspect => {}
             PeerChange::Alive => out.event(EventKind::MemberUp { node }),
             PeerChange::Suspect => out.event(EventKind::MemberSuspected { node }),
             PeerChange::Sleeping => out.event(EventKind::MemberSleeping { node }),
@@ -283,13 +303,13 @@ impl Membership {
                 out.event(EventKind::MemberDown { node, cause });
             }
         }
-        if old.is_present() != state.is_present() {
+        if old_state.is_present() != state.is_present() {
             let liveness = if state.is_present() { Liveness::Present } else { Liveness::Absent };
             out.internal_event(InternalEvent::LivenessChanged(node, liveness));
         }
     }
 }
 
-pub(super) fn send(to: NodeId, detect: DetectorMessage, out: &mut Outbox) {
-    out.effect(Effect::Send { to, message: Message::Detector(detect) });
+pub(super) fn send(to: NodeId, message: DetectorMessage, out: &mut Outbox) {
+    out.effect(Effect::Send { to, message: Message::Detector(message) });
 }

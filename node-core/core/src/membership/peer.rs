@@ -21,6 +21,7 @@ use crate::{
 #[derive(Clone, Debug)]
 pub struct Peer {
     pub state: PeerState,
+    /// Time of the latest change of `state`.
     pub since: Wall,
     /// Latest known liveness stamp.
     pub stamp: LivenessStamp,
@@ -28,7 +29,7 @@ pub struct Peer {
     pub awaited_until: Instant,
     /// Incarnation that left gracefully.
     pub left: Option<Incarnation>,
-    /// Incarnation and last heartbeat before an announced sleep.
+    /// Incarnation and sequence number of the last heartbeat before an announced sleep.
     pub sleep_start: Option<(Incarnation, u64)>,
     /// `true` while the peer synchronizes after a resume from sleep.
     pub is_resuming: bool,
@@ -36,28 +37,29 @@ pub struct Peer {
     pub connected: bool,
     /// Number of heartbeats received in this incarnation.
     pub heartbeats: u32,
-    /// Estimate from the gaps between heartbeats.
+    /// Phi accrual estimator, fed with the gaps between heartbeats.
     pub phi: PhiEstimator,
     /// Time of the latest refused connection, while disconnected.
     pub refused: Option<Instant>,
     /// Members that observed a refusal too, with the time.
     pub witnesses: BTreeMap<NodeId, Instant>,
-    /// Latest known heartbeat at a remote member.
+    /// Time of the latest heartbeat of the peer that another member has reported.
     pub remote_heartbeat: Option<Instant>,
-    /// Start of a doubtful silence.
+    /// Time at which the silence of the peer became unusually long; indirect probes start then.
     pub doubtful_since: Option<Instant>,
     /// Members that also suspect the peer since its latest liveness stamp.
     pub accusers: BTreeSet<NodeId>,
     /// Earliest time of the next dial attempt.
     pub dial_at: Instant,
-    /// Failed dial attempts that are repeated at once: one after a connection closed.
+    /// Number of failed dial attempts that are still repeated without a delay; set to 1 when a
+    /// connection closes.
     pub redials: u32,
     /// Delay after the next failed dial attempt.
     pub backoff: Duration,
     /// Time of the next indirect probe.
     pub probe_at: Instant,
-    /// Heartbeat whose echo is pending.
-    pub sent: Option<(u64, Instant)>,
+    /// Sequence number and send time of the heartbeat whose echo is pending.
+    pub pending_echo: Option<(u64, Instant)>,
     /// Arrival of the latest heartbeat.
     pub(super) heard_at: Instant,
     /// Latest change from absent to present.
@@ -73,17 +75,17 @@ impl Peer {
     /// network should be noticed within seconds.
     pub const BACKOFF: (Duration, Duration) =
         (Duration::from_millis(250), Duration::from_millis(2_000));
-    /// Round trips remembered: a minute at one a second.
-    const ROUND_TRIPS: usize = 60;
+    /// Number of remembered round trips; at one per second they cover a minute.
+    const MAX_ROUND_TRIPS: usize = 60;
 
-    /// Creates an unseen peer, discovered at `met` and first dialled at `dial_at`.
+    /// Creates an unseen peer, discovered at `discovered_at` and first dialled at `dial_at`.
     #[must_use]
-    pub fn new(met: Instant, dial_at: Instant, since: Wall) -> Self {
+    pub fn new(discovered_at: Instant, dial_at: Instant, since: Wall) -> Self {
         Self {
             state: PeerState::Unseen,
             since,
             stamp: LivenessStamp::default(),
-            awaited_until: met + SETTLE_TIMEOUT,
+            awaited_until: discovered_at + SETTLE_TIMEOUT,
             left: None,
             sleep_start: None,
             is_resuming: false,
@@ -99,9 +101,9 @@ impl Peer {
             redials: 0,
             backoff: Self::BACKOFF.0,
             probe_at: dial_at,
-            sent: None,
+            pending_echo: None,
             heard_at: Instant::default(),
-            present_since: met,
+            present_since: discovered_at,
             absence: None,
             round_trips: VecDeque::new(),
         }
@@ -121,7 +123,7 @@ impl Peer {
     }
 
     /// Clears all suspicion after a heartbeat.
-    pub fn clear(&mut self) {
+    pub fn clear_suspicion(&mut self) {
         self.refused = None;
         self.witnesses.clear();
         self.accusers.clear();
@@ -134,31 +136,31 @@ impl Peer {
         self.heartbeats = 0;
         self.phi.reset();
         self.remote_heartbeat = None;
-        self.clear();
+        self.clear_suspicion();
     }
 
     /// Records a heartbeat that requests an echo. The previous echo is late if still pending after
     /// [`HEARTBEAT_INTERVAL`].
     pub fn on_echo_requested(&mut self, now: Instant, seq: u64) {
-        let before = self.sent.replace((seq, now));
-        if before.is_some_and(|(_, at)| now.since(at) >= HEARTBEAT_INTERVAL) {
+        let previous = self.pending_echo.replace((seq, now));
+        if previous.is_some_and(|(_, sent_at)| now.since(sent_at) >= HEARTBEAT_INTERVAL) {
             self.add_round_trip(None);
         }
     }
 
     /// Records an echo.
     pub fn on_echo(&mut self, now: Instant, seq: u64) {
-        if let Some((sent, at)) = self.sent
-            && sent == seq
+        if let Some((pending_seq, sent_at)) = self.pending_echo
+            && pending_seq == seq
         {
-            self.sent = None;
-            self.add_round_trip(Some(now.since(at)));
+            self.pending_echo = None;
+            self.add_round_trip(Some(now.since(sent_at)));
         }
     }
 
     fn add_round_trip(&mut self, round_trip: Option<Duration>) {
         self.round_trips.push_back(round_trip);
-        if self.round_trips.len() > Self::ROUND_TRIPS {
+        if self.round_trips.len() > Self::MAX_ROUND_TRIPS {
             self.round_trips.pop_front();
         }
     }
@@ -174,7 +176,7 @@ impl Peer {
     /// Returns the share of late echoes, in percent.
     #[must_use]
     pub fn late_percent(&self) -> u32 {
-        let late = self.round_trips.iter().filter(|round_trip| round_trip.is_none()).count();
-        u32::try_from(late * 100 / self.round_trips.len().max(1)).unwrap_or(100)
+        let late_count = self.round_trips.iter().filter(|round_trip| round_trip.is_none()).count();
+        u32::try_from(late_count * 100 / self.round_trips.len().max(1)).unwrap_or(100)
     }
 }

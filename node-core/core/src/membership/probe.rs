@@ -19,32 +19,34 @@ use crate::{
 };
 
 impl Membership {
-    /// Maximum age of a heartbeat that confirms a peer.
+    /// Maximum age of the latest heartbeat for which this node answers a probe with `Heard`.
     const CONFIRMATION_TTL: Duration = Duration::from_millis(1_500);
-    /// Interval and number of indirect probes of a silent peer. With three probing members and 10 %
-    /// message loss, one silence in a thousand is wrongly attributed to the peer (Das et al., 2002,
-    /// section 3.1).
+    /// Interval between the rounds of indirect probes of a silent peer.
     pub(super) const PROBE_INTERVAL: Duration = Duration::from_millis(1_000);
-    const PROBES: usize = 3;
+    /// Number of members that are asked in each round of indirect probes.
+    ///
+    /// With three probing members and 10 % message loss, one silence in a thousand is wrongly
+    /// attributed to the peer (Das et al., 2002, section 3.1).
+    const PROBE_FANOUT: usize = 3;
 
     /// Sends indirect probes for `target`; returns `false` if no member can be asked.
     pub(super) fn probe(&self, target: NodeId, incarnation: Incarnation, out: &mut Outbox) -> bool {
-        let others = self.random_members(target, out);
-        for node in &others {
+        let members = self.random_members(target, out);
+        for node in &members {
             send(*node, DetectorMessage::Probe { target, incarnation }, out);
         }
-        !others.is_empty()
+        !members.is_empty()
     }
 
     /// Returns a few random members that are up, without `target`.
     pub(super) fn random_members(&self, target: NodeId, out: &mut Outbox) -> Vec<NodeId> {
-        let mut others: Vec<NodeId> = self.witnesses_for(target).collect();
-        let mut picked = Vec::new();
-        for _ in 0..Self::PROBES.min(others.len()) {
-            let pick = usize::try_from(out.random_below(others.len() as u64)).unwrap_or(0);
-            picked.push(others.swap_remove(pick));
+        let mut candidates: Vec<NodeId> = self.witnesses_for(target).collect();
+        let mut members = Vec::new();
+        for _ in 0..Self::PROBE_FANOUT.min(candidates.len()) {
+            let index = usize::try_from(out.random_below(candidates.len() as u64)).unwrap_or(0);
+            members.push(candidates.swap_remove(index));
         }
-        picked
+        members
     }
 
     /// Returns the members that can be asked about `target`.
@@ -57,26 +59,28 @@ impl Membership {
             .map(|(node, _)| *node)
     }
 
+    /// Answers an indirect probe with the reachability of `target` from this node, and dials
+    /// `target` if it is not connected.
     pub(super) fn on_probe(
         &mut self,
         now: Now,
         from: NodeId,
         target: NodeId,
-        asked: Incarnation,
+        probed_incarnation: Incarnation,
         out: &mut Outbox,
     ) {
-        let accuses = self.may_accuse();
+        let may_accuse = self.may_accuse();
         let Some(peer) = self.peers.get_mut(&target) else { return };
         let silence = peer.phi.silence(now.at);
-        let heard = peer.connected && peer.heartbeats > 0 && silence < Self::CONFIRMATION_TTL;
-        let refused = peer.refused.is_some_and(|at| now.at.since(at) < Self::REFUSAL_TTL);
-        let (incarnation, reach) = if heard {
+        let is_heard = peer.connected && peer.heartbeats > 0 && silence < Self::CONFIRMATION_TTL;
+        let is_refusing = peer.refused.is_some_and(|at| now.at.since(at) < Self::REFUSAL_TTL);
+        let (incarnation, reach) = if is_heard {
             let silence_ms = u32::try_from(silence.as_millis()).unwrap_or(u32::MAX);
             (peer.stamp.incarnation, Reachability::Heard { silence_ms })
-        } else if refused && accuses {
-            (asked, Reachability::Refused)
+        } else if is_refusing && may_accuse {
+            (probed_incarnation, Reachability::Refused)
         } else {
-            (asked, Reachability::Silent)
+            (probed_incarnation, Reachability::Silent)
         };
         if !peer.connected && peer.dial_at <= now.at {
             peer.dial_at = now.at + Self::REDIAL_INTERVAL;
@@ -85,6 +89,7 @@ impl Membership {
         send(from, DetectorMessage::ProbeAnswer { target, incarnation, reach }, out);
     }
 
+    /// Handles the response of a member to an indirect probe for `target`.
     pub(super) fn on_probe_answer(
         &mut self,
         now: Now,
@@ -100,10 +105,10 @@ impl Membership {
         }
         match reach {
             Reachability::Heard { silence_ms } => {
-                let heard = now.at.ago(Duration::from_millis(u64::from(silence_ms)));
-                peer.remote_heartbeat = peer.remote_heartbeat.max(Some(heard));
+                let heard_at = now.at.ago(Duration::from_millis(u64::from(silence_ms)));
+                peer.remote_heartbeat = peer.remote_heartbeat.max(Some(heard_at));
                 if peer.state == PeerState::Suspect && peer.silence(now.at) < SUSPECT_AFTER {
-                    self.set(now, target, PeerChange::Alive, out);
+                    self.set_state(now, target, PeerChange::Alive, out);
                 }
             }
             Reachability::Refused => {

@@ -22,32 +22,33 @@ pub struct Roster {
     cluster: ClusterId,
     roles: BTreeMap<NodeId, Role>,
     revoked: Revocations,
-    proven: VerifiedLinks,
+    /// Cache of the certificate links whose signatures were verified already.
+    verified_links: VerifiedLinks,
 }
 
 impl Roster {
-    /// Derives the members from `shared` and from the certificate `own`.
+    /// Derives the members from `shared` and from the certificate of this node.
     ///
     /// A member counts if its certificate is valid and not revoked. Later signatures of a removed
     /// admin are void; otherwise the admin could readmit itself under a different key.
     #[must_use]
-    pub fn new(own: &Certificate, shared: &SharedValues, now: Wall) -> Self {
-        Self::prove(VerifiedLinks::default(), own, shared, now)
+    pub fn new(own_certificate: &Certificate, shared: &SharedValues, now: Wall) -> Self {
+        Self::derive(VerifiedLinks::default(), own_certificate, shared, now)
     }
 
     /// Derives the next roster from the current shared values.
     #[must_use]
-    pub fn next(&self, own: &Certificate, shared: &SharedValues, now: Wall) -> Self {
-        Self::prove(self.proven.clone(), own, shared, now)
+    pub fn next(&self, own_certificate: &Certificate, shared: &SharedValues, now: Wall) -> Self {
+        Self::derive(self.verified_links.clone(), own_certificate, shared, now)
     }
 
-    fn prove(
-        mut proven: VerifiedLinks,
-        own: &Certificate,
+    fn derive(
+        mut verified_links: VerifiedLinks,
+        own_certificate: &Certificate,
         shared: &SharedValues,
         now: Wall,
     ) -> Self {
-        let cluster = own.cluster;
+        let cluster = own_certificate.cluster;
         let mut revoked = Revocations::default();
         for (key, value) in shared.iter() {
             if let (SharedKey::Revoked(node), SharedValue::Revoked(limit)) = (key, value) {
@@ -60,16 +61,17 @@ impl Roster {
             }
             _ => None,
         });
-        let own_node = own.node().map(|node| (node, own));
+        let own_entry = own_certificate.node().map(|node| (node, own_certificate));
         let roles = certificates
-            .chain(own_node)
+            .chain(own_entry)
             .filter_map(|(node, certificate)| {
-                let (holder, _) = certificate.verify_with(&mut proven, cluster, now).ok()?;
+                let (holder, _) =
+                    certificate.verify_with(&mut verified_links, cluster, now).ok()?;
                 let role = revoked.role(certificate)?;
                 (holder == node).then_some((node, role))
             })
             .collect();
-        Self { cluster, roles, revoked, proven }
+        Self { cluster, roles, revoked, verified_links }
     }
 
     /// Returns the cluster.
@@ -105,7 +107,7 @@ impl Roster {
     #[must_use]
     pub fn may_write(&self, node: NodeId, key: &SharedKey, value: &SharedValue) -> bool {
         let role = self.role(node);
-        required_role(node, key, value).is_none_or(|least| role >= Some(least))
+        required_role(node, key, value).is_none_or(|min_role| role >= Some(min_role))
     }
 }
 
@@ -113,8 +115,12 @@ impl Roster {
 /// required.
 pub(crate) fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) -> Option<Role> {
     Some(match key {
-        // A certificate can be verified regardless of its sender. A removal cannot.
-        SharedKey::Member(of) if *value == SharedValue::Deleted && *of != node => Role::Admin,
+        // Any node may write a certificate, because a certificate can be verified regardless of its
+        // sender. A deletion carries no such proof, so deleting the certificate of another node
+        // requires an admin.
+        SharedKey::Member(subject) if *value == SharedValue::Deleted && *subject != node => {
+            Role::Admin
+        }
         SharedKey::Member(_) => return None,
         SharedKey::Revoked(_) | SharedKey::Generation => Role::Admin,
         SharedKey::Spec(_)
@@ -126,13 +132,16 @@ pub(crate) fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) 
         | SharedKey::Freeze
         | SharedKey::Discarded(_)
         | SharedKey::Rebalance => Role::Operator,
-        // The host of a finished agent updates the intent, the steward of a namespace the
-        // assignments, the steward of an alert the alert, and a reader of a secret the keys.
+        // Workers write these keys in normal operation. The host of a finished agent updates its
+        // intent, stewards write assignments and alerts, and a reader of a secret wraps its key for
+        // other members.
         SharedKey::Intent(_)
         | SharedKey::Assignment(_)
         | SharedKey::Alert(..)
         | SharedKey::WrappedKey(..) => Role::Worker,
-        SharedKey::NodeName(of) | SharedKey::LanAddresses(of) if *of == node => Role::Observer,
+        SharedKey::NodeName(subject) | SharedKey::LanAddresses(subject) if *subject == node => {
+            Role::Observer
+        }
         SharedKey::NodeName(_) | SharedKey::LanAddresses(_) => Role::Admin,
         // Unknown key: the nodes that support the key check the role.
         SharedKey::Later(_) => Role::Worker,

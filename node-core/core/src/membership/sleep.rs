@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use covey_types::{
     ids::{Incarnation, NodeId},
-    limits::{SILENCE_TIMEOUT, STALL},
+    limits::{SILENCE_TIMEOUT, STALL_THRESHOLD},
     time::{Instant, Now},
 };
 
@@ -21,12 +21,12 @@ use crate::{
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum SleepState {
     Awake,
-    /// Announced the sleep of its machine; sends no messages.
+    /// This node has announced the sleep of its machine, and sends no messages.
     Asleep {
         since: Instant,
     },
-    /// Resumed from sleep: remote nodes may have taken over its agents.
-    Waking {
+    /// This node has resumed from sleep, and other nodes may have taken over its agents.
+    Resuming {
         since: Instant,
         /// `true` once digests were compared with a member.
         synced: bool,
@@ -35,16 +35,18 @@ pub(super) enum SleepState {
 
 impl Membership {
     /// Minimum pause that counts as sleep, because peers may have marked the node as down by then.
-    /// They need at least [`SILENCE_TIMEOUT`] for that, during which clocks drift by less than a
-    /// second.
-    const SLEEP: Duration = Duration::from_millis(5_500);
+    ///
+    /// Peers need at least [`SILENCE_TIMEOUT`] for that. This value is lower by a margin for clock
+    /// drift, which is less than a second in that time.
+    const MIN_SLEEP: Duration = Duration::from_millis(5_500);
     /// Time after a resume in which a node accuses no member and takes over no agents. Peers need
     /// the same time to detect further failures.
     const GRACE: Duration = SILENCE_TIMEOUT;
-    /// Maximum grace period if no member is reachable; a radio needs some ten seconds to find its
-    /// network.
-    const LONGEST_GRACE: Duration = Duration::from_millis(20_000);
-    /// Time after an announced sleep at which a node that still runs discards the announcement.
+    /// Maximum grace period if no member is reachable. A Wi-Fi adapter needs about ten seconds to
+    /// find its network.
+    const MAX_GRACE: Duration = Duration::from_millis(20_000);
+    /// Time after an announced sleep at which a node that still runs assumes that the sleep was
+    /// cancelled.
     const SLEEP_NOTICE_TTL: Duration = Duration::from_millis(5_000);
 
     /// Returns `true` while `node` synchronizes after a resume; it starts no agents until then.
@@ -67,32 +69,36 @@ impl Membership {
         self.sleep_state == SleepState::Awake
     }
 
+    /// Returns the time of the resume from sleep while the grace period lasts; `None` otherwise.
     pub(super) fn resumed_at(&self) -> Option<Instant> {
         match self.sleep_state {
-            SleepState::Waking { since, .. } => Some(since),
+            SleepState::Resuming { since, .. } => Some(since),
             SleepState::Awake | SleepState::Asleep { .. } => None,
         }
     }
 
     /// Begins a step: detects a pause since the previous step.
     ///
-    /// A sleeping machine may stop the monotonic clock (Linux, macOS) or not (Windows); then local
-    /// timers are late, otherwise the wall clock has advanced more than the monotonic clock. A wall
-    /// clock that was set forward looks the same, and costs a grace period without starts.
+    /// On Windows the monotonic clock runs during a sleep, so local timers are late afterwards. On
+    /// Linux and macOS it stops, so the wall clock has advanced more than the monotonic clock. A
+    /// wall clock that was set forward looks the same; the node then starts no agents for one grace
+    /// period.
     pub fn begin_step(&mut self, now: Now, out: &mut Outbox) {
-        let late = now.at.since(self.check_at);
-        let passed = now.at.since(self.last_step.at);
-        let by_wall = Duration::from_millis(now.wall.0.saturating_sub(self.last_step.wall.0));
+        let timer_delay = now.at.since(self.check_at);
+        let monotonic_elapsed = now.at.since(self.last_step.at);
+        let wall_elapsed = Duration::from_millis(now.wall.0.saturating_sub(self.last_step.wall.0));
         self.last_step = now;
         // After an announced sleep any pause counts as the sleep.
-        let sleep = if self.is_asleep() { STALL } else { Self::SLEEP };
-        if late >= sleep || by_wall.saturating_sub(passed) >= sleep {
+        let sleep_threshold = if self.is_asleep() { STALL_THRESHOLD } else { Self::MIN_SLEEP };
+        if timer_delay >= sleep_threshold
+            || wall_elapsed.saturating_sub(monotonic_elapsed) >= sleep_threshold
+        {
             self.resume(now, out);
-        } else if late > STALL {
-            self.health.ticked(now.at, late);
+        } else if timer_delay > STALL_THRESHOLD {
+            self.health.on_timer(now.at, timer_delay);
             self.check_at = now.at;
             for peer in self.peers.values_mut() {
-                peer.exclude(now.at, late);
+                peer.exclude(now.at, timer_delay);
             }
             out.internal_event(InternalEvent::Stalled);
         }
@@ -114,6 +120,7 @@ impl Membership {
         }
     }
 
+    /// Resumes from sleep: discards all evidence against the peers, and starts the grace period.
     fn resume(&mut self, now: Now, out: &mut Outbox) {
         self.check_at = now.at;
         self.interrupt_witness(now);
@@ -128,34 +135,36 @@ impl Membership {
         if self.peers.is_empty() {
             self.sleep_state = SleepState::Awake;
         } else {
-            self.sleep_state = SleepState::Waking { since: now.at, synced: false };
+            self.sleep_state = SleepState::Resuming { since: now.at, synced: false };
             out.internal_event(InternalEvent::Resumed);
         }
     }
 
     /// Records a digest comparison with a member.
     pub fn on_synced(&mut self) {
-        if let SleepState::Waking { synced, .. } = &mut self.sleep_state {
+        if let SleepState::Resuming { synced, .. } = &mut self.sleep_state {
             *synced = true;
         }
     }
 
+    /// Ends an announced sleep that did not take place, or a grace period that is over.
     pub(super) fn advance_sleep_state(&mut self, now: Now, out: &mut Outbox) {
         match self.sleep_state {
             SleepState::Asleep { since } if now.at.since(since) >= Self::SLEEP_NOTICE_TTL => {
                 self.resume(now, out);
             }
-            SleepState::Waking { since, synced }
-                if now.at.since(since) >= Self::LONGEST_GRACE
+            SleepState::Resuming { since, synced }
+                if now.at.since(since) >= Self::MAX_GRACE
                     || (synced && now.at.since(since) >= Self::GRACE) =>
             {
                 self.sleep_state = SleepState::Awake;
                 out.internal_event(InternalEvent::Awake);
             }
-            SleepState::Awake | SleepState::Asleep { .. } | SleepState::Waking { .. } => {}
+            SleepState::Awake | SleepState::Asleep { .. } | SleepState::Resuming { .. } => {}
         }
     }
 
+    /// Handles the announcement of a peer that its machine goes to sleep.
     pub(super) fn on_sleep(
         &mut self,
         now: Now,
@@ -169,7 +178,7 @@ impl Membership {
             && peer.state.is_present()
         {
             peer.sleep_start = Some((incarnation, seq));
-            self.set(now, from, PeerChange::Sleeping, out);
+            self.set_state(now, from, PeerChange::Sleeping, out);
         }
     }
 }

@@ -1,16 +1,16 @@
 //! Accusations of suspects and their refutation.
 //!
-//! Das et al. (2002), section 4.2: a suspicion is broadcast, the suspect raises its count to refute
-//! it, and the greater of two liveness stamps is the later. In Covey an accusation alone marks no
-//! node as down: every node judges from its own heartbeats and those of probed members. The
-//! accusation lets the suspect respond, and independent suspicions shorten the timeout (Dadgar et
-//! al. (2018), section IV.B).
+//! As in Das et al. (2002), section 4.2, a suspicion is broadcast, and the suspect refutes it by
+//! raising the count in its liveness stamp. Of two stamps, the greater is the later. In Covey an
+//! accusation alone marks no node as down: every node judges by the heartbeats that it receives
+//! itself or that probed members report. An accusation only lets the suspect respond, and
+//! independent accusations shorten the timeout (Dadgar et al. (2018), section IV.B).
 
 use std::time::Duration;
 
 use covey_types::{
     ids::NodeId,
-    limits::{SILENCE_TIMEOUT, SILENCE_UNCONFIRMED},
+    limits::{SILENCE_TIMEOUT, UNCONFIRMED_SILENCE_TIMEOUT},
     time::Now,
 };
 
@@ -24,41 +24,47 @@ use crate::{
     records::PeerState,
 };
 
-/// Confirmations that reduce the timeout of a suspicion to its minimum.
+/// Number of confirmations that reduce the timeout of a suspicion to its minimum.
 pub const CONFIRMATIONS: usize = 3;
 
-/// Returns the silence after which a peer is down, if `confirmed` of `possible` remote members
-/// suspect it too.
+/// Returns the silence after which a peer is down. `witnesses` other members could suspect the peer
+/// too, and `confirmations` of them do.
 ///
-/// Dadgar et al. (2018), section IV.B: from the maximum to the minimum with the logarithm of the
-/// confirmations, as the first carry the most information. Without possible witnesses the suspicion
-/// of this node is sufficient.
+/// As in Dadgar et al. (2018), section IV.B, the timeout falls from its maximum to its minimum with
+/// the logarithm of the confirmations, because the first ones carry the most information. Without
+/// witnesses, the suspicion of this node is sufficient.
 #[must_use]
-pub fn timeout(confirmed: usize, possible: usize) -> Duration {
-    let needed = possible.min(CONFIRMATIONS);
-    if confirmed >= needed {
+pub fn timeout(confirmations: usize, witnesses: usize) -> Duration {
+    let required = witnesses.min(CONFIRMATIONS);
+    if confirmations >= required {
         return SILENCE_TIMEOUT;
     }
-    let count = |number: usize| u32::try_from(number).map_or(f64::MAX, f64::from);
-    let certainty = count(confirmed + 1).ln() / count(needed + 1).ln();
-    SILENCE_UNCONFIRMED - (SILENCE_UNCONFIRMED - SILENCE_TIMEOUT).mul_f64(certainty)
+    let to_f64 = |number: usize| u32::try_from(number).map_or(f64::MAX, f64::from);
+    let certainty = to_f64(confirmations + 1).ln() / to_f64(required + 1).ln();
+    UNCONFIRMED_SILENCE_TIMEOUT - (UNCONFIRMED_SILENCE_TIMEOUT - SILENCE_TIMEOUT).mul_f64(certainty)
 }
 
 impl Membership {
-    /// Sends an accusation: the first to the suspect and all members, later ones to the suspect and
-    /// a few.
-    pub(super) fn accuse(&self, target: NodeId, first: bool, out: &mut Outbox) {
+    /// Sends an accusation to the suspect. The first accusation also goes to all members, and later
+    /// ones to a few random members.
+    pub(super) fn accuse(&self, target: NodeId, is_first: bool, out: &mut Outbox) {
         let Some(peer) = self.peers.get(&target) else { return };
         let accusation = DetectorMessage::Accusation { target, stamp: peer.stamp };
         if peer.connected {
             send(target, accusation, out);
         }
-        let others = if first { self.audience(target) } else { self.random_members(target, out) };
-        for node in others {
+        let recipients = if is_first {
+            self.present_peers_except(target)
+        } else {
+            self.random_members(target, out)
+        };
+        for node in recipients {
             send(node, accusation, out);
         }
     }
 
+    /// Handles an accusation: refutes it if it concerns this node or is outdated, and otherwise
+    /// counts the sender as an accuser.
     pub(super) fn on_accusation(
         &mut self,
         from: NodeId,
@@ -82,7 +88,8 @@ impl Membership {
         }
     }
 
-    /// Refutes an accusation of this node: raises the count, unless raised already.
+    /// Refutes an accusation of this node by raising the count in its stamp. If the count was
+    /// raised already, only the accuser gets a response.
     fn refute(&mut self, from: NodeId, stamp: LivenessStamp, out: &mut Outbox) {
         if stamp.incarnation != self.stamp.incarnation || self.leaving || self.is_asleep() {
             return;
@@ -99,6 +106,7 @@ impl Membership {
         }
     }
 
+    /// Handles a refutation: clears the suspicion, and forwards the refutation to the accusers.
     pub(super) fn on_refutation(
         &mut self,
         now: Now,
@@ -107,7 +115,8 @@ impl Membership {
         out: &mut Outbox,
     ) {
         let Some(peer) = self.peers.get_mut(&target) else { return };
-        // An incarnation known only to remote members counts after its first heartbeat here.
+        // A refutation with a new incarnation is ignored: an incarnation counts only after its
+        // first heartbeat has arrived here.
         let same_incarnation = stamp.incarnation == peer.stamp.incarnation;
         if !same_incarnation || stamp <= peer.stamp || !peer.state.is_present() {
             return;
@@ -115,9 +124,9 @@ impl Membership {
         peer.stamp = stamp;
         peer.remote_heartbeat = Some(now.at);
         let accusers = std::mem::take(&mut peer.accusers);
-        peer.clear();
+        peer.clear_suspicion();
         if peer.state == PeerState::Suspect {
-            self.set(now, target, PeerChange::Alive, out);
+            self.set_state(now, target, PeerChange::Alive, out);
         }
         for node in accusers {
             send(node, DetectorMessage::Refutation { target, stamp }, out);

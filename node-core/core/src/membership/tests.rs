@@ -1,4 +1,4 @@
-//! The detector of one node; whole clusters are tested in the simulator.
+//! Tests of the failure detector of one node; whole clusters are tested in the simulator.
 
 mod health;
 mod heartbeats;

@@ -28,11 +28,11 @@ impl Membership {
     /// time to connect.
     #[must_use]
     pub fn views(&self, now: Now) -> MemberViews {
-        let judged = |node: &NodeId| {
+        let view_unless_alive = |node: &NodeId| {
             let state = self.reported(now, *node);
             (!matches!(state, PeerState::Alive | PeerState::Unseen)).then_some((*node, state))
         };
-        self.peers.keys().filter_map(judged).collect()
+        self.peers.keys().filter_map(view_unless_alive).collect()
     }
 
     /// Publishes the views of this node, if changed.

@@ -16,7 +16,7 @@ pub(super) enum ProbeRate {
     /// The node has no other member.
     Alone,
     /// No member has fallen silent recently.
-    Resting,
+    Idle,
     /// A takeover may depend on the result.
     Urgent,
 }
@@ -28,22 +28,25 @@ pub(super) struct WitnessLog {
     /// Router that serves as the witness.
     router: Option<Router>,
     /// End of the latest time in which this node was off, asleep, cut off, or had another witness.
-    interrupted: Instant,
+    interrupted_until: Instant,
     /// Start of the latest successful probe.
-    confirmed: Instant,
-    /// Start of the first probe that failed since.
+    confirmed_at: Instant,
+    /// Start of the first failed probe after the latest successful one.
     failing_since: Option<Instant>,
     /// Start of the latest probe that failed.
-    failed: Instant,
+    failed_at: Instant,
     /// Start of the latest probe.
-    sent: Option<Instant>,
+    sent_at: Option<Instant>,
+    /// `true` while the result of the latest probe is outstanding.
     is_pending: bool,
 }
 
 impl WitnessLog {
-    /// Shortest gap that interrupts the witness. A wireless card changes its access point faster,
-    /// and no member counts as down before 7 s.
-    const GAP: Duration = Duration::from_secs(5);
+    /// Shortest run of failed probes that interrupts the witness. A wireless card changes its
+    /// access point faster, and no member counts as down before 7 s.
+    ///
+    /// Also serves as the interval of probes at the rate `Idle`.
+    const MIN_GAP: Duration = Duration::from_secs(5);
     /// Interval of probes while a takeover may depend on them.
     const URGENT_INTERVAL: Duration = Duration::from_secs(1);
     /// Interval of probes of a node without other members, whose witness is only displayed.
@@ -53,11 +56,11 @@ impl WitnessLog {
         Self {
             kind: Witness::default(),
             router: None,
-            interrupted: now,
-            confirmed: now,
+            interrupted_until: now,
+            confirmed_at: now,
             failing_since: None,
-            failed: now,
-            sent: None,
+            failed_at: now,
+            sent_at: None,
             is_pending: false,
         }
     }
@@ -70,12 +73,13 @@ impl WitnessLog {
     pub(super) fn begin_probe(&mut self, now: Instant, rate: ProbeRate) -> bool {
         let interval = match rate {
             ProbeRate::Alone => Self::ALONE_INTERVAL,
-            ProbeRate::Resting if self.failing_since.is_none() => Self::GAP,
-            ProbeRate::Resting | ProbeRate::Urgent => Self::URGENT_INTERVAL,
+            ProbeRate::Idle if self.failing_since.is_none() => Self::MIN_GAP,
+            ProbeRate::Idle | ProbeRate::Urgent => Self::URGENT_INTERVAL,
         };
-        let is_due = !self.is_pending && self.sent.is_none_or(|sent| now.since(sent) >= interval);
+        let is_due =
+            !self.is_pending && self.sent_at.is_none_or(|sent_at| now.since(sent_at) >= interval);
         if is_due {
-            self.sent = Some(now);
+            self.sent_at = Some(now);
             self.is_pending = true;
         }
         is_due
@@ -84,55 +88,57 @@ impl WitnessLog {
     /// Records the result of the pending probe.
     pub(super) fn on_probed(&mut self, now: Instant, uplink: Uplink) {
         self.is_pending = false;
-        let sent = self.sent.unwrap_or(now);
-        let is_known = |router| self.router.is_some_and(|known| known.may_be(router));
+        let sent_at = self.sent_at.unwrap_or(now);
+        let is_known = |router| self.router.is_some_and(|witness| witness.may_be(router));
         let (kind, router) = match uplink {
             Uplink::Replied(router) => (Witness::Router, Some(router)),
             Uplink::Silent(router) if !is_known(router) => (Witness::Link, None),
             Uplink::Link => (Witness::Link, None),
             Uplink::DirectCable | Uplink::OwnHost => (Witness::None, None),
             Uplink::Silent(_) | Uplink::Down => {
-                self.failing_since.get_or_insert(sent);
-                self.failed = sent;
+                self.failing_since.get_or_insert(sent_at);
+                self.failed_at = sent_at;
                 return;
             }
         };
         let is_same = kind == self.kind && router.is_none_or(is_known);
         if !is_same {
-            self.interrupt(sent);
+            self.interrupt(sent_at);
         } else if self.lost_since(now).is_some() {
-            // Members may be heard before the first probe succeeds.
-            self.interrupt(self.failed);
+            // The interruption ends at the last failed probe, not at this one, because members may
+            // have been heard in between.
+            self.interrupt(self.failed_at);
         }
-        let known = self.router.filter(|_| is_same).and_then(|known| known.mac);
-        self.router = router.map(|router| Router { mac: router.mac.or(known), ..router });
+        let known_mac = self.router.filter(|_| is_same).and_then(|witness| witness.mac);
+        self.router = router.map(|router| Router { mac: router.mac.or(known_mac), ..router });
         self.kind = kind;
-        self.confirmed = sent;
+        self.confirmed_at = sent_at;
         self.failing_since = None;
     }
 
     /// Records that this node has observed nothing until `end`.
     pub(super) fn interrupt(&mut self, end: Instant) {
-        self.interrupted = self.interrupted.max(end);
+        self.interrupted_until = self.interrupted_until.max(end);
     }
 
     /// Returns the end of the latest interruption.
-    pub(super) fn interrupted(&self) -> Instant {
-        self.interrupted
+    pub(super) fn interrupted_until(&self) -> Instant {
+        self.interrupted_until
     }
 
-    /// Returns the start of a gap that lasts until `now`; `None` for a gap too short to count.
+    /// Returns the time since which all probes have failed; `None` if the latest probe succeeded,
+    /// or the failures have lasted less than `MIN_GAP`.
     pub(super) fn lost_since(&self, now: Instant) -> Option<Instant> {
-        self.failing_since.filter(|since| now.since(*since) >= Self::GAP)
+        self.failing_since.filter(|since| now.since(*since) >= Self::MIN_GAP)
     }
 
     /// Returns `true` if this node has been awake and in its network from before `start` until `now`.
     pub(super) fn is_unbroken(&self, start: Instant, now: Instant) -> bool {
-        self.interrupted < start && self.lost_since(now).is_none()
+        self.interrupted_until < start && self.lost_since(now).is_none()
     }
 
     /// Returns `true` if a witness has confirmed a probe that began at `time` or later.
     pub(super) fn has_confirmed(&self, time: Instant) -> bool {
-        self.kind != Witness::None && self.confirmed >= time
+        self.kind != Witness::None && self.confirmed_at >= time
     }
 }

@@ -71,8 +71,9 @@ impl DetectorMessage {
 
 /// Liveness stamp of a node; the greater stamp is the later.
 ///
-/// Das et al. (2002), section 4.2, have a node raise its incarnation to refute a suspicion. A Covey
-/// incarnation is a run of the node and versions its record, so a separate count is raised instead.
+/// In Das et al. (2002), section 4.2, a node raises its incarnation to refute a suspicion. In Covey
+/// an incarnation identifies one run of the node and versions its node record, so the node raises
+/// the separate count `refuted` instead.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct LivenessStamp {
     pub incarnation: Incarnation,

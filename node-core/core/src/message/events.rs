@@ -18,8 +18,8 @@ pub enum EventSync {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EventBatch {
     pub origin: NodeId,
-    /// Range held by the sender: earlier events were dropped there, and later ones need another
-    /// request.
+    /// Range of events that the sender holds. The sender has dropped all earlier events; those in
+    /// the range that follow `events` need another request.
     pub held: SeqRange,
     /// Events; empty if the requested events were dropped.
     pub events: Vec<Arc<EventRecord>>,

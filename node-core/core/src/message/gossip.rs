@@ -29,18 +29,19 @@ pub struct ShardDelta {
     pub incarnation: Incarnation,
     /// Kind of the shard, and of every key in `changes`.
     pub kind: RecordKind,
-    /// Version before the first change; 0 with `whole`.
+    /// Version before the first change; 0 if `whole` is set.
     pub from: u64,
     /// Version after the last change.
     pub to: u64,
     /// `true` for the whole shard instead of changes. Sent to receivers that missed removals whose
     /// tombstones are gone.
     pub whole: bool,
-    /// Changes by version; `None` is a removal.
+    /// Changes as version, key and new value; a value of `None` is a removal.
     pub changes: Vec<(u64, NodeRecordKey, Option<NodeRecord>)>,
 }
 
-/// Message of a sync session, from cheap to exact comparison.
+/// Message of a sync session, which compares hashes first and exact digests only where the hashes
+/// differ.
 ///
 /// One node offers a session, and the other reports equality or the differing groups; both then
 /// send the missing data:
@@ -71,8 +72,8 @@ pub enum SyncMessage {
     Complete,
     /// Sends changes that the receiver lacks.
     Changes(GossipDelta),
-    /// Sends the keys of the differing buckets of shared values; the receiver sends newer values
-    /// and requests older ones.
+    /// Sends the keys and stamps in the differing buckets of shared values. The receiver sends the
+    /// values that are newer on its side, and requests those that are older.
     Buckets(Vec<(u8, Vec<(SharedKey, Stamp)>)>),
     /// Requests shared values.
     WantShared(Vec<SharedKey>),
@@ -99,7 +100,8 @@ pub enum SyncMessage {
 /// Hashes of all data of a node, in a few kilobytes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StateOutline {
-    /// Hash of shards and event ranges for each first byte of the node ids.
+    /// Hash of the shards and event ranges of each group. A group consists of the nodes whose ids
+    /// have the same first byte.
     pub groups: Vec<(u8, u64)>,
     /// Hash of keys and stamps for each used bucket of shared values, out of 256.
     pub shared: Vec<(u8, u64)>,
@@ -139,8 +141,8 @@ pub struct ShardDigest {
 impl StateOutline {
     /// Returns the groups that differ from `other`.
     #[must_use]
-    pub fn differing(&self, other: &Self) -> Vec<u8> {
-        let lacks = |one: &Self, group: &(u8, u64)| !one.groups.contains(group);
+    pub fn differing_groups(&self, other: &Self) -> Vec<u8> {
+        let lacks = |outline: &Self, group: &(u8, u64)| !outline.groups.contains(group);
         let mut groups: Vec<u8> = self
             .groups
             .iter()

@@ -14,7 +14,8 @@ pub struct Hello {
     pub name: String,
     pub cluster: ClusterId,
     pub cluster_name: String,
-    /// Time of the cluster's foundation; a younger lone node asks an older one.
+    /// Time at which the cluster was founded. Of two nodes that are each alone, the one with the
+    /// younger cluster asks to join the other.
     pub founded: Wall,
     /// Number of members in the cluster, including the node.
     pub members: u16,
@@ -66,7 +67,8 @@ pub enum LobbyRequest {
         /// Fabric addresses of the sender.
         addresses: Vec<String>,
     },
-    /// Offers a lone node the membership; a user there decides to request it.
+    /// Invites a node that is alone in its cluster to join. A user on that node decides whether to
+    /// send a join request.
     Offer,
 }
 
@@ -92,7 +94,7 @@ pub enum LobbyAnswer {
         /// Fabric addresses of the host.
         addresses: Vec<String>,
     },
-    /// Response to `Admit`: proof of membership in return.
+    /// Response to `Admit`, with the responder's own proof of membership.
     Admitted {
         certificate: Certificate,
         /// Fabric addresses of the responder.
@@ -183,7 +185,7 @@ pub enum LobbyFailure {
     Timeout,
     /// The response is malformed.
     #[error("the answer could not be read")]
-    Garbled,
+    Malformed,
 }
 
 /// Node found by discovery, or named by a user.

@@ -55,8 +55,10 @@ pub enum MigrationMessage {
         /// Version of the target's agent records that contains this agent.
         version: RecordVersion,
     },
-    /// Ends the transfer: the sender does not run the agent and will not because of this hand-off,
-    /// has no such snapshot, or does not store the snapshot.
+    /// Ends the transfer as failed.
+    ///
+    /// In a hand-off, the sender does not run the agent and will not start it. After `Fetch`, the
+    /// sender has no such snapshot. After `StoreSnapshot`, the sender does not store the snapshot.
     Failed { id: TransferId, reason: String },
     /// Requests the status of a transfer.
     Ask { id: TransferId },

@@ -1,4 +1,4 @@
-//! Bytes from outside.
+//! Encoding of messages, and decoding of untrusted bytes.
 
 use covey_types::{
     ids::{Incarnation, NodeId},
@@ -38,7 +38,7 @@ fn heartbeat_encoding_is_stable() {
 }
 
 #[test]
-fn other_version_is_refused_by_name() {
+fn unknown_version_is_refused_with_its_number() {
     let mut bytes = encode(&Publication::Delta(GossipDelta::Shared(Vec::new())));
     bytes[0] = 9;
 
@@ -50,7 +50,7 @@ fn trailing_bytes_are_refused() {
     let mut bytes = encode(&Publication::Delta(GossipDelta::Shared(Vec::new())));
     bytes.push(0);
 
-    assert_eq!(decode::<Publication>(&bytes), Err(DecodeError::Garbled));
+    assert_eq!(decode::<Publication>(&bytes), Err(DecodeError::Malformed));
 }
 
 #[test]
@@ -63,6 +63,7 @@ fn arbitrary_bytes_decode_or_fail_without_a_panic() {
             *first = VERSION;
         }
 
+        // Any result is acceptable; only a panic fails the test.
         drop(decode::<Message>(&bytes));
         drop(decode::<Publication>(&bytes));
         drop(decode::<LobbyRequest>(&bytes));

@@ -1,4 +1,4 @@
-//! Backup nodes: each has the snapshots of agents that run elsewhere.
+//! Choice of backup nodes, which store the snapshots of agents that run elsewhere.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -18,14 +18,14 @@ use crate::supervision::{
 /// Nodes that have refused snapshots, as far as this node knows.
 #[derive(Debug, Default)]
 pub(super) struct BackupNodes {
-    /// Refusals, each with its end.
+    /// Expiry of each refusal, by agent and refusing node.
     refusals: BTreeMap<(Name, NodeId), Instant>,
 }
 
 impl BackupNodes {
     /// Duration of a refusal. A full node may fetch many files before it refuses again, so retries
     /// should be rare.
-    const REFUSAL: Duration = Duration::from_mins(10);
+    const REFUSAL_TTL: Duration = Duration::from_mins(10);
 
     /// Returns the backup node for an agent on `holder` among the nodes that have not refused the
     /// agent's snapshots.
@@ -40,7 +40,7 @@ impl BackupNodes {
 
     /// Records that `node` cannot store the snapshots of an agent.
     pub(super) fn on_refusal(&mut self, name: Name, node: NodeId, now: Instant) {
-        self.refusals.insert((name, node), now + Self::REFUSAL);
+        self.refusals.insert((name, node), now + Self::REFUSAL_TTL);
     }
 
     /// Returns `true` while `node` is not asked to store the snapshots of an agent.
@@ -59,8 +59,10 @@ pub(super) fn backup_node(name: &Name, holder: NodeId, view: LocalView<'_>) -> O
     choose(name, holder, view, |_| true)
 }
 
-/// Returns `true` if a member may have the state and the files of an agent: observers run no agents,
-/// and a node may accept the programs of its own user alone.
+/// Returns `true` if a member may receive the state and the files of an agent.
+///
+/// Observers may not, because they run no agents. Neither may a node that accepts only the programs
+/// of its own user, if the agent belongs to another user.
 pub(crate) fn may_have_state(
     desired: &DesiredState<'_>,
     node: NodeId,
@@ -71,8 +73,10 @@ pub(crate) fn may_have_state(
     summary.is_some_and(|summary| is_permitted(desired.spec, &desired.intent, node, summary))
 }
 
-/// Returns the next node by rendezvous hashing of the name. Nodes that fulfil the constraints of the
-/// agent precede all others, since the agent can start there; fixed computers precede portable ones.
+/// Chooses the backup node for an agent on `holder`, by rendezvous hashing of the name.
+///
+/// Nodes that fulfil the constraints of the agent precede all others, since the agent can start
+/// there. Next, fixed computers precede portable ones.
 fn choose(
     name: &Name,
     holder: NodeId,
@@ -80,16 +84,16 @@ fn choose(
     has_room: impl Fn(NodeId) -> bool,
 ) -> Option<NodeId> {
     let desired = desired_state(view.gossip, name)?;
-    let others = view.roster.iter().map(|(node, _)| node).filter(|node| *node != holder);
-    let eligible = others.filter(|node| {
+    let other_nodes = view.roster.iter().map(|(node, _)| node).filter(|node| *node != holder);
+    let eligible_nodes = other_nodes.filter(|node| {
         let is_present = view.membership.is_present(*node);
         is_present && has_room(*node) && may_have_state(&desired, *node, view)
     });
-    eligible.max_by_key(|node| {
+    eligible_nodes.max_by_key(|node| {
         let summary = summary_of(view.gossip, *node);
-        let fits = |summary| placement::is_suitable(&desired.spec.placement, summary);
+        let meets_constraints = |summary| placement::is_suitable(&desired.spec.placement, summary);
         let score = placement::score(name.as_str(), *node, NodeSummary::DEFAULT_WEIGHT);
         let is_fixed = summary.is_some_and(|summary| !summary.portable);
-        (summary.is_some_and(fits), is_fixed, score, *node)
+        (summary.is_some_and(meets_constraints), is_fixed, score, *node)
     })
 }

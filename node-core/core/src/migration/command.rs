@@ -10,7 +10,7 @@ use covey_types::{
 };
 
 use crate::{
-    migration::{Migration, queue::current, scheduling_of},
+    migration::{Migration, queue::current_plan, scheduling_of},
     outbox::{CommandError, InternalEvent, Outbox},
     records::{PlannedMove, RebalancePlan, Scheduling, SharedKey, SharedValue},
     supervision::{LocalView, Supervision, freeze_of},
@@ -45,12 +45,12 @@ impl Migration {
         view: LocalView<'_>,
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
-        known(node, view)?;
-        let before = scheduling_of(view, node);
-        let drain_until = before.drain_until.filter(|_| cordoned);
+        require_member(node, view)?;
+        let old_scheduling = scheduling_of(view, node);
+        let drain_until = old_scheduling.drain_until.filter(|_| cordoned);
         let scheduling = Scheduling { cordoned, drain_until };
-        if scheduling != before {
-            schedule(node, scheduling, out);
+        if scheduling != old_scheduling {
+            write_scheduling(node, scheduling, out);
             out.internal_event(InternalEvent::Event(
                 Some(actor),
                 EventKind::NodeCordoned { node, cordoned },
@@ -73,15 +73,15 @@ impl Migration {
         view: LocalView<'_>,
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
-        known(node, view)?;
-        unfrozen(view)?;
+        require_member(node, view)?;
+        require_unfrozen(view)?;
         if deadline > Self::MAX_DRAIN {
             let value = format!("{} s", deadline.as_secs());
             return Err(CommandError::Invalid { field: "deadline", value });
         }
-        let span = deadline.saturating_millis();
-        let until = Wall(view.now.wall.0.saturating_add(span));
-        schedule(node, Scheduling { cordoned: true, drain_until: Some(until) }, out);
+        let deadline_ms = deadline.saturating_millis();
+        let until = Wall(view.now.wall.0.saturating_add(deadline_ms));
+        write_scheduling(node, Scheduling { cordoned: true, drain_until: Some(until) }, out);
         out.internal_event(InternalEvent::Event(
             Some(actor),
             EventKind::DrainRequested { node, until },
@@ -107,13 +107,13 @@ impl Migration {
         }
         let mut value = SharedValue::Deleted;
         if frozen {
-            if in_phase(PlanPhase::Running, view).is_ok() {
+            if plan_in_phase(PlanPhase::Running, view).is_ok() {
                 Self::rebalance(actor, Rebalance::Pause, view, out)?;
             }
             for (node, _) in view.roster.iter() {
                 let scheduling = scheduling_of(view, node);
                 if scheduling.drain_until.is_some() {
-                    schedule(node, Scheduling { drain_until: None, ..scheduling }, out);
+                    write_scheduling(node, Scheduling { drain_until: None, ..scheduling }, out);
                 }
             }
             value = SharedValue::Freeze(Arc::new(supervision.freeze(view)));
@@ -138,7 +138,7 @@ impl Migration {
     ) -> Result<(), CommandError> {
         let now = view.now.wall;
         if matches!(request, Rebalance::Start { .. } | Rebalance::Resume) {
-            unfrozen(view)?;
+            require_unfrozen(view)?;
         }
         let plan = match request {
             Rebalance::Start { moves, interval } => {
@@ -159,17 +159,19 @@ impl Migration {
                 }
             }
             Rebalance::Pause => {
-                let plan = in_phase(PlanPhase::Running, view)?;
+                let plan = plan_in_phase(PlanPhase::Running, view)?;
                 RebalancePlan { phase: PlanPhase::Paused, paused: Some(now), ..plan }
             }
             Rebalance::Resume => {
-                let plan = in_phase(PlanPhase::Paused, view)?;
-                let paused = plan.paused.map_or(0, |at| now.0.saturating_sub(at.0));
-                let started = Wall(plan.started.0.saturating_add(paused));
+                let plan = plan_in_phase(PlanPhase::Paused, view)?;
+                // The start is shifted by the length of the pause, so that the remaining moves keep
+                // their interval.
+                let pause_ms = plan.paused.map_or(0, |at| now.0.saturating_sub(at.0));
+                let started = Wall(plan.started.0.saturating_add(pause_ms));
                 RebalancePlan { started, phase: PlanPhase::Running, paused: None, ..plan }
             }
             Rebalance::Abort => {
-                let plan = current(view).filter(|plan| plan.phase != PlanPhase::Aborted);
+                let plan = current_plan(view).filter(|plan| plan.phase != PlanPhase::Aborted);
                 let plan = plan.ok_or(CommandError::NoPlan)?.clone();
                 RebalancePlan { phase: PlanPhase::Aborted, ..plan }
             }
@@ -183,19 +185,20 @@ impl Migration {
     }
 }
 
-fn in_phase(phase: PlanPhase, view: LocalView<'_>) -> Result<RebalancePlan, CommandError> {
-    current(view).filter(|plan| plan.phase == phase).cloned().ok_or(CommandError::NoPlan)
+/// Returns the current plan if it is in `phase`.
+fn plan_in_phase(phase: PlanPhase, view: LocalView<'_>) -> Result<RebalancePlan, CommandError> {
+    current_plan(view).filter(|plan| plan.phase == phase).cloned().ok_or(CommandError::NoPlan)
 }
 
-fn known(node: NodeId, view: LocalView<'_>) -> Result<(), CommandError> {
+fn require_member(node: NodeId, view: LocalView<'_>) -> Result<(), CommandError> {
     view.roster.role(node).map(drop).ok_or(CommandError::NoNode { node })
 }
 
-fn unfrozen(view: LocalView<'_>) -> Result<(), CommandError> {
+fn require_unfrozen(view: LocalView<'_>) -> Result<(), CommandError> {
     if freeze_of(view.gossip).is_some() { Err(CommandError::Frozen) } else { Ok(()) }
 }
 
-fn schedule(node: NodeId, scheduling: Scheduling, out: &mut Outbox) {
+fn write_scheduling(node: NodeId, scheduling: Scheduling, out: &mut Outbox) {
     let value = SharedValue::Scheduling(Arc::new(scheduling));
     out.write_shared(SharedKey::Scheduling(node), value);
 }

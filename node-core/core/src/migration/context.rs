@@ -41,20 +41,21 @@ impl<'a> MigrationContext<'a> {
 
     /// Returns the node that would get an agent from `from` in an evacuation.
     pub(crate) fn successor(self, name: &Name, from: NodeId) -> Option<NodeId> {
-        let others: Vec<_> = self.candidates().into_iter().filter(|it| it.node != from).collect();
-        self.choose(name, &others)
+        let other_candidates: Vec<_> =
+            self.candidates().into_iter().filter(|candidate| candidate.node != from).collect();
+        self.choose(name, &other_candidates)
     }
 
-    /// Returns the node with the highest placement score; `None` if a steward places the agent.
-    pub(super) fn share(
+    /// Returns the node that placement prefers for an agent; `None` if a steward places the agent.
+    pub(super) fn best_node(
         self,
         name: &Name,
         candidates: &[PlacementCandidate<'_>],
     ) -> Option<NodeId> {
         let inputs = self.supervision.decision_inputs(self.view, candidates);
         let desired = inputs.desired_state(name)?;
-        let alone = !inputs.needs_steward(desired.spec, name);
-        alone.then(|| self.choose(name, candidates)).flatten()
+        let is_placed_locally = !inputs.needs_steward(desired.spec, name);
+        is_placed_locally.then(|| self.choose(name, candidates)).flatten()
     }
 
     /// Returns the node among `candidates` to which a replica on this node should move, because fewer
@@ -67,9 +68,9 @@ impl<'a> MigrationContext<'a> {
         let inputs = self.supervision.decision_inputs(self.view, candidates);
         let desired = inputs.desired_state(name)?;
         let (node, status) = inputs.holder(name)?;
-        let movable = node == inputs.me
+        let is_movable = node == inputs.me
             && status.phase == AgentPhase::Running
             && obstacle(&desired).is_none();
-        movable.then(|| inputs.less_crowded(&desired)).flatten()
+        is_movable.then(|| inputs.less_crowded(&desired)).flatten()
     }
 }

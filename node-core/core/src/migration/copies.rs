@@ -20,7 +20,7 @@ use crate::{
     message::{MigrationMessage, TransferId},
     migration::{
         backup_nodes::BackupNodes,
-        transfer::{Chunk, ChunkResult, IncomingTransfer, OutgoingTransfer, send, transfer},
+        transfer::{Chunk, ChunkResult, IncomingTransfer, OutgoingTransfer, new_transfer_id, send},
     },
     outbox::{InternalEvent, Outbox, StoreRecord},
     records::{NodeRecord, NodeRecordKey, Snapshot, SnapshotVersion},
@@ -32,16 +32,19 @@ use crate::{
 pub(super) struct SnapshotCopies {
     me: NodeId,
     snapshots: BTreeMap<Name, Snapshot>,
+    /// Total size of the states in `snapshots`.
     bytes: usize,
-    /// Snapshots of this step; moved to `unsynced` until their records are on disk, then published.
-    fresh: Vec<(Name, SnapshotVersion)>,
+    /// Snapshots stored in this step. `on_append` moves them to `unsynced`.
+    unwritten: Vec<(Name, SnapshotVersion)>,
+    /// Snapshots whose write is in progress, by ticket. A version is published only once it is on
+    /// disk.
     unsynced: BTreeMap<Ticket, Vec<(Name, SnapshotVersion)>>,
     backup_nodes: BackupNodes,
     /// Transfers to backup nodes.
     uploads: BTreeMap<Name, SnapshotUpload>,
     /// Transfers to nodes that requested a snapshot.
     serving: BTreeMap<(NodeId, TransferId), OutgoingTransfer>,
-    /// Snapshots to store that are being received.
+    /// Snapshots that this node is receiving as a backup node: agent, version and the bytes so far.
     incoming: BTreeMap<(NodeId, TransferId), (Name, SnapshotVersion, IncomingTransfer)>,
     /// Instances that wait for their state.
     fetching: BTreeMap<Name, SnapshotFetch>,
@@ -80,16 +83,16 @@ impl SnapshotCopies {
     /// Timeout after which a request is repeated: a lost connection loses the request.
     const RETRY_TIMEOUT: Duration = Duration::from_millis(1_000);
     /// Maximum number of timeouts before a silent node counts as failed.
-    const MAX_SILENCES: u32 = 8;
+    const MAX_TIMEOUTS: u32 = 8;
 
     /// Creates the service with the snapshots on disk.
-    pub(super) fn new(now: Now, me: NodeId, kept: Vec<(Name, Snapshot)>) -> Self {
-        let bytes = kept.iter().map(|(_, snapshot)| snapshot.state.len()).sum();
+    pub(super) fn new(now: Now, me: NodeId, snapshots: Vec<(Name, Snapshot)>) -> Self {
+        let bytes = snapshots.iter().map(|(_, snapshot)| snapshot.state.len()).sum();
         Self {
             me,
-            snapshots: kept.into_iter().collect(),
+            snapshots: snapshots.into_iter().collect(),
             bytes,
-            fresh: Vec::new(),
+            unwritten: Vec::new(),
             unsynced: BTreeMap::new(),
             backup_nodes: BackupNodes::default(),
             uploads: BTreeMap::new(),
@@ -125,8 +128,7 @@ impl SnapshotCopies {
         let keeps_state =
             desired_state(view.gossip, name).is_some_and(|desired| desired.spec.handoff.state);
         if status.epoch == epoch && keeps_state {
-            let instance = (epoch, status.generation);
-            self.store_snapshot(name, instance, state, view, out);
+            self.store_snapshot(name, epoch, status.generation, state, view, out);
         }
     }
 
@@ -134,33 +136,45 @@ impl SnapshotCopies {
     pub(super) fn store_snapshot(
         &mut self,
         name: &Name,
-        (epoch, generation): (Epoch, u64),
+        epoch: Epoch,
+        generation: u64,
         state: AgentState,
         view: LocalView<'_>,
         out: &mut Outbox,
     ) {
+        // The state of an agent with a data folder is saved by the snapshots of that folder
+        // instead.
         if desired_state(view.gossip, name).is_some_and(|desired| desired.spec.data.is_some()) {
             return;
         }
-        let last = self.snapshots.get(name).map(|snapshot| snapshot.kept);
-        let last = last.filter(|kept| kept.epoch == epoch && kept.generation == generation);
-        let kept = SnapshotVersion { generation, epoch, seq: last.map_or(1, |kept| kept.seq + 1) };
-        // The published record of this node shows if the snapshot is stored.
-        let _is_stored = self.store(name, Snapshot { kept, state }, out);
+        let previous = self.snapshots.get(name).map(|snapshot| snapshot.kept);
+        let previous =
+            previous.filter(|version| version.epoch == epoch && version.generation == generation);
+        let version = SnapshotVersion {
+            generation,
+            epoch,
+            seq: previous.map_or(1, |version| version.seq + 1),
+        };
+        // The result is not needed, because the version is published only if the snapshot was
+        // stored.
+        let _is_stored = self.store(name, Snapshot { kept: version, state }, out);
         self.send_copy(name, view, out);
     }
 
     /// Stores a snapshot; returns `true` if this or a later one is now stored.
     fn store(&mut self, name: &Name, snapshot: Snapshot, out: &mut Outbox) -> bool {
-        let before = self.snapshots.get(name);
-        let freed = before.map_or(0, |before| before.state.len());
-        let later = before.is_some_and(|before| before.kept >= snapshot.kept);
+        let previous = self.snapshots.get(name);
+        let freed_bytes = previous.map_or(0, |previous| previous.state.len());
+        let has_same_or_later = previous.is_some_and(|previous| previous.kept >= snapshot.kept);
         let size = snapshot.state.len();
-        if later || size > AgentState::MAX_LEN || self.bytes - freed + size > Self::CAPACITY {
-            return later;
+        if has_same_or_later
+            || size > AgentState::MAX_LEN
+            || self.bytes - freed_bytes + size > Self::CAPACITY
+        {
+            return has_same_or_later;
         }
-        self.bytes = self.bytes - freed + size;
-        self.fresh.push((name.clone(), snapshot.kept));
+        self.bytes = self.bytes - freed_bytes + size;
+        self.unwritten.push((name.clone(), snapshot.kept));
         out.record(StoreRecord::Snapshot(name.clone(), Some(snapshot.clone())));
         self.snapshots.insert(name.clone(), snapshot);
         true
@@ -183,16 +197,16 @@ impl SnapshotCopies {
 
     /// Assigns the records of this step to write `ticket`.
     pub(super) fn on_append(&mut self, ticket: Ticket) {
-        if !self.fresh.is_empty() {
-            self.unsynced.insert(ticket, std::mem::take(&mut self.fresh));
+        if !self.unwritten.is_empty() {
+            self.unsynced.insert(ticket, std::mem::take(&mut self.unwritten));
         }
     }
 
     /// Publishes the snapshots whose records are on disk.
     pub(super) fn on_appended(&mut self, ticket: Ticket, out: &mut Outbox) {
-        for (name, kept) in self.unsynced.remove(&ticket).unwrap_or_default() {
-            if self.snapshots.get(&name).is_some_and(|snapshot| snapshot.kept >= kept) {
-                publish_version(&name, Some(kept), out);
+        for (name, version) in self.unsynced.remove(&ticket).unwrap_or_default() {
+            if self.snapshots.get(&name).is_some_and(|snapshot| snapshot.kept >= version) {
+                publish_version(&name, Some(version), out);
             }
         }
     }
@@ -204,12 +218,13 @@ impl SnapshotCopies {
         if published_snapshot(view.gossip, backup_node, name) >= Some(snapshot.kept) {
             return;
         }
-        let under_way =
-            |copy: &SnapshotUpload| copy.version == snapshot.kept && copy.sending.to == backup_node;
-        if self.uploads.get(name).is_some_and(under_way) {
+        let is_under_way = |upload: &SnapshotUpload| {
+            upload.version == snapshot.kept && upload.sending.to == backup_node
+        };
+        if self.uploads.get(name).is_some_and(is_under_way) {
             return;
         }
-        let id = transfer(out);
+        let id = new_transfer_id(out);
         let mut sending = OutgoingTransfer::new(backup_node, id, snapshot.state.clone());
         send(
             backup_node,
@@ -217,8 +232,9 @@ impl SnapshotCopies {
             out,
         );
         sending.advance(out);
-        let copying = SnapshotUpload { id, version: snapshot.kept, sending, last_confirmed: None };
-        self.uploads.insert(name.clone(), copying);
+        let new_upload =
+            SnapshotUpload { id, version: snapshot.kept, sending, last_confirmed: None };
+        self.uploads.insert(name.clone(), new_upload);
     }
 
     /// Handles a request to store a snapshot.
@@ -230,7 +246,8 @@ impl SnapshotCopies {
         version: SnapshotVersion,
         out: &mut Outbox,
     ) {
-        self.incoming.retain(|(node, _), (other, _, _)| *node != from || *other != name);
+        self.incoming
+            .retain(|(node, _), (incoming_name, _, _)| *node != from || *incoming_name != name);
         if self.snapshots.get(&name).is_some_and(|snapshot| snapshot.kept >= version) {
             let reason = "a later copy is kept here".to_owned();
             return send(from, MigrationMessage::Failed { id, reason }, out);
@@ -258,17 +275,18 @@ impl SnapshotCopies {
         view: LocalView<'_>,
         out: &mut Outbox,
     ) {
-        if let Some((name, kept, receiving)) = self.incoming.get_mut(&(from, id)) {
+        if let Some((name, version, receiving)) = self.incoming.get_mut(&(from, id)) {
             match receiving.append_chunk(chunk.at, chunk.total, chunk.bytes) {
                 ChunkResult::Part(bytes) => send(from, MigrationMessage::Ack { id, bytes }, out),
                 ChunkResult::TooLong => drop(self.incoming.remove(&(from, id))),
                 ChunkResult::Whole(state) => {
                     let name = name.clone();
-                    let kept = *kept;
+                    let version = *version;
                     self.incoming.remove(&(from, id));
                     send(from, MigrationMessage::Ack { id, bytes: chunk.total }, out);
-                    let snapshot = Snapshot { kept, state };
-                    // The published record of this node shows that the snapshot is stored.
+                    let snapshot = Snapshot { kept: version, state };
+                    // Success needs no further response: the sender sees it in the version that
+                    // this node publishes.
                     if !self.store(&name, snapshot, out) {
                         self.refuse(view.now, from, name, out);
                     }
@@ -276,8 +294,9 @@ impl SnapshotCopies {
             }
             return;
         }
-        let waits = |fetching: &SnapshotFetch| fetching.from == from && fetching.id == id;
-        let Some((name, fetching)) = self.fetching.iter_mut().find(|(_, fetching)| waits(fetching))
+        let is_this_fetch = |fetching: &SnapshotFetch| fetching.from == from && fetching.id == id;
+        let Some((name, fetching)) =
+            self.fetching.iter_mut().find(|(_, fetching)| is_this_fetch(fetching))
         else {
             return;
         };
@@ -286,6 +305,7 @@ impl SnapshotCopies {
             ChunkResult::Part(bytes) => send(from, MigrationMessage::Ack { id, bytes }, out),
             ChunkResult::TooLong => {
                 fetching.failed.insert(from);
+                // Makes the fetch time out at once, so that `on_timeout` asks another node.
                 fetching.last_message = Instant(0);
             }
             ChunkResult::Whole(state) => {
@@ -318,29 +338,34 @@ impl SnapshotCopies {
 
     /// Handles an acknowledgement of the receiver.
     pub(super) fn on_ack(&mut self, from: NodeId, id: TransferId, bytes: u32, out: &mut Outbox) {
-        let going =
-            self.uploads.values_mut().find(|copy| copy.id == id).map(|copy| &mut copy.sending);
-        if let Some(sending) = going.or_else(|| self.serving.get_mut(&(from, id))) {
+        let upload_transfer = self
+            .uploads
+            .values_mut()
+            .find(|upload| upload.id == id)
+            .map(|upload| &mut upload.sending);
+        if let Some(sending) = upload_transfer.or_else(|| self.serving.get_mut(&(from, id))) {
             sending.on_ack(bytes, out);
         }
     }
 
     /// Handles the end of a transfer by the other node.
     pub(super) fn on_failed(&mut self, now: Now, from: NodeId, id: TransferId, out: &mut Outbox) {
-        if self.uploads.extract_if(.., |_, copy| copy.id == id).next().is_some() {
-            // The other node stores a newer snapshot; its published record was lost.
+        if self.uploads.extract_if(.., |_, upload| upload.id == id).next().is_some() {
+            // The backup node refused because it stores a newer snapshot, so this node has missed
+            // its published version. Anti-entropy repairs that.
             out.internal_event(InternalEvent::Outdated(from));
         }
         self.serving.remove(&(from, id));
         for fetching in self.fetching.values_mut().filter(|fetching| fetching.id == id) {
             fetching.failed.insert(from);
+            // Makes the fetch time out at once, so that `on_timeout` asks another node.
             fetching.last_message = now.at.ago(Self::RETRY_TIMEOUT);
         }
     }
 
     /// Ends the transfers with a node that is down; waiting instances turn to another node.
     pub(super) fn on_node_down(&mut self, node: NodeId) {
-        self.uploads.retain(|_, copy| copy.sending.to != node);
+        self.uploads.retain(|_, upload| upload.sending.to != node);
         self.serving.retain(|(to, _), _| *to != node);
         self.incoming.retain(|(from, _), _| *from != node);
         for fetching in self.fetching.values_mut().filter(|fetching| fetching.from == node) {
@@ -350,13 +375,13 @@ impl SnapshotCopies {
 
     /// Repeats requests that timed out, and checks the snapshots periodically.
     pub(super) fn on_timeout(&mut self, now: Now, view: LocalView<'_>, out: &mut Outbox) {
-        let silent =
+        let is_timed_out =
             |fetching: &SnapshotFetch| now.at.since(fetching.last_message) >= Self::RETRY_TIMEOUT;
-        let late = self.fetching.extract_if(.., |_, fetching| silent(fetching));
-        let late: Vec<(Name, SnapshotFetch)> = late.collect();
-        for (name, mut fetching) in late {
+        let timed_out_fetches = self.fetching.extract_if(.., |_, fetching| is_timed_out(fetching));
+        let timed_out_fetches: Vec<(Name, SnapshotFetch)> = timed_out_fetches.collect();
+        for (name, mut fetching) in timed_out_fetches {
             fetching.timeouts += 1;
-            if fetching.timeouts > Self::MAX_SILENCES {
+            if fetching.timeouts > Self::MAX_TIMEOUTS {
                 fetching.failed.insert(fetching.from);
             }
             self.find_snapshot(
@@ -376,31 +401,34 @@ impl SnapshotCopies {
 
     /// Returns the time at which [`Self::on_timeout`] is due.
     pub(super) fn next_timeout(&self) -> Instant {
-        let waiting =
+        let deadlines =
             self.fetching.values().map(|fetching| fetching.last_message + Self::RETRY_TIMEOUT);
-        waiting.fold(self.sweep_at, Instant::min)
+        deadlines.fold(self.sweep_at, Instant::min)
     }
 }
 
 /// Returns the newest snapshot of `name` on a live node, and that node.
-pub(super) fn newest(name: &Name, view: LocalView<'_>) -> Option<(SnapshotVersion, NodeId)> {
-    let mut all = snapshot_holders(name, view);
-    all.retain(|(_, node)| view.membership.is_present(*node));
-    all.into_iter().max()
+pub(super) fn newest_snapshot(
+    name: &Name,
+    view: LocalView<'_>,
+) -> Option<(SnapshotVersion, NodeId)> {
+    let mut holders = snapshot_holders(name, view);
+    holders.retain(|(_, node)| view.membership.is_present(*node));
+    holders.into_iter().max()
 }
 
 /// Returns every member that publishes a snapshot of `name`, live or not.
 fn snapshot_holders(name: &Name, view: LocalView<'_>) -> Vec<(SnapshotVersion, NodeId)> {
-    let kept = |(node, _)| Some((published_snapshot(view.gossip, node, name)?, node));
-    view.roster.iter().filter_map(kept).collect()
+    let version_at = |(node, _)| Some((published_snapshot(view.gossip, node, name)?, node));
+    view.roster.iter().filter_map(version_at).collect()
 }
 
 fn published_snapshot(gossip: &GossipState, node: NodeId, name: &Name) -> Option<SnapshotVersion> {
     let value = gossip.record_of(node, &NodeRecordKey::Kept(name.clone()))?;
-    if let NodeRecord::Kept(kept) = value { Some(*kept) } else { None }
+    if let NodeRecord::Kept(version) = value { Some(*version) } else { None }
 }
 
-fn publish_version(name: &Name, kept: Option<SnapshotVersion>, out: &mut Outbox) {
-    let value = kept.map(NodeRecord::Kept);
+fn publish_version(name: &Name, version: Option<SnapshotVersion>, out: &mut Outbox) {
+    let value = version.map(NodeRecord::Kept);
     out.publish_record(NodeRecordKey::Kept(name.clone()), value);
 }

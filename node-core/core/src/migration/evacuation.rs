@@ -38,9 +38,11 @@ pub(super) enum EvacuationDeadline {
 /// Reason for the hand-over of a node's agents.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum HandOverReason {
-    /// The computer is about to sleep; agents that travel with it stay.
+    /// The computer is about to sleep. Agents that are pinned to it and travel with it are not
+    /// handed over.
     Sleep,
-    /// The node is about to leave its cluster; the agents of its user stay, and move to the new one.
+    /// The node is about to leave its cluster. The agents that it owns are not handed over, because
+    /// they move with it to the new cluster.
     Departure,
 }
 
@@ -48,7 +50,9 @@ pub enum HandOverReason {
 #[derive(Debug)]
 pub(super) struct Evacuation {
     until: EvacuationDeadline,
+    /// Number of agents that have left this node.
     moved: u32,
+    /// Reason of the latest failure, by agent.
     failed: BTreeMap<Name, String>,
     /// Failed agents, and the times of their next attempts.
     retries: BTreeMap<Name, Instant>,
@@ -62,7 +66,7 @@ impl Evacuation {
     /// Maximum number of concurrent moves: more would share the link without finishing sooner.
     const MAX_CONCURRENT: usize = 8;
     /// Delay before a failed agent is retried.
-    const RETRY: Duration = Duration::from_secs(2);
+    const RETRY_DELAY: Duration = Duration::from_secs(2);
 
     pub(super) fn new(until: EvacuationDeadline) -> Self {
         Self {
@@ -94,18 +98,18 @@ impl Evacuation {
     }
 
     /// Records the result of a hand-off.
-    pub(super) fn on_ended(&mut self, now: Now, ended: EndedHandOff) {
-        match ended.failure {
+    pub(super) fn on_ended(&mut self, now: Now, hand_off: EndedHandOff) {
+        match hand_off.failure {
             None => {
                 self.moved += 1;
-                self.failed.remove(&ended.name);
+                self.failed.remove(&hand_off.name);
             }
-            Some(reason) => self.schedule_retry(now, ended.name, reason),
+            Some(reason) => self.schedule_retry(now, hand_off.name, reason),
         }
     }
 
     fn schedule_retry(&mut self, now: Now, name: Name, reason: String) {
-        self.retries.insert(name.clone(), now.at + Self::RETRY);
+        self.retries.insert(name.clone(), now.at + Self::RETRY_DELAY);
         self.failed.insert(name, reason);
     }
 
@@ -142,23 +146,26 @@ impl Evacuation {
         out: &mut Outbox,
     ) {
         let view = context.view;
-        let held = view.gossip.agents_of(me).map(|(name, status)| (name, status.phase));
-        let mut held: Vec<(&Name, AgentPhase)> = held.collect();
+        let local_agents = view.gossip.agents_of(me).map(|(name, status)| (name, status.phase));
+        let mut local_agents: Vec<(&Name, AgentPhase)> = local_agents.collect();
         self.retries.retain(|_, at| *at > now.at);
-        self.count_stopped(&held);
-        if let EvacuationDeadline::HandOver(before, _) = self.until {
+        self.count_stopped(&local_agents);
+        if let EvacuationDeadline::HandOver(reason, _) = self.until {
             if self.is_published || self.is_late(now) {
                 return;
             }
-            held.retain(|(name, _)| {
-                let is_going = self.stopping.contains(*name) || outgoing.get(name).is_some();
-                let leaves = desired_state(view.gossip, name).is_some_and(|desired| match before {
-                    HandOverReason::Sleep => !travels_from(me, &desired, view),
-                    HandOverReason::Departure => desired.intent.owner != me,
-                });
-                is_going || leaves && context.successor(name, me).is_some()
+            // A hand-over concerns only the agents that are moving already, and those that must
+            // leave and have a node to go to.
+            local_agents.retain(|(name, _)| {
+                let is_moving = self.stopping.contains(*name) || outgoing.get(name).is_some();
+                let must_leave =
+                    desired_state(view.gossip, name).is_some_and(|desired| match reason {
+                        HandOverReason::Sleep => !travels_from(me, &desired, view),
+                        HandOverReason::Departure => desired.intent.owner != me,
+                    });
+                is_moving || must_leave && context.successor(name, me).is_some()
             });
-            if held.is_empty() {
+            if local_agents.is_empty() {
                 self.is_published = true;
                 if self.moved > 0 {
                     out.event(EventKind::Drained { moved: self.moved });
@@ -166,7 +173,7 @@ impl Evacuation {
                 return out.internal_event(InternalEvent::HandedOver);
             }
         }
-        if held.is_empty() {
+        if local_agents.is_empty() {
             if !self.is_published {
                 self.is_published = true;
                 out.event(EventKind::Drained { moved: self.moved });
@@ -174,35 +181,39 @@ impl Evacuation {
             return;
         }
         self.is_published = false;
-        let late = self.is_late(now);
+        let is_late = self.is_late(now);
         let candidates: Vec<_> =
             context.candidates().into_iter().filter(|candidate| candidate.node != me).collect();
-        for (name, phase) in held {
-            let on_their_way = outgoing.count(HandOffCause::Evacuated) + self.stopping.len();
-            if on_their_way >= Self::MAX_CONCURRENT
-                && !late
+        for (name, phase) in local_agents {
+            let moving_count = outgoing.count(HandOffCause::Evacuated) + self.stopping.len();
+            if moving_count >= Self::MAX_CONCURRENT
+                && !is_late
                 && matches!(self.until, EvacuationDeadline::Drain(_))
             {
                 return;
             }
-            let busy = self.stopping.contains(name) || self.retries.contains_key(name);
-            let going = outgoing.get(name).is_some();
+            let is_busy = self.stopping.contains(name) || self.retries.contains_key(name);
+            let has_hand_off = outgoing.get(name).is_some();
             // Only the target can end a hand-off once it may run the agent.
-            let wait = if late { outgoing.may_run_at_target(name) } else { busy || going };
-            if !wait {
+            let must_wait =
+                if is_late { outgoing.may_run_at_target(name) } else { is_busy || has_hand_off };
+            if !must_wait {
                 self.evacuate(name, phase, &candidates, outgoing, context, out);
             }
         }
     }
 
-    fn count_stopped(&mut self, held: &[(&Name, AgentPhase)]) {
-        let before = self.stopping.len();
-        let here = |name: &Name| held.iter().any(|(held, _)| *held == name);
-        self.stopping.retain(here);
-        let gone = u32::try_from(before - self.stopping.len()).unwrap_or(u32::MAX);
-        self.moved = self.moved.saturating_add(gone);
+    /// Counts the agents in `stopping` that are no longer on this node as moved.
+    fn count_stopped(&mut self, local_agents: &[(&Name, AgentPhase)]) {
+        let stopping_count = self.stopping.len();
+        let is_still_here =
+            |name: &Name| local_agents.iter().any(|(local_name, _)| *local_name == name);
+        self.stopping.retain(is_still_here);
+        let stopped_count = u32::try_from(stopping_count - self.stopping.len()).unwrap_or(u32::MAX);
+        self.moved = self.moved.saturating_add(stopped_count);
     }
 
+    /// Hands one agent off, releases it so that it restarts elsewhere, or schedules a retry.
     fn evacuate(
         &mut self,
         name: &Name,
@@ -215,24 +226,27 @@ impl Evacuation {
         let view = context.view;
         let now = view.now;
         let me = outgoing.me;
-        let late = self.is_late(now);
+        let is_late = self.is_late(now);
         let Some(desired) = desired_state(view.gossip, name) else { return };
-        let leaves = matches!(self.until, EvacuationDeadline::Leave(_));
-        let stays = leaves && travels_from(me, &desired, view);
-        let to = context.choose(name, candidates).filter(|_| !stays);
+        let is_leaving = matches!(self.until, EvacuationDeadline::Leave(_));
+        let travels_along = is_leaving && travels_from(me, &desired, view);
+        let to = context.choose(name, candidates).filter(|_| !travels_along);
         let supports_hand_off = to.is_some_and(|to| moves_by_hand_off(name, me, to, view));
         // The agent runs elsewhere, and the instance here finishes its requests.
         let is_replaced = phase == AgentPhase::Migrating && outgoing.get(name).is_none();
         let ends_soon = phase == AgentPhase::Arriving || is_replaced;
-        if phase == AgentPhase::Stopping || (ends_soon && !late) {
+        if phase == AgentPhase::Stopping || (ends_soon && !is_late) {
             return;
         }
         let failure = snapshot_failure(me, name, view);
-        if let Some(reason) = failure.clone().filter(|_| !leaves) {
+        if let Some(reason) = failure.clone().filter(|_| !is_leaving) {
             return self.schedule_retry(now, name.clone(), reason);
         }
-        let alone = leaves && (to.is_none() || failure.is_some());
-        if late || alone || !supports_hand_off && (to.is_some() || !desired.intent.run) {
+        let cannot_move = is_leaving && (to.is_none() || failure.is_some());
+        // The agent is stopped without a hand-off if the deadline has passed, if a leaving node
+        // cannot move it, or if it has no hand-off and either can restart elsewhere or need not
+        // run.
+        if is_late || cannot_move || !supports_hand_off && (to.is_some() || !desired.intent.run) {
             self.stopping.insert(name.clone());
             out.internal_event(InternalEvent::AgentReleased(name.clone()));
         } else if let Some(to) = to.filter(|_| supports_hand_off) {

@@ -71,8 +71,9 @@ pub(super) struct ReceivedState {
 #[derive(Debug)]
 pub(super) struct IncomingHandOffs {
     me: NodeId,
-    all: BTreeMap<(NodeId, TransferId), IncomingHandOff>,
-    /// Final messages of recent hand-offs, repeated on request; the oldest first.
+    hand_offs: BTreeMap<(NodeId, TransferId), IncomingHandOff>,
+    /// Final messages of recent hand-offs, the oldest first. They are sent again if the source asks
+    /// for the status.
     ended: VecDeque<((NodeId, TransferId), MigrationMessage)>,
 }
 
@@ -87,7 +88,7 @@ impl IncomingHandOffs {
     const CAPACITY: usize = 64;
 
     pub(super) fn new(me: NodeId) -> Self {
-        Self { me, all: BTreeMap::new(), ended: VecDeque::new() }
+        Self { me, hand_offs: BTreeMap::new(), ended: VecDeque::new() }
     }
 
     /// Returns the reason why this node rejects an agent; `None` if it accepts.
@@ -95,14 +96,14 @@ impl IncomingHandOffs {
         &self,
         name: &Name,
         generation: u64,
-        closed: bool,
+        is_closed: bool,
         context: MigrationContext<'_>,
     ) -> Option<String> {
         let view = context.view;
         let Some(desired) = desired_state(view.gossip, name) else {
             return Some("the node does not know the agent yet".to_owned());
         };
-        if closed {
+        if is_closed {
             return Some("the node is stopping".to_owned());
         }
         let intent = &desired.intent;
@@ -110,16 +111,16 @@ impl IncomingHandOffs {
         if !intent.run || intent.generation > generation || !is_movable {
             return Some("a newer request replaced the move".to_owned());
         }
-        if self.all.len() >= Self::CAPACITY {
+        if self.hand_offs.len() >= Self::CAPACITY {
             return Some("too many agents are moving to the node".to_owned());
         }
-        let here = self.all.values().any(|incoming| incoming.name == *name);
-        if here || status_of(view.gossip, self.me, name).is_some() {
+        let is_arriving = self.hand_offs.values().any(|incoming| incoming.name == *name);
+        if is_arriving || status_of(view.gossip, self.me, name).is_some() {
             return Some("the node already runs the agent".to_owned());
         }
         let candidates = context.candidates();
-        let me = candidates.iter().find(|candidate| candidate.node == self.me)?;
-        let reasons = exclusions_of(view.gossip, &desired, me);
+        let own_candidate = candidates.iter().find(|candidate| candidate.node == self.me)?;
+        let reasons = exclusions_of(view.gossip, &desired, own_candidate);
         let reasons: Vec<String> = reasons.iter().map(ToString::to_string).collect();
         (!reasons.is_empty()).then(|| reasons.join("; "))
     }
@@ -129,16 +130,16 @@ impl IncomingHandOffs {
         &mut self,
         from: NodeId,
         offer: HandOffOffer,
-        closed: bool,
+        is_closed: bool,
         context: MigrationContext<'_>,
         out: &mut Outbox,
     ) {
         let HandOffOffer { id, name, epoch, generation } = offer;
         let now = context.view.now;
-        if self.all.contains_key(&(from, id)) || self.ended(from, id).is_some() {
+        if self.hand_offs.contains_key(&(from, id)) || self.ended(from, id).is_some() {
             return self.on_ask(now, from, id, out);
         }
-        if let Some(reason) = self.refusal(&name, generation, closed, context) {
+        if let Some(reason) = self.refusal(&name, generation, is_closed, context) {
             return self.end((from, id), MigrationMessage::Failed { id, reason }, out);
         }
         out.observe_epoch(now, epoch, from);
@@ -153,15 +154,15 @@ impl IncomingHandOffs {
             stage: IncomingStage::Warming,
             last_message: now.at,
         };
-        self.all.insert((from, id), incoming);
+        self.hand_offs.insert((from, id), incoming);
         send(from, MigrationMessage::Accept { id }, out);
     }
 
     /// Replies with the status of a hand-off.
     pub(super) fn on_ask(&mut self, now: Now, from: NodeId, id: TransferId, out: &mut Outbox) {
-        if let Some(incoming) = self.all.get_mut(&(from, id)) {
+        if let Some(incoming) = self.hand_offs.get_mut(&(from, id)) {
             incoming.last_message = now.at;
-            let answer = match &incoming.stage {
+            let response = match &incoming.stage {
                 IncomingStage::Warming => MigrationMessage::Accept { id },
                 IncomingStage::Warm(state) if state.received_bytes() > 0 => {
                     MigrationMessage::Resend { id, after: state.received_bytes() }
@@ -170,17 +171,19 @@ impl IncomingHandOffs {
                 // The result follows as soon as it is known.
                 IncomingStage::Restoring => return,
             };
-            return send(from, answer, out);
+            return send(from, response, out);
         }
-        let answer = self.ended(from, id).cloned().unwrap_or_else(|| MigrationMessage::Failed {
+        let response = self.ended(from, id).cloned().unwrap_or_else(|| MigrationMessage::Failed {
             id,
             reason: "the node restarted and has no record of this transfer".to_owned(),
         });
-        send(from, answer, out);
+        send(from, response, out);
     }
 
-    /// Handles a chunk of a state. Returns `false` if the transfer belongs to no hand-off, and the
-    /// state if it is complete.
+    /// Handles a chunk of a state.
+    ///
+    /// Returns a flag that is `true` if the transfer belongs to a hand-off, and the state once it
+    /// is complete and is being restored.
     pub(super) fn on_chunk(
         &mut self,
         now: Now,
@@ -189,7 +192,7 @@ impl IncomingHandOffs {
         chunk: Chunk<'_>,
         out: &mut Outbox,
     ) -> (bool, Option<ReceivedState>) {
-        let Some(incoming) = self.all.get_mut(&(from, id)) else { return (false, None) };
+        let Some(incoming) = self.hand_offs.get_mut(&(from, id)) else { return (false, None) };
         incoming.last_message = now.at;
         let IncomingStage::Warm(receiving) = &mut incoming.stage else { return (true, None) };
         match receiving.append_chunk(chunk.at, chunk.total, chunk.bytes) {
@@ -221,7 +224,7 @@ impl IncomingHandOffs {
         }
     }
 
-    /// Handles an instance that the host has ready for its state.
+    /// Notifies the source that the host has started the instance, which now waits for its state.
     pub(super) fn on_ready(&mut self, name: &Name, epoch: Epoch, out: &mut Outbox) {
         if let Some(((from, id), incoming)) = self.find(name, epoch)
             && matches!(incoming.stage, IncomingStage::Warming)
@@ -240,7 +243,7 @@ impl IncomingHandOffs {
         out: &mut Outbox,
     ) {
         if let (Some(((from, id), _)), Some(version)) = (self.find(name, epoch), version) {
-            self.all.remove(&(from, id));
+            self.hand_offs.remove(&(from, id));
             self.end((from, id), MigrationMessage::Done { id, version }, out);
         }
     }
@@ -248,7 +251,7 @@ impl IncomingHandOffs {
     /// Fails the hand-off of an instance that ended, or was told to stop, before it ran.
     pub(super) fn on_failed(&mut self, name: &Name, epoch: Epoch, reason: &str, out: &mut Outbox) {
         if let Some(((from, id), _)) = self.find(name, epoch) {
-            self.all.remove(&(from, id));
+            self.hand_offs.remove(&(from, id));
             self.end((from, id), MigrationMessage::Failed { id, reason: reason.to_owned() }, out);
         }
     }
@@ -270,16 +273,16 @@ impl IncomingHandOffs {
 
     /// Ends incomplete hand-offs whose source is silent.
     pub(super) fn on_timeout(&mut self, now: Now, out: &mut Outbox) {
-        let silent = |incoming: &IncomingHandOff| {
+        let is_silent = |incoming: &IncomingHandOff| {
             now.at.since(incoming.last_message) >= Self::SOURCE_TIMEOUT
         };
-        self.discard_where(silent, "the state did not arrive in time", out);
+        self.discard_where(is_silent, "the state did not arrive in time", out);
     }
 
     /// Returns the time at which [`Self::on_timeout`] is due.
     pub(super) fn next_timeout(&self) -> Option<Instant> {
         let waiting = self
-            .all
+            .hand_offs
             .values()
             .filter(|incoming| !matches!(incoming.stage, IncomingStage::Restoring));
         waiting.map(|incoming| incoming.last_message + Self::SOURCE_TIMEOUT).min()
@@ -287,37 +290,47 @@ impl IncomingHandOffs {
 
     fn discard_where(
         &mut self,
-        which: impl Fn(&IncomingHandOff) -> bool,
+        predicate: impl Fn(&IncomingHandOff) -> bool,
         reason: &str,
         out: &mut Outbox,
     ) {
-        let found = self.all.iter().filter(|(_, incoming)| which(incoming));
-        let found: Vec<_> = found.map(|(key, _)| *key).collect();
-        for key in found {
+        let keys = self.hand_offs.iter().filter(|(_, incoming)| predicate(incoming));
+        let keys: Vec<_> = keys.map(|(key, _)| *key).collect();
+        for key in keys {
             self.discard(key, reason, out);
         }
     }
 
-    /// Ends an incomplete hand-off; an instance that has its state already keeps it.
+    /// Cancels a hand-off, unless the instance has received its whole state already.
     fn discard(&mut self, key: (NodeId, TransferId), reason: &str, out: &mut Outbox) {
-        let waits =
+        let awaits_state =
             |incoming: &&IncomingHandOff| !matches!(incoming.stage, IncomingStage::Restoring);
-        let Some(incoming) = self.all.get(&key).filter(waits) else { return };
+        let Some(incoming) = self.hand_offs.get(&key).filter(awaits_state) else { return };
         out.internal_event(InternalEvent::ArrivalCancelled(incoming.name.clone(), incoming.epoch));
-        self.all.remove(&key);
+        self.hand_offs.remove(&key);
         self.end(key, MigrationMessage::Failed { id: key.1, reason: reason.to_owned() }, out);
     }
 
-    fn end(&mut self, key: (NodeId, TransferId), how: MigrationMessage, out: &mut Outbox) {
-        send(key.0, how.clone(), out);
-        self.ended.push_back((key, how));
+    /// Sends the final message of a hand-off, and remembers it for later status requests.
+    fn end(
+        &mut self,
+        key: (NodeId, TransferId),
+        final_message: MigrationMessage,
+        out: &mut Outbox,
+    ) {
+        send(key.0, final_message.clone(), out);
+        self.ended.push_back((key, final_message));
         if self.ended.len() > Self::ENDED_CAPACITY {
             self.ended.pop_front();
         }
     }
 
     fn ended(&self, from: NodeId, id: TransferId) -> Option<&MigrationMessage> {
-        self.ended.iter().rev().find(|(key, _)| *key == (from, id)).map(|(_, how)| how)
+        self.ended
+            .iter()
+            .rev()
+            .find(|(key, _)| *key == (from, id))
+            .map(|(_, final_message)| final_message)
     }
 
     fn find(
@@ -325,8 +338,9 @@ impl IncomingHandOffs {
         name: &Name,
         epoch: Epoch,
     ) -> Option<((NodeId, TransferId), &mut IncomingHandOff)> {
-        let is_it = |incoming: &IncomingHandOff| incoming.name == *name && incoming.epoch == epoch;
-        let found = self.all.iter_mut().find(|(_, incoming)| is_it(incoming))?;
-        Some((*found.0, found.1))
+        let is_instance =
+            |incoming: &IncomingHandOff| incoming.name == *name && incoming.epoch == epoch;
+        let entry = self.hand_offs.iter_mut().find(|(_, incoming)| is_instance(incoming))?;
+        Some((*entry.0, entry.1))
     }
 }

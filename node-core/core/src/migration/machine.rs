@@ -15,7 +15,7 @@ use crate::{
     message::MigrationMessage,
     migration::{
         MigrationContext,
-        copies::{SnapshotCopies, newest},
+        copies::{SnapshotCopies, newest_snapshot},
         evacuation::{Evacuation, EvacuationDeadline, HandOverReason},
         incoming::IncomingHandOffs,
         outgoing::{HandOffCause, OutgoingHandOffs},
@@ -59,12 +59,12 @@ impl Migration {
 
     /// Creates the service with the snapshots on disk.
     #[must_use]
-    pub fn new(now: Now, me: NodeId, kept: Vec<(Name, Snapshot)>) -> Self {
+    pub fn new(now: Now, me: NodeId, snapshots: Vec<(Name, Snapshot)>) -> Self {
         Self {
             me,
             outgoing: OutgoingHandOffs::new(me),
             incoming: IncomingHandOffs::new(me),
-            copies: SnapshotCopies::new(now, me, kept),
+            copies: SnapshotCopies::new(now, me, snapshots),
             state_conflicts: StateConflicts::new(me),
             pinned_elsewhere: BTreeMap::new(),
             evacuation: None,
@@ -85,7 +85,7 @@ impl Migration {
 
     /// Returns the version of the snapshot of `name` on this node.
     #[must_use]
-    pub fn copy(&self, name: &Name) -> Option<SnapshotVersion> {
+    pub fn snapshot_version(&self, name: &Name) -> Option<SnapshotVersion> {
         self.copies.get(name).map(|snapshot| snapshot.kept)
     }
 
@@ -95,8 +95,10 @@ impl Migration {
         self.evacuation.is_some()
     }
 
-    /// Returns `true` if an agent has left since this node began to drain or leave, or is about to:
-    /// this node drops an agent before the new node has published it.
+    /// Returns `true` if a hand-off is in progress, or an agent has left since this node began to
+    /// drain or leave.
+    ///
+    /// Both count, because this node drops an agent before the new node has published it.
     #[must_use]
     pub fn has_handed_off_agents(&self) -> bool {
         self.outgoing.len() > 0
@@ -106,8 +108,8 @@ impl Migration {
     /// Returns `true` if every live node that recently took an agent over has published it.
     #[must_use]
     pub fn all_targets_published(&self, gossip: &GossipState, membership: &Membership) -> bool {
-        let open = self.outgoing.len() > 0;
-        !open
+        let has_open_hand_offs = self.outgoing.len() > 0;
+        !has_open_hand_offs
             && gossip.records_of(self.me).all(|(_, value)| {
                 let NodeRecord::Moved(ForwardingRecord { to, version }) = value else {
                     return true;
@@ -154,8 +156,8 @@ impl Migration {
                 self.end_if_overtaken(*node, name, view, out);
             }
             InternalEvent::LivenessChanged(node, Liveness::Present) => {
-                self.new_node_checks.on_open(now, *node);
-                self.returns.on_open(*node, view);
+                self.new_node_checks.on_node_available(now, *node);
+                self.returns.on_node_available(*node, view);
             }
             InternalEvent::LivenessChanged(node, Liveness::Absent) => {
                 self.on_node_down(*node, view, out);
@@ -171,15 +173,20 @@ impl Migration {
         }
     }
 
-    /// Queues the state of an instance that lost its name, unless the state was handed off. No program
-    /// can merge two data folders: their lineage decides.
+    /// Queues the state of an instance that lost its name, to be offered to the winner, unless the
+    /// state was handed off.
+    ///
+    /// Data folders are not offered. No program can merge two of them, so their lineage decides
+    /// which one is used.
     fn on_claim_lost(&mut self, name: &Name, epoch: Epoch, winner: NodeId, view: LocalView<'_>) {
-        let own = status_of(view.gossip, self.me, name).is_some_and(|it| it.epoch == epoch);
+        let is_local_instance =
+            status_of(view.gossip, self.me, name).is_some_and(|status| status.epoch == epoch);
         let supports_hand_off =
             desired_state(view.gossip, name).is_some_and(|desired| desired.spec.handoff.state);
-        if own && supports_hand_off && !self.outgoing.may_run_at_target(name) {
-            let newest = self.copies.get(name).filter(|snapshot| snapshot.kept.epoch == epoch);
-            let state = newest.map(|snapshot| snapshot.state.clone());
+        if is_local_instance && supports_hand_off && !self.outgoing.may_run_at_target(name) {
+            let own_snapshot =
+                self.copies.get(name).filter(|snapshot| snapshot.kept.epoch == epoch);
+            let state = own_snapshot.map(|snapshot| snapshot.state.clone());
             self.state_conflicts.on_lost(name, epoch, winner, state);
         }
     }
@@ -206,13 +213,14 @@ impl Migration {
         self.copies.on_node_down(node);
         self.state_conflicts.on_node_down(node);
         self.incoming.on_node_down(node, out);
-        let newer = |name: &Name, epoch: Epoch| {
-            newest(name, view).is_some_and(|(kept, _)| kept.epoch > epoch)
+        let has_newer_snapshot = |name: &Name, epoch: Epoch| {
+            newest_snapshot(name, view).is_some_and(|(version, _)| version.epoch > epoch)
         };
-        self.outgoing.on_node_down(view.now, node, newer, out);
+        self.outgoing.on_node_down(view.now, node, has_newer_snapshot, out);
     }
 
-    /// Queues a hand-off if the agent was pinned to another node, in place of an earlier one.
+    /// Queues a hand-off if the agent was pinned to another node. The hand-off replaces one that
+    /// was queued for an earlier pin.
     fn on_intent(&mut self, name: &Name, view: LocalView<'_>, out: &mut Outbox) {
         let status = status_of(view.gossip, self.me, name);
         let (Some(status), Some(desired)) = (status, desired_state(view.gossip, name)) else {
@@ -241,24 +249,29 @@ impl Migration {
         if freeze_of(view.gossip).is_none() {
             let others = view.roster.iter().map(|(node, _)| node).filter(|node| *node != self.me);
             for node in others.filter(|node| view.membership.is_present(*node)) {
-                self.new_node_checks.on_open(now, node);
-                self.returns.on_open(node, view);
+                self.new_node_checks.on_node_available(now, node);
+                self.returns.on_node_available(node, view);
             }
         }
     }
 
+    /// Handles a change of the cordon or drain of `node`: starts or ends the drain of this node, or
+    /// lets agents move to another node that accepts them.
     fn on_scheduling(&mut self, now: Now, node: NodeId, view: LocalView<'_>, out: &mut Outbox) {
         let Scheduling { cordoned, drain_until } = scheduling_of(view, node);
         if node != self.me {
             if !cordoned && view.membership.is_present(node) {
-                self.new_node_checks.on_open(now, node);
-                self.returns.on_open(node, view);
+                self.new_node_checks.on_node_available(now, node);
+                self.returns.on_node_available(node, view);
             }
             return;
         }
         let until = drain_until.filter(|_| cordoned).map(EvacuationDeadline::Drain);
-        let before = self.evacuation.as_ref().map(Evacuation::until);
-        if before.is_some_and(|it| !matches!(it, EvacuationDeadline::Drain(_))) || before == until {
+        let old_until = self.evacuation.as_ref().map(Evacuation::until);
+        // A leave or a hand-over takes precedence over a drain.
+        if old_until.is_some_and(|deadline| !matches!(deadline, EvacuationDeadline::Drain(_)))
+            || old_until == until
+        {
             return;
         }
         self.evacuation = until.map(Evacuation::new);
@@ -277,10 +290,11 @@ impl Migration {
     }
 
     /// Begins to hand agents over, and accepts none until [`Self::end_hand_over`].
-    pub fn hand_over(&mut self, before: HandOverReason, until: Instant, out: &mut Outbox) {
-        self.evacuation = Some(Evacuation::new(EvacuationDeadline::HandOver(before, until)));
+    pub fn hand_over(&mut self, reason: HandOverReason, until: Instant, out: &mut Outbox) {
+        self.evacuation = Some(Evacuation::new(EvacuationDeadline::HandOver(reason, until)));
         self.incoming.close(out);
-        // The members must know before the first agent is released.
+        // The members must learn that this node accepts no agents before the first agent is
+        // released.
         self.publish_status(out);
         self.dirty = true;
     }
@@ -321,14 +335,14 @@ impl Migration {
             }
             MigrationMessage::Chunk { id, at, total, bytes } => {
                 let chunk = super::transfer::Chunk { at, total, bytes: &bytes.0 };
-                let (mine, arrival) = self.incoming.on_chunk(now, from, id, chunk, out);
-                if !mine {
+                let (is_hand_off, arrival) = self.incoming.on_chunk(now, from, id, chunk, out);
+                if !is_hand_off {
                     self.copies.on_chunk(from, id, chunk, view, out);
                     self.state_conflicts.on_chunk(from, id, chunk, view, out);
                 }
                 if let Some(arrival) = arrival {
-                    let instance = (arrival.epoch, arrival.generation);
-                    self.copies.store_snapshot(&arrival.name, instance, arrival.state, view, out);
+                    let super::incoming::ReceivedState { name, epoch, generation, state } = arrival;
+                    self.copies.store_snapshot(&name, epoch, generation, state, view, out);
                 }
             }
             MigrationMessage::Ask { id } => self.incoming.on_ask(now, from, id, out),
@@ -348,7 +362,8 @@ impl Migration {
             MigrationMessage::NoRoom { name } => {
                 self.copies.on_refusal(from, &name, view, out);
             }
-            // The instance is ready for a hand-off that was abandoned.
+            // No outgoing hand-off has this id any more, so the target must stop its second
+            // instance.
             MigrationMessage::Accept { id } | MigrationMessage::Ready { id } => {
                 crate::migration::transfer::send(from, MigrationMessage::Cancel { id }, out);
             }
@@ -356,7 +371,7 @@ impl Migration {
         }
     }
 
-    /// Handles an instance that the host has ready for its state.
+    /// Handles the report of the host that an arriving instance is ready for its state.
     pub fn on_ready(&mut self, name: &Name, epoch: Epoch, out: &mut Outbox) {
         self.incoming.on_ready(name, epoch, out);
     }
@@ -418,7 +433,7 @@ impl Migration {
     /// Returns the time at which [`Self::on_timeout`] is due.
     #[must_use]
     pub fn next_timeout(&self, view: LocalView<'_>) -> Instant {
-        let own = match &self.evacuation {
+        let move_timeouts = match &self.evacuation {
             Some(evacuation) => [evacuation.next_timeout(view.now), None],
             None => [
                 self.new_node_checks
@@ -429,12 +444,16 @@ impl Migration {
                 self.planned.next_timeout(&self.outgoing, view),
             ],
         };
-        let others = [
+        let transfer_timeouts = [
             self.outgoing.next_timeout(),
             self.incoming.next_timeout(),
             self.state_conflicts.next_timeout(),
         ];
-        own.into_iter().chain(others).flatten().fold(self.copies.next_timeout(), Instant::min)
+        move_timeouts
+            .into_iter()
+            .chain(transfer_timeouts)
+            .flatten()
+            .fold(self.copies.next_timeout(), Instant::min)
     }
 
     /// Starts the migrations that are due, and publishes their progress.
@@ -451,7 +470,7 @@ impl Migration {
                     }
                 }
                 (HandOffCause::Planned, Some(reason)) => self.planned.on_failed(ended.name, reason),
-                (HandOffCause::Planned | HandOffCause::Asked | HandOffCause::Joined, _) => {}
+                (HandOffCause::Planned | HandOffCause::Requested | HandOffCause::Joined, _) => {}
             }
         }
         self.start_requested_moves(now, view, out);
@@ -472,24 +491,27 @@ impl Migration {
         self.publish_status(out);
     }
 
+    /// Starts the hand-offs of the agents that a user pinned to another node.
     fn start_requested_moves(&mut self, now: Now, view: LocalView<'_>, out: &mut Outbox) {
         let me = self.me;
         let outgoing = &self.outgoing;
-        let is_free = |name: &Name, to: NodeId| {
+        let has_no_instance = |name: &Name, to: NodeId| {
             !view.membership.is_present(to) || status_of(view.gossip, to, name).is_none()
         };
-        let ready = self.pinned_elsewhere.extract_if(.., |name, to| {
+        let ready_moves = self.pinned_elsewhere.extract_if(.., |name, to| {
             let status = status_of(view.gossip, me, name);
-            // The move waits for a starting agent, for an earlier hand-off, and for an earlier
-            // instance on the pinned node. Supervision places an exited agent on that node.
+            // The move waits until the agent runs, an earlier hand-off has ended, and the pinned
+            // node has no earlier instance. An agent that has exited is dropped from the queue,
+            // because supervision places it on the pinned node.
             status.is_none_or(|status| {
                 let runs = status.phase == AgentPhase::Running;
-                runs && outgoing.get(name).is_none() && is_free(name, *to)
+                runs && outgoing.get(name).is_none() && has_no_instance(name, *to)
             })
         });
-        for (name, to) in ready.collect::<Vec<_>>() {
-            let here = status_of(view.gossip, self.me, &name).is_some();
-            if here && !self.outgoing.begin(now, &name, to, HandOffCause::Asked, view, out) {
+        for (name, to) in ready_moves.collect::<Vec<_>>() {
+            let is_local = status_of(view.gossip, self.me, &name).is_some();
+            if is_local && !self.outgoing.begin(now, &name, to, HandOffCause::Requested, view, out)
+            {
                 let reason = "the other node is offline".to_owned();
                 out.event(EventKind::HandOverFailed { name, to, reason });
             }
@@ -498,18 +520,19 @@ impl Migration {
 
     fn publish_status(&mut self, out: &mut Outbox) {
         let evacuation = self.evacuation.as_ref();
-        let leaving =
-            evacuation.is_some_and(|it| !matches!(it.until(), EvacuationDeadline::Drain(_)));
+        let leaving = evacuation.is_some_and(|evacuation_state| {
+            !matches!(evacuation_state.until(), EvacuationDeadline::Drain(_))
+        });
         let drained = evacuation.and_then(Evacuation::progress);
         let departing = matches!(
             evacuation.map(Evacuation::until),
             Some(EvacuationDeadline::HandOver(HandOverReason::Departure, _))
         );
-        let moves = MigrationStatus { leaving, drained, plan: self.planned.progress(), departing };
-        if moves != self.published {
-            self.published = moves.clone();
+        let status = MigrationStatus { leaving, drained, plan: self.planned.progress(), departing };
+        if status != self.published {
+            self.published = status.clone();
             let value =
-                (moves != MigrationStatus::default()).then(|| NodeRecord::Moves(Arc::new(moves)));
+                (status != MigrationStatus::default()).then(|| NodeRecord::Moves(Arc::new(status)));
             out.publish_record(NodeRecordKey::Moves, value);
         }
     }

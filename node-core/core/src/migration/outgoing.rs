@@ -14,7 +14,7 @@ use covey_types::{
 
 use crate::{
     message::{MigrationMessage, TransferId},
-    migration::transfer::{OutgoingTransfer, send, transfer},
+    migration::transfer::{OutgoingTransfer, new_transfer_id, send},
     outbox::{Effect, HandOffStep, InternalEvent, Outbox},
     records::{ForwardingRecord, NodeRecord, NodeRecordKey, RecordVersion},
     supervision::{LocalView, data_record, desired_state, moves_by_hand_off, status_of},
@@ -24,7 +24,7 @@ use crate::{
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum HandOffCause {
     /// Requested by a user.
-    Asked,
+    Requested,
     /// The node is draining or leaving.
     Evacuated,
     /// Placement prefers a node that joined or returned.
@@ -42,8 +42,8 @@ pub(super) struct OutgoingHandOff {
     pub(super) cause: HandOffCause,
     state: HandedState,
     stage: OutgoingStage,
-    /// `true` once the instance on this node has ended: only the target knows the state of the
-    /// agent.
+    /// `true` once the instance on this node has ended. Only the target can have the state of the
+    /// agent then.
     is_over: bool,
     /// Time of the next status request to the target.
     query_at: Instant,
@@ -54,6 +54,7 @@ pub(super) struct OutgoingHandOff {
 enum HandedState {
     /// No state: a service runs here until the second instance runs.
     Nothing,
+    /// State that the program exports when it is suspended.
     Exported,
     /// Snapshot of the data folder, taken after the end of the program.
     Folder,
@@ -81,49 +82,54 @@ pub(super) struct EndedHandOff {
 #[derive(Debug)]
 pub(super) struct OutgoingHandOffs {
     pub(super) me: NodeId,
-    all: BTreeMap<Name, OutgoingHandOff>,
+    hand_offs: BTreeMap<Name, OutgoingHandOff>,
     ended: Vec<EndedHandOff>,
-    /// Agents whose new node is published, with the end of publication; the oldest first.
+    /// Expiry and agent name of each published forwarding record, the oldest first. Such a record
+    /// names the new node of an agent (V6).
     forwarded: VecDeque<(Instant, Name)>,
 }
 
 impl OutgoingHandOffs {
-    /// Maximum number of expired forwarding records. They are removed only at the next hand-off, so
-    /// that an idle cluster sends nothing.
+    /// Number of forwarding records above which a timer removes the expired ones. Up to this number
+    /// they are removed only at the next hand-off, so that an idle cluster sends nothing.
     const MAX_FORWARDING_RECORDS: usize = 64;
-    /// Maximum time for the target to start the second instance; a program has ten seconds.
+    /// Maximum time for the target to start the second instance; the start of the program itself is
+    /// limited to ten seconds.
     const PREPARE_TIMEOUT: Duration = Duration::from_secs(15);
     /// Maximum time for the target to start a service, which runs here meanwhile. The target limits
     /// the start of the program, but may have to pull an image of some GiB first.
     const SERVICE_TIMEOUT: Duration = Duration::from_hours(1);
     /// Maximum time for calls in progress and the export of the state; callers wait meanwhile.
     const SUSPEND_TIMEOUT: Duration = Duration::from_secs(15);
-    /// Timeout for each of the two steps with a data folder; in the first, the target fetches the
-    /// last snapshot. A gigabit link transfers 400 GB in this time.
+    /// Timeout for each of the stages `Preparing` and `Suspending` of an agent with a data folder.
+    ///
+    /// In the first stage the target fetches the last snapshot. A gigabit link transfers 400 GB in
+    /// this time.
     const FOLDER_TIMEOUT: Duration = Duration::from_hours(1);
     /// Interval of status requests; only a lost connection loses messages.
-    const ASK_INTERVAL: Duration = Duration::from_millis(500);
+    const STATUS_INTERVAL: Duration = Duration::from_millis(500);
 
     pub(super) fn new(me: NodeId) -> Self {
-        Self { me, all: BTreeMap::new(), ended: Vec::new(), forwarded: VecDeque::new() }
+        Self { me, hand_offs: BTreeMap::new(), ended: Vec::new(), forwarded: VecDeque::new() }
     }
 
     pub(super) fn get(&self, name: &Name) -> Option<&OutgoingHandOff> {
-        self.all.get(name)
+        self.hand_offs.get(name)
     }
 
     pub(super) fn len(&self) -> usize {
-        self.all.len()
+        self.hand_offs.len()
     }
 
     /// Returns the number of hand-offs with this cause.
     pub(super) fn count(&self, cause: HandOffCause) -> usize {
-        self.all.values().filter(|outgoing| outgoing.cause == cause).count()
+        self.hand_offs.values().filter(|outgoing| outgoing.cause == cause).count()
     }
 
-    /// Returns `true` if the target may run the agent: only the target can return it then.
+    /// Returns `true` if the target may have the whole state, and may therefore run the agent. From
+    /// then on only the target can declare the hand-off failed (V1).
     pub(super) fn may_run_at_target(&self, name: &Name) -> bool {
-        let stage = self.all.get(name).map(|outgoing| &outgoing.stage);
+        let stage = self.hand_offs.get(name).map(|outgoing| &outgoing.stage);
         matches!(stage, Some(OutgoingStage::Sending(sending)) if sending.may_be_complete())
     }
 
@@ -144,11 +150,11 @@ impl OutgoingHandOffs {
     ) -> bool {
         let desired = desired_state(view.gossip, name).filter(|desired| desired.intent.run);
         let status = status_of(view.gossip, self.me, name);
-        let Some((wanted, status)) = desired.zip(status) else { return false };
+        let Some((desired, status)) = desired.zip(status) else { return false };
         let supports_hand_off = moves_by_hand_off(name, self.me, to, view);
         let runs = status.phase == AgentPhase::Running;
-        let free = !self.all.contains_key(name) && to != self.me;
-        if !supports_hand_off || !runs || !free || !view.membership.is_present(to) {
+        let can_begin = !self.hand_offs.contains_key(name) && to != self.me;
+        if !supports_hand_off || !runs || !can_begin || !view.membership.is_present(to) {
             return false;
         }
         if let Some(reason) = snapshot_failure(self.me, name, view) {
@@ -163,22 +169,22 @@ impl OutgoingHandOffs {
             self.ended.push(EndedHandOff { name: name.clone(), cause, failure: Some(reason) });
             return true;
         }
-        let (state, limit) = if wanted.spec.data.is_some() {
+        let (state, timeout) = if desired.spec.data.is_some() {
             (HandedState::Folder, Self::FOLDER_TIMEOUT)
-        } else if wanted.spec.handoff.state {
+        } else if desired.spec.handoff.state {
             (HandedState::Exported, Self::PREPARE_TIMEOUT)
         } else {
             (HandedState::Nothing, Self::SERVICE_TIMEOUT)
         };
         let outgoing = OutgoingHandOff {
-            id: transfer(out),
+            id: new_transfer_id(out),
             to,
             epoch: status.epoch,
             cause,
             state,
-            stage: OutgoingStage::Preparing(now.at + limit),
+            stage: OutgoingStage::Preparing(now.at + timeout),
             is_over: false,
-            query_at: now.at + Self::ASK_INTERVAL,
+            query_at: now.at + Self::STATUS_INTERVAL,
         };
         let OutgoingHandOff { id, epoch, .. } = outgoing;
         let offer = MigrationMessage::Offer {
@@ -188,8 +194,8 @@ impl OutgoingHandOffs {
             generation: status.generation,
         };
         send(to, offer, out);
-        debug_assert!(!self.all.contains_key(name), "V1: {name} has two hand-offs");
-        self.all.insert(name.clone(), outgoing);
+        debug_assert!(!self.hand_offs.contains_key(name), "V1: {name} has two hand-offs");
+        self.hand_offs.insert(name.clone(), outgoing);
         true
     }
 
@@ -197,10 +203,10 @@ impl OutgoingHandOffs {
     /// runs here.
     pub(super) fn on_pinned(&mut self, name: &Name, to: NodeId, out: &mut Outbox) {
         let is_outdated = |outgoing: &OutgoingHandOff| {
-            let is_early = matches!(outgoing.stage, OutgoingStage::Preparing(_));
-            outgoing.cause == HandOffCause::Asked && outgoing.to != to && is_early
+            let is_preparing = matches!(outgoing.stage, OutgoingStage::Preparing(_));
+            outgoing.cause == HandOffCause::Requested && outgoing.to != to && is_preparing
         };
-        if self.all.get(name).is_some_and(is_outdated) {
+        if self.hand_offs.get(name).is_some_and(is_outdated) {
             self.fail(name, "a newer request replaced the move".to_owned(), out);
         }
     }
@@ -222,31 +228,33 @@ impl OutgoingHandOffs {
         else {
             return false;
         };
-        let find = |(_, outgoing): &(&Name, &mut OutgoingHandOff)| {
+        let is_addressee = |(_, outgoing): &(&Name, &mut OutgoingHandOff)| {
             outgoing.id == *id && outgoing.to == from
         };
-        let Some((name, outgoing)) = self.all.iter_mut().find(find) else { return false };
+        let Some((name, outgoing)) = self.hand_offs.iter_mut().find(is_addressee) else {
+            return false;
+        };
         let name = name.clone();
-        outgoing.query_at = now.at + Self::ASK_INTERVAL;
+        outgoing.query_at = now.at + Self::STATUS_INTERVAL;
         #[expect(clippy::wildcard_enum_match_arm, reason = "an acceptance needs no answer")]
         match message {
             MigrationMessage::Ready { .. }
                 if matches!(outgoing.stage, OutgoingStage::Preparing(_)) =>
             {
                 let OutgoingHandOff { epoch, state, .. } = *outgoing;
-                let limit = match state {
+                let timeout = match state {
                     HandedState::Folder => Self::FOLDER_TIMEOUT,
                     HandedState::Exported | HandedState::Nothing => Self::SUSPEND_TIMEOUT,
                 };
-                outgoing.stage = OutgoingStage::Suspending(now.at + limit);
+                outgoing.stage = OutgoingStage::Suspending(now.at + timeout);
                 out.internal_event(InternalEvent::HandOff(
                     name.clone(),
                     epoch,
                     HandOffStep::Begins,
                 ));
                 if state == HandedState::Nothing {
-                    let nothing = AgentState::from(Vec::new());
-                    self.on_suspended(now, &name, epoch, Ok(nothing), out);
+                    let empty_state = AgentState::from(Vec::new());
+                    self.on_suspended(now, &name, epoch, Ok(empty_state), out);
                 } else {
                     out.effect(Effect::SuspendAgent { name, epoch });
                 }
@@ -269,8 +277,8 @@ impl OutgoingHandOffs {
                 }
                 self.report_sent_state(&name, out);
             }
-            MigrationMessage::Done { version: message, .. } => {
-                self.done(now, &name, Some(*message), out);
+            MigrationMessage::Done { version, .. } => {
+                self.complete(now, &name, Some(*version), out);
             }
             MigrationMessage::Failed { reason, .. } => self.fail(&name, reason.clone(), out),
             _ => {}
@@ -287,7 +295,7 @@ impl OutgoingHandOffs {
         result: Result<AgentState, String>,
         out: &mut Outbox,
     ) {
-        let Some(outgoing) = self.all.get_mut(name) else { return };
+        let Some(outgoing) = self.hand_offs.get_mut(name) else { return };
         if outgoing.epoch != epoch || !matches!(outgoing.stage, OutgoingStage::Suspending(_)) {
             return;
         }
@@ -296,7 +304,7 @@ impl OutgoingHandOffs {
                 let mut sending = OutgoingTransfer::new(outgoing.to, outgoing.id, state);
                 sending.advance(out);
                 outgoing.stage = OutgoingStage::Sending(sending);
-                outgoing.query_at = now.at + Self::ASK_INTERVAL;
+                outgoing.query_at = now.at + Self::STATUS_INTERVAL;
                 self.report_sent_state(name, out);
             }
             Ok(state) => {
@@ -311,8 +319,9 @@ impl OutgoingHandOffs {
         }
     }
 
+    /// Reports `HandOffStep::Sent` once the whole state of the agent has been sent.
     fn report_sent_state(&self, name: &Name, out: &mut Outbox) {
-        if let Some(outgoing) = self.all.get(name).filter(|_| self.may_run_at_target(name)) {
+        if let Some(outgoing) = self.hand_offs.get(name).filter(|_| self.may_run_at_target(name)) {
             let step = HandOffStep::Sent;
             out.internal_event(InternalEvent::HandOff(name.clone(), outgoing.epoch, step));
         }
@@ -320,13 +329,13 @@ impl OutgoingHandOffs {
 
     /// Handles the end of the instance for another reason than the hand-off.
     pub(super) fn on_instance_end(&mut self, name: &Name, epoch: Epoch, out: &mut Outbox) {
-        if self.all.get(name).is_none_or(|outgoing| outgoing.epoch != epoch) {
+        if self.hand_offs.get(name).is_none_or(|outgoing| outgoing.epoch != epoch) {
             return;
         }
         if self.may_run_at_target(name) {
             return self.mark_ended(name);
         }
-        let Some(outgoing) = self.all.remove(name) else { return };
+        let Some(outgoing) = self.hand_offs.remove(name) else { return };
         send(outgoing.to, MigrationMessage::Cancel { id: outgoing.id }, out);
         let failure = Some("the agent stopped before the hand-off".to_owned());
         self.ended.push(EndedHandOff { name: name.clone(), cause: outgoing.cause, failure });
@@ -334,20 +343,28 @@ impl OutgoingHandOffs {
 
     /// Handles a later instance on another node, seen before the confirmation of the target.
     pub(super) fn on_overtaken(&mut self, name: &Name, view: LocalView<'_>, out: &mut Outbox) {
-        let Some(outgoing) = self.all.get(name).filter(|_| self.may_run_at_target(name)) else {
+        let Some(outgoing) = self.hand_offs.get(name).filter(|_| self.may_run_at_target(name))
+        else {
             return;
         };
         if outgoing.is_over {
             return;
         }
         let OutgoingHandOff { to, epoch, .. } = *outgoing;
-        if let Some(heard) = view.gossip.agent_records_version(to) {
+        if let Some(known_version) = view.gossip.agent_records_version(to) {
             let runs = status_of(view.gossip, to, name)
                 .is_some_and(|status| status.phase == AgentPhase::Running);
-            // A claim proves that the agent runs. Only the target's confirmation tells which
-            // version of its records contains the agent.
-            let version = if runs { heard.version } else { u64::MAX };
-            self.publish_target(view.now, name, to, RecordVersion { version, ..heard }, out);
+            // A claim proves that the agent runs, but only the target's confirmation tells which
+            // version of its records contains the agent. Until those records show the agent,
+            // `u64::MAX` stands for a version that no node has received yet.
+            let version = if runs { known_version.version } else { u64::MAX };
+            self.publish_target(
+                view.now,
+                name,
+                to,
+                RecordVersion { version, ..known_version },
+                out,
+            );
         }
         out.internal_event(InternalEvent::HandOff(name.clone(), epoch, HandOffStep::Done));
         self.mark_ended(name);
@@ -355,8 +372,9 @@ impl OutgoingHandOffs {
 
     fn expire_forwarding_records(&mut self, now: Now, out: &mut Outbox) {
         while let Some((_, name)) = self.forwarded.pop_front_if(|(until, _)| *until <= now.at) {
-            // An agent that returned and left again is published until the later end.
-            if self.forwarded.iter().all(|(_, other)| *other != name) {
+            // An agent that returned and left again has a second entry; its record stays published
+            // until that entry expires.
+            if self.forwarded.iter().all(|(_, later_name)| *later_name != name) {
                 out.publish_record(NodeRecordKey::Moved(name), None);
             }
         }
@@ -372,32 +390,35 @@ impl OutgoingHandOffs {
         out: &mut Outbox,
     ) {
         self.expire_forwarding_records(now, out);
-        let moved = NodeRecord::Moved(ForwardingRecord { to, version });
-        out.publish_record(NodeRecordKey::Moved(name.clone()), Some(moved));
+        let record = NodeRecord::Moved(ForwardingRecord { to, version });
+        out.publish_record(NodeRecordKey::Moved(name.clone()), Some(record));
         self.forwarded.push_back((now.at + ForwardingRecord::LIFETIME, name.clone()));
     }
 
     fn mark_ended(&mut self, name: &Name) {
-        if let Some(outgoing) = self.all.get_mut(name) {
+        if let Some(outgoing) = self.hand_offs.get_mut(name) {
             outgoing.is_over = true;
         }
     }
 
-    /// Ends the hand-offs to a node that is down. `newer` returns `true` if a live node stores a
-    /// snapshot later than the instance here.
+    /// Ends the hand-offs to a node that is down.
+    ///
+    /// `has_newer_snapshot` returns `true` if a live node stores a snapshot with a higher epoch
+    /// than the instance here. The target has then run the agent, and the hand-off counts as
+    /// complete.
     pub(super) fn on_node_down(
         &mut self,
         now: Now,
         node: NodeId,
-        newer: impl Fn(&Name, Epoch) -> bool,
+        has_newer_snapshot: impl Fn(&Name, Epoch) -> bool,
         out: &mut Outbox,
     ) {
-        let lost = self.all.iter().filter(|(_, outgoing)| outgoing.to == node);
-        let lost: Vec<(Name, Epoch)> =
-            lost.map(|(name, outgoing)| (name.clone(), outgoing.epoch)).collect();
-        for (name, epoch) in lost {
-            if self.may_run_at_target(&name) && newer(&name, epoch) {
-                self.done(now, &name, None, out);
+        let affected_agents = self.hand_offs.iter().filter(|(_, outgoing)| outgoing.to == node);
+        let affected_agents: Vec<(Name, Epoch)> =
+            affected_agents.map(|(name, outgoing)| (name.clone(), outgoing.epoch)).collect();
+        for (name, epoch) in affected_agents {
+            if self.may_run_at_target(&name) && has_newer_snapshot(&name, epoch) {
+                self.complete(now, &name, None, out);
             } else {
                 self.fail(&name, "the other node went offline".to_owned(), out);
             }
@@ -406,8 +427,8 @@ impl OutgoingHandOffs {
 
     /// Sends status requests, and ends hand-offs that exceed their deadline.
     pub(super) fn on_timeout(&mut self, now: Now, view: LocalView<'_>, out: &mut Outbox) {
-        let mut late = Vec::new();
-        for (name, outgoing) in &mut self.all {
+        let mut timed_out_agents = Vec::new();
+        for (name, outgoing) in &mut self.hand_offs {
             let until = match outgoing.stage {
                 OutgoingStage::Preparing(until) => {
                     Some((until, "the other node did not prepare the agent in time"))
@@ -420,13 +441,13 @@ impl OutgoingHandOffs {
             if let Some((until, reason)) = until
                 && until <= now.at
             {
-                late.push((name.clone(), reason));
+                timed_out_agents.push((name.clone(), reason));
             } else if outgoing.query_at <= now.at {
-                outgoing.query_at = now.at + Self::ASK_INTERVAL;
+                outgoing.query_at = now.at + Self::STATUS_INTERVAL;
                 request_status(self.me, name, outgoing, view, out);
             }
         }
-        for (name, reason) in late {
+        for (name, reason) in timed_out_agents {
             self.fail(&name, reason.to_owned(), out);
         }
         if self.forwarded.len() > Self::MAX_FORWARDING_RECORDS {
@@ -436,36 +457,47 @@ impl OutgoingHandOffs {
 
     /// Returns the time at which [`Self::on_timeout`] is due.
     pub(super) fn next_timeout(&self) -> Option<Instant> {
-        let due = |outgoing: &OutgoingHandOff| match outgoing.stage {
+        let due_time = |outgoing: &OutgoingHandOff| match outgoing.stage {
             OutgoingStage::Preparing(until) | OutgoingStage::Suspending(until) => {
                 until.min(outgoing.query_at)
             }
             OutgoingStage::Sending(_) => outgoing.query_at,
         };
-        let many =
+        let oldest_excess_record =
             self.forwarded.front().filter(|_| self.forwarded.len() > Self::MAX_FORWARDING_RECORDS);
-        self.all.values().map(due).chain(many.map(|(until, _)| *until)).min()
+        self.hand_offs
+            .values()
+            .map(due_time)
+            .chain(oldest_excess_record.map(|(until, _)| *until))
+            .min()
     }
 
     /// Completes a hand-off; `version` is the version of the target's records that contains the agent.
-    fn done(&mut self, now: Now, name: &Name, version: Option<RecordVersion>, out: &mut Outbox) {
-        let Some(outgoing) = self.all.remove(name) else { return };
-        let OutgoingHandOff { to, epoch, cause, is_over: over, .. } = outgoing;
+    fn complete(
+        &mut self,
+        now: Now,
+        name: &Name,
+        version: Option<RecordVersion>,
+        out: &mut Outbox,
+    ) {
+        let Some(outgoing) = self.hand_offs.remove(name) else { return };
+        let OutgoingHandOff { to, epoch, cause, is_over, .. } = outgoing;
         if let Some(version) = version {
             self.publish_target(now, name, to, version, out);
         }
-        if !over {
+        if !is_over {
             out.internal_event(InternalEvent::HandOff(name.clone(), epoch, HandOffStep::Done));
         }
         out.event(EventKind::AgentHandedOver { name: name.clone(), to });
         self.ended.push(EndedHandOff { name: name.clone(), cause, failure: None });
     }
 
+    /// Ends a hand-off as failed, and resumes the agent here if it was suspended (V2).
     fn fail(&mut self, name: &Name, reason: String, out: &mut Outbox) {
-        let given = self.may_run_at_target(name);
-        let Some(outgoing) = self.all.remove(name) else { return };
-        let OutgoingHandOff { id, to, epoch, cause, stage, is_over: over, .. } = outgoing;
-        if over {
+        let was_state_sent = self.may_run_at_target(name);
+        let Some(outgoing) = self.hand_offs.remove(name) else { return };
+        let OutgoingHandOff { id, to, epoch, cause, stage, is_over, .. } = outgoing;
+        if is_over {
             // The instance here has ended: there is no agent to resume.
             return self.ended.push(EndedHandOff { name: name.clone(), cause, failure: None });
         }
@@ -473,7 +505,7 @@ impl OutgoingHandOffs {
             out.effect(Effect::ResumeAgent { name: name.clone(), epoch });
             out.internal_event(InternalEvent::HandOff(name.clone(), epoch, HandOffStep::Fails));
         }
-        if !given {
+        if !was_state_sent {
             send(to, MigrationMessage::Cancel { id }, out);
         }
         let kind = EventKind::HandOverFailed { name: name.clone(), to, reason: reason.clone() };
@@ -496,16 +528,14 @@ fn request_status(
     out: &mut Outbox,
 ) {
     let OutgoingHandOff { id, to, epoch, .. } = *outgoing;
-    // Repeating an offer also requests its status.
-    let again = match outgoing.stage {
+    // While the target prepares, the offer is repeated in case it was lost. A target that knows the
+    // offer responds as to `Ask`.
+    let offered_status = match outgoing.stage {
         OutgoingStage::Preparing(_) => status_of(view.gossip, me, name),
         OutgoingStage::Suspending(_) | OutgoingStage::Sending(_) => None,
     };
-    let question = again.map_or(MigrationMessage::Ask { id }, |status| MigrationMessage::Offer {
-        id,
-        name: name.clone(),
-        epoch,
-        generation: status.generation,
+    let request = offered_status.map_or(MigrationMessage::Ask { id }, |status| {
+        MigrationMessage::Offer { id, name: name.clone(), epoch, generation: status.generation }
     });
-    send(to, question, out);
+    send(to, request, out);
 }

@@ -60,21 +60,21 @@ type NodeAgentsTable = BTreeMap<NodeId, NodeAgents>;
 pub fn plan_moves(context: MigrationContext<'_>) -> RebalancePreview {
     let view = context.view;
     let candidates = context.candidates();
-    let eligible = candidates
+    let eligible_nodes = candidates
         .iter()
         .filter(|candidate| candidate.present() && candidate.role != Role::Observer);
     let mut loads: NodeAgentsTable =
-        eligible.map(|candidate| (candidate.node, load(candidate.node, view))).collect();
+        eligible_nodes.map(|candidate| (candidate.node, node_load(candidate.node, view))).collect();
     let mut preview = RebalancePreview::default();
     while preview.moves.len() < RebalancePlan::MAX_MOVES {
-        let Some(step) = next(&candidates, &loads, view) else { break };
-        if let Some(from) = loads.get_mut(&step.from) {
+        let Some(planned_move) = next_move(&candidates, &loads, view) else { break };
+        if let Some(from) = loads.get_mut(&planned_move.from) {
             from.agents -= 1;
-            from.movable.remove(&step.name);
+            from.movable.remove(&planned_move.name);
         }
-        loads.entry(step.to).or_default().agents += 1;
-        preview.restarts += u32::from(!supports_hand_off(&step.name, view));
-        preview.moves.push(step);
+        loads.entry(planned_move.to).or_default().agents += 1;
+        preview.restarts += u32::from(!supports_hand_off(&planned_move.name, view));
+        preview.moves.push(planned_move);
     }
     preview.immovable = immovable_agents(&candidates, &loads, view);
     preview
@@ -85,14 +85,15 @@ pub(super) fn supports_hand_off(name: &Name, view: LocalView<'_>) -> bool {
     desired_state(view.gossip, name).is_some_and(|desired| desired.spec.hands_over_state())
 }
 
-fn load(node: NodeId, view: LocalView<'_>) -> NodeAgents {
+/// Counts the agents of `node`, and sorts them into movable and fixed ones.
+fn node_load(node: NodeId, view: LocalView<'_>) -> NodeAgents {
     let mut load = NodeAgents::default();
     for (name, status) in view.gossip.agents_of(node) {
         load.agents += 1;
-        let desired = desired_state(view.gossip, name).filter(|it| it.intent.run);
+        let desired = desired_state(view.gossip, name).filter(|desired| desired.intent.run);
         match desired
             .filter(|_| status.phase == AgentPhase::Running)
-            .map(|wanted| obstacle(&wanted))
+            .map(|desired| obstacle(&desired))
         {
             Some(None) => {
                 load.movable.insert(name.clone());
@@ -135,15 +136,17 @@ fn gaps<'a>(candidates: &'a [PlacementCandidate<'a>], loads: &NodeAgentsTable) -
     let mut gaps = Vec::new();
     for from in candidates {
         for to in candidates.iter().filter(|to| to.node != from.node) {
-            let (Some(full), Some(empty)) = (loads.get(&from.node), loads.get(&to.node)) else {
+            let (Some(from_load), Some(to_load)) = (loads.get(&from.node), loads.get(&to.node))
+            else {
                 continue;
             };
-            // full / weight > (empty + 1) / weight, in whole numbers.
-            let before = u64::from(full.agents) * weight(to);
-            let after = (u64::from(empty.agents) + 1) * weight(from);
-            if before > after {
-                let to = PlacementCandidate { agents: empty.agents, ..*to };
-                gaps.push(LoadGap { width: before - after, from, to });
+            // Checks `from_agents / from_weight > (to_agents + 1) / to_weight`, multiplied out to
+            // stay in integers.
+            let from_share = u64::from(from_load.agents) * weight(to);
+            let to_share = (u64::from(to_load.agents) + 1) * weight(from);
+            if from_share > to_share {
+                let to = PlacementCandidate { agents: to_load.agents, ..*to };
+                gaps.push(LoadGap { width: from_share - to_share, from, to });
             }
         }
     }
@@ -152,34 +155,40 @@ fn gaps<'a>(candidates: &'a [PlacementCandidate<'a>], loads: &NodeAgentsTable) -
 }
 
 /// Returns the move that narrows the widest gap that can be narrowed.
-fn next(
+fn next_move(
     candidates: &[PlacementCandidate<'_>],
     loads: &NodeAgentsTable,
     view: LocalView<'_>,
 ) -> Option<PlannedMove> {
     gaps(candidates, loads).into_iter().find_map(|LoadGap { from, to, .. }| {
-        let full = loads.get(&from.node)?;
-        let eligible = full.movable.iter().filter(|name| excluded(name, &to, view).is_none());
-        let name = eligible
+        let from_load = loads.get(&from.node)?;
+        let eligible_agents =
+            from_load.movable.iter().filter(|name| exclusion_reason(name, &to, view).is_none());
+        let name = eligible_agents
             .max_by_key(|name| placement::score(name.as_str(), to.node, to.weight()))?
             .clone();
-        let full = full.agents;
-        let empty = to.agents;
-        let reason = format!("{} has {full} agents, {} has {empty}", from.title(), to.title());
+        let from_agents = from_load.agents;
+        let to_agents = to.agents;
+        let reason =
+            format!("{} has {from_agents} agents, {} has {to_agents}", from.title(), to.title());
         Some(PlannedMove { name, from: from.node, to: to.node, reason })
     })
 }
 
 /// Returns the first rule that keeps an agent off `to`.
-fn excluded(name: &Name, to: &PlacementCandidate<'_>, view: LocalView<'_>) -> Option<String> {
+fn exclusion_reason(
+    name: &Name,
+    to: &PlacementCandidate<'_>,
+    view: LocalView<'_>,
+) -> Option<String> {
     let Some(desired) = desired_state(view.gossip, name) else {
         return Some("removed".to_owned());
     };
     if to.is_last_choice(&desired.intent) {
         return Some(format!("{}: portable", to.title()));
     }
-    let excluded = exclusions_of(view.gossip, &desired, to).into_iter().next()?;
-    Some(format!("{}: {excluded}", to.title()))
+    let exclusion = exclusions_of(view.gossip, &desired, to).into_iter().next()?;
+    Some(format!("{}: {exclusion}", to.title()))
 }
 
 /// Counts the agents that keep gaps open, by node and reason.
@@ -188,18 +197,20 @@ fn immovable_agents(
     loads: &NodeAgentsTable,
     view: LocalView<'_>,
 ) -> Vec<ImmovableAgents> {
-    let mut seen = BTreeSet::new();
-    let mut found = Vec::new();
+    let mut seen_nodes = BTreeSet::new();
+    let mut immovable = Vec::new();
     for LoadGap { from, to, .. } in gaps(candidates, loads) {
-        let Some(load) = loads.get(&from.node).filter(|_| seen.insert(from.node)) else { continue };
+        let Some(load) = loads.get(&from.node).filter(|_| seen_nodes.insert(from.node)) else {
+            continue;
+        };
         let mut reasons: BTreeMap<String, u32> =
             load.fixed.iter().map(|(reason, agents)| ((*reason).to_owned(), *agents)).collect();
-        for reason in load.movable.iter().filter_map(|name| excluded(name, &to, view)) {
+        for reason in load.movable.iter().filter_map(|name| exclusion_reason(name, &to, view)) {
             *reasons.entry(reason).or_default() += 1;
         }
-        let of_node = |(reason, agents)| ImmovableAgents { node: from.node, agents, reason };
-        found.extend(reasons.into_iter().map(of_node));
+        let to_entry = |(reason, agents)| ImmovableAgents { node: from.node, agents, reason };
+        immovable.extend(reasons.into_iter().map(to_entry));
     }
-    found.sort_by_key(|it| Reverse(it.agents));
-    found
+    immovable.sort_by_key(|entry| Reverse(entry.agents));
+    immovable
 }

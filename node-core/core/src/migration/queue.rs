@@ -28,6 +28,7 @@ use crate::{
 pub(super) struct NewNodeChecks {
     /// Nodes that became live recently, and the end of their waiting time.
     new_nodes: BTreeMap<NodeId, Instant>,
+    /// Agents of this node that are still to be checked.
     waiting: VecDeque<Name>,
 }
 
@@ -39,7 +40,7 @@ impl NewNodeChecks {
     const MAX_CONCURRENT: usize = 2;
 
     /// Starts the waiting time of a node that can take agents.
-    pub(super) fn on_open(&mut self, now: Now, node: NodeId) {
+    pub(super) fn on_node_available(&mut self, now: Now, node: NodeId) {
         self.new_nodes.insert(node, now.at + Self::SETTLED_AFTER);
     }
 
@@ -53,8 +54,11 @@ impl NewNodeChecks {
         self.new_nodes.values().min().copied()
     }
 
-    /// Queues all agents when the waiting time of a node has ended, and starts the next moves:
-    /// of agents that are redistributed, and of replicas that share a node although another is free.
+    /// Queues all agents of this node when the waiting time of a new node has ended, and starts the
+    /// next moves.
+    ///
+    /// An agent moves if it asks for redistribution and placement prefers another node. A replica
+    /// moves if another node runs fewer replicas of the same agent.
     pub(super) fn advance(
         &mut self,
         now: Now,
@@ -65,11 +69,11 @@ impl NewNodeChecks {
         out: &mut Outbox,
     ) {
         let view = context.view;
-        let before = self.new_nodes.len();
+        let new_node_count = self.new_nodes.len();
         self.new_nodes.retain(|_, until| *until > now.at);
-        if self.new_nodes.len() < before {
-            let held = view.gossip.agents_of(me).map(|(name, _)| name.clone());
-            self.waiting = held.collect();
+        if self.new_nodes.len() < new_node_count {
+            let local_agents = view.gossip.agents_of(me).map(|(name, _)| name.clone());
+            self.waiting = local_agents.collect();
         }
         if self.waiting.is_empty() {
             return;
@@ -88,8 +92,8 @@ impl NewNodeChecks {
             }
             let Some(name) = self.waiting.pop_front() else { return };
             if let Some(to) = context.less_crowded(&name, &candidates) {
-                if planned.moves_replica_beside(&name) {
-                    // The next move depends on where this agent arrives.
+                if planned.is_moving_sibling_replica(&name) {
+                    // The best node for this replica depends on where the other replica arrives.
                     self.waiting.push_back(name);
                 } else {
                     // A rejected move leaves the replica in its place.
@@ -97,9 +101,10 @@ impl NewNodeChecks {
                 }
                 continue;
             }
-            let asks = desired_state(view.gossip, &name)
-                .is_some_and(|it| it.spec.placement.redistribute && it.spec.hands_over_state());
-            if asks && let Some(to) = context.share(&name, &candidates) {
+            let wants_redistribution = desired_state(view.gossip, &name).is_some_and(|desired| {
+                desired.spec.placement.redistribute && desired.spec.hands_over_state()
+            });
+            if wants_redistribution && let Some(to) = context.best_node(&name, &candidates) {
                 outgoing.begin(now, &name, to, HandOffCause::Joined, view, out);
             }
         }
@@ -109,10 +114,12 @@ impl NewNodeChecks {
 /// Progress of this node in the rebalance plan.
 #[derive(Debug, Default)]
 pub(super) struct PlannedMoves {
+    /// Id of the plan; 0 before the first plan.
     id: u64,
     /// Index of the next move to check.
     next: usize,
-    /// Lead of the clock that dated the plan, if the plan begins in the future.
+    /// Time by which the clock of the plan's author is ahead of the local clock. It is added to the
+    /// local time, so that a plan with a start in the future is not delayed.
     lead: Duration,
     failed: Vec<MigrationFailure>,
     /// Agents without hand-off that restart on another node, to which they are pinned.
@@ -122,6 +129,7 @@ pub(super) struct PlannedMoves {
 #[derive(Debug)]
 struct PlannedRestart {
     to: NodeId,
+    /// `true` once the agent was seen running on `to`.
     runs: bool,
     /// End of the pin.
     until: Instant,
@@ -135,7 +143,7 @@ impl PlannedMoves {
     const RESTART_TIMEOUT: Duration = Duration::from_secs(20);
     /// Time for which a restarted agent stays pinned. Without it, a node that sees the pin removed
     /// before it sees the agent running would start another instance.
-    const SPREAD_TIME: Duration = Duration::from_secs(2);
+    const PROPAGATION_TIME: Duration = Duration::from_secs(2);
 
     /// Returns the failed moves of this node, with the id of the plan.
     pub(super) fn progress(&self) -> Option<(u64, Vec<MigrationFailure>)> {
@@ -158,7 +166,7 @@ impl PlannedMoves {
     ) {
         let view = context.view;
         self.unpin(now, context, out);
-        let Some(plan) = current(view) else { return };
+        let Some(plan) = current_plan(view) else { return };
         if plan.id != self.id {
             let restarting = std::mem::take(&mut self.restarting);
             *self = Self { id: plan.id, restarting, ..Self::default() };
@@ -169,25 +177,31 @@ impl PlannedMoves {
         while plan.phase == PlanPhase::Running
             && self.active_count(outgoing) < Self::MAX_CONCURRENT
             && plan.due(self.next) <= now.wall + self.lead
-            && let Some(step) = plan.moves.get(self.next)
+            && let Some(planned_move) = plan.moves.get(self.next)
         {
             self.next += 1;
-            if step.from != me || status_of(view.gossip, me, &step.name).is_none() {
+            if planned_move.from != me || status_of(view.gossip, me, &planned_move.name).is_none() {
                 continue;
             }
-            let is_handed_off = supports_hand_off(&step.name, view)
-                || moves_by_hand_off(&step.name, me, step.to, view);
-            let began = if is_handed_off {
-                let begun =
-                    outgoing.begin(now, &step.name, step.to, HandOffCause::Planned, view, out);
-                begun.then_some(()).ok_or_else(|| {
+            let is_handed_off = supports_hand_off(&planned_move.name, view)
+                || moves_by_hand_off(&planned_move.name, me, planned_move.to, view);
+            let result = if is_handed_off {
+                let has_begun = outgoing.begin(
+                    now,
+                    &planned_move.name,
+                    planned_move.to,
+                    HandOffCause::Planned,
+                    view,
+                    out,
+                );
+                has_begun.then_some(()).ok_or_else(|| {
                     "the agent does not run here, or the other node is offline".to_owned()
                 })
             } else {
-                self.restart(now, &step.name, step.to, context, out)
+                self.restart(now, &planned_move.name, planned_move.to, context, out)
             };
-            if let Err(reason) = began {
-                self.on_failed(step.name.clone(), reason);
+            if let Err(reason) = result {
+                self.on_failed(planned_move.name.clone(), reason);
             }
         }
     }
@@ -196,7 +210,7 @@ impl PlannedMoves {
         outgoing.count(HandOffCause::Planned) + self.restarting.len()
     }
 
-    /// Restarts an agent on its planned node.
+    /// Restarts an agent on the node `to`, by pinning it there for a while.
     fn restart(
         &mut self,
         now: Now,
@@ -205,19 +219,19 @@ impl PlannedMoves {
         context: MigrationContext<'_>,
         out: &mut Outbox,
     ) -> Result<(), String> {
-        let pinned = context.supervision.pin(name.clone(), Some(to), context.view, out);
-        pinned.map_err(|error| error.to_string())?;
+        let result = context.supervision.pin(name.clone(), Some(to), context.view, out);
+        result.map_err(|error| error.to_string())?;
         let desired = desired_state(context.view.gossip, name);
-        let grace = desired.map(|wanted| wanted.spec.stop_grace()).unwrap_or_default();
+        let grace = desired.map(|desired| desired.spec.stop_grace()).unwrap_or_default();
         let until = now.at + grace + Self::RESTART_TIMEOUT;
         self.restarting.insert(name.clone(), PlannedRestart { to, runs: false, until });
         Ok(())
     }
 
     /// Returns `true` if another replica of the same agent is on its way.
-    fn moves_replica_beside(&self, name: &Name) -> bool {
+    fn is_moving_sibling_replica(&self, name: &Name) -> bool {
         let base = base_of(name);
-        self.restarting.keys().any(|moved| moved != name && base_of(moved) == base)
+        self.restarting.keys().any(|other_name| other_name != name && base_of(other_name) == base)
     }
 
     /// Unpins agents that have run on their planned node for a while, or have not started there in
@@ -225,23 +239,24 @@ impl PlannedMoves {
     fn unpin(&mut self, now: Now, context: MigrationContext<'_>, out: &mut Outbox) {
         let view = context.view;
         let runs = |name: &Name, to: NodeId| {
-            status_of(view.gossip, to, name).is_some_and(|it| it.phase == AgentPhase::Running)
+            status_of(view.gossip, to, name)
+                .is_some_and(|status| status.phase == AgentPhase::Running)
         };
         for (name, restart) in &mut self.restarting {
             if !restart.runs && runs(name, restart.to) {
                 restart.runs = true;
-                restart.until = now.at + Self::SPREAD_TIME;
+                restart.until = now.at + Self::PROPAGATION_TIME;
             }
         }
-        let over = self.restarting.extract_if(.., |_, restart| restart.until <= now.at);
-        for (name, PlannedRestart { to, .. }) in over.collect::<Vec<_>>() {
+        let expired_restarts = self.restarting.extract_if(.., |_, restart| restart.until <= now.at);
+        for (name, PlannedRestart { to, .. }) in expired_restarts.collect::<Vec<_>>() {
             let pin = desired_state(view.gossip, &name).and_then(|desired| desired.intent.pin);
             // An operator may have pinned or removed the agent since.
             if pin != Some(to) {
                 continue;
             }
-            let unpinned = context.supervision.pin(name.clone(), None, view, out);
-            if let Err(error) = unpinned {
+            let result = context.supervision.pin(name.clone(), None, view, out);
+            if let Err(error) = result {
                 self.on_failed(name, error.to_string());
             } else if !runs(&name, to) {
                 self.on_failed(name, "the agent did not start there in time".to_owned());
@@ -255,24 +270,24 @@ impl PlannedMoves {
         outgoing: &OutgoingHandOffs,
         view: LocalView<'_>,
     ) -> Option<Instant> {
-        let restarted = self.restarting.values().map(|restart| restart.until).min();
-        self.next_due(outgoing, view).into_iter().chain(restarted).min()
+        let next_unpin = self.restarting.values().map(|restart| restart.until).min();
+        self.next_due(outgoing, view).into_iter().chain(next_unpin).min()
     }
 
     fn next_due(&self, outgoing: &OutgoingHandOffs, view: LocalView<'_>) -> Option<Instant> {
-        let plan = current(view).filter(|plan| plan.phase == PlanPhase::Running)?;
-        let more = self.next < plan.moves.len() || plan.id != self.id;
-        if !more || self.active_count(outgoing) >= Self::MAX_CONCURRENT {
+        let plan = current_plan(view).filter(|plan| plan.phase == PlanPhase::Running)?;
+        let has_moves_left = self.next < plan.moves.len() || plan.id != self.id;
+        if !has_moves_left || self.active_count(outgoing) >= Self::MAX_CONCURRENT {
             return None;
         }
         let now = view.now;
-        let wait = plan.due(self.next).0.saturating_sub((now.wall + self.lead).0);
-        Some(now.at + Duration::from_millis(wait.max(1)))
+        let wait_ms = plan.due(self.next).0.saturating_sub((now.wall + self.lead).0);
+        Some(now.at + Duration::from_millis(wait_ms.max(1)))
     }
 }
 
 /// Returns the current rebalance plan.
-pub(super) fn current(view: LocalView<'_>) -> Option<&RebalancePlan> {
+pub(super) fn current_plan(view: LocalView<'_>) -> Option<&RebalancePlan> {
     let value = view.gossip.shared().get(&SharedKey::Rebalance)?;
     if let SharedValue::Rebalance(plan) = value { Some(plan) } else { None }
 }

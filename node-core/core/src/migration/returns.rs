@@ -28,6 +28,7 @@ pub(super) struct Returns {
     /// Members that this node has not heard from since its start.
     unheard: BTreeSet<NodeId>,
     returned: BTreeMap<NodeId, ReturnedNode>,
+    /// Agents that are still to be moved, each with its target node.
     waiting: VecDeque<(Name, NodeId)>,
 }
 
@@ -36,7 +37,7 @@ struct ReturnedNode {
     /// Time at which agents move there.
     due: Instant,
     /// Agents that this node started before it first heard from the member.
-    early: BTreeSet<Name>,
+    early_agents: BTreeSet<Name>,
 }
 
 impl Returns {
@@ -56,18 +57,21 @@ impl Returns {
     }
 
     /// Starts the waiting time of a node that can take agents.
-    pub(super) fn on_open(&mut self, node: NodeId, view: LocalView<'_>) {
+    pub(super) fn on_node_available(&mut self, node: NodeId, view: LocalView<'_>) {
         let due = view.now.at + Self::STABLE_AFTER;
-        let returned =
-            self.returned.entry(node).or_insert(ReturnedNode { due, early: BTreeSet::new() });
+        let returned = self
+            .returned
+            .entry(node)
+            .or_insert(ReturnedNode { due, early_agents: BTreeSet::new() });
         if self.unheard.remove(&node) {
-            returned.early = view.gossip.agents_of(self.me).map(|(name, _)| name.clone()).collect();
+            returned.early_agents =
+                view.gossip.agents_of(self.me).map(|(name, _)| name.clone()).collect();
         }
     }
 
     /// Forgets a node that is down.
     pub(super) fn on_node_down(&mut self, node: NodeId) {
-        if self.returned.remove(&node).is_some_and(|returned| !returned.early.is_empty()) {
+        if self.returned.remove(&node).is_some_and(|returned| !returned.early_agents.is_empty()) {
             self.unheard.insert(node);
         }
         self.waiting.retain(|(_, to)| *to != node);
@@ -78,8 +82,8 @@ impl Returns {
         self.returned.values().map(|returned| returned.due).min()
     }
 
-    /// Moves the agents of nodes whose waiting time has ended, once: an agent whose hand-off fails
-    /// stays.
+    /// Moves agents back to the nodes whose waiting time has ended. Each move is tried once, so an
+    /// agent whose hand-off fails stays here.
     pub(super) fn advance(
         &mut self,
         now: Now,
@@ -90,9 +94,10 @@ impl Returns {
         let me = self.me;
         let view = context.view;
         for (node, returned) in self.returned.extract_if(.., |_, returned| returned.due <= now.at) {
-            let held = view.gossip.agents_of(me).map(|(name, _)| name);
-            let displaced = held.filter(|name| is_displaced(name, node, &returned, view));
-            self.waiting.extend(displaced.map(|name| (name.clone(), node)));
+            let local_agents = view.gossip.agents_of(me).map(|(name, _)| name);
+            let displaced_agents =
+                local_agents.filter(|name| is_displaced(name, node, &returned, view));
+            self.waiting.extend(displaced_agents.map(|name| (name.clone(), node)));
         }
         if self.waiting.is_empty() || outgoing.count(HandOffCause::Joined) >= Self::MAX_CONCURRENT {
             return;
@@ -110,18 +115,22 @@ impl Returns {
             if moves_by_hand_off(&name, me, to, view) {
                 outgoing.begin(now, &name, to, HandOffCause::Joined, view, out);
             } else {
-                // Placement starts it on the same node that was chosen here.
+                // The agent has no hand-off and is stopped. Placement then starts it on `to`,
+                // because it makes the same choice as above.
                 out.internal_event(InternalEvent::AgentReleased(name));
             }
         }
     }
 }
 
-/// Returns `true` if an agent prefers `node`, or was placed without regard to it after a power cut. An
-/// agent with data returns only to a preferred node: its first node was not chosen by chance.
+/// Returns `true` if an agent prefers `node`, or was placed before `node` was first heard, as after
+/// a power cut.
+///
+/// An agent with data returns only to a preferred node, because its current node was chosen for its
+/// data and not by the order of startup.
 fn is_displaced(name: &Name, node: NodeId, returned: &ReturnedNode, view: LocalView<'_>) -> bool {
     desired_state(view.gossip, name).is_some_and(|desired| {
-        let is_free = desired.spec.data.is_none() && obstacle(&desired).is_none();
-        desired.intent.pin == Some(node) || is_free && returned.early.contains(name)
+        let is_movable = desired.spec.data.is_none() && obstacle(&desired).is_none();
+        desired.intent.pin == Some(node) || is_movable && returned.early_agents.contains(name)
     })
 }

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use crate::{
-    migration::{queue::current, scheduling_of},
+    migration::{queue::current_plan, scheduling_of},
     records::{
         MigrationFailure, MigrationStatus, NodeRecord, NodeRecordKey, PeerState, PlannedMove,
     },
@@ -82,18 +82,19 @@ pub enum MoveState {
 #[must_use]
 pub(crate) fn scheduling_view(node: NodeId, view: LocalView<'_>) -> Option<SchedulingView> {
     let scheduling = scheduling_of(view, node);
-    // The announcement of a sleep may be lost.
+    // A node that has handed its agents over before a sleep still has `leaving` in its record. It
+    // appears as down instead of sleeping if the announcement of the sleep was lost.
     let is_asleep = matches!(view.membership.state(node), PeerState::Sleeping | PeerState::Down);
     let leaving = is_leaving(view, node) && !is_asleep;
     let remaining = view.gossip.agents_of(node).count();
     let drain = scheduling.drain_until.filter(|_| scheduling.cordoned).map(|until| {
-        let drained = moves_of(node, view).and_then(|moves| moves.drained.as_ref());
-        let drained = drained.filter(|drained| drained.until == until);
+        let progress = moves_of(node, view).and_then(|moves| moves.drained.as_ref());
+        let progress = progress.filter(|progress| progress.until == until);
         DrainView {
             deadline: until,
             remaining: u32::try_from(remaining).unwrap_or(u32::MAX),
-            moved: drained.map_or(0, |drained| drained.moved),
-            failed: drained.map(|drained| drained.failed.clone()).unwrap_or_default(),
+            moved: progress.map_or(0, |progress| progress.moved),
+            failed: progress.map(|progress| progress.failed.clone()).unwrap_or_default(),
         }
     });
     (scheduling.cordoned || leaving).then_some(SchedulingView {
@@ -106,26 +107,28 @@ pub(crate) fn scheduling_view(node: NodeId, view: LocalView<'_>) -> Option<Sched
 /// Returns the rebalance plan; `None` if there has never been one.
 #[must_use]
 pub(crate) fn plan_view(supervision: &Supervision, view: LocalView<'_>) -> Option<PlanView> {
-    let plan = current(view)?;
-    let view = |planned: &PlannedMove| {
+    let plan = current_plan(view)?;
+    let move_view = |planned: &PlannedMove| {
         let failures = moves_of(planned.from, view).and_then(|moves| moves.plan.as_ref());
         let failures = failures.filter(|(id, _)| *id == plan.id).map(|(_, failed)| failed);
-        let failure = failures.and_then(|failed| failed.iter().find(|it| it.name == planned.name));
+        let failure =
+            failures.and_then(|failed| failed.iter().find(|entry| entry.name == planned.name));
         let holder = supervision.holder(&planned.name, view).map(|(node, _)| node);
         let state = match (holder, failure) {
             (Some(node), _) if node == planned.to => MoveState::Done,
             (Some(node), Some(_)) if node == planned.from => MoveState::Failed,
             (Some(node), None) if node == planned.from => {
-                let arrives = supervision.migration_target(&planned.name, view);
-                if arrives == Some(planned.to) { MoveState::Moving } else { MoveState::Waiting }
+                let target = supervision.migration_target(&planned.name, view);
+                if target == Some(planned.to) { MoveState::Moving } else { MoveState::Waiting }
             }
             (None, _) if pin_of(&planned.name, view) == Some(planned.to) => MoveState::Moving,
             _ => MoveState::Superseded,
         };
-        let error = failure.filter(|_| state == MoveState::Failed).map(|it| it.reason.clone());
+        let error =
+            failure.filter(|_| state == MoveState::Failed).map(|entry| entry.reason.clone());
         PlannedMoveView { planned: planned.clone(), state, error }
     };
-    let moves = plan.moves.iter().map(view).collect();
+    let moves = plan.moves.iter().map(move_view).collect();
     Some(PlanView {
         phase: plan.phase,
         interval_ms: plan.interval_ms,

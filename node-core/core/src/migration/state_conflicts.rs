@@ -17,7 +17,9 @@ use covey_types::{
 
 use crate::{
     message::{MigrationMessage, TransferId},
-    migration::transfer::{Chunk, ChunkResult, IncomingTransfer, OutgoingTransfer, send, transfer},
+    migration::transfer::{
+        Chunk, ChunkResult, IncomingTransfer, OutgoingTransfer, new_transfer_id, send,
+    },
     outbox::{Effect, Outbox},
     supervision::{LocalView, status_of},
 };
@@ -29,6 +31,8 @@ pub(super) struct StateConflicts {
     /// Losing instances on this node that have not exported their last state yet.
     lost: BTreeMap<(Name, Epoch), LostInstance>,
     offers: BTreeMap<(Name, Epoch), StateOffer>,
+    /// States that this node is receiving: agent, epoch of the losing instance and the bytes so
+    /// far.
     incoming: BTreeMap<(NodeId, TransferId), (Name, Epoch, IncomingTransfer)>,
     /// Instances whose states were merged here, the oldest first.
     merged: VecDeque<(Name, Epoch)>,
@@ -59,8 +63,9 @@ impl StateConflicts {
     /// Maximum number of attempts: enough time to detect that the winner is down and to start its
     /// next instance.
     const MAX_TRIES: u32 = 15;
-    /// Number of remembered instances, to acknowledge repeated offers.
-    const TAKEN_CAPACITY: usize = 4_096;
+    /// Maximum length of `merged`, which serves to acknowledge repeated offers without a second
+    /// merge.
+    const MERGED_CAPACITY: usize = 4_096;
 
     pub(super) fn new(me: NodeId) -> Self {
         Self {
@@ -93,8 +98,8 @@ impl StateConflicts {
         view: LocalView<'_>,
         out: &mut Outbox,
     ) {
-        if let Some(lost) = self.lost.remove(&(name.clone(), epoch)) {
-            self.offer(name, epoch, lost.winner, state.clone(), view.now, out);
+        if let Some(instance) = self.lost.remove(&(name.clone(), epoch)) {
+            self.offer(name, epoch, instance.winner, state.clone(), view.now, out);
         }
     }
 
@@ -106,9 +111,9 @@ impl StateConflicts {
         view: LocalView<'_>,
         out: &mut Outbox,
     ) {
-        let stopped = status_of(view.gossip, self.me, name)
+        let is_stopping = status_of(view.gossip, self.me, name)
             .is_some_and(|status| status.epoch == epoch && status.phase == AgentPhase::Stopping);
-        if stopped
+        if is_stopping
             && let Some(LostInstance { winner, state: Some(state) }) =
                 self.lost.remove(&(name.clone(), epoch))
         {
@@ -125,21 +130,22 @@ impl StateConflicts {
         now: Now,
         out: &mut Outbox,
     ) {
-        let id = transfer(out);
-        let sending = begin(to, id, name, epoch, &state, out);
-        let again_at = now.at + Self::RESEND_TIMEOUT;
-        let offer =
-            StateOffer { id, state, sending, last_confirmed: 0, tries: 1, retry_at: again_at };
+        let id = new_transfer_id(out);
+        let sending = begin_transfer(to, id, name, epoch, &state, out);
+        let retry_at = now.at + Self::RESEND_TIMEOUT;
+        let offer = StateOffer { id, state, sending, last_confirmed: 0, tries: 1, retry_at };
         self.offers.insert((name.clone(), epoch), offer);
     }
 
     /// Handles an acknowledgement of the winner.
     pub(super) fn on_ack(&mut self, from: NodeId, id: TransferId, bytes: u32, out: &mut Outbox) {
-        let is_it = |offer: &StateOffer| offer.id == id && offer.sending.to == from;
-        for offer in self.offers.values_mut().filter(|offer| is_it(offer)) {
+        let is_this_transfer = |offer: &StateOffer| offer.id == id && offer.sending.to == from;
+        for offer in self.offers.values_mut().filter(|offer| is_this_transfer(offer)) {
             offer.sending.on_ack(bytes, out);
         }
-        self.offers.retain(|_, it| !is_it(it) || it.sending.confirmed() < it.state.len());
+        self.offers.retain(|_, offer| {
+            !is_this_transfer(offer) || offer.sending.confirmed() < offer.state.len()
+        });
     }
 
     /// Accepts an offered state if the winning instance runs here; otherwise the sender retries
@@ -152,14 +158,15 @@ impl StateConflicts {
         epoch: Epoch,
         view: LocalView<'_>,
     ) {
-        if self.winner(&name, epoch, view).is_some() {
-            self.incoming.retain(|(node, _), (other, _, _)| *node != from || *other != name);
+        if self.winning_epoch(&name, epoch, view).is_some() {
+            self.incoming
+                .retain(|(node, _), (incoming_name, _, _)| *node != from || *incoming_name != name);
             self.incoming.insert((from, id), (name, epoch, IncomingTransfer::default()));
         }
     }
 
     /// Returns the epoch of the instance on this node that won against `epoch`.
-    fn winner(&self, name: &Name, epoch: Epoch, view: LocalView<'_>) -> Option<Epoch> {
+    fn winning_epoch(&self, name: &Name, epoch: Epoch, view: LocalView<'_>) -> Option<Epoch> {
         let status = status_of(view.gossip, self.me, name)?;
         (status.phase == AgentPhase::Running && status.epoch > epoch).then_some(status.epoch)
     }
@@ -178,9 +185,9 @@ impl StateConflicts {
             ChunkResult::Part(bytes) => send(from, MigrationMessage::Ack { id, bytes }, out),
             ChunkResult::TooLong => drop(self.incoming.remove(&(from, id))),
             ChunkResult::Whole(state) => {
-                let lost = (name.clone(), *epoch);
+                let loser = (name.clone(), *epoch);
                 self.incoming.remove(&(from, id));
-                if self.merge_state(lost, state, view, out) {
+                if self.merge_state(loser, state, view, out) {
                     send(from, MigrationMessage::Ack { id, bytes: chunk.total }, out);
                 }
             }
@@ -191,18 +198,18 @@ impl StateConflicts {
     /// merged now or before.
     fn merge_state(
         &mut self,
-        lost: (Name, Epoch),
+        loser: (Name, Epoch),
         state: AgentState,
         view: LocalView<'_>,
         out: &mut Outbox,
     ) -> bool {
-        if self.merged.contains(&lost) {
+        if self.merged.contains(&loser) {
             return true;
         }
-        let Some(epoch) = self.winner(&lost.0, lost.1, view) else { return false };
-        out.effect(Effect::MergeAgent { name: lost.0.clone(), epoch, state });
-        self.merged.push_back(lost);
-        if self.merged.len() > Self::TAKEN_CAPACITY {
+        let Some(epoch) = self.winning_epoch(&loser.0, loser.1, view) else { return false };
+        out.effect(Effect::MergeAgent { name: loser.0.clone(), epoch, state });
+        self.merged.push_back(loser);
+        if self.merged.len() > Self::MERGED_CAPACITY {
             self.merged.pop_front();
         }
         true
@@ -216,20 +223,20 @@ impl StateConflicts {
     /// Repeats offers without progress, to the instance that runs the agent now.
     pub(super) fn on_timeout(&mut self, view: LocalView<'_>, out: &mut Outbox) {
         let now = view.now.at;
-        let due = self.offers.extract_if(.., |_, offer| offer.retry_at <= now);
-        let due: Vec<_> = due.collect();
-        for ((name, epoch), mut offer) in due {
+        let due_offers = self.offers.extract_if(.., |_, offer| offer.retry_at <= now);
+        let due_offers: Vec<_> = due_offers.collect();
+        for ((name, epoch), mut offer) in due_offers {
             offer.retry_at = now + Self::RESEND_TIMEOUT;
             let confirmed = offer.sending.confirmed();
             if std::mem::replace(&mut offer.last_confirmed, confirmed) == confirmed {
                 offer.tries += 1;
                 offer.last_confirmed = 0;
-                let to = runner(&name, view).unwrap_or(offer.sending.to);
+                let to = running_node(&name, view).unwrap_or(offer.sending.to);
                 if to == self.me {
                     self.merge_state((name, epoch), offer.state, view, out);
                     continue;
                 }
-                offer.sending = begin(to, offer.id, &name, epoch, &offer.state, out);
+                offer.sending = begin_transfer(to, offer.id, &name, epoch, &offer.state, out);
             }
             if offer.tries <= Self::MAX_TRIES {
                 self.offers.insert((name, epoch), offer);
@@ -248,7 +255,8 @@ impl StateConflicts {
     }
 }
 
-fn begin(
+/// Sends a `Merge` offer, and starts the transfer of the state.
+fn begin_transfer(
     to: NodeId,
     id: TransferId,
     name: &Name,
@@ -263,11 +271,11 @@ fn begin(
 }
 
 /// Returns the live node that runs the latest instance of an agent.
-fn runner(name: &Name, view: LocalView<'_>) -> Option<NodeId> {
-    let runs = |(node, _)| {
+fn running_node(name: &Name, view: LocalView<'_>) -> Option<NodeId> {
+    let running_instance = |(node, _)| {
         let status = status_of(view.gossip, node, name)?;
-        let counts = status.phase == AgentPhase::Running && view.membership.is_present(node);
-        counts.then_some((status.epoch, node))
+        let is_running = status.phase == AgentPhase::Running && view.membership.is_present(node);
+        is_running.then_some((status.epoch, node))
     };
-    view.roster.iter().filter_map(runs).max().map(|(_, node)| node)
+    view.roster.iter().filter_map(running_instance).max().map(|(_, node)| node)
 }

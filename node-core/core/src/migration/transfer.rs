@@ -10,7 +10,7 @@ use crate::{
     outbox::{Effect, Outbox},
 };
 
-/// Chunk size in bytes: 2 ms of a gigabit link.
+/// Chunk size in bytes; a gigabit link transfers a chunk in 2 ms.
 const CHUNK_SIZE: usize = 256 << 10;
 /// Maximum number of unacknowledged bytes. This fills a gigabit link with a round trip of 30 ms.
 const WINDOW: usize = 4 << 20;
@@ -21,10 +21,13 @@ pub(super) struct OutgoingTransfer {
     pub(super) to: NodeId,
     id: TransferId,
     state: AgentState,
+    /// Offset of the next chunk.
     sent: usize,
     /// Highest offset ever sent: the receiver may have received all bytes up to it.
     highest_sent: usize,
+    /// Number of acknowledged bytes.
     confirmed: usize,
+    /// `true` once the first chunk was sent. An empty state is sent as one empty chunk.
     is_started: bool,
 }
 
@@ -43,8 +46,8 @@ impl OutgoingTransfer {
             let bytes = self.state.0.get(self.sent..end).unwrap_or_default();
             let chunk = MigrationMessage::Chunk {
                 id: self.id,
-                at: length(self.sent),
-                total: length(self.state.len()),
+                at: saturating_u32(self.sent),
+                total: saturating_u32(self.state.len()),
                 bytes: AgentState(Arc::from(bytes)),
             };
             send(self.to, chunk, out);
@@ -66,7 +69,7 @@ impl OutgoingTransfer {
         let after = usize::try_from(after).unwrap_or(usize::MAX).min(self.state.len());
         self.sent = after;
         self.is_started = after > 0;
-        self.on_ack(length(after), out);
+        self.on_ack(saturating_u32(after), out);
     }
 
     /// Returns the number of acknowledged bytes.
@@ -107,7 +110,7 @@ pub(super) enum ChunkResult {
 impl IncomingTransfer {
     /// Returns the number of received bytes.
     pub(super) fn received_bytes(&self) -> u32 {
-        length(self.0.len())
+        saturating_u32(self.0.len())
     }
 
     /// Appends a chunk if it continues the received bytes.
@@ -134,15 +137,15 @@ impl IncomingTransfer {
     }
 }
 
-pub(super) fn send(to: NodeId, what: MigrationMessage, out: &mut Outbox) {
-    out.effect(Effect::Send { to, message: Message::Migration(what) });
+pub(super) fn send(to: NodeId, message: MigrationMessage, out: &mut Outbox) {
+    out.effect(Effect::Send { to, message: Message::Migration(message) });
 }
 
 /// Returns a random transfer id.
-pub(super) fn transfer(out: &mut Outbox) -> TransferId {
+pub(super) fn new_transfer_id(out: &mut Outbox) -> TransferId {
     TransferId(out.random_below(u64::MAX))
 }
 
-fn length(bytes: usize) -> u32 {
+fn saturating_u32(bytes: usize) -> u32 {
     u32::try_from(bytes).unwrap_or(u32::MAX)
 }

@@ -20,24 +20,25 @@ pub struct Histogram {
     sum: u64,
 }
 
-/// Number of bits that determine the bucket of a value, after the highest.
-const DIGITS: u32 = 6;
-const STEPS: u64 = 1 << DIGITS;
+/// Number of bits below the highest set bit that determine the bucket of a value.
+const PRECISION_BITS: u32 = 6;
+/// Number of buckets for each doubling of the value.
+const SUB_BUCKETS: u64 = 1 << PRECISION_BITS;
 
 /// Returns the bucket of a value, below [`Histogram::BUCKETS`]; for callers that count in an array.
 #[must_use]
 pub fn bucket_of(value: u64) -> u16 {
     let value = value.min(Histogram::MAX);
-    let shift = value.max(1).ilog2().saturating_sub(DIGITS);
-    let bucket = u64::from(shift) * STEPS + (value >> shift);
+    let shift = value.max(1).ilog2().saturating_sub(PRECISION_BITS);
+    let bucket = u64::from(shift) * SUB_BUCKETS + (value >> shift);
     u16::try_from(bucket).unwrap_or(u16::MAX)
 }
 
 /// Returns the lowest value of a bucket, and its width.
 fn bucket_range(bucket: u16) -> (u64, u64) {
     let bucket = u64::from(bucket);
-    let shift = (bucket / STEPS).saturating_sub(1);
-    ((bucket - shift * STEPS) << shift, 1 << shift)
+    let shift = (bucket / SUB_BUCKETS).saturating_sub(1);
+    ((bucket - shift * SUB_BUCKETS) << shift, 1 << shift)
 }
 
 impl Histogram {
@@ -55,8 +56,8 @@ impl Histogram {
     /// Adds values counted elsewhere to a bucket.
     pub fn add(&mut self, bucket: u16, count: u64) {
         if count > 0 && usize::from(bucket) < Self::BUCKETS {
-            let held = self.counts.entry(bucket).or_default();
-            *held = held.saturating_add(count);
+            let bucket_count = self.counts.entry(bucket).or_default();
+            *bucket_count = bucket_count.saturating_add(count);
         }
     }
 
@@ -76,7 +77,7 @@ impl Histogram {
     /// Returns the number of values.
     #[must_use]
     pub fn count(&self) -> u64 {
-        self.counts.values().fold(0, |all, count| all.saturating_add(*count))
+        self.counts.values().fold(0, |total, count| total.saturating_add(*count))
     }
 
     /// Returns the exact sum of all values.
@@ -96,12 +97,12 @@ impl Histogram {
     pub fn quantile(&self, parts: u32) -> Option<u64> {
         let count = u128::from(self.count());
         let rank = (count * u128::from(parts.min(10_000))).div_ceil(10_000).max(1);
-        let mut seen = 0_u128;
-        for (bucket, held) in &self.counts {
-            seen += u128::from(*held);
-            if seen >= rank {
-                let (least, width) = bucket_range(*bucket);
-                return Some(least + (width - 1) / 2);
+        let mut cumulative_count = 0_u128;
+        for (bucket, bucket_count) in &self.counts {
+            cumulative_count += u128::from(*bucket_count);
+            if cumulative_count >= rank {
+                let (lowest, width) = bucket_range(*bucket);
+                return Some(lowest + (width - 1) / 2);
             }
         }
         None
@@ -110,16 +111,17 @@ impl Histogram {
     /// Returns the number of values up to `limit`; a bucket that contains `limit` counts as above.
     #[must_use]
     pub fn at_most(&self, limit: u64) -> u64 {
-        let below = |(bucket, _): &(&u16, &u64)| {
-            let (least, width) = bucket_range(**bucket);
-            least + (width - 1) <= limit
+        let is_below = |(bucket, _): &(&u16, &u64)| {
+            let (lowest, width) = bucket_range(**bucket);
+            lowest + (width - 1) <= limit
         };
-        let counts = self.counts.iter().take_while(below);
-        counts.fold(0, |all, (_, count)| all.saturating_add(*count))
+        let counts = self.counts.iter().take_while(is_below);
+        counts.fold(0, |total, (_, count)| total.saturating_add(*count))
     }
 }
 
-/// Serialised form: distance to the previous bucket, and count.
+/// Serialised form of a histogram: for each used bucket, its distance to the previous one and its
+/// count.
 #[derive(Serialize, Deserialize)]
 struct PackedBucket {
     counts: Vec<(u16, u64)>,
@@ -128,12 +130,12 @@ struct PackedBucket {
 
 impl From<Histogram> for PackedBucket {
     fn from(histogram: Histogram) -> Self {
-        let mut last = 0;
-        let step = |(bucket, count): (u16, u64)| {
-            let gap = bucket - std::mem::replace(&mut last, bucket);
+        let mut previous_bucket = 0;
+        let to_delta = |(bucket, count): (u16, u64)| {
+            let gap = bucket - std::mem::replace(&mut previous_bucket, bucket);
             (gap, count)
         };
-        Self { counts: histogram.counts.into_iter().map(step).collect(), sum: histogram.sum }
+        Self { counts: histogram.counts.into_iter().map(to_delta).collect(), sum: histogram.sum }
     }
 }
 
@@ -143,10 +145,10 @@ impl TryFrom<PackedBucket> for Histogram {
     fn try_from(packed: PackedBucket) -> Result<Self, Self::Error> {
         let mut counts = BTreeMap::new();
         let mut bucket = 0_u16;
-        for (place, (gap, count)) in packed.counts.into_iter().enumerate() {
+        for (index, (gap, count)) in packed.counts.into_iter().enumerate() {
             bucket = bucket.checked_add(gap).ok_or(HistogramError)?;
-            let ordered = place == 0 || gap > 0;
-            if !ordered || count == 0 || usize::from(bucket) >= Self::BUCKETS {
+            let is_ordered = index == 0 || gap > 0;
+            if !is_ordered || count == 0 || usize::from(bucket) >= Self::BUCKETS {
                 return Err(HistogramError);
             }
             counts.insert(bucket, count);
@@ -155,7 +157,7 @@ impl TryFrom<PackedBucket> for Histogram {
     }
 }
 
-/// Error: the bytes are no histogram.
+/// Error for serialised data that is not a valid histogram.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("buckets out of order, or none of this histogram")]
 struct HistogramError;

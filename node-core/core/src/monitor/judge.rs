@@ -27,7 +27,7 @@ pub struct Vitals {
     /// Lead of the clocks of other members, in milliseconds.
     pub clock_offset: Option<f32>,
     pub agents: Vec<AgentVitals>,
-    /// Current values to which the rules of users apply.
+    /// Current values for user-defined rules, each with its rule and subject.
     pub readings: Vec<(AlertRule, Subject, Option<f32>)>,
 }
 
@@ -54,18 +54,19 @@ pub struct AlertEvaluator {
 /// Recent history of an agent.
 #[derive(Clone, Debug, Default)]
 struct AgentHistory {
-    /// Counts of calls, second by second.
+    /// Cumulative numbers of all calls and of failed calls, sampled every second.
     calls: VecDeque<(Instant, (u64, u64))>,
     /// Times of unexpected exits.
-    ends: VecDeque<Instant>,
+    exits: VecDeque<Instant>,
+    /// Cumulative number of unexpected exits at the previous sample.
     ended: Option<u64>,
 }
 
 impl AlertEvaluator {
     /// Maximum number of retained exits of an agent. It exceeds every threshold.
-    const MAX_ENDS: usize = 1_024;
+    const MAX_EXITS: usize = 1_024;
 
-    /// Creates a judge without history.
+    /// Creates an evaluator without history.
     #[must_use]
     pub fn new(me: NodeId) -> Self {
         Self { me, watches: BTreeMap::new(), agents: BTreeMap::new() }
@@ -81,50 +82,51 @@ impl AlertEvaluator {
             (AlertRule::ClockSkew, node(), vitals.clock_offset.map(f32::abs)),
         ];
         for agent in &vitals.agents {
-            let past = self.agents.entry(agent.name.clone()).or_default();
-            past.note(now.at, agent);
+            let history = self.agents.entry(agent.name.clone()).or_default();
+            history.record(now.at, agent);
             let subject = || Subject::Agent(agent.name.clone());
-            readings.push((AlertRule::Mailbox, subject(), share(agent.mailbox)));
-            readings.push((AlertRule::Errors, subject(), past.errors()));
-            readings.push((AlertRule::Restarts, subject(), Some(past.ends())));
+            readings.push((AlertRule::Mailbox, subject(), percent(agent.mailbox)));
+            readings.push((AlertRule::Errors, subject(), history.error_percent()));
+            readings.push((AlertRule::Restarts, subject(), Some(history.exit_count())));
         }
         readings.extend_from_slice(&vitals.readings);
         // An exited agent may restart, so its exits continue to count. Its other history is
         // dropped.
-        self.agents.retain(|name, past| {
-            let here = past.calls.back().is_some_and(|(at, _)| *at == now.at);
-            if !here {
-                past.calls.clear();
-                past.forget(now.at);
+        self.agents.retain(|name, history| {
+            let is_measured = history.calls.back().is_some_and(|(at, _)| *at == now.at);
+            if !is_measured {
+                history.calls.clear();
+                history.expire_exits(now.at);
                 readings.push((
                     AlertRule::Restarts,
                     Subject::Agent(name.clone()),
-                    Some(past.ends()),
+                    Some(history.exit_count()),
                 ));
             }
-            here || !past.ends.is_empty()
+            is_measured || !history.exits.is_empty()
         });
-        self.watch(now, readings, values)
+        self.evaluate_all(now, readings, values)
     }
 
-    fn watch(
+    /// Passes each reading to its watch, and returns the current breaches.
+    fn evaluate_all(
         &mut self,
         now: Now,
         readings: Vec<(AlertRule, Subject, Option<f32>)>,
         values: &Values,
     ) -> Vec<Breach> {
         let mut readings: BTreeMap<(AlertRule, Subject), Option<f32>> =
-            readings.into_iter().map(|(rule, of, value)| ((rule, of), value)).collect();
+            readings.into_iter().map(|(rule, subject, value)| ((rule, subject), value)).collect();
         // A subject that is gone counts as not measured.
         for key in self.watches.keys() {
             readings.entry(key.clone()).or_insert(None);
         }
         for ((rule, subject), value) in readings {
-            let Some(band) = AlertThresholds::of(rule, values) else {
+            let Some(thresholds) = AlertThresholds::of(rule, values) else {
                 self.watches.remove(&(rule, subject));
                 continue;
             };
-            self.evaluate(now, (rule, subject), value, &band);
+            self.evaluate(now, (rule, subject), value, &thresholds);
         }
         self.watches.values().filter_map(|(_, breach)| breach.clone()).collect()
     }
@@ -134,26 +136,26 @@ impl AlertEvaluator {
         now: Now,
         key: (AlertRule, Subject),
         value: Option<f32>,
-        band: &AlertThresholds,
+        thresholds: &AlertThresholds,
     ) {
         let (mut watch, mut breach) = self.watches.remove(&key).unwrap_or_default();
-        let raised = watch.judge(now.at, value, band);
+        let is_raised = watch.judge(now.at, value, thresholds);
         let (rule, subject) = key.clone();
-        if !raised {
+        if !is_raised {
             breach = None;
         } else if breach.is_none() {
-            let value = value.map_or(0, |value| rounded(value * f32::from(rule.steps())));
+            let value = value.map_or(0, |value| rounded(value * f32::from(rule.scale_factor())));
             breach = Some(Breach { rule, subject, since: now.wall, value });
         }
         // An inactive watch without measurements is dropped.
-        if raised || value.is_some() {
+        if is_raised || value.is_some() {
             self.watches.insert(key, (watch, breach));
         }
     }
 }
 
 impl AgentHistory {
-    fn note(&mut self, at: Instant, agent: &AgentVitals) {
+    fn record(&mut self, at: Instant, agent: &AgentVitals) {
         // A new instance counts from zero.
         if self.calls.back().is_some_and(|(_, (calls, _))| *calls > agent.calls.0) {
             self.calls.clear();
@@ -163,45 +165,50 @@ impl AgentHistory {
         {
             self.calls.pop_front();
         }
-        let fresh = self.ended.map_or(0, |before| agent.ended.saturating_sub(before));
+        let new_exits =
+            self.ended.map_or(0, |previous_total| agent.ended.saturating_sub(previous_total));
         self.ended = Some(agent.ended);
-        let fresh = usize::try_from(fresh)
-            .unwrap_or(AlertEvaluator::MAX_ENDS)
-            .min(AlertEvaluator::MAX_ENDS);
-        self.ends.extend(std::iter::repeat_n(at, fresh));
-        self.forget(at);
+        let new_exits = usize::try_from(new_exits)
+            .unwrap_or(AlertEvaluator::MAX_EXITS)
+            .min(AlertEvaluator::MAX_EXITS);
+        self.exits.extend(std::iter::repeat_n(at, new_exits));
+        self.expire_exits(at);
     }
 
-    fn forget(&mut self, at: Instant) {
-        let old = |then: &Instant, window: Duration| at.since(*then) > window;
-        while self.ends.len() > AlertEvaluator::MAX_ENDS
-            || self.ends.front().is_some_and(|then| old(then, AlertRule::RESTART_WINDOW))
+    /// Drops the exits that are older than the restart window, or exceed `MAX_EXITS`.
+    fn expire_exits(&mut self, at: Instant) {
+        let is_expired = |exited_at: &Instant, window: Duration| at.since(*exited_at) > window;
+        while self.exits.len() > AlertEvaluator::MAX_EXITS
+            || self
+                .exits
+                .front()
+                .is_some_and(|exited_at| is_expired(exited_at, AlertRule::RESTART_WINDOW))
         {
-            self.ends.pop_front();
+            self.exits.pop_front();
         }
     }
 
     /// Returns the percentage of failed calls in the last minute; `None` for too few calls.
-    fn errors(&self) -> Option<f32> {
+    fn error_percent(&self) -> Option<f32> {
         let (_, first) = self.calls.front()?;
         let (_, last) = self.calls.back()?;
         let calls = last.0.saturating_sub(first.0);
         let failed = last.1.saturating_sub(first.1);
-        if calls < AlertRule::MIN_CALLS { None } else { share64(failed, calls) }
+        if calls < AlertRule::MIN_CALLS { None } else { percent_u64(failed, calls) }
     }
 
-    fn ends(&self) -> f32 {
-        u16::try_from(self.ends.len()).map_or(f32::INFINITY, f32::from)
+    fn exit_count(&self) -> f32 {
+        u16::try_from(self.exits.len()).map_or(f32::INFINITY, f32::from)
     }
 }
 
-fn share((part, all): (u32, u32)) -> Option<f32> {
-    share64(part.into(), all.into())
+fn percent((part, total): (u32, u32)) -> Option<f32> {
+    percent_u64(part.into(), total.into())
 }
 
 #[expect(clippy::cast_precision_loss, reason = "a share needs no more than seven digits")]
-fn share64(part: u64, all: u64) -> Option<f32> {
-    (all > 0).then(|| part as f32 / all as f32 * 100.0)
+fn percent_u64(part: u64, total: u64) -> Option<f32> {
+    (total > 0).then(|| part as f32 / total as f32 * 100.0)
 }
 
 #[expect(clippy::cast_possible_truncation, reason = "whole units of what is shown")]

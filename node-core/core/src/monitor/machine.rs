@@ -30,6 +30,7 @@ use crate::{
 #[derive(Debug)]
 pub struct AlertMonitor {
     me: NodeId,
+    /// Breaches that this node published last.
     published: Vec<Breach>,
     /// Members that are down, with the time of their failure.
     down_members: BTreeMap<NodeId, Instant>,
@@ -57,7 +58,7 @@ pub struct AlertNotice {
     pub episode: u64,
 }
 
-/// Evidence for an alert.
+/// Evidence for an alert: its episode, and the measured value if there is one.
 #[derive(Clone, Copy, Debug)]
 struct Evidence {
     episode: u64,
@@ -84,49 +85,55 @@ impl AlertMonitor {
 
     /// Publishes the breaches found by this node, and decides on the alerts of which this node is
     /// the steward.
-    pub fn on_measured(&mut self, mut found: Vec<Breach>, inputs: LocalView<'_>, out: &mut Outbox) {
-        found.sort();
-        found.truncate(Self::MAX_BREACHES);
-        if found != self.published {
-            let published =
-                (!found.is_empty()).then(|| NodeRecord::Breaches(Arc::new(found.clone())));
-            out.publish_record(NodeRecordKey::Breaches, published);
-            self.published = found;
+    pub fn on_measured(
+        &mut self,
+        mut breaches: Vec<Breach>,
+        view: LocalView<'_>,
+        out: &mut Outbox,
+    ) {
+        breaches.sort();
+        breaches.truncate(Self::MAX_BREACHES);
+        if breaches != self.published {
+            let record =
+                (!breaches.is_empty()).then(|| NodeRecord::Breaches(Arc::new(breaches.clone())));
+            out.publish_record(NodeRecordKey::Breaches, record);
+            self.published = breaches;
         }
-        self.update_down_members(inputs);
-        self.decide(inputs, out);
+        self.update_down_members(view);
+        self.decide(view, out);
     }
 
     /// Executes a command for a rule and a subject; returns `false` if no such alert exists, or if
     /// no alert is active to acknowledge.
     pub fn on_command(
         actor: NodeId,
-        (rule, subject): AlertKey,
+        rule: AlertRule,
+        subject: Subject,
         command: &AlertCommand,
-        inputs: LocalView<'_>,
+        view: LocalView<'_>,
         out: &mut Outbox,
     ) -> bool {
-        let Some(alert) = alert(inputs.gossip, rule, &subject) else { return false };
-        let mut quiet = silence_of(inputs.gossip, rule, &subject).cloned().unwrap_or_default();
+        let Some(alert) = alert_of(view.gossip, rule, &subject) else { return false };
+        let mut silence = silence_of(view.gossip, rule, &subject).cloned().unwrap_or_default();
         let kind = match command {
             AlertCommand::Mute(until) => {
-                quiet.muted = Some(Muted { by: actor, until: *until });
+                silence.muted = Some(Muted { by: actor, until: *until });
                 EventKind::AlertMuted { rule, subject: subject.clone(), until: *until }
             }
             AlertCommand::Unmute => {
-                quiet.muted = None;
+                silence.muted = None;
                 EventKind::AlertUnmuted { rule, subject: subject.clone() }
             }
             AlertCommand::Acknowledge if !alert.is_active() => return false,
             AlertCommand::Acknowledge => {
                 let episode = alert.episode;
-                let acknowledged = Acknowledged { by: actor, at: inputs.now.wall, episode };
-                quiet.acknowledged = Some(acknowledged);
+                let acknowledged = Acknowledged { by: actor, at: view.now.wall, episode };
+                silence.acknowledged = Some(acknowledged);
                 EventKind::AlertAcknowledged { rule, subject: subject.clone() }
             }
         };
         let key = SharedKey::Quiet(rule, subject);
-        out.write_shared(key, SharedValue::Quiet(Arc::new(quiet)));
+        out.write_shared(key, SharedValue::Quiet(Arc::new(silence)));
         out.event_by(actor, kind);
         true
     }
@@ -136,35 +143,37 @@ impl AlertMonitor {
     pub fn view(gossip: &GossipState, now: Wall) -> Vec<AlertView> {
         let mut rows: Vec<AlertView> = alerts(gossip)
             .map(|((rule, subject), alert)| {
-                let quiet = silence_of(gossip, rule, subject);
-                AlertView::new(rule, subject, alert, quiet, now)
+                let silence = silence_of(gossip, rule, subject);
+                AlertView::new(rule, subject, alert, silence, now)
             })
             .collect();
         rows.sort_by_key(|row| std::cmp::Reverse((row.cleared.is_none(), row.raised)));
         rows
     }
 
-    /// Returns the notifications that this node has to send as a steward. Those of muted alerts wait.
+    /// Returns the notifications that this node has to send as a steward. Notifications of a muted
+    /// alert are held back until the mute ends.
     #[must_use]
     pub fn notices(&self, inputs: LocalView<'_>) -> Vec<AlertNotice> {
-        let eligible = self.eligible(inputs);
-        let notice = |((rule, subject), alert): ((AlertRule, &Subject), &Alert)| {
+        let candidates = self.steward_candidates(inputs);
+        let due_notice = |((rule, subject), alert): ((AlertRule, &Subject), &Alert)| {
             let change = alert.unreported()?;
             let silence = silence_of(inputs.gossip, rule, subject);
             let view = AlertView::new(rule, subject, alert, silence, inputs.now.wall);
-            let is_due = view.muted.is_none() && self.is_steward(rule, subject, &eligible);
+            let is_due = view.muted.is_none() && self.is_steward(rule, subject, &candidates);
             is_due.then_some(AlertNotice { alert: view, change, episode: alert.episode })
         };
-        alerts(inputs.gossip).filter_map(notice).collect()
+        alerts(inputs.gossip).filter_map(due_notice).collect()
     }
 
-    /// Records that notifications have reported a change, so that no successor reports the change
-    /// again.
+    /// Records in the alert that its change was notified, so that a later steward does not notify
+    /// it again.
     pub fn on_notified(notice: &AlertNotice, gossip: &GossipState, out: &mut Outbox) {
         let AlertNotice { alert: AlertView { rule, subject, .. }, change, episode } = notice;
-        let held = alert(gossip, *rule, subject).filter(|alert| alert.episode == *episode);
-        let Some(held) = held else { return };
-        let alert = Alert { notified: Some(*change), ..held.clone() };
+        let stored_alert =
+            alert_of(gossip, *rule, subject).filter(|alert| alert.episode == *episode);
+        let Some(stored_alert) = stored_alert else { return };
+        let alert = Alert { notified: Some(*change), ..stored_alert.clone() };
         let key = SharedKey::Alert(*rule, subject.clone());
         out.write_shared(key, SharedValue::Alert(Arc::new(alert)));
     }
@@ -172,31 +181,33 @@ impl AlertMonitor {
     /// Updates the members that are down. A member without a heartbeat since the start of this node
     /// does not count as down.
     fn update_down_members(&mut self, inputs: LocalView<'_>) {
-        let down = |node: &NodeId| inputs.membership.state(*node) == PeerState::Down;
-        let down: BTreeSet<NodeId> = inputs.roster.members().into_iter().filter(down).collect();
-        self.down_members.retain(|node, _| down.contains(node));
-        for node in down {
+        let is_down = |node: &NodeId| inputs.membership.state(*node) == PeerState::Down;
+        let down_nodes: BTreeSet<NodeId> =
+            inputs.roster.members().into_iter().filter(is_down).collect();
+        self.down_members.retain(|node, _| down_nodes.contains(node));
+        for node in down_nodes {
             self.down_members.entry(node).or_insert(inputs.now.at);
         }
     }
 
     /// Raises and clears the alerts of which this node is the steward.
     fn decide(&self, inputs: LocalView<'_>, out: &mut Outbox) {
-        let eligible = self.eligible(inputs);
+        let candidates = self.steward_candidates(inputs);
         let evidence = self.evidence(inputs);
-        let active = alerts(inputs.gossip).filter(|(_, alert)| alert.is_active());
-        let active: BTreeMap<AlertKey, &Alert> =
-            active.map(|((rule, subject), alert)| ((rule, subject.clone()), alert)).collect();
-        let keys: BTreeSet<&AlertKey> = evidence.keys().chain(active.keys()).collect();
+        let active_alerts = alerts(inputs.gossip).filter(|(_, alert)| alert.is_active());
+        let active_alerts: BTreeMap<AlertKey, &Alert> = active_alerts
+            .map(|((rule, subject), alert)| ((rule, subject.clone()), alert))
+            .collect();
+        let keys: BTreeSet<&AlertKey> = evidence.keys().chain(active_alerts.keys()).collect();
         for (rule, subject) in keys {
-            if !self.is_steward(*rule, subject, &eligible) {
+            if !self.is_steward(*rule, subject, &candidates) {
                 continue;
             }
-            let of = (*rule, subject.clone());
-            match (evidence.get(&of), active.get(&of)) {
-                (Some(found), None) => raise(inputs, of, *found, out),
+            let alert_key = (*rule, subject.clone());
+            match (evidence.get(&alert_key), active_alerts.get(&alert_key)) {
+                (Some(alert_evidence), None) => raise(inputs, alert_key, *alert_evidence, out),
                 (None, Some(alert)) if !self.remains_active(*rule, subject, inputs) => {
-                    clear(inputs, of, alert, out);
+                    clear(inputs, alert_key, alert, out);
                 }
                 (Some(_), Some(_)) | (None, _) => {}
             }
@@ -204,7 +215,7 @@ impl AlertMonitor {
     }
 
     /// Returns the members that can be stewards.
-    fn eligible(&self, inputs: LocalView<'_>) -> Vec<NodeId> {
+    fn steward_candidates(&self, inputs: LocalView<'_>) -> Vec<NodeId> {
         let is_eligible = |(node, role): &(NodeId, Role)| {
             *role != Role::Observer && (*node == self.me || inputs.membership.is_present(*node))
         };
@@ -212,69 +223,71 @@ impl AlertMonitor {
     }
 
     /// Returns `true` if this node is the steward of a rule and a subject.
-    fn is_steward(&self, rule: AlertRule, subject: &Subject, eligible: &[NodeId]) -> bool {
+    fn is_steward(&self, rule: AlertRule, subject: &Subject, candidates: &[NodeId]) -> bool {
         // A node cannot be the steward of its own loss.
-        let eligible = eligible
+        let candidates = candidates
             .iter()
             .copied()
             .filter(|node| rule != AlertRule::NodeLost || subject.node() != Some(*node));
-        placement::steward(&key(rule, subject), eligible) == Some(self.me)
+        placement::steward(&steward_key(rule, subject), candidates) == Some(self.me)
     }
 
-    /// Returns `true` if the alert of a lost member stays active: this node has not yet counted
-    /// long enough, or has received no heartbeat of the member since its start.
+    /// Returns `true` if the alert of a lost member stays active without evidence.
+    ///
+    /// That is the case if the member is down, but this node has not yet seen it down for
+    /// `lost_after`, or if this node has received no heartbeat of the member since its start.
     fn remains_active(&self, rule: AlertRule, subject: &Subject, inputs: LocalView<'_>) -> bool {
         let node = subject.node().filter(|_| rule == AlertRule::NodeLost);
         node.is_some_and(|node| {
-            let unseen = inputs.membership.state(node) == PeerState::Unseen
+            let is_unseen = inputs.membership.state(node) == PeerState::Unseen
                 && inputs.roster.role(node).is_some();
-            unseen || self.down_members.contains_key(&node)
+            is_unseen || self.down_members.contains_key(&node)
         })
     }
 
     /// Returns the evidence for alerts: breaches published by reachable members, and lost members.
     fn evidence(&self, inputs: LocalView<'_>) -> BTreeMap<AlertKey, Evidence> {
-        let mut found: BTreeMap<AlertKey, Evidence> = BTreeMap::new();
+        let mut evidence_by_key: BTreeMap<AlertKey, Evidence> = BTreeMap::new();
         for (node, _) in inputs.roster.iter() {
             if node != self.me && !inputs.membership.is_present(node) {
                 continue;
             }
             let record = inputs.gossip.record_of(node, &NodeRecordKey::Breaches);
-            let Some(NodeRecord::Breaches(published)) = record else { continue };
-            for breach in published.iter() {
+            let Some(NodeRecord::Breaches(breaches)) = record else { continue };
+            for breach in breaches.iter() {
                 let value = (breach.value != Breach::UNMEASURED).then_some(breach.value);
                 let evidence = Evidence { episode: breach.since.0, value };
                 let key = (breach.rule, breach.subject.clone());
-                let held = found.entry(key).or_insert(evidence);
+                let earliest = evidence_by_key.entry(key).or_insert(evidence);
                 // Two nodes may measure one agent while a partition heals: the earlier breach
                 // counts.
-                if evidence.episode < held.episode {
-                    *held = evidence;
+                if evidence.episode < earliest.episode {
+                    *earliest = evidence;
                 }
             }
         }
         // An isolated node cannot judge the state of other members.
-        let cut_off = inputs.membership.is_isolated(inputs.roster.iter().map(|(node, _)| node));
-        for (node, since) in self.down_members.iter().filter(|_| !cut_off) {
+        let is_cut_off = inputs.membership.is_isolated(inputs.roster.iter().map(|(node, _)| node));
+        for (node, since) in self.down_members.iter().filter(|_| !is_cut_off) {
             if inputs.now.at.since(*since) >= self.lost_after {
                 let incarnation =
                     inputs.membership.peer(*node).map_or(0, |peer| peer.stamp.incarnation.0);
                 let evidence = Evidence { episode: incarnation, value: None };
-                found.insert((AlertRule::NodeLost, Subject::Node(*node)), evidence);
+                evidence_by_key.insert((AlertRule::NodeLost, Subject::Node(*node)), evidence);
             }
         }
-        found
+        evidence_by_key
     }
 }
 
-fn raise(inputs: LocalView<'_>, (rule, subject): AlertKey, found: Evidence, out: &mut Outbox) {
-    let Evidence { episode, value } = found;
+fn raise(inputs: LocalView<'_>, (rule, subject): AlertKey, evidence: Evidence, out: &mut Outbox) {
+    let Evidence { episode, value } = evidence;
     let severity = rule.severity();
     let raised = inputs.now.wall;
     let cleared = None;
-    let before = alert(inputs.gossip, rule, &subject);
-    let times = before.map_or(1, |before| before.times_with(episode, raised));
-    let notified = before.and_then(|before| before.notified_of(episode));
+    let previous = alert_of(inputs.gossip, rule, &subject);
+    let times = previous.map_or(1, |previous| previous.times_with(episode, raised));
+    let notified = previous.and_then(|previous| previous.notified_of(episode));
     let alert = Alert { episode, severity, value, raised, cleared, times, notified };
     let key = SharedKey::Alert(rule, subject.clone());
     out.write_shared(key, SharedValue::Alert(Arc::new(alert)));
@@ -292,10 +305,10 @@ fn clear(inputs: LocalView<'_>, (rule, subject): AlertKey, alert: &Alert, out: &
 
 /// Iterates over all alerts.
 fn alerts(gossip: &GossipState) -> impl Iterator<Item = ((AlertRule, &Subject), &Alert)> {
-    let least = Subject::Node(NodeId([0; 32]));
-    // The keys of user settings follow those of the alerts.
-    let keys = SharedKey::Alert(AlertRule::NodeLost, least.clone())
-        ..=SharedKey::Quiet(AlertRule::NodeLost, least);
+    let min_subject = Subject::Node(NodeId([0; 32]));
+    // All `Alert` keys sort before the first `Quiet` key, which therefore ends the range.
+    let keys = SharedKey::Alert(AlertRule::NodeLost, min_subject.clone())
+        ..=SharedKey::Quiet(AlertRule::NodeLost, min_subject);
     gossip.shared().range(keys).filter_map(|entry| match entry {
         (SharedKey::Alert(rule, subject), SharedValue::Alert(alert)) => {
             Some(((*rule, subject), &**alert))
@@ -304,7 +317,7 @@ fn alerts(gossip: &GossipState) -> impl Iterator<Item = ((AlertRule, &Subject), 
     })
 }
 
-fn alert<'a>(gossip: &'a GossipState, rule: AlertRule, subject: &Subject) -> Option<&'a Alert> {
+fn alert_of<'a>(gossip: &'a GossipState, rule: AlertRule, subject: &Subject) -> Option<&'a Alert> {
     let value = gossip.shared().get(&SharedKey::Alert(rule, subject.clone()))?;
     if let SharedValue::Alert(alert) = value { Some(alert) } else { None }
 }
@@ -315,10 +328,10 @@ fn silence_of<'a>(
     subject: &Subject,
 ) -> Option<&'a AlertSilence> {
     let value = gossip.shared().get(&SharedKey::Quiet(rule, subject.clone()))?;
-    if let SharedValue::Quiet(quiet) = value { Some(quiet) } else { None }
+    if let SharedValue::Quiet(silence) = value { Some(silence) } else { None }
 }
 
 /// Returns the steward key of an alert.
-fn key(rule: AlertRule, subject: &Subject) -> String {
+fn steward_key(rule: AlertRule, subject: &Subject) -> String {
     format!("alert/{}/{subject}", rule.name())
 }

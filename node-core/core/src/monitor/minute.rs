@@ -10,6 +10,7 @@ use super::{Histogram, Metric, Point, point::narrow};
 pub struct NodeMinute {
     /// Minutes since the Unix epoch.
     pub at: u64,
+    /// Summary of each subject.
     pub of: Vec<SubjectMinute>,
 }
 
@@ -23,10 +24,12 @@ pub struct SubjectMinute {
     pub latency: Option<Histogram>,
 }
 
-/// Serialised point: most series are constant during most minutes.
+/// Serialised point. Most series are constant during most minutes, and then need only one value.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 enum PackedPoint {
+    /// Constant value.
     Still(f32),
+    /// Minimum, mean, maximum and last value.
     Moved([f32; 4]),
 }
 
@@ -41,20 +44,21 @@ impl SubjectMinute {
         points: impl IntoIterator<Item = (Metric, Point)>,
         latency: Option<Histogram>,
     ) -> Self {
-        let kept = |(metric, point): (Metric, Point)| {
+        let pack = |(metric, point): (Metric, Point)| {
             let Point { min, mean, max, last } = point;
-            // Compares bits, because the mean of equal values may differ in its last digit.
-            let still = min.to_bits() == max.to_bits();
+            // Minimum and maximum are compared, because rounding may change the mean of equal
+            // values.
+            let is_constant = min.to_bits() == max.to_bits();
             (
                 metric,
-                if still {
+                if is_constant {
                     PackedPoint::Still(last)
                 } else {
                     PackedPoint::Moved([min, mean, max, last])
                 },
             )
         };
-        Self { subject, points: points.into_iter().map(kept).collect(), latency }
+        Self { subject, points: points.into_iter().map(pack).collect(), latency }
     }
 
     /// Iterates over the measured metrics.
@@ -65,15 +69,16 @@ impl SubjectMinute {
     /// Returns the point of a metric, if measured.
     #[must_use]
     pub fn point(&self, metric: Metric) -> Option<Point> {
-        let (_, kept) = self.points.iter().find(|(held, _)| *held == metric)?;
-        Some(match *kept {
+        let (_, packed) = self.points.iter().find(|(stored_metric, _)| *stored_metric == metric)?;
+        Some(match *packed {
             PackedPoint::Still(value) => Point::of(value),
             PackedPoint::Moved([min, mean, max, last]) => Point { min, mean, max, last },
         })
     }
 }
 
-/// Returns a percentile as a point: a histogram has no time axis.
+/// Returns the quantile `parts` / 10,000 in milliseconds. The point has a single value, because a
+/// histogram has no time axis.
 pub(super) fn quantile(histogram: &Histogram, parts: u32) -> Option<Point> {
     histogram.quantile(parts).map(|ns| Point::of(millis(ns)))
 }

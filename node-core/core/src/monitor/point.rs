@@ -28,16 +28,16 @@ impl Point {
         let first = points.next()?;
         let mut sum = f64::from(first.mean);
         let mut count = 1_u32;
-        let mut all = first;
+        let mut combined = first;
         for point in points {
-            all.min = all.min.min(point.min);
-            all.max = all.max.max(point.max);
-            all.last = point.last;
+            combined.min = combined.min.min(point.min);
+            combined.max = combined.max.max(point.max);
+            combined.last = point.last;
             sum += f64::from(point.mean);
             count += 1;
         }
-        all.mean = narrow(sum / f64::from(count));
-        Some(all)
+        combined.mean = narrow(sum / f64::from(count));
+        Some(combined)
     }
 }
 

@@ -31,7 +31,7 @@ pub struct SeriesQuery {
     /// Number of points.
     pub count: u32,
     pub metrics: Vec<Metric>,
-    /// Adds every metric that the subject reported itself.
+    /// `true` to add every custom metric that the subject reported itself.
     pub own: bool,
 }
 
@@ -61,6 +61,7 @@ struct RecordedSeries {
 /// One value per second; NaN for a missing value, at half the size of an `Option`.
 #[derive(Clone, Debug, Default)]
 struct LiveSeries {
+    /// Second of the first value, since the Unix epoch.
     first: u64,
     values: VecDeque<f32>,
 }
@@ -68,7 +69,8 @@ struct LiveSeries {
 impl Recorder {
     /// Number of seconds retained: fifteen minutes.
     pub const LIVE_SECONDS: u64 = 900;
-    /// Longest time without records after the clock was set back.
+    /// Largest backward step of the clock that the recorder waits out. After a larger one, all
+    /// series restart.
     const MAX_PAUSE_SECONDS: u64 = 30;
     /// Length of the period of one latency histogram, in seconds.
     pub const LATENCY_SECONDS: u64 = 10;
@@ -84,20 +86,21 @@ impl Recorder {
                 return None;
             }
         }
-        let over = self.last.replace(second).filter(|last| minute(*last) < minute(second));
-        let over = over.map(|last| self.minute(minute(last)));
+        let previous_second =
+            self.last.replace(second).filter(|last| minute_of(*last) < minute_of(second));
+        let completed_minute = previous_second.map(|last| self.summarise_minute(minute_of(last)));
         for sample in samples {
-            let kept = self.series.entry(sample.subject).or_default();
+            let series = self.series.entry(sample.subject).or_default();
             for (metric, value) in sample.values {
-                kept.values.entry(metric).or_default().push(second, value);
+                series.values.entry(metric).or_default().push(second, value);
             }
             if let Some(latency) = sample.latency {
-                kept.note_latency(second, &latency);
+                series.record_latency(second, &latency);
             }
         }
         let oldest = second.saturating_sub(Self::LIVE_SECONDS - 1);
-        self.series.retain(|_, kept| kept.forget(oldest));
-        over
+        self.series.retain(|_, series| series.drop_before(oldest));
+        completed_minute
     }
 
     /// Iterates over the subjects with series.
@@ -107,7 +110,7 @@ impl Recorder {
 
     /// Iterates over the metrics of a subject that have series, except for quantiles.
     pub fn metrics(&self, subject: &Subject) -> impl Iterator<Item = Metric> {
-        self.series.get(subject).into_iter().flat_map(|kept| kept.values.keys().copied())
+        self.series.get(subject).into_iter().flat_map(|series| series.values.keys().copied())
     }
 
     /// Returns the last recorded second, since the Unix epoch.
@@ -122,11 +125,11 @@ impl Recorder {
         self.series.get(subject)?.values.get(&metric)?.value_at(self.last?)
     }
 
-    /// Returns the current values to which the rules of users apply; percentiles are those of the last
-    /// minute.
+    /// Returns the current value for each user-defined rule and each subject that the rule covers.
+    /// Percentiles are those of the last minute.
     #[must_use]
     pub fn readings(&self, rules: &MetricRules) -> Vec<(AlertRule, Subject, Option<f32>)> {
-        let of = |rule: &MetricRule| {
+        let readings_of_rule = |rule: &MetricRule| {
             let name = AlertRule::Own(rule.name);
             let metric = rule.metric()?;
             let subjects = self.subjects().filter(|subject| rule.covers(subject));
@@ -134,7 +137,7 @@ impl Recorder {
                 |subject: &Subject| (name, subject.clone(), self.reading(subject, metric));
             Some(subjects.map(reading).collect::<Vec<_>>())
         };
-        rules.iter().filter_map(of).flatten().collect()
+        rules.iter().filter_map(readings_of_rule).flatten().collect()
     }
 
     fn reading(&self, subject: &Subject, metric: Metric) -> Option<f32> {
@@ -149,32 +152,33 @@ impl Recorder {
 
     /// Reads from the last fifteen minutes.
     #[must_use]
-    pub fn read(&self, subject: &Subject, read: &SeriesQuery) -> Option<SubjectSeries> {
-        let kept = self.series.get(subject)?;
-        let spans = || spans(read);
-        let metrics = read.selected(kept.values.keys().copied()).into_iter();
+    pub fn read(&self, subject: &Subject, query: &SeriesQuery) -> Option<SubjectSeries> {
+        let recorded_series = self.series.get(subject)?;
+        let intervals = || spans(query);
+        let metrics = query.selected_metrics(recorded_series.values.keys().copied()).into_iter();
         let series = metrics.map(|metric| {
             let point = |(from, to): (u64, u64)| match metric.kind() {
-                MetricKind::Value => kept.values.get(&metric)?.point(from, to),
-                MetricKind::Quantile(parts) => quantile(&kept.latency(from, to)?, parts),
+                MetricKind::Value => recorded_series.values.get(&metric)?.point(from, to),
+                MetricKind::Quantile(parts) => quantile(&recorded_series.latency(from, to)?, parts),
             };
-            (metric, spans().map(point).collect())
+            (metric, intervals().map(point).collect())
         });
         Some(SubjectSeries { subject: subject.clone(), series: series.collect() })
     }
 
-    fn minute(&self, at: u64) -> NodeMinute {
+    /// Summarises the minute `at`, counted from the Unix epoch.
+    fn summarise_minute(&self, at: u64) -> NodeMinute {
         let from = at * SubjectMinute::SECONDS;
         let to = (at + 1) * SubjectMinute::SECONDS;
-        let of = self.series.iter().filter_map(|(subject, kept)| {
-            let points = kept.values.iter();
+        let subjects = self.series.iter().filter_map(|(subject, series)| {
+            let points = series.values.iter();
             let points = points.filter_map(|(metric, live)| Some((*metric, live.point(from, to)?)));
             let points: Vec<_> = points.collect();
-            let latency = kept.latency(from, to);
+            let latency = series.latency(from, to);
             (!points.is_empty() || latency.is_some())
                 .then(|| SubjectMinute::new(subject.clone(), points, latency))
         });
-        NodeMinute { at, of: of.collect() }
+        NodeMinute { at, of: subjects.collect() }
     }
 }
 
@@ -182,23 +186,31 @@ impl SeriesQuery {
     /// Reads from the stored minutes of a day, which are in order.
     #[must_use]
     pub fn from_minutes(&self, subject: &Subject, minutes: &[NodeMinute]) -> Option<SubjectSeries> {
-        let of = |minute: &NodeMinute| -> Option<(u64, SubjectMinute)> {
-            let found = minute.of.iter().find(|of| of.subject == *subject)?;
-            Some((minute.at * SubjectMinute::SECONDS, found.clone()))
+        let of_subject = |minute: &NodeMinute| -> Option<(u64, SubjectMinute)> {
+            let summary = minute.of.iter().find(|summary| summary.subject == *subject)?;
+            Some((minute.at * SubjectMinute::SECONDS, summary.clone()))
         };
-        let kept: Vec<(u64, SubjectMinute)> = minutes.iter().filter_map(of).collect();
-        if kept.is_empty() {
+        let summaries: Vec<(u64, SubjectMinute)> = minutes.iter().filter_map(of_subject).collect();
+        if summaries.is_empty() {
             return None;
         }
-        let metrics = self.selected(kept.iter().flat_map(|(_, of)| of.metrics())).into_iter();
+        let metrics = self
+            .selected_metrics(summaries.iter().flat_map(|(_, summary)| summary.metrics()))
+            .into_iter();
         let series = metrics.map(|metric| {
             let point = |(from, to): (u64, u64)| {
-                let of = kept.iter().filter(|(at, _)| (from..to).contains(at)).map(|(_, of)| of);
+                let in_span = summaries
+                    .iter()
+                    .filter(|(at, _)| (from..to).contains(at))
+                    .map(|(_, summary)| summary);
                 match metric.kind() {
-                    MetricKind::Value => Point::combine(of.filter_map(|of| of.point(metric))),
-                    MetricKind::Quantile(parts) => {
-                        quantile(&merged(of.filter_map(|of| of.latency.as_ref()))?, parts)
+                    MetricKind::Value => {
+                        Point::combine(in_span.filter_map(|summary| summary.point(metric)))
                     }
+                    MetricKind::Quantile(parts) => quantile(
+                        &merged(in_span.filter_map(|summary| summary.latency.as_ref()))?,
+                        parts,
+                    ),
                 }
             };
             (metric, spans(self).map(point).collect())
@@ -206,13 +218,14 @@ impl SeriesQuery {
         Some(SubjectSeries { subject: subject.clone(), series: series.collect() })
     }
 
-    /// Returns the metrics to read of a subject, which holds series of `held`.
-    fn selected(&self, held: impl Iterator<Item = Metric>) -> Vec<Metric> {
+    /// Returns the metrics to read: the requested ones, followed by the custom ones among
+    /// `available` if `custom_metrics` is set.
+    fn selected_metrics(&self, available: impl Iterator<Item = Metric>) -> Vec<Metric> {
         let is_added = |metric: &Metric| {
             self.own && matches!(metric, Metric::Own(_)) && !self.metrics.contains(metric)
         };
-        let own: BTreeSet<Metric> = held.filter(is_added).collect();
-        self.metrics.iter().copied().chain(own).collect()
+        let custom_metrics: BTreeSet<Metric> = available.filter(is_added).collect();
+        self.metrics.iter().copied().chain(custom_metrics).collect()
     }
 
     /// Returns the end of the query, exclusive.
@@ -223,25 +236,25 @@ impl SeriesQuery {
 }
 
 impl RecordedSeries {
-    fn note_latency(&mut self, second: u64, latency: &Histogram) {
-        let at = second - second % Recorder::LATENCY_SECONDS;
+    fn record_latency(&mut self, second: u64, latency: &Histogram) {
+        let period = second - second % Recorder::LATENCY_SECONDS;
         match self.latency.back_mut() {
-            Some((held, histogram)) if *held == at => histogram.merge(latency),
-            Some(_) | None => self.latency.push_back((at, latency.clone())),
+            Some((period_start, histogram)) if *period_start == period => histogram.merge(latency),
+            Some(_) | None => self.latency.push_back((period, latency.clone())),
         }
     }
 
     fn latency(&self, from: u64, to: u64) -> Option<Histogram> {
-        let within = self.latency.iter().filter(|(at, _)| (from..to).contains(at));
-        merged(within.map(|(_, histogram)| histogram))
+        let periods = self.latency.iter().filter(|(at, _)| (from..to).contains(at));
+        merged(periods.map(|(_, histogram)| histogram))
     }
 
     /// Drops data before `oldest`; returns `false` if no data is left.
-    fn forget(&mut self, oldest: u64) -> bool {
+    fn drop_before(&mut self, oldest: u64) -> bool {
         while self.latency.front().is_some_and(|(at, _)| *at < oldest) {
             self.latency.pop_front();
         }
-        self.values.retain(|_, live| live.forget(oldest));
+        self.values.retain(|_, live| live.drop_before(oldest));
         !self.values.is_empty() || !self.latency.is_empty()
     }
 }
@@ -261,7 +274,8 @@ impl LiveSeries {
         self.values.push_back(value);
     }
 
-    fn forget(&mut self, oldest: u64) -> bool {
+    /// Drops the values before `oldest`; returns `false` if none is left.
+    fn drop_before(&mut self, oldest: u64) -> bool {
         while self.first < oldest && self.values.pop_front().is_some() {
             self.first += 1;
         }
@@ -269,33 +283,34 @@ impl LiveSeries {
     }
 
     fn value_at(&self, second: u64) -> Option<f32> {
-        let place = usize::try_from(second.checked_sub(self.first)?).ok()?;
-        self.values.get(place).copied().filter(|value| !value.is_nan())
+        let index = usize::try_from(second.checked_sub(self.first)?).ok()?;
+        self.values.get(index).copied().filter(|value| !value.is_nan())
     }
 
     fn point(&self, from: u64, to: u64) -> Option<Point> {
-        let last = self.first + self.values.len() as u64;
-        let seconds = from.max(self.first)..to.min(last);
+        let end = self.first + self.values.len() as u64;
+        let seconds = from.max(self.first)..to.min(end);
         Point::combine(seconds.filter_map(|second| self.value_at(second)).map(Point::of))
     }
 }
 
-fn spans(read: &SeriesQuery) -> impl Iterator<Item = (u64, u64)> {
-    let from = read.from;
-    let step = u64::from(read.step.max(1));
-    (0..u64::from(read.count)).map(move |place| {
-        let begin = from.saturating_add(place * step);
+/// Returns the first second and the exclusive end of each point of a query.
+fn spans(query: &SeriesQuery) -> impl Iterator<Item = (u64, u64)> {
+    let from = query.from;
+    let step = u64::from(query.step.max(1));
+    (0..u64::from(query.count)).map(move |index| {
+        let begin = from.saturating_add(index * step);
         (begin, begin.saturating_add(step))
     })
 }
 
 fn merged(histograms: impl IntoIterator<Item = impl Borrow<Histogram>>) -> Option<Histogram> {
     let mut histograms = histograms.into_iter();
-    let mut all = histograms.next()?.borrow().clone();
-    histograms.for_each(|next| all.merge(next.borrow()));
-    Some(all)
+    let mut total = histograms.next()?.borrow().clone();
+    histograms.for_each(|next| total.merge(next.borrow()));
+    Some(total)
 }
 
-fn minute(second: u64) -> u64 {
+fn minute_of(second: u64) -> u64 {
     second / SubjectMinute::SECONDS
 }

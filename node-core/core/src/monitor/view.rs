@@ -45,11 +45,12 @@ impl AlertView {
         rule: AlertRule,
         subject: &Subject,
         alert: &Alert,
-        quiet: Option<&AlertSilence>,
+        silence: Option<&AlertSilence>,
         now: Wall,
     ) -> Self {
-        let acknowledged = quiet.and_then(|quiet| quiet.acknowledged);
-        let acknowledged = acknowledged.filter(|published| published.episode == alert.episode);
+        let acknowledged = silence.and_then(|silence| silence.acknowledged);
+        let acknowledged =
+            acknowledged.filter(|acknowledgement| acknowledgement.episode == alert.episode);
         Self {
             rule,
             subject: subject.clone(),
@@ -63,7 +64,9 @@ impl AlertView {
             raised: alert.raised,
             cleared: alert.cleared,
             acknowledged,
-            muted: quiet.filter(|quiet| quiet.is_muted(now)).and_then(|quiet| quiet.muted),
+            muted: silence
+                .filter(|silence| silence.is_muted(now))
+                .and_then(|silence| silence.muted),
             times: alert.times,
         }
     }

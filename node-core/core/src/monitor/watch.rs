@@ -38,17 +38,17 @@ impl AlertThresholds {
             AlertRule::Mailbox => percent(values.alert_mailbox),
             AlertRule::ClockSkew => Some(values.alert_clock_skew.as_secs_f64() * 1_000.0),
             AlertRule::Own(name) => {
-                return Some(Self::beyond(values.alert_rules.get(name)?, values));
+                return Some(Self::from_metric_rule(values.alert_rules.get(name)?, values));
             }
         }?;
         let margin = f64::from(values.alert_margin) / 100.0;
         // Exits are already counted over minutes. The alert is therefore raised at once, and
         // cleared when the period has no exit.
-        let counted = rule == AlertRule::Restarts;
+        let is_restart_count = rule == AlertRule::Restarts;
         Some(Self {
             raise: narrow(limit),
-            raise_after: if counted { Duration::ZERO } else { values.alert_after },
-            clear: if counted { 1.0 } else { narrow(limit * (1.0 - margin)) },
+            raise_after: if is_restart_count { Duration::ZERO } else { values.alert_after },
+            clear: if is_restart_count { 1.0 } else { narrow(limit * (1.0 - margin)) },
             clear_after: values.alert_clear_after,
             inverted: false,
         })
@@ -61,8 +61,9 @@ impl AlertThresholds {
         Self { raise: 1.0, raise_after, clear: 1.0, clear_after, inverted: false }
     }
 
-    /// Returns the thresholds of a user's rule, whose limit itself is not beyond the limit.
-    fn beyond(rule: &MetricRule, values: &Values) -> Self {
+    /// Returns the thresholds of a user-defined rule. The rule is breached only strictly beyond its
+    /// limit, so the thresholds are moved up to the next float.
+    fn from_metric_rule(rule: &MetricRule, values: &Values) -> Self {
         let sign = if rule.below { -1.0 } else { 1.0 };
         Self {
             raise: (rule.limit * sign).next_up(),
@@ -74,39 +75,44 @@ impl AlertThresholds {
     }
 }
 
-/// State of one value with respect to its band.
+/// Hysteresis state of one value: raised or not, and for how long it has been about to change.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Watch {
     raised: bool,
     /// Time since which the value is beyond the threshold that changes the state.
     since: Option<Instant>,
     /// Time of the last evaluation.
-    evaluated: Option<Instant>,
+    evaluated_at: Option<Instant>,
 }
 
 impl Watch {
-    /// Watch of a value that has left its band.
-    pub(crate) const RAISED: Self = Self { raised: true, since: None, evaluated: None };
+    /// Watch that starts in the raised state.
+    pub(crate) const RAISED: Self = Self { raised: true, since: None, evaluated_at: None };
     /// Maximum time between two evaluations; after a longer pause, such as sleep of the machine,
     /// the duration restarts.
     const MAX_EVALUATION_GAP: Duration = Duration::from_secs(10);
 
-    /// Returns `true` if the value has left its band. A missing value never raises, and counts as
-    /// below `clear`: the agent exited, or the source of the value is gone.
-    pub fn judge(&mut self, at: Instant, value: Option<f32>, band: &AlertThresholds) -> bool {
-        if self.evaluated.replace(at).is_some_and(|last| at.since(last) > Self::MAX_EVALUATION_GAP)
+    /// Evaluates a value, and returns `true` while the watch is raised.
+    ///
+    /// A missing value never raises, and counts as below `clear`: the agent exited, or the source
+    /// of the value is gone.
+    pub fn judge(&mut self, at: Instant, value: Option<f32>, thresholds: &AlertThresholds) -> bool {
+        if self
+            .evaluated_at
+            .replace(at)
+            .is_some_and(|last| at.since(last) > Self::MAX_EVALUATION_GAP)
         {
             self.since = None;
         }
-        let value = value.map(|value| if band.inverted { -value } else { value });
-        let (past, span) = if self.raised {
-            (value.is_none_or(|value| value < band.clear), band.clear_after)
+        let value = value.map(|value| if thresholds.inverted { -value } else { value });
+        let (is_past_threshold, delay) = if self.raised {
+            (value.is_none_or(|value| value < thresholds.clear), thresholds.clear_after)
         } else {
-            (value.is_some_and(|value| value >= band.raise), band.raise_after)
+            (value.is_some_and(|value| value >= thresholds.raise), thresholds.raise_after)
         };
-        if past {
+        if is_past_threshold {
             let since = *self.since.get_or_insert(at);
-            if at.since(since) >= span {
+            if at.since(since) >= delay {
                 self.raised = !self.raised;
                 self.since = None;
             }

@@ -94,24 +94,24 @@ impl Node {
     #[must_use]
     pub fn valid_name(name: &str) -> Option<&str> {
         let name = name.trim();
-        let fits = (1..=Self::MAX_NAME_LEN).contains(&name.chars().count());
-        (fits && !name.chars().any(char::is_control)).then_some(name)
+        let has_valid_length = (1..=Self::MAX_NAME_LEN).contains(&name.chars().count());
+        (has_valid_length && !name.chars().any(char::is_control)).then_some(name)
     }
 
     /// Returns `true` if the labels are valid: at most [`Self::MAX_LABELS`], with keys and values
     /// of at most [`Self::MAX_NAME_LEN`] characters.
     #[must_use]
     pub fn are_valid_labels(labels: &BTreeMap<String, String>) -> bool {
-        let fits = |text: &String| text.chars().count() <= Self::MAX_NAME_LEN;
+        let has_valid_length = |text: &String| text.chars().count() <= Self::MAX_NAME_LEN;
         labels.len() <= Self::MAX_LABELS
-            && labels.iter().all(|(key, value)| fits(key) && fits(value))
+            && labels.iter().all(|(key, value)| has_valid_length(key) && has_valid_length(value))
     }
 
     pub(super) fn on_command(&mut self, now: Now, ticket: Ticket, actor: NodeId, command: Command) {
         let result = self
             .authorise(actor, &command)
             .and_then(|()| self.execute(now, ticket, actor, command));
-        // `None`: a service replies later.
+        // An outcome of `None` means that a service replies later.
         if let Some(result) = result.transpose() {
             self.replies.push((ticket, result));
         }
@@ -143,6 +143,7 @@ impl Node {
         }
     }
 
+    /// Executes an authorised command; returns `None` if a service sends the reply later.
     #[expect(clippy::too_many_lines, reason = "one arm for each command")]
     fn execute(
         &mut self,
@@ -271,22 +272,25 @@ impl Node {
         Ok(receipt.map(CommandOutcome::Reported))
     }
 
-    fn start_agent(&mut self, actor: NodeId, start: AgentOrder) -> Result<(), CommandError> {
-        let claimed = |name: Name| {
+    /// Starts or creates an agent, unless one of its names is registered by a node instead of an
+    /// agent.
+    fn start_agent(&mut self, actor: NodeId, order: AgentOrder) -> Result<(), CommandError> {
+        let registered_owner = |name: Name| {
             let owner = self.registry.owner(&name)?;
             (owner.epoch == covey_types::Epoch(0)).then_some((name, owner.node))
         };
-        if let Some((name, owner)) = start.spec.instances().find_map(claimed) {
+        if let Some((name, owner)) = order.spec.instances().find_map(registered_owner) {
             return Err(CommandError::NameTaken { name, owner });
         }
-        self.run_supervision(actor, start, Supervision::start_agent)
+        self.run_supervision(actor, order, Supervision::start_agent)
     }
 
+    /// Calls a command handler of supervision with the current view.
     pub(super) fn run_supervision<T>(
         &mut self,
         actor: NodeId,
-        what: T,
-        how: impl FnOnce(
+        argument: T,
+        handler: impl FnOnce(
             &Supervision,
             NodeId,
             T,
@@ -295,7 +299,7 @@ impl Node {
         ) -> Result<(), CommandError>,
     ) -> Result<(), CommandError> {
         let view = local_view!(self);
-        how(&self.supervision, actor, what, view, &mut self.out)
+        handler(&self.supervision, actor, argument, view, &mut self.out)
     }
 
     /// Removes a node from the cluster. Members admitted by the node stay.
@@ -309,14 +313,14 @@ impl Node {
         self.out.event_by(actor, EventKind::MemberRevoked { node });
         self.rewrite_shared_values(now, node, None);
         self.gossip.share(now, SharedKey::Member(node), SharedValue::Deleted, &mut self.out);
-        self.limit(now, node, None);
+        self.write_revocation(now, node, None);
         Ok(())
     }
 
     /// Rewrites the shared values that a node wrote and may no longer write with its new role,
     /// since they would become void.
     fn rewrite_shared_values(&mut self, now: Now, node: NodeId, role: Option<Role>) {
-        let written: Vec<(SharedKey, SharedValue)> = self
+        let entries: Vec<(SharedKey, SharedValue)> = self
             .gossip
             .shared()
             .entries()
@@ -324,7 +328,7 @@ impl Node {
             .filter(|(key, _, value)| role.is_none() || required_role(node, key, value) > role)
             .map(|(key, _, value)| (key.clone(), value.clone()))
             .collect();
-        for (key, value) in written {
+        for (key, value) in entries {
             self.gossip.share(now, key, value, &mut self.out);
         }
     }
@@ -340,28 +344,29 @@ impl Node {
         if node == self.me {
             return Err(CommandError::Itself);
         }
-        let Some(before) = self.roster.role(node) else {
+        let Some(old_role) = self.roster.role(node) else {
             return Err(CommandError::NoNode { node });
         };
-        if before == role {
+        if old_role == role {
             return Ok(());
         }
         if self.profile.certificate.links.len() >= Certificate::MAX_LINKS {
             return Err(Refusal::CannotAdmit.into());
         }
         let key = SharedKey::Member(node);
-        let last = match self.gossip.shared().get(&key) {
-            Some(SharedValue::Member(held)) => held.issued(),
+        let last_issued = match self.gossip.shared().get(&key) {
+            Some(SharedValue::Member(old_certificate)) => old_certificate.issued(),
             Some(_) | None => None,
         };
-        // The holder adopts the certificate with the latest time of issue.
-        let issued = Wall(now.wall.0.max(last.map_or(0, |last| last.0 + 1)));
+        // The member adopts the certificate with the latest time of issue, so the new one must be
+        // later than the old one even if the clock is behind.
+        let issued = Wall(now.wall.0.max(last_issued.map_or(0, |last_issued| last_issued.0 + 1)));
         let seed = self.out.seed();
         let serial = seed.iter().take(8).fold(0, |serial, byte| (serial << 8) | u64::from(*byte));
         let certificate =
             self.profile.certificate.issue(&self.key, node, role, serial, issued, None);
         self.rewrite_shared_values(now, node, Some(role));
-        self.limit(now, node, Some(role));
+        self.write_revocation(now, node, Some(role));
         self.gossip.share(now, key, SharedValue::Member(Arc::new(certificate)), &mut self.out);
         self.out.internal_event(InternalEvent::Event(
             Some(actor),
@@ -370,16 +375,18 @@ impl Node {
         Ok(())
     }
 
-    /// Limits the certificates of a node; members admitted by the node keep theirs.
-    fn limit(&mut self, now: Now, node: NodeId, role: Option<Role>) {
-        let held = self.gossip.shared().iter().filter_map(|(_, value)| {
+    /// Writes a revocation that limits `node` to `role`, or removes it if `role` is `None`. The
+    /// valid certificates that the node has signed so far are exempt.
+    fn write_revocation(&mut self, now: Now, node: NodeId, role: Option<Role>) {
+        let certificates = self.gossip.shared().iter().filter_map(|(_, value)| {
             if let SharedValue::Member(certificate) = value { Some(&**certificate) } else { None }
         });
-        let valid = held.chain([&self.profile.certificate]);
-        let valid = valid.filter(|certificate| self.roster.revoked().role(certificate).is_some());
-        let kept = valid.flat_map(|certificate| certificate.signed_by(node)).collect();
-        let limit = SharedValue::Revoked(Arc::new(Revocation { role, kept }));
-        self.gossip.share(now, SharedKey::Revoked(node), limit, &mut self.out);
+        let valid_certificates = certificates.chain([&self.profile.certificate]);
+        let valid_certificates = valid_certificates
+            .filter(|certificate| self.roster.revoked().role(certificate).is_some());
+        let kept = valid_certificates.flat_map(|certificate| certificate.signed_by(node)).collect();
+        let revocation = SharedValue::Revoked(Arc::new(Revocation { role, kept }));
+        self.gossip.share(now, SharedKey::Revoked(node), revocation, &mut self.out);
     }
 
     /// Switches the cluster to a new generation of the Raft group.
@@ -398,11 +405,11 @@ impl Node {
         let Some(name) = Self::valid_name(name).map(str::to_owned) else {
             return Err(CommandError::Invalid { field: "name", value: name.to_owned() });
         };
-        let old = std::mem::replace(&mut self.profile.name, name.clone());
-        if self.profile.cluster_name == old && self.roster.iter().count() == 1 {
+        let old_name = std::mem::replace(&mut self.profile.name, name.clone());
+        if self.profile.cluster_name == old_name && self.roster.iter().count() == 1 {
             self.profile.cluster_name.clone_from(&name);
         }
-        self.store_profile(now, EventKind::NodeRenamed { old, new: name });
+        self.store_profile(now, EventKind::NodeRenamed { old: old_name, new: name });
         Ok(())
     }
 
@@ -415,9 +422,9 @@ impl Node {
             let value = format!("{labels:?}");
             return Err(CommandError::Invalid { field: "labels", value });
         }
-        let shown = labels.iter().map(|(key, value)| format!("{key}={value}")).collect();
+        let formatted_labels = labels.iter().map(|(key, value)| format!("{key}={value}")).collect();
         self.profile.labels = labels;
-        self.store_profile(now, EventKind::LabelsSet { labels: shown });
+        self.store_profile(now, EventKind::LabelsSet { labels: formatted_labels });
         Ok(())
     }
 
@@ -437,7 +444,12 @@ impl Node {
 
 /// Adapts a command handler that does not use supervision.
 fn without_supervision<T>(
-    how: impl FnOnce(NodeId, T, LocalView<'_>, &mut crate::outbox::Outbox) -> Result<(), CommandError>,
+    handler: impl FnOnce(
+        NodeId,
+        T,
+        LocalView<'_>,
+        &mut crate::outbox::Outbox,
+    ) -> Result<(), CommandError>,
 ) -> impl FnOnce(
     &Supervision,
     NodeId,
@@ -445,5 +457,5 @@ fn without_supervision<T>(
     LocalView<'_>,
     &mut crate::outbox::Outbox,
 ) -> Result<(), CommandError> {
-    |_, actor, what, view, out| how(actor, what, view, out)
+    |_, actor, argument, view, out| handler(actor, argument, view, out)
 }

@@ -26,16 +26,16 @@ use crate::{
 impl Node {
     /// Number of members that record the arrival or departure of a member. One of them is likely to
     /// survive the fault that hit the member. In a small cluster, all members record it.
-    const WITNESSES: usize = 8;
+    const WITNESS_COUNT: usize = 8;
 
     /// Derives the roster again after a possible change, and updates all services.
     pub(super) fn on_roster(&mut self, now: Now) {
         self.renew_certificate(now);
-        let before = self.roster.clone();
+        let old_roster = self.roster.clone();
         self.roster = self.roster.next(&self.profile.certificate, self.gossip.shared(), now.wall);
         self.membership.on_roster(now, &self.roster, &mut self.out);
         let members = self.roster.members();
-        for node in before.members().difference(&members) {
+        for node in old_roster.members().difference(&members) {
             self.gossip.forget(*node, &mut self.out);
             self.reported_addresses.remove(node);
         }
@@ -48,7 +48,7 @@ impl Node {
         }
         self.distribute_certificates(now);
         self.update_pairing(now);
-        if !before.iter().eq(self.roster.iter()) {
+        if !old_roster.iter().eq(self.roster.iter()) {
             self.out.internal_event(InternalEvent::MembersChanged);
         }
     }
@@ -57,10 +57,10 @@ impl Node {
     fn distribute_certificates(&mut self, now: Now) {
         for RequestView { node, .. } in self.pairing.requests() {
             if self.roster.role(node).is_some()
-                && let Some(SharedValue::Member(held)) =
+                && let Some(SharedValue::Member(certificate)) =
                     self.gossip.shared().get(&SharedKey::Member(node))
             {
-                self.pairing.store_remote_certificate(now, node, Certificate::clone(held));
+                self.pairing.store_remote_certificate(now, node, Certificate::clone(certificate));
             }
         }
     }
@@ -73,31 +73,35 @@ impl Node {
         let requests =
             hosts.filter_map(|host| Some((host, &summary_of(&self.gossip, host)?.requests)));
         let requests = requests.flat_map(|(host, requests)| {
-            requests.iter().map(move |asked| RequestView { host: Some(host), ..asked.clone() })
+            requests.iter().map(move |request| RequestView { host: Some(host), ..request.clone() })
         });
-        let waits = |asked: &RequestView| self.roster.role(asked.node).is_none();
-        if is_admin(self.me) { requests.filter(waits).collect() } else { Vec::new() }
+        let is_pending = |request: &RequestView| self.roster.role(request.node).is_none();
+        if is_admin(self.me) { requests.filter(is_pending).collect() } else { Vec::new() }
     }
 
     /// Adopts a newer certificate that an admin issued to this node.
     fn renew_certificate(&mut self, now: Now) {
-        let held = self.gossip.shared().get(&SharedKey::Member(self.me));
-        let Some(SharedValue::Member(held)) = held else { return };
-        let own = &self.profile.certificate;
-        let newer = held.issued() > own.issued();
-        let mine = |(node, _): (NodeId, Role)| node == self.me;
-        if newer && held.verify(own.cluster, now.wall).is_ok_and(mine) {
-            self.profile.certificate = Certificate::clone(held);
+        let shared_certificate = self.gossip.shared().get(&SharedKey::Member(self.me));
+        let Some(SharedValue::Member(shared_certificate)) = shared_certificate else { return };
+        let own_certificate = &self.profile.certificate;
+        let is_newer = shared_certificate.issued() > own_certificate.issued();
+        let is_for_this_node = |(node, _): (NodeId, Role)| node == self.me;
+        if is_newer
+            && shared_certificate
+                .verify(own_certificate.cluster, now.wall)
+                .is_ok_and(is_for_this_node)
+        {
+            self.profile.certificate = Certificate::clone(shared_certificate);
             self.out.record(StoreRecord::Profile(self.profile.clone()));
         }
     }
 
-    /// Returns `true` if this node stores `kind`; arrivals and departures are observed by every
-    /// member and stored by a few witnesses.
+    /// Returns `true` if this node should record the event `kind`. Every member observes arrivals
+    /// and departures, but only a few witnesses record them.
     ///
     /// The witnesses of a node are the members with the lowest rendezvous hash of both ids (Thaler
-    /// and Ravishankar, 1998), without members that are gone. If all members stored their
-    /// observations, the loss of one in a thousand would be recorded a million times.
+    /// and Ravishankar, 1998), without members that are gone. If each of a thousand members
+    /// recorded the loss of one, the cluster would store a million copies.
     pub(super) fn is_witness_of(&self, kind: &EventKind) -> bool {
         #[expect(clippy::wildcard_enum_match_arm, reason = "every other fact is this node's own")]
         let node = match kind {
@@ -108,14 +112,17 @@ impl Node {
             _ => return true,
         };
         let rank = |witness: NodeId| (rendezvous(node, witness), witness);
-        let mine = rank(self.me);
-        let gone = |node| matches!(self.membership.state(node), PeerState::Down | PeerState::Left);
-        let before =
-            |witness: &NodeId| *witness != node && rank(*witness) < mine && !gone(*witness);
+        let own_rank = rank(self.me);
+        let is_gone =
+            |node| matches!(self.membership.state(node), PeerState::Down | PeerState::Left);
+        let ranks_before_this_node =
+            |witness: &NodeId| *witness != node && rank(*witness) < own_rank && !is_gone(*witness);
         let members = self.roster.iter().map(|(member, _)| member);
-        members.filter(before).take(Self::WITNESSES).count() < Self::WITNESSES
+        members.filter(ranks_before_this_node).take(Self::WITNESS_COUNT).count()
+            < Self::WITNESS_COUNT
     }
 
+    /// Passes the current identity and roster of this node to pairing.
     pub(super) fn update_pairing(&mut self, now: Now) {
         let identity = LocalIdentity {
             name: self.profile.name.clone(),
@@ -133,6 +140,8 @@ impl Node {
         self.pairing.set_identity(now, identity);
     }
 
+    /// Publishes the summary of this node, and updates its name and LAN addresses in the shared
+    /// values.
     pub(super) fn publish_summary(&mut self) {
         let cpus = self.machine.cpus;
         let memory_mib = self.machine.memory_mib;
@@ -152,7 +161,10 @@ impl Node {
             started: self.started,
             load: self.load,
             disk: self.disk,
-            ask: bidder::ask(self.machine.ask, NodeLoad::of(self.load, cpus, memory_mib)),
+            ask: bidder::ask(
+                self.machine.ask,
+                NodeLoad::from_machine_load(self.load, cpus, memory_mib),
+            ),
             requests: self.published_requests.clone(),
             portable: self.is_portable(),
             away_since: self.profile.whereabouts.away_since,
@@ -184,10 +196,12 @@ impl Node {
 
     /// Returns the known addresses of a member.
     pub(super) fn addresses_of(&self, node: NodeId) -> Vec<String> {
-        let published = summary_of(&self.gossip, node).map(|summary| summary.addresses.as_slice());
-        let met = self.reported_addresses.get(&node).map(Vec::as_slice);
-        let known: BTreeSet<&String> = published.into_iter().chain(met).flatten().collect();
-        known.into_iter().cloned().collect()
+        let published_addresses =
+            summary_of(&self.gossip, node).map(|summary| summary.addresses.as_slice());
+        let lobby_addresses = self.reported_addresses.get(&node).map(Vec::as_slice);
+        let addresses: BTreeSet<&String> =
+            published_addresses.into_iter().chain(lobby_addresses).flatten().collect();
+        addresses.into_iter().cloned().collect()
     }
 
     /// Applies changes by writers whose roles permit them.
@@ -195,15 +209,15 @@ impl Node {
         let delta = match delta {
             GossipDelta::Shared(entries) => {
                 // Certificates first: they may grant the roles of the remaining writers.
-                let (proofs, rest): (Vec<_>, Vec<_>) =
+                let (member_entries, other_entries): (Vec<_>, Vec<_>) =
                     entries.into_iter().partition(|(key, ..)| {
                         matches!(key, SharedKey::Member(_) | SharedKey::Revoked(_))
                     });
-                if !proofs.is_empty() {
-                    self.apply_delta(now, from, GossipDelta::Shared(proofs));
-                    self.settle_members(now);
+                if !member_entries.is_empty() {
+                    self.apply_delta(now, from, GossipDelta::Shared(member_entries));
+                    self.refresh_members(now);
                 }
-                GossipDelta::Shared(rest)
+                GossipDelta::Shared(other_entries)
             }
             other @ (GossipDelta::Shard(_) | GossipDelta::SharedHints(_)) => other,
         };
@@ -215,13 +229,15 @@ impl Node {
             entries.retain(|(key, stamp, value)| self.roster.may_write(stamp.node, key, value));
         }
         let roster = &self.roster;
-        let member = |node: NodeId| roster.role(node).is_some();
-        self.gossip.on_delta(now, from, delta, &member, &mut self.out);
+        let is_member = |node: NodeId| roster.role(node).is_some();
+        self.gossip.on_delta(now, from, delta, &is_member, &mut self.out);
     }
 
-    fn settle_members(&mut self, now: Now) {
-        let fresh = self.roster.next(&self.profile.certificate, self.gossip.shared(), now.wall);
-        if fresh.members() != self.roster.members() {
+    /// Updates the roster at once if the shared values have changed the set of members.
+    fn refresh_members(&mut self, now: Now) {
+        let next_roster =
+            self.roster.next(&self.profile.certificate, self.gossip.shared(), now.wall);
+        if next_roster.members() != self.roster.members() {
             self.on_roster(now);
         }
     }
@@ -239,10 +255,22 @@ impl Node {
             Command::Withdraw => self.pairing.withdraw(now, ticket),
             Command::Confirm => self.pairing.confirm(now, ticket),
             Command::Accept { node, role } => {
-                let elsewhere = self.remote_join_requests();
-                match elsewhere.iter().find(|asked| asked.node == node) {
-                    Some(asked) if self.pairing.requests().iter().all(|own| own.node != node) => {
-                        self.pairing.admit_forwarded(now, ticket, node, asked.name.as_str(), role);
+                let remote_requests = self.remote_join_requests();
+                match remote_requests.iter().find(|request| request.node == node) {
+                    Some(request)
+                        if self
+                            .pairing
+                            .requests()
+                            .iter()
+                            .all(|local_request| local_request.node != node) =>
+                    {
+                        self.pairing.admit_forwarded(
+                            now,
+                            ticket,
+                            node,
+                            request.name.as_str(),
+                            role,
+                        );
                     }
                     Some(_) | None => self.pairing.accept(now, ticket, node, role),
                 }
@@ -290,8 +318,13 @@ impl Node {
                     self.add_member(now, host_id, host, addresses);
                 }
                 PairingOutput::Admitted { node, name, certificate } => {
-                    // A request that another admin received says nothing about this network.
-                    if self.remote_join_requests().iter().all(|asked| asked.node != node) {
+                    // The current network becomes a home only if the joiner contacted this node. A
+                    // request that another admin received may have come from another network.
+                    if self
+                        .remote_join_requests()
+                        .iter()
+                        .all(|remote_request| remote_request.node != node)
+                    {
                         self.add_homes();
                     }
                     let role = certificate.role().unwrap_or(Role::Observer);
@@ -325,16 +358,20 @@ impl Node {
         certificate: Certificate,
         addresses: Vec<String>,
     ) {
-        let known = match self.gossip.shared().entry(&SharedKey::Member(node)) {
-            Some((_, SharedValue::Member(known))) => known.issued(),
+        let stored_issue_time = match self.gossip.shared().entry(&SharedKey::Member(node)) {
+            Some((_, SharedValue::Member(stored_certificate))) => stored_certificate.issued(),
             // The node left the cluster and must be admitted again.
-            Some((left, SharedValue::Deleted)) if certificate.issued() <= Some(left.wall) => return,
+            Some((removal_stamp, SharedValue::Deleted))
+                if certificate.issued() <= Some(removal_stamp.wall) =>
+            {
+                return;
+            }
             Some(_) | None => None,
         };
-        if known < certificate.issued() {
+        if stored_issue_time < certificate.issued() {
             let value = SharedValue::Member(Arc::new(certificate));
             self.gossip.share(now, SharedKey::Member(node), value, &mut self.out);
-            self.settle_members(now);
+            self.refresh_members(now);
         }
         self.reported_addresses.insert(node, addresses);
         self.membership.on_discovered(now, node);

@@ -54,7 +54,7 @@ pub enum Command {
     Register { names: Vec<(Name, Metadata)> },
     /// Releases names of this node.
     Deregister { names: Vec<Name> },
-    /// Further commands on names.
+    /// Command of the name registry other than `Register` and `Deregister`.
     Name(NameCommand),
     /// Changes a CRDT counter or variable, without consensus.
     Merged(CrdtCommand),
@@ -110,11 +110,11 @@ pub enum Command {
         /// Complete set of labels.
         labels: BTreeMap<String, String>,
     },
-    /// Sets the permitted programs of remote users on this node.
+    /// Sets whose programs may run on this node.
     SetPrograms { programs: ProgramPolicy },
     /// Declares this computer portable or fixed; `None` leaves that to its battery.
     SetPortable { portable: Option<bool> },
-    /// Names the current network as a home of this node, or withdraws that.
+    /// Marks the current network as a home network of this node, or removes that mark.
     SetHome { home: bool },
     /// Switches the cluster to a new generation of the Raft group, after forced recovery from a
     /// lost majority.
@@ -128,10 +128,11 @@ pub enum Command {
     Alert { rule: AlertRule, subject: Subject, command: AlertCommand },
     /// Records changes of the settings by this node's user as events.
     NoteSettings { events: Vec<EventKind> },
-    /// Records outcomes of calls from this node as events, within a limit per minute.
+    /// Records events of circuit breakers and other call guards on this node, within a limit per
+    /// minute.
     NoteGuard {
-        /// Events with the names that they concern; attributed to this node's user if caused by a
-        /// person.
+        /// Events with the names that they concern. The reset of a breaker is attributed to the
+        /// user of this node.
         events: Vec<(Name, EventKind)>,
     },
     /// Sets or changes a secret of agents.

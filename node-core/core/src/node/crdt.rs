@@ -22,32 +22,36 @@ impl Node {
         actor: NodeId,
         command: CrdtCommand,
     ) -> Result<CrdtOutcome, CoordinationError> {
-        let concerned = match &command {
+        let target = match &command {
             CrdtCommand::Count { counter, by } => ChangedValue::Counter(counter.clone(), *by),
             CrdtCommand::Variable { variable, reach, .. } => {
-                let there = self.crdt_variable(variable, *reach);
-                ChangedValue::Variable(variable.clone(), *reach, there)
+                let old_view = self.crdt_variable(variable, *reach);
+                ChangedValue::Variable(variable.clone(), *reach, old_view)
             }
         };
-        let merged = &mut self.crdt;
+        let crdt = &mut self.crdt;
         let gossip = &self.gossip;
-        let done = merged.on_command(now, actor, command, gossip, &mut self.out)?;
-        if let Some((name, kind)) = self.changed(concerned, done) {
+        let outcome = crdt.on_command(now, actor, command, gossip, &mut self.out)?;
+        if let Some((name, kind)) = self.change_event(target, outcome) {
             self.record_limited(now, Some(actor), name, kind);
         }
-        Ok(done)
+        Ok(outcome)
     }
 
     /// Returns the event for a change, with the name concerned.
-    fn changed(&self, concerned: ChangedValue, response: CrdtOutcome) -> Option<(Name, EventKind)> {
-        match (concerned, response) {
+    fn change_event(
+        &self,
+        target: ChangedValue,
+        response: CrdtOutcome,
+    ) -> Option<(Name, EventKind)> {
+        match (target, response) {
             (ChangedValue::Counter(counter, by), CrdtOutcome::Counted { value }) => {
                 let value = value.to_string();
                 Some((counter.clone(), EventKind::CounterChanged { counter, by, value }))
             }
-            (ChangedValue::Variable(variable, reach, there), done) => {
-                let removed = done == CrdtOutcome::Erased;
-                if removed && there.is_none() {
+            (ChangedValue::Variable(variable, reach, old_view), outcome) => {
+                let removed = outcome == CrdtOutcome::Erased;
+                if removed && old_view.is_none() {
                     return None;
                 }
                 let scope = match reach {
@@ -60,7 +64,7 @@ impl Node {
                 };
                 let new = excerpt(self.crdt_variable(&variable, reach));
                 let name = variable.clone();
-                let old = excerpt(there);
+                let old = excerpt(old_view);
                 Some((name, EventKind::VariableWritten { variable, scope, old, new, removed }))
             }
             (ChangedValue::Counter(..), _) => None,
@@ -70,8 +74,8 @@ impl Node {
     /// Returns a CRDT counter as known to this node; `None` if it was never changed.
     #[must_use]
     pub fn crdt_counter(&self, counter: &Name) -> Option<CounterView> {
-        let found = self.crdt.find_counter(counter, &self.gossip)?;
-        Some(found.view(counter))
+        let state = self.crdt.find_counter(counter, &self.gossip)?;
+        Some(state.view(counter))
     }
 
     /// Returns all CRDT counters as known to this node, ordered by name.
@@ -84,11 +88,11 @@ impl Node {
     pub fn crdt_variable(&self, variable: &Name, scope: CrdtScope) -> Option<VariableView> {
         match scope {
             CrdtScope::Local => {
-                self.crdt.local(variable).map(|found| found.view(variable, self.me))
+                self.crdt.local(variable).map(|state| state.view(variable, self.me))
             }
             CrdtScope::Global => {
-                let (found, version) = self.crdt.variable(variable, &self.gossip)?;
-                found.view(variable, version)
+                let (state, version) = self.crdt.variable(variable, &self.gossip)?;
+                state.view(variable, version)
             }
         }
     }
@@ -100,8 +104,8 @@ impl Node {
             CrdtScope::Local => self.crdt.locals().map(|(name, _)| name).collect(),
             CrdtScope::Global => self.crdt.variables().collect(),
         };
-        let found = names.into_iter().filter_map(|name| self.crdt_variable(name, scope));
-        found.take(limit).collect()
+        let views = names.into_iter().filter_map(|name| self.crdt_variable(name, scope));
+        views.take(limit).collect()
     }
 }
 

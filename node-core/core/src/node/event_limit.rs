@@ -9,7 +9,8 @@ use covey_types::{
 use crate::{node::Node, outbox::InternalEvent};
 
 impl Node {
-    /// Records outcomes of calls from this node; a reset is attributed to this node's user.
+    /// Records events of the call guards on this node. The reset of a circuit breaker is attributed
+    /// to `actor`.
     pub(super) fn record_guard_events(
         &mut self,
         now: Now,
@@ -17,9 +18,9 @@ impl Node {
         events: Vec<(Name, EventKind)>,
     ) {
         for (name, kind) in events {
-            let asked =
+            let is_manual_reset =
                 matches!(kind, EventKind::BreakerChanged { to: BreakerTransition::Reset, .. });
-            self.record_limited(now, asked.then_some(actor), name, kind);
+            self.record_limited(now, is_manual_reset.then_some(actor), name, kind);
         }
     }
 
@@ -32,7 +33,7 @@ impl Node {
         kind: EventKind,
     ) {
         self.record_omitted(now);
-        match self.minute.count(name) {
+        match self.event_budget.count(name) {
             BudgetVerdict::Recorded => self.out.internal_event(InternalEvent::Event(actor, kind)),
             BudgetVerdict::FirstOmitted(name) => {
                 self.out.event(EventKind::EventsOmitted { name, count: None });
@@ -43,14 +44,16 @@ impl Node {
 
     /// Records the number of events omitted in a past minute.
     pub(super) fn record_omitted(&mut self, now: Now) {
-        for (name, count) in self.minute.advance(nanos(now)) {
+        for (name, count) in self.event_budget.advance(nanos(now)) {
             self.out.event(EventKind::EventsOmitted { name, count: Some(count) });
         }
     }
 
     /// Returns the due time of [`Self::record_omitted`].
     pub(super) fn omitted_timeout(&self) -> Option<Instant> {
-        self.minute.omits().then(|| Instant(self.minute.ends().div_ceil(1_000)))
+        self.event_budget
+            .has_omitted_events()
+            .then(|| Instant(self.event_budget.ends_at().div_ceil(1_000)))
     }
 }
 

@@ -20,15 +20,16 @@ use crate::{
 /// Pending graceful leave.
 #[derive(Debug)]
 pub(super) struct GracefulLeave {
-    /// Command that stops the node; `None` after a hand-over, which the node outlives.
+    /// Ticket of the command that stops the node; `None` for a hand-over, after which the node
+    /// keeps running.
     ticket: Option<Ticket>,
-    /// Remaining digest comparisons per member: records sent during the first comparison have
-    /// arrived at the end of the second.
+    /// Number of digest comparisons that are still required with each member.
     pending: BTreeMap<NodeId, u8>,
     until: Instant,
 }
 
 impl GracefulLeave {
+    /// Comparisons per member. Records sent during the first have arrived by the end of the second.
     const COMPARISONS: u8 = 2;
     /// Maximum duration: five times the timeout of a lost comparison.
     const TIMEOUT: Duration = Duration::from_secs(5);
@@ -52,31 +53,34 @@ impl Node {
         self.await_sync(now, Some(ticket), now.at + GracefulLeave::TIMEOUT);
     }
 
-    /// Waits until the members have the last records of this node, at most `until`.
+    /// Starts to wait until the members have the last records of this node, or the deadline `until`
+    /// has passed.
     pub(super) fn await_sync(&mut self, now: Now, ticket: Option<Ticket>, until: Instant) {
-        let present = |node: &NodeId| self.membership.is_present(*node);
-        let present = self.membership.connected().into_iter().filter(present);
-        let mut unheard: BTreeMap<NodeId, u8> =
-            present.map(|node| (node, GracefulLeave::COMPARISONS)).collect();
+        let is_present = |node: &NodeId| self.membership.is_present(*node);
+        let peers = self.membership.connected().into_iter().filter(is_present);
+        let mut pending: BTreeMap<NodeId, u8> =
+            peers.map(|node| (node, GracefulLeave::COMPARISONS)).collect();
         if !self.migration.has_handed_off_agents() {
-            unheard.clear();
+            pending.clear();
         }
-        for peer in unheard.keys() {
+        for peer in pending.keys() {
             self.gossip.schedule_sync(now, *peer, self.events.ranges(), &mut self.out);
         }
-        self.graceful_leave = Some(GracefulLeave { ticket, pending: unheard, until });
+        self.graceful_leave = Some(GracefulLeave { ticket, pending, until });
         self.finish_leave_if_synced(now);
     }
 
-    /// Records a digest comparison with `peer`. The peer is up to date if this node is: the new
-    /// nodes of the agents report the hand-over.
+    /// Records a digest comparison with `peer`.
+    ///
+    /// The comparison counts only if this node has the records in which the new nodes report the
+    /// agents that they took over. The peer then has those records too.
     pub(super) fn on_leave_synced(&mut self, now: Now, peer: NodeId) {
         let Some(graceful_leave) = &mut self.graceful_leave else { return };
-        let Some(left) = graceful_leave.pending.get_mut(&peer) else { return };
+        let Some(remaining_comparisons) = graceful_leave.pending.get_mut(&peer) else { return };
         if self.migration.all_targets_published(&self.gossip, &self.membership) {
-            *left -= 1;
+            *remaining_comparisons -= 1;
         }
-        if *left == 0 {
+        if *remaining_comparisons == 0 {
             graceful_leave.pending.remove(&peer);
         } else {
             self.gossip.schedule_sync(now, peer, self.events.ranges(), &mut self.out);
@@ -92,14 +96,17 @@ impl Node {
         }
     }
 
+    /// Completes the leave once all members are synchronized and the data is backed up, or at the
+    /// deadline.
     pub(super) fn finish_leave_if_synced(&mut self, now: Now) {
         if self.graceful_leave.is_none() {
             return;
         }
         let is_backed_up = self.data.is_handed_over(&self.supervision, self.local_view());
-        let heard =
-            |it: &mut GracefulLeave| it.pending.is_empty() && is_backed_up || it.until <= now.at;
-        if let Some(GracefulLeave { ticket, .. }) = self.graceful_leave.take_if(heard) {
+        let is_complete = |leave: &mut GracefulLeave| {
+            leave.pending.is_empty() && is_backed_up || leave.until <= now.at
+        };
+        if let Some(GracefulLeave { ticket, .. }) = self.graceful_leave.take_if(is_complete) {
             let Some(ticket) = ticket else { return self.finish_hand_over() };
             self.events.record_waiting(now, &mut self.out);
             self.membership.leave(&mut self.out);

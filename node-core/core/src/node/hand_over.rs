@@ -18,12 +18,12 @@ use crate::{
 #[derive(Clone, Copy, Debug)]
 pub(super) struct PendingHandOver {
     ticket: Ticket,
-    before: HandOverReason,
+    reason: HandOverReason,
     pub(super) until: Instant,
 }
 
 impl Node {
-    /// Returns `true` if an evacuation of `member` has another node for an agent.
+    /// Returns `true` if another node would take the agent if `member` were evacuated.
     #[must_use]
     pub fn has_other_node(&self, name: &Name, member: NodeId) -> bool {
         let context = MigrationContext { view: self.local_view(), supervision: &self.supervision };
@@ -35,7 +35,7 @@ impl Node {
     pub(super) fn begin_hand_over(
         &mut self,
         ticket: Ticket,
-        before: HandOverReason,
+        reason: HandOverReason,
         limit: Duration,
     ) -> Option<CommandOutcome> {
         if self.supervision.is_leaving() || self.present() < 2 {
@@ -43,8 +43,8 @@ impl Node {
         }
         self.finish_hand_over();
         let until = self.now.at + limit;
-        self.hand_over = Some(PendingHandOver { ticket, before, until });
-        self.migration.hand_over(before, until, &mut self.out);
+        self.hand_over = Some(PendingHandOver { ticket, reason, until });
+        self.migration.hand_over(reason, until, &mut self.out);
         None
     }
 
@@ -62,18 +62,19 @@ impl Node {
         }
     }
 
-    /// Answers the command. Before a sleep, the node accepts no agents until it has resumed.
+    /// Replies to the pending hand-over command. After a hand-over for a sleep, the node accepts no
+    /// agents until it has resumed.
     pub(super) fn finish_hand_over(&mut self) {
-        let Some(PendingHandOver { ticket, before, .. }) = self.hand_over.take() else { return };
-        self.graceful_leave.take_if(|sync| sync.is_for_hand_over());
+        let Some(PendingHandOver { ticket, reason, .. }) = self.hand_over.take() else { return };
+        self.graceful_leave.take_if(|leave| leave.is_for_hand_over());
         self.replies.push((ticket, Ok(CommandOutcome::Done)));
-        if before == HandOverReason::Departure {
+        if reason == HandOverReason::Departure {
             self.migration.end_hand_over(local_view!(self), &mut self.out);
         }
     }
 
-    /// Announces the sleep, and closes the agents to the network, which may be another at the
-    /// resume.
+    /// Announces the sleep, and stops serving agents to the current network, because the machine
+    /// may resume in a different one.
     pub(super) fn on_suspending(&mut self, now: Now) {
         self.on_networks(Vec::new());
         self.membership.suspend(now, &mut self.out);
@@ -81,7 +82,7 @@ impl Node {
 
     /// Accepts agents again after a sleep, or after a cancelled one.
     pub(super) fn end_sleep(&mut self) {
-        if self.hand_over.is_none_or(|pending| pending.before == HandOverReason::Sleep) {
+        if self.hand_over.is_none_or(|pending| pending.reason == HandOverReason::Sleep) {
             self.finish_hand_over();
             self.migration.end_hand_over(local_view!(self), &mut self.out);
         }

@@ -1,9 +1,9 @@
 //! Home networks of a node, and portable computers that are away from them.
 //!
-//! A network is home if the node was created or paired there, if a person named it, or if a member
-//! is in it too and one of the two is a fixed computer. Agents are served to home networks alone. A
-//! portable computer is away from its arrival in another network until its return to a home: the
-//! lack of a network changes nothing.
+//! A network is a home network if the node was created or paired there, if a person marked it, or
+//! if a member is in it too and one of the two is a fixed computer. Agents are served only to home
+//! networks. A portable computer is away from its arrival in another network until its return to a
+//! home network. Having no network at all changes neither state.
 
 use covey_types::{agent::Port, alert::Subject, ids::NodeId, network::NetworkId};
 
@@ -20,7 +20,7 @@ use crate::{
 enum Location {
     Home,
     Foreign,
-    /// No network, or the subnet of a home without its router.
+    /// No network, or the subnet of a home network whose router is not known yet.
     Unknown,
 }
 
@@ -43,7 +43,8 @@ impl Whereabouts {
     }
 
     fn locate(&self, networks: &[NetworkId]) -> Location {
-        // An address is assigned a moment before the route to the router.
+        // An address is assigned a moment before the route to the router, so a home network may
+        // briefly appear without its router.
         let may_be_home = |network: &NetworkId| {
             let mut homes = self.homes.iter().flatten();
             homes.any(|home| NetworkId { router: None, ..*home } == *network)
@@ -72,21 +73,24 @@ impl Node {
 
     /// Returns the members that are known to be portable, including this node.
     pub fn portable_members(&self) -> impl Iterator<Item = NodeId> {
-        let is_portable = |node| summary_of(&self.gossip, node).is_some_and(|it| it.portable);
+        let is_portable =
+            |node| summary_of(&self.gossip, node).is_some_and(|summary| summary.portable);
         self.roster.iter().map(|(node, _)| node).filter(move |node| is_portable(*node))
     }
 
-    /// Handles the current networks of the machine. Those seen between the announcement of a sleep
-    /// and the sleep itself would be outdated at the resume.
+    /// Handles the current networks of the machine.
+    ///
+    /// Networks that are reported between the announcement of a sleep and the sleep itself are
+    /// ignored, because they would be outdated at the resume.
     pub(super) fn on_networks(&mut self, networks: Vec<NetworkId>) {
         if networks == self.networks || self.membership.is_asleep() && !networks.is_empty() {
             return;
         }
         self.networks = networks;
-        let shared = self.networks_shared_with(self.roster.iter().map(|(node, _)| node));
+        let shared_networks = self.networks_shared_with(self.roster.iter().map(|(node, _)| node));
         self.relocate(|whereabouts, networks| {
             let is_first = whereabouts.homes.is_none();
-            whereabouts.add_homes(if is_first { networks } else { &shared });
+            whereabouts.add_homes(if is_first { networks } else { &shared_networks });
         });
     }
 
@@ -95,18 +99,23 @@ impl Node {
         if self.networks.iter().all(|network| self.profile.whereabouts.is_home(network)) {
             return;
         }
-        let shared = self.networks_shared_with([member]);
-        if !shared.iter().all(|network| self.profile.whereabouts.is_home(network)) {
-            self.relocate(|whereabouts, _| whereabouts.add_homes(&shared));
+        let shared_networks = self.networks_shared_with([member]);
+        if !shared_networks.iter().all(|network| self.profile.whereabouts.is_home(network)) {
+            self.relocate(|whereabouts, _| whereabouts.add_homes(&shared_networks));
         }
     }
 
-    /// Returns the current networks that a present member is in too, unless both computers are
-    /// portable. A member behind a tunnel reports another router, whatever its addresses.
+    /// Returns the current networks that this node shares with a present member, unless both
+    /// computers are portable.
+    ///
+    /// A member behind a tunnel does not count even in the same subnet, because it reports another
+    /// router.
     fn networks_shared_with(&self, members: impl IntoIterator<Item = NodeId>) -> Vec<NetworkId> {
-        let present = |node: &NodeId| *node != self.me && self.membership.is_present(*node);
-        let summaries =
-            members.into_iter().filter(present).filter_map(|node| summary_of(&self.gossip, node));
+        let is_present_peer = |node: &NodeId| *node != self.me && self.membership.is_present(*node);
+        let summaries = members
+            .into_iter()
+            .filter(is_present_peer)
+            .filter_map(|node| summary_of(&self.gossip, node));
         summaries
             .filter(|summary| !(summary.portable && self.is_portable()))
             .flat_map(|summary| summary.networks.iter().copied())
@@ -128,7 +137,7 @@ impl Node {
         self.relocate(Whereabouts::add_homes);
     }
 
-    /// Names the current networks as homes, or withdraws that.
+    /// Marks the current networks as home networks, or removes that mark.
     pub(super) fn set_home(&mut self, home: bool) -> Result<(), CommandError> {
         if self.networks.is_empty() {
             return Err(CommandError::NoNetwork);
@@ -146,26 +155,29 @@ impl Node {
         Ok(())
     }
 
-    /// Overrides the battery; `None` follows it again.
+    /// Declares this computer portable or fixed; with `None`, a battery makes it portable.
     pub(super) fn set_portable(&mut self, portable: Option<bool>) {
         self.relocate(|whereabouts, _| whereabouts.portable = portable);
     }
 
-    /// Applies `change`, which gets the current networks, and draws the consequences.
+    /// Applies `change` to the whereabouts, passing it the current networks. Then updates the away
+    /// state, the stored profile, the admitted networks and the summary.
     pub(super) fn relocate(&mut self, change: impl FnOnce(&mut Whereabouts, &[NetworkId])) {
-        let before = self.profile.whereabouts.clone();
+        let old_whereabouts = self.profile.whereabouts.clone();
         change(&mut self.profile.whereabouts, &self.networks);
         self.profile.whereabouts.away_since = match self.location() {
             _ if !self.is_portable() => None,
             Location::Home => None,
-            Location::Foreign => before.away_since.or_else(|| Some(self.out.stamp(self.now))),
-            Location::Unknown => before.away_since,
+            Location::Foreign => {
+                old_whereabouts.away_since.or_else(|| Some(self.out.stamp(self.now)))
+            }
+            Location::Unknown => old_whereabouts.away_since,
         };
         let Profile { whereabouts, .. } = &self.profile;
-        if *whereabouts != before {
+        if *whereabouts != old_whereabouts {
             self.out.record(StoreRecord::Profile(self.profile.clone()));
         }
-        if whereabouts.away_since != before.away_since {
+        if whereabouts.away_since != old_whereabouts.away_since {
             self.supervision.schedule_all_evaluations(&self.gossip);
         }
         let homes = self.networks.iter().copied().filter(|network| whereabouts.is_home(network));
@@ -177,7 +189,8 @@ impl Node {
         self.profile.whereabouts.locate(&self.networks)
     }
 
-    /// Returns the network of this machine, a home if there are several; `None` without any.
+    /// Returns the current network of this machine, preferring a home network; `None` without a
+    /// network.
     pub(super) fn network_view(&self) -> Option<NetworkView> {
         let is_home = |network: &&NetworkId| self.profile.whereabouts.is_home(network);
         let home = self.networks.iter().find(is_home);
@@ -188,9 +201,10 @@ impl Node {
     /// Returns the problem of a fixed computer whose agents are closed to an unknown network.
     pub(super) fn network_problem(&self) -> Option<ProblemView> {
         let network = self.network_view().filter(|network| !network.home && !self.is_away())?;
-        let hosted = self.gossip.agents_of(self.me);
-        let mut hosted = hosted.filter_map(|(name, _)| desired_state(&self.gossip, name));
-        hosted.find(|wanted| Port::is_any_on_lan(&wanted.spec.ports))?;
+        let local_agents = self.gossip.agents_of(self.me);
+        let mut local_agents =
+            local_agents.filter_map(|(name, _)| desired_state(&self.gossip, name));
+        local_agents.find(|desired| Port::is_any_on_lan(&desired.spec.ports))?;
         let text = "Unknown network: agents are closed to its devices";
         let detail = format!(
             "If {} is your home, for example with a new router, mark it as home.",

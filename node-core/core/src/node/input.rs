@@ -75,7 +75,7 @@ pub enum Input {
         ticket: Ticket,
     },
     /// Records could not be written; the node refuses changes until
-    /// [`StoreMended`](Self::StoreRecovered). If the records are written after all,
+    /// [`StoreRecovered`](Self::StoreRecovered). If the records are written after all,
     /// [`Appended`](Self::Appended) follows.
     AppendFailed {
         /// Ticket of the [`Effect::Append`](crate::Effect::Append).
@@ -158,7 +158,7 @@ pub enum Input {
     Measured(Vec<Breach>),
     /// Notifications about an alert were sent, or abandoned.
     AlertNotified(AlertNotice),
-    /// All problems that only the shell knows; reported on change.
+    /// All problems that the shell detects and the state machine cannot see; reported on change.
     Problems(Vec<ProblemView>),
     /// State of the disk; reported on change.
     Disk(DiskState),

@@ -29,24 +29,24 @@ impl Node {
     #[must_use]
     pub fn exported_state(&self) -> ExportedState {
         let (agents, foreign_agents) = self.split_agents();
-        let others = self.roster.iter().filter(|(node, _)| *node != self.me).count();
+        let other_members = self.roster.iter().filter(|(node, _)| *node != self.me).count();
         ExportedState {
             cluster: self.cluster(),
             cluster_name: self.profile.cluster_name.clone(),
             founded: self.profile.founded,
-            others: u32::try_from(others).unwrap_or(u32::MAX),
+            others: u32::try_from(other_members).unwrap_or(u32::MAX),
             agents: agents.into_values().map(|(_, spec)| spec).collect(),
             foreign_agents,
             counters: self.crdt_counters().collect(),
             variables: self.crdt_variables(CrdtScope::Global, usize::MAX),
             locals: self.crdt.locals().map(|(name, _)| name.clone()).collect(),
-            events: self.events.ranges().get(&self.me).map_or(0, |held| held.count()),
+            events: self.events.ranges().get(&self.me).map_or(0, |range| range.count()),
             secrets: self.own_secrets().into_iter().map(|(name, _)| name).collect(),
         }
     }
 
-    /// Time for the end of a membership to reach the members: gossip takes some milliseconds.
-    /// Members that miss the message receive it from others.
+    /// Time for the end of a membership to reach the members. Gossip takes a few milliseconds, and
+    /// members that miss the message receive it from others.
     const DEPARTURE_DELAY: Duration = Duration::from_millis(500);
 
     /// Ends the membership of this node, which founds a new cluster after [`Self::DEPARTURE_DELAY`].
@@ -82,9 +82,10 @@ impl Node {
         founded: Wall,
     ) {
         let state = self.exported_state();
-        let may_want = certificate.role().is_some_and(|role| role >= Role::Operator);
-        self.imported = if may_want { self.split_agents().0 } else { ImportedAgents::new() };
-        let secrets = if may_want { self.own_secrets() } else { Vec::new() };
+        let may_start_agents = certificate.role().is_some_and(|role| role >= Role::Operator);
+        self.imported =
+            if may_start_agents { self.split_agents().0 } else { ImportedAgents::new() };
+        let secrets = if may_start_agents { self.own_secrets() } else { Vec::new() };
         let agents = u32::try_from(self.imported.len()).unwrap_or(u32::MAX);
         let from = state.cluster_name.clone();
         // A newly started node has no previous cluster to report.
@@ -112,22 +113,27 @@ impl Node {
     /// Writes the transferred agents to the new cluster with the oldest possible stamp, so that
     /// existing agents of the same name win.
     fn import_agents(&mut self, now: Now) {
-        let first = Stamp { wall: Wall(0), counter: 0, node: self.me };
-        for (key, value) in self.imported.iter().flat_map(|(name, agent)| shared_of(name, agent)) {
-            self.gossip.adopt(now, key, first, value, &mut self.out);
+        let oldest_stamp = Stamp { wall: Wall(0), counter: 0, node: self.me };
+        for (key, value) in
+            self.imported.iter().flat_map(|(name, agent)| shared_entries(name, agent))
+        {
+            self.gossip.adopt(now, key, oldest_stamp, value, &mut self.out);
         }
     }
 
-    /// Handles the new cluster's state of a transferred agent: an existing agent of the same name
-    /// wins and is reported as a conflict; a tombstone does not prevent the transfer.
+    /// Handles a change of the specification or intent of a transferred agent.
+    ///
+    /// If the new cluster has a different agent of the same name, that agent wins and a conflict is
+    /// reported. If it has only a tombstone, the transferred agent is written again with a new
+    /// stamp.
     pub(super) fn on_imported_agent(&mut self, now: Now, key: &SharedKey) {
         let (SharedKey::Spec(name) | SharedKey::Intent(name)) = key else { return };
         let Some((intent, spec)) = self.imported.get(name) else { return };
         let shared = self.gossip.shared();
-        let there = shared.get(&SharedKey::Spec(name.clone()));
-        let wanted = shared.get(&SharedKey::Intent(name.clone()));
-        match (there, wanted) {
-            (Some(SharedValue::Spec(there)), Some(_)) if there == spec => return,
+        let cluster_spec = shared.get(&SharedKey::Spec(name.clone()));
+        let cluster_intent = shared.get(&SharedKey::Intent(name.clone()));
+        match (cluster_spec, cluster_intent) {
+            (Some(SharedValue::Spec(cluster_spec)), Some(_)) if cluster_spec == spec => return,
             (Some(_), Some(_)) => {
                 // The instances here would otherwise compete with those of the cluster's agent.
                 for instance in spec.instances() {
@@ -140,27 +146,27 @@ impl Node {
             }
             (None, _) | (_, None) => {}
         }
-        for (key, value) in shared_of(name, &(Arc::clone(intent), Arc::clone(spec))) {
+        for (key, value) in shared_entries(name, &(Arc::clone(intent), Arc::clone(spec))) {
             self.gossip.share(now, key, value, &mut self.out);
         }
     }
 
     /// Returns the agents of this node's user, and the names of the remaining agents.
     fn split_agents(&self) -> (ImportedAgents, Vec<Name>) {
-        let mut own = ImportedAgents::new();
-        let mut foreign = Vec::new();
+        let mut own_agents = ImportedAgents::new();
+        let mut foreign_agents = Vec::new();
         for (key, value) in self.gossip.shared().iter() {
             let (SharedKey::Intent(name), SharedValue::Intent(intent)) = (key, value) else {
                 continue;
             };
             match spec_of(&self.gossip, name) {
                 Some(spec) if intent.owner == self.me => {
-                    own.insert(name.clone(), (Arc::clone(intent), spec));
+                    own_agents.insert(name.clone(), (Arc::clone(intent), spec));
                 }
-                Some(_) | None => foreign.push(name.clone()),
+                Some(_) | None => foreign_agents.push(name.clone()),
             }
         }
-        (own, foreign)
+        (own_agents, foreign_agents)
     }
 }
 
@@ -171,7 +177,7 @@ fn spec_of(gossip: &GossipState, name: &Name) -> Option<Arc<AgentSpec>> {
     }
 }
 
-fn shared_of(
+fn shared_entries(
     name: &Name,
     (intent, spec): &(Arc<Intent>, Arc<AgentSpec>),
 ) -> [(SharedKey, SharedValue); 2] {

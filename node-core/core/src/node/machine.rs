@@ -79,12 +79,14 @@ pub struct Node {
     pub(super) disk: DiskState,
     /// Earliest time of the next published load.
     load_due: Instant,
+    /// Listening addresses of the fabric.
     pub(super) addresses: Vec<String>,
     /// Listening addresses of the lobby.
     pub(super) lobby: Vec<String>,
     /// LAN addresses; empty before the first report.
     pub(super) lan_addresses: Vec<LanAddress>,
-    /// Current local networks; empty before the first report, and from a sleep to the next one.
+    /// Current local networks; empty before the first report, and from a sleep until the next
+    /// report.
     pub(super) networks: Vec<NetworkId>,
     pub(super) gossip: GossipState,
     pub(super) roster: Roster,
@@ -96,7 +98,7 @@ pub struct Node {
     pub(super) migration: Migration,
     pub(super) crdt: CrdtState,
     pub(super) monitor: AlertMonitor,
-    /// Problems that only the shell knows.
+    /// Problems that the shell detects and reports to this state machine.
     pub(super) shell_problems: Vec<ProblemView>,
     pub(super) problem_watch: ProblemWatch,
     secrets: Secrets,
@@ -108,7 +110,7 @@ pub struct Node {
     /// Addresses that members reported in the lobby.
     pub(super) reported_addresses: BTreeMap<NodeId, Vec<String>>,
     /// Rate limit of frequent events.
-    pub(super) minute: EventBudget,
+    pub(super) event_budget: EventBudget,
     /// Agents transferred from the previous cluster.
     pub(super) imported: ImportedAgents,
     /// Error of the store while it accepts no writes.
@@ -131,9 +133,9 @@ pub struct Node {
 impl Node {
     /// Maximum number of internal events per step. A command with 100,000 names causes about four
     /// per name.
-    const MAX_STEP: u32 = 1 << 22;
-    /// Minimum change of the load that is published: in percent of a CPU, and in MiB.
-    const LOAD_GRAIN: (u32, u32) = (10, 64);
+    const MAX_EVENTS_PER_STEP: u32 = 1 << 22;
+    /// Minimum change of the load that is published, as CPU percent and memory in MiB.
+    const MIN_LOAD_CHANGE: (u32, u32) = (10, 64);
 
     /// Returns the id of this node.
     #[must_use]
@@ -179,7 +181,7 @@ impl Node {
             Input::DialFailed { peer, failure } => {
                 self.membership.on_dial_failed(now, peer, failure, &mut self.out);
             }
-            Input::Found(found) => self.pairing.on_found(now, found),
+            Input::Found(discovered_node) => self.pairing.on_found(now, discovered_node),
             Input::LobbyAsked { from, ticket, request } => {
                 let admins = self.other_admins();
                 self.pairing.on_lobby_request(now, from, ticket, request, admins);
@@ -234,7 +236,7 @@ impl Node {
             }
             Input::Networks(networks) => self.on_networks(networks),
             Input::Sampled(load) => self.on_sample(load),
-            Input::Measured(found) => self.on_measured(now, found),
+            Input::Measured(breaches) => self.on_measured(now, breaches),
             Input::AlertNotified(notice) => self.on_alert_notified(&notice),
             Input::Problems(problems) => self.shell_problems = problems,
             Input::Disk(disk) => self.on_disk(disk),
@@ -255,6 +257,7 @@ impl Node {
         self.finish(now);
     }
 
+    /// Stores a state that an agent exported, unless a restart was requested for that instance.
     fn on_snapshot(&mut self, name: &Name, epoch: Epoch, state: AgentState) {
         if !self.supervision.is_restart_requested(name, epoch) {
             let view = local_view!(self);
@@ -306,18 +309,20 @@ impl Node {
     /// Returns the due time of [`Self::handle_timeout`].
     #[must_use]
     pub fn poll_timeout(&self) -> Option<Instant> {
-        let due = [
+        let deadlines = [
             self.membership.next_timeout(),
             self.gossip.next_timeout(),
             self.supervision.next_timeout(self.now),
             self.migration.next_timeout(self.local_view()),
         ];
         let graceful_leave = self.graceful_leave.as_ref().map(GracefulLeave::until);
-        let due = due.into_iter().chain(self.registry.next_timeout()).chain(graceful_leave);
-        let due = due.chain(self.data.next_timeout());
-        let due = due.chain(self.omitted_timeout()).chain(self.departure.map(|(_, at)| at));
-        let due = due.chain(self.hand_over.map(|pending| pending.until));
-        due.chain(self.events.next_timeout()).chain(self.pairing.next_timeout()).min()
+        let deadlines =
+            deadlines.into_iter().chain(self.registry.next_timeout()).chain(graceful_leave);
+        let deadlines = deadlines.chain(self.data.next_timeout());
+        let deadlines =
+            deadlines.chain(self.omitted_timeout()).chain(self.departure.map(|(_, at)| at));
+        let deadlines = deadlines.chain(self.hand_over.map(|pending| pending.until));
+        deadlines.chain(self.events.next_timeout()).chain(self.pairing.next_timeout()).min()
     }
 
     fn on_disconnected(&mut self, now: Now, peer: NodeId) {
@@ -330,11 +335,11 @@ impl Node {
             return;
         }
         match message {
-            Message::Detector(detect) => {
-                if let Some((node, incarnation)) = detect.incarnation(from) {
+            Message::Detector(detector_message) => {
+                if let Some((node, incarnation)) = detector_message.incarnation(from) {
                     self.gossip.begin_incarnation(node, incarnation, &mut self.out);
                 }
-                self.membership.on_detect(now, from, detect, &mut self.out);
+                self.membership.on_detect(now, from, detector_message, &mut self.out);
             }
             Message::Migration(message) => {
                 let context = migration_context!(self);
@@ -369,14 +374,16 @@ impl Node {
         }
     }
 
+    /// Publishes a load sample if it differs enough from the last published one, and a publication
+    /// is due.
     fn on_sample(&mut self, load: MachineLoad) {
-        let (percent, mib) = Self::LOAD_GRAIN;
-        let near = load.cpu_percent.abs_diff(self.load.cpu_percent) < percent
+        let (percent, mib) = Self::MIN_LOAD_CHANGE;
+        let is_similar = load.cpu_percent.abs_diff(self.load.cpu_percent) < percent
             && load.used_mib.abs_diff(self.load.used_mib) < mib
             && load.messages_per_s == self.load.messages_per_s;
-        let members = u32::try_from(self.roster.iter().count()).unwrap_or(u32::MAX);
-        if !near && self.load_due <= self.now.at {
-            self.load_due = self.now.at + self.load_interval() * members;
+        let member_count = u32::try_from(self.roster.iter().count()).unwrap_or(u32::MAX);
+        if !is_similar && self.load_due <= self.now.at {
+            self.load_due = self.now.at + self.load_interval() * member_count;
             self.load = load;
             self.publish_summary();
         }
@@ -419,7 +426,7 @@ impl std::fmt::Debug for Node {
 }
 
 impl Profile {
-    fn founded(name: String, certificate: Certificate, founded: Wall) -> Self {
+    fn for_new_cluster(name: String, certificate: Certificate, founded: Wall) -> Self {
         Self {
             cluster_name: name.clone(),
             name,

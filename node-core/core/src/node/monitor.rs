@@ -16,24 +16,25 @@ use crate::{
 impl Node {
     /// Handles exceeded thresholds and lasting problems. Before this node has synchronized with the
     /// cluster, it neither raises nor clears alerts.
-    pub(super) fn on_measured(&mut self, now: Now, mut found: Vec<Breach>) {
+    pub(super) fn on_measured(&mut self, now: Now, mut breaches: Vec<Breach>) {
         if self.supervision.is_settled() {
-            found.retain(|breach| self.is_covered(breach));
+            breaches.retain(|breach| self.is_covered(breach));
             let voters = self.supervision.voters();
             let cluster = self.cluster();
-            found.extend(self.problem_watch.quorum(now, voters, cluster));
+            breaches.extend(self.problem_watch.quorum(now, voters, cluster));
             if self.problem_watch.is_due(now.at) {
                 let problems = self.problems();
                 let alerts = self.alerts(now.wall);
                 self.problem_watch.evaluate(now, &problems, &alerts, &self.settings);
             }
-            found.extend(self.problem_watch.breaches());
+            breaches.extend(self.problem_watch.breaches());
             let inputs = local_view!(self);
-            self.monitor.on_measured(found, inputs, &mut self.out);
+            self.monitor.on_measured(breaches, inputs, &mut self.out);
         }
     }
 
-    /// Returns `false` for a breach of a user's rule for nodes with other names.
+    /// Returns `false` if the breach is of a user-defined rule whose node names do not match this
+    /// node.
     fn is_covered(&self, breach: &Breach) -> bool {
         let (AlertRule::Own(rule), Some(node)) = (breach.rule, breach.subject.node()) else {
             return true;
@@ -65,9 +66,9 @@ impl Node {
         command: &AlertCommand,
     ) -> Result<(), CommandError> {
         let inputs = local_view!(self);
-        let found =
-            AlertMonitor::on_command(actor, (rule, subject), command, inputs, &mut self.out);
-        if found { Ok(()) } else { Err(CommandError::NoAlert) }
+        let is_applied =
+            AlertMonitor::on_command(actor, rule, subject, command, inputs, &mut self.out);
+        if is_applied { Ok(()) } else { Err(CommandError::NoAlert) }
     }
 
     /// Returns the latest alert of every rule and subject.

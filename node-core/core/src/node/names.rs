@@ -115,9 +115,8 @@ impl Node {
     /// Rejects new names on a leaving or draining node, since they would be lost with it.
     pub(super) fn refuse_if_draining(&self) -> Result<(), CommandError> {
         let scheduling = self.gossip.shared().get(&SharedKey::Scheduling(self.me));
-        let drained =
-            matches!(scheduling, Some(SharedValue::Scheduling(it)) if it.drain_until.is_some());
-        if self.supervision.is_leaving() || drained {
+        let is_draining = matches!(scheduling, Some(SharedValue::Scheduling(setting)) if setting.drain_until.is_some());
+        if self.supervision.is_leaving() || is_draining {
             return Err(NameError::Draining.into());
         }
         Ok(())

@@ -26,7 +26,8 @@ impl Node {
     /// Returns the open problems and notices, given the views of the members.
     pub(super) fn problems_with(&self, nodes: &[NodeView]) -> Vec<ProblemView> {
         let mut problems = self.shell_problems.clone();
-        // The shell names the path and the fault, a moment later.
+        // Reports the write error until the shell, a moment later, reports the fault of the disk
+        // with its path.
         if let Some(reason) = self.read_only.as_ref().filter(|_| self.disk == DiskState::Healthy) {
             let text = format!("This node cannot write to its disk: {reason}");
             let problem = ProblemView::new(ProblemKind::DiskFailing, Subject::Node(self.me), text);
@@ -43,17 +44,20 @@ impl Node {
     }
 
     fn quorum_problem(&self, nodes: &[NodeView]) -> Option<ProblemView> {
-        /// Time in which the survivor of two sees the loss, and the shell reports that it continues.
-        const SURVIVOR_MS: u64 = 5_000;
+        /// Time after the loss of one of two nodes in which no lost majority is reported. Within it
+        /// the shell reports that the survivor continues alone.
+        const SURVIVOR_GRACE_MS: u64 = 5_000;
         let is_just_lost = |node: &NodeView| {
-            self.loss(node.id).is_some() && self.now.wall.0.abs_diff(node.since.0) < SURVIVOR_MS
+            self.loss(node.id).is_some()
+                && self.now.wall.0.abs_diff(node.since.0) < SURVIVOR_GRACE_MS
         };
         if self.shell_problems.iter().any(|problem| problem.kind == ProblemKind::NoQuorum)
             || nodes.len() == 2 && nodes.iter().filter(|node| !node.this).any(is_just_lost)
         {
             return None;
         }
-        let Voters { have, need } = Some(self.supervision.voters()).filter(|it| it.is_lost())?;
+        let Voters { have, need } =
+            Some(self.supervision.voters()).filter(|voters| voters.is_lost())?;
         let text = match have {
             0 => "No majority: no voter is reachable".to_owned(),
             _ => format!("No majority: {have} of {need} needed voters reachable"),
@@ -67,32 +71,37 @@ impl Node {
     }
 
     fn member_problems(&self, nodes: &[NodeView]) -> Vec<ProblemView> {
-        let mut problems: Vec<ProblemView> = nodes.iter().filter_map(remote_disk).collect();
-        let down = nodes.iter().filter(|node| node.state == NodeState::Down);
+        let mut problems: Vec<ProblemView> = nodes.iter().filter_map(remote_disk_problem).collect();
+        let down_nodes = nodes.iter().filter(|node| node.state == NodeState::Down);
         if self.membership.is_isolated(self.roster.iter().map(|(node, _)| node)) {
-            let since = down.map(|node| node.since).max().unwrap_or(self.now.wall);
+            let since = down_nodes.map(|node| node.since).max().unwrap_or(self.now.wall);
             let text = "This computer is cut off: no connection to any other";
             let problem = ProblemView::new(ProblemKind::CutOff, Subject::Node(self.me), text)
                 .detail("Check its cable or Wi-Fi. The data of other computers is outdated.")
                 .since(since)
                 .remedy(Remedy::check_connection());
-            // No alert can leave this computer, and its user is to know.
+            // The problem is marked as alerted directly, so that the local user is notified
+            // although this node cannot reach the cluster.
             problems.push(ProblemView { alerted: Some(since), ..problem });
         } else {
-            problems.extend(down.map(|node| {
-                of_member(ProblemKind::NodeDown, node, format!("No connection to {}", node.name))
-                    .detail("Start Covey there, or check its power and network.")
-                    .since(node.since)
+            problems.extend(down_nodes.map(|node| {
+                member_problem(
+                    ProblemKind::NodeDown,
+                    node,
+                    format!("No connection to {}", node.name),
+                )
+                .detail("Start Covey there, or check its power and network.")
+                .since(node.since)
             }));
         }
         problems.extend(nodes.iter().filter(|node| self.events.is_clock_ahead(node.id, self.now)).map(
             |node| {
                 let text = format!("Clock out of sync on {}", node.name);
-                of_member(ProblemKind::ClockAhead, node, text)
+                member_problem(ProblemKind::ClockAhead, node, text)
                     .detail("Enable network time there. Until then its events and schedules may have the wrong time.")
             },
         ));
-        if nodes.len() > 1 && self.admins() == 1 {
+        if nodes.len() > 1 && self.admin_count() == 1 {
             let cluster = Subject::Cluster(self.cluster());
             let problem = ProblemView::new(ProblemKind::OneAdmin, cluster, "Only one admin")
                 .detail("Without it, no computer can join. Give another member the role Admin.");
@@ -115,8 +124,10 @@ impl Node {
         }
     }
 
-    /// Returns the problem of an alert about a threshold. Alerts without a measurement stem from
-    /// problems, and outlast them.
+    /// Returns the problem for an alert about a threshold.
+    ///
+    /// Alerts without a measured value yield `None`. They were raised for a problem, and may still
+    /// be active when that problem has ended.
     fn threshold_problem(&self, alert: &AlertView, nodes: &[NodeView]) -> Option<ProblemView> {
         if alert.value.is_none() || alert.rule == AlertRule::NoQuorum {
             return None;
@@ -129,23 +140,23 @@ impl Node {
             }
             Subject::Schedule(_) | Subject::Cluster(_) => return None,
         };
-        Some(ProblemView::of_threshold(alert, name))
+        Some(ProblemView::from_threshold_alert(alert, name))
     }
 }
 
-fn of_member(kind: ProblemKind, node: &NodeView, text: String) -> ProblemView {
+fn member_problem(kind: ProblemKind, node: &NodeView, text: String) -> ProblemView {
     ProblemView::new(kind, Subject::Node(node.id), text)
         .remedy(Remedy::view_node(node.id, &node.name))
 }
 
 /// Returns the fault that a present member reports of its disk.
-fn remote_disk(node: &NodeView) -> Option<ProblemView> {
+fn remote_disk_problem(node: &NodeView) -> Option<ProblemView> {
     let is_present =
         matches!(node.state, NodeState::Alive | NodeState::Suspect | NodeState::Resuming);
     if node.this || !is_present {
         return None;
     }
-    let look_there = "The status of that computer has the cause and the remedy.";
+    let see_its_status = "The status of that computer has the cause and the remedy.";
     let (fault, detail) = match node.disk {
         DiskState::Healthy => return None,
         DiskState::Filling => ("Restoring a damaged store", "Other nodes send the data."),
@@ -153,11 +164,12 @@ fn remote_disk(node: &NodeView) -> Option<ProblemView> {
         DiskState::ReadOnly => {
             ("Read-only disk", "Remount the disk as writable. Until then it rejects changes.")
         }
-        DiskState::Failing => ("Disk error", look_there),
-        DiskState::Damaged => ("Damaged store", look_there),
+        DiskState::Failing => ("Disk error", see_its_status),
+        DiskState::Damaged => ("Damaged store", see_its_status),
     };
     let mut problem =
-        of_member(ProblemKind::NodeDisk, node, format!("{fault} on {}", node.name)).detail(detail);
+        member_problem(ProblemKind::NodeDisk, node, format!("{fault} on {}", node.name))
+            .detail(detail);
     if node.disk == DiskState::Filling {
         problem.severity = ProblemSeverity::Warning;
     }

@@ -38,7 +38,8 @@ use crate::{
 };
 
 impl Node {
-    /// Returns the time by which data may be deleted for its age: no wrong clock moves it at once.
+    /// Returns the time to use for deleting data by age. It follows the wall clock at a bounded
+    /// rate, so that a wrong clock deletes nothing at once.
     #[must_use]
     pub fn trusted_time(&self) -> covey_types::Wall {
         self.events.trusted_time(self.now)
@@ -150,13 +151,14 @@ impl Node {
     pub fn status(&self) -> StatusView {
         let nodes = self.nodes();
         let agents = self.agents();
-        let alive: Vec<&NodeView> = nodes
+        let present_nodes: Vec<&NodeView> = nodes
             .iter()
             .filter(|node| {
                 matches!(node.state, NodeState::Alive | NodeState::Suspect | NodeState::Resuming)
             })
             .collect();
-        let equal = alive.iter().filter(|node| node.this || self.gossip.is_equal(node.id)).count();
+        let converged_count =
+            present_nodes.iter().filter(|node| node.this || self.gossip.is_equal(node.id)).count();
         StatusView {
             node: self.me,
             name: self.profile.name.clone(),
@@ -165,14 +167,14 @@ impl Node {
             role: self.roster.role(self.me).unwrap_or(Role::Observer),
             default_role: self.default_role(),
             version: self.machine.version.clone(),
-            nodes_alive: count(alive.len()),
+            nodes_alive: count(present_nodes.len()),
             nodes_known: count(nodes.len()),
             agents_running: count(
                 agents.iter().filter(|agent| agent.phase == Some(AgentPhase::Running)).count(),
             ),
             agents_known: count(agents.len()),
-            converged: count(equal),
-            messages_per_s: alive.iter().map(|node| node.messages_per_s).sum(),
+            converged: count(converged_count),
+            messages_per_s: present_nodes.iter().map(|node| node.messages_per_s).sum(),
             writable: self.read_only.is_none(),
             witness: self.membership.witness(),
             problems: self.problems_with(&nodes),
@@ -197,9 +199,9 @@ impl Node {
         let summary = summary_of(&self.gossip, id).cloned();
         let this = id == self.me;
         let peer = self.membership.peer(id);
-        let judged = self.judged(id);
-        let resuming = judged == PeerState::Alive && self.membership.is_resuming(id);
-        let state = if resuming { NodeState::Resuming } else { displayed_state(judged) };
+        let peer_state = self.judged_state(id);
+        let resuming = peer_state == PeerState::Alive && self.membership.is_resuming(id);
+        let state = if resuming { NodeState::Resuming } else { displayed_state(peer_state) };
         let round_trip_us = |peer: &Peer, percentile| {
             let span = peer.round_trip(percentile).unwrap_or_default();
             u32::try_from(span.as_micros()).unwrap_or(u32::MAX)
@@ -214,12 +216,14 @@ impl Node {
         });
         let certificate = self.certificate_of(id);
         let load = summary.as_ref().map(|summary| summary.load).unwrap_or_default();
-        let known = summary.is_some();
+        let has_summary = summary.is_some();
         let summary = summary.unwrap_or_else(|| {
-            let unheard = NodeSummary::placeholder(id);
+            let placeholder = NodeSummary::placeholder(id);
             match self.gossip.shared().get(&SharedKey::NodeName(id)) {
-                Some(SharedValue::NodeName(name)) => NodeSummary { name: name.clone(), ..unheard },
-                Some(_) | None => unheard,
+                Some(SharedValue::NodeName(name)) => {
+                    NodeSummary { name: name.clone(), ..placeholder }
+                }
+                Some(_) | None => placeholder,
             }
         });
         NodeView {
@@ -244,9 +248,9 @@ impl Node {
             programs: summary.programs,
             scheduling: scheduling_view(id, self.local_view()),
             addresses: summary.addresses,
-            started: known.then_some(summary.started),
+            started: has_summary.then_some(summary.started),
             link,
-            seen_by: self.dissenting_views(id, judged),
+            seen_by: self.dissenting_views(id, peer_state),
             certified_by: certificate.and_then(|certificate| certificate.issuers().last()),
             certified: certificate.and_then(Certificate::issued),
             portable: summary.portable,
@@ -263,27 +267,28 @@ impl Node {
 
     /// Returns the displayed state: a member without a heartbeat since the start of this node
     /// counts as down, unless another member saw a graceful leave.
-    fn judged(&self, id: NodeId) -> PeerState {
-        let judged = self.membership.reported(self.now, id);
-        if judged == self.membership.state(id) {
-            return judged;
+    fn judged_state(&self, id: NodeId) -> PeerState {
+        let own_view = self.membership.reported(self.now, id);
+        if own_view == self.membership.state(id) {
+            return own_view;
         }
-        let left = |state: &PeerState| matches!(state, PeerState::Left | PeerState::Sleeping);
-        self.views_of(id).map(|(_, state)| state).find(left).unwrap_or(judged)
+        let is_announced =
+            |state: &PeerState| matches!(state, PeerState::Left | PeerState::Sleeping);
+        self.views_of(id).map(|(_, state)| state).find(is_announced).unwrap_or(own_view)
     }
 
-    /// Returns the present members whose view of `id` differs from `judged`, the view of this node.
-    fn dissenting_views(&self, id: NodeId, judged: PeerState) -> Vec<PeerOpinionView> {
+    /// Returns the present members whose view of `id` differs from `own_view`, the view of this node.
+    fn dissenting_views(&self, id: NodeId, own_view: PeerState) -> Vec<PeerOpinionView> {
         self.views_of(id)
-            .filter(|(_, state)| *state != judged)
+            .filter(|(_, state)| *state != own_view)
             .map(|(node, state)| PeerOpinionView { node, state: displayed_state(state) })
             .collect()
     }
 
     /// Returns the state of `id` as seen by each reachable member.
     fn views_of(&self, id: NodeId) -> impl Iterator<Item = (NodeId, PeerState)> {
-        let others = self.roster.iter().map(|(node, _)| node);
-        others
+        let members = self.roster.iter().map(|(node, _)| node);
+        members
             .filter(move |node| {
                 *node != self.me && *node != id && self.membership.is_present(*node)
             })
@@ -342,7 +347,8 @@ impl Node {
         let DesiredState { name, spec, intent } = desired;
         let holder = inputs.holder(name);
         let status = holder.map(|(_, status)| status);
-        let holds = inputs.waiting_reasons(desired, self.supervision.places(self.local_view()));
+        let waiting_reasons =
+            inputs.waiting_reasons(desired, self.supervision.may_place(self.local_view()));
         let failure = if holder.is_none() { inputs.failure(desired) } else { None };
         let failed_at = failure.as_ref().map(|(at, _)| *at);
         AgentView {
@@ -364,13 +370,13 @@ impl Node {
                 .and_then(|status| status.last_exit.clone())
                 .or(failure.map(|(_, exit)| exit)),
             replica_of: (spec.name != *name).then(|| spec.name.clone()),
-            waiting: holds.iter().map(|hold| inputs.sentence(hold)).collect(),
+            waiting: waiting_reasons.iter().map(|reason| inputs.sentence(reason)).collect(),
             data: spec
                 .data
                 .as_ref()
                 .and_then(|_| self.data_view(name, holder.map(|(node, _)| node))),
             group: spec.group.clone(),
-            depends_on: spec.depends_on.iter().map(|needs| needs.on.clone()).collect(),
+            depends_on: spec.depends_on.iter().map(|dependency| dependency.on.clone()).collect(),
         }
     }
 
@@ -378,14 +384,17 @@ impl Node {
     fn data_view(&self, name: &Name, holder: Option<NodeId>) -> Option<DataView> {
         let lineage = Lineage::of(name, self.local_view());
         let head = lineage.head()?;
-        let others = lineage.present().filter(|(node, _)| Some(*node) != holder);
-        let copies = others.flat_map(|(_, record)| &record.tips);
+        let other_records = lineage.present().filter(|(node, _)| Some(*node) != holder);
+        let copies = other_records.flat_map(|(_, record)| &record.tips);
         let copies = copies.filter(|tip| head.version.descends_from(&tip.version));
-        let shown =
+        let snapshot =
             copies.min_by_key(|tip| head.version.changes_beyond(&tip.version)).unwrap_or(head);
-        let nodes = lineage.members_with(&shown.version).filter(|it| Some(*it) != holder).collect();
-        let SnapshotFiles { content, size, .. } = shown.files;
-        Some(DataView { content, nodes, taken: shown.taken, size, pause_us: shown.pause_us })
+        let nodes = lineage
+            .members_with(&snapshot.version)
+            .filter(|member| Some(*member) != holder)
+            .collect();
+        let SnapshotFiles { content, size, .. } = snapshot.files;
+        Some(DataView { content, nodes, taken: snapshot.taken, size, pause_us: snapshot.pause_us })
     }
 
     /// Returns the agents, also removed ones, of which a member reports data.
@@ -406,7 +415,8 @@ impl Node {
         self.data.only_on(node, self.local_view())
     }
 
-    /// Returns the present state of a stopped agent, of which files of a person become the child.
+    /// Returns the current snapshot of a stopped agent. Files that a person imports become a
+    /// descendant of this snapshot.
     ///
     /// # Errors
     ///
@@ -445,8 +455,9 @@ impl Node {
     /// Explains the placement that an agent would get if this node's user started the agent now.
     #[must_use]
     pub fn preview_agent(&self, spec: AgentSpec, pin: Option<NodeId>) -> PlacementView {
-        let before = intent_of(&self.gossip, &spec.name);
-        let generation = before.map_or(0, |before| before.generation + 1);
+        let previous_intent = intent_of(&self.gossip, &spec.name);
+        let generation =
+            previous_intent.map_or(0, |previous_intent| previous_intent.generation + 1);
         let intent = Intent {
             run: true,
             generation,
@@ -462,7 +473,7 @@ impl Node {
     fn placement_view(&self, desired: &DesiredState<'_>) -> PlacementView {
         let candidates = self.supervision.candidates(self.local_view());
         let inputs = self.supervision.decision_inputs(self.local_view(), &candidates);
-        let explanation = inputs.explain(desired, self.supervision.places(self.local_view()));
+        let explanation = inputs.explain(desired, self.supervision.may_place(self.local_view()));
         let holder = inputs.holder(&desired.name).map(|(node, _)| node);
         let view = |rating: NodeRating| CandidateView {
             node: rating.node,
@@ -495,7 +506,7 @@ impl Node {
         let view = |target: FailoverTarget| FailoverTargetView {
             agent: target.name,
             to: target.to,
-            waiting: target.holds.iter().map(|hold| inputs.sentence(hold)).collect(),
+            waiting: target.holds.iter().map(|reason| inputs.sentence(reason)).collect(),
         };
         let mut targets: Vec<_> = inputs.failover_targets(node).into_iter().map(view).collect();
         for DataAtStake { agent, text, .. } in self.data_at_stake(&Operation::Retire(node)) {
@@ -503,7 +514,7 @@ impl Node {
             let waiting = vec![format!("Data at risk. {text}")];
             targets.push(FailoverTargetView { agent, to: None, waiting });
         }
-        targets.sort_by(|one, other| one.agent.cmp(&other.agent));
+        targets.sort_by(|a, b| a.agent.cmp(&b.agent));
         Some(targets)
     }
 
@@ -525,15 +536,15 @@ impl Node {
     /// Returns the snapshot of an agent's state kept by this node.
     #[must_use]
     pub fn snapshot_version(&self, name: &Name) -> Option<crate::records::SnapshotVersion> {
-        self.migration.copy(name)
+        self.migration.snapshot_version(name)
     }
 
     /// Returns the default role of the next member.
     pub(super) fn default_role(&self) -> Role {
-        if self.admins() < 2 { Role::Admin } else { Role::Operator }
+        if self.admin_count() < 2 { Role::Admin } else { Role::Operator }
     }
 
-    pub(super) fn admins(&self) -> usize {
+    pub(super) fn admin_count(&self) -> usize {
         self.roster.iter().filter(|(_, role)| *role == Role::Admin).count()
     }
 
@@ -560,12 +571,12 @@ fn without_contents(runtime: &Runtime) -> Runtime {
             runtime.clone()
         }
         Runtime::Program(program) => {
-            let file = |file: &SpecFile| SpecFile {
-                path: file.path.clone(),
+            let strip = |spec_file: &SpecFile| SpecFile {
+                path: spec_file.path.clone(),
                 contents: Arc::from([]),
-                executable: file.executable,
+                executable: spec_file.executable,
             };
-            let files = program.files.iter().map(file).collect();
+            let files = program.files.iter().map(strip).collect();
             Runtime::Program(Program { files, ..program.clone() })
         }
     }

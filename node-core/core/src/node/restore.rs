@@ -49,8 +49,8 @@ pub struct StoredState {
     pub snapshots: Vec<(Name, Snapshot)>,
     /// Data of agents, as the host keeps it.
     pub catalogs: Vec<(Name, Arc<Catalog>)>,
-    /// Start of this node's writes to CRDT counters and variables in its cluster; `None` before the
-    /// first write.
+    /// Time and counter at which this node began to write CRDT counters and variables in its
+    /// cluster; `None` before the first write.
     pub writes_since: Option<(Wall, u32)>,
     pub locals: Vec<(Name, LocalVariable)>,
     /// Ranges of the events, by origin.
@@ -60,7 +60,8 @@ pub struct StoredState {
     pub events_from: u64,
     /// Latest events, oldest first; at most [`crate::event_store::EventStore::RECENT_CAPACITY`].
     pub events: Vec<Arc<EventRecord>>,
-    /// Last known addresses of other nodes, in the lobby and in the fabric: for the network alone.
+    /// Last known addresses of other nodes, as node, lobby addresses and fabric addresses. Only the
+    /// network layer uses them.
     pub addresses: Vec<(NodeId, Vec<String>, Vec<String>)>,
 }
 
@@ -104,8 +105,8 @@ impl Default for Machine {
 }
 
 impl StoredState {
-    /// Returns the time of the latest stamp on disk. Events of the Raft log bear the time of their
-    /// proposer, and order nothing.
+    /// Returns the time of the latest stamp on disk. Events of the Raft log are left out, because
+    /// they carry the time of their proposer and do not take part in the order of the hybrid clock.
     pub(super) fn latest_time(&self) -> Wall {
         let shared = self.shared.iter().map(|(_, stamp, _)| stamp.wall);
         let events = self.events.iter().filter(|event| !event.fact.is_cluster_change());

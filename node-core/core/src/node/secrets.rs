@@ -35,14 +35,14 @@ impl Node {
         names.iter().map(open).collect()
     }
 
-    /// Tries the agents again that could not start on this node without the secret.
+    /// Retries the agents that could not start on this node because the secret `name` was missing.
     pub(super) fn on_secret(&mut self, name: &SecretName) {
         if secrets::open(name, &self.key, &self.gossip).is_some() {
             self.supervision.retry_agents_with(name, &self.gossip, &mut self.out);
         }
     }
 
-    /// Tries an agent again that lacked a secret at its start, if the secret has arrived meanwhile.
+    /// Retries an agent that lacked a secret at its start, if the secret has arrived meanwhile.
     pub(super) fn on_failed_start(&mut self, name: &Name, error: &str) {
         let spec = self.spec(name).cloned();
         for secret in spec.iter().flat_map(|spec| &spec.secrets) {
@@ -54,24 +54,25 @@ impl Node {
 
     /// Returns the secrets of this node's user, which are transferred to another cluster.
     pub(super) fn own_secrets(&self) -> Vec<(SecretName, SecretValue)> {
-        let own = self.secrets().into_iter().filter(|secret| secret.owner == self.me);
-        own.filter_map(|SecretView { name, .. }| {
-            let value = secrets::open(&name, &self.key, &self.gossip)?;
-            Some((name, value))
-        })
-        .collect()
+        let own_secrets = self.secrets().into_iter().filter(|secret| secret.owner == self.me);
+        own_secrets
+            .filter_map(|SecretView { name, .. }| {
+                let value = secrets::open(&name, &self.key, &self.gossip)?;
+                Some((name, value))
+            })
+            .collect()
     }
 
     /// Writes the transferred secrets to the new cluster with the oldest possible stamp, so that
     /// existing secrets of the same name win.
     pub(super) fn import_secrets(&mut self, now: Now, imported: &[(SecretName, SecretValue)]) {
-        let first = Stamp { wall: Wall(0), counter: 0, node: self.me };
+        let oldest_stamp = Stamp { wall: Wall(0), counter: 0, node: self.me };
         for (name, value) in imported {
             let readers = std::iter::once(self.me);
             for (key, value) in
                 secrets::seal(self.me, now.wall, name, value, readers, &mut self.out)
             {
-                self.gossip.adopt(now, key, first, value, &mut self.out);
+                self.gossip.adopt(now, key, oldest_stamp, value, &mut self.out);
             }
         }
     }

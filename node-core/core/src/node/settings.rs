@@ -11,10 +11,10 @@ impl Node {
     /// Applies new settings.
     pub(super) fn on_settings(&mut self, now: Now, values: Values) {
         let weight = u8::try_from(values.weight).unwrap_or(u8::MAX);
-        let share = (weight, values.max_agents, values.market_ask);
+        let placement_settings = (weight, values.max_agents, values.market_ask);
         let machine = &mut self.machine;
-        if (machine.weight, machine.max_agents, machine.ask) != share {
-            (machine.weight, machine.max_agents, machine.ask) = share;
+        if (machine.weight, machine.max_agents, machine.ask) != placement_settings {
+            (machine.weight, machine.max_agents, machine.ask) = placement_settings;
             self.publish_summary();
         }
         let retention =
@@ -26,8 +26,10 @@ impl Node {
         self.settings = values;
     }
 
-    /// Returns a member's share of the period in which all members publish their loads: at fifty a
-    /// second, a hundred members publish every two seconds, as often as loads are sampled.
+    /// Returns the interval between two load publications in the whole cluster.
+    ///
+    /// Each node multiplies it by the number of members. At fifty publications per second, each of
+    /// a hundred members publishes every two seconds, which is as often as loads are sampled.
     pub(super) fn load_interval(&self) -> Duration {
         Duration::from_secs(1) / self.settings.loads_per_s.max(1)
     }

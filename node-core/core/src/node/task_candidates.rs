@@ -25,46 +25,51 @@ impl Node {
     /// [`NameQuery::MAX_LIMIT`]; for jobs, the nodes that may run them.
     #[must_use]
     pub fn task_candidates(&self, queue: &Queue) -> Vec<TaskCandidate> {
-        let all: Vec<String> = match queue {
+        let required: Vec<String> = match queue {
             Queue::Agents(capabilities) => capabilities.names().map(str::to_owned).collect(),
             Queue::Jobs(jobs) => return self.job_candidates(jobs),
         };
-        let taken = all.len();
-        let terms = vec![NameTerm::Capabilities { all }];
+        let required_count = required.len();
+        let terms = vec![NameTerm::Capabilities { all: required }];
         let mut query = NameQuery { terms, after: None, limit: Some(NameQuery::MAX_LIMIT) };
-        let mut eligible = Vec::new();
+        let mut candidates = Vec::new();
         for _ in 0..10 {
             let Ok(page) = self.registry().index().search(&query) else { break };
-            let running = page.names.into_iter().filter(|name| name.state == NameState::Running);
-            eligible.extend(running.map(|name| self.task_candidate(name, taken)));
+            let running_agents =
+                page.names.into_iter().filter(|name| name.state == NameState::Running);
+            candidates.extend(running_agents.map(|name| self.task_candidate(name, required_count)));
             let Some(next) = page.next else { break };
             query.after = Some(next);
         }
-        eligible
+        candidates
     }
 
-    fn task_candidate(&self, name: NameView, taken: usize) -> TaskCandidate {
-        let extra = name.capabilities.len().saturating_sub(taken);
-        let places =
-            desired_state(&self.gossip, &name.id).map_or(Some(1), |desired| desired.spec.places());
+    /// Creates the candidate for an agent; `extra_capabilities` counts its capabilities beyond the required
+    /// ones.
+    fn task_candidate(&self, name: NameView, required_count: usize) -> TaskCandidate {
+        let extra_capabilities = name.capabilities.len().saturating_sub(required_count);
+        let concurrency = desired_state(&self.gossip, &name.id)
+            .map_or(Some(1), |desired| desired.spec.concurrency_limit());
         TaskCandidate {
             agent: name.id,
             node: name.node,
-            extra: u32::try_from(extra).unwrap_or(u32::MAX),
+            extra_capabilities: u32::try_from(extra_capabilities).unwrap_or(u32::MAX),
             node_load: self.node_load(name.node),
             ask: summary_of(&self.gossip, name.node).and_then(|summary| summary.ask),
-            places,
+            concurrency,
         }
     }
 
     /// Returns the nodes that would run a program of the submitter as an agent; none if the
-    /// submitter is no operator any more. Each takes as many jobs of a level as it has CPUs.
+    /// submitter is no longer an operator.
+    ///
+    /// Each node takes as many jobs of one level as it has CPUs.
     fn job_candidates(&self, job: &JobQueue) -> Vec<TaskCandidate> {
         let nodes = self.supervision.candidates(self.local_view());
-        let is_owner = |place: &&PlacementCandidate<'_>| {
-            job.is_from(place.node) && place.role >= Role::Operator
+        let is_owner = |member: &&PlacementCandidate<'_>| {
+            job.is_from(member.node) && member.role >= Role::Operator
         };
-        let Some(owner) = nodes.iter().find(is_owner).map(|place| place.node) else {
+        let Some(owner) = nodes.iter().find(is_owner).map(|member| member.node) else {
             return Vec::new();
         };
         let mut spec = AgentSpec::new(Name::of_node(owner), Runtime::Program(Program::default()));
@@ -78,26 +83,26 @@ impl Node {
             owner,
             data_set: DataSetId::default(),
         };
-        let eligible = nodes.iter().filter(|place| {
-            job.permits(place.node) && exclusions(&spec, &intent, place).is_empty()
+        let eligible_nodes = nodes.iter().filter(|member| {
+            job.permits(member.node) && exclusions(&spec, &intent, member).is_empty()
         });
         let candidate = |node: NodeId| {
             let summary = summary_of(&self.gossip, node)?;
             Some(TaskCandidate {
                 agent: Name::of_node(node),
                 node,
-                extra: 0,
+                extra_capabilities: 0,
                 node_load: self.node_load(node),
                 ask: summary.ask,
-                places: Some(summary.cpus.into()),
+                concurrency: Some(summary.cpus.into()),
             })
         };
-        eligible.filter_map(|place| candidate(place.node)).collect()
+        eligible_nodes.filter_map(|member| candidate(member.node)).collect()
     }
 
     /// Returns the latest published load of a node; `None` if unknown.
     fn node_load(&self, node: NodeId) -> Option<NodeLoad> {
         let summary = summary_of(&self.gossip, node)?;
-        Some(NodeLoad::of(summary.load, summary.cpus, summary.memory_mib))
+        Some(NodeLoad::from_machine_load(summary.load, summary.cpus, summary.memory_mib))
     }
 }

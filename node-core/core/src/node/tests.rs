@@ -184,12 +184,12 @@ fn restarted_node_runs_desired_agents_under_a_higher_epoch() {
     let mut node = TestNode::start();
     node.command(Command::StartAgent { spec: Box::new(echo("a")), pin: None, replace: false });
     node.sync();
-    let first = node.started[0].1;
+    let first_epoch = node.started[0].1;
 
     let node = node.restart();
 
     assert_eq!(node.started.len(), 1);
-    assert!(node.started[0].1 > first);
+    assert!(node.started[0].1 > first_epoch);
 }
 
 #[test]
@@ -209,9 +209,9 @@ fn failed_disk_makes_the_node_read_only() {
 fn recovered_disk_retries_failed_writes_and_accepts_commands() {
     let mut node = TestNode::start();
     node.command(Command::StartAgent { spec: Box::new(echo("a")), pin: None, replace: false });
-    let failed = node.unsynced.clone();
+    let failed_writes = node.unsynced.clone();
     node.fail_disk();
-    for (ticket, _) in failed {
+    for (ticket, _) in failed_writes {
         node.input(Input::Appended { ticket });
     }
 
@@ -263,7 +263,7 @@ struct TestNode {
     /// TCP ports at which the node listens for agents.
     listeners: BTreeMap<u16, Name>,
     /// TCP ports at which the node listens for its containers.
-    for_containers: BTreeMap<u16, Name>,
+    container_listeners: BTreeMap<u16, Name>,
     /// Agents that the node serves to the local network.
     on_lan: BTreeSet<Name>,
     replies: Vec<(Ticket, Result<CommandOutcome, CommandError>)>,
@@ -298,7 +298,7 @@ impl TestNode {
                 }
                 StoreRecord::WritesSince(since) => writes_since = Some(since),
                 StoreRecord::Local(name, variable) => drop(locals.insert(name, variable)),
-                StoreRecord::Profile(kept) => profile = Some(kept),
+                StoreRecord::Profile(stored_profile) => profile = Some(stored_profile),
                 StoreRecord::Event(event) => {
                     event_extents.insert(event.origin, SeqRange::up_to(event.seq));
                 }
@@ -319,7 +319,10 @@ impl TestNode {
                     .collect(),
                 snapshots: snapshots.into_iter().collect(),
                 writes_since,
-                locals: locals.into_iter().filter_map(|(name, it)| Some((name, it?))).collect(),
+                locals: locals
+                    .into_iter()
+                    .filter_map(|(name, stored_variable)| Some((name, stored_variable?)))
+                    .collect(),
                 event_extents,
                 events_from,
                 ..StoredState::default()
@@ -329,20 +332,20 @@ impl TestNode {
             pairing: PairingSettings::default(),
         };
         let node = Node::new(now(at_ms), restore);
-        let mut alone = Self {
+        let mut test_node = Self {
             node,
             at_ms,
             unsynced: Vec::new(),
             disk,
             started: Vec::new(),
             listeners: BTreeMap::new(),
-            for_containers: BTreeMap::new(),
+            container_listeners: BTreeMap::new(),
             on_lan: BTreeSet::new(),
             replies: Vec::new(),
             incarnation,
         };
-        alone.drain();
-        alone
+        test_node.drain();
+        test_node
     }
 
     fn restart(mut self) -> Self {
@@ -359,13 +362,14 @@ impl TestNode {
         self.drain();
     }
 
+    /// Performs all pending effects of the node.
     fn drain(&mut self) {
         while let Some(effect) = self.node.poll_effect() {
             #[expect(clippy::wildcard_enum_match_arm, reason = "the rest concerns other nodes")]
             match effect {
                 Effect::Append { ticket, records } => self.unsynced.push((ticket, records)),
                 Effect::Listen(ports) => self.listeners = ports,
-                Effect::ListenForContainers(ports) => self.for_containers = ports,
+                Effect::ListenForContainers(ports) => self.container_listeners = ports,
                 Effect::ServeLan(agents) => self.on_lan = agents,
                 Effect::StartAgent { spec, epoch, .. } => {
                     let mut numbers = spec.ports.iter().filter_map(Port::tcp_number);
@@ -378,6 +382,7 @@ impl TestNode {
         }
     }
 
+    /// Completes all pending writes to the disk.
     fn sync(&mut self) {
         for (ticket, records) in std::mem::take(&mut self.unsynced) {
             self.disk.extend(records);
@@ -403,12 +408,13 @@ impl TestNode {
         self.at_ms = end;
     }
 
-    fn epoch(&self, name: &str) -> (Name, Epoch) {
+    /// Returns the name and epoch of the latest started instance of an agent.
+    fn latest_instance(&self, name: &str) -> (Name, Epoch) {
         self.started.iter().rev().find(|(started, _)| started.as_str() == name).cloned().unwrap()
     }
 
     fn report_started(&mut self, name: &str) {
-        let (name, epoch) = self.epoch(name);
+        let (name, epoch) = self.latest_instance(name);
         self.input(Input::AgentStarted { name, epoch });
     }
 
@@ -418,7 +424,7 @@ impl TestNode {
     }
 
     fn report_exit(&mut self, name: &str, reason: ExitReason) {
-        let (name, epoch) = self.epoch(name);
+        let (name, epoch) = self.latest_instance(name);
         self.input(Input::AgentExited {
             name,
             epoch,
@@ -426,7 +432,8 @@ impl TestNode {
         });
     }
 
-    /// Measures for two seconds: a breach in the first second is an alert in the next.
+    /// Reports two measurements, because a breach that the first one publishes becomes an alert at
+    /// the second.
     fn measure(&mut self) {
         for _ in 0..2 {
             self.input(Input::Measured(Vec::new()));

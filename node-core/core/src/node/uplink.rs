@@ -19,8 +19,8 @@ impl Node {
         self.membership.loss(self.now, node)
     }
 
-    /// Returns `true` if an absent member has had its time to return, and this node was not cut off
-    /// in that time.
+    /// Returns `true` if an absent member has had its time to return while this node was not cut
+    /// off, or if its machine refuses connections.
     #[must_use]
     pub fn has_stayed_away(&self, node: NodeId) -> bool {
         let since = self.membership.reachable_since(self.now, node);
@@ -29,8 +29,10 @@ impl Node {
         self.loss(node).is_some() && (is_late || self.membership.is_refusing(self.now, node))
     }
 
-    /// Handles the result of a probe. A router that is a member falls silent with that member, so the
-    /// link takes its place.
+    /// Handles the result of a probe.
+    ///
+    /// If the router is itself a member, it falls silent with that member and cannot witness its
+    /// loss. The link then serves as the witness.
     pub(super) fn on_uplink(&mut self, now: Now, uplink: Uplink) {
         let uplink = match uplink {
             Uplink::Replied(router) | Uplink::Silent(router) if self.is_member(router) => {
@@ -46,13 +48,14 @@ impl Node {
         self.membership.on_uplink(now, uplink);
     }
 
+    /// Returns `true` if `router` is the computer of another member.
     fn is_member(&self, router: Router) -> bool {
         let prefix = format!("/ip4/{}/", router.ip);
         self.roster.iter().filter(|(node, _)| *node != self.me).any(|(node, _)| {
-            let shared = self.gossip.shared().get(&SharedKey::LanAddresses(node));
-            let is_card = matches!(shared, Some(SharedValue::LanAddresses(cards))
-                if cards.iter().any(|card| router.may_be(Router { ip: card.ip, mac: Some(card.mac) })));
-            is_card || self.addresses_of(node).iter().any(|address| address.starts_with(&prefix))
+            let lan_addresses = self.gossip.shared().get(&SharedKey::LanAddresses(node));
+            let matches_interface = matches!(lan_addresses, Some(SharedValue::LanAddresses(interfaces))
+                if interfaces.iter().any(|interface| router.may_be(Router { ip: interface.ip, mac: Some(interface.mac) })));
+            matches_interface || self.addresses_of(node).iter().any(|address| address.starts_with(&prefix))
         })
     }
 }

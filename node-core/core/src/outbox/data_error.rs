@@ -5,22 +5,23 @@ use covey_types::{agent::SnapshotId, ids::Name};
 /// Reason why a command about an agent's data was refused. Nothing has changed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DataError {
-    /// Start the agent with a data folder.
+    /// The agent has no data folder: start it with one.
     #[error("{name} has no data folder")]
     NoFolder { name: Name },
     /// The agent's data is reachable: there is no loss to accept.
     #[error("{name} does not wait for a computer with its data")]
     NotWaiting { name: Name },
-    /// Choose a conflict, or the last snapshot of a removed agent, on a reachable member.
+    /// The snapshot cannot be discarded: choose a conflict, or the last snapshot of a removed
+    /// agent, on a reachable member.
     #[error("{id} is neither a conflict of {name} nor the data of a removed agent")]
     NotDiscardable { name: Name, id: SnapshotId },
-    /// Stop the agent, and wait for its last snapshot.
+    /// The agent still uses its data: stop it, and wait for its last snapshot.
     #[error("{name} has not stopped yet")]
     InUse { name: Name },
-    /// Remove the cause, so that the present files are not lost.
+    /// The last snapshot failed: remove the cause, so that the present files are not lost.
     #[error("the present files of {name} are in no snapshot: {reason}")]
     SnapshotFailed { name: Name, reason: String },
-    /// Start that computer, or accept the loss.
+    /// The node with the newest data is unreachable: start that computer, or accept the loss.
     #[error("the newest data of {name} may be on {node}, which is not reachable")]
     HolderAbsent { name: Name, node: String },
 }

@@ -41,7 +41,7 @@ pub enum Effect {
     },
     /// Closes all fabric connections to a peer.
     Disconnect { peer: NodeId },
-    /// Sets the response to a bare hello, which discovery announces as well.
+    /// Sets the `Hello` with which the lobby responds to a hello, and which discovery announces.
     SetHello(Hello),
     /// Sends a request in the lobby.
     LobbyRequest { ticket: Ticket, to: NodeId, request: LobbyRequest },
@@ -70,8 +70,8 @@ pub enum Effect {
     },
     /// Drops expired events, oldest first, from the start of every origin; ends in `EventsDropped`.
     DropEvents(Expiry),
-    /// Reports that the disk lost the latest events of this node: remote members hold events up to
-    /// `last`, and the store must accept no more.
+    /// Reports that the disk lost the latest events of this node. Remote members hold its events up
+    /// to `last`, and the store must accept no more.
     Forgotten {
         /// Latest sequence number held by remote members.
         last: u64,
@@ -127,20 +127,25 @@ pub enum Effect {
     },
     /// Sets the route of messages for `name`, or removes the route with `None`.
     Route { name: Name, route: Option<Route> },
-    /// Sets the TCP ports of loopback at which this node accepts connections, each for an agent of
-    /// a different node. All further ports are closed before the next effect, which may start a
-    /// program that listens there.
+    /// Sets the loopback TCP ports at which this node accepts connections, each for an agent on a
+    /// different node.
+    ///
+    /// Ports that are no longer listed are closed before the next effect, which may start a program
+    /// that listens there.
     Listen(BTreeMap<u16, Name>),
-    /// Sets the TCP ports at which this node accepts connections of its containers. The address is
-    /// not loopback, so agents of this node are among them. All further ports are closed before the
-    /// next effect, which may start a program that listens at all addresses.
+    /// Sets the TCP ports at which this node accepts connections from its containers.
+    ///
+    /// The address is not loopback, so the map includes the agents of this node. Ports that are no
+    /// longer listed are closed before the next effect, which may start a program that listens at
+    /// all addresses.
     ListenForContainers(BTreeMap<u16, Name>),
     /// Sets the agents that this node serves to the local network, by HTTP and under their names.
     ServeLan(BTreeSet<Name>),
     /// Probes the link and the default gateway; always answered by
     /// [`Input::Uplink`](crate::Input::Uplink).
     ProbeUplink,
-    /// Sets the networks that those agents are served to: the current ones that are homes.
+    /// Sets the networks to which the agents of `ServeLan` are served: the current networks that
+    /// are home networks.
     AdmitNetworks(Vec<NetworkId>),
     /// Answers a command.
     Reply { ticket: Ticket, result: Result<CommandOutcome, CommandError> },

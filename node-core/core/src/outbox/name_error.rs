@@ -64,14 +64,14 @@ pub enum NameError {
 /// Error of a query.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum QueryError {
-    /// Use fewer terms.
+    /// The query has too many terms.
     #[error("{count} terms are more than {max}")]
     TooManyTerms {
         count: usize,
         /// Maximum number of terms.
         max: usize,
     },
-    /// Choose a page size within the limits.
+    /// The page size is outside the limits.
     #[error("a page of {limit} is not within 1 to {max}")]
     Limit {
         limit: u32,
@@ -85,10 +85,10 @@ pub enum QueryError {
         what: &'static str,
         value: String,
     },
-    /// Set a lower bound, an upper one, or both in order.
+    /// The range has no bound, or its lower bound exceeds its upper bound.
     #[error("no number is between the bounds given for {field}")]
     Bounds { field: String },
-    /// Double negation: remove both.
+    /// The query negates a negated term: remove both negations.
     #[error("a negated term cannot be negated again")]
     Nested,
 }

@@ -27,7 +27,7 @@ pub enum CommandOutcome {
     },
     /// Result per name, in the order of the request.
     Names(Vec<Result<(), CommandError>>),
-    /// Result of a further command on names.
+    /// Result of a `NameCommand`.
     Name(NameOutcome),
     /// Result of a change of a CRDT counter or variable.
     Merged(CrdtOutcome),
@@ -81,7 +81,8 @@ pub enum CommandError {
     /// No local network, or its router has not answered yet: connect the computer first.
     #[error("this computer is in no local network")]
     NoNetwork,
-    /// A member is in this network too, which makes it a home: declare both computers portable.
+    /// The network cannot stop being a home network while another member is in it, unless both
+    /// computers are declared portable.
     #[error("another member is in this network")]
     SharedNetwork,
     /// Unknown secret.
@@ -93,7 +94,7 @@ pub enum CommandError {
         /// Maximum number of secrets.
         max: usize,
     },
-    /// Error of a further command on names.
+    /// Error of a `NameCommand`.
     #[error(transparent)]
     Name(#[from] NameError),
     /// Error of a change of a CRDT counter or variable.

@@ -30,10 +30,10 @@ impl Transcript {
     #[must_use]
     pub fn code(&self) -> PairingCode {
         let hash = blake3::derive_key("covey pairing 1", &self.bytes());
-        let (number, rest) = hash.split_at(8);
+        let (number, word_bytes) = hash.split_at(8);
         // The modulo bias of 2^64 values over 10^6 codes is below 1 in 10^13.
         let number = number.iter().fold(0_u64, |sum, byte| sum << 8 | u64::from(*byte));
-        let words = rest.iter().take(4).filter_map(|byte| WORDS.get(usize::from(*byte)));
+        let words = word_bytes.iter().take(4).filter_map(|byte| WORDS.get(usize::from(*byte)));
         PairingCode {
             digits: format!("{:06}", number % 1_000_000),
             words: words.map(|word| String::from(*word)).collect(),

@@ -36,13 +36,13 @@ struct ProvenSecret {
 impl Pairing {
     pub(super) fn answer(&mut self, now: Now, from: NodeId, request: LobbyRequest) -> LobbyAnswer {
         let Some(hello) = self.hello.clone() else { return LobbyAnswer::Refused(Refusal::Busy) };
-        let answer = match request {
-            LobbyRequest::Hello(theirs) => {
-                self.record_hello(now, from, DiscoveryMethod::Inbound, theirs);
+        let result = match request {
+            LobbyRequest::Hello(peer_hello) => {
+                self.record_hello(now, from, DiscoveryMethod::Inbound, peer_hello);
                 Ok(LobbyAnswer::Hello(hello))
             }
-            LobbyRequest::Ask { hello: theirs, commitment } => self
-                .answer_ask(now, from, theirs, commitment)
+            LobbyRequest::Ask { hello: peer_hello, commitment } => self
+                .answer_ask(now, from, peer_hello, commitment)
                 .map(|nonce| LobbyAnswer::Asked { hello, nonce }),
             LobbyRequest::Reveal { nonce, proof } => self.answer_reveal(now, from, nonce, proof),
             LobbyRequest::Wait => self.answer_wait(from),
@@ -55,31 +55,33 @@ impl Pairing {
             }
             LobbyRequest::Offer => self.answer_offer(from),
         };
-        answer.unwrap_or_else(LobbyAnswer::Refused)
+        result.unwrap_or_else(LobbyAnswer::Refused)
     }
 
     fn answer_ask(
         &mut self,
         now: Now,
         from: NodeId,
-        theirs: Hello,
+        peer_hello: Hello,
         commitment: Commitment,
     ) -> Result<Nonce, Refusal> {
-        self.record_hello(now, from, DiscoveryMethod::Inbound, theirs.clone());
+        self.record_hello(now, from, DiscoveryMethod::Inbound, peer_hello.clone());
         self.check_may_admit(now, from)?;
-        self.resolve_crossing_requests(now, from, &theirs)?;
-        let shares_key = theirs.join_key.is_some() && theirs.join_key == self.join_key_id();
-        if shares_key && self.is_alone() && (!self.has_settled(now.at) || self.defers()) {
+        self.resolve_crossing_requests(now, from, &peer_hello)?;
+        let shares_key = peer_hello.join_key.is_some() && peer_hello.join_key == self.join_key_id();
+        // A lone node with the same join key admits no node until it has had time to discover the
+        // others, and none at all if a better host is nearby.
+        if shares_key && self.is_alone() && (!self.has_settled(now.at) || self.has_better_host()) {
             return Err(Refusal::Busy);
         }
         let nonce = self.nonce();
-        self.join_requests.open(now, from, theirs.sanitized(), commitment, nonce)?;
+        self.join_requests.open(now, from, peer_hello.sanitized(), commitment, nonce)?;
         Ok(nonce)
     }
 
-    fn check_may_admit(&self, now: Now, stranger: NodeId) -> Result<&LocalIdentity, Refusal> {
+    fn check_may_admit(&self, now: Now, node: NodeId) -> Result<&LocalIdentity, Refusal> {
         let identity = self.identity.as_ref().ok_or(Refusal::Busy)?;
-        if identity.revoked.is_revoked(stranger) {
+        if identity.revoked.is_revoked(node) {
             return Err(Refusal::Revoked);
         }
         if !identity.may_admit(now.wall) {
@@ -88,24 +90,27 @@ impl Pairing {
         if self.new_certificate.is_some() { Err(Refusal::Busy) } else { Ok(identity) }
     }
 
-    /// Resolves conflicting join requests. A node with a pending request admits no nodes, or three
-    /// nodes could wait for each other; of two nodes that ask each other, the senior becomes the
-    /// host.
+    /// Resolves a join request that arrives while this node has its own request pending.
+    ///
+    /// A lone node with a pending request admits no nodes, because three nodes could otherwise wait
+    /// for each other. Of two nodes that ask each other, the one with the higher `host_precedence`
+    /// withdraws its request and becomes the host.
     fn resolve_crossing_requests(
         &mut self,
         now: Now,
         from: NodeId,
-        theirs: &Hello,
+        peer_hello: &Hello,
     ) -> Result<(), Refusal> {
-        let Some(host) = self.attempt.as_ref().filter(|ask| ask.is_live()).map(JoinAttempt::host)
+        let Some(host) =
+            self.attempt.as_ref().filter(|attempt| attempt.is_live()).map(JoinAttempt::host)
         else {
             return Ok(());
         };
-        let senior = self
+        let has_precedence = self
             .hello
             .as_ref()
-            .is_some_and(|mine| mine.host_precedence() < theirs.host_precedence());
-        if host == from && senior {
+            .is_some_and(|own_hello| own_hello.host_precedence() < peer_hello.host_precedence());
+        if host == from && has_precedence {
             self.drop_join_request(now);
             return Ok(());
         }
@@ -122,12 +127,14 @@ impl Pairing {
         let Some(request) = self.join_requests.request(from).cloned() else {
             return self.answer_wait(from);
         };
-        let holds = match &request.stage {
-            RequestStage::Shown(shown, _) if *shown == nonce => return Ok(LobbyAnswer::Pending),
+        let is_valid = match &request.stage {
+            RequestStage::Shown(revealed_nonce, _) if *revealed_nonce == nonce => {
+                return Ok(LobbyAnswer::Pending);
+            }
             RequestStage::Shown(..) => false,
-            RequestStage::Sealed(seal) => *seal == Commitment::seal(from, nonce),
+            RequestStage::Sealed(commitment) => *commitment == Commitment::seal(from, nonce),
         };
-        if !holds {
+        if !is_valid {
             self.join_requests.refuse(now.at, from, Refusal::BadReveal);
             return Err(Refusal::BadReveal);
         }
@@ -153,15 +160,15 @@ impl Pairing {
         transcript: &Transcript,
         proof: &Proof,
     ) -> Result<LobbyAnswer, Refusal> {
-        let proven = self
-            .secret_of(proof)
-            .filter(|proven| proven.secret.confirms(ProofSide::Joiner, transcript, proof));
-        let Some(proven) = proven else {
+        let proven_secret = self.secret_of(proof).filter(|proven_secret| {
+            proven_secret.secret.confirms(ProofSide::Joiner, transcript, proof)
+        });
+        let Some(proven_secret) = proven_secret else {
             self.join_requests.refuse(now.at, from, Refusal::BadProof);
             return Err(Refusal::BadProof);
         };
-        let counter_proof = proven.secret.prove(ProofSide::Host, transcript);
-        self.issue(now, from, &request.hello.name, proven.role, Some(counter_proof))?;
+        let counter_proof = proven_secret.secret.prove(ProofSide::Host, transcript);
+        self.issue(now, from, &request.hello.name, proven_secret.role, Some(counter_proof))?;
         self.invites.remove(proof.secret);
         self.answer_wait(from)
     }
@@ -174,6 +181,7 @@ impl Pairing {
         Some(ProvenSecret { secret: key.clone(), role: self.identity.as_ref()?.default_role })
     }
 
+    /// Shows the code of a request to users, and records the request as an event.
     fn show(
         &mut self,
         now: Now,
@@ -203,7 +211,7 @@ impl Pairing {
         if identity.revoked.is_revoked(from) {
             return Err(Refusal::Revoked);
         }
-        Ok(accepted(identity, issued))
+        Ok(accepted_response(identity, issued))
     }
 
     fn answer_admit(
@@ -232,6 +240,7 @@ impl Pairing {
         Ok(LobbyAnswer::Done)
     }
 
+    /// Issues a certificate to `node`, and keeps it for the node to fetch.
     fn issue(
         &mut self,
         now: Now,
@@ -253,20 +262,20 @@ impl Pairing {
     pub(super) fn offer_membership(
         &mut self,
         now: Now,
-        command: Ticket,
+        ticket: Ticket,
         peer: NodeId,
     ) -> Result<(), Refusal> {
         self.check_may_admit(now, peer)?;
-        if self.nearby.get(peer).is_some_and(|known| known.hello.members > 1) {
+        if self.nearby.get(peer).is_some_and(|neighbour| neighbour.hello.members > 1) {
             return Err(Refusal::Member);
         }
-        self.send(now, peer, PendingRequestKind::Offer(command), LobbyRequest::Offer);
+        self.send(now, peer, PendingRequestKind::Offer(ticket), LobbyRequest::Offer);
         Ok(())
     }
 
     pub(super) fn on_offer_answered(
         &mut self,
-        command: Ticket,
+        ticket: Ticket,
         result: &Result<LobbyAnswer, LobbyFailure>,
     ) {
         let result = match result {
@@ -274,7 +283,7 @@ impl Pairing {
             Ok(LobbyAnswer::Refused(reason)) => Err(CommandError::Pairing(*reason)),
             Ok(_) | Err(_) => Err(CommandError::Pairing(Refusal::Expired)),
         };
-        self.reply(command, result);
+        self.reply(ticket, result);
     }
 
     /// Admits a node whose code a user compared; replies once the certificate is issued.
@@ -304,7 +313,8 @@ impl Pairing {
         self.advance(now);
     }
 
-    /// Holds a certificate issued by a remote admin for a node that requested to join here.
+    /// Keeps a certificate that a remote admin issued, until the node that requested to join here
+    /// fetches it.
     pub fn store_remote_certificate(&mut self, now: Now, node: NodeId, certificate: Certificate) {
         self.join_requests.issue(now.at, node, certificate, None);
     }
@@ -375,7 +385,7 @@ impl Pairing {
     }
 }
 
-fn accepted(identity: &LocalIdentity, issued: &IssuedCertificate) -> LobbyAnswer {
+fn accepted_response(identity: &LocalIdentity, issued: &IssuedCertificate) -> LobbyAnswer {
     LobbyAnswer::Accepted {
         certificate: issued.certificate.clone(),
         host: identity.certificate.clone(),

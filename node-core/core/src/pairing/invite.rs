@@ -27,8 +27,7 @@ struct Invite {
 
 impl Invites {
     pub(super) const CAPACITY: usize = 32;
-    /// Maximum time to live. It is short because an invite is meant for a node that is expected
-    /// soon.
+    /// Maximum time to live. An invite is meant for a node that is expected soon.
     pub(super) const MAX_TTL: Duration = Duration::from_hours(24 * 30);
 
     pub(super) fn is_full(&self) -> bool {
@@ -37,18 +36,18 @@ impl Invites {
 
     /// Adds an invite and returns its identifier for lists.
     pub(super) fn add(&mut self, now: Now, secret: [u8; 16], role: Role, ttl: Duration) -> String {
-        let secret = PairingSecret::of_invite(secret);
+        let secret = PairingSecret::from_invite(secret);
         let id = secret.id();
         let expires = now.at + ttl;
         let expires_wall = later(now.wall, ttl);
         self.invites.insert(id, Invite { secret, role, expires, expires_wall });
-        name(id)
+        display_id(id)
     }
 
     pub(super) fn remove_named(&mut self, id: &str) -> bool {
-        let before = self.invites.len();
-        self.invites.retain(|secret, _| name(*secret) != id);
-        self.invites.len() < before
+        let old_len = self.invites.len();
+        self.invites.retain(|secret, _| display_id(*secret) != id);
+        self.invites.len() < old_len
     }
 
     /// Returns the secret and the role of an invite.
@@ -77,7 +76,7 @@ impl Invites {
         self.invites
             .iter()
             .map(|(id, invite)| InviteView {
-                id: name(*id),
+                id: display_id(*id),
                 role: invite.role,
                 expires: invite.expires_wall,
             })
@@ -85,6 +84,6 @@ impl Invites {
     }
 }
 
-fn name(id: SecretId) -> String {
+fn display_id(id: SecretId) -> String {
     hex(&id.0)
 }

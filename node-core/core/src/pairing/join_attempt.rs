@@ -30,10 +30,13 @@ pub(super) struct JoinAttempt {
     name: String,
     cluster_name: String,
     secret: Option<PairingSecret>,
-    /// Cluster that a user chose, unless the host alone forms the cluster and may have left.
-    chosen: Option<ClusterId>,
-    /// `true` for the answer to an offer, until a user of this node has compared the code: a
-    /// stranger that offers the membership would accept at once.
+    /// Cluster that the user chose; the request is refused if the host turns out to be in another.
+    ///
+    /// `None` if a secret identifies the host, or if the host was alone and may have changed its
+    /// cluster since.
+    chosen_cluster: Option<ClusterId>,
+    /// `true` if this request answers an offer, until a user of this node has compared the code.
+    /// Without that step, a stranger could offer the membership and accept the request at once.
     unconfirmed: bool,
     nonce: Nonce,
     step: JoinStep,
@@ -41,7 +44,7 @@ pub(super) struct JoinAttempt {
     /// Pending lobby request.
     in_flight: Option<Ticket>,
     /// Time of the next lobby request, if none is pending.
-    next: Instant,
+    next_request_at: Instant,
     /// Time of the host's latest response.
     last_answer: Instant,
     /// Time at which this node gives up.
@@ -73,14 +76,15 @@ impl JoinAttempt {
     const RETRY_INTERVAL: Duration = Duration::from_secs(1);
     /// Time without a response after which a host is considered gone.
     const SILENCE_TIMEOUT: Duration = Duration::from_secs(10);
-    /// [`Self::SILENCE_TIMEOUT`] once both screens show the code: a user may have accepted, so the
-    /// request survives five consecutive lost responses, with a timeout of five seconds per
-    /// response.
+    /// Replaces [`Self::SILENCE_TIMEOUT`] once both screens show the code.
+    ///
+    /// A user may have accepted by then, so the request survives five consecutive lost responses,
+    /// with a timeout of five seconds each.
     const WAITING_SILENCE_TIMEOUT: Duration = Duration::from_secs(30);
     /// Timeout for the steps before the code is shown.
     const OPENING_TIMEOUT: Duration = Duration::from_secs(30);
-    /// Delay until the expiry at the host is known to the joiner.
-    const GRACE: Duration = Duration::from_secs(5);
+    /// Time that the joiner waits beyond the expiry at the host, so that the host can report it.
+    const EXPIRY_GRACE: Duration = Duration::from_secs(5);
 
     pub(super) const fn host(&self) -> NodeId {
         self.host
@@ -92,13 +96,14 @@ impl JoinAttempt {
     }
 
     pub(super) fn next_timeout(&self) -> Option<Instant> {
-        let next = if self.in_flight.is_none() { self.next } else { self.deadline };
+        let next = if self.in_flight.is_none() { self.next_request_at } else { self.deadline };
         self.is_live().then_some(next.min(self.deadline))
     }
 
     pub(super) fn view(&self) -> OwnRequestView {
         let code = self.code.clone();
-        let (digits, words) = code.map_or((None, Vec::new()), |c| (Some(c.digits), c.words));
+        let (digits, words) =
+            code.map_or((None, Vec::new()), |code| (Some(code.digits), code.words));
         OwnRequestView {
             node: self.host,
             name: self.name.clone(),
@@ -121,7 +126,10 @@ impl JoinAttempt {
             }
             JoinStep::Revealing(transcript) => LobbyRequest::Reveal {
                 nonce: self.nonce,
-                proof: self.secret.as_ref().map(|s| s.prove(ProofSide::Joiner, transcript)),
+                proof: self
+                    .secret
+                    .as_ref()
+                    .map(|secret| secret.prove(ProofSide::Joiner, transcript)),
             },
             JoinStep::Waiting(_) => LobbyRequest::Wait,
             JoinStep::Ended(_) => return None,
@@ -136,15 +144,16 @@ impl JoinAttempt {
             return Err(Refusal::NoRequest);
         };
         let Acceptance { certificate, host, proof, .. } = acceptance;
-        let mine = certificate.verify(transcript.cluster, wall).is_ok_and(|(node, _)| node == me);
-        let theirs = host.verify(transcript.cluster, wall) == Ok((self.host, Role::Admin));
-        if !(mine && theirs) {
+        let is_own_valid =
+            certificate.verify(transcript.cluster, wall).is_ok_and(|(node, _)| node == me);
+        let is_host_valid = host.verify(transcript.cluster, wall) == Ok((self.host, Role::Admin));
+        if !(is_own_valid && is_host_valid) {
             return Err(Refusal::BadCertificate);
         }
-        let proven = self.secret.as_ref().is_none_or(|secret| {
+        let is_proven = self.secret.as_ref().is_none_or(|secret| {
             proof.as_ref().is_some_and(|proof| secret.confirms(ProofSide::Host, transcript, proof))
         });
-        if proven { Ok(()) } else { Err(Refusal::BadProof) }
+        if is_proven { Ok(()) } else { Err(Refusal::BadProof) }
     }
 }
 
@@ -162,25 +171,26 @@ impl Pairing {
         self.advance(now);
     }
 
-    /// Returns `None` if the reply follows later.
+    /// Starts a join request or sends an offer; returns `None` if the reply follows later.
     fn request_join(
         &mut self,
         now: Now,
         ticket: Ticket,
         peer: NodeId,
     ) -> Result<Option<CommandOutcome>, CommandError> {
-        let known = self.nearby.get(peer).ok_or(CommandError::NoNode { node: peer })?;
-        if Some(known.hello.cluster) == self.cluster() {
+        let neighbour = self.nearby.get(peer).ok_or(CommandError::NoNode { node: peer })?;
+        if Some(neighbour.hello.cluster) == self.cluster() {
             return Err(CommandError::Invalid { field: "peer", value: peer.to_string() });
         }
         let shares_key =
-            known.hello.join_key.is_some() && known.hello.join_key == self.join_key_id();
-        let is_host = |own: &LocalIdentity| own.members.len() > 1 && own.may_admit(now.wall);
+            neighbour.hello.join_key.is_some() && neighbour.hello.join_key == self.join_key_id();
+        let is_host =
+            |identity: &LocalIdentity| identity.members.len() > 1 && identity.may_admit(now.wall);
         if self.identity.as_ref().is_some_and(is_host) {
             self.offer_membership(now, ticket, peer)?;
             return Ok(None);
         }
-        if self.attempt.as_ref().is_some_and(|ask| ask.is_live() && ask.host == peer) {
+        if self.attempt.as_ref().is_some_and(|attempt| attempt.is_live() && attempt.host == peer) {
             return Ok(Some(CommandOutcome::Done));
         }
         let secret = self.join_key.clone().filter(|_| shares_key);
@@ -194,7 +204,7 @@ impl Pairing {
         let result = if host == self.me {
             Err(CommandError::Invalid { field: "host", value: host.to_string() })
         } else {
-            let secret = Some(PairingSecret::of_invite(secret));
+            let secret = Some(PairingSecret::from_invite(secret));
             self.start_join_request(now, host, secret).map_err(CommandError::Pairing)
         };
         self.reply(ticket, result.map(|()| CommandOutcome::Done));
@@ -213,8 +223,8 @@ impl Pairing {
     pub fn confirm(&mut self, now: Now, ticket: Ticket) {
         self.advance(now);
         let result = match &mut self.attempt {
-            Some(ask) if matches!(ask.step, JoinStep::Waiting(_)) => {
-                ask.unconfirmed = false;
+            Some(attempt) if matches!(attempt.step, JoinStep::Waiting(_)) => {
+                attempt.unconfirmed = false;
                 Ok(CommandOutcome::Done)
             }
             Some(_) | None => Err(CommandError::Pairing(Refusal::NoRequest)),
@@ -226,14 +236,15 @@ impl Pairing {
     /// Returns the cluster of `host` if several nodes form the cluster.
     fn shared_cluster(&self, host: NodeId) -> Option<ClusterId> {
         let Hello { cluster, members, .. } = self.nearby.get(host)?.hello;
-        let mut others = self.nearby.iter().filter(|(node, _)| *node != host);
-        let shared = members > 1 || others.any(|(_, other)| other.hello.cluster == cluster);
-        shared.then_some(cluster)
+        let mut other_nodes = self.nearby.iter().filter(|(node, _)| *node != host);
+        let has_several_nodes =
+            members > 1 || other_nodes.any(|(_, neighbour)| neighbour.hello.cluster == cluster);
+        has_several_nodes.then_some(cluster)
     }
 
     pub(super) fn drop_join_request(&mut self, now: Now) {
-        if let Some(ask) = self.attempt.take().filter(JoinAttempt::is_live) {
-            self.send(now, ask.host, PendingRequestKind::Withdraw, LobbyRequest::Withdraw);
+        if let Some(attempt) = self.attempt.take().filter(JoinAttempt::is_live) {
+            self.send(now, attempt.host, PendingRequestKind::Withdraw, LobbyRequest::Withdraw);
         }
     }
 
@@ -251,25 +262,25 @@ impl Pairing {
             return Err(Refusal::Member);
         }
         self.drop_join_request(now);
-        // The proof of a secret identifies the host.
-        let by_code = secret.is_none();
-        let known = self.nearby.get(host);
-        let offers = known.is_some_and(|known| known.offers);
-        let (name, cluster_name) = known.map_or_else(Default::default, |known| {
-            (known.hello.name.clone(), known.hello.cluster_name.clone())
+        // A secret identifies the host by its proof. Without a secret, users compare the code.
+        let is_by_code = secret.is_none();
+        let neighbour = self.nearby.get(host);
+        let offers = neighbour.is_some_and(|neighbour| neighbour.offers);
+        let (name, cluster_name) = neighbour.map_or_else(Default::default, |neighbour| {
+            (neighbour.hello.name.clone(), neighbour.hello.cluster_name.clone())
         });
         self.attempt = Some(JoinAttempt {
             host,
             name,
             cluster_name,
             secret,
-            chosen: self.shared_cluster(host).filter(|_| by_code),
-            unconfirmed: by_code && offers,
+            chosen_cluster: self.shared_cluster(host).filter(|_| is_by_code),
+            unconfirmed: is_by_code && offers,
             nonce: self.nonce(),
             step: JoinStep::Asking,
             code: None,
             in_flight: None,
-            next: now.at,
+            next_request_at: now.at,
             last_answer: now.at,
             deadline: now.at + JoinAttempt::OPENING_TIMEOUT,
         });
@@ -282,29 +293,32 @@ impl Pairing {
         ticket: Ticket,
         result: Result<LobbyAnswer, LobbyFailure>,
     ) {
-        let Some(ask) = self.attempt.as_mut().filter(|ask| ask.in_flight == Some(ticket)) else {
+        let Some(attempt) =
+            self.attempt.as_mut().filter(|attempt| attempt.in_flight == Some(ticket))
+        else {
             return;
         };
-        ask.in_flight = None;
+        attempt.in_flight = None;
         let result = match result {
-            // The host keeps the certificate, and returns it again.
-            Ok(LobbyAnswer::Accepted { .. }) if ask.unconfirmed => Ok(LobbyAnswer::Pending),
+            // The acceptance is ignored until the user has confirmed the code. The host keeps the
+            // certificate, and returns it again at the next poll.
+            Ok(LobbyAnswer::Accepted { .. }) if attempt.unconfirmed => Ok(LobbyAnswer::Pending),
             other => other,
         };
-        match (result, ask.step) {
+        match (result, attempt.step) {
             (Ok(LobbyAnswer::Asked { hello, nonce }), JoinStep::Asking) => {
                 self.on_nonce(now, hello, nonce);
             }
             (Ok(LobbyAnswer::Pending), JoinStep::Revealing(transcript)) => {
-                ask.code = Some(transcript.code());
-                ask.step = JoinStep::Waiting(transcript);
-                ask.last_answer = now.at;
-                ask.deadline = now.at + Self::REQUEST_TIMEOUT + JoinAttempt::GRACE;
-                ask.next = now.at + JoinAttempt::WAIT_INTERVAL;
+                attempt.code = Some(transcript.code());
+                attempt.step = JoinStep::Waiting(transcript);
+                attempt.last_answer = now.at;
+                attempt.deadline = now.at + Self::REQUEST_TIMEOUT + JoinAttempt::EXPIRY_GRACE;
+                attempt.next_request_at = now.at + JoinAttempt::WAIT_INTERVAL;
             }
             (Ok(LobbyAnswer::Pending), JoinStep::Waiting(_)) => {
-                ask.last_answer = now.at;
-                ask.next = now.at + JoinAttempt::WAIT_INTERVAL;
+                attempt.last_answer = now.at;
+                attempt.next_request_at = now.at + JoinAttempt::WAIT_INTERVAL;
             }
             (
                 Ok(LobbyAnswer::Accepted {
@@ -329,7 +343,7 @@ impl Pairing {
                     now,
                     OwnRequestPhase::Refused { reason: Refusal::CannotAdmit },
                 );
-                self.follow(now, admins);
+                self.follow_referrals(now, admins);
             }
             (Ok(_) | Err(_), _) => self.on_join_failed(now),
         }
@@ -337,10 +351,10 @@ impl Pairing {
 
     fn on_nonce(&mut self, now: Now, hello: Hello, host_nonce: Nonce) {
         let me = self.me;
-        let Some(ask) = &mut self.attempt else { return };
+        let Some(attempt) = &mut self.attempt else { return };
         let hello = hello.sanitized();
-        if ask.chosen.is_some_and(|chosen| chosen != hello.cluster) {
-            let host = ask.host;
+        if attempt.chosen_cluster.is_some_and(|cluster| cluster != hello.cluster) {
+            let host = attempt.host;
             let reason = Refusal::ClusterChanged;
             self.end_join_request(now, OwnRequestPhase::Refused { reason });
             self.record_hello(now, host, DiscoveryMethod::Inbound, hello);
@@ -348,23 +362,23 @@ impl Pairing {
         }
         let transcript = Transcript {
             joiner: me,
-            host: ask.host,
+            host: attempt.host,
             cluster: hello.cluster,
-            joiner_nonce: ask.nonce,
+            joiner_nonce: attempt.nonce,
             host_nonce,
         };
-        ask.step = JoinStep::Revealing(transcript);
-        (ask.name, ask.cluster_name) = (hello.name, hello.cluster_name);
-        (ask.last_answer, ask.next) = (now.at, now.at);
+        attempt.step = JoinStep::Revealing(transcript);
+        (attempt.name, attempt.cluster_name) = (hello.name, hello.cluster_name);
+        (attempt.last_answer, attempt.next_request_at) = (now.at, now.at);
     }
 
     fn on_accepted(&mut self, now: Now, acceptance: Acceptance) {
-        let Some(ask) = &self.attempt else { return };
-        if let Err(reason) = ask.check(self.me, now.wall, &acceptance) {
+        let Some(attempt) = &self.attempt else { return };
+        if let Err(reason) = attempt.check(self.me, now.wall, &acceptance) {
             self.end_join_request(now, OwnRequestPhase::Refused { reason });
             return;
         }
-        let host_id = ask.host;
+        let host_id = attempt.host;
         let Acceptance { certificate, host, cluster_name, founded, addresses, proof: _ } =
             acceptance;
         self.attempt = None;
@@ -382,24 +396,24 @@ impl Pairing {
     }
 
     fn on_join_failed(&mut self, now: Now) {
-        let Some(ask) = &mut self.attempt else { return };
-        let patience = match ask.step {
+        let Some(attempt) = &mut self.attempt else { return };
+        let timeout = match attempt.step {
             JoinStep::Waiting(_) => JoinAttempt::WAITING_SILENCE_TIMEOUT,
             JoinStep::Asking | JoinStep::Revealing(_) | JoinStep::Ended(_) => {
                 JoinAttempt::SILENCE_TIMEOUT
             }
         };
-        if now.at.since(ask.last_answer) >= patience {
+        if now.at.since(attempt.last_answer) >= timeout {
             self.end_join_request(now, OwnRequestPhase::Unreachable);
         } else {
-            ask.next = now.at + JoinAttempt::RETRY_INTERVAL;
+            attempt.next_request_at = now.at + JoinAttempt::RETRY_INTERVAL;
         }
     }
 
     fn end_join_request(&mut self, now: Now, phase: OwnRequestPhase) {
-        let Some(ask) = &mut self.attempt else { return };
-        ask.step = JoinStep::Ended(phase);
-        let host = ask.host;
+        let Some(attempt) = &mut self.attempt else { return };
+        attempt.step = JoinStep::Ended(phase);
+        let host = attempt.host;
         self.record_request_end(now.at, host, phase);
     }
 
@@ -408,9 +422,11 @@ impl Pairing {
         self.start_automatic_join(now);
         let me = self.me;
         let hello = self.hello.clone();
-        let Some(ask) = self.attempt.as_ref().filter(|ask| ask.is_live()) else { return };
-        if ask.deadline <= now.at {
-            let phase = match ask.step {
+        let Some(attempt) = self.attempt.as_ref().filter(|attempt| attempt.is_live()) else {
+            return;
+        };
+        if attempt.deadline <= now.at {
+            let phase = match attempt.step {
                 JoinStep::Waiting(_) => OwnRequestPhase::Refused { reason: Refusal::Expired },
                 JoinStep::Asking | JoinStep::Revealing(_) | JoinStep::Ended(_) => {
                     OwnRequestPhase::Unreachable
@@ -419,14 +435,14 @@ impl Pairing {
             self.end_join_request(now, phase);
             return;
         }
-        if ask.in_flight.is_some() || ask.next > now.at {
+        if attempt.in_flight.is_some() || attempt.next_request_at > now.at {
             return;
         }
-        let host = ask.host;
-        let Some(request) = hello.and_then(|hello| ask.request(me, hello)) else { return };
+        let host = attempt.host;
+        let Some(request) = hello.and_then(|hello| attempt.request(me, hello)) else { return };
         let ticket = self.send(now, host, PendingRequestKind::Join, request);
-        if let Some(ask) = &mut self.attempt {
-            ask.in_flight = Some(ticket);
+        if let Some(attempt) = &mut self.attempt {
+            attempt.in_flight = Some(ticket);
         }
     }
 }

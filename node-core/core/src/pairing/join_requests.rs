@@ -48,20 +48,27 @@ pub(super) enum RequestStage {
 pub(super) struct IssuedCertificate {
     pub(super) certificate: Certificate,
     pub(super) proof: Option<Proof>,
+    /// Time at which the certificate is dropped.
     until: Instant,
 }
 
+/// Latest refusal of a node.
 #[derive(Clone, Copy, Debug)]
 struct RefusedRequest {
     reason: Refusal,
+    /// Number of refusals so far, which determines the back-off.
     count: u32,
+    /// End of the back-off.
     until: Instant,
+    /// Time at which the refusal is forgotten.
     expires: Instant,
 }
 
 impl JoinRequests {
-    /// Maximum number of requests: more than a user sorts out, and few enough that an attacker who
-    /// discards requests in search of a matching code fails; see [`Self::SLOT_COOLDOWN`].
+    /// Maximum number of open requests.
+    ///
+    /// The number is more than a user would review at once, and small enough that an attacker
+    /// cannot find a matching code by opening and abandoning requests; see [`Self::SLOT_COOLDOWN`].
     pub(super) const CAPACITY: usize = 16;
     /// Time for which a request that ended early occupies its slot. With 16 slots, 192 attempts are
     /// possible in the two minutes for which a code is shown, against 2^52 codes.
@@ -79,26 +86,25 @@ impl JoinRequests {
         now: Now,
         node: NodeId,
         hello: Hello,
-        seal: Commitment,
+        commitment: Commitment,
         host_nonce: Nonce,
     ) -> Result<(), Refusal> {
         self.check_room(now.at, node)?;
         self.close(node);
         self.issued.remove(&node);
         let expires = now.at + Self::REVEAL_TIMEOUT;
-        let asked = now.at;
+        let requested_at = now.at;
         let expires_wall = now.wall;
-        let stage = RequestStage::Sealed(seal);
-        let request =
-            JoinRequest { hello, host_nonce, stage, requested_at: asked, expires, expires_wall };
+        let stage = RequestStage::Sealed(commitment);
+        let request = JoinRequest { hello, host_nonce, stage, requested_at, expires, expires_wall };
         self.requests.insert(node, request);
         Ok(())
     }
 
     fn check_room(&self, at: Instant, node: NodeId) -> Result<(), Refusal> {
-        let early = self.refusals.get(&node).is_some_and(|refused| refused.until > at);
-        let full = self.requests.len() + self.cooldowns.len() >= Self::CAPACITY;
-        if early || full { Err(Refusal::Busy) } else { Ok(()) }
+        let is_backing_off = self.refusals.get(&node).is_some_and(|refusal| refusal.until > at);
+        let is_full = self.requests.len() + self.cooldowns.len() >= Self::CAPACITY;
+        if is_backing_off || is_full { Err(Refusal::Busy) } else { Ok(()) }
     }
 
     pub(super) fn request(&self, node: NodeId) -> Option<&JoinRequest> {
@@ -125,19 +131,19 @@ impl JoinRequests {
     /// Refuses a request; the back-off before the next request doubles with every refusal.
     pub(super) fn refuse(&mut self, at: Instant, node: NodeId, reason: Refusal) {
         self.close(node);
-        let count = self.refusals.get(&node).map_or(0, |refused| refused.count);
-        let wait = Self::MIN_BACK_OFF.saturating_mul(1 << count.min(6)).min(Self::MAX_BACK_OFF);
-        let until = at + wait;
+        let count = self.refusals.get(&node).map_or(0, |refusal| refusal.count);
+        let back_off = Self::MIN_BACK_OFF.saturating_mul(1 << count.min(6)).min(Self::MAX_BACK_OFF);
+        let until = at + back_off;
         let count = count.saturating_add(1);
-        let forgotten = until + Self::MAX_BACK_OFF;
-        self.add_refusal(node, RefusedRequest { reason, count, until, expires: forgotten });
+        let expires = until + Self::MAX_BACK_OFF;
+        self.add_refusal(node, RefusedRequest { reason, count, until, expires });
     }
 
-    fn add_refusal(&mut self, node: NodeId, refused: RefusedRequest) {
-        self.refusals.insert(node, refused);
+    fn add_refusal(&mut self, node: NodeId, refusal: RefusedRequest) {
+        self.refusals.insert(node, refusal);
         if self.refusals.len() > Self::REFUSALS_CAPACITY {
-            let soonest = self.refusals.iter().min_by_key(|(_, refused)| refused.until);
-            if let Some(node) = soonest.map(|(node, _)| *node) {
+            let earliest_refusal = self.refusals.iter().min_by_key(|(_, refusal)| refusal.until);
+            if let Some(node) = earliest_refusal.map(|(node, _)| *node) {
                 self.refusals.remove(&node);
             }
         }
@@ -168,7 +174,7 @@ impl JoinRequests {
 
     /// Returns the reason for the end of a node's last request.
     pub(super) fn refusal(&self, node: NodeId) -> Refusal {
-        self.refusals.get(&node).map_or(Refusal::NoRequest, |refused| refused.reason)
+        self.refusals.get(&node).map_or(Refusal::NoRequest, |refusal| refusal.reason)
     }
 
     /// Closes all requests: this node joins a different cluster.
@@ -182,27 +188,27 @@ impl JoinRequests {
 
     /// Removes expired entries.
     pub(super) fn sweep(&mut self, at: Instant) {
-        let expired: Vec<NodeId> = self
+        let expired_nodes: Vec<NodeId> = self
             .requests
             .iter()
             .filter(|(_, request)| request.expires <= at)
             .map(|(node, _)| *node)
             .collect();
-        for node in expired {
+        for node in expired_nodes {
             self.close(node);
-            let count = self.refusals.get(&node).map_or(0, |refused| refused.count);
+            let count = self.refusals.get(&node).map_or(0, |refusal| refusal.count);
             let reason = Refusal::Expired;
-            let forgotten = at + Self::MAX_BACK_OFF;
-            self.add_refusal(node, RefusedRequest { reason, count, until: at, expires: forgotten });
+            let expires = at + Self::MAX_BACK_OFF;
+            self.add_refusal(node, RefusedRequest { reason, count, until: at, expires });
         }
-        self.cooldowns.retain(|free| *free > at);
-        self.refusals.retain(|_, refused| refused.expires > at);
+        self.cooldowns.retain(|free_at| *free_at > at);
+        self.refusals.retain(|_, refusal| refusal.expires > at);
         self.issued.retain(|_, issued| issued.until > at);
     }
 
     pub(super) fn next_timeout(&self) -> Option<Instant> {
         let requests = self.requests.values().map(|request| request.expires);
-        let refusals = self.refusals.values().map(|refused| refused.expires);
+        let refusals = self.refusals.values().map(|refusal| refusal.expires);
         let issued = self.issued.values().map(|issued| issued.until);
         requests.chain(refusals).chain(issued).chain(self.cooldowns.iter().copied()).min()
     }

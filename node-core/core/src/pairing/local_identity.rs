@@ -62,8 +62,8 @@ impl LocalIdentity {
 
     /// Returns `true` if the role and the chain of this node permit issuing certificates.
     fn admits(&self) -> bool {
-        let room = self.certificate.links.len() < Certificate::MAX_LINKS;
-        room && self.revoked.role(&self.certificate) == Some(Role::Admin)
+        let has_room = self.certificate.links.len() < Certificate::MAX_LINKS;
+        has_room && self.revoked.role(&self.certificate) == Some(Role::Admin)
     }
 
     /// Checks that `certificate` makes `node` a member of this cluster.

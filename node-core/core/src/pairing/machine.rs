@@ -39,12 +39,13 @@ pub struct Pairing {
     pub(super) join_requests: JoinRequests,
     pub(super) invites: Invites,
     pub(super) attempt: Option<JoinAttempt>,
-    /// Certificate for the cluster that this node is joining, until `standing` contains it.
+    /// Certificate for the cluster that this node is joining, until `identity` contains it.
     pub(super) new_certificate: Option<Certificate>,
     /// Time of the first contact with a node of a different cluster, since this node entered its
     /// cluster.
     pub(super) first_sighting: Option<Instant>,
-    /// `true` after a user had this node leave its cluster: the join key starts no request.
+    /// `true` after a user made this node leave its cluster. The node then no longer joins
+    /// automatically with its join key.
     pub(super) has_left: bool,
     pub(super) started: Instant,
     pending: BTreeMap<Ticket, PendingRequest>,
@@ -57,12 +58,14 @@ pub struct Pairing {
 struct PendingRequest {
     to: NodeId,
     kind: PendingRequestKind,
-    sent: Instant,
+    sent_at: Instant,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum PendingRequestKind {
+    /// Hello to a node that was discovered by this method.
     Greet(DiscoveryMethod),
+    /// Proof of membership to a node of the same cluster.
     Prove,
     Join,
     Withdraw,
@@ -81,8 +84,8 @@ impl Pairing {
     pub const HOST_SETTLE_TIMEOUT: Duration = Duration::from_secs(4);
     /// Minimum interval of membership proofs to the same node.
     const PROVE_INTERVAL: Duration = Duration::from_secs(5);
-    /// Minimum interval of hellos caused by discovery, per node.
-    const GREET_PAUSE: Duration = Duration::from_secs(5);
+    /// Minimum interval between hellos that discovery causes, per node.
+    const MIN_HELLO_INTERVAL: Duration = Duration::from_secs(5);
     /// Maximum number of pending lobby requests; beyond, a discovered node waits for its next
     /// discovery.
     const PENDING_CAPACITY: usize = 256;
@@ -126,8 +129,9 @@ impl Pairing {
         if self.new_certificate.as_ref() == Some(&identity.certificate) {
             self.new_certificate = None;
         }
-        let moved = self.cluster().is_some_and(|cluster| cluster != identity.cluster());
-        if moved {
+        let has_changed_cluster =
+            self.cluster().is_some_and(|cluster| cluster != identity.cluster());
+        if has_changed_cluster {
             self.reset_requests();
         }
         let hello = identity.hello(self.join_key.as_ref().map(PairingSecret::id));
@@ -144,16 +148,18 @@ impl Pairing {
     }
 
     /// Handles a node found by discovery.
-    pub fn on_found(&mut self, now: Now, found: DiscoveredNode) {
-        if found.node != self.me {
-            self.nearby.find(found.node, found.by);
-            let known = self.nearby.get(found.node);
-            let member = known.is_some_and(|known| Some(known.hello.cluster) == self.cluster());
-            let fresh = known.is_some_and(|known| now.at < known.last_hello + Self::GREET_PAUSE);
-            if member {
-                self.prove(now, found.node);
-            } else if !fresh {
-                self.send_hello(now, found.node, found.by);
+    pub fn on_found(&mut self, now: Now, discovered_node: DiscoveredNode) {
+        if discovered_node.node != self.me {
+            self.nearby.record_discovery(discovered_node.node, discovered_node.by);
+            let neighbour = self.nearby.get(discovered_node.node);
+            let is_member =
+                neighbour.is_some_and(|neighbour| Some(neighbour.hello.cluster) == self.cluster());
+            let was_greeted_recently = neighbour
+                .is_some_and(|neighbour| now.at < neighbour.last_hello + Self::MIN_HELLO_INTERVAL);
+            if is_member {
+                self.prove(now, discovered_node.node);
+            } else if !was_greeted_recently {
+                self.send_hello(now, discovered_node.node, discovered_node.by);
             }
         }
         self.advance(now);
@@ -192,7 +198,9 @@ impl Pairing {
                 PendingRequestKind::Prove => self.on_proven(now, request.to, result),
                 PendingRequestKind::Join => self.on_join_answer(now, ticket, result),
                 PendingRequestKind::Withdraw => {}
-                PendingRequestKind::Offer(command) => self.on_offer_answered(command, &result),
+                PendingRequestKind::Offer(command_ticket) => {
+                    self.on_offer_answered(command_ticket, &result)
+                }
             }
         }
         self.advance(now);
@@ -207,14 +215,14 @@ impl Pairing {
     #[must_use]
     pub fn next_timeout(&self) -> Option<Instant> {
         let pending =
-            self.pending.values().map(|request| request.sent + Self::PENDING_TIMEOUT).min();
+            self.pending.values().map(|request| request.sent_at + Self::PENDING_TIMEOUT).min();
         let nearby = self.nearby.next_timeout(self.cluster());
-        let asking = self.attempt.as_ref().and_then(JoinAttempt::next_timeout);
+        let attempt_timeout = self.attempt.as_ref().and_then(JoinAttempt::next_timeout);
         let candidate = self.candidate(Instant::default()).map(|candidate| candidate.due);
         [
             pending,
             nearby,
-            asking,
+            attempt_timeout,
             candidate,
             self.join_requests.next_timeout(),
             self.invites.next_timeout(),
@@ -275,7 +283,7 @@ impl Pairing {
     ) -> Ticket {
         let ticket = Ticket(1 << 63 | self.tickets);
         self.tickets += 1;
-        self.pending.insert(ticket, PendingRequest { to, kind, sent: now.at });
+        self.pending.insert(ticket, PendingRequest { to, kind, sent_at: now.at });
         self.outputs.push_back(PairingOutput::Request { ticket, to, request });
         ticket
     }
@@ -308,13 +316,13 @@ impl Pairing {
 
     fn prove_to_member(&mut self, now: Now, node: NodeId) {
         let cluster = self.cluster();
-        if self.nearby.get(node).is_some_and(|known| Some(known.hello.cluster) == cluster) {
+        if self.nearby.get(node).is_some_and(|neighbour| Some(neighbour.hello.cluster) == cluster) {
             self.prove(now, node);
         }
     }
 
     /// Sends a hello to the admins named by a remote node; those that answer become nearby nodes.
-    pub(super) fn follow(&mut self, now: Now, referrals: Vec<Referral>) {
+    pub(super) fn follow_referrals(&mut self, now: Now, referrals: Vec<Referral>) {
         for Referral { node, addresses } in referrals.into_iter().take(Referral::MAX) {
             if node != self.me {
                 let addresses = sanitize_addresses(addresses);
@@ -326,13 +334,13 @@ impl Pairing {
 
     fn send_hello(&mut self, now: Now, node: NodeId, by: DiscoveryMethod) {
         let Some(hello) = self.hello.clone() else { return };
-        if let Some(known) = self.nearby.get_mut(node) {
-            known.last_hello = now.at;
+        if let Some(neighbour) = self.nearby.get_mut(node) {
+            neighbour.last_hello = now.at;
         }
-        let under_way = self.pending.values().any(|request| {
+        let is_under_way = self.pending.values().any(|request| {
             request.to == node && matches!(request.kind, PendingRequestKind::Greet(_))
         });
-        if under_way || self.pending.len() >= Self::PENDING_CAPACITY {
+        if is_under_way || self.pending.len() >= Self::PENDING_CAPACITY {
             return;
         }
         self.send(now, node, PendingRequestKind::Greet(by), LobbyRequest::Hello(hello));
@@ -353,12 +361,13 @@ impl Pairing {
     /// Proves the membership of this node to a nearby node of the same cluster.
     fn prove(&mut self, now: Now, node: NodeId) {
         let Some(identity) = &self.identity else { return };
-        let Some(known) = self.nearby.get_mut(node) else { return };
-        let early = known.proven.is_some_and(|proven| now.at < proven + Self::PROVE_INTERVAL);
-        if early || self.pending.len() >= Self::PENDING_CAPACITY {
+        let Some(neighbour) = self.nearby.get_mut(node) else { return };
+        let is_too_early =
+            neighbour.proven_at.is_some_and(|proven_at| now.at < proven_at + Self::PROVE_INTERVAL);
+        if is_too_early || self.pending.len() >= Self::PENDING_CAPACITY {
             return;
         }
-        known.proven = Some(now.at);
+        neighbour.proven_at = Some(now.at);
         let certificate = identity.certificate.clone();
         let request = LobbyRequest::Admit { certificate, addresses: identity.addresses.clone() };
         self.send(now, node, PendingRequestKind::Prove, request);
@@ -372,8 +381,10 @@ impl Pairing {
                     self.on_member_verified(now, from, certificate, addresses);
                 }
             }
-            // The node has changed its cluster, or rejects this node: a hello requests its state.
+            // The node has changed its cluster, or rejects this node. A hello fetches its current
+            // state.
             Ok(_) => self.send_hello(now, from, DiscoveryMethod::Inbound),
+            // An unreachable node is tried again at its next discovery or hello.
             Err(_) => {}
         }
     }
@@ -385,8 +396,8 @@ impl Pairing {
         certificate: Certificate,
         addresses: Vec<String>,
     ) {
-        if let Some(known) = self.nearby.get_mut(node) {
-            known.proven = Some(now.at);
+        if let Some(neighbour) = self.nearby.get_mut(node) {
+            neighbour.proven_at = Some(now.at);
         }
         let addresses = sanitize_addresses(addresses);
         self.push(PairingOutput::MemberMet { node, certificate, addresses });
@@ -396,7 +407,7 @@ impl Pairing {
         self.nearby.sweep(now.at);
         self.join_requests.sweep(now.at);
         self.invites.sweep(now.at);
-        self.pending.retain(|_, request| request.sent + Self::PENDING_TIMEOUT > now.at);
+        self.pending.retain(|_, request| request.sent_at + Self::PENDING_TIMEOUT > now.at);
     }
 
     /// Runs the steps that are due, at the end of every input.

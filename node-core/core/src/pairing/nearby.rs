@@ -21,29 +21,30 @@ pub(super) struct Nearby {
 pub(super) struct NearbyNode {
     pub(super) hello: Hello,
     source: DiscoveryMethod,
+    /// Time of the latest hello received from the node.
     seen: Now,
-    /// Time of the latest hello from this node, or of the first contact.
+    /// Time at which the local node last sent a hello to the node, or of the first contact.
     pub(super) last_hello: Instant,
     /// Time of the latest mutual proof of membership, successful or not.
-    pub(super) proven: Option<Instant>,
+    pub(super) proven_at: Option<Instant>,
     /// Number of consecutive join requests without admission.
     pub(super) failures: u32,
-    /// End of the back-off for join requests without a user.
+    /// End of the back-off for automatic join requests.
     pub(super) retry_at: Instant,
     /// `true` if the node offered this node the membership in its cluster.
     pub(super) offers: bool,
 }
 
 impl Nearby {
-    /// Maximum number of nearby nodes: more than a large LAN has; 256 hellos of at most 300 bytes
-    /// are 75 KiB.
+    /// Maximum number of nearby nodes, which is more than a large LAN has. 256 hellos of at most
+    /// 300 bytes take 75 KiB.
     const CAPACITY: usize = 256;
     /// Lifetime without a hello: three missed hellos.
     const TIMEOUT: Duration = Duration::from_secs(60);
     /// Interval of the hellos that check the presence of a nearby node.
     const GREET_INTERVAL: Duration = Duration::from_secs(20);
-    /// Maximum back-off for join requests without a user.
-    const MAX_HOLD: Duration = Duration::from_hours(1);
+    /// Maximum back-off for automatic join requests.
+    const MAX_BACK_OFF: Duration = Duration::from_hours(1);
 
     /// Records a hello. A full table evicts the oldest node known only from its own hello, then the
     /// oldest discovered node; a hello alone evicts no discovered node.
@@ -72,7 +73,7 @@ impl Nearby {
             source: by,
             seen: now,
             last_hello: now.at,
-            proven: None,
+            proven_at: None,
             failures: 0,
             retry_at: now.at,
             offers: false,
@@ -80,22 +81,24 @@ impl Nearby {
         self.neighbours.insert(node, neighbour);
     }
 
+    /// Evicts a node to make room for one discovered `by` this method; returns `false` if none may
+    /// be evicted.
     fn ensure_capacity(&mut self, by: DiscoveryMethod) -> bool {
-        let last = self
+        let victim = self
             .neighbours
             .iter()
             .min_by_key(|(_, neighbour)| {
                 (neighbour.source != DiscoveryMethod::Inbound, neighbour.seen.at)
             })
-            .filter(|(_, last)| {
-                by != DiscoveryMethod::Inbound || last.source == DiscoveryMethod::Inbound
+            .filter(|(_, victim)| {
+                by != DiscoveryMethod::Inbound || victim.source == DiscoveryMethod::Inbound
             })
             .map(|(node, _)| *node);
-        last.and_then(|node| self.neighbours.remove(&node)).is_some()
+        victim.and_then(|node| self.neighbours.remove(&node)).is_some()
     }
 
     /// Records the discovery of a node that may have been known only from its own hello.
-    pub(super) fn find(&mut self, node: NodeId, by: DiscoveryMethod) {
+    pub(super) fn record_discovery(&mut self, node: NodeId, by: DiscoveryMethod) {
         if let Some(neighbour) = self.neighbours.get_mut(&node) {
             neighbour.source = by;
         }
@@ -122,37 +125,38 @@ impl Nearby {
     /// own hellos are left out: they repeat them while they are present.
     pub(super) fn due(&self, at: Instant, cluster: ClusterId) -> Vec<(NodeId, DiscoveryMethod)> {
         self.iter()
-            .filter(|(_, neighbour)| neighbour.is_greeted(cluster))
+            .filter(|(_, neighbour)| neighbour.needs_hellos(cluster))
             .filter(|(_, neighbour)| neighbour.last_hello + Self::GREET_INTERVAL <= at)
             .map(|(node, neighbour)| (node, neighbour.source))
             .collect()
     }
 
     pub(super) fn next_timeout(&self, cluster: Option<ClusterId>) -> Option<Instant> {
-        let gone = self.neighbours.values().map(NearbyNode::expires_at);
-        let greet = self
+        let expiry_times = self.neighbours.values().map(NearbyNode::expires_at);
+        let hello_times = self
             .neighbours
             .values()
-            .filter(|neighbour| cluster.is_some_and(|cluster| neighbour.is_greeted(cluster)))
+            .filter(|neighbour| cluster.is_some_and(|cluster| neighbour.needs_hellos(cluster)))
             .map(|neighbour| neighbour.last_hello + Self::GREET_INTERVAL);
-        gone.chain(greet).min()
+        expiry_times.chain(hello_times).min()
     }
 
-    /// Returns the nodes that a node in `identity` can be paired with, for display. Members are
-    /// left out, as their last hello may precede their admission, and so are nodes that claim the
-    /// same cluster.
+    /// Returns the nodes that this node can be paired with, for display.
+    ///
+    /// Nodes that claim the same cluster are left out. So are members, because their last hello may
+    /// precede their admission.
     pub(super) fn view(
         &self,
         identity: Option<&LocalIdentity>,
         key: Option<SecretId>,
     ) -> Vec<NearbyView> {
-        let belongs = |node: NodeId, neighbour: &NearbyNode| {
+        let is_member = |node: NodeId, neighbour: &NearbyNode| {
             identity.is_some_and(|identity| {
                 identity.members.contains(&node) || neighbour.hello.cluster == identity.cluster()
             })
         };
         self.iter()
-            .filter(|(node, neighbour)| !belongs(*node, neighbour))
+            .filter(|(node, neighbour)| !is_member(*node, neighbour))
             .map(|(node, neighbour)| neighbour.view(node, key))
             .collect()
     }
@@ -160,10 +164,12 @@ impl Nearby {
 
 impl NearbyNode {
     /// Number of consecutive failures after which this node stops deferring to a node that claims
-    /// the same join key. They take about 30 seconds, which is enough for a working host.
+    /// the same join key. That many attempts take about 30 seconds, which is enough for a working
+    /// host.
     const MAX_DEFERRALS: u32 = 5;
 
-    fn is_greeted(&self, cluster: ClusterId) -> bool {
+    /// Returns `true` if the local node sends periodic hellos to this node.
+    fn needs_hellos(&self, cluster: ClusterId) -> bool {
         self.hello.cluster != cluster && self.source != DiscoveryMethod::Inbound
     }
 
@@ -172,16 +178,17 @@ impl NearbyNode {
     }
 
     /// Doubles the back-off after a failed join request, and adds `jitter`.
-    pub(super) fn hold(&mut self, at: Instant, jitter: Duration) {
+    pub(super) fn back_off(&mut self, at: Instant, jitter: Duration) {
         self.failures = self.failures.saturating_add(1);
-        let wait = Duration::from_secs(1_u64 << self.failures.min(12)).min(Nearby::MAX_HOLD);
-        self.retry_at = at + wait + jitter;
+        let back_off =
+            Duration::from_secs(1_u64 << self.failures.min(12)).min(Nearby::MAX_BACK_OFF);
+        self.retry_at = at + back_off + jitter;
     }
 
     /// Extends the back-off to minutes, for a node that is not trustworthy or rejects this node.
-    pub(super) fn bar(&mut self, at: Instant) {
+    pub(super) fn back_off_long(&mut self, at: Instant) {
         self.failures = self.failures.max(8);
-        self.hold(at, Duration::ZERO);
+        self.back_off(at, Duration::ZERO);
     }
 
     /// Returns `true` if the node may yet admit this node.
@@ -191,7 +198,7 @@ impl NearbyNode {
 
     fn view(&self, node: NodeId, key: Option<SecretId>) -> NearbyView {
         let join_key = match (self.hello.join_key, key) {
-            (Some(theirs), Some(ours)) if theirs == ours => KeyMatch::Same,
+            (Some(peer_key), Some(own_key)) if peer_key == own_key => KeyMatch::Same,
             (Some(_), Some(_)) => KeyMatch::Other,
             (None, _) | (_, None) => KeyMatch::None,
         };
@@ -245,6 +252,6 @@ impl Hello {
 
 /// Returns at most `len` printable characters of `text`.
 pub(super) fn sanitize(text: &str, len: usize) -> String {
-    let turns = |c| matches!(c, '\u{200e}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
-    text.chars().filter(|c| !c.is_control() && !turns(*c)).take(len).collect()
+    let changes_direction = |c| matches!(c, '\u{200e}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
+    text.chars().filter(|c| !c.is_control() && !changes_direction(*c)).take(len).collect()
 }

@@ -26,7 +26,7 @@ pub enum PairingOutput {
     },
     /// Answers a lobby request.
     Answer { ticket: Ticket, answer: LobbyAnswer },
-    /// Sets the response to a bare hello.
+    /// Sets the `Hello` with which the lobby responds to a hello.
     SetHello(Hello),
     /// Reports that this node was admitted to a different cluster and must join it.
     Joined {

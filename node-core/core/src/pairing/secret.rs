@@ -10,7 +10,8 @@ pub(super) struct PairingSecret {
     key: [u8; 32],
 }
 
-/// Author of a proof: a proof that is reflected to its author is invalid.
+/// Side that creates a proof. The side is part of the hash, so that a proof that is sent back to
+/// its author is invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum ProofSide {
     /// Joining node.
@@ -21,17 +22,17 @@ pub(super) enum ProofSide {
 
 impl PairingSecret {
     /// Derives the key from the secret of an invite.
-    pub(super) fn of_invite(secret: [u8; 16]) -> Self {
-        Self::of_key(blake3::derive_key("covey pairing 1 invite", &secret))
+    pub(super) fn from_invite(secret: [u8; 16]) -> Self {
+        Self::from_key(blake3::derive_key("covey pairing 1 invite", &secret))
     }
 
     /// Derives the key from a join key; ignores surrounding white space, such as the line end of a
     /// file.
-    pub(super) fn of_join_key(text: &str) -> Self {
-        Self::of_key(blake3::derive_key("covey pairing 1 join key", text.trim().as_bytes()))
+    pub(super) fn from_join_key(text: &str) -> Self {
+        Self::from_key(blake3::derive_key("covey pairing 1 join key", text.trim().as_bytes()))
     }
 
-    fn of_key(key: [u8; 32]) -> Self {
+    fn from_key(key: [u8; 32]) -> Self {
         let mut id = [0; 16];
         let hash = blake3::derive_key("covey pairing 1 secret id", &key);
         id.iter_mut().zip(hash).for_each(|(to, from)| *to = from);

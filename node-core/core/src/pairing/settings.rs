@@ -5,8 +5,10 @@ use super::secret::PairingSecret;
 /// Settings of pairing.
 #[derive(Clone, Default)]
 pub struct PairingSettings {
-    /// Shared key that admits unattended nodes without a user, as workers: the least role that
-    /// hosts agents. At least [`PairingSettings::MIN_JOIN_KEY_LEN`] characters; an eavesdropper on
+    /// Shared key that admits unattended nodes without a user, with the default role of the
+    /// cluster.
+    ///
+    /// The key has at least [`PairingSettings::MIN_JOIN_KEY_LEN`] characters. An eavesdropper on
     /// the LAN can test guesses against the messages of the nodes, so the key should be random, not
     /// a phrase.
     pub join_key: Option<String>,
@@ -35,17 +37,20 @@ impl PairingSettings {
     ///
     /// Returns the first error found.
     pub fn check(&self) -> Result<(), PairingSettingsError> {
-        let found = self.join_key.as_ref().map(|key| key.trim().chars().count());
-        match found {
-            Some(found) if found < Self::MIN_JOIN_KEY_LEN => {
-                Err(PairingSettingsError::ShortJoinKey { found, least: Self::MIN_JOIN_KEY_LEN })
+        let length = self.join_key.as_ref().map(|key| key.trim().chars().count());
+        match length {
+            Some(length) if length < Self::MIN_JOIN_KEY_LEN => {
+                Err(PairingSettingsError::ShortJoinKey {
+                    found: length,
+                    least: Self::MIN_JOIN_KEY_LEN,
+                })
             }
             Some(_) | None => Ok(()),
         }
     }
 
     pub(super) fn secret(&self) -> Option<PairingSecret> {
-        self.join_key.as_deref().map(PairingSecret::of_join_key)
+        self.join_key.as_deref().map(PairingSecret::from_join_key)
     }
 }
 

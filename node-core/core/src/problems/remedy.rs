@@ -44,7 +44,7 @@ pub enum RemedyAction {
 }
 
 impl Remedy {
-    /// Creates a remedy for the command line alone; `line` follows `covey`.
+    /// Creates a remedy without a button; `line` holds the arguments of `covey`.
     fn command(label: impl Into<String>, line: &str) -> Self {
         let label = label.into();
         let line = format!("covey {line}");
@@ -148,26 +148,28 @@ impl Remedy {
         Self { label: "Compare versions".to_owned(), ..Self::view_snapshots(agent) }
     }
 
-    /// Starts an agent that waits for `holder`, on `target` if that is known, and from the snapshot
-    /// `taken`; `None` stands for an empty folder.
+    /// Starts an agent that waits for the absent node `holder`, on `target` if that is known.
+    ///
+    /// `snapshot_taken` is the time of the snapshot that the agent starts from; with `None` it
+    /// starts with an empty folder.
     #[must_use]
     pub fn accept_loss(
         agent: &Name,
         holder: &str,
         target: Option<&str>,
-        taken: Option<Wall>,
+        snapshot_taken: Option<Wall>,
     ) -> Self {
-        let place = target.map(|target| format!(" on {target}")).unwrap_or_default();
-        let (label, lacks) = match taken {
-            Some(_) => (format!("Start{place}"), "the changes after the snapshot"),
-            None => (format!("Start{place} with an empty folder"), "its data"),
+        let on_target = target.map(|target| format!(" on {target}")).unwrap_or_default();
+        let (label, lost_data) = match snapshot_taken {
+            Some(_) => (format!("Start{on_target}"), "the changes after the snapshot"),
+            None => (format!("Start{on_target} with an empty folder"), "its data"),
         };
         let warning = Some(format!(
-            "{agent} starts without {lacks}. If {holder} returns, its version is kept as a conflict."
+            "{agent} starts without {lost_data}. If {holder} returns, its version is kept as a conflict."
         ));
         let action = RemedyAction::AcceptLoss { name: agent.clone() };
         let remedy = Self::button(label, &format!("data accept-loss {agent}"), action);
-        Self { warning, snapshot_taken: taken, ..remedy }
+        Self { warning, snapshot_taken, ..remedy }
     }
 
     /// Leads to the ways to add a computer.

@@ -1,4 +1,5 @@
-//! Operations that consult the problems first, and the data that they would lose or strand.
+//! Operations that check for data at risk before they run, and the data that they would lose or
+//! make unreachable.
 
 use covey_types::ids::{Name, NodeId};
 

@@ -50,7 +50,7 @@ impl ProblemView {
 
     /// Creates the problem of an active alert about a threshold; `name` is the name of its subject.
     /// The problem of an acknowledged or muted alert is a notice.
-    pub(crate) fn of_threshold(alert: &AlertView, name: &str) -> Self {
+    pub(crate) fn from_threshold_alert(alert: &AlertView, name: &str) -> Self {
         let severity = match alert.severity {
             _ if alert.state == AlertState::Acknowledged || alert.muted.is_some() => {
                 ProblemSeverity::Notice

@@ -8,7 +8,8 @@ use covey_types::{
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-/// Measured value outside its band, published in the node record while the condition lasts.
+/// Measured value beyond its alert threshold, published in the node record while the condition
+/// lasts.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Breach {
     pub rule: AlertRule,
@@ -87,21 +88,22 @@ impl Alert {
 
     /// Returns the number of times raised, including `episode`, which is raised at `now`.
     pub(crate) fn times_with(&self, episode: u64, now: Wall) -> u32 {
-        let recent = |cleared: Wall| now.0.saturating_sub(cleared.0) < Self::REPEATS_WITHIN_MS;
+        let is_recent = |cleared: Wall| now.0.saturating_sub(cleared.0) < Self::REPEATS_WITHIN_MS;
         if self.episode == episode {
             self.times
-        } else if self.cleared.is_none_or(recent) {
+        } else if self.cleared.is_none_or(is_recent) {
             self.times.saturating_add(1)
         } else {
             1
         }
     }
 
-    /// Returns the reported change that still holds if the alert is raised for `episode`.
+    /// Returns the value of `notified` for an alert that is raised again: `Raised` if that was
+    /// already notified for the same `episode`, and `None` otherwise.
     pub(crate) fn notified_of(&self, episode: u64) -> Option<AlertChange> {
-        let holds =
+        let still_applies =
             |change: &AlertChange| self.episode == episode && *change == AlertChange::Raised;
-        self.notified.filter(holds)
+        self.notified.filter(still_applies)
     }
 
     /// Returns the change that is not reported yet. The end of an alert is reported only after the

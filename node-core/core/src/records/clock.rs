@@ -54,8 +54,8 @@ impl<W: Ord + Clone> VectorClock<W> {
     /// Raises the number of known writes of `writer` to at least `count`.
     pub fn observe(&mut self, writer: W, count: u64) {
         if count > 0 {
-            let known = self.0.entry(writer).or_default();
-            *known = count.max(*known);
+            let stored_count = self.0.entry(writer).or_default();
+            *stored_count = count.max(*stored_count);
         }
     }
 
@@ -69,8 +69,9 @@ impl<W: Ord + Clone> VectorClock<W> {
     /// Returns the causal order of this clock relative to `other`.
     #[must_use]
     pub fn compare(&self, other: &Self) -> Causality {
-        let knows_all = |one: &Self, two: &Self| two.0.iter().all(|(w, n)| one.count(w) >= *n);
-        match (knows_all(self, other), knows_all(other, self)) {
+        let covers =
+            |a: &Self, b: &Self| b.0.iter().all(|(writer, count)| a.count(writer) >= *count);
+        match (covers(self, other), covers(other, self)) {
             (true, true) => Causality::Equal,
             (true, false) => Causality::After,
             (false, true) => Causality::Before,
@@ -78,12 +79,12 @@ impl<W: Ord + Clone> VectorClock<W> {
         }
     }
 
-    /// Removes the writers that match `settled`.
+    /// Removes the writers that match `is_settled`.
     ///
-    /// Safe for a writer whose earlier writes can no longer reappear and whose count continues: a
-    /// write may then be treated as concurrent with its successor for a while, but never as
-    /// superseded by a write that was unaware of it.
-    pub fn prune(&mut self, settled: impl Fn(&W) -> bool) {
-        self.0.retain(|writer, _| !settled(writer));
+    /// Pruning is safe for a writer whose earlier writes can no longer reappear, and whose count
+    /// continues from its last value. A write may then be treated as concurrent with its successor
+    /// for a while, but never as superseded by a write that was unaware of it.
+    pub fn prune(&mut self, is_settled: impl Fn(&W) -> bool) {
+        self.0.retain(|writer, _| !is_settled(writer));
     }
 }

@@ -11,8 +11,8 @@ pub struct DataRecord {
     /// Snapshots from which no other one on the node descends.
     pub tips: Vec<DataSnapshot>,
     pub folder: Option<FolderState>,
-    /// Oldest version that lacks only changes within the agent's bound; `None` if there is none, or
-    /// the folder is not open.
+    /// Oldest version that still counts as current, because the changes that it lacks are within
+    /// the agent's limit for data loss; `None` if there is none, or the folder is not open.
     pub current: Option<Version>,
     /// Reason why the latest snapshot of the folder failed.
     pub failure: Option<String>,
@@ -29,14 +29,14 @@ pub struct Discarded {
 }
 
 impl Discarded {
-    /// Number of remembered entries per agent. A node that was away for more reports its side of
-    /// the conflict again.
+    /// Number of remembered entries per agent. If more were discarded while a node was absent, that
+    /// node reports its side of the conflict again.
     pub const CAPACITY: usize = 32;
 
     /// Returns `true` if the snapshot with this version is to be deleted.
     #[must_use]
     pub fn covers(&self, version: &Version) -> bool {
         self.version.descends_from(version)
-            && self.kept.as_ref().is_none_or(|kept| !kept.descends_from(version))
+            && self.kept.as_ref().is_none_or(|kept_version| !kept_version.descends_from(version))
     }
 }

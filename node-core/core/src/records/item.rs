@@ -35,8 +35,8 @@ pub enum NodeRecordKey {
     Kept(Name),
     /// Migration status of the node.
     Moves,
-    /// Membership in a group, of the node or one of its agents; rare beside names, so allocated
-    /// separately to keep the key small.
+    /// Membership in a group, of the node or one of its agents. This key is much rarer than claims,
+    /// so it is allocated separately to keep the enum small.
     Joined(Arc<GroupMembership>),
     /// Members that the node does not consider alive.
     Views,
@@ -63,8 +63,8 @@ pub struct GroupMembership {
     pub agent: Option<Name>,
 }
 
-/// Kind of node records, each replicated in a separate shard: a new node that joins beside one with
-/// a hundred thousand names thus learns the members and agents before the names.
+/// Kind of node records. Each kind is replicated in a separate shard, so that a new node learns the
+/// members and agents before a peer's names, of which there may be a hundred thousand.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum RecordKind {
     /// Records of the node itself.
@@ -131,7 +131,8 @@ pub struct ForwardingRecord {
 }
 
 impl ForwardingRecord {
-    /// Duration of the publication. A node that has no sync session in this time is down.
+    /// Time for which the record stays published. A member that has had no sync session within this
+    /// time is down.
     pub const LIFETIME: Duration = Duration::from_secs(30);
 }
 
@@ -175,7 +176,7 @@ pub enum SharedKey {
     Alert(AlertRule, Subject),
     /// Mute and acknowledgement of the alerts of a rule and a subject.
     Quiet(AlertRule, Subject),
-    /// Name of a node, for those that start while it is away.
+    /// Name of a node. Members that start while that node is down learn its name from this value.
     NodeName(NodeId),
     /// Secret of agents.
     Secret(SecretName),
@@ -187,7 +188,7 @@ pub enum SharedKey {
     Freeze,
     /// LAN addresses of a node, by which it is woken.
     LanAddresses(NodeId),
-    /// Key of a later protocol version; new variants go before this one.
+    /// Key that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
 }
@@ -206,7 +207,7 @@ pub struct Scheduling {
     /// `true` if no new agents are placed on the node.
     pub cordoned: bool,
     /// Deadline of a drain: agents are handed off with their state until then, and the remaining
-    /// ones are stopped and started elsewhere. Only with `cordoned`.
+    /// ones are stopped and started elsewhere. Set only if `cordoned` is `true`.
     pub drain_until: Option<Wall>,
 }
 
@@ -257,13 +258,14 @@ pub enum SharedValue {
     Freeze(Arc<Freeze>),
     /// LAN addresses of a node.
     LanAddresses(Vec<LanAddress>),
-    /// Value of a later protocol version; new variants go before this one.
+    /// Value that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
 }
 
 impl SharedKey {
-    /// Returns the only writer of the key, if there is one.
+    /// Returns the only node that may write this key; `None` unless the key is an entry of a
+    /// counter or a variable.
     #[must_use]
     pub fn writer(&self) -> Option<&WriterId> {
         let (Self::Tally(_, writer) | Self::Variable(_, writer)) = self else { return None };
@@ -282,8 +284,8 @@ impl NodeRecordKey {
     pub fn kind(&self) -> RecordKind {
         match self {
             Self::Summary | Self::Views | Self::Breaches | Self::Later(_) => RecordKind::Node,
-            // In the order of publication: a node announces that it leaves before it releases its
-            // agents.
+            // These keys share a shard so that they arrive in the order of publication: a node
+            // announces that it leaves before it releases its agents.
             Self::Agent(_)
             | Self::Kept(_)
             | Self::Moves

@@ -25,6 +25,7 @@ pub struct SnapshotVersion {
 /// Snapshot of an agent's state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Snapshot {
+    /// Version of the snapshot.
     pub kept: SnapshotVersion,
     pub state: AgentState,
 }
@@ -36,8 +37,8 @@ pub struct MigrationStatus {
     pub leaving: bool,
     /// Progress of the last drain.
     pub drained: Option<DrainProgress>,
-    /// Failed moves of this node, with the [`RebalancePlan::id`](crate::records::RebalancePlan::id)
-    /// of their plan.
+    /// [`RebalancePlan::id`](crate::records::RebalancePlan::id) of the plan that this node follows,
+    /// and the moves of that plan that failed on this node.
     pub plan: Option<(u64, Vec<MigrationFailure>)>,
     /// `true` if the node is about to leave its cluster, so that no agent waits for its return.
     pub departing: bool,
@@ -46,6 +47,7 @@ pub struct MigrationStatus {
 /// Progress of a drain.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DrainProgress {
+    /// Deadline of the drain.
     pub until: Wall,
     /// Number of agents that have left the node.
     pub moved: u32,
@@ -76,6 +78,7 @@ pub struct RebalancePlan {
     /// Time between two moves in milliseconds.
     pub interval_ms: u64,
     pub phase: PlanPhase,
+    /// Time at which the plan was paused; `None` unless it is paused.
     pub paused: Option<Wall>,
 }
 
@@ -91,10 +94,11 @@ impl RebalancePlan {
     }
 }
 
-/// Freeze of placement; the stamp of the shared value has its author and time.
+/// Freeze of placement. The stamp of the shared value records the author and the time of the
+/// freeze.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Freeze {
-    /// Agents that each node held at the time of the freeze, and keeps.
+    /// Agents that each node held at the time of the freeze. They stay on that node.
     pub agents: BTreeMap<NodeId, BTreeSet<Name>>,
 }
 

@@ -13,8 +13,10 @@ pub struct Profile {
     /// Name of the node, chosen by a user.
     pub name: String,
     pub labels: BTreeMap<String, String>,
-    /// Programs of remote users that this node may run. `None` until the owner sets it. Until then,
-    /// programs of the cluster are permitted, since the owner chose to join or found it.
+    /// Policy for running the programs of other nodes' users; `None` until the owner sets it.
+    ///
+    /// Without a policy, programs of the cluster are permitted, since the owner chose to join or
+    /// found the cluster.
     pub programs: Option<ProgramPolicy>,
     /// Proof of membership.
     pub certificate: Certificate,
@@ -27,10 +29,13 @@ pub struct Profile {
 /// Home networks of a computer, and its absence from them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Whereabouts {
-    /// Choice of the owner; `None`: a computer with a battery is portable.
+    /// `true` if the owner declared the computer portable. With `None`, a computer is portable if
+    /// it has a battery.
     pub portable: Option<bool>,
-    /// Home networks, oldest first; `None` until the node has seen a network in its cluster.
+    /// Home networks, oldest first; `None` until the node has seen a network as a member of its
+    /// cluster.
     pub homes: Option<Vec<NetworkId>>,
-    /// Arrival of a portable computer in a network that is no home; `None` unless it is away.
+    /// Time at which a portable computer arrived in a foreign network; `None` unless the computer
+    /// is away.
     pub away_since: Option<Stamp>,
 }

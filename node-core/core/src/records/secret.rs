@@ -10,13 +10,14 @@ pub struct SealedSecret {
     pub owner: NodeId,
     /// Time of the change.
     pub at: Wall,
-    /// Random number of this value: two users may change a secret at the same time.
+    /// Random number that identifies this value. A counter would not be unique, because two users
+    /// may change a secret at the same time.
     pub version: u64,
     /// Ciphertext and tag.
     pub sealed: Vec<u8>,
 }
 
-/// Key of a secret's value for one member.
+/// Key that decrypts the value of a secret, encrypted for one member.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WrappedKey {
     /// [`SealedSecret::version`] of the value.

@@ -9,6 +9,7 @@ pub struct CounterEntry {
     pub added: u64,
     /// Sum of all decrements.
     pub taken: u64,
+    /// Number of increments and decrements.
     pub changes: u64,
 }
 
@@ -18,17 +19,19 @@ pub struct CounterTotal {
     /// Current value. Each side of a partition checks the bounds separately, so the merged value
     /// may exceed them.
     pub value: i128,
+    /// Number of increments and decrements.
     pub changes: u64,
 }
 
 impl CounterEntry {
-    /// Returns the entry after another change, or `None` on overflow.
+    /// Returns the entry after adding `delta`, or `None` on overflow.
     #[must_use]
-    pub fn change(self, by: i64) -> Option<Self> {
-        let (up, down) = if by < 0 { (0, by.unsigned_abs()) } else { (by.unsigned_abs(), 0) };
+    pub fn change(self, delta: i64) -> Option<Self> {
+        let (increment, decrement) =
+            if delta < 0 { (0, delta.unsigned_abs()) } else { (delta.unsigned_abs(), 0) };
         Some(Self {
-            added: self.added.checked_add(up)?,
-            taken: self.taken.checked_add(down)?,
+            added: self.added.checked_add(increment)?,
+            taken: self.taken.checked_add(decrement)?,
             changes: self.changes.checked_add(1)?,
         })
     }
@@ -41,10 +44,10 @@ impl CounterEntry {
 }
 
 impl FromIterator<CounterEntry> for CounterTotal {
-    fn from_iter<T: IntoIterator<Item = CounterEntry>>(tallies: T) -> Self {
-        tallies.into_iter().fold(Self::default(), |sum, tally| Self {
-            value: sum.value + tally.value(),
-            changes: sum.changes.saturating_add(tally.changes),
+    fn from_iter<T: IntoIterator<Item = CounterEntry>>(entries: T) -> Self {
+        entries.into_iter().fold(Self::default(), |sum, entry| Self {
+            value: sum.value + entry.value(),
+            changes: sum.changes.saturating_add(entry.changes),
         })
     }
 }

@@ -11,8 +11,8 @@ use crate::records::{VectorClock, WriterId};
 pub enum VariableEntry {
     /// Last write of the writer.
     Write(CrdtWrite),
-    /// Tombstone of a superseded write: keeps the write from reappearing, and the writer from
-    /// counting again from zero.
+    /// Tombstone of a superseded write. It keeps the write from reappearing, and preserves the
+    /// write count so that the writer does not start again from zero.
     Withdrawn {
         /// Number of writes by the writer.
         count: u64,
@@ -51,7 +51,7 @@ pub struct CrdtWrite {
     pub merge: MergeTerms,
 }
 
-/// Terms of a CRDT variable.
+/// Rules of a CRDT variable: valid values, permitted writers and merge strategy.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MergeTerms {
     /// Value rule and permitted writers.
@@ -64,8 +64,8 @@ impl MergeTerms {
     /// Returns `true` if the terms can be satisfied.
     #[must_use]
     pub fn is_valid(&self) -> bool {
-        let merges = match self.strategy {
-            // A merged value must satisfy the rule as well as each single value.
+        let is_mergeable = match self.strategy {
+            // The union of two valid values must be valid too, which only these rules guarantee.
             MergeStrategy::Union => matches!(self.terms.rule, ValueRule::Text | ValueRule::Json),
             MergeStrategy::LastWriteWins
             | MergeStrategy::Max
@@ -73,7 +73,7 @@ impl MergeTerms {
             | MergeStrategy::KeepAll => true,
             MergeStrategy::Consensus => false,
         };
-        merges && self.terms.are_valid()
+        is_mergeable && self.terms.are_valid()
     }
 }
 

@@ -10,11 +10,13 @@ use serde::{Deserialize, Serialize};
 pub enum PeerState {
     /// No heartbeat since the start of this node.
     Unseen,
-    /// Heartbeats arrive as expected, here or at probed members.
+    /// Heartbeats arrive as expected, at this node or at the members that it asked to probe the
+    /// peer.
     Alive,
-    /// Silent for longer than expected, here and at probed members.
+    /// Silent for longer than expected, both at this node and at the members that it asked to probe
+    /// the peer.
     Suspect,
-    /// Down.
+    /// Declared failed.
     Down,
     /// Left gracefully.
     Left,
@@ -23,7 +25,7 @@ pub enum PeerState {
 }
 
 impl PeerState {
-    /// Returns `true` if the record of the peer counts.
+    /// Returns `true` if the peer is alive or suspect, so that its node record is still in effect.
     #[must_use]
     pub fn is_present(self) -> bool {
         matches!(self, Self::Alive | Self::Suspect)

@@ -3,10 +3,11 @@
 use covey_types::{hlc::Stamp, ids::NodeId, time::Wall};
 use serde::{Deserialize, Serialize};
 
-/// Node, since its first write in this cluster with this disk.
+/// Identity of a writer: a node, and the time of its first write in this cluster with its current
+/// disk.
 ///
-/// The start time makes the writer unique: with an empty disk, or after leaving the cluster, a node
-/// is a new writer beside its earlier entries.
+/// A node that starts with an empty disk, or that left the cluster, becomes a new writer. It
+/// therefore never overwrites the entries that it wrote before.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct WriterId {
     pub node: NodeId,

@@ -15,10 +15,12 @@
 //! well, as a group may have many members.
 //!
 //! A claim in `consensus` ends with the lease of its node, even if the node is up; the node itself
-//! stops using the claim slightly earlier. While a namespace moves to `consensus`, its names stay
-//! with their claimants, replicated and without a token, until consensus grants each name to the
-//! first request in the log; the other claimants lose. While a namespace moves away, a name stays
-//! with its holder without a token.
+//! stops using the claim slightly earlier.
+//!
+//! When a namespace switches to `consensus`, its names stay with their claimants, replicated and
+//! without a token, until consensus grants each name to the first request in the log; the other
+//! claimants lose. When a namespace switches from `consensus` to another backend, each name stays
+//! with its holder, without a token.
 
 use std::sync::Arc;
 

@@ -26,31 +26,31 @@ pub(super) enum ChangedItem {
     Left((NodeId, Option<Name>), Arc<NameClaimRecord>),
 }
 
-/// The newest changes.
+/// Bounded log of the most recent changes.
 #[derive(Debug, Default)]
 pub struct RecentChanges {
     log: VecDeque<(Name, ChangedItem)>,
     /// Number of changes dropped from the log.
-    forgotten: u64,
+    dropped_count: u64,
 }
 
 impl RecentChanges {
-    /// Number of retained changes, about 2 MiB. A busy watcher may fall behind by two of the
-    /// largest bulk commands.
+    /// Number of retained changes, about 2 MiB. A watcher may fall behind by two bulk commands of
+    /// the maximum size without missing a change.
     pub const CAPACITY: usize = 16_384;
 
-    pub(super) fn push(&mut self, name: &Name, what: ChangedItem) {
-        self.log.push_back((name.clone(), what));
+    pub(super) fn push(&mut self, name: &Name, change: ChangedItem) {
+        self.log.push_back((name.clone(), change));
         if self.log.len() > Self::CAPACITY {
             self.log.pop_front();
-            self.forgotten += 1;
+            self.dropped_count += 1;
         }
     }
 
     /// Returns the sequence number of the newest change; 0 before the first.
     #[must_use]
     pub fn head(&self) -> u64 {
-        self.forgotten + self.log.len() as u64
+        self.dropped_count + self.log.len() as u64
     }
 
     /// Returns the changes after sequence number `after` whose name begins with `prefix`, and the
@@ -61,19 +61,19 @@ impl RecentChanges {
     #[must_use]
     pub fn after(&self, after: u64, prefix: &str) -> (Vec<ChangeView>, u64) {
         // A sequence number above the head is from an earlier run of this node.
-        let foreign = after > self.head();
-        let start = if foreign { self.head() } else { after.max(self.forgotten) };
+        let is_from_earlier_run = after > self.head();
+        let start = if is_from_earlier_run { self.head() } else { after.max(self.dropped_count) };
         let mut changes = Vec::new();
-        if foreign || start > after {
-            let missed = if foreign { 0 } else { start - after };
+        if is_from_earlier_run || start > after {
+            let missed = if is_from_earlier_run { 0 } else { start - after };
             changes.push(ChangeView { seq: start, name: None, change: ChangeKind::Gap { missed } });
         }
-        let skip = usize::try_from(start - self.forgotten).unwrap_or(usize::MAX);
+        let skip = usize::try_from(start - self.dropped_count).unwrap_or(usize::MAX);
         let mut seq = start;
-        for (name, what) in self.log.iter().skip(skip).take(MAX_CHANGES_PAGE) {
+        for (name, change) in self.log.iter().skip(skip).take(MAX_CHANGES_PAGE) {
             seq += 1;
             if name.as_str().starts_with(prefix) {
-                changes.push(ChangeView { seq, name: Some(name.clone()), change: what.view() });
+                changes.push(ChangeView { seq, name: Some(name.clone()), change: change.view() });
             }
         }
         (changes, seq)
@@ -91,8 +91,12 @@ impl ChangedItem {
                 loser: held_view(loser),
                 reason: Precedence::between(&winner.1, &loser.1),
             },
-            Self::Joined(who, claim) => ChangeKind::Joined { member: member(who, claim) },
-            Self::Left(who, claim) => ChangeKind::Left { member: member(who, claim) },
+            Self::Joined(group_member, claim) => {
+                ChangeKind::Joined { member: member_view(group_member, claim) }
+            }
+            Self::Left(group_member, claim) => {
+                ChangeKind::Left { member: member_view(group_member, claim) }
+            }
         }
     }
 }
@@ -106,7 +110,7 @@ fn held_view((node, claim): &Claimant) -> HeldView {
     }
 }
 
-pub(super) fn member(
+pub(super) fn member_view(
     (node, agent): &(NodeId, Option<Name>),
     claim: &NameClaimRecord,
 ) -> MemberView {

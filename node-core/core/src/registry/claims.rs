@@ -22,8 +22,10 @@ use crate::{
 };
 
 impl Registry {
-    /// Registers names for this node, or for an agent that runs on it. Returns a result for each
-    /// name, or `None` if consensus has to grant some: the reply to `ticket` then follows.
+    /// Registers names for this node, or for an agent that runs on it.
+    ///
+    /// Returns a result for each name, or `None` if consensus has to grant some of the names. In
+    /// that case the reply to `ticket` follows later.
     ///
     /// # Errors
     ///
@@ -36,30 +38,33 @@ impl Registry {
         names: Vec<(Name, Metadata)>,
         out: &mut Outbox,
     ) -> Result<Option<CommandOutcome>, CommandError> {
-        let mut fresh = BTreeSet::new();
-        let step = |(name, metadata): (Name, Metadata)| {
-            let step = self.register_one(now, holder, name.clone(), metadata, &mut fresh, out);
+        let mut new_names = BTreeSet::new();
+        let register = |(name, metadata): (Name, Metadata)| {
+            let step = self.register_one(now, holder, name.clone(), metadata, &mut new_names, out);
             (name, step)
         };
-        let steps = names.into_iter().map(step).collect();
-        self.begin(now, ticket, ReplyForm::Names, steps, out)
+        let steps = names.into_iter().map(register).collect();
+        self.begin_command(now, ticket, ReplyForm::Names, steps, out)
     }
 
+    /// Registers one name of a batch. `new_names` collects the names that the batch adds, which
+    /// `own_count` does not include until the end of the step.
     fn register_one(
         &mut self,
         now: Now,
         holder: Option<&Name>,
         name: Name,
         metadata: Metadata,
-        fresh: &mut BTreeSet<Name>,
+        new_names: &mut BTreeSet<Name>,
         out: &mut Outbox,
     ) -> Result<NameStep, CommandError> {
         check(&metadata).map_err(NameError::from)?;
-        let is_replicated = self.backend(name.namespace()) == NameBackend::Consensus;
+        let uses_consensus = self.backend(name.namespace()) == NameBackend::Consensus;
         match self.owner(&name) {
-            // The Raft group knows whether the other node has released the name since.
+            // If consensus granted the name to another node, the request goes to the Raft group
+            // anyway: that node may have released the name in an entry not yet applied here.
             Some(NameOwner { node, token, .. })
-                if node != self.me && !(is_replicated && token.is_some()) =>
+                if node != self.me && !(uses_consensus && token.is_some()) =>
             {
                 return Err(CommandError::NameTaken { name, owner: node });
             }
@@ -71,35 +76,36 @@ impl Registry {
         if let Some(agent) = holder {
             self.check_agent(agent)?;
         }
-        let before = self.claim(&name, self.me).cloned();
-        if let Some(before) = &before
-            && before.holder.as_ref() != holder
+        let old_claim = self.claim(&name, self.me).cloned();
+        if let Some(old_claim) = &old_claim
+            && old_claim.holder.as_ref() != holder
         {
-            return Err(NameError::HeldHere { name, holder: before.holder.clone() }.into());
+            return Err(NameError::HeldHere { name, holder: old_claim.holder.clone() }.into());
         }
-        if before.is_none() {
-            if !fresh.insert(name.clone()) && !is_replicated {
+        if old_claim.is_none() {
+            if !new_names.insert(name.clone()) && !uses_consensus {
                 return Ok(NameStep::Done);
             }
-            if self.own_count + fresh.len() > Self::CAPACITY {
+            if self.own_count + new_names.len() > Self::CAPACITY {
                 return Err(CommandError::Full { capacity: Self::CAPACITY });
             }
         }
-        if is_replicated {
-            let since = before.map(|before| before.since).unwrap_or_else(|| claim_time(now, out));
+        if uses_consensus {
+            let since =
+                old_claim.map(|old_claim| old_claim.since).unwrap_or_else(|| claim_time(now, out));
             let revision = self.next_revision(now.wall);
-            let over = self.grants.releasing().get(&name).copied();
+            let released_token = self.grants.releasing().get(&name).copied();
             let holder = holder.cloned();
             return Ok(NameStep::Claim(NameClaim {
                 name,
                 holder,
-                over,
+                over: released_token,
                 since,
                 revision,
                 metadata,
             }));
         }
-        let Some(before) = before else {
+        let Some(old_claim) = old_claim else {
             let since = claim_time(now, out);
             let revision = self.next_revision(since.0);
             let claim = NameClaimRecord {
@@ -111,16 +117,17 @@ impl Registry {
             self.write(&name, claim, out);
             return Ok(NameStep::Done);
         };
-        if before.metadata != metadata {
+        if old_claim.metadata != metadata {
             let revision = self.next_revision(now.wall);
-            self.write(&name, NameClaimRecord { revision, metadata, ..before }, out);
+            self.write(&name, NameClaimRecord { revision, metadata, ..old_claim }, out);
         }
         Ok(NameStep::Done)
     }
 
-    /// Releases names of this node. Returns a result for each name, or `None` if consensus has to
-    /// release some: the reply to `ticket` then follows. Names of agents and of other nodes are
-    /// rejected.
+    /// Releases names of this node. Names of agents and of other nodes are rejected.
+    ///
+    /// Returns a result for each name, or `None` if consensus has to release some of the names. In
+    /// that case the reply to `ticket` follows later.
     ///
     /// # Errors
     ///
@@ -132,12 +139,12 @@ impl Registry {
         names: Vec<Name>,
         out: &mut Outbox,
     ) -> Result<Option<CommandOutcome>, CommandError> {
-        let step = |name: Name| {
+        let deregister = |name: Name| {
             let step = self.deregister_one(&name, out);
             (name, step)
         };
-        let steps = names.into_iter().map(step).collect();
-        self.begin(now, ticket, ReplyForm::Names, steps, out)
+        let steps = names.into_iter().map(deregister).collect();
+        self.begin_command(now, ticket, ReplyForm::Names, steps, out)
     }
 
     fn deregister_one(&self, name: &Name, out: &mut Outbox) -> Result<NameStep, CommandError> {
@@ -151,7 +158,7 @@ impl Registry {
                 Ok(NameStep::Done)
             }
             Some(_) => {
-                let token = self.grants.grant_of(name).map_or(0, |held| held.token);
+                let token = self.grants.grant_of(name).map_or(0, |grant| grant.token);
                 Ok(NameStep::Release(token))
             }
         }
@@ -171,16 +178,16 @@ impl Registry {
         out: &mut Outbox,
     ) -> Result<Option<CommandOutcome>, CommandError> {
         query.check().map_err(NameError::from)?;
-        let mine =
+        let is_releasable =
             |name: &Name| self.claim(name, self.me).is_some_and(|claim| claim.epoch == Epoch(0));
-        let fitting = self.index.matching(&NameQuery::all(query.terms.clone()));
-        let fitting: Vec<Name> = fitting.iter().filter(|name| mine(name)).cloned().collect();
-        let step = |name: Name| {
+        let names = self.index.matching(&NameQuery::all(query.terms.clone()));
+        let names: Vec<Name> = names.iter().filter(|name| is_releasable(name)).cloned().collect();
+        let deregister = |name: Name| {
             let step = self.deregister_one(&name, out);
             (name, step)
         };
-        let steps = fitting.into_iter().map(step).collect();
-        self.begin(now, ticket, ReplyForm::Count, steps, out)
+        let steps = names.into_iter().map(deregister).collect();
+        self.begin_command(now, ticket, ReplyForm::Count, steps, out)
     }
 
     /// Replaces the metadata of a name of this node if its revision is `expected`. Returns the
@@ -207,24 +214,24 @@ impl Registry {
             }
             Some(_) => {}
         }
-        let Some(before) = self.claim(&name, self.me).cloned() else {
+        let Some(old_claim) = self.claim(&name, self.me).cloned() else {
             return Err(CommandError::NotRegistered { name });
         };
-        if let (None, Some(held)) = (self.unleased_claim(&name), self.grants.grant_of(&name)) {
-            let token = held.token;
+        if let (None, Some(grant)) = (self.unleased_claim(&name), self.grants.grant_of(&name)) {
+            let token = grant.token;
             let revision = self.next_revision(now.wall);
             let command =
                 NameLeaseCommand::SetMetadata { name, token, expected, revision, metadata };
             return self.request_metadata_change(now, ticket, command, out).map(|()| None);
         }
-        if expected.is_some_and(|expected| expected != before.revision) {
-            return Err(NameError::Conflict { name, revision: before.revision }.into());
+        if expected.is_some_and(|expected| expected != old_claim.revision) {
+            return Err(NameError::Conflict { name, revision: old_claim.revision }.into());
         }
-        if before.metadata == metadata {
-            return Ok(Some(CommandOutcome::Name(NameOutcome::Revision(before.revision))));
+        if old_claim.metadata == metadata {
+            return Ok(Some(CommandOutcome::Name(NameOutcome::Revision(old_claim.revision))));
         }
         let revision = self.next_revision(now.wall);
-        self.write(&name, NameClaimRecord { revision, metadata, ..before }, out);
+        self.write(&name, NameClaimRecord { revision, metadata, ..old_claim }, out);
         Ok(Some(CommandOutcome::Name(NameOutcome::Revision(revision))))
     }
 
@@ -262,11 +269,14 @@ impl Registry {
     ) -> Result<(), CommandError> {
         check(&metadata).map_err(NameError::from)?;
         let epoch = agent.map_or(Ok(Epoch(0)), |agent| self.check_agent(agent))?;
-        let before = self.groups.claim(group, &(self.me, agent.cloned()));
-        if before.is_some_and(|before| before.metadata == metadata && before.epoch == epoch) {
+        let old_claim = self.groups.claim(group, &(self.me, agent.cloned()));
+        if old_claim
+            .is_some_and(|old_claim| old_claim.metadata == metadata && old_claim.epoch == epoch)
+        {
             return Ok(());
         }
-        let since = before.map(|before| before.since).unwrap_or_else(|| claim_time(now, out));
+        let since =
+            old_claim.map(|old_claim| old_claim.since).unwrap_or_else(|| claim_time(now, out));
         let revision = self.next_revision(since.0);
         let claim = NameClaimRecord {
             epoch,
@@ -289,26 +299,26 @@ impl Registry {
         agent: Option<Name>,
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
-        let who = (self.me, agent);
-        if self.groups.claim(&group, &who).is_none() {
-            return Err(NameError::NotJoined { group, agent: who.1 }.into());
+        let member = (self.me, agent);
+        if self.groups.claim(&group, &member).is_none() {
+            return Err(NameError::NotJoined { group, agent: member.1 }.into());
         }
-        publish_membership(&group, who.1.as_ref(), None, out);
+        publish_membership(&group, member.1.as_ref(), None, out);
         Ok(())
     }
 
     /// Returns the epoch of an agent that runs on this node.
     pub(super) fn check_agent(&self, agent: &Name) -> Result<Epoch, CommandError> {
-        let here = self.owner(agent).filter(|owner| owner.node == self.me);
-        let running = here.map(|owner| owner.epoch).filter(|epoch| *epoch != Epoch(0));
-        running.ok_or_else(|| NameError::NotRunningHere { agent: agent.clone() }.into())
+        let local_owner = self.owner(agent).filter(|owner| owner.node == self.me);
+        let agent_epoch = local_owner.map(|owner| owner.epoch).filter(|epoch| *epoch != Epoch(0));
+        agent_epoch.ok_or_else(|| NameError::NotRunningHere { agent: agent.clone() }.into())
     }
 
-    /// Writes a claim of this node without consensus: to the backend of the namespace, or as
-    /// replicated if the name is an agent's own or its grant is pending.
+    /// Writes a claim of this node without consensus, to the backend of the namespace. The claim is
+    /// always replicated if it is on the name of an agent, or if its grant by consensus is pending.
     pub(super) fn write(&self, name: &Name, claim: NameClaimRecord, out: &mut Outbox) {
-        let agent = claim.epoch != Epoch(0);
-        self.claim_storage(name, agent).write(name, Some(Arc::new(claim)), out);
+        let is_agent = claim.epoch != Epoch(0);
+        self.claim_storage(name, is_agent).write(name, Some(Arc::new(claim)), out);
     }
 
     /// Removes a claim of this node that [`Self::write`] wrote.
@@ -318,9 +328,9 @@ impl Registry {
         }
     }
 
-    fn claim_storage(&self, name: &Name, agent: bool) -> &'static dyn ClaimStorage {
+    fn claim_storage(&self, name: &Name, is_agent: bool) -> &'static dyn ClaimStorage {
         match self.backend(name.namespace()) {
-            NameBackend::Local if !agent => &LocalClaims,
+            NameBackend::Local if !is_agent => &LocalClaims,
             NameBackend::Local | NameBackend::Replicated | NameBackend::Consensus => {
                 &ReplicatedClaims
             }

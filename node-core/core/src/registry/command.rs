@@ -1,4 +1,4 @@
-//! Commands of the registry, beside registering and deregistering names.
+//! Commands of the registry other than the plain registration and deregistration of names.
 
 use std::time::Duration;
 

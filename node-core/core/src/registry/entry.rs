@@ -11,8 +11,8 @@ use covey_types::{
 /// Node and its claim.
 pub(super) type Claimant = (NodeId, Arc<NameClaimRecord>);
 
-/// Claims on one name, of live and other nodes. Few names have several claims, so a single one
-/// needs no allocation.
+/// Claims on one name, including those of nodes that are not live. Few names have several claims,
+/// so a single claim is stored without an allocation.
 #[derive(Debug, Default)]
 pub(super) enum Claims {
     #[default]
@@ -25,8 +25,8 @@ impl Claims {
     pub(super) fn as_slice(&self) -> &[Claimant] {
         match self {
             Self::None => &[],
-            Self::One(one) => std::slice::from_ref(one),
-            Self::Many(many) => many,
+            Self::One(claimant) => std::slice::from_ref(claimant),
+            Self::Many(claimants) => claimants,
         }
     }
 
@@ -37,41 +37,43 @@ impl Claims {
 
     /// Replaces the claim of `node`; `None` removes it.
     pub(super) fn put(&mut self, node: NodeId, claim: Option<Arc<NameClaimRecord>>) {
-        let mut all = match std::mem::take(self) {
+        let mut other_claimants = match std::mem::take(self) {
             Self::None => Vec::new(),
             Self::One((holder, _)) if holder == node => Vec::new(),
-            Self::One(one) => vec![one],
-            Self::Many(mut many) => {
-                many.retain(|(holder, _)| *holder != node);
-                many
+            Self::One(claimant) => vec![claimant],
+            Self::Many(mut claimants) => {
+                claimants.retain(|(holder, _)| *holder != node);
+                claimants
             }
         };
-        *self = match (claim, all.len()) {
+        *self = match (claim, other_claimants.len()) {
             (Some(claim), 0) => Self::One((node, claim)),
             (Some(claim), _) => {
-                all.push((node, claim));
-                Self::Many(all)
+                other_claimants.push((node, claim));
+                Self::Many(other_claimants)
             }
             (None, 0) => Self::None,
-            (None, 1) => all.pop().map_or(Self::None, Self::One),
-            (None, _) => Self::Many(all),
+            (None, 1) => other_claimants.pop().map_or(Self::None, Self::One),
+            (None, _) => Self::Many(other_claimants),
         };
     }
 
-    /// Returns the winning claim among the nodes for which `present` returns `true`.
-    pub(super) fn owner(&self, present: impl Fn(NodeId) -> bool) -> Option<&Claimant> {
-        self.as_slice().iter().filter(|(node, _)| present(*node)).max_by_key(|claim| rank(claim))
+    /// Returns the winning claim among the nodes for which `is_present` returns `true`.
+    pub(super) fn owner(&self, is_present: impl Fn(NodeId) -> bool) -> Option<&Claimant> {
+        self.as_slice().iter().filter(|(node, _)| is_present(*node)).max_by_key(|claim| rank(claim))
     }
 }
 
-/// Returns `true` if claim `one` ranks above `other`.
-pub(super) fn wins(one: &Claimant, other: &Claimant) -> bool {
-    rank(one) > rank(other)
+/// Returns `true` if claim `claimant` ranks above `rival`.
+pub(super) fn wins(claimant: &Claimant, rival: &Claimant) -> bool {
+    rank(claimant) > rank(rival)
 }
 
 /// Hybrid-clock timestamp of a claim.
 type ClaimTime = (Wall, u32);
 
+/// Returns the sort key of a claim: the higher epoch wins, then the earlier claim, then the smaller
+/// node id.
 fn rank((node, claim): &Claimant) -> (Epoch, Reverse<(ClaimTime, NodeId)>) {
     (claim.epoch, Reverse((claim.since, *node)))
 }

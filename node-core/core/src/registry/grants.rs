@@ -28,7 +28,7 @@ pub(super) struct NameGrants {
 /// Lease on the names of this node (Gray and Cheriton, *Leases*, 1989).
 #[derive(Debug, Default)]
 struct NodeLease {
-    /// Identifies the lease request.
+    /// Id of the request for the lease; `None` if no lease is requested.
     claim: Option<Epoch>,
     /// Token of the lease, and end of its validity on this node.
     granted: Option<(u64, Instant)>,
@@ -44,23 +44,25 @@ impl NameGrants {
     pub(super) const LEASE: Duration = RENEWAL_TIMEOUT.saturating_add(Self::MARGIN);
 
     pub(super) fn new(me: NodeId) -> Self {
-        let (names, index, lease, parting) = Default::default();
-        Self { me, names, index, lease, releasing: parting }
+        let (names, index, lease, releasing) = Default::default();
+        Self { me, names, index, lease, releasing }
     }
 
-    /// Returns the grant of a name if it is valid here: grants of other nodes as applied, own
-    /// grants only while this node has the lease that they were made under.
+    /// Returns the grant of a name if it is valid on this node.
+    ///
+    /// A grant to another node is valid once applied. A grant to this node is valid only while this
+    /// node holds the lease under which the name was granted, and has not released the name.
     pub(super) fn get(&self, name: &Name) -> Option<&NameLease> {
-        self.names.get(name).filter(|held| held.node != self.me || self.is_held(name, held))
+        self.names.get(name).filter(|grant| grant.node != self.me || self.is_held(name, grant))
     }
 
-    fn is_held(&self, name: &Name, held: &NameLease) -> bool {
-        self.token() == Some(held.lease) && self.releasing.get(name) != Some(&held.token)
+    fn is_held(&self, name: &Name, grant: &NameLease) -> bool {
+        self.token() == Some(grant.lease) && self.releasing.get(name) != Some(&grant.token)
     }
 
     /// Returns the applied grant of a name to this node, valid or not.
     pub(super) fn grant_of(&self, name: &Name) -> Option<&NameLease> {
-        self.names.get(name).filter(|held| held.node == self.me)
+        self.names.get(name).filter(|grant| grant.node == self.me)
     }
 
     /// Returns every applied grant.
@@ -73,13 +75,14 @@ impl NameGrants {
         self.index
     }
 
-    /// Applies the holder of a name.
-    pub(super) fn put(&mut self, name: &Name, held: Option<NameLease>) {
-        if held.as_ref().map(|held| held.token) != self.releasing.get(name).copied() {
+    /// Stores the applied grant of a name; `None` removes it. A pending release of an earlier grant
+    /// is then complete.
+    pub(super) fn put(&mut self, name: &Name, grant: Option<NameLease>) {
+        if grant.as_ref().map(|grant| grant.token) != self.releasing.get(name).copied() {
             self.releasing.remove(name);
         }
-        match held {
-            Some(held) => self.names.insert(name.clone(), held),
+        match grant {
+            Some(grant) => self.names.insert(name.clone(), grant),
             None => self.names.remove(name),
         };
     }
@@ -139,20 +142,20 @@ impl NameGrants {
         self.lease.granted.map(|(_, until)| until)
     }
 
-    /// Called at a renewal; returns `true` if no name was held at this renewal and the previous
-    /// one, so that the lease can be released.
-    pub(super) fn is_idle(&mut self, holds: bool) -> bool {
-        let was = std::mem::replace(&mut self.lease.idle, !holds);
-        was && !holds
+    /// Records at a renewal whether this node holds any name. Returns `true` if it held none at
+    /// this renewal and at the previous one, so that the lease can be released.
+    pub(super) fn update_idle(&mut self, holds_names: bool) -> bool {
+        let was_idle = std::mem::replace(&mut self.lease.idle, !holds_names);
+        was_idle && !holds_names
     }
 
     /// Releases a name locally, before consensus does; returns `false` if this node does not hold
     /// it.
     pub(super) fn release(&mut self, name: &Name) -> bool {
-        let Some(held) = self.grant_of(name).filter(|held| self.is_held(name, held)) else {
+        let Some(grant) = self.grant_of(name).filter(|grant| self.is_held(name, grant)) else {
             return false;
         };
-        let token = held.token;
+        let token = grant.token;
         self.releasing.insert(name.clone(), token);
         true
     }

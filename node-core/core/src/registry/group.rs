@@ -15,7 +15,7 @@ use covey_types::{
 
 use crate::registry::{
     MemberView,
-    changes::{ChangedItem, RecentChanges, member},
+    changes::{ChangedItem, RecentChanges, member_view},
 };
 
 /// Group member: a node, or one of its agents.
@@ -30,8 +30,12 @@ pub struct Groups {
 }
 
 impl Groups {
-    pub(super) fn claim(&self, group: &Name, who: &GroupMember) -> Option<&Arc<NameClaimRecord>> {
-        self.groups.get(group)?.get(who)
+    pub(super) fn claim(
+        &self,
+        group: &Name,
+        member_id: &GroupMember,
+    ) -> Option<&Arc<NameClaimRecord>> {
+        self.groups.get(group)?.get(member_id)
     }
 
     /// Returns the memberships of `node`: the group, and the agent that joined.
@@ -42,64 +46,66 @@ impl Groups {
     pub(super) fn members(
         &self,
         group: &Name,
-        present: impl Fn(NodeId) -> bool,
+        is_present: impl Fn(NodeId) -> bool,
     ) -> Vec<MemberView> {
         let members = self.groups.get(group).into_iter().flatten();
-        let counted = members.filter(|((node, _), _)| present(*node));
-        counted.map(|(who, claim)| member(who, claim)).collect()
+        let live_members = members.filter(|((node, _), _)| is_present(*node));
+        live_members.map(|(member_id, claim)| member_view(member_id, claim)).collect()
     }
 
     /// Returns every group with a live member, and the number of live members.
-    pub(super) fn sizes(&self, present: impl Fn(NodeId) -> bool) -> Vec<(Name, u32)> {
+    pub(super) fn sizes(&self, is_present: impl Fn(NodeId) -> bool) -> Vec<(Name, u32)> {
         let size = |members: &BTreeMap<GroupMember, Arc<NameClaimRecord>>| {
-            let counted = members.keys().filter(|(node, _)| present(*node)).count();
-            u32::try_from(counted).unwrap_or(u32::MAX)
+            let live_count = members.keys().filter(|(node, _)| is_present(*node)).count();
+            u32::try_from(live_count).unwrap_or(u32::MAX)
         };
         let sizes = self.groups.iter().map(|(group, members)| (group.clone(), size(members)));
         sizes.filter(|(_, size)| *size > 0).collect()
     }
 
-    /// Replaces the membership of `who`; watchers are notified if `counts` is `true`.
+    /// Replaces the membership of `member_id` in `group`; `None` removes it. Watchers are notified
+    /// only if the node of the member is live (`is_live`).
     pub(super) fn put(
         &mut self,
         group: &Name,
-        who: GroupMember,
+        member_id: GroupMember,
         claim: Option<Arc<NameClaimRecord>>,
-        counts: bool,
+        is_live: bool,
         changes: &mut RecentChanges,
     ) {
         let members = self.groups.entry(group.clone()).or_default();
-        let place = (group.clone(), who.1.clone());
+        let membership = (group.clone(), member_id.1.clone());
         let old = match &claim {
             Some(claim) => {
-                self.by_node.entry(who.0).or_default().insert(place);
-                members.insert(who.clone(), Arc::clone(claim))
+                self.by_node.entry(member_id.0).or_default().insert(membership);
+                members.insert(member_id.clone(), Arc::clone(claim))
             }
             None => {
-                if let Some(places) = self.by_node.get_mut(&who.0) {
-                    places.remove(&place);
-                    if places.is_empty() {
-                        self.by_node.remove(&who.0);
+                if let Some(memberships) = self.by_node.get_mut(&member_id.0) {
+                    memberships.remove(&membership);
+                    if memberships.is_empty() {
+                        self.by_node.remove(&member_id.0);
                     }
                 }
-                members.remove(&who)
+                members.remove(&member_id)
             }
         };
         if members.is_empty() {
             self.groups.remove(group);
         }
-        if !counts || old == claim {
+        if !is_live || old == claim {
             return;
         }
         if let Some(old) = old {
-            changes.push(group, ChangedItem::Left(who.clone(), old));
+            changes.push(group, ChangedItem::Left(member_id.clone(), old));
         }
         if let Some(claim) = claim {
-            changes.push(group, ChangedItem::Joined(who, claim));
+            changes.push(group, ChangedItem::Joined(member_id, claim));
         }
     }
 
-    /// Notifies watchers that the memberships of `node` count from now on, or no longer.
+    /// Notifies watchers that the members on `node` joined or left their groups, because the node
+    /// became live or is no longer live.
     pub(super) fn on_liveness_change(
         &self,
         node: NodeId,
@@ -107,14 +113,14 @@ impl Groups {
         changes: &mut RecentChanges,
     ) {
         for (group, agent) in self.of(node) {
-            let who = (node, agent.clone());
-            let Some(claim) = self.claim(group, &who).map(Arc::clone) else { continue };
-            let what = if present {
-                ChangedItem::Joined(who, claim)
+            let member_id = (node, agent.clone());
+            let Some(claim) = self.claim(group, &member_id).map(Arc::clone) else { continue };
+            let change = if present {
+                ChangedItem::Joined(member_id, claim)
             } else {
-                ChangedItem::Left(who, claim)
+                ChangedItem::Left(member_id, claim)
             };
-            changes.push(group, what);
+            changes.push(group, change);
         }
     }
 }

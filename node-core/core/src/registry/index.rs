@@ -49,7 +49,7 @@ pub(super) enum Facet {
 pub struct NameIndex {
     rows: BTreeMap<Name, IndexEntry>,
     sets: BTreeMap<Facet, BTreeSet<Name>>,
-    /// Live names per namespace and node: names without an agent, and agents.
+    /// Numbers of live names per namespace and node, as (names without an agent, names of agents).
     counts: BTreeMap<String, BTreeMap<NodeId, (u32, u32)>>,
     /// Totals of `counts` per node.
     nodes: BTreeMap<NodeId, (u32, u32)>,
@@ -83,22 +83,23 @@ impl IndexEntry {
     /// Returns the facets of the name, sorted and without duplicates.
     fn facets(&self, name: &Name) -> Vec<Facet> {
         let NameClaimRecord { metadata, holder, offer, .. } = &*self.claim;
-        let offered = offer.iter().flat_map(|offer| {
-            let can = offer.capabilities.iter().cloned().map(Facet::Capability);
-            can.chain([Facet::Kind(offer.kind)])
+        let offer_facets = offer.iter().flat_map(|offer| {
+            let capability_facets = offer.capabilities.iter().cloned().map(Facet::Capability);
+            capability_facets.chain([Facet::Kind(offer.kind)])
         });
         let fields = metadata.iter().flat_map(|(field, values)| {
-            let items = values.0.iter().map(|value| Facet::Value(field.clone(), value.clone()));
-            items.chain([Facet::Field(field.clone())])
+            let value_facets =
+                values.0.iter().map(|value| Facet::Value(field.clone(), value.clone()));
+            value_facets.chain([Facet::Field(field.clone())])
         });
-        let place = [
+        let base_facets = [
             Facet::Namespace(name.namespace().to_owned()),
             Facet::Node(self.node),
             Facet::State(self.state),
         ];
         let holder = holder.iter().cloned().map(Facet::Holder);
         let mut facets: Vec<Facet> =
-            place.into_iter().chain(holder).chain(offered).chain(fields).collect();
+            base_facets.into_iter().chain(holder).chain(offer_facets).chain(fields).collect();
         facets.sort_unstable();
         facets.dedup();
         facets
@@ -130,7 +131,8 @@ impl NameIndex {
         self.rows.is_empty()
     }
 
-    /// Returns the number of facet sets, which the memory of the index grows with beside its names.
+    /// Returns the number of facet sets. The memory of the index grows with this number and with
+    /// the number of names.
     #[must_use]
     pub fn sets(&self) -> usize {
         self.sets.len()
@@ -145,26 +147,26 @@ impl NameIndex {
     /// Returns every namespace with a live name, and the counts of each node in it.
     pub(super) fn namespaces(&self) -> impl Iterator<Item = (&String, Vec<NodeNames>)> {
         self.counts.iter().map(|(namespace, nodes)| {
-            let part = |(node, (names, agents)): (&NodeId, &(u32, u32))| NodeNames {
+            let to_node_names = |(node, (names, agents)): (&NodeId, &(u32, u32))| NodeNames {
                 node: *node,
                 names: *names,
                 agents: *agents,
             };
-            (namespace, nodes.iter().map(part).collect())
+            (namespace, nodes.iter().map(to_node_names).collect())
         })
     }
 
     /// Replaces the entry of `name`, and returns the old one.
     pub(super) fn put(&mut self, name: &Name, row: Option<IndexEntry>) -> Option<IndexEntry> {
-        let new = row.as_ref().map_or_else(Vec::new, |row| row.facets(name));
-        self.tally(name, row.as_ref(), CountDirection::Comes);
-        let old = match row {
+        let new_facets = row.as_ref().map_or_else(Vec::new, |row| row.facets(name));
+        self.update_counts(name, row.as_ref(), CountDirection::Increment);
+        let old_row = match row {
             Some(row) => self.rows.insert(name.clone(), row),
             None => self.rows.remove(name),
         };
-        self.tally(name, old.as_ref(), CountDirection::Goes);
-        let before = old.as_ref().map_or_else(Vec::new, |row| row.facets(name));
-        for facet in before.iter().filter(|facet| new.binary_search(facet).is_err()) {
+        self.update_counts(name, old_row.as_ref(), CountDirection::Decrement);
+        let old_facets = old_row.as_ref().map_or_else(Vec::new, |row| row.facets(name));
+        for facet in old_facets.iter().filter(|facet| new_facets.binary_search(facet).is_err()) {
             if let Some(set) = self.sets.get_mut(facet) {
                 set.remove(name);
                 if set.is_empty() {
@@ -172,13 +174,14 @@ impl NameIndex {
                 }
             }
         }
-        for facet in new.into_iter().filter(|facet| before.binary_search(facet).is_err()) {
+        for facet in new_facets.into_iter().filter(|facet| old_facets.binary_search(facet).is_err())
+        {
             self.sets.entry(facet).or_default().insert(name.clone());
         }
-        old
+        old_row
     }
 
-    fn tally(&mut self, name: &Name, row: Option<&IndexEntry>, direction: CountDirection) {
+    fn update_counts(&mut self, name: &Name, row: Option<&IndexEntry>, direction: CountDirection) {
         let Some(row) = row.filter(|row| row.state.is_live()) else { return };
         let namespace = name.namespace();
         if !self.counts.contains_key(namespace) {
@@ -194,11 +197,11 @@ impl NameIndex {
     }
 }
 
-/// Direction of a count.
+/// Direction in which a count changes.
 #[derive(Clone, Copy)]
 enum CountDirection {
-    Comes,
-    Goes,
+    Increment,
+    Decrement,
 }
 
 /// Adds or removes one name in the counts of its node; a node without names is removed.
@@ -214,8 +217,8 @@ fn adjust_count(
     let (names, agents) = entry.get_mut();
     let count = if row.claim.epoch == Epoch(0) { names } else { agents };
     *count = match direction {
-        CountDirection::Comes => *count + 1,
-        CountDirection::Goes => count.saturating_sub(1),
+        CountDirection::Increment => *count + 1,
+        CountDirection::Decrement => count.saturating_sub(1),
     };
     if *entry.get() == (0, 0) {
         entry.remove();

@@ -31,8 +31,10 @@ use crate::{
 #[derive(Debug, Default)]
 pub(super) struct LeaseRequests {
     voters: Voters,
+    /// Claim requests that wait for the lease of this node.
     queue: VecDeque<LeaseRequest>,
-    sent: BTreeMap<Ticket, LeaseRequest>,
+    /// Requests that wait for their response.
+    in_flight: BTreeMap<Ticket, LeaseRequest>,
     /// Requests that are sent at the end of the step.
     outgoing: Vec<(Ticket, NameLeaseCommand)>,
     commands: BTreeMap<Ticket, PendingCommand>,
@@ -51,10 +53,10 @@ type NameRelease = (Name, u64);
 #[derive(Clone, Debug)]
 struct LeaseRequest {
     command: NameLeaseCommand,
-    /// Command behind the request, and the positions of the names in it; `None` for a background
-    /// request.
+    /// Ticket of the command that caused the request, and the positions of the requested names in
+    /// that command; `None` for a background request.
     origin: Option<(Ticket, Vec<usize>)>,
-    /// `true` after a retry, because the first lease had expired.
+    /// `true` if the request is repeated because its lease had expired at the first attempt.
     is_retry: bool,
 }
 
@@ -62,9 +64,10 @@ struct LeaseRequest {
 #[derive(Debug)]
 struct PendingCommand {
     form: ReplyForm,
+    /// Names with their results; a result is `None` while the response of consensus is pending.
     names: Vec<(Name, Option<Result<(), CommandError>>)>,
-    /// Last log entry that changed a name of the command; the reply waits until this node applied
-    /// it.
+    /// Index of the last log entry that changed a name of the command. The reply waits until this
+    /// node has applied that entry.
     index: u64,
 }
 
@@ -92,10 +95,10 @@ pub(super) enum NameStep {
 
 impl LeaseRequests {
     /// Interval between retries of background requests.
-    const RETRY: Duration = Duration::from_secs(1);
+    const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
     fn has_background_requests(&self) -> bool {
-        self.queue.iter().chain(self.sent.values()).any(|request| request.origin.is_none())
+        self.queue.iter().chain(self.in_flight.values()).any(|request| request.origin.is_none())
     }
 
     pub(super) fn take_answers(&mut self) -> Vec<WaitReply> {
@@ -119,11 +122,11 @@ impl Registry {
         gossip: &GossipState,
         out: &mut Outbox,
     ) {
-        let before = self.grants.token();
+        let old_token = self.grants.token();
         if !self.grants.on_lease_update(now.at, claim, lease_update) {
             return;
         }
-        if before != self.grants.token() {
+        if old_token != self.grants.token() {
             self.resolve_own_names(gossip, out);
         }
         if self.grants.token().is_some() {
@@ -131,17 +134,18 @@ impl Registry {
                 self.send(request, out);
             }
             self.send_background_requests(now, out);
-            self.leave_if_idle(out);
+            self.release_lease_if_idle(out);
         } else if !self.grants.is_requested() {
             for request in std::mem::take(&mut self.lease_requests.queue) {
-                let undone = self.unavailable_error();
-                self.finish(request, Err(undone));
+                let failure = self.unavailable_error();
+                self.finish(request, Err(failure));
             }
-            self.answer();
+            self.reply_to_finished_commands();
         }
     }
 
-    /// Applies grants from the log of the Raft group.
+    /// Applies grants from the log of the Raft group. `whole` is `true` if `names` lists all
+    /// grants, and `false` if it lists only the changed ones.
     pub fn on_grants(
         &mut self,
         now: Now,
@@ -153,20 +157,21 @@ impl Registry {
     ) {
         let mut names: BTreeMap<Name, Option<NameLease>> = names.into_iter().collect();
         if whole {
-            let before = self.grants.iter().map(|(name, _)| (name.clone(), None));
-            names = before.chain(std::mem::take(&mut names)).collect();
+            // Every known grant that `names` does not list is removed.
+            let removals = self.grants.iter().map(|(name, _)| (name.clone(), None));
+            names = removals.chain(std::mem::take(&mut names)).collect();
         }
         self.grants.set_applied(index);
-        for (name, held) in names {
-            self.counting(&name, |it| it.grants.put(&name, held));
-            let mine = self.grants.grant_of(&name).and_then(|held| held.claim.holder.clone());
-            // The agent ended while the request was pending.
-            if mine.is_some_and(|agent| self.check_agent(&agent).is_err()) {
+        for (name, grant) in names {
+            self.change_own_claim(&name, |registry| registry.grants.put(&name, grant));
+            let holder = self.grants.grant_of(&name).and_then(|grant| grant.claim.holder.clone());
+            // A name is released if its agent ended while the request was pending.
+            if holder.is_some_and(|agent| self.check_agent(&agent).is_err()) {
                 self.grants.release(&name);
             }
             self.resolve_owner(&name, gossip, out);
         }
-        self.answer();
+        self.reply_to_finished_commands();
         self.send_background_requests(now, out);
     }
 
@@ -179,13 +184,14 @@ impl Registry {
         gossip: &GossipState,
         out: &mut Outbox,
     ) {
-        let Some(mut request) = self.lease_requests.sent.remove(&ticket) else { return };
+        let Some(mut request) = self.lease_requests.in_flight.remove(&ticket) else { return };
         if result == Err(NameCommandError::Refused(NameLeaseError::Lapsed)) && !request.is_retry {
             request.is_retry = true;
             self.release_lease(gossip, out);
             self.submit(now, request, out);
             return;
         }
+        // These errors mean that the release was not committed, so the names are still held.
         if let (NameLeaseCommand::Release { names }, Some(_)) = (&request.command, &request.origin)
             && matches!(result, Err(NameCommandError::NoQuorum(_) | NameCommandError::NoLeader))
         {
@@ -195,7 +201,7 @@ impl Registry {
             }
         }
         self.finish(request, result);
-        self.answer();
+        self.reply_to_finished_commands();
     }
 
     /// Stops trusting the grants of this node if its lease has expired.
@@ -222,7 +228,7 @@ impl Registry {
     }
 
     /// Sends the requests that a command needs; returns the outcome at once if none is needed.
-    pub(super) fn begin(
+    pub(super) fn begin_command(
         &mut self,
         now: Now,
         ticket: Ticket,
@@ -233,8 +239,8 @@ impl Registry {
         let mut names = Vec::new();
         let mut claims = Vec::new();
         let mut releases = Vec::new();
-        for (place, (name, step)) in steps.into_iter().enumerate() {
-            let known = match step {
+        for (position, (name, step)) in steps.into_iter().enumerate() {
+            let result = match step {
                 Ok(NameStep::Done) => Some(Ok(())),
                 Err(error) => Some(Err(error)),
                 Ok(NameStep::Claim(_) | NameStep::Release(_))
@@ -242,8 +248,8 @@ impl Registry {
                 {
                     Some(Err(no_quorum(self.lease_requests.voters)))
                 }
-                Ok(NameStep::Claim(wanted)) => {
-                    claims.push((place, wanted));
+                Ok(NameStep::Claim(claim)) => {
+                    claims.push((position, claim));
                     None
                 }
                 Ok(NameStep::Release(token)) => {
@@ -251,11 +257,11 @@ impl Registry {
                     // as the release is committed.
                     self.grants.release(&name);
                     LocalClaims.write(&name, None, out);
-                    releases.push((place, (name.clone(), token)));
+                    releases.push((position, (name.clone(), token)));
                     None
                 }
             };
-            names.push((name, known));
+            names.push((name, result));
         }
         let command = PendingCommand { form, names, index: 0 };
         if claims.is_empty() && releases.is_empty() {
@@ -302,24 +308,27 @@ impl Registry {
         releases: Vec<Positioned<NameRelease>>,
         out: &mut Outbox,
     ) {
-        let of = |places: Vec<usize>| ticket.map(|ticket| (ticket, places));
+        let origin_of = |positions: Vec<usize>| ticket.map(|ticket| (ticket, positions));
         let mut commands = Vec::new();
-        for part in portions(claims, NameClaim::size) {
-            let (places, names) = part.into_iter().unzip();
-            commands.push((of(places), NameLeaseCommand::Claim { lease: 0, names }));
+        for batch in split_into_batches(claims, NameClaim::size) {
+            let (positions, names) = batch.into_iter().unzip();
+            // `send` fills in the token of the lease.
+            commands.push((origin_of(positions), NameLeaseCommand::Claim { lease: 0, names }));
         }
-        for part in portions(releases, |(name, _)| name.as_str().len()) {
-            let (places, names) = part.into_iter().unzip();
-            commands.push((of(places), NameLeaseCommand::Release { names }));
+        for batch in split_into_batches(releases, |(name, _)| name.as_str().len()) {
+            let (positions, names) = batch.into_iter().unzip();
+            commands.push((origin_of(positions), NameLeaseCommand::Release { names }));
         }
         for (origin, command) in commands {
             self.submit(now, LeaseRequest { command, origin, is_retry: false }, out);
         }
     }
 
+    /// Sends a request. A claim needs the lease of this node, so it is queued until the lease is
+    /// granted.
     fn submit(&mut self, now: Now, request: LeaseRequest, out: &mut Outbox) {
-        let claims = matches!(request.command, NameLeaseCommand::Claim { .. });
-        if !claims || self.grants.token().is_some() {
+        let is_claim = matches!(request.command, NameLeaseCommand::Claim { .. });
+        if !is_claim || self.grants.token().is_some() {
             return self.send(request, out);
         }
         self.lease_requests.queue.push_back(request);
@@ -339,7 +348,7 @@ impl Registry {
         }
         let ticket = out.ticket();
         self.lease_requests.outgoing.push((ticket, request.command.clone()));
-        self.lease_requests.sent.insert(ticket, request);
+        self.lease_requests.in_flight.insert(ticket, request);
     }
 
     /// Sends the collected requests at the end of a step, after all services saw the releases.
@@ -349,73 +358,79 @@ impl Registry {
         }
     }
 
-    /// Sends background requests: claims on names that another backend still keeps, and releases of
-    /// names.
+    /// Sends the requests that no command waits for: claims on the names in `ungranted`, and
+    /// releases of the names that this node has released locally.
     pub(super) fn send_background_requests(&mut self, now: Now, out: &mut Outbox) {
-        let due = self.lease_requests.retry_at <= now.at && self.lease_requests.voters.has_quorum();
-        if !due || self.lease_requests.has_background_requests() || !self.has_background_requests()
-        {
+        let is_due =
+            self.lease_requests.retry_at <= now.at && self.lease_requests.voters.has_quorum();
+        if !is_due || self.lease_requests.has_background_requests() || !self.has_background_work() {
             return;
         }
-        self.lease_requests.retry_at = now.at + LeaseRequests::RETRY;
-        let bring = |name: &Name| {
+        self.lease_requests.retry_at = now.at + LeaseRequests::RETRY_INTERVAL;
+        let to_claim = |name: &Name| {
             let claim = self.unleased_claim(name)?;
-            let over = self.grants.releasing().get(name).copied();
-            let wanted = NameClaim {
+            let released_token = self.grants.releasing().get(name).copied();
+            let name_claim = NameClaim {
                 name: name.clone(),
                 holder: claim.holder.clone(),
-                over,
+                over: released_token,
                 since: claim.since,
                 revision: claim.revision,
                 metadata: claim.metadata.clone(),
             };
-            Some((0, wanted))
+            Some((0, name_claim))
         };
-        let claims = self.ungranted.iter().filter_map(bring).collect();
-        let given_up = self.grants.releasing().iter();
-        let given_up = given_up.filter(|(name, _)| !self.ungranted.contains(*name));
-        let releases = given_up.map(|(name, token)| (0, (name.clone(), *token))).collect();
+        let claims = self.ungranted.iter().filter_map(to_claim).collect();
+        let releasing = self.grants.releasing().iter();
+        let releasing = releasing.filter(|(name, _)| !self.ungranted.contains(*name));
+        let releases = releasing.map(|(name, token)| (0, (name.clone(), *token))).collect();
         self.submit_all(now, None, claims, releases, out);
     }
 
-    fn has_background_requests(&self) -> bool {
+    /// Returns `true` if claims or releases remain to be sent in the background.
+    fn has_background_work(&self) -> bool {
         !self.ungranted.is_empty() || !self.grants.releasing().is_empty()
     }
 
     /// Returns the time of the next retry of background requests.
     pub(super) fn next_background_retry(&self) -> Option<Instant> {
-        let waits = self.has_background_requests()
+        let is_retry_needed = self.has_background_work()
             && self.lease_requests.voters.has_quorum()
             && !self.lease_requests.has_background_requests();
-        waits.then_some(self.lease_requests.retry_at)
+        is_retry_needed.then_some(self.lease_requests.retry_at)
     }
 
-    fn leave_if_idle(&mut self, out: &mut Outbox) {
-        let holds = self.grants.iter().any(|(_, held)| held.node == self.me)
-            || !self.lease_requests.sent.is_empty();
-        if self.grants.is_idle(holds)
+    fn release_lease_if_idle(&mut self, out: &mut Outbox) {
+        let holds_names = self.grants.iter().any(|(_, grant)| grant.node == self.me)
+            || !self.lease_requests.in_flight.is_empty();
+        if self.grants.update_idle(holds_names)
             && let Some(claim) = self.grants.take_claim()
         {
             out.effect(Effect::Release { lock: LockKey::names(self.me), claim });
         }
     }
 
-    /// Records the response to a request in the command behind it.
+    /// Records the response to a request in the command that caused the request.
     fn finish(
         &mut self,
         request: LeaseRequest,
         result: Result<NameLeaseResponse, NameCommandError>,
     ) {
-        let Some((ticket, places)) = request.origin else { return };
+        let Some((ticket, positions)) = request.origin else { return };
         let Some(command) = self.lease_requests.commands.get_mut(&ticket) else { return };
-        let mut refused: BTreeMap<usize, NameLeaseError> = BTreeMap::new();
-        if let Ok(done) = &result {
-            command.index = command.index.max(done.index());
+        let mut refusals: BTreeMap<usize, NameLeaseError> = BTreeMap::new();
+        if let Ok(response) = &result {
+            command.index = command.index.max(response.index());
         }
-        let undone = match result {
-            Ok(NameLeaseResponse::Claimed { refused: some, .. }) => {
-                let place = |nth: u32| usize::try_from(nth).unwrap_or(usize::MAX);
-                refused.extend(some.into_iter().map(|(nth, reason)| (place(nth), reason)));
+        let failure = match result {
+            Ok(NameLeaseResponse::Claimed { refused: refused_names, .. }) => {
+                let to_index =
+                    |request_position: u32| usize::try_from(request_position).unwrap_or(usize::MAX);
+                refusals.extend(
+                    refused_names
+                        .into_iter()
+                        .map(|(request_position, reason)| (to_index(request_position), reason)),
+                );
                 None
             }
             Ok(NameLeaseResponse::MetadataSet { revision, .. }) => {
@@ -423,30 +438,34 @@ impl Registry {
                 None
             }
             Ok(NameLeaseResponse::Released { .. }) => None,
-            Err(undone) => Some(undone),
+            Err(failure) => Some(failure),
         };
-        for (nth, place) in places.into_iter().enumerate() {
-            let Some((name, outcome)) = command.names.get_mut(place) else { continue };
-            let reason =
-                refused.remove(&nth).map(NameCommandError::Refused).or_else(|| undone.clone());
-            *outcome = Some(reason.map_or(Ok(()), |reason| Err(error(name, reason))));
+        for (request_position, position) in positions.into_iter().enumerate() {
+            let Some((name, outcome)) = command.names.get_mut(position) else { continue };
+            let reason = refusals
+                .remove(&request_position)
+                .map(NameCommandError::Refused)
+                .or_else(|| failure.clone());
+            *outcome = Some(reason.map_or(Ok(()), |reason| Err(to_command_error(name, reason))));
         }
     }
 
-    /// Replies to the commands whose names all have results, once this node applied those.
-    fn answer(&mut self) {
-        let taken_in = self.grants.index();
-        let known = |command: &PendingCommand| {
-            command.index <= taken_in && command.names.iter().all(|(_, outcome)| outcome.is_some())
+    /// Replies to each command whose names all have results, once this node has applied the log
+    /// entries of that command.
+    fn reply_to_finished_commands(&mut self) {
+        let applied_index = self.grants.index();
+        let is_finished = |command: &PendingCommand| {
+            command.index <= applied_index
+                && command.names.iter().all(|(_, outcome)| outcome.is_some())
         };
-        let done: Vec<Ticket> = self
+        let tickets: Vec<Ticket> = self
             .lease_requests
             .commands
             .iter()
-            .filter(|(_, command)| known(command))
+            .filter(|(_, command)| is_finished(command))
             .map(|(ticket, _)| *ticket)
             .collect();
-        for ticket in done {
+        for ticket in tickets {
             if let Some(command) = self.lease_requests.commands.remove(&ticket) {
                 self.lease_requests.answers.push((ticket, command.outcome()));
             }
@@ -463,9 +482,9 @@ impl Registry {
     }
 
     fn resolve_own_names(&mut self, gossip: &GossipState, out: &mut Outbox) {
-        let own = self.grants.iter().filter(|(_, held)| held.node == self.me);
-        let own: BTreeSet<Name> = own.map(|(name, _)| name.clone()).collect();
-        for name in own {
+        let own_names = self.grants.iter().filter(|(_, grant)| grant.node == self.me);
+        let own_names: BTreeSet<Name> = own_names.map(|(name, _)| name.clone()).collect();
+        for name in own_names {
             self.resolve_owner(&name, gossip, out);
         }
     }
@@ -480,8 +499,8 @@ impl PendingCommand {
         match self.form {
             ReplyForm::Names => Ok(CommandOutcome::Names(outcomes.collect())),
             ReplyForm::Count => {
-                let all = outcomes.collect::<Result<Vec<()>, CommandError>>()?;
-                let count = u32::try_from(all.len()).unwrap_or(u32::MAX);
+                let results = outcomes.collect::<Result<Vec<()>, CommandError>>()?;
+                let count = u32::try_from(results.len()).unwrap_or(u32::MAX);
                 Ok(CommandOutcome::Name(NameOutcome::Count(count)))
             }
             ReplyForm::Revision(revision) => {
@@ -493,25 +512,28 @@ impl PendingCommand {
 }
 
 /// Splits items into batches that fit one request each.
-fn portions<T>(all: Vec<Positioned<T>>, size: impl Fn(&T) -> usize) -> Vec<Vec<Positioned<T>>> {
-    let mut parts = Vec::new();
-    let mut part = Vec::new();
+fn split_into_batches<T>(
+    items: Vec<Positioned<T>>,
+    size: impl Fn(&T) -> usize,
+) -> Vec<Vec<Positioned<T>>> {
+    let mut batches = Vec::new();
+    let mut batch = Vec::new();
     let mut bytes = 0;
-    for (place, one) in all {
-        let more = size(&one);
-        let full =
-            part.len() == NameLeaseCommand::MAX_NAMES || bytes + more > NameLeaseCommand::MAX_BYTES;
-        if full && !part.is_empty() {
-            parts.push(std::mem::take(&mut part));
+    for (position, item) in items {
+        let item_bytes = size(&item);
+        let is_full = batch.len() == NameLeaseCommand::MAX_NAMES
+            || bytes + item_bytes > NameLeaseCommand::MAX_BYTES;
+        if is_full && !batch.is_empty() {
+            batches.push(std::mem::take(&mut batch));
             bytes = 0;
         }
-        bytes += more;
-        part.push((place, one));
+        bytes += item_bytes;
+        batch.push((position, item));
     }
-    if !part.is_empty() {
-        parts.push(part);
+    if !batch.is_empty() {
+        batches.push(batch);
     }
-    parts
+    batches
 }
 
 fn no_quorum(Voters { have, need }: Voters) -> CommandError {
@@ -519,9 +541,9 @@ fn no_quorum(Voters { have, need }: Voters) -> CommandError {
 }
 
 /// Converts the failure of a request into the error for one name.
-fn error(name: &Name, undone: NameCommandError) -> CommandError {
+fn to_command_error(name: &Name, failure: NameCommandError) -> CommandError {
     let name = name.clone();
-    match undone {
+    match failure {
         NameCommandError::NoQuorum(voters) => no_quorum(voters),
         NameCommandError::NoLeader | NameCommandError::Refused(NameLeaseError::Lapsed) => {
             NameError::NoLeader.into()

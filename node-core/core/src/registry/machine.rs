@@ -30,7 +30,7 @@ use crate::{
 #[derive(Debug)]
 pub struct Registry {
     pub(super) me: NodeId,
-    /// Claims on each name, of live and other nodes.
+    /// Claims on each name, including those of nodes that are not live.
     pub(super) claims: BTreeMap<Name, Claims>,
     /// Agent statuses reported by nodes, live or not.
     pub(super) statuses: BTreeMap<Name, BTreeMap<NodeId, Arc<AgentStatus>>>,
@@ -38,12 +38,12 @@ pub struct Registry {
     pub(super) groups: Groups,
     pub(super) changes: RecentChanges,
     pub(super) waiting_commands: WaitingCommands,
-    /// Conflicting claims that watchers were notified of.
+    /// Nodes with a losing claim on each name, whose conflict watchers were already notified of.
     pub(super) conflicts: BTreeMap<Name, BTreeSet<NodeId>>,
-    /// Live nodes: their claims count.
+    /// Live nodes. Only their claims can win.
     pub(super) present: BTreeSet<NodeId>,
-    /// Names of agents that were handed off and whose new node is to win the name. This node claims
-    /// them until its instances end.
+    /// Names of agents that this node handed off. The new node is expected to win each name; this
+    /// node keeps its claim until the old instance ends.
     pub(super) handed_off: BTreeSet<Name>,
     /// Names of this node by the agent that they are held for.
     pub(super) names_by_agent: BTreeMap<Name, BTreeSet<Name>>,
@@ -52,8 +52,9 @@ pub struct Registry {
     pub(super) grants: NameGrants,
     /// Pending requests to consensus.
     pub(super) lease_requests: LeaseRequests,
-    /// Names of this node that consensus has yet to grant, while another backend keeps them.
+    /// Names of this node that consensus has yet to grant. Their claims are replicated until then.
     pub(super) ungranted: BTreeSet<Name>,
+    /// Number of names that this node claims or was granted.
     pub(super) own_count: usize,
     /// Greatest revision seen.
     pub(super) revision: u64,
@@ -103,9 +104,9 @@ impl Registry {
     /// Returns the claim of `node` on `name`.
     #[must_use]
     pub fn claim(&self, name: &Name, node: NodeId) -> Option<&NameClaimRecord> {
-        let plain = self.claims.get(name).and_then(|claims| claims.of(node));
-        let granted = || self.grants.get(name).filter(|held| held.node == node);
-        plain.or_else(|| granted().map(|held| &held.claim)).map(|claim| &**claim)
+        let unleased = self.claims.get(name).and_then(|claims| claims.of(node));
+        let find_grant = || self.grants.get(name).filter(|grant| grant.node == node);
+        unleased.or_else(|| find_grant().map(|grant| &grant.claim)).map(|claim| &**claim)
     }
 
     /// Returns the claim of this node on `name` in a backend other than `consensus`.
@@ -237,7 +238,8 @@ impl Registry {
             | NodeRecordKey::Kept(_)
             | NodeRecordKey::Data(_)
             | NodeRecordKey::Moves => {}
-            // Claims of backend `local` are not in the node's shard.
+            // A claim of the backend `local` is not in the node's shard, so its absence there is no
+            // removal.
             NodeRecordKey::Claim(name)
                 if origin == self.me && claim.is_none() && self.is_local_claim(name) => {}
             NodeRecordKey::Claim(name) => self.put_claim(origin, name, claim, gossip, out),
@@ -258,21 +260,21 @@ impl Registry {
                 }
                 self.resolve_owner(name, gossip, out);
             }
-            NodeRecordKey::Joined(place) => {
-                let counts = self.present.contains(&origin);
-                let who = (origin, place.agent.clone());
-                self.groups.put(&place.group, who, claim, counts, &mut self.changes);
+            NodeRecordKey::Joined(membership) => {
+                let is_live = self.present.contains(&origin);
+                let member = (origin, membership.agent.clone());
+                self.groups.put(&membership.group, member, claim, is_live, &mut self.changes);
             }
         }
     }
 
     /// Updates the index entries of an agent and its replicas after a change of the specification.
     fn on_spec(&mut self, name: &Name, gossip: &GossipState, out: &mut Outbox) {
-        let begins = |(held, _): &(&Name, _)| held.as_str().starts_with(name.as_str());
-        let from = self.statuses.range(name.clone()..).take_while(begins);
-        let names: Vec<Name> = from.map(|(held, _)| held.clone()).collect();
-        for held in names {
-            self.resolve_owner(&held, gossip, out);
+        let has_prefix = |(agent, _): &(&Name, _)| agent.as_str().starts_with(name.as_str());
+        let matching_statuses = self.statuses.range(name.clone()..).take_while(has_prefix);
+        let names: Vec<Name> = matching_statuses.map(|(agent, _)| agent.clone()).collect();
+        for agent in names {
+            self.resolve_owner(&agent, gossip, out);
         }
     }
 
@@ -284,8 +286,9 @@ impl Registry {
         out: &mut Outbox,
     ) {
         let present = liveness == Liveness::Present;
-        let turned = if present { self.present.insert(node) } else { self.present.remove(&node) };
-        if turned {
+        let has_changed =
+            if present { self.present.insert(node) } else { self.present.remove(&node) };
+        if has_changed {
             self.groups.on_liveness_change(node, present, &mut self.changes);
         }
         for (key, _) in gossip.records_of(node) {
@@ -293,8 +296,8 @@ impl Registry {
                 self.resolve_owner(name, gossip, out);
             }
         }
-        let granted = self.grants.iter().filter(|(_, held)| held.node == node);
-        for name in granted.map(|(name, _)| name.clone()).collect::<Vec<_>>() {
+        let grants = self.grants.iter().filter(|(_, grant)| grant.node == node);
+        for name in grants.map(|(name, _)| name.clone()).collect::<Vec<_>>() {
             self.resolve_owner(&name, gossip, out);
         }
     }
@@ -322,8 +325,8 @@ impl Registry {
         if self.claim(agent, self.me).is_none_or(|claim| claim.epoch != epoch) {
             return;
         }
-        let held = self.names_by_agent.get(agent).into_iter().flatten();
-        for name in [agent.clone()].into_iter().chain(held.cloned()).collect::<Vec<_>>() {
+        let held_names = self.names_by_agent.get(agent).into_iter().flatten();
+        for name in [agent.clone()].into_iter().chain(held_names.cloned()).collect::<Vec<_>>() {
             self.release_everywhere(&name, gossip, out);
         }
         for (group, member) in self.groups.of(self.me) {
@@ -344,17 +347,18 @@ impl Registry {
         if origin == self.me && claim.is_none() {
             self.handed_off.remove(name);
         }
-        // A revision from a clock far ahead still has to be exceeded.
+        // Later revisions of this node must exceed this one, even if it comes from a clock that is
+        // far ahead.
         self.revision = self.revision.max(claim.as_ref().map_or(0, |claim| claim.revision));
-        let put = |it: &mut Self| {
-            let claims = it.claims.entry(name.clone()).or_default();
+        let put = |registry: &mut Self| {
+            let claims = registry.claims.entry(name.clone()).or_default();
             claims.put(origin, claim);
             if claims.as_slice().is_empty() {
-                it.claims.remove(name);
+                registry.claims.remove(name);
             }
         };
         if origin == self.me {
-            self.counting(name, put);
+            self.change_own_claim(name, put);
             self.track_ungranted(name);
         } else {
             put(self);
@@ -368,25 +372,27 @@ impl Registry {
             && self.unleased_claim(name).is_some_and(|claim| claim.epoch == Epoch(0))
     }
 
-    /// Changes the claim of this node on a name, and updates the counts and the names held by
-    /// agent.
-    pub(super) fn counting(&mut self, name: &Name, change: impl FnOnce(&mut Self)) {
+    /// Runs `change`, which may alter the claim of this node on `name`, and updates `own_count` and
+    /// `names_by_agent` accordingly.
+    pub(super) fn change_own_claim(&mut self, name: &Name, change: impl FnOnce(&mut Self)) {
         let before = self.own_claim(name).map(|claim| claim.holder.clone());
         change(self);
         let after = self.own_claim(name).map(|claim| claim.holder.clone());
         self.own_count =
             self.own_count + usize::from(after.is_some()) - usize::from(before.is_some());
-        let old = before.flatten();
-        let new = after.flatten();
-        if old == new {
+        let old_holder = before.flatten();
+        let new_holder = after.flatten();
+        if old_holder == new_holder {
             return;
         }
-        if let Some(names) = old.as_ref().and_then(|holder| self.names_by_agent.get_mut(holder)) {
+        if let Some(names) =
+            old_holder.as_ref().and_then(|holder| self.names_by_agent.get_mut(holder))
+        {
             names.remove(name);
         }
         self.names_by_agent
-            .retain(|holder, names| Some(holder) != old.as_ref() || !names.is_empty());
-        if let Some(holder) = new {
+            .retain(|holder, names| Some(holder) != old_holder.as_ref() || !names.is_empty());
+        if let Some(holder) = new_holder {
             self.names_by_agent.entry(holder).or_default().insert(name.clone());
         }
     }

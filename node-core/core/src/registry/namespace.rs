@@ -27,12 +27,13 @@ impl Registry {
     /// Returns every namespace with a name or an explicit backend, sorted by id.
     #[must_use]
     pub fn namespaces(&self, gossip: &GossipState) -> Vec<NamespaceView> {
-        let chosen = gossip.shared().iter().filter_map(|(key, value)| match (key, value) {
-            (SharedKey::Namespace(id), SharedValue::Namespace(backend)) => Some((id, *backend)),
-            _ => None,
-        });
+        let explicit_backends =
+            gossip.shared().iter().filter_map(|(key, value)| match (key, value) {
+                (SharedKey::Namespace(id), SharedValue::Namespace(backend)) => Some((id, *backend)),
+                _ => None,
+            });
         let mut views: BTreeMap<&String, NamespaceView> =
-            chosen.map(|(id, backend)| (id, view(id, backend, Vec::new()))).collect();
+            explicit_backends.map(|(id, backend)| (id, view(id, backend, Vec::new()))).collect();
         for (id, nodes) in self.index.namespaces() {
             let backend = views.get(id).map_or(NameBackend::default(), |view| view.backend);
             views.insert(id, view(id, backend, nodes));
@@ -51,7 +52,7 @@ impl Registry {
         backend: NameBackend,
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
-        check(&namespace)?;
+        check_namespace(&namespace)?;
         let kind = EventKind::NamespaceSet { namespace: namespace.clone(), backend };
         out.event_by(actor, kind);
         let value = SharedValue::Namespace(backend);
@@ -72,7 +73,7 @@ impl Registry {
         gossip: &GossipState,
         out: &mut Outbox,
     ) -> Result<Vec<Name>, CommandError> {
-        check(namespace)?;
+        check_namespace(namespace)?;
         let kind = EventKind::NamespaceCleaned { namespace: namespace.to_owned() };
         out.event_by(actor, kind);
         let value = SharedValue::Cleanup(claim_time(now, out));
@@ -86,10 +87,10 @@ impl Registry {
 
     /// Applies the backends of all namespaces after the shared values were loaded or replaced.
     pub fn apply_all_backends(&mut self, gossip: &GossipState, out: &mut Outbox) {
-        let chosen = gossip.shared().iter().filter_map(|(key, _)| {
+        let explicit_ids = gossip.shared().iter().filter_map(|(key, _)| {
             if let SharedKey::Namespace(id) = key { Some(id.clone()) } else { None }
         });
-        let ids: Vec<String> = self.backends.keys().cloned().chain(chosen).collect();
+        let ids: Vec<String> = self.backends.keys().cloned().chain(explicit_ids).collect();
         for id in ids {
             self.follow_backend(&id, gossip, out);
         }
@@ -105,45 +106,47 @@ impl Registry {
         out: &mut Outbox,
     ) {
         let key = SharedKey::Namespace(namespace.to_owned());
-        let chosen = match gossip.shared().get(&key) {
+        let new_backend = match gossip.shared().get(&key) {
             Some(SharedValue::Namespace(backend)) => *backend,
             Some(_) | None => NameBackend::default(),
         };
-        let before = self.backend(namespace);
-        if chosen == before {
+        let old_backend = self.backend(namespace);
+        if new_backend == old_backend {
             return;
         }
-        if chosen == NameBackend::default() {
+        if new_backend == NameBackend::default() {
             self.backends.remove(namespace);
         } else {
-            self.backends.insert(namespace.to_owned(), chosen);
+            self.backends.insert(namespace.to_owned(), new_backend);
         }
-        let within = |name: &&Name| name.namespace() == namespace;
-        let plain: Vec<Name> = self.claims.keys().filter(within).cloned().collect();
-        for name in &plain {
+        let is_in_namespace = |name: &&Name| name.namespace() == namespace;
+        let claimed_names: Vec<Name> =
+            self.claims.keys().filter(is_in_namespace).cloned().collect();
+        for name in &claimed_names {
             if let Some(claim) = self.unleased_claim(name).filter(|claim| claim.epoch == Epoch(0)) {
                 // The claims of this node are unchanged; only their replication differs.
-                let reported = (chosen != NameBackend::Local).then(|| Arc::clone(claim));
-                ReplicatedClaims.write(name, reported, out);
+                let replicated_claim =
+                    (new_backend != NameBackend::Local).then(|| Arc::clone(claim));
+                ReplicatedClaims.write(name, replicated_claim, out);
             }
             self.track_ungranted(name);
         }
-        let granted = self.grants.iter().map(|(name, _)| name);
-        for name in granted.filter(within).cloned().collect::<Vec<_>>() {
-            if before == NameBackend::Consensus {
+        let granted_names = self.grants.iter().map(|(name, _)| name);
+        for name in granted_names.filter(is_in_namespace).cloned().collect::<Vec<_>>() {
+            if old_backend == NameBackend::Consensus {
                 self.detach_grant(&name, out);
             }
             self.resolve_owner(&name, gossip, out);
         }
-        for name in plain {
+        for name in claimed_names {
             self.resolve_owner(&name, gossip, out);
         }
     }
 
     /// Keeps a name of this node without its grant, and queues the release of the grant.
     fn detach_grant(&mut self, name: &Name, out: &mut Outbox) {
-        let mine = self.grants.get(name).filter(|held| held.node == self.me);
-        if let Some(claim) = mine.map(|held| NameClaimRecord::clone(&held.claim)) {
+        let own_grant = self.grants.get(name).filter(|grant| grant.node == self.me);
+        if let Some(claim) = own_grant.map(|grant| NameClaimRecord::clone(&grant.claim)) {
             if self.unleased_claim(name).is_none() {
                 self.write(name, claim, out);
             }
@@ -153,8 +156,9 @@ impl Registry {
 
     /// Records whether consensus has yet to grant a claim of this node.
     pub(super) fn track_ungranted(&mut self, name: &Name) {
-        let is_replicated = self.backend(name.namespace()) == NameBackend::Consensus;
-        if is_replicated && self.unleased_claim(name).is_some_and(|claim| claim.epoch == Epoch(0)) {
+        let uses_consensus = self.backend(name.namespace()) == NameBackend::Consensus;
+        if uses_consensus && self.unleased_claim(name).is_some_and(|claim| claim.epoch == Epoch(0))
+        {
             self.ungranted.insert(name.clone());
         } else {
             self.ungranted.remove(name);
@@ -169,22 +173,23 @@ impl Registry {
         out: &mut Outbox,
     ) {
         let key = SharedKey::Cleanup(namespace.to_owned());
-        let Some(SharedValue::Cleanup(moment)) = gossip.shared().get(&key) else { return };
-        let granted = self.grants.iter().map(|(name, _)| name);
-        let names = self.claims.keys().chain(granted);
-        let goes = |name: &&Name| {
+        let Some(SharedValue::Cleanup(cleanup_time)) = gossip.shared().get(&key) else { return };
+        let granted_names = self.grants.iter().map(|(name, _)| name);
+        let names = self.claims.keys().chain(granted_names);
+        let is_removed = |name: &&Name| {
             name.namespace() == namespace
                 && self
                     .claim(name, self.me)
-                    .is_some_and(|claim| claim.epoch == Epoch(0) && claim.since < *moment)
+                    .is_some_and(|claim| claim.epoch == Epoch(0) && claim.since < *cleanup_time)
         };
-        for name in names.filter(goes).cloned().collect::<BTreeSet<_>>() {
+        for name in names.filter(is_removed).cloned().collect::<BTreeSet<_>>() {
             self.release_everywhere(&name, gossip, out);
         }
         for (group, agent) in self.groups.of(self.me) {
-            let before = |claim: &NameClaimRecord| claim.since < *moment;
+            let predates_cleanup = |claim: &NameClaimRecord| claim.since < *cleanup_time;
             let claim = self.groups.claim(group, &(self.me, agent.clone()));
-            if group.namespace() == namespace && claim.is_some_and(|claim| before(claim)) {
+            if group.namespace() == namespace && claim.is_some_and(|claim| predates_cleanup(claim))
+            {
                 publish_membership(group, agent.as_ref(), None, out);
             }
         }
@@ -202,7 +207,7 @@ fn view(id: &str, backend: NameBackend, nodes: Vec<NodeNames>) -> NamespaceView 
 }
 
 /// Rejects a string that is not a valid namespace.
-fn check(namespace: &str) -> Result<(), CommandError> {
+fn check_namespace(namespace: &str) -> Result<(), CommandError> {
     let valid = !namespace.contains('/') && Name::new(namespace).is_ok();
     let invalid = || CommandError::Invalid { field: "namespace", value: namespace.to_owned() };
     valid.then_some(()).ok_or_else(invalid)

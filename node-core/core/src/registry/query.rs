@@ -1,8 +1,8 @@
 //! Queries on names, and their evaluation with the index.
 //!
-//! All terms must match. The most selective facet leads: its names are scanned, and the other terms
-//! are checked for each. A page scans at most [`NameQuery::MAX_SCANNED`] names, which bounds the cost
-//! of a query without a facet; [`NamePage::indexed`] reports such a query.
+//! All terms must match. A search scans the names of the most selective facet, and checks the other
+//! terms for each name. A page scans at most [`NameQuery::MAX_SCANNED`] names, which bounds the
+//! cost of a query without a facet; [`NamePage::indexed`] is `false` for such a query.
 
 use std::{
     collections::BTreeSet,
@@ -82,9 +82,9 @@ pub enum NameTerm {
 
 /// Names that a search scans.
 enum ScanSource<'a> {
-    Nobody,
+    Empty,
     Set(&'a BTreeSet<Name>),
-    Everyone,
+    All,
 }
 
 impl NameQuery {
@@ -141,28 +141,30 @@ impl NameQuery {
 
 impl NameTerm {
     fn check(&self) -> Result<(), QueryError> {
-        let text = |what, value: &String| {
+        let check_text = |what, value: &String| {
             if value.is_empty() || value.len() > NameQuery::MAX_TEXT {
                 return Err(QueryError::Text { what, value: value.clone() });
             }
             Ok(())
         };
         match self {
-            Self::Namespace { namespace } => text("namespace", namespace),
-            Self::Prefix { prefix } => text("prefix", prefix),
+            Self::Namespace { namespace } => check_text("namespace", namespace),
+            Self::Prefix { prefix } => check_text("prefix", prefix),
             Self::Capabilities { all } if all.is_empty() || all.len() > NameQuery::MAX_TERMS => {
                 Err(QueryError::TooManyTerms { count: all.len(), max: NameQuery::MAX_TERMS })
             }
-            Self::Capabilities { all } => all.iter().try_for_each(|can| text("capability", can)),
-            Self::Equals { field, .. } | Self::Exists { field } => text("field", field),
+            Self::Capabilities { all } => {
+                all.iter().try_for_each(|capability| check_text("capability", capability))
+            }
+            Self::Equals { field, .. } | Self::Exists { field } => check_text("field", field),
             Self::BeginsWith { field, prefix } => {
-                text("field", field).and_then(|()| text("prefix", prefix))
+                check_text("field", field).and_then(|()| check_text("prefix", prefix))
             }
             Self::Between { field, min, max } => {
-                text("field", field)?;
-                let none = min.is_none() && max.is_none();
-                let crossed = min.zip(*max).is_some_and(|(min, max)| min > max);
-                if none || crossed {
+                check_text("field", field)?;
+                let is_unbounded = min.is_none() && max.is_none();
+                let is_inverted = min.zip(*max).is_some_and(|(min, max)| min > max);
+                if is_unbounded || is_inverted {
                     return Err(QueryError::Bounds { field: field.clone() });
                 }
                 Ok(())
@@ -195,7 +197,7 @@ impl NameTerm {
     }
 
     /// Returns `true` if the term matches `name`.
-    pub(super) fn fits(&self, name: &Name, row: &IndexEntry) -> bool {
+    pub(super) fn is_match(&self, name: &Name, row: &IndexEntry) -> bool {
         let offer = row.claim.offer.as_deref();
         let values = |field: &String| {
             row.claim.metadata.get(field).into_iter().flat_map(|values| values.0.iter())
@@ -207,18 +209,18 @@ impl NameTerm {
             Self::Holder { agent } => row.claim.holder.as_ref() == Some(agent),
             Self::Kind { kind } => offer.is_some_and(|offer| offer.kind == *kind),
             Self::State { state } => row.state == *state,
-            Self::Capabilities { all } => {
-                all.iter().all(|can| offer.is_some_and(|offer| offer.capabilities.contains(can)))
-            }
-            Self::Equals { field, value } => values(field).any(|held| held == value),
+            Self::Capabilities { all } => all.iter().all(|capability| {
+                offer.is_some_and(|offer| offer.capabilities.contains(capability))
+            }),
+            Self::Equals { field, value } => values(field).any(|item| item == value),
             Self::BeginsWith { field, prefix } => {
-                values(field).any(|held| held.starts_with(prefix.as_str()))
+                values(field).any(|item| item.starts_with(prefix.as_str()))
             }
             Self::Exists { field } => row.claim.metadata.contains_key(field),
             Self::Between { field, min, max } => values(field)
-                .filter_map(|held| held.parse::<i64>().ok())
-                .any(|held| min.is_none_or(|min| min <= held) && max.is_none_or(|max| held <= max)),
-            Self::Not { not } => !not.fits(name, row),
+                .filter_map(|item| item.parse::<i64>().ok())
+                .any(|item| min.is_none_or(|min| min <= item) && max.is_none_or(|max| item <= max)),
+            Self::Not { not } => !not.is_match(name, row),
         }
     }
 }
@@ -232,21 +234,21 @@ impl NameIndex {
     pub fn search(&self, query: &NameQuery) -> Result<NamePage, QueryError> {
         query.check()?;
         let limit = query.limit.unwrap_or(NameQuery::DEFAULT_LIMIT);
-        let lead = self.scan_source(query);
+        let source = self.scan_source(query);
         let mut page =
-            NamePage { indexed: !matches!(lead, ScanSource::Everyone), ..NamePage::default() };
-        let mut last = None;
-        for (name, row) in self.candidates(&lead, query) {
-            let full = u32::try_from(page.names.len()).is_ok_and(|found| found >= limit);
-            if full || page.scanned >= NameQuery::MAX_SCANNED {
-                page.next = last;
+            NamePage { indexed: !matches!(source, ScanSource::All), ..NamePage::default() };
+        let mut last_name = None;
+        for (name, row) in self.candidates(&source, query) {
+            let is_full = u32::try_from(page.names.len()).is_ok_and(|count| count >= limit);
+            if is_full || page.scanned >= NameQuery::MAX_SCANNED {
+                page.next = last_name;
                 break;
             }
             page.scanned += 1;
-            if fits(query, name, row) {
+            if is_match(query, name, row) {
                 page.names.push(row.view(name));
             }
-            last = Some(name.clone());
+            last_name = Some(name.clone());
         }
         Ok(page)
     }
@@ -258,36 +260,38 @@ impl NameIndex {
     /// See [`QueryError`].
     pub fn count(&self, query: &NameQuery) -> Result<NameCount, QueryError> {
         query.check()?;
-        let mut looked = self.candidates(&self.scan_source(query), query);
-        let most = usize::try_from(NameQuery::MAX_COUNTED).unwrap_or(usize::MAX);
-        let fitting = looked.by_ref().take(most).filter(|(name, row)| fits(query, name, row));
-        let count = u32::try_from(fitting.count()).unwrap_or(u32::MAX);
-        Ok(NameCount { count, exact: looked.next().is_none() })
+        let mut candidates = self.candidates(&self.scan_source(query), query);
+        let max_scanned = usize::try_from(NameQuery::MAX_COUNTED).unwrap_or(usize::MAX);
+        let matching_rows =
+            candidates.by_ref().take(max_scanned).filter(|(name, row)| is_match(query, name, row));
+        let count = u32::try_from(matching_rows.count()).unwrap_or(u32::MAX);
+        Ok(NameCount { count, exact: candidates.next().is_none() })
     }
 
     /// Returns every matching name, for a bulk change.
     pub(super) fn matching(&self, query: &NameQuery) -> Vec<Name> {
-        let fitting = self
+        let matching_rows = self
             .candidates(&self.scan_source(query), query)
-            .filter(|(name, row)| fits(query, name, row));
-        fitting.map(|(name, _)| name.clone()).collect()
+            .filter(|(name, row)| is_match(query, name, row));
+        matching_rows.map(|(name, _)| name.clone()).collect()
     }
 
+    /// Returns the smallest facet set that contains every name matching `query`.
     fn scan_source(&self, query: &NameQuery) -> ScanSource<'_> {
-        let mut lead = ScanSource::Everyone;
+        let mut source = ScanSource::All;
         for facet in query.terms.iter().flat_map(NameTerm::facets) {
-            let Some(set) = self.set(&facet) else { return ScanSource::Nobody };
-            if !matches!(lead, ScanSource::Set(least) if least.len() <= set.len()) {
-                lead = ScanSource::Set(set);
+            let Some(set) = self.set(&facet) else { return ScanSource::Empty };
+            if !matches!(source, ScanSource::Set(smallest) if smallest.len() <= set.len()) {
+                source = ScanSource::Set(set);
             }
         }
-        lead
+        source
     }
 
     /// Returns the names to scan, sorted.
     fn candidates<'a>(
         &'a self,
-        lead: &ScanSource<'a>,
+        source: &ScanSource<'a>,
         query: &'a NameQuery,
     ) -> Box<dyn Iterator<Item = (&'a Name, &'a IndexEntry)> + 'a> {
         let prefix = query.prefix();
@@ -296,22 +300,22 @@ impl NameIndex {
             Some(_) | None => Included(prefix),
         };
         let bounds = (start, Unbounded);
-        let begins = move |name: &&Name| name.as_str().starts_with(prefix);
-        match lead {
-            ScanSource::Nobody => Box::new(std::iter::empty()),
+        let has_prefix = move |name: &&Name| name.as_str().starts_with(prefix);
+        match source {
+            ScanSource::Empty => Box::new(std::iter::empty()),
             ScanSource::Set(set) => Box::new(
                 set.range::<str, _>(bounds)
-                    .take_while(begins)
+                    .take_while(has_prefix)
                     .filter_map(|name| self.rows().get_key_value(name)),
             ),
-            ScanSource::Everyone => Box::new(
-                self.rows().range::<str, _>(bounds).take_while(move |(name, _)| begins(name)),
+            ScanSource::All => Box::new(
+                self.rows().range::<str, _>(bounds).take_while(move |(name, _)| has_prefix(name)),
             ),
         }
     }
 }
 
-fn fits(query: &NameQuery, name: &Name, row: &IndexEntry) -> bool {
+fn is_match(query: &NameQuery, name: &Name, row: &IndexEntry) -> bool {
     (row.state.is_live() || query.filters_by_state())
-        && query.terms.iter().all(|term| term.fits(name, row))
+        && query.terms.iter().all(|term| term.is_match(name, row))
 }

@@ -48,7 +48,7 @@ fn claim_of_a_node_that_is_down_does_not_count() {
     let mut world = World::new();
     world.claim(SMALL, 1, (0, 100));
 
-    world.peer(SMALL, Liveness::Absent);
+    world.set_liveness(SMALL, Liveness::Absent);
 
     assert_eq!(world.owner(), None);
 }
@@ -89,9 +89,9 @@ fn owner_may_register_again_and_keeps_its_precedence() {
 fn unregistered_name_cannot_be_released() {
     let mut world = World::new();
 
-    let refused = world.deregister();
+    let result = world.deregister();
 
-    assert_eq!(refused, Err(CommandError::NotRegistered { name: name() }));
+    assert_eq!(result, Err(CommandError::NotRegistered { name: name() }));
 }
 
 /// The loser learns the winner, the reason, and the metadata of both claims.
@@ -102,12 +102,12 @@ fn loser_learns_both_values_and_the_reason() {
 
     world.claim_with(SMALL, 1, (0, 100), &[("room", "7")]);
 
-    let reported = world.events.iter().find_map(|kind| {
+    let loss = world.events.iter().find_map(|kind| {
         let EventKind::ClaimLost { winner, reason, lost, won, .. } = kind else { return None };
         Some((*winner, *reason, lost.clone(), won.clone()))
     });
     let values = |room: &str| Metadata::from([("room".to_owned(), room.into())]);
-    assert_eq!(reported, Some((SMALL, Precedence::Earlier, values("3"), values("7"))));
+    assert_eq!(loss, Some((SMALL, Precedence::Earlier, values("3"), values("7"))));
 }
 
 /// A hundred agents on one node claim one name. One wins, and 99 get the winner's id.
@@ -116,14 +116,14 @@ fn hundred_concurrent_claims_have_one_winner() {
     let mut world = World::new();
     let agents: Vec<_> = (0..100).map(|n| world::named(&format!("agent-{n}"))).collect();
     for agent in &agents {
-        world.runs(agent, 7);
+        world.start_agent(agent, 7);
     }
 
     let outcomes: Vec<_> = agents.iter().map(|agent| world.register_for(agent, &name())).collect();
 
-    let held = NameError::HeldHere { name: name(), holder: agents.first().cloned() };
+    let held_error = NameError::HeldHere { name: name(), holder: agents.first().cloned() };
     assert_eq!(outcomes.iter().filter(|outcome| outcome.is_ok()).count(), 1);
-    assert!(outcomes.iter().skip(1).all(|outcome| *outcome == Err(held.clone().into())));
+    assert!(outcomes.iter().skip(1).all(|outcome| *outcome == Err(held_error.clone().into())));
 }
 
 /// An agent's names are released when it exits. Names of other agents stay.
@@ -131,16 +131,16 @@ fn hundred_concurrent_claims_have_one_winner() {
 fn names_of_an_agent_end_with_it() {
     let mut world = World::new();
     let agent = world::named("printer");
-    world.runs(&agent, 7);
+    world.start_agent(&agent, 7);
     for n in 0..50 {
         world.register_for(&agent, &world::named(&format!("queue-{n}"))).unwrap();
     }
     world.register().unwrap();
 
-    world.gone(&agent, 7);
+    world.end_agent(&agent, 7);
 
-    let left: Vec<_> = world.registry.owners().map(|(name, _)| name.clone()).collect();
-    assert_eq!(left, [name()]);
+    let remaining_names: Vec<_> = world.registry.owners().map(|(name, _)| name.clone()).collect();
+    assert_eq!(remaining_names, [name()]);
 }
 
 /// The exit of an earlier instance keeps the claims of the later one.
@@ -148,10 +148,10 @@ fn names_of_an_agent_end_with_it() {
 fn late_exit_of_an_earlier_instance_releases_nothing() {
     let mut world = World::new();
     let agent = world::named("printer");
-    world.runs(&agent, 7);
-    world.runs(&agent, 8);
+    world.start_agent(&agent, 7);
+    world.start_agent(&agent, 8);
 
-    world.gone(&agent, 7);
+    world.end_agent(&agent, 7);
 
     assert_eq!(
         world.registry.owner(&agent),
@@ -165,12 +165,12 @@ fn stale_revision_changes_nothing() {
     let mut world = World::new();
     world.register().unwrap();
     let first = world.revision();
-    let second = world.set(Some(first), &[("room", "3")]).unwrap();
+    let second = world.set_metadata(Some(first), &[("room", "3")]).unwrap();
 
-    let refused = world.set(Some(first), &[("room", "7")]);
+    let result = world.set_metadata(Some(first), &[("room", "7")]);
 
     let conflict = NameError::Conflict { name: name(), revision: second };
-    assert_eq!(refused, Err(conflict.into()));
+    assert_eq!(result, Err(conflict.into()));
     assert_eq!(world.revision(), second);
 }
 
@@ -183,10 +183,10 @@ fn revision_is_never_reused() {
     world.deregister().unwrap();
     world.register().unwrap();
 
-    let refused = world.set(Some(first), &[("room", "7")]);
+    let result = world.set_metadata(Some(first), &[("room", "7")]);
 
     let conflict = NameError::Conflict { name: name(), revision: world.revision() };
-    assert_eq!(refused, Err(conflict.into()));
+    assert_eq!(result, Err(conflict.into()));
 }
 
 /// A node that does not own a name gets the id of the owner.
@@ -195,9 +195,9 @@ fn metadata_of_another_node_is_refused_with_its_owner() {
     let mut world = World::new();
     world.claim(SMALL, 1, (0, 100));
 
-    let refused = world.set(None, &[("room", "7")]);
+    let result = world.set_metadata(None, &[("room", "7")]);
 
-    assert_eq!(refused, Err(NameError::NotOwner { name: name(), owner: SMALL }.into()));
+    assert_eq!(result, Err(NameError::NotOwner { name: name(), owner: SMALL }.into()));
 }
 
 /// A field without values, a field with an empty value and a missing field all differ.

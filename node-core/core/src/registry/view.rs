@@ -41,7 +41,8 @@ impl NameState {
 impl From<AgentPhase> for NameState {
     fn from(phase: AgentPhase) -> Self {
         match phase {
-            // The claim of a running agent marks it as running.
+            // The state is `Running` only once the claim of the agent has arrived, not by its
+            // phase.
             AgentPhase::Starting
             | AgentPhase::Running
             | AgentPhase::Migrating
@@ -120,7 +121,7 @@ pub enum ChangeKind {
     Updated { owner: HeldView },
     /// The name lost this owner.
     Removed { owner: HeldView },
-    /// Two nodes claim the name; `why` is the rule that decided.
+    /// Two nodes claim the name; `reason` is the rule that decided.
     Conflict { winner: HeldView, loser: HeldView, reason: Precedence },
     /// A member joined the group.
     Joined { member: MemberView },

@@ -44,24 +44,24 @@ impl WaitingCommands {
         if self.deadlines.len() >= Self::CAPACITY {
             return Err(NameError::TooManyWait { capacity: Self::CAPACITY }.into());
         }
-        let end = now.at + timeout;
-        self.names.entry(name.clone()).or_default().insert(ticket, end);
-        self.deadlines.insert((end, ticket, name));
+        let deadline = now.at + timeout;
+        self.names.entry(name.clone()).or_default().insert(ticket, deadline);
+        self.deadlines.insert((deadline, ticket, name));
         Ok(())
     }
 
     /// Replies to the commands that wait for `name`.
     pub(super) fn on_owner(&mut self, name: &Name, owner: NameOwner) {
-        for (ticket, end) in self.names.remove(name).into_iter().flatten() {
-            self.deadlines.remove(&(end, ticket, name.clone()));
+        for (ticket, deadline) in self.names.remove(name).into_iter().flatten() {
+            self.deadlines.remove(&(deadline, ticket, name.clone()));
             self.answers.push((ticket, Ok(CommandOutcome::Name(NameOutcome::Owner(owner)))));
         }
     }
 
     /// Replies to the commands whose timeout has expired.
     pub(super) fn on_timeout(&mut self, now: Now) {
-        while let Some((end, ..)) = self.deadlines.first()
-            && *end <= now.at
+        while let Some((deadline, ..)) = self.deadlines.first()
+            && *deadline <= now.at
         {
             let Some((_, ticket, name)) = self.deadlines.pop_first() else { return };
             if let Some(waits) = self.names.get_mut(&name) {
@@ -75,7 +75,7 @@ impl WaitingCommands {
     }
 
     pub(super) fn next_timeout(&self) -> Option<Instant> {
-        self.deadlines.first().map(|(end, ..)| *end)
+        self.deadlines.first().map(|(deadline, ..)| *deadline)
     }
 
     pub(super) fn take_answers(&mut self) -> Vec<WaitReply> {

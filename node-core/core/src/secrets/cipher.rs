@@ -17,13 +17,13 @@ use crate::records::SealedKey;
 
 const NONCE: [u8; 12] = [0; 12];
 
-/// Returns the data that binds a ciphertext to the value `version` of a secret.
+/// Returns the associated data that binds a ciphertext to the name and the `version` of a secret.
 pub(super) fn label(name: &SecretName, version: u64) -> Vec<u8> {
     [name.as_str().as_bytes(), &version.to_be_bytes()].concat()
 }
 
-/// Encrypts `text`. AES-GCM refuses only texts of more than 64 GiB; their ciphertext is empty here,
-/// and no key decrypts it.
+/// Encrypts `text`. AES-GCM refuses only texts of more than 64 GiB; for such a text the result is
+/// empty, and no key decrypts it.
 pub(super) fn encrypt(key: [u8; 32], label: &[u8], text: &[u8]) -> Vec<u8> {
     cipher(key).encrypt(&NONCE.into(), Payload { msg: text, aad: label }).unwrap_or_default()
 }
@@ -41,25 +41,26 @@ pub(super) fn wrap(
     label: &[u8],
     key: [u8; 32],
 ) -> Option<SealedKey> {
-    let public = VerifyingKey::from_bytes(&reader.0).ok().filter(|public| !public.is_weak())?;
+    let reader_key =
+        VerifyingKey::from_bytes(&reader.0).ok().filter(|reader_key| !reader_key.is_weak())?;
     let pair = SigningKey::from_bytes(&seed);
-    let shared = public.to_montgomery().mul_clamped(pair.to_scalar_bytes());
+    let shared_secret = reader_key.to_montgomery().mul_clamped(pair.to_scalar_bytes());
     let ephemeral = pair.verifying_key().to_bytes();
-    let sealed = encrypt(wrapping_key(shared.0, ephemeral, reader), label, &key);
+    let sealed = encrypt(wrapping_key(shared_secret.0, ephemeral, reader), label, &key);
     Some(SealedKey { ephemeral, sealed })
 }
 
 /// Decrypts the result of [`wrap`] with the identity of the reader.
 pub(super) fn unwrap(identity: &SigningKey, label: &[u8], wrapped: &SealedKey) -> Option<[u8; 32]> {
-    let public = VerifyingKey::from_bytes(&wrapped.ephemeral).ok()?;
-    let shared = public.to_montgomery().mul_clamped(identity.to_scalar_bytes());
+    let ephemeral_key = VerifyingKey::from_bytes(&wrapped.ephemeral).ok()?;
+    let shared_secret = ephemeral_key.to_montgomery().mul_clamped(identity.to_scalar_bytes());
     let reader = NodeId(identity.verifying_key().to_bytes());
-    let key = wrapping_key(shared.0, wrapped.ephemeral, reader);
+    let key = wrapping_key(shared_secret.0, wrapped.ephemeral, reader);
     decrypt(key, label, &wrapped.sealed)?.try_into().ok()
 }
 
-fn wrapping_key(shared: [u8; 32], ephemeral: [u8; 32], reader: NodeId) -> [u8; 32] {
-    let material = [shared, ephemeral, reader.0].concat();
+fn wrapping_key(shared_secret: [u8; 32], ephemeral: [u8; 32], reader: NodeId) -> [u8; 32] {
+    let material = [shared_secret, ephemeral, reader.0].concat();
     blake3::derive_key("covey 1 key that wraps the key of a secret", &material)
 }
 
@@ -72,7 +73,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn key_is_unwrapped_by_its_reader_for_its_value_alone() {
+    fn key_unwraps_only_for_its_reader_and_version() {
         let [reader, other] = [[1; 32], [2; 32]].map(|seed| SigningKey::from_bytes(&seed));
         let name = SecretName::new("API_TOKEN").unwrap();
         let id = NodeId(reader.verifying_key().to_bytes());
@@ -84,7 +85,7 @@ mod tests {
         assert_eq!(unwrap(&reader, &label(&name, 8), &wrapped), None);
     }
 
-    /// The shared secret of such an id is known to everyone.
+    /// With a public key of low order, the X25519 shared secret is predictable.
     #[test]
     fn key_is_not_wrapped_for_an_id_of_low_order() {
         let mut neutral = [0; 32];
@@ -94,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn value_is_decrypted_with_its_key_and_label_alone() {
+    fn value_decrypts_only_with_its_key_and_label() {
         let sealed = encrypt([1; 32], b"a", b"correct horse");
 
         assert_eq!(decrypt([1; 32], b"a", &sealed).as_deref(), Some(&b"correct horse"[..]));

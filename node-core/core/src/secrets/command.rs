@@ -46,7 +46,7 @@ pub fn set(
     Ok(())
 }
 
-/// Removes a secret; running agents keep their variable.
+/// Removes a secret. Running agents keep the environment variable with its value.
 ///
 /// # Errors
 ///
@@ -60,17 +60,19 @@ pub fn remove(
     if find(&name, view.gossip).is_none() {
         return Err(CommandError::NoSecret { name });
     }
-    let wrapped = wrapped_keys(&name, view.gossip);
-    let wrapped = wrapped.map(|(node, _)| SharedKey::WrappedKey(name.clone(), node));
-    for key in wrapped.chain([SharedKey::Secret(name.clone())]) {
+    let keys = wrapped_keys(&name, view.gossip);
+    let keys = keys.map(|(node, _)| SharedKey::WrappedKey(name.clone(), node));
+    for key in keys.chain([SharedKey::Secret(name.clone())]) {
         out.write_shared(key, SharedValue::Deleted);
     }
     out.event_by(actor, EventKind::SecretRemoved { name });
     Ok(())
 }
 
-/// Encrypts a value under a new key, and the key for each of `readers`; `owner` is the node whose
-/// user set the value, with the time.
+/// Encrypts `value` under a new key, and wraps that key for each of `readers`. Returns the shared
+/// values to write.
+///
+/// `owner` is the node whose user set the value, and `at` is the time of the change.
 pub fn seal(
     owner: NodeId,
     at: Wall,
@@ -84,11 +86,12 @@ pub fn seal(
     let sealed = cipher::encrypt(key, &cipher::label(name, version), value.reveal().as_bytes());
     let secret = SealedSecret { owner, at, version, sealed };
     let secret = (SharedKey::Secret(name.clone()), SharedValue::Secret(Arc::new(secret)));
-    let wrapped = readers.filter_map(|reader| wrap(name, version, key, reader, out));
-    std::iter::once(secret).chain(wrapped).collect()
+    let reader_keys = readers.filter_map(|reader| wrap(name, version, key, reader, out));
+    std::iter::once(secret).chain(reader_keys).collect()
 }
 
-/// Encrypts the key of a value for `reader`; `None` if the id of the reader permits no encryption.
+/// Encrypts the key of a value for `reader`; `None` if the id of the reader is not a secure public
+/// key.
 pub(super) fn wrap(
     name: &SecretName,
     version: u64,

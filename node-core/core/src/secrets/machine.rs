@@ -47,7 +47,7 @@ impl Secrets {
             | InternalEvent::SharedChanged(SharedKey::Secret(_) | SharedKey::WrappedKey(..)) => {
                 true
             }
-            // A summary also changes with each load sample.
+            // A summary changes with each load sample, so only a change of `is_host` counts.
             InternalEvent::RecordChanged(node, NodeRecordKey::Summary) => {
                 is_host(*node, view) != self.hosts.contains(node)
             }
@@ -56,8 +56,8 @@ impl Secrets {
         self.is_outdated |= is_change;
     }
 
-    /// Wraps the keys that readers lack, where this node is the one to do so; `identity` is the key
-    /// of this node.
+    /// Wraps the keys that readers lack, for each secret that this node is responsible for.
+    /// `identity` is the signing key of this node.
     pub fn distribute(&mut self, identity: &SigningKey, view: LocalView<'_>, out: &mut Outbox) {
         if !std::mem::take(&mut self.is_outdated) {
             return;
@@ -80,28 +80,30 @@ impl Secrets {
         let version = secret.version;
         let keys = wrapped_keys(name, view.gossip).filter(|(_, key)| key.version == version);
         let keys: BTreeMap<NodeId, &WrappedKey> = keys.collect();
-        let reads = |node: &NodeId| keys.get(node).is_some_and(|key| key.sealed.is_some());
-        let distributes = |node: &NodeId| {
+        let has_key = |node: &NodeId| keys.get(node).is_some_and(|key| key.sealed.is_some());
+        let can_distribute = |node: &NodeId| {
             let may_write = view.roster.role(*node) >= Some(Role::Worker);
-            reads(node) && may_write && view.membership.is_present(*node)
+            has_key(node) && may_write && view.membership.is_present(*node)
         };
-        let first = Some(secret.owner).filter(distributes);
-        if first.or_else(|| keys.keys().copied().find(distributes)) != Some(self.me) {
+        // One node distributes: the owner if it can, or else the reader with the lowest id.
+        let distributing_owner = Some(secret.owner).filter(can_distribute);
+        if distributing_owner.or_else(|| keys.keys().copied().find(can_distribute)) != Some(self.me)
+        {
             return;
         }
-        for node in keys.keys().filter(|node| reads(node) && was_removed(**node, view.gossip)) {
+        for node in keys.keys().filter(|node| has_key(node) && was_removed(**node, view.gossip)) {
             let key = SharedKey::WrappedKey(name.clone(), *node);
-            let removed = SharedValue::WrappedKey(Arc::new(WrappedKey { version, sealed: None }));
-            out.write_shared(key, removed);
+            let empty_key = SharedValue::WrappedKey(Arc::new(WrappedKey { version, sealed: None }));
+            out.write_shared(key, empty_key);
         }
-        let lacking: Vec<NodeId> =
-            readers(secret.owner, view).filter(|node| !reads(node)).collect();
-        if lacking.is_empty() {
+        let new_readers: Vec<NodeId> =
+            readers(secret.owner, view).filter(|node| !has_key(node)).collect();
+        if new_readers.is_empty() {
             return;
         }
         let content_key = content_key(name, version, identity, view.gossip);
         let Some(content_key) = content_key else { return };
-        for reader in lacking {
+        for reader in new_readers {
             if let Some((key, value)) = wrap(name, version, content_key, reader, out) {
                 out.write_shared(key, value);
             }

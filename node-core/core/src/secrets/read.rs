@@ -39,7 +39,7 @@ pub struct MissingSecret(pub SecretName);
 pub fn views(gossip: &GossipState) -> Vec<SecretView> {
     let view = |(name, secret): (&SecretName, &SealedSecret)| {
         let keys = wrapped_keys(name, gossip).filter(|(_, key)| key.version == secret.version);
-        let (removed, members): (Vec<_>, Vec<_>) =
+        let (removed_members, members): (Vec<_>, Vec<_>) =
             keys.partition(|(node, _)| was_removed(*node, gossip));
         let readers = members.into_iter().filter(|(_, key)| key.sealed.is_some());
         SecretView {
@@ -47,7 +47,10 @@ pub fn views(gossip: &GossipState) -> Vec<SecretView> {
             owner: secret.owner,
             at: secret.at,
             readers: readers.map(|(node, _)| node).collect(),
-            exposed_to: removed.into_iter().map(|(node, _)| node_name(node, gossip)).collect(),
+            exposed_to: removed_members
+                .into_iter()
+                .map(|(node, _)| node_name(node, gossip))
+                .collect(),
         }
     };
     secrets(gossip).map(view).collect()

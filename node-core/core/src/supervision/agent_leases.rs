@@ -1,8 +1,8 @@
 //! Leases of this node on exclusive agents, granted by the Raft group.
 //!
 //! The Raft group measures a lease (Gray and Cheriton, *Leases*, 1989) from the time at which the
-//! grant was applied, and this node from the time of the request, which is earlier. The agent has
-//! therefore ended here before it may start elsewhere.
+//! grant was applied. This node measures it from the time of the request, which is earlier. The
+//! agent has therefore ended here before it may start elsewhere.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -44,7 +44,7 @@ impl AgentLeases {
     }
 
     fn end_timeout(spec: &AgentSpec) -> Duration {
-        spec.stop_grace() + PartitionTracker::KILL
+        spec.stop_grace() + PartitionTracker::KILL_TIMEOUT
     }
 
     /// Returns the fencing token of an agent; `None` if the remaining lease is too short to end the
@@ -122,7 +122,7 @@ impl AgentLeases {
         self.claims.remove(name).map(|lease| lease.claim)
     }
 
-    /// Invalidates all grants: the clock was paused for an unknown time.
+    /// Marks all grants as expired, because the clock was paused for an unknown time.
     pub(super) fn invalidate(&mut self) {
         for (_, until) in self.claims.values_mut().filter_map(|lease| lease.granted.as_mut()) {
             *until = Instant::default();
@@ -131,14 +131,14 @@ impl AgentLeases {
 
     /// Returns the agents that have to end by now.
     pub(super) fn expired(&self, now: Instant) -> impl Iterator<Item = &Name> {
-        let granted = self.claims.iter().filter(|(_, lease)| lease.granted.is_some());
-        granted.map(|(name, _)| name).filter(move |name| self.token(name, now).is_none())
+        let granted_leases = self.claims.iter().filter(|(_, lease)| lease.granted.is_some());
+        granted_leases.map(|(name, _)| name).filter(move |name| self.token(name, now).is_none())
     }
 
     /// Returns the next time at which an agent has to end.
     pub(super) fn next_expiry(&self, now: Instant) -> Option<Instant> {
-        let ends = |lease: &AgentLease| Some(lease.granted?.1.ago(lease.end_timeout));
-        self.claims.values().filter_map(ends).filter(|at| *at > now).min()
+        let stop_time = |lease: &AgentLease| Some(lease.granted?.1.ago(lease.end_timeout));
+        self.claims.values().filter_map(stop_time).filter(|at| *at > now).min()
     }
 }
 
@@ -150,38 +150,38 @@ mod tests {
 
     #[test]
     fn token_expires_while_the_agent_can_still_be_stopped() {
-        let mut agent_leases = granted(7, 60_000);
+        let mut agent_leases = leases_with_grant(7, 60_000);
         let name = spec().name;
-        let ending = AgentLeases::lease(&spec()) - RENEWAL_TIMEOUT;
-        let last = at(60_000).ago(ending);
+        let end_timeout = AgentLeases::lease(&spec()) - RENEWAL_TIMEOUT;
+        let stop_time = at(60_000).ago(end_timeout);
 
-        assert_eq!(agent_leases.token(&name, last.ago(Duration::from_millis(1))), Some(7));
-        assert_eq!(agent_leases.token(&name, last), None);
-        assert_eq!(agent_leases.next_expiry(at(0)), Some(last));
-        assert_eq!(agent_leases.expired(last).collect::<Vec<_>>(), [&name]);
+        assert_eq!(agent_leases.token(&name, stop_time.ago(Duration::from_millis(1))), Some(7));
+        assert_eq!(agent_leases.token(&name, stop_time), None);
+        assert_eq!(agent_leases.next_expiry(at(0)), Some(stop_time));
+        assert_eq!(agent_leases.expired(stop_time).collect::<Vec<_>>(), [&name]);
         agent_leases.on_lease_update(
             &name,
             CLAIM,
             LeaseUpdate::Granted { token: 7, until: at(90_000) },
         );
-        assert_eq!(agent_leases.expired(last).count(), 0, "it was renewed");
+        assert_eq!(agent_leases.expired(stop_time).count(), 0, "it was renewed");
     }
 
     #[test]
     fn lease_update_of_another_claim_changes_nothing() {
-        let mut agent_leases = granted(7, 60_000);
+        let mut agent_leases = leases_with_grant(7, 60_000);
         let name = spec().name;
 
-        let stale =
+        let is_applied =
             agent_leases.on_lease_update(&name, Epoch(2), LeaseUpdate::Over { holder: None });
 
-        assert!(!stale);
+        assert!(!is_applied);
         assert_eq!(agent_leases.token(&name, at(0)), Some(7));
     }
 
     #[test]
     fn refusal_is_remembered_until_the_lease_is_granted_or_released() {
-        let mut agent_leases = granted(7, 60_000);
+        let mut agent_leases = leases_with_grant(7, 60_000);
         let name = spec().name;
         let holder = Some(NodeId([9; 32]));
 
@@ -205,7 +205,7 @@ mod tests {
     /// After a clock pause, only a renewal proves that a lease is still valid.
     #[test]
     fn grants_are_void_after_a_clock_pause() {
-        let mut agent_leases = granted(7, 60_000);
+        let mut agent_leases = leases_with_grant(7, 60_000);
         let name = spec().name;
 
         agent_leases.invalidate();
@@ -234,11 +234,11 @@ mod tests {
     const CLAIM: Epoch = Epoch(3);
 
     /// Returns leases in which one agent was granted under `token`.
-    fn granted(token: u64, until_ms: u64) -> AgentLeases {
+    fn leases_with_grant(token: u64, until_ms: u64) -> AgentLeases {
         let mut agent_leases = AgentLeases::default();
         agent_leases.add_claim(&spec(), CLAIM);
-        let granted = LeaseUpdate::Granted { token, until: at(until_ms) };
-        assert!(agent_leases.on_lease_update(&spec().name, CLAIM, granted));
+        let lease_update = LeaseUpdate::Granted { token, until: at(until_ms) };
+        assert!(agent_leases.on_lease_update(&spec().name, CLAIM, lease_update));
         agent_leases
     }
 

@@ -12,7 +12,8 @@ use crate::{
 };
 
 impl DecisionInputs<'_> {
-    /// Returns the computer that an agent travels with if it is shutting down with the agent's data.
+    /// Returns the portable computer that an agent travels with, if that computer holds the agent's
+    /// data and is shutting down but stays in the cluster.
     pub(super) fn leaving_with(
         &self,
         desired: &DesiredState<'_>,
@@ -21,25 +22,32 @@ impl DecisionInputs<'_> {
         let node = lineage
             .holder()
             .map(|holder| holder.node)
-            .filter(|it| Some(*it) == desired.intent.pin)?;
+            .filter(|holder_node| Some(*holder_node) == desired.intent.pin)?;
         let status = self.view.gossip.record_of(node, &NodeRecordKey::Moves);
-        let returns = matches!(status, Some(NodeRecord::Moves(it)) if it.leaving && !it.departing);
-        (returns && self.view.membership.is_present(node) && desired.travels(self.view))
+        let will_return =
+            matches!(status, Some(NodeRecord::Moves(moves)) if moves.leaving && !moves.departing);
+        (will_return && self.view.membership.is_present(node) && desired.travels(self.view))
             .then_some(node)
     }
 
-    /// Returns `true` if this computer is away, and must not run the agent there.
+    /// Returns `true` if this computer is away from home, and must not run the agent while it is
+    /// away.
     pub(super) fn is_barred_away(&self, desired: &DesiredState<'_>) -> bool {
-        summary_of(self.view.gossip, self.me).is_some_and(|own| {
-            placement::is_barred_away(desired.spec, &desired.intent, self.me, own)
+        summary_of(self.view.gossip, self.me).is_some_and(|summary| {
+            placement::is_barred_away(desired.spec, &desired.intent, self.me, summary)
         })
     }
 
-    /// Returns `true` if this computer is away and out of touch with the members at home, which most
-    /// likely run the agent. Its user may have chosen this node, or started the agent on the way.
+    /// Returns `true` if this computer is away and reaches no member at home, where the agent most
+    /// likely runs.
+    ///
+    /// The exception is an agent that may run here and is wanted here: a user pinned it to this
+    /// node, or requested it on this node since the computer went away.
     pub(super) fn is_left_at_home(&self, desired: &DesiredState<'_>) -> bool {
         let gossip = self.view.gossip;
-        let Some(since) = summary_of(gossip, self.me).and_then(|own| own.away_since) else {
+        let Some(away_since) =
+            summary_of(gossip, self.me).and_then(|own_summary| own_summary.away_since)
+        else {
             return false;
         };
         let is_at_home = |candidate: &PlacementCandidate<'_>| {
@@ -54,7 +62,7 @@ impl DecisionInputs<'_> {
         };
         let is_requested = [&desired.name, &desired.spec.name].into_iter().any(|name| {
             let stamp = gossip.shared().stamp(&SharedKey::Intent(name.clone()));
-            stamp.is_some_and(|stamp| stamp.node == self.me && stamp > since)
+            stamp.is_some_and(|stamp| stamp.node == self.me && stamp > away_since)
         });
         let is_wanted_here = is_requested || desired.intent.pin == Some(self.me);
         (self.is_barred_away(desired) || !is_wanted_here)

@@ -41,10 +41,11 @@ struct NamedTarget {
     spec: Arc<AgentSpec>,
     /// Intent stored under exactly this name.
     intent: Intent,
-    /// Effective intent; a replica adds the generation of the replicated agent.
+    /// Effective intent. For a replica, its generation includes that of the replicated agent.
     effective: Intent,
-    /// Replicas with separate intents, which a command for all replicas resets.
-    own_intents: Vec<Name>,
+    /// Replicas that have separate intents. A command for the whole replicated agent deletes these
+    /// intents.
+    replicas_with_intent: Vec<Name>,
 }
 
 impl Supervision {
@@ -68,23 +69,26 @@ impl Supervision {
         let pin = pin.or((spec.runtime.kind() == RuntimeKind::Endpoint).then_some(actor));
         let gossip = view.gossip;
         let name = spec.name.clone();
-        let before =
-            stored_agent(gossip, &name).is_some().then(|| existing(&name, gossip)).transpose()?;
-        if before.is_some() && !replace {
+        let previous = stored_agent(gossip, &name)
+            .is_some()
+            .then(|| resolve_target(&name, gossip))
+            .transpose()?;
+        if previous.is_some() && !replace {
             return Err(CommandError::AgentExists { name });
         }
-        let copies = spec.instances().filter(|copy| spec.copies() > 1 && *copy != name);
-        let own = copies.chain(before.is_none().then(|| name.clone()));
-        let taken = |copy: &Name| {
+        let copies = spec.instances().filter(|copy| spec.replica_count() > 1 && *copy != name);
+        let new_names = copies.chain(previous.is_none().then(|| name.clone()));
+        let is_taken = |copy: &Name| {
             stored_agent(gossip, copy).is_some()
                 || desired_state(gossip, copy).is_some_and(|desired| desired.spec.name != name)
         };
-        if let Some(name) = own.into_iter().find(taken) {
+        if let Some(name) = new_names.into_iter().find(is_taken) {
             return Err(CommandError::AgentExists { name });
         }
-        choose_numbers(&mut spec, before.as_ref().map(|before| &*before.spec), gossip)?;
-        let generation = before.as_ref().map_or(0, |before| before.intent.generation + 1);
-        let mut data_set = before.as_ref().map(|before| before.intent.data_set).unwrap_or_default();
+        choose_numbers(&mut spec, previous.as_ref().map(|previous| &*previous.spec), gossip)?;
+        let generation = previous.as_ref().map_or(0, |previous| previous.intent.generation + 1);
+        let mut data_set =
+            previous.as_ref().map(|previous| previous.intent.data_set).unwrap_or_default();
         if spec.data.is_some() && data_set == DataSetId::default() {
             data_set = DataSetId(1 + out.random_below(u64::MAX));
         }
@@ -96,9 +100,9 @@ impl Supervision {
         if run {
             out.event_by(actor, EventKind::AgentStartRequested { name: name.clone() });
         }
-        if let Some(before) = before {
-            delete_replica_intents(&before.own_intents, out);
-            remove_assignments(&before.spec, gossip, out);
+        if let Some(previous) = previous {
+            delete_replica_intents(&previous.replicas_with_intent, out);
+            remove_assignments(&previous.spec, gossip, out);
         }
         out.write_shared(SharedKey::Spec(name.clone()), SharedValue::Spec(Arc::new(spec)));
         write_intent(name, intent, out);
@@ -108,8 +112,8 @@ impl Supervision {
     /// Checks that the Raft group can grant the agent, if the agent is exclusive.
     fn check_quorum(&self, spec: &AgentSpec) -> Result<(), CommandError> {
         let voters @ Voters { have, need } = self.voters();
-        let lacks = spec.class == PartitionClass::Exclusive && !voters.has_quorum();
-        if lacks { Err(CommandError::NoQuorum { have, need: need.max(1) }) } else { Ok(()) }
+        let lacks_quorum = spec.class == PartitionClass::Exclusive && !voters.has_quorum();
+        if lacks_quorum { Err(CommandError::NoQuorum { have, need: need.max(1) }) } else { Ok(()) }
     }
 
     /// Requests the stop of an agent.
@@ -124,10 +128,10 @@ impl Supervision {
         view: LocalView<'_>,
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
-        let asked = existing(&name, view.gossip)?;
+        let target = resolve_target(&name, view.gossip)?;
         out.event_by(actor, EventKind::AgentStopRequested { name: name.clone() });
-        delete_replica_intents(&asked.own_intents, out);
-        write_intent(name, Intent { run: false, ..asked.intent }, out);
+        delete_replica_intents(&target.replicas_with_intent, out);
+        write_intent(name, Intent { run: false, ..target.intent }, out);
         Ok(())
     }
 
@@ -143,12 +147,12 @@ impl Supervision {
         view: LocalView<'_>,
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
-        let asked = existing(&name, view.gossip)?;
-        self.check_quorum(&asked.spec)?;
+        let target = resolve_target(&name, view.gossip)?;
+        self.check_quorum(&target.spec)?;
         out.event_by(actor, EventKind::AgentRestartRequested { name: name.clone() });
-        delete_replica_intents(&asked.own_intents, out);
-        let generation = asked.intent.generation + 1;
-        write_intent(name, Intent { run: true, generation, moves: 0, ..asked.intent }, out);
+        delete_replica_intents(&target.replicas_with_intent, out);
+        let generation = target.intent.generation + 1;
+        write_intent(name, Intent { run: true, generation, moves: 0, ..target.intent }, out);
         Ok(())
     }
 
@@ -169,11 +173,11 @@ impl Supervision {
             // An ended instance is replaced only by one of a later generation.
             return self.restart_agent(actor, name, view, out);
         }
-        let asked = existing(&name, view.gossip)?;
-        self.check_quorum(&asked.spec)?;
+        let target = resolve_target(&name, view.gossip)?;
+        self.check_quorum(&target.spec)?;
         out.event_by(actor, EventKind::AgentStartRequested { name: name.clone() });
-        delete_replica_intents(&asked.own_intents, out);
-        write_intent(name, Intent { run: true, ..asked.intent }, out);
+        delete_replica_intents(&target.replicas_with_intent, out);
+        write_intent(name, Intent { run: true, ..target.intent }, out);
         Ok(())
     }
 
@@ -211,17 +215,17 @@ impl Supervision {
         view: LocalView<'_>,
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
-        let asked = existing(&name, view.gossip)?;
-        // The node of the agent moves it by a hand-off, without a restart.
+        let target = resolve_target(&name, view.gossip)?;
+        // If the agent can move by a hand-off, its node does that, and no restart is needed.
         let holder = self.holder(&name, view).map(|(node, _)| node);
         let is_handed_off =
             holder.zip(to).is_some_and(|(from, to)| moves_by_hand_off(&name, from, to, view));
-        let restarts = to.is_some() && !is_handed_off;
-        let generation = asked.intent.generation + u64::from(restarts);
-        let moves = asked.intent.moves + u64::from(restarts);
-        let intent = Intent { pin: to, generation, moves, ..asked.intent };
-        self.check_pin(&asked.spec, &name, &Intent { pin: to, ..asked.effective }, view)?;
-        delete_replica_intents(&asked.own_intents, out);
+        let needs_restart = to.is_some() && !is_handed_off;
+        let generation = target.intent.generation + u64::from(needs_restart);
+        let moves = target.intent.moves + u64::from(needs_restart);
+        let intent = Intent { pin: to, generation, moves, ..target.intent };
+        self.check_pin(&target.spec, &name, &Intent { pin: to, ..target.effective }, view)?;
+        delete_replica_intents(&target.replicas_with_intent, out);
         write_intent(name, intent, out);
         Ok(())
     }
@@ -238,13 +242,13 @@ impl Supervision {
         view: LocalView<'_>,
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
-        let asked = existing(&name, view.gossip)?;
-        if asked.spec.name != name {
-            return Err(SpecError::Replica { of: asked.spec.name.clone() }.into());
+        let target = resolve_target(&name, view.gossip)?;
+        if target.spec.name != name {
+            return Err(SpecError::Replica { of: target.spec.name.clone() }.into());
         }
         out.event_by(actor, EventKind::AgentRemoved { name: name.clone() });
-        delete_replica_intents(&asked.own_intents, out);
-        remove_assignments(&asked.spec, view.gossip, out);
+        delete_replica_intents(&target.replicas_with_intent, out);
+        remove_assignments(&target.spec, view.gossip, out);
         for key in [SharedKey::Spec(name.clone()), SharedKey::Intent(name)] {
             out.write_shared(key, SharedValue::Deleted);
         }
@@ -266,10 +270,12 @@ impl Supervision {
             return Ok(());
         };
         let candidates = self.candidates(view);
-        let chosen = candidates.iter().find(|candidate| candidate.node == node);
-        let chosen = chosen.ok_or(CommandError::NoNode { node })?;
-        let reasons: Vec<String> =
-            placement::exclusions(spec, intent, chosen).iter().map(ToString::to_string).collect();
+        let pinned_candidate = candidates.iter().find(|candidate| candidate.node == node);
+        let pinned_candidate = pinned_candidate.ok_or(CommandError::NoNode { node })?;
+        let reasons: Vec<String> = placement::exclusions(spec, intent, pinned_candidate)
+            .iter()
+            .map(ToString::to_string)
+            .collect();
         if reasons.is_empty() {
             Ok(())
         } else {
@@ -279,47 +285,55 @@ impl Supervision {
 }
 
 /// Resolves `name` to an agent, a replicated agent or a replica.
-fn existing(name: &Name, gossip: &GossipState) -> Result<NamedTarget, CommandError> {
+fn resolve_target(name: &Name, gossip: &GossipState) -> Result<NamedTarget, CommandError> {
     if let Some((spec, intent)) = stored_agent(gossip, name) {
-        let own = |copy: &Name| intent_of(gossip, copy).map(|own| own.generation);
+        let generation_of = |copy: &Name| intent_of(gossip, copy).map(|intent| intent.generation);
         let copies = spec.instances().filter(|copy| copy != name);
-        let alone: Vec<(Name, u64)> =
-            copies.filter_map(|copy| own(&copy).map(|count| (copy, count))).collect();
-        // The generations of all replicas continue from the highest.
-        let most = alone.iter().map(|(_, generation)| *generation).max().unwrap_or(0);
-        let intent = Intent { generation: intent.generation + most, ..**intent };
-        let alone = alone.into_iter().map(|(copy, _)| copy).collect();
+        let generations: Vec<(Name, u64)> = copies
+            .filter_map(|copy| generation_of(&copy).map(|generation| (copy, generation)))
+            .collect();
+        // The common generation absorbs the highest one of a replica, so that no replica's
+        // generation decreases when the separate intents are deleted.
+        let max_generation =
+            generations.iter().map(|(_, generation)| *generation).max().unwrap_or(0);
+        let intent = Intent { generation: intent.generation + max_generation, ..**intent };
+        let replicas = generations.into_iter().map(|(copy, _)| copy).collect();
         return Ok(NamedTarget {
             spec: Arc::clone(spec),
             intent,
             effective: intent,
-            own_intents: alone,
+            replicas_with_intent: replicas,
         });
     }
-    let none = || CommandError::NoAgent { name: name.clone() };
-    let desired = desired_state(gossip, name).ok_or_else(none)?;
+    let no_agent = || CommandError::NoAgent { name: name.clone() };
+    let desired = desired_state(gossip, name).ok_or_else(no_agent)?;
     let effective = desired.intent;
     let intent = match intent_of(gossip, name) {
-        Some(own) => **own,
+        Some(stored_intent) => **stored_intent,
         None => Intent { generation: 0, ..effective },
     };
-    Ok(NamedTarget { spec: Arc::clone(desired.spec), intent, effective, own_intents: Vec::new() })
+    Ok(NamedTarget {
+        spec: Arc::clone(desired.spec),
+        intent,
+        effective,
+        replicas_with_intent: Vec::new(),
+    })
 }
 
 /// Deletes the separate intents of replicas.
-fn delete_replica_intents(alone: &[Name], out: &mut Outbox) {
-    for name in alone {
+fn delete_replica_intents(replicas: &[Name], out: &mut Outbox) {
+    for name in replicas {
         let key = SharedKey::Intent(name.clone());
         out.write_shared(key, SharedValue::Deleted);
     }
 }
 
 fn remove_assignments(spec: &AgentSpec, gossip: &GossipState, out: &mut Outbox) {
-    delete(spec.instances().map(SharedKey::Assignment), gossip, out);
+    delete_existing(spec.instances().map(SharedKey::Assignment), gossip, out);
 }
 
 /// Deletes the values that exist among `keys`.
-fn delete(keys: impl Iterator<Item = SharedKey>, gossip: &GossipState, out: &mut Outbox) {
+fn delete_existing(keys: impl Iterator<Item = SharedKey>, gossip: &GossipState, out: &mut Outbox) {
     for key in keys {
         if gossip.shared().get(&key).is_some() {
             out.write_shared(key, SharedValue::Deleted);

@@ -31,16 +31,16 @@ pub(super) enum Decision {
     Stop,
     /// Restarts the local instance.
     Restart,
-    /// Replaces the local instance on request of a user: on this node with a specification,
-    /// otherwise on a different node.
+    /// Replaces the local instance on request of a user. `Some` holds the specification and
+    /// generation of the new instance on this node; with `None`, a different node starts it.
     Renew(Option<(Arc<AgentSpec>, u64)>),
     /// Marks the agent as complete and no longer wanted.
     Finish(Intent),
     /// Starts the agent on this node.
     Start {
         spec: Arc<AgentSpec>,
-        /// Generations of the intent: the last is started, and exits since the first count as
-        /// restarts.
+        /// Generations of the intent. The new instance gets the last one, and exits in any of them
+        /// count toward the restart limit.
         generations: RangeInclusive<u64>,
         reason: PlacedFor,
     },
@@ -56,6 +56,8 @@ pub(super) enum Decision {
 }
 
 impl DecisionInputs<'_> {
+    /// Decides what this node does about the agent `name`. `hosted` is its local instance, if any,
+    /// and `settled` is `true` if this node may place agents.
     pub(super) fn decide(
         &self,
         name: &Name,
@@ -69,35 +71,35 @@ impl DecisionInputs<'_> {
         }
         let desired = self.desired_state(name);
         let phase = hosted.map(|hosted| hosted.status.phase);
-        let Some(wanted) = desired.as_ref().filter(|desired| desired.intent.run) else {
+        let Some(to_run) = desired.as_ref().filter(|desired| desired.intent.run) else {
             // A finished agent stays listed until it is removed or started again.
             return if phase.is_some() && (desired.is_none() || phase != Some(AgentPhase::Finished))
             {
                 Decision::Stop
-            } else if desired.is_none() && self.leaves_assignment(name) {
+            } else if desired.is_none() && self.must_unassign(name) {
                 Decision::Unassign
             } else {
                 Decision::Nothing
             };
         };
         if let Some(hosted) = hosted {
-            return self.decide_hosted(hosted, wanted);
+            return self.decide_hosted(hosted, to_run);
         }
         if self.holder(name).is_some() {
             return Decision::Nothing;
         }
-        if !settled || self.is_elsewhere(name) || !self.hold_reasons(wanted).is_empty() {
+        if !settled || self.is_elsewhere(name) || !self.hold_reasons(to_run).is_empty() {
             return Decision::Wait;
         }
-        let generation = wanted.intent.generation;
-        match self.choose(wanted, false) {
-            TargetChoice::Node(node) if node == self.me && self.lacks_lease(wanted) => {
-                Decision::Claim(wanted.own_spec())
+        let generation = to_run.intent.generation;
+        match self.choose(to_run, false) {
+            TargetChoice::Node(node) if node == self.me && self.lacks_lease(to_run) => {
+                Decision::Claim(to_run.instance_spec())
             }
             TargetChoice::Node(node) if node == self.me => {
-                let generations = generation.saturating_sub(wanted.intent.moves)..=generation;
-                let reason = self.reason(wanted);
-                Decision::Start { spec: wanted.own_spec(), generations, reason }
+                let generations = generation.saturating_sub(to_run.intent.moves)..=generation;
+                let reason = self.start_reason(to_run);
+                Decision::Start { spec: to_run.instance_spec(), generations, reason }
             }
             TargetChoice::Assign(nodes) => Decision::Assign { nodes, generation },
             TargetChoice::Node(_) | TargetChoice::Nowhere(_) => Decision::Wait,
@@ -107,11 +109,11 @@ impl DecisionInputs<'_> {
     fn decide_hosted(&self, hosted: &HostedAgent, desired: &DesiredState<'_>) -> Decision {
         let generation = desired.intent.generation;
         if hosted.migration == MigrationStage::Arriving {
-            let outdated = hosted.status.generation < generation;
-            return if outdated { Decision::Stop } else { Decision::Nothing };
+            let is_outdated = hosted.status.generation < generation;
+            return if is_outdated { Decision::Stop } else { Decision::Nothing };
         }
         if hosted.status.generation < generation {
-            let elsewhere = self.candidates.iter().any(|candidate| {
+            let is_pinned_elsewhere = self.candidates.iter().any(|candidate| {
                 desired.intent.pin == Some(candidate.node)
                     && candidate.node != self.me
                     && placement::exclusions(desired.spec, &desired.intent, candidate).is_empty()
@@ -119,12 +121,14 @@ impl DecisionInputs<'_> {
             if self.lacks_lease(desired) || self.is_barred_away(desired) {
                 return Decision::Stop;
             }
-            return Decision::Renew((!elsewhere).then(|| (desired.own_spec(), generation)));
+            return Decision::Renew(
+                (!is_pinned_elsewhere).then(|| (desired.instance_spec(), generation)),
+            );
         }
         if hosted.status.phase == AgentPhase::Finished {
-            return Decision::Finish(self.done(desired));
+            return Decision::Finish(self.finished_intent(desired));
         }
-        match self.rule(hosted, desired) {
+        match self.check_running_conditions(hosted, desired) {
             HostedDecision::Keep => Decision::Nothing,
             HostedDecision::Stop => Decision::Stop,
             HostedDecision::Restart => Decision::Restart,
@@ -141,8 +145,8 @@ impl DecisionInputs<'_> {
 
     /// Returns the reason for starting an agent without a present host. The loss of its node counts
     /// as an exit of the previous instance, unless the intent changed since.
-    fn reason(&self, desired: &DesiredState<'_>) -> PlacedFor {
-        let lost = self.holders.all(&desired.name, self.view.gossip).any(|(_, status)| {
+    fn start_reason(&self, desired: &DesiredState<'_>) -> PlacedFor {
+        let was_lost = self.holders.all(&desired.name, self.view.gossip).any(|(_, status)| {
             status.generation == desired.intent.generation
                 && matches!(
                     status.phase,
@@ -152,24 +156,24 @@ impl DecisionInputs<'_> {
                         | AgentPhase::BackingOff
                 )
         });
-        if lost { PlacedFor::NodeDown } else { PlacedFor::Unplaced }
+        if was_lost { PlacedFor::NodeDown } else { PlacedFor::Unplaced }
     }
 
     /// Returns the intent that marks the agent as complete, stored under its own name.
-    fn done(&self, desired: &DesiredState<'_>) -> Intent {
+    fn finished_intent(&self, desired: &DesiredState<'_>) -> Intent {
         match intent_of(self.view.gossip, &desired.name) {
-            Some(own) => Intent { run: false, ..**own },
+            Some(intent) => Intent { run: false, ..**intent },
             None => Intent { run: false, generation: 0, ..desired.intent },
         }
     }
 
     /// Returns `true` if this node, as steward, has to delete the assignment of a removed agent.
-    fn leaves_assignment(&self, name: &Name) -> bool {
+    fn must_unassign(&self, name: &Name) -> bool {
         let gossip = self.view.gossip;
-        let assigned = gossip.shared().get(&SharedKey::Assignment(name.clone())).is_some();
-        let stands = |name: &Name| spec_of(gossip, name).is_some();
-        assigned
-            && !stands(name)
+        let is_assigned = gossip.shared().get(&SharedKey::Assignment(name.clone())).is_some();
+        let has_spec = |name: &Name| spec_of(gossip, name).is_some();
+        is_assigned
+            && !has_spec(name)
             && !base_of(name).is_some_and(|base| self.instances(&base).contains(name))
             && self.steward(name.namespace()) == Some(self.me)
     }
@@ -180,10 +184,10 @@ pub(super) fn with_lost_node<'a>(
     candidates: &[PlacementCandidate<'a>],
     node: NodeId,
 ) -> Vec<PlacementCandidate<'a>> {
-    let lost = |candidate: &PlacementCandidate<'a>| {
+    let mark_if_lost = |candidate: &PlacementCandidate<'a>| {
         let reachability =
             if candidate.node == node { MemberReachability::Away } else { candidate.reachability };
         PlacementCandidate { reachability, ..*candidate }
     };
-    candidates.iter().map(lost).collect()
+    candidates.iter().map(mark_if_lost).collect()
 }

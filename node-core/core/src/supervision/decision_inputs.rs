@@ -48,24 +48,25 @@ impl<'a> DecisionInputs<'a> {
         self.holders.holder(name, self.view)
     }
 
-    /// Returns `true` if an agent without a known present host exists nevertheless: it was moved to
-    /// a node that has not reported since, or its node left gracefully and the final records about
-    /// its new host are in transit.
+    /// Returns `true` if an agent may run on a node that has not reported it yet.
+    ///
+    /// Either the agent was moved to a node that has not reported since, or its node left
+    /// gracefully and the final records, which name the new host, may still be in transit.
     #[must_use]
     pub fn is_elsewhere(&self, name: &Name) -> bool {
         let LocalView { now, gossip, membership, .. } = self.view;
-        let unheard = |node: NodeId| {
+        let has_left_recently = |node: NodeId| {
             membership.state(node) == PeerState::Left
                 && self
                     .partition
                     .lost_since(node)
-                    .is_some_and(|left| now.at.since(left) < SHUTDOWN_GRACE)
+                    .is_some_and(|left_at| now.at.since(left_at) < SHUTDOWN_GRACE)
         };
         self.holders.is_moving(name, self.view)
             || self
                 .holders
                 .all(name, gossip)
-                .any(|(node, status)| status.phase.is_active() && unheard(node))
+                .any(|(node, status)| status.phase.is_active() && has_left_recently(node))
     }
 
     /// Returns the names of the instances behind `name`: the name itself, or its replicas.

@@ -28,7 +28,7 @@ pub struct DesiredState<'a> {
 impl DesiredState<'_> {
     /// Returns the specification, under the name of the instance.
     #[must_use]
-    pub fn own_spec(&self) -> Arc<AgentSpec> {
+    pub fn instance_spec(&self) -> Arc<AgentSpec> {
         if self.spec.name == self.name {
             Arc::clone(self.spec)
         } else {
@@ -42,7 +42,9 @@ impl DesiredState<'_> {
     pub fn travels(&self, view: LocalView<'_>) -> bool {
         self.intent.pin.is_some_and(|pin| {
             let summary = summary_of(view.gossip, pin);
-            summary.is_some_and(|it| placement::travels_with(self.spec, &self.intent, pin, it))
+            summary.is_some_and(|summary| {
+                placement::travels_with(self.spec, &self.intent, pin, summary)
+            })
         })
     }
 }
@@ -58,24 +60,31 @@ pub fn stored_agent<'a>(
 
 /// Returns the desired state under `name`.
 ///
-/// A specification with replicas is no agent; its replicas are. A replica follows the common
-/// intent, unless a user gave it a separate intent: then the generation is the sum of both, so that
-/// every restart takes effect.
+/// A specification with replicas has no desired state under its own name; each replica has one. A
+/// replica follows the common intent, unless a user gave it a separate intent. Its generation is
+/// then the sum of both generations, so that a restart through either intent takes effect.
 #[must_use]
 pub fn desired_state<'a>(gossip: &'a GossipState, name: &Name) -> Option<DesiredState<'a>> {
     if let Some(spec) = spec_of(gossip, name) {
         let intent = *intent_of(gossip, name)?.as_ref();
-        return (spec.copies() == 1).then(|| DesiredState { name: name.clone(), spec, intent });
+        return (spec.replica_count() == 1).then(|| DesiredState {
+            name: name.clone(),
+            spec,
+            intent,
+        });
     }
     let base = base_of(name)?;
-    let (spec, all) = stored_agent(gossip, &base)?;
+    let (spec, common_intent) = stored_agent(gossip, &base)?;
     let number = number_of(name)?;
-    if spec.copies() == 1 || number > spec.copies() {
+    if spec.replica_count() == 1 || number > spec.replica_count() {
         return None;
     }
     let intent = match intent_of(gossip, name) {
-        Some(own) => Intent { generation: all.generation + own.generation, ..*own.as_ref() },
-        None => *all.as_ref(),
+        Some(replica_intent) => Intent {
+            generation: common_intent.generation + replica_intent.generation,
+            ..*replica_intent.as_ref()
+        },
+        None => *common_intent.as_ref(),
     };
     Some(DesiredState { name: name.clone(), spec, intent })
 }

@@ -33,13 +33,13 @@ impl DecisionInputs<'_> {
     /// Explains the placement of an agent.
     #[must_use]
     pub fn explain(&self, desired: &DesiredState<'_>, settled: bool) -> Explanation {
-        let mut candidates = self.places(desired);
+        let mut ratings = self.rate_nodes(desired);
         let rank = |rating: &NodeRating| {
             let tier = std::cmp::Reverse((rating.replicas, rating.is_last_choice));
             (rating.excluded.is_empty(), tier, rating.rating, rating.node)
         };
-        candidates.sort_by_key(|candidate| std::cmp::Reverse(rank(candidate)));
-        Explanation { places: candidates, holds: self.waiting_reasons(desired, settled) }
+        ratings.sort_by_key(|candidate| std::cmp::Reverse(rank(candidate)));
+        Explanation { places: ratings, holds: self.waiting_reasons(desired, settled) }
     }
 
     /// Returns the reasons why an agent does not run although it should; `settled` is `true` once
@@ -47,7 +47,7 @@ impl DecisionInputs<'_> {
     #[must_use]
     pub fn waiting_reasons(&self, desired: &DesiredState<'_>, settled: bool) -> Vec<HoldReason> {
         match self.holder(&desired.name).map(|(_, status)| status.phase) {
-            Some(AgentPhase::Failed) if desired.spec.keeps_trying() => {
+            Some(AgentPhase::Failed) if desired.spec.retries_after_failure() => {
                 return vec![HoldReason::Retrying];
             }
             Some(AgentPhase::Failed) => return vec![HoldReason::Failed],
@@ -88,9 +88,9 @@ impl DecisionInputs<'_> {
         let mut assignments = self.assignments.clone();
         let mut targets = Vec::new();
         for (name, _) in self.view.gossip.agents_of(node) {
-            let here = self.holder(name).is_some_and(|(holder, _)| holder == node);
+            let is_hosted_there = self.holder(name).is_some_and(|(holder, _)| holder == node);
             let Some(desired) =
-                self.desired_state(name).filter(|desired| desired.intent.run && here)
+                self.desired_state(name).filter(|desired| desired.intent.run && is_hosted_there)
             else {
                 continue;
             };
@@ -107,10 +107,10 @@ impl DecisionInputs<'_> {
 
     fn failover_target(&self, desired: &DesiredState<'_>) -> FailoverTarget {
         let side = self.side();
-        let minority = desired.spec.class == covey_types::agent::PartitionClass::MajorityOnly
+        let is_in_minority = desired.spec.class == covey_types::agent::PartitionClass::MajorityOnly
             && !side.is_majority();
         let (to, hold) = match self.choose(desired, true) {
-            _ if minority => (None, Some(HoldReason::Minority(side))),
+            _ if is_in_minority => (None, Some(HoldReason::Minority(side))),
             TargetChoice::Node(node) => (Some(node), None),
             TargetChoice::Assign(nodes) => match nodes[..] {
                 [node] => (Some(node), None),
@@ -121,7 +121,7 @@ impl DecisionInputs<'_> {
         FailoverTarget { name: desired.name.clone(), to, holds: hold.into_iter().collect() }
     }
 
-    /// Returns a reason as a sentence.
+    /// Returns a hold reason as a text for users.
     #[must_use]
     pub fn sentence(&self, hold: &HoldReason) -> String {
         let title = |node: &NodeId| {
@@ -142,9 +142,9 @@ impl DecisionInputs<'_> {
                 "runs only with a majority: {} of {} members are reachable",
                 side.reachable, side.members
             ),
-            HoldReason::Margin(left) => format!(
+            HoldReason::Margin(remaining) => format!(
                 "an unreachable member may still run it; starts in {} s at the latest",
-                left.as_secs() + 1
+                remaining.as_secs() + 1
             ),
             HoldReason::MayReturn { node, left } => format!(
                 "{} may still run it: this node did not see it fail; starts in {} s unless it returns",

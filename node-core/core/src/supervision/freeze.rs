@@ -44,17 +44,19 @@ impl DecisionInputs<'_> {
     /// Returns the target of an agent that a freeze keeps on its node; `None` for other agents.
     pub(super) fn frozen_target(&self, desired: &DesiredState<'_>) -> Option<TargetChoice> {
         let gossip = self.view.gossip;
-        let (frozen, freeze) = freeze_of(gossip)?;
-        let is_newer =
-            |name: &Name| gossip.shared().stamp(&SharedKey::Intent(name.clone())) > Some(frozen);
+        let (freeze_stamp, freeze) = freeze_of(gossip)?;
+        let is_newer = |name: &Name| {
+            gossip.shared().stamp(&SharedKey::Intent(name.clone())) > Some(freeze_stamp)
+        };
         // A replica follows the intent of the replicated agent, unless a user gave it a separate one.
         if is_newer(&desired.name) || is_newer(&desired.spec.name) {
             return None;
         }
         let (node, _) = freeze.agents.iter().find(|(_, agents)| agents.contains(&desired.name))?;
-        let is_able =
-            self.candidate(*node).is_some_and(|it| exclusions_of(gossip, desired, it).is_empty());
-        Some(if is_able {
+        let is_eligible = self
+            .candidate(*node)
+            .is_some_and(|candidate| exclusions_of(gossip, desired, candidate).is_empty());
+        Some(if is_eligible {
             TargetChoice::Node(*node)
         } else {
             TargetChoice::Nowhere(HoldReason::Frozen(*node))

@@ -55,7 +55,7 @@ pub enum HoldReason {
     Away,
     /// Constraints exclude every node.
     Nowhere,
-    /// This node was selected and is about to start the agent.
+    /// The given node was selected and is about to start the agent.
     Starts(NodeId),
     /// The target would be drawn from these nodes.
     AnyOf(Vec<NodeId>),
@@ -65,9 +65,9 @@ pub enum HoldReason {
     Failed,
     /// The agent exceeded its restart limit, and starts again at a long interval.
     Retrying,
-    /// This absent node may have later data of the agent than any present one.
+    /// The given node is absent, and may have later data of the agent than any present node.
     DataAway(NodeId),
-    /// This node has not reported the last snapshot of the agent's data yet.
+    /// The given node has not reported the last snapshot of the agent's data yet.
     LastSnapshot(NodeId),
 }
 
@@ -102,7 +102,7 @@ impl DecisionInputs<'_> {
             if desired.spec.data.is_some() {
                 holds.extend(self.missing_data(desired));
             } else if desired.spec.class == PartitionClass::Witnessed {
-                holds.extend(self.unseen_loss(desired));
+                holds.extend(self.wait_after_unseen_loss(desired));
             }
         }
         let voters = self.agent_leases.voters();
@@ -124,17 +124,17 @@ impl DecisionInputs<'_> {
 
     /// Returns `true` if this node lacks the lease of an exclusive agent.
     pub(super) fn lacks_lease(&self, desired: &DesiredState<'_>) -> bool {
-        let granted = self.agent_leases.token(&desired.name, self.view.now.at).is_some();
-        desired.spec.class == PartitionClass::Exclusive && !granted
+        let is_granted = self.agent_leases.token(&desired.name, self.view.now.at).is_some();
+        desired.spec.class == PartitionClass::Exclusive && !is_granted
     }
 
-    /// Returns the wait of an agent for its data. After the start of this node, the members first get
-    /// time to report a later holder.
+    /// Returns the reason why an agent has to wait for its data, if any. After this node has
+    /// started, the agent also waits until the members had time to report a later holder.
     fn missing_data(&self, desired: &DesiredState<'_>) -> Option<HoldReason> {
         match Lineage::of(&desired.name, self.view).gate() {
             DataGate::Awaits(node) => Some(HoldReason::DataAway(node)),
             DataGate::Closing(node) => Some(HoldReason::LastSnapshot(node)),
-            DataGate::Open | DataGate::Only(_) => self.unheard_member(desired),
+            DataGate::Open | DataGate::Only(_) => self.wait_for_unseen_member(desired),
         }
     }
 
@@ -152,7 +152,11 @@ impl DecisionInputs<'_> {
     }
 
     /// Decides about a hosted instance whose agent should run; a parked instance stays parked.
-    pub(super) fn rule(&self, hosted: &HostedAgent, desired: &DesiredState<'_>) -> HostedDecision {
+    pub(super) fn check_running_conditions(
+        &self,
+        hosted: &HostedAgent,
+        desired: &DesiredState<'_>,
+    ) -> HostedDecision {
         if !matches!(
             hosted.status.phase,
             AgentPhase::Starting | AgentPhase::Running | AgentPhase::BackingOff
@@ -169,28 +173,34 @@ impl DecisionInputs<'_> {
         if uses_folder && Lineage::of(&desired.name, self.view).is_displaced(self.me) {
             return HostedDecision::Stop;
         }
-        let lost = |on: &Name| self.running(on).next().is_none();
-        let mut depends = desired.spec.depends_on.iter();
-        if depends.any(|needs| needs.loss == OnLoss::Stop && lost(&needs.on)) {
+        let is_down = |on: &Name| self.running(on).next().is_none();
+        let mut dependencies = desired.spec.depends_on.iter();
+        if dependencies.any(|dependency| dependency.loss == OnLoss::Stop && is_down(&dependency.on))
+        {
             return HostedDecision::Stop;
         }
-        let grouped = desired.spec.group.is_some();
-        if grouped && self.failed_sibling(desired).is_some() {
+        let is_in_group = desired.spec.group.is_some();
+        if is_in_group && self.failed_sibling(desired).is_some() {
             return HostedDecision::Stop;
         }
         if hosted.status.phase == AgentPhase::BackingOff {
             return HostedDecision::Keep;
         }
         let epoch = hosted.status.epoch;
-        let back = |on: &Name| self.running(on).map(|(_, running)| running).min() > Some(epoch);
-        let mut depends = desired.spec.depends_on.iter();
-        if depends.any(|needs| needs.loss == OnLoss::Restart && back(&needs.on)) {
+        // A dependency has restarted if all its running instances are newer than this instance.
+        let has_restarted = |on: &Name| {
+            self.running(on).map(|(_, running_epoch)| running_epoch).min() > Some(epoch)
+        };
+        let mut dependencies = desired.spec.depends_on.iter();
+        if dependencies
+            .any(|dependency| dependency.loss == OnLoss::Restart && has_restarted(&dependency.on))
+        {
             return HostedDecision::Restart;
         }
-        if grouped && self.has_sibling_failed(desired, epoch) {
-            // An agent that has to wait releases its node meanwhile.
-            let waits = !self.hold_reasons(desired).is_empty();
-            return if waits { HostedDecision::Stop } else { HostedDecision::Restart };
+        if is_in_group && self.has_sibling_failed(desired, epoch) {
+            // An agent that cannot restart at once is stopped, which frees its place on this node.
+            let must_wait = !self.hold_reasons(desired).is_empty();
+            return if must_wait { HostedDecision::Stop } else { HostedDecision::Restart };
         }
         HostedDecision::Keep
     }

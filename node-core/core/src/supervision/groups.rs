@@ -1,10 +1,11 @@
 //! Supervision groups: restarts after the exit of a sibling, across nodes.
 //!
 //! A supervision group has no coordinator. Every status carries the time of the agent's latest
-//! unexpected exit ([`AgentStatus::fell`](covey_types::agent::AgentStatus::fell)), between the
-//! epochs of the instances before and after. A member whose instance is older than a relevant exit
-//! of a sibling is restarted, and its new instance is younger. The rule therefore converges,
-//! regardless of the node and the order in which it is applied.
+//! unexpected exit ([`AgentStatus::fell`](covey_types::agent::AgentStatus::fell)) as an epoch,
+//! which lies between the epochs of the instances before and after the exit. A member whose
+//! instance is older than a relevant exit of a sibling is restarted, and its new instance is then
+//! younger than that exit. The rule therefore converges, regardless of the node and the order in
+//! which it is applied.
 
 use covey_types::{
     agent::{AgentPhase, AgentStatus, GroupStrategy, SupervisionGroup},
@@ -28,20 +29,22 @@ impl<'a> DecisionInputs<'a> {
     /// Returns a relevant sibling that exceeded its restart limit, which keeps this agent from
     /// running.
     pub(super) fn failed_sibling(&self, desired: &DesiredState<'_>) -> Option<Name> {
-        let failed = |status: &AgentStatus| status.phase == AgentPhase::Failed;
+        let has_failed = |status: &AgentStatus| status.phase == AgentPhase::Failed;
         self.restart_siblings(desired)
-            .find(|sibling| sibling.status.is_some_and(failed))
+            .find(|sibling| sibling.status.is_some_and(has_failed))
             .map(|sibling| sibling.name)
     }
 
     /// Returns a sibling with a lower start order that must run before this agent starts.
     pub(super) fn earlier_sibling(&self, desired: &DesiredState<'_>) -> Option<Name> {
         let group = desired.spec.group.as_ref()?;
-        let settled = |status: &AgentStatus| {
+        let is_past_start = |status: &AgentStatus| {
             matches!(status.phase, AgentPhase::Running | AgentPhase::Finished | AgentPhase::Failed)
         };
         self.siblings(desired, group)
-            .find(|sibling| sibling.order < group.order && !sibling.status.is_some_and(settled))
+            .find(|sibling| {
+                sibling.order < group.order && !sibling.status.is_some_and(is_past_start)
+            })
             .map(|sibling| sibling.name)
     }
 
@@ -64,7 +67,7 @@ impl<'a> DecisionInputs<'a> {
         group: &SupervisionGroup,
     ) -> impl Iterator<Item = Sibling<'a>> {
         let inputs = *self;
-        let own = desired.name.clone();
+        let own_name = desired.name.clone();
         let members: Vec<&'a Name> = self.relations.members(&group.name).collect();
         members
             .into_iter()
@@ -73,7 +76,7 @@ impl<'a> DecisionInputs<'a> {
                 let order = spec.group.as_ref().map_or(0, |group| group.order);
                 spec.instances().map(move |name| (name, order))
             })
-            .filter(move |(name, _)| *name != own)
+            .filter(move |(name, _)| *name != own_name)
             .filter(move |(name, _)| {
                 inputs.desired_state(name).is_some_and(|desired| desired.intent.run)
             })

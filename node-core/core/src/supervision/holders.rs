@@ -20,26 +20,26 @@ pub struct ReportingNodes {
     /// Hosting nodes, rarely more than one per agent.
     nodes: BTreeMap<Name, Vec<NodeId>>,
     counts: BTreeMap<NodeId, u32>,
-    /// Targets of moved agents, as reported by their sources, with the time of receipt; a source
-    /// loses its reports when it restarts.
+    /// Forwarding records of moved agents, with the time of receipt. They are copied here because
+    /// the source node loses its records when it restarts.
     moved: BTreeMap<Name, (ForwardingRecord, Instant)>,
 }
 
 impl ReportingNodes {
     /// Records whether `node` hosts `name`; returns the number of agents on `node`, before and
     /// after.
-    pub fn note(&mut self, node: NodeId, name: &Name, holds: bool) -> (u32, u32) {
+    pub fn record_hosting(&mut self, node: NodeId, name: &Name, is_hosted: bool) -> (u32, u32) {
         let count = self.counts.entry(node).or_default();
         let before = *count;
         match self.nodes.get_mut(name) {
             Some(nodes) => {
-                let known = nodes.iter().position(|held| *held == node);
-                match known {
-                    Some(place) if !holds => {
-                        nodes.swap_remove(place);
+                let position = nodes.iter().position(|host| *host == node);
+                match position {
+                    Some(index) if !is_hosted => {
+                        nodes.swap_remove(index);
                         *count = before.saturating_sub(1);
                     }
-                    None if holds => {
+                    None if is_hosted => {
                         nodes.push(node);
                         *count = before + 1;
                     }
@@ -49,7 +49,7 @@ impl ReportingNodes {
                     self.nodes.remove(name);
                 }
             }
-            None if holds => {
+            None if is_hosted => {
                 self.nodes.insert(name.clone(), vec![node]);
                 *count = before + 1;
             }
@@ -61,20 +61,20 @@ impl ReportingNodes {
     /// Records the target of a moved agent, as reported by its source.
     pub fn record_target(&mut self, origin: NodeId, name: &Name, view: LocalView<'_>) {
         let key = NodeRecordKey::Moved(name.clone());
-        if let Some(NodeRecord::Moved(moved)) = view.gossip.record_of(origin, &key) {
-            self.moved.insert(name.clone(), (*moved, view.now.at));
+        if let Some(NodeRecord::Moved(record)) = view.gossip.record_of(origin, &key) {
+            self.moved.insert(name.clone(), (*record, view.now.at));
         }
     }
 
     /// Removes the moves whose agents are known to have arrived, or should have by now.
     pub fn sweep(&mut self, view: LocalView<'_>) {
-        self.moved.retain(|_, moved| is_under_way(*moved, view));
+        self.moved.retain(|_, forwarding| is_under_way(*forwarding, view));
     }
 
     /// Returns `true` if `name` was moved to a present node that has not reported since.
     #[must_use]
     pub fn is_moving(&self, name: &Name, view: LocalView<'_>) -> bool {
-        self.moved.get(name).is_some_and(|moved| is_under_way(*moved, view))
+        self.moved.get(name).is_some_and(|forwarding| is_under_way(*forwarding, view))
     }
 
     /// Returns the number of agents on `node`.
@@ -93,8 +93,8 @@ impl ReportingNodes {
         nodes.iter().filter_map(|node| Some((*node, status_of(gossip, *node, name)?)))
     }
 
-    /// Returns the present host of `name`, with the status; of several, the active host, then the
-    /// latest instance.
+    /// Returns the present host of `name`, with the status. If several nodes report the agent, an
+    /// active instance ranks first, then the higher epoch.
     #[must_use]
     pub fn holder<'a>(
         &self,
@@ -109,19 +109,21 @@ impl ReportingNodes {
     /// Returns the present node that prepares to receive the state of `name`.
     #[must_use]
     pub fn migration_target(&self, name: &Name, view: LocalView<'_>) -> Option<NodeId> {
-        let mut all = self.all(name, view.gossip);
-        let arrives = |node, status: &AgentStatus| {
+        let mut reports = self.all(name, view.gossip);
+        let is_arriving = |node, status: &AgentStatus| {
             status.phase == AgentPhase::Arriving && view.membership.is_present(node)
         };
-        all.find(|(node, status)| arrives(*node, status)).map(|(node, _)| node)
+        reports.find(|(node, status)| is_arriving(*node, status)).map(|(node, _)| node)
     }
 }
 
-fn is_under_way((moved, heard): (ForwardingRecord, Instant), view: LocalView<'_>) -> bool {
-    let ForwardingRecord { to, version: published } = moved;
-    view.now.at.since(heard) < ForwardingRecord::LIFETIME
+/// Returns `true` if a forwarding record has not expired, and its present target has not yet
+/// published the records that contain the agent.
+fn is_under_way((record, received_at): (ForwardingRecord, Instant), view: LocalView<'_>) -> bool {
+    let ForwardingRecord { to, version: awaited_version } = record;
+    view.now.at.since(received_at) < ForwardingRecord::LIFETIME
         && view.membership.is_present(to)
-        && view.gossip.agent_records_version(to) < Some(published)
+        && view.gossip.agent_records_version(to) < Some(awaited_version)
 }
 
 /// Returns the status of an agent, as reported by `node`.

@@ -25,6 +25,7 @@ pub enum MigrationStage {
     None,
     /// The instance has not run here yet; the agent runs on a remote node.
     Arriving,
-    /// The target may run the agent: no restart on this node.
+    /// The hand-off was sent, so the target may already run the agent. This node does not restart
+    /// it.
     Sent,
 }

@@ -44,21 +44,26 @@ impl<'a> Lineage<'a> {
     /// Collects the records about an agent's data.
     #[must_use]
     pub fn of(name: &Name, view: LocalView<'a>) -> Self {
-        let desired = desired_state(view.gossip, name).filter(|it| it.spec.data.is_some());
+        let desired =
+            desired_state(view.gossip, name).filter(|desired| desired.spec.data.is_some());
         let set = desired.map(|desired| desired.intent.data_set);
         let record = |(node, _)| Some((node, data_record(view.gossip, node, name)?));
         let records: Vec<(NodeId, &DataRecord)> = view.roster.iter().filter_map(record).collect();
         let holder = records
             .iter()
-            .flat_map(|(_, it)| it.holder.iter().chain(it.folder.iter().map(|it| &it.holder)))
+            .flat_map(|(_, record)| {
+                record.holder.iter().chain(record.folder.iter().map(|folder| &folder.holder))
+            })
             .filter(|holder| Some(holder.set) == set)
             .reduce(|latest, holder| if holder.supersedes(latest) { holder } else { latest });
         let discarded = discarded(view.gossip, name);
         let mut lineage =
             Self { view, set, records, discarded, holder, tips: Vec::new(), head: None };
         lineage.tips = lineage.maximal_tips();
-        let own = lineage.tips.iter().copied().filter(|tip| lineage.is_current(&tip.version));
-        lineage.head = own.reduce(|head, tip| if tip.prevails_over(head) { tip } else { head });
+        let current_tips =
+            lineage.tips.iter().copied().filter(|tip| lineage.is_current(&tip.version));
+        lineage.head =
+            current_tips.reduce(|head, tip| if tip.prevails_over(head) { tip } else { head });
         lineage
     }
 
@@ -66,9 +71,10 @@ impl<'a> Lineage<'a> {
     fn maximal_tips(&self) -> Vec<&'a DataSnapshot> {
         let mut tips: Vec<&DataSnapshot> = Vec::new();
         for tip in self.present().flat_map(|(_, record)| &record.tips) {
-            let is_covered = tips.iter().any(|known| known.version.descends_from(&tip.version));
+            let is_covered =
+                tips.iter().any(|listed_tip| listed_tip.version.descends_from(&tip.version));
             if !is_covered && !self.is_discarded(&tip.version) {
-                tips.retain(|known| !tip.version.descends_from(&known.version));
+                tips.retain(|listed_tip| !tip.version.descends_from(&listed_tip.version));
                 tips.push(tip);
             }
         }
@@ -96,8 +102,8 @@ impl<'a> Lineage<'a> {
 
     /// Returns the snapshots with changes that the head lacks.
     pub fn conflicts(&self) -> impl Iterator<Item = &'a DataSnapshot> {
-        let others = self.tips.iter().copied().filter(|tip| Some(*tip) != self.head);
-        others.filter(|tip| self.is_current(&tip.version))
+        let other_tips = self.tips.iter().copied().filter(|tip| Some(*tip) != self.head);
+        other_tips.filter(|tip| self.is_current(&tip.version))
     }
 
     /// Returns the last snapshots of other data sets under this name.
@@ -130,11 +136,11 @@ impl<'a> Lineage<'a> {
 
     /// Returns the members, present or not, that store a version or a descendant of it.
     pub fn members_with(&self, version: &Version) -> impl Iterator<Item = NodeId> {
-        let has = |record: &DataRecord| {
+        let stores_version = |record: &DataRecord| {
             let mut tips = record.tips.iter().map(|tip| &tip.version);
             tips.any(|tip| tip.descends_from(version) && !self.is_discarded(tip))
         };
-        self.records.iter().filter(move |(_, record)| has(record)).map(|(node, _)| *node)
+        self.records.iter().filter(move |(_, record)| stores_version(record)).map(|(node, _)| *node)
     }
 
     /// Returns the present members that store a version or a descendant of it.
@@ -143,32 +149,38 @@ impl<'a> Lineage<'a> {
         self.members_with(version).filter(|node| self.view.membership.is_present(*node)).collect()
     }
 
-    /// Returns the latest version on a present member that contains `least`.
+    /// Returns the latest version on a present member that contains `ancestor`.
     #[must_use]
-    pub fn latest_from(&self, least: &Version) -> Option<Version> {
+    pub fn latest_from(&self, ancestor: &Version) -> Option<Version> {
         let tips = self.head.into_iter().chain(self.conflicts());
-        let found = tips.map(|tip| &tip.version).find(|tip| tip.descends_from(least));
-        found.or(least.is_empty().then_some(least)).cloned()
+        let descendant = tips.map(|tip| &tip.version).find(|tip| tip.descends_from(ancestor));
+        descendant.or(ancestor.is_empty().then_some(ancestor)).cloned()
     }
 
     /// Returns the precondition of a start (D1, D2).
     #[must_use]
     pub fn gate(&self) -> DataGate {
         let is_open = |record: &DataRecord| {
-            record.folder.as_ref().is_some_and(|it| it.is_open() && self.is_current(&it.version))
+            record
+                .folder
+                .as_ref()
+                .is_some_and(|folder| folder.is_open() && self.is_current(&folder.version))
         };
-        let closing =
+        let closing_member =
             self.present().find(|(_, record)| is_open(record) && record.failure.is_none());
-        if let Some((node, _)) = closing {
+        if let Some((node, _)) = closing_member {
             return DataGate::Closing(node);
         }
-        let Some(known @ Holder { node, state, .. }) = self.holder else { return DataGate::Open };
+        let Some(latest_holder @ Holder { node, state, .. }) = self.holder else {
+            return DataGate::Open;
+        };
         let LocalView { roster, membership, .. } = self.view;
         let is_member = roster.role(*node).is_some();
         if is_member && membership.is_present(*node) {
             // After a split, another member may report the holder before its own record arrives.
-            let is_recent = |record: &&DataRecord| record.holder.as_ref() == Some(known);
-            return match self.record(*node).filter(is_recent) {
+            let is_up_to_date =
+                |record: &&DataRecord| record.holder.as_ref() == Some(latest_holder);
+            return match self.record(*node).filter(is_up_to_date) {
                 None => DataGate::Closing(*node),
                 Some(record) if is_open(record) => DataGate::Only(*node),
                 Some(_) => DataGate::Open,
@@ -179,8 +191,8 @@ impl<'a> Lineage<'a> {
             // A later snapshot shows that the holder has run again since it was declared lost.
             HolderState::Lost(last) => self.latest_from(last).as_ref() == Some(last),
             HolderState::Closed(last) => !is_member && self.latest_from(last).is_some(),
-            // Removing the holder implies that a person accepted its loss, and no absent member has
-            // newer data.
+            // The holder never closed its folder. If a person removed it from the cluster, its loss
+            // is accepted; all members must be present, so that none hides newer data.
             HolderState::Open => {
                 let all_present = roster.iter().all(|(member, _)| membership.is_present(member));
                 !is_member && all_present && self.head.is_some()
@@ -189,7 +201,8 @@ impl<'a> Lineage<'a> {
         if may_continue { DataGate::Open } else { DataGate::Awaits(*node) }
     }
 
-    /// Returns the start from the head, regardless of the gate; `None` for an agent without data.
+    /// Returns the data for a start from the head, regardless of the gate; `None` for an agent
+    /// without data.
     #[must_use]
     pub fn start(&self) -> Option<DataStart> {
         self.start_from(self.head)
@@ -213,12 +226,13 @@ impl<'a> Lineage<'a> {
         Some(DataStart {
             set: self.set?,
             snapshot: snapshot.cloned(),
-            sources: snapshot.map(|it| self.sources(&it.version)).unwrap_or_default(),
+            sources: snapshot.map(|snapshot| self.sources(&snapshot.version)).unwrap_or_default(),
             predecessor: self.holder.cloned(),
         })
     }
 
-    /// Returns the present holder if it has the folder: a start there copies nothing.
+    /// Returns the holder if it is present and still has the folder, so that a start there copies
+    /// nothing.
     #[must_use]
     pub fn home(&self) -> Option<NodeId> {
         let holder = self.holder?;
@@ -226,13 +240,16 @@ impl<'a> Lineage<'a> {
         (record.folder.as_ref()?.holder.term == holder.term).then_some(node)
     }
 
-    /// Returns `true` if the instance that runs on `me` has to stop: it has a successor, or other data
-    /// prevails over its last snapshot. The snapshot after its end then decides where the agent
-    /// continues (D3).
+    /// Returns `true` if the instance that runs on `me` has to stop, because it has a successor or
+    /// other data prevails over its last snapshot.
+    ///
+    /// The snapshot taken after its end then decides where the agent continues (D3).
     #[must_use]
     pub fn is_displaced(&self, me: NodeId) -> bool {
         let Some(record) = self.record(me) else { return false };
-        let Some(folder) = record.folder.as_ref().filter(|it| it.is_open()) else { return false };
+        let Some(folder) = record.folder.as_ref().filter(|folder| folder.is_open()) else {
+            return false;
+        };
         let is_outranked =
             self.head.is_some_and(|head| !folder.version.descends_from(&head.version));
         !self.is_current(&folder.version)

@@ -54,7 +54,7 @@ pub struct Supervision {
     hosted: BTreeMap<Name, HostedAgent>,
     /// Agents whose state or intent changed since their last evaluation.
     dirty: BTreeSet<Name>,
-    /// Wanted agents without a present host that this node should not start either.
+    /// Agents that should run and have no present host, but that this node cannot start now.
     waiting: BTreeSet<Name>,
     holders: ReportingNodes,
     pub(super) relations: Relations,
@@ -66,15 +66,17 @@ pub struct Supervision {
     ended_agents: BTreeMap<Name, Arc<AgentStatus>>,
     /// Agents whose programs cannot run on this node, with the time of the next attempt.
     start_failures: BTreeMap<Name, Instant>,
-    /// Earliest time of placements (S3).
+    /// Time until which placements wait for digests of members (S3); `None` once this node has
+    /// settled.
     settles_at: Option<Instant>,
     /// Start of the current wait for members.
     waiting_since: Instant,
-    /// Members whose digests were compared since `unsettled`.
+    /// Members whose digests were compared since `waiting_since`.
     synced: BTreeSet<NodeId>,
     /// Restart times of agents in back-off.
-    due: BTreeSet<(Instant, Name)>,
-    /// Replaced services of this node that finish their requests, with the times of their stops.
+    restart_timers: BTreeSet<(Instant, Name)>,
+    /// Replaced services of this node that still finish their requests, with the time at which each
+    /// is stopped.
     finishing: BTreeMap<Name, Instant>,
     sweep_at: Instant,
     /// `true` while this node synchronizes after a resume from sleep: nothing starts meanwhile.
@@ -109,7 +111,7 @@ impl Supervision {
             settles_at: (!alone).then(|| now.at + SETTLE_TIMEOUT),
             waiting_since: now.at,
             synced: BTreeSet::new(),
-            due: BTreeSet::new(),
+            restart_timers: BTreeSet::new(),
             finishing: BTreeMap::new(),
             sweep_at: now.at + Self::SWEEP_INTERVAL,
             is_resuming: false,
@@ -117,8 +119,8 @@ impl Supervision {
         }
     }
 
-    /// Returns the present host of `name`, with the status; of several, the active host, then the
-    /// latest instance.
+    /// Returns the present host of `name`, with the status. If several nodes report the agent, an
+    /// active instance ranks first, then the higher epoch.
     #[must_use]
     pub fn holder<'a>(
         &self,
@@ -142,7 +144,7 @@ impl Supervision {
 
     /// Returns `true` if this node starts agents: it has settled, and no partition is healing (S7).
     #[must_use]
-    pub fn places(&self, view: LocalView<'_>) -> bool {
+    pub fn may_place(&self, view: LocalView<'_>) -> bool {
         self.is_settled() && !self.partition.is_healing(view)
     }
 
@@ -158,13 +160,17 @@ impl Supervision {
     #[must_use]
     pub fn candidates<'a>(&self, view: LocalView<'a>) -> Vec<PlacementCandidate<'a>> {
         let candidate = |(node, role)| {
-            let mine = node == self.me;
+            let is_local = node == self.me;
             PlacementCandidate {
                 node,
                 role,
                 reachability: reachability(view, node),
                 cordoned: is_cordoned(view.gossip, node) || is_leaving(view, node),
-                agents: if mine { count(self.hosted.len()) } else { self.holders.count(node) },
+                agents: if is_local {
+                    saturating_u32(self.hosted.len())
+                } else {
+                    self.holders.count(node)
+                },
                 summary: summary_of(view.gossip, node),
             }
         };
@@ -223,8 +229,8 @@ impl Supervision {
             InternalEvent::MembersChanged => self.on_partition_change(now, view),
             InternalEvent::SharedChanged(SharedKey::Spec(name)) => {
                 let spec = spec_of(view.gossip, name);
-                self.relations.note(name, spec.map(|spec| &**spec));
-                self.tcp_ports.note(name, spec.map(|spec| &**spec));
+                self.relations.record_spec(name, spec.map(|spec| &**spec));
+                self.tcp_ports.record_spec(name, spec.map(|spec| &**spec));
                 self.reset_history(name, out);
                 self.schedule_evaluation(name, view.gossip);
                 self.record_majority(now, view, true);
@@ -236,19 +242,19 @@ impl Supervision {
                 self.dirty.insert(name.clone());
             }
             InternalEvent::LivenessChanged(node, liveness) => {
-                self.partition.note(*node, *liveness, view);
+                self.partition.record_liveness(*node, *liveness, view);
                 for (name, _) in view.gossip.agents_of(*node) {
                     self.schedule_related_evaluations(name, view.gossip);
                     self.dirty.insert(name.clone());
                 }
                 self.on_partition_change(now, view);
                 if self.settles_at.is_some() {
-                    self.settle_if_heard(view);
+                    self.settle_if_synced(view);
                 }
             }
             InternalEvent::Synced(node) if self.settles_at.is_some() => {
                 self.synced.insert(*node);
-                self.settle_if_heard(view);
+                self.settle_if_synced(view);
             }
             InternalEvent::Stalled => self.suspend_placements(now),
             InternalEvent::Resumed => {
@@ -279,7 +285,7 @@ impl Supervision {
     /// Evaluates changed agents, and restarts agents whose back-off has ended.
     pub fn on_timeout(&mut self, now: Now, view: LocalView<'_>, out: &mut Outbox) {
         if self.settles_at.is_some_and(|at| at <= now.at) {
-            self.settle_in_time(view);
+            self.on_settle_timeout(view);
         }
         if self.sweep_at <= now.at {
             self.sweep_at = now.at + Self::SWEEP_INTERVAL;
@@ -288,15 +294,15 @@ impl Supervision {
             self.dirty.append(&mut self.waiting);
         }
         self.stop_expiring_agents(now, out);
-        let finished = self.finishing.extract_if(.., |_, until| *until <= now.at);
-        for (name, _) in finished.collect::<Vec<_>>() {
+        let expired_services = self.finishing.extract_if(.., |_, until| *until <= now.at);
+        for (name, _) in expired_services.collect::<Vec<_>>() {
             self.on_finished(now, &name, view, out);
         }
-        while let Some((at, _)) = self.due.first()
+        while let Some((at, _)) = self.restart_timers.first()
             && *at <= now.at
             && self.is_settled()
         {
-            if let Some((_, name)) = self.due.pop_first() {
+            if let Some((_, name)) = self.restart_timers.pop_first() {
                 self.on_restart_due(now, &name, out);
             }
         }
@@ -306,10 +312,10 @@ impl Supervision {
     /// Returns the due time of [`Self::on_timeout`].
     #[must_use]
     pub fn next_timeout(&self, now: Now) -> Instant {
-        let lapse = self.agent_leases.next_expiry(now.at);
-        let restart = self.due.first().map(|(at, _)| *at).filter(|_| self.is_settled());
-        let due = restart.into_iter().chain(lapse).chain(self.settles_at);
-        due.chain(self.finishing.values().copied()).fold(self.sweep_at, Instant::min)
+        let lease_expiry = self.agent_leases.next_expiry(now.at);
+        let restart = self.restart_timers.first().map(|(at, _)| *at).filter(|_| self.is_settled());
+        let deadlines = restart.into_iter().chain(lease_expiry).chain(self.settles_at);
+        deadlines.chain(self.finishing.values().copied()).fold(self.sweep_at, Instant::min)
     }
 
     /// Reconciles every changed agent on this node with its desired state.
@@ -318,18 +324,18 @@ impl Supervision {
             return;
         }
         let mut candidates = self.candidates(view);
-        let mine = candidates.iter().position(|candidate| candidate.node == self.me);
-        let places = self.places(view);
+        let own_index = candidates.iter().position(|candidate| candidate.node == self.me);
+        let may_place = self.may_place(view);
         for name in std::mem::take(&mut self.dirty) {
             let inputs = self.decision_inputs(view, &candidates);
-            let decision = inputs.decide(&name, self.hosted.get(&name), places);
+            let decision = inputs.decide(&name, self.hosted.get(&name), may_place);
             self.execute(now, &name, decision, out);
             if self.agent_leases.was_granted(&name) && !self.hosted.contains_key(&name) {
                 self.release(&name, out);
             }
-            // A node counts its own agents exactly, also within one step.
-            if let Some(own) = mine.and_then(|place| candidates.get_mut(place)) {
-                own.agents = count(self.hosted.len());
+            // The next decision must see the agents that this loop has started or removed.
+            if let Some(own_candidate) = own_index.and_then(|index| candidates.get_mut(index)) {
+                own_candidate.agents = saturating_u32(self.hosted.len());
             }
         }
         self.tcp_ports.update(self.me, &self.hosted, &self.holders, view, out);
@@ -347,12 +353,12 @@ impl Supervision {
                 else {
                     return;
                 };
-                self.end(now, name, Some(PlacedFor::Relation), grace, out);
+                self.end_instance(now, name, Some(PlacedFor::Relation), grace, out);
             }
-            Decision::Renew(fresh) => self.stop(now, name, fresh, out),
+            Decision::Renew(replacement) => self.stop(now, name, replacement, out),
             Decision::Finish(intent) => {
-                let done = SharedValue::Intent(Arc::new(intent));
-                out.write_shared(SharedKey::Intent(name.clone()), done);
+                let finished_intent = SharedValue::Intent(Arc::new(intent));
+                out.write_shared(SharedKey::Intent(name.clone()), finished_intent);
             }
             Decision::Start { spec, generations, reason } => {
                 self.start(now, spec, generations, reason, out);
@@ -368,8 +374,8 @@ impl Supervision {
                 }
             }
             Decision::Assign { nodes, generation } => {
-                let pick = usize::try_from(out.random_below(nodes.len() as u64)).unwrap_or(0);
-                let Some(node) = nodes.get(pick).copied() else { return };
+                let index = usize::try_from(out.random_below(nodes.len() as u64)).unwrap_or(0);
+                let Some(node) = nodes.get(index).copied() else { return };
                 self.assignments.assign(name, node);
                 let value = SharedValue::Assignment(Arc::new(AgentAssignment { node, generation }));
                 out.write_shared(SharedKey::Assignment(name.clone()), value);
@@ -415,6 +421,6 @@ fn is_cordoned(gossip: &GossipState, node: NodeId) -> bool {
     matches!(value, Some(SharedValue::Scheduling(scheduling)) if scheduling.cordoned)
 }
 
-fn count(number: usize) -> u32 {
+fn saturating_u32(number: usize) -> u32 {
     u32::try_from(number).unwrap_or(u32::MAX)
 }

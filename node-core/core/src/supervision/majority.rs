@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, time::Duration};
 use covey_types::{
     agent::AgentSpec,
     ids::NodeId,
-    limits::{DETECT_INTERVAL, HEARTBEAT_INTERVAL, SILENCE_TIMEOUT, STALL},
+    limits::{DETECT_INTERVAL, HEARTBEAT_INTERVAL, SILENCE_TIMEOUT, STALL_THRESHOLD},
     time::{Instant, Now},
 };
 
@@ -23,11 +23,11 @@ use crate::{
 /// Times at which members became unreachable.
 #[derive(Clone, Debug)]
 pub struct PartitionTracker {
-    /// Time of loss for members that were never reachable.
+    /// Start of this node. It counts as the time of loss for members that were never reachable.
     started: Instant,
-    since: BTreeMap<NodeId, MemberLoss>,
+    losses: BTreeMap<NodeId, MemberLoss>,
     /// Latest return of a member that had fallen silent.
-    healed: Option<Instant>,
+    last_return: Option<Instant>,
     majority: MajorityState,
 }
 
@@ -44,7 +44,7 @@ struct MemberLoss {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum MajorityState {
     Minority,
-    /// Start of the majority.
+    /// The partition has had a majority since this time.
     Majority(Instant),
     /// All members were reachable when the first agent that requires a majority appeared: no other
     /// partition could run such an agent.
@@ -54,12 +54,12 @@ enum MajorityState {
 impl PartitionTracker {
     /// Time between the end of the grace period and the end of the agent. It covers one second from
     /// SIGTERM to SIGKILL, and one for a late report.
-    pub(super) const KILL: Duration = Duration::from_millis(2_000);
+    pub(super) const KILL_TIMEOUT: Duration = Duration::from_millis(2_000);
     /// Maximum time from the connection of a member to its second heartbeat, which makes it
     /// present.
     const MAX_RETURN_TIME: Duration = HEARTBEAT_INTERVAL.saturating_mul(2);
-    /// Maximum time between the returns of two partitions: the longest delay between dial attempts,
-    /// and two heartbeats.
+    /// Maximum time between the returns of two members after a partition heals: the longest delay
+    /// between dial attempts, plus two heartbeats.
     const MAX_HEAL_TIME: Duration = Peer::BACKOFF.1.saturating_add(Self::MAX_RETURN_TIME);
 
     /// Creates an empty state.
@@ -67,71 +67,76 @@ impl PartitionTracker {
     pub fn new(now: Now) -> Self {
         Self {
             started: now.at,
-            since: BTreeMap::new(),
-            healed: None,
+            losses: BTreeMap::new(),
+            last_return: None,
             majority: MajorityState::Minority,
         }
     }
 
     /// Records that a member became present or absent.
-    pub fn note(&mut self, node: NodeId, liveness: Liveness, view: LocalView<'_>) {
+    pub fn record_liveness(&mut self, node: NodeId, liveness: Liveness, view: LocalView<'_>) {
         let at = view.now.at;
         match liveness {
             Liveness::Present => {
-                if self.since.remove(&node).is_some_and(|loss| loss.silent) {
-                    self.healed = Some(at);
+                if self.losses.remove(&node).is_some_and(|loss| loss.silent) {
+                    self.last_return = Some(at);
                 }
             }
             Liveness::Absent => {
-                let silent = |peer: &Peer| peer.state == PeerState::Down && peer.refused.is_none();
-                let silent = view.membership.peer(node).is_some_and(silent);
-                self.since.insert(node, MemberLoss { at, silent });
+                let is_silent =
+                    |peer: &Peer| peer.state == PeerState::Down && peer.refused.is_none();
+                let silent = view.membership.peer(node).is_some_and(is_silent);
+                self.losses.insert(node, MemberLoss { at, silent });
             }
         }
     }
 
-    /// Returns `true` while a partition heals: members that may have kept running return one by
-    /// one, and an agent missing on the returned members may run on the next (S7).
+    /// Returns `true` while a partition heals (S7).
+    ///
+    /// Silent members return one by one, and an agent that runs on none of the returned members may
+    /// run on one that is still silent.
     #[must_use]
     pub fn is_healing(&self, view: LocalView<'_>) -> bool {
         let now = view.now.at;
-        let mut silent = self.since.iter().filter(|(_, loss)| loss.silent).map(|(node, _)| *node);
-        let returns = |node| {
-            let fresh =
+        let mut silent_members =
+            self.losses.iter().filter(|(_, loss)| loss.silent).map(|(node, _)| *node);
+        let is_returning = |node| {
+            let has_recent_heartbeat =
                 |peer: &Peer| peer.connected && peer.phi.silence(now) < Self::MAX_RETURN_TIME;
-            view.membership.peer(node).is_some_and(fresh)
+            view.membership.peer(node).is_some_and(has_recent_heartbeat)
         };
-        let recent = self.healed.is_some_and(|at| now.since(at) < Self::MAX_HEAL_TIME);
-        silent.any(|node| recent || returns(node))
+        let is_recently_healed =
+            self.last_return.is_some_and(|at| now.since(at) < Self::MAX_HEAL_TIME);
+        silent_members.any(|node| is_recently_healed || is_returning(node))
     }
 
-    /// Records the gain or loss of a majority; `first` marks the first agent that requires a
-    /// majority.
-    pub fn record_majority(&mut self, now: Now, side: PartitionSide, first: bool) {
+    /// Records the gain or loss of a majority. `is_spec_change` is `true` if the call follows a change of a
+    /// specification, which may add the first agent that requires a majority.
+    pub fn record_majority(&mut self, now: Now, side: PartitionSide, is_spec_change: bool) {
         self.majority = match self.majority {
             _ if !side.is_majority() => MajorityState::Minority,
-            MajorityState::Minority if first && side.reachable == side.members => {
+            MajorityState::Minority if is_spec_change && side.reachable == side.members => {
                 MajorityState::Whole
             }
             MajorityState::Minority => MajorityState::Majority(now.at),
-            stands @ (MajorityState::Majority(_) | MajorityState::Whole) => stands,
+            state @ (MajorityState::Majority(_) | MajorityState::Whole) => state,
         };
     }
 
     /// Returns the time at which `node` was lost; `None` if it is reachable.
     pub(super) fn lost_since(&self, node: NodeId) -> Option<Instant> {
-        self.since.get(&node).map(|loss| loss.at)
+        self.losses.get(&node).map(|loss| loss.at)
     }
 
-    fn of(&self, node: NodeId) -> Instant {
-        self.since.get(&node).map_or(self.started, |loss| loss.at)
+    fn loss_time(&self, node: NodeId) -> Instant {
+        self.losses.get(&node).map_or(self.started, |loss| loss.at)
     }
 
     /// Returns the time after the loss of a member for which the opposite partition may still run
     /// an instance: until it has noticed the loss, and its host has stopped the agent.
     #[must_use]
     pub fn margin(spec: &AgentSpec) -> Duration {
-        SILENCE_TIMEOUT + DETECT_INTERVAL + STALL + spec.stop_grace() + Self::KILL
+        SILENCE_TIMEOUT + DETECT_INTERVAL + STALL_THRESHOLD + spec.stop_grace() + Self::KILL_TIMEOUT
     }
 }
 
@@ -148,8 +153,9 @@ impl PartitionSide {
     /// Counts the members.
     #[must_use]
     pub fn of(members: impl Iterator<Item = MemberReachability>) -> Self {
-        let stay = members.filter(|reachability| *reachability != MemberReachability::Left);
-        stay.fold(Self { reachable: 0, members: 0 }, |side, reachability| Self {
+        let remaining_members =
+            members.filter(|reachability| *reachability != MemberReachability::Left);
+        remaining_members.fold(Self { reachable: 0, members: 0 }, |side, reachability| Self {
             reachable: side.reachable
                 + usize::from(matches!(
                     reachability,
@@ -177,32 +183,32 @@ impl DecisionInputs<'_> {
     /// majority; `None` if it cannot.
     ///
     /// An unreachable member runs the agent until it has noticed the loss and stopped the agent. A
-    /// new majority must last for the same time: its members may be unreachable again and belong to
-    /// a different majority, or may not have reported their agents yet.
+    /// newly gained majority waits for the same time, because its members may become unreachable
+    /// again and join a different majority, or may not have reported their agents yet.
     #[must_use]
     pub fn margin(&self, spec: &AgentSpec) -> Option<Duration> {
         let now = self.view.now.at;
-        let gained = match self.partition.majority {
+        let majority_since = match self.partition.majority {
             MajorityState::Minority => Some(now),
             MajorityState::Majority(since) => Some(since),
             MajorityState::Whole => None,
         };
-        let silent = self.candidates.iter().filter(|candidate| self.may_run_on(candidate));
-        let lost = silent.map(|place| self.partition.of(place.node)).max();
-        let until = lost.max(gained)? + PartitionTracker::margin(spec);
-        let left = until.since(now);
-        (!left.is_zero()).then_some(left)
+        let silent_members = self.candidates.iter().filter(|candidate| self.may_run_on(candidate));
+        let latest_loss = silent_members.map(|member| self.partition.loss_time(member.node)).max();
+        let until = latest_loss.max(majority_since)? + PartitionTracker::margin(spec);
+        let remaining = until.since(now);
+        (!remaining.is_zero()).then_some(remaining)
     }
 
     /// Returns `true` if a member may run agents unseen: it is unreachable, did not leave, and its
     /// process is not known to be gone.
     fn may_run_on(&self, candidate: &PlacementCandidate<'_>) -> bool {
-        let gone = self
+        let is_process_gone = self
             .view
             .membership
             .peer(candidate.node)
             .is_some_and(|peer| peer.state == PeerState::Down && peer.refused.is_some());
         matches!(candidate.reachability, MemberReachability::Awaited | MemberReachability::Away)
-            && !gone
+            && !is_process_gone
     }
 }

@@ -59,8 +59,8 @@ impl PlacementCandidate<'_> {
         self.summary.map_or(NodeSummary::DEFAULT_WEIGHT, |summary| summary.weight)
     }
 
-    /// Returns `true` if the node takes an agent only for lack of another: a portable computer of
-    /// another owner.
+    /// Returns `true` if the node gets an agent only when no other node can run it. This applies to
+    /// a portable computer whose user does not own the agent.
     #[must_use]
     pub fn is_last_choice(&self, intent: &Intent) -> bool {
         intent.owner != self.node && self.summary.is_some_and(|summary| summary.portable)
@@ -83,7 +83,7 @@ impl PlacementCandidate<'_> {
 
 /// Returns the permitted node with the highest score for `name`; last choices come last.
 #[must_use]
-pub fn highest<'a>(
+pub fn best_node<'a>(
     name: &Name,
     spec: &AgentSpec,
     intent: &Intent,

@@ -32,24 +32,29 @@ struct PublishedRelations {
 
 impl Relations {
     /// Records a specification, or its removal.
-    pub fn note(&mut self, name: &Name, spec: Option<&AgentSpec>) {
+    pub fn record_spec(&mut self, name: &Name, spec: Option<&AgentSpec>) {
         if spec.is_some_and(|spec| spec.class == PartitionClass::MajorityOnly) {
             self.majority.insert(name.clone());
         } else {
             self.majority.remove(name);
         }
-        let published = spec.map(PublishedRelations::of).filter(|published| !published.is_empty());
+        let published =
+            spec.map(PublishedRelations::from_spec).filter(|published| !published.is_empty());
         if self.published.get(name) == published.as_ref() {
             return;
         }
         if let Some(old) = self.published.remove(name) {
-            old.follows.iter().for_each(|on| remove(&mut self.followers, on, name));
-            old.anti_affine.iter().for_each(|from| remove(&mut self.anti_affine, from, name));
+            old.follows.iter().for_each(|leader| remove(&mut self.followers, leader, name));
+            old.anti_affine
+                .iter()
+                .for_each(|avoided_agent| remove(&mut self.anti_affine, avoided_agent, name));
             old.group.iter().for_each(|group| remove(&mut self.groups, group, name));
         }
         if let Some(new) = published {
-            new.follows.iter().for_each(|on| insert(&mut self.followers, on, name));
-            new.anti_affine.iter().for_each(|from| insert(&mut self.anti_affine, from, name));
+            new.follows.iter().for_each(|leader| insert(&mut self.followers, leader, name));
+            new.anti_affine
+                .iter()
+                .for_each(|avoided_agent| insert(&mut self.anti_affine, avoided_agent, name));
             new.group.iter().for_each(|group| insert(&mut self.groups, group, name));
             self.published.insert(name.clone(), new);
         }
@@ -88,10 +93,10 @@ impl Relations {
 }
 
 impl PublishedRelations {
-    fn of(spec: &AgentSpec) -> Self {
-        let depends = spec.depends_on.iter().map(|dependency| &dependency.on);
+    fn from_spec(spec: &AgentSpec) -> Self {
+        let dependencies = spec.depends_on.iter().map(|dependency| &dependency.on);
         Self {
-            follows: depends.chain(&spec.placement.near).cloned().collect(),
+            follows: dependencies.chain(&spec.placement.near).cloned().collect(),
             anti_affine: spec.placement.apart.iter().cloned().collect(),
             group: spec.group.as_ref().map(|group| group.name.clone()),
         }
@@ -127,10 +132,10 @@ pub(super) fn cycle(
     let mut paths = vec![vec![spec.name.clone()]];
     while let Some(path) = paths.pop() {
         let Some(last) = path.last() else { continue };
-        let known =
+        let last_spec =
             if *last == spec.name { Some(spec) } else { spec_of(gossip, last).map(|s| &**s) };
-        let Some(waiting) = known else { continue };
-        for next in awaited(waiting, spec, relations, gossip) {
+        let Some(dependent) = last_spec else { continue };
+        for next in prerequisites(dependent, spec, relations, gossip) {
             let path: Vec<Name> = path.iter().cloned().chain([next.clone()]).collect();
             if next == spec.name {
                 return Some(path);
@@ -143,31 +148,33 @@ pub(super) fn cycle(
     None
 }
 
-/// Returns the specifications that `waiting` waits for, given the new specification `fresh`.
-fn awaited(
-    waiting: &AgentSpec,
-    fresh: &AgentSpec,
+/// Returns the agents that `dependent` waits for. `new_spec` is the submitted specification, which takes
+/// the place of the stored one of that name.
+fn prerequisites(
+    dependent: &AgentSpec,
+    new_spec: &AgentSpec,
     relations: &Relations,
     gossip: &GossipState,
 ) -> BTreeSet<Name> {
-    let depends = waiting.depends_on.iter().map(|dependency| &dependency.on);
-    let named = depends.chain(&waiting.placement.near);
-    // A replica represents the replicated agent.
-    let mut found: BTreeSet<Name> = named
+    let dependencies = dependent.depends_on.iter().map(|dependency| &dependency.on);
+    let required_names = dependencies.chain(&dependent.placement.near);
+    // A reference to a replica counts as a reference to its replicated agent.
+    let mut names: BTreeSet<Name> = required_names
         .map(|name| match base_of(name) {
             Some(base) if spec_of(gossip, name).is_none() => base,
             Some(_) | None => name.clone(),
         })
         .collect();
-    let Some(group) = &waiting.group else { return found };
+    let Some(group) = &dependent.group else { return names };
     let order = |spec: &AgentSpec| {
-        let same = spec.group.as_ref().filter(|other| other.name == group.name);
-        same.map(|other| other.order)
+        let same_group = spec.group.as_ref().filter(|other| other.name == group.name);
+        same_group.map(|other| other.order)
     };
-    let others = relations.members(&group.name).filter(|name| **name != fresh.name);
-    let others = others.filter_map(|name| spec_of(gossip, name).map(|spec| &**spec));
-    let earlier =
-        others.chain([fresh]).filter(|other| order(other).is_some_and(|order| order < group.order));
-    found.extend(earlier.map(|spec| spec.name.clone()));
-    found
+    let siblings = relations.members(&group.name).filter(|name| **name != new_spec.name);
+    let siblings = siblings.filter_map(|name| spec_of(gossip, name).map(|spec| &**spec));
+    let earlier_siblings = siblings
+        .chain([new_spec])
+        .filter(|other| order(other).is_some_and(|order| order < group.order));
+    names.extend(earlier_siblings.map(|spec| spec.name.clone()));
+    names
 }

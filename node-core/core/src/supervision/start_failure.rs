@@ -29,18 +29,18 @@ pub(super) fn start_failure<'a>(
     (failure.generation == desired.intent.generation).then_some(failure)
 }
 
-/// Returns the constraints that exclude `candidate` regardless of other agents, with a recent start
-/// failure.
+/// Returns the constraints that exclude `candidate` regardless of other agents, including a recent
+/// start failure there.
 #[must_use]
 pub fn exclusions_of(
     gossip: &GossipState,
     desired: &DesiredState<'_>,
     candidate: &PlacementCandidate<'_>,
 ) -> Vec<Exclusion> {
-    let mut found = placement::exclusions(desired.spec, &desired.intent, candidate);
+    let mut violations = placement::exclusions(desired.spec, &desired.intent, candidate);
     let failure = start_failure(gossip, desired, candidate.node);
-    found.extend(failure.map(|failure| Exclusion::StartFailure(failure.error.clone())));
-    found
+    violations.extend(failure.map(|failure| Exclusion::StartFailure(failure.error.clone())));
+    violations
 }
 
 impl DecisionInputs<'_> {
@@ -49,24 +49,24 @@ impl DecisionInputs<'_> {
     #[must_use]
     pub fn failure(&self, desired: &DesiredState<'_>) -> Option<(Wall, AgentExit)> {
         let mut errors: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-        let mut last = None;
+        let mut latest_failure = None;
         for candidate in self.candidates.iter().filter(|candidate| candidate.present()) {
-            if let Some(found) = start_failure(self.view.gossip, desired, candidate.node) {
-                errors.entry(&found.error).or_default().push(candidate.title());
-                last = last.max(Some(found.at));
+            if let Some(node_failure) = start_failure(self.view.gossip, desired, candidate.node) {
+                errors.entry(&node_failure.error).or_default().push(candidate.title());
+                latest_failure = latest_failure.max(Some(node_failure.at));
             }
         }
-        let at = last.filter(|_| desired.intent.run)?;
+        let at = latest_failure.filter(|_| desired.intent.run)?;
         let TargetChoice::Nowhere(HoldReason::Nowhere | HoldReason::PinAway(_)) =
             self.choose(desired, true)
         else {
             return None;
         };
-        let on = |(error, nodes): (&str, Vec<String>)| match self.candidates.len() {
+        let describe = |(error, nodes): (&str, Vec<String>)| match self.candidates.len() {
             1 => error.to_owned(),
             _ => format!("{error} (on {})", nodes.join(", ")),
         };
-        let error = errors.into_iter().map(on).collect::<Vec<_>>().join("; ");
+        let error = errors.into_iter().map(describe).collect::<Vec<_>>().join("; ");
         let reason = ExitReason::CannotRun { error };
         Some((at, AgentExit { reason, tail: Vec::new(), handling: false }))
     }

@@ -35,7 +35,7 @@ pub struct PendingAssignments {
 impl PendingAssignments {
     /// Assumed CPU time of an agent until the next sample, in percent of one CPU: the least change
     /// of load that a node publishes.
-    const GUESS_PERCENT: u32 = 10;
+    const ASSUMED_CPU_PERCENT: u32 = 10;
 
     /// Records the assignment of an agent to a node.
     pub fn assign(&mut self, name: &Name, node: NodeId) {
@@ -54,8 +54,9 @@ impl PendingAssignments {
         }
     }
 
-    /// Records a new sample of a node.
-    pub fn sampled(&mut self, node: NodeId) {
+    /// Records that a node published a new load sample, which replaces the estimate for its recent
+    /// assignments.
+    pub fn record_sample(&mut self, node: NodeId) {
         self.unsampled.remove(&node);
     }
 
@@ -71,7 +72,7 @@ impl PendingAssignments {
 
     fn estimated_percent(&self, node: NodeId) -> u32 {
         let count = self.unsampled.get(&node).copied().unwrap_or(0);
-        count.saturating_mul(Self::GUESS_PERCENT)
+        count.saturating_mul(Self::ASSUMED_CPU_PERCENT)
     }
 }
 
@@ -83,8 +84,8 @@ pub struct NodeRating {
     pub excluded: Vec<Exclusion>,
     /// Number of replicas of the same agent in the same location; the fewest come first.
     pub replicas: u32,
-    /// `true` for a portable computer of another owner, which follows the others regardless of its
-    /// rating.
+    /// `true` for a portable computer of another owner, which ranks after the other nodes
+    /// regardless of its rating.
     pub is_last_choice: bool,
     /// Rating by the agent's strategy; the highest comes first.
     pub rating: i64,
@@ -120,13 +121,13 @@ impl DecisionInputs<'_> {
     #[must_use]
     pub fn needs_steward(&self, spec: &AgentSpec, name: &Name) -> bool {
         let rule = &spec.placement;
-        let aware = match rule.strategy {
+        let depends_on_others = match rule.strategy {
             PlacementStrategy::LeastLoaded
             | PlacementStrategy::Spread
             | PlacementStrategy::Random
             | PlacementStrategy::Auction => true,
             PlacementStrategy::Rendezvous => {
-                spec.copies() > 1
+                spec.replica_count() > 1
                     || !rule.near.is_empty()
                     || !rule.apart.is_empty()
                     || self.relations.anti_affinity_of(&spec.name).next().is_some()
@@ -134,44 +135,45 @@ impl DecisionInputs<'_> {
             }
             PlacementStrategy::Pinned => false,
         };
-        aware && rule.strategy != PlacementStrategy::Pinned
+        depends_on_others && rule.strategy != PlacementStrategy::Pinned
     }
 
     /// Returns the rating of every member for an agent, with the violated constraints.
     #[must_use]
-    pub fn places(&self, desired: &DesiredState<'_>) -> Vec<NodeRating> {
+    pub fn rate_nodes(&self, desired: &DesiredState<'_>) -> Vec<NodeRating> {
         let near = &desired.spec.placement.near;
         let near: Vec<(&Name, BTreeSet<NodeId>)> = near
             .iter()
             .map(|name| (name, self.running(name).map(|(node, _)| node).collect()))
             .collect();
-        let apart = self.anti_affine_agents(desired);
-        let beside = self.replicas_by_location(desired);
-        let candidate = |candidate: &PlacementCandidate<'_>| {
+        let anti_affine = self.anti_affine_agents(desired);
+        let replica_counts = self.replicas_by_location(desired);
+        let rate = |candidate: &PlacementCandidate<'_>| {
             let mut excluded = exclusions_of(self.view.gossip, desired, candidate);
-            let far = near.iter().filter(|(_, nodes)| !nodes.contains(&candidate.node));
-            excluded.extend(far.map(|(name, _)| Exclusion::Far((*name).clone())));
-            let met = apart.iter().filter(|(_, node)| *node == candidate.node);
-            excluded.extend(met.map(|(name, _)| Exclusion::Near(name.clone())));
-            let group = self.place_of(desired.spec, candidate);
+            let missing_agents = near.iter().filter(|(_, nodes)| !nodes.contains(&candidate.node));
+            excluded.extend(missing_agents.map(|(name, _)| Exclusion::Far((*name).clone())));
+            let colocated_agents = anti_affine.iter().filter(|(_, node)| *node == candidate.node);
+            excluded.extend(colocated_agents.map(|(name, _)| Exclusion::Near(name.clone())));
+            let location = self.location_key(desired.spec, candidate);
             NodeRating {
                 node: candidate.node,
                 excluded,
-                replicas: beside.get(&group).copied().unwrap_or(0),
+                replicas: replica_counts.get(&location).copied().unwrap_or(0),
                 is_last_choice: candidate.is_last_choice(&desired.intent),
                 rating: self.rating(desired, candidate),
                 score: score(desired.name.as_str(), candidate.node, candidate.weight()),
             }
         };
-        self.candidates.iter().map(candidate).collect()
+        self.candidates.iter().map(rate).collect()
     }
 
     /// Returns the agents that must not share a node with the agent, with their locations.
     fn anti_affine_agents(&self, desired: &DesiredState<'_>) -> Vec<(Name, NodeId)> {
-        let published = desired.spec.placement.apart.iter();
+        let by_own_spec = desired.spec.placement.apart.iter();
         let by_others = self.relations.anti_affinity_of(&desired.spec.name);
-        let of_one = self.relations.anti_affinity_of(&desired.name);
-        let names: BTreeSet<&Name> = published.chain(by_others).chain(of_one).collect();
+        let by_others_of_instance = self.relations.anti_affinity_of(&desired.name);
+        let names: BTreeSet<&Name> =
+            by_own_spec.chain(by_others).chain(by_others_of_instance).collect();
         let instances = names.into_iter().flat_map(|name| self.instances(name));
         instances
             .filter(|name| *name != desired.name)
@@ -182,33 +184,33 @@ impl DecisionInputs<'_> {
     /// Returns the number of other replicas per location.
     fn replicas_by_location(&self, desired: &DesiredState<'_>) -> BTreeMap<Vec<u8>, u32> {
         let mut counts = BTreeMap::new();
-        if desired.spec.copies() == 1 {
+        if desired.spec.replica_count() == 1 {
             return counts;
         }
         for name in desired.spec.instances().filter(|name| *name != desired.name) {
             let node = self.location(&name).and_then(|node| self.candidate(node));
             if let Some(candidate) = node {
-                *counts.entry(self.place_of(desired.spec, candidate)).or_default() += 1;
+                *counts.entry(self.location_key(desired.spec, candidate)).or_default() += 1;
             }
         }
         counts
     }
 
-    /// Returns a node whose location has fewer replicas of the agent, apart from this one, than the
-    /// location of this node.
+    /// Returns the best node whose location has fewer other replicas of the agent than the location
+    /// of this node.
     #[must_use]
     pub fn less_crowded(&self, desired: &DesiredState<'_>) -> Option<NodeId> {
-        if desired.spec.copies() == 1 || self.frozen_target(desired).is_some() {
+        if desired.spec.replica_count() == 1 || self.frozen_target(desired).is_some() {
             return None;
         }
-        let mut candidates = self.places(desired);
-        let beside = candidates.iter().find(|candidate| candidate.node == self.me)?.replicas;
-        candidates.retain(|candidate| candidate.replicas < beside);
-        self.best(desired.spec, &candidates).first().copied()
+        let mut ratings = self.rate_nodes(desired);
+        let local_replicas = ratings.iter().find(|candidate| candidate.node == self.me)?.replicas;
+        ratings.retain(|candidate| candidate.replicas < local_replicas);
+        self.best_nodes(desired.spec, &ratings).first().copied()
     }
 
     /// Returns the location of a node for replicas: the node itself, or the value of a label.
-    fn place_of(&self, spec: &AgentSpec, candidate: &PlacementCandidate<'_>) -> Vec<u8> {
+    fn location_key(&self, spec: &AgentSpec, candidate: &PlacementCandidate<'_>) -> Vec<u8> {
         let Some(label) = &spec.placement.spread_by else { return candidate.node.0.to_vec() };
         let value = candidate.summary.and_then(|summary| summary.labels.get(label));
         value.map(|value| value.clone().into_bytes()).unwrap_or_default()
@@ -235,8 +237,9 @@ impl DecisionInputs<'_> {
                 // Nodes without an ask are excluded.
                 let ask = candidate.summary.and_then(|summary| summary.ask).map_or(0, Ask::get);
                 let cpus = candidate.summary.map_or(1, |summary| summary.cpus.max(1));
-                let since = i64::from(self.assignments.estimated_percent(node)) / i64::from(cpus);
-                -(i64::from(ask) * (100 + since))
+                let added_load_percent =
+                    i64::from(self.assignments.estimated_percent(node)) / i64::from(cpus);
+                -(i64::from(ask) * (100 + added_load_percent))
             }
         }
     }
@@ -269,67 +272,72 @@ impl DecisionInputs<'_> {
         }
     }
 
-    /// Returns the target of an agent; `steward` permits decisions that are reserved to the
-    /// steward.
+    /// Returns the target of an agent. With `as_steward` set, the result is the one that the steward
+    /// would get, even if this node is not the steward.
     #[must_use]
-    pub fn choose(&self, desired: &DesiredState<'_>, steward: bool) -> TargetChoice {
+    pub fn choose(&self, desired: &DesiredState<'_>, as_steward: bool) -> TargetChoice {
         let is_unplaced = desired.spec.data.is_some() && self.holder(&desired.name).is_none();
         let lineage = is_unplaced.then(|| Lineage::of(&desired.name, self.view));
         if let Some(DataGate::Only(node)) = lineage.as_ref().map(Lineage::gate) {
-            // A drain or a choice of another node does not separate the agent from its data.
+            // Neither a drain nor a pin to another node may separate the agent from its data.
             let can_run = start_failure(self.view.gossip, desired, node).is_none();
-            let waits = TargetChoice::Nowhere(HoldReason::LastSnapshot(node));
-            return if can_run { TargetChoice::Node(node) } else { waits };
+            let hold_choice = TargetChoice::Nowhere(HoldReason::LastSnapshot(node));
+            return if can_run { TargetChoice::Node(node) } else { hold_choice };
         }
-        if let Some(node) = lineage.as_ref().and_then(|it| self.leaving_with(desired, it)) {
+        if let Some(node) = lineage.as_ref().and_then(|lineage| self.leaving_with(desired, lineage))
+        {
             return TargetChoice::Nowhere(HoldReason::PinAway(node));
         }
         if let Some(target) = self.frozen_target(desired) {
             return target;
         }
         let pin = desired.intent.pin.and_then(|pin| self.candidate(pin));
-        let relations = self.needs_steward(desired.spec, &desired.name);
-        if let Some(chosen) = pin {
-            let eligible = if relations {
-                self.places(desired).iter().any(|p| p.node == chosen.node && p.excluded.is_empty())
+        let needs_steward = self.needs_steward(desired.spec, &desired.name);
+        if let Some(pinned_candidate) = pin {
+            let is_eligible = if needs_steward {
+                self.rate_nodes(desired).iter().any(|rating| {
+                    rating.node == pinned_candidate.node && rating.excluded.is_empty()
+                })
             } else {
-                exclusions_of(self.view.gossip, desired, chosen).is_empty()
+                exclusions_of(self.view.gossip, desired, pinned_candidate).is_empty()
             };
-            if eligible {
-                return TargetChoice::Node(chosen.node);
+            if is_eligible {
+                return TargetChoice::Node(pinned_candidate.node);
             }
-            if chosen.reachability == MemberReachability::Awaited {
-                return TargetChoice::Nowhere(HoldReason::Awaited(chosen.node));
+            if pinned_candidate.reachability == MemberReachability::Awaited {
+                return TargetChoice::Nowhere(HoldReason::Awaited(pinned_candidate.node));
             }
         }
         if desired.spec.placement.strategy == PlacementStrategy::Pinned {
             let hold = desired.intent.pin.map_or(HoldReason::NoPin, HoldReason::PinAway);
             return TargetChoice::Nowhere(hold);
         }
-        if relations {
-            return self.assigned_or_picked(desired, steward);
+        if needs_steward {
+            return self.assigned_or_picked(desired, as_steward);
         }
         let gossip = self.view.gossip;
         let home = lineage.and_then(|lineage| self.candidate(lineage.home()?));
         if let Some(home) = home.filter(|home| exclusions_of(gossip, desired, home).is_empty()) {
             return TargetChoice::Node(home.node);
         }
-        let untried = |candidate: &&PlacementCandidate<'_>| {
+        let has_no_start_failure = |candidate: &&PlacementCandidate<'_>| {
             start_failure(gossip, desired, candidate.node).is_none()
         };
-        placement::highest(
+        placement::best_node(
             &desired.name,
             desired.spec,
             &desired.intent,
-            self.candidates.iter().filter(untried),
+            self.candidates.iter().filter(has_no_start_failure),
         )
         .map_or(TargetChoice::Nowhere(HoldReason::Nowhere), TargetChoice::Node)
     }
 
-    fn assigned_or_picked(&self, desired: &DesiredState<'_>, steward: bool) -> TargetChoice {
-        let candidates = self.places(desired);
+    /// Returns the assigned node while it is eligible, or else the nodes among which the steward
+    /// picks.
+    fn assigned_or_picked(&self, desired: &DesiredState<'_>, as_steward: bool) -> TargetChoice {
+        let ratings = self.rate_nodes(desired);
         if let Some(node) = self.assignment(desired) {
-            if candidates
+            if ratings
                 .iter()
                 .any(|candidate| candidate.node == node && candidate.excluded.is_empty())
             {
@@ -337,40 +345,41 @@ impl DecisionInputs<'_> {
             }
             if self
                 .candidate(node)
-                .is_some_and(|place| place.reachability == MemberReachability::Awaited)
+                .is_some_and(|member| member.reachability == MemberReachability::Awaited)
             {
                 return TargetChoice::Nowhere(HoldReason::Awaited(node));
             }
         }
-        let best = self.best(desired.spec, &candidates);
+        let best = self.best_nodes(desired.spec, &ratings);
         if best.is_empty() {
             return TargetChoice::Nowhere(HoldReason::Nowhere);
         }
         match self.steward(desired.name.namespace()) {
-            Some(node) if node == self.me || steward => TargetChoice::Assign(best),
+            Some(node) if node == self.me || as_steward => TargetChoice::Assign(best),
             Some(node) => TargetChoice::Nowhere(HoldReason::Steward(node)),
             None => TargetChoice::Nowhere(HoldReason::Nowhere),
         }
     }
 
-    /// Returns the best place; several if the choice is random.
-    fn best(&self, spec: &AgentSpec, places: &[NodeRating]) -> Vec<NodeId> {
-        let room = |rating: &&NodeRating| {
+    /// Returns the best eligible node; all equally good nodes if the strategy is random.
+    fn best_nodes(&self, spec: &AgentSpec, ratings: &[NodeRating]) -> Vec<NodeId> {
+        let has_room = |rating: &&NodeRating| {
             rating.excluded.is_empty()
                 && self.candidate(rating.node).is_some_and(|candidate| {
-                    let most = candidate.summary.map_or(0, |summary| summary.max_agents);
-                    candidate.agents.saturating_add(self.assignments.count(rating.node)) < most
+                    let max_agents = candidate.summary.map_or(0, |summary| summary.max_agents);
+                    candidate.agents.saturating_add(self.assignments.count(rating.node))
+                        < max_agents
                 })
         };
-        let eligible: Vec<&NodeRating> = places.iter().filter(room).collect();
+        let eligible: Vec<&NodeRating> = ratings.iter().filter(has_room).collect();
         let tier = |rating: &NodeRating| (rating.replicas, rating.is_last_choice);
-        let least = eligible.iter().map(|candidate| tier(candidate)).min();
-        let eligible = eligible.into_iter().filter(|candidate| Some(tier(candidate)) == least);
+        let best_tier = eligible.iter().map(|candidate| tier(candidate)).min();
+        let eligible = eligible.into_iter().filter(|candidate| Some(tier(candidate)) == best_tier);
         if spec.placement.strategy == PlacementStrategy::Random {
             return eligible.map(|candidate| candidate.node).collect();
         }
         let best = eligible
             .min_by_key(|candidate| Reverse((candidate.rating, candidate.score, candidate.node)));
-        best.map(|place| place.node).into_iter().collect()
+        best.map(|winner| winner.node).into_iter().collect()
     }
 }

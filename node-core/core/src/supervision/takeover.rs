@@ -32,30 +32,32 @@ impl DecisionInputs<'_> {
         (is_current && !self.view.membership.is_present(node)).then_some(node)
     }
 
-    /// Returns the wait of an agent without data and without a present host, for an absent member that
-    /// may still run it.
-    pub(super) fn unseen_loss(&self, desired: &DesiredState<'_>) -> Option<HoldReason> {
+    /// Returns the reason to wait for an absent member that may still run an agent. The agent has
+    /// no data and no present host.
+    pub(super) fn wait_after_unseen_loss(&self, desired: &DesiredState<'_>) -> Option<HoldReason> {
         match self.absent_holder(desired) {
             Some(node) if self.loss(node) == Some(Loss::Unseen) => self.return_wait(node),
             Some(_) => None,
-            None => self.unheard_member(desired),
+            None => self.wait_for_unseen_member(desired),
         }
     }
 
-    /// Returns the wait for a member that this node has not heard from since its start, and whose
-    /// agents it therefore does not know.
+    /// Returns the reason to wait for a member that this node has not heard from since its start,
+    /// and whose agents it therefore does not know.
     #[must_use]
-    pub fn unheard_member(&self, desired: &DesiredState<'_>) -> Option<HoldReason> {
+    pub fn wait_for_unseen_member(&self, desired: &DesiredState<'_>) -> Option<HoldReason> {
         let membership = self.view.membership;
         let members = self.candidates.iter().map(|candidate| candidate.node);
-        let unheard = members.filter(|node| membership.state(*node) == PeerState::Unseen);
-        let wait =
-            unheard.filter(|node| !self.has_left(*node)).find_map(|node| self.return_wait(node))?;
+        let unseen_members = members.filter(|node| membership.state(*node) == PeerState::Unseen);
+        let wait = unseen_members
+            .filter(|node| !self.has_left(*node))
+            .find_map(|node| self.return_wait(node))?;
         let is_pinned = desired.spec.placement.strategy == PlacementStrategy::Pinned;
         (!is_pinned && !self.is_recent_request(desired) && !self.has_older_member()).then_some(wait)
     }
 
-    /// Returns the wait for the return of an absent member; `None` once its time has passed.
+    /// Returns the reason to wait for the return of an absent member; `None` once its time has
+    /// passed.
     fn return_wait(&self, node: NodeId) -> Option<HoldReason> {
         let now = self.view.now;
         let membership = self.view.membership;
@@ -74,19 +76,19 @@ impl DecisionInputs<'_> {
         let shared = self.view.gossip.shared();
         let names = [&desired.name, &desired.spec.name].into_iter();
         let stamps = names.filter_map(|name| shared.stamp(&SharedKey::Intent(name.clone())));
-        stamps.map(|stamp| stamp.wall).max() >= self.start_of(self.me)
+        stamps.map(|stamp| stamp.wall).max() >= self.start_time_of(self.me)
     }
 
-    /// Returns `true` if a present member has run for longer than absent members have to return: it
-    /// knows their agents.
+    /// Returns `true` if a present member has run for longer than `Membership::RETURN_TIME`. Such a
+    /// member knows the agents of the absent members.
     fn has_older_member(&self) -> bool {
         let age =
             |started: Wall| Duration::from_millis(self.view.now.wall.0.saturating_sub(started.0));
-        let mut starts = self.present_peers().filter_map(|node| self.start_of(node));
+        let mut starts = self.present_peers().filter_map(|node| self.start_time_of(node));
         starts.any(|started| age(started) >= Membership::RETURN_TIME)
     }
 
-    /// Returns `true` if a present member has received the leave or sleep of `node`.
+    /// Returns `true` if a present member reports that `node` has left or sleeps.
     fn has_left(&self, node: NodeId) -> bool {
         self.present_peers().any(|peer| {
             let record = self.view.gossip.record_of(peer, &NodeRecordKey::Views);
@@ -100,7 +102,7 @@ impl DecisionInputs<'_> {
         members.filter(|node| *node != self.me && self.view.membership.is_present(*node))
     }
 
-    fn start_of(&self, node: NodeId) -> Option<Wall> {
+    fn start_time_of(&self, node: NodeId) -> Option<Wall> {
         summary_of(self.view.gossip, node).map(|summary| summary.started)
     }
 }

@@ -1,10 +1,10 @@
 //! TCP ports of agents: their numbers, and the listeners of this node, also those for the local
 //! network.
 //!
-//! Clients know an agent by the number alone, so a number belongs to a single agent of the cluster.
-//! The program listens at the number on its node; every other node listens there on its behalf.
-//! Nodes on one computer share its numbers: a listener of one would keep the program of another from
-//! listening.
+//! Clients know an agent by the port number alone, so a number belongs to a single agent of the
+//! cluster. The program listens at the number on its node; every other node listens there on its
+//! behalf. Nodes on the same computer share the port numbers, so a listener of one node would keep
+//! the program on another node from listening.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -28,15 +28,15 @@ use crate::{
 
 /// Lowest port number that is chosen automatically. The range lies above the ports of most known
 /// services, and below the ephemeral ports.
-const FIRST: u16 = 20_000;
+const FIRST_AUTO_PORT: u16 = 20_000;
 /// Size of the range from which numbers are chosen.
-const COUNT: u16 = 10_000;
+const AUTO_PORT_COUNT: u16 = 10_000;
 
 /// Ports at which this node accepts connections for agents of different nodes.
 #[derive(Debug, Default)]
 pub(super) struct TcpPorts {
-    /// Specifications with a port at which other nodes listen, or for the local network; without
-    /// them, no other work is done.
+    /// Specifications with a port at which other nodes listen, or with a port for the local
+    /// network. While this set is empty, `update` opens no port.
     pub(super) specs: BTreeSet<Name>,
     /// Open ports, as last published.
     open: BTreeMap<u16, Name>,
@@ -48,7 +48,7 @@ pub(super) struct TcpPorts {
 
 impl TcpPorts {
     /// Records a specification, or its removal.
-    pub(super) fn note(&mut self, name: &Name, spec: Option<&AgentSpec>) {
+    pub(super) fn record_spec(&mut self, name: &Name, spec: Option<&AgentSpec>) {
         let is_served = |ports: &[Port]| {
             Port::is_any_on_lan(ports) || ports.iter().any(|port| port.tcp_number().is_some())
         };
@@ -61,20 +61,22 @@ impl TcpPorts {
 
     /// Closes the ports of a program that is about to start on this node.
     pub(super) fn close(&mut self, spec: &AgentSpec, out: &mut Outbox) {
-        let is_other =
-            |number: &u16, _: &mut Name| loopback_ports(spec).all(|(own, _)| own != *number);
-        let before = self.open.len();
-        self.open.retain(is_other);
-        if self.open.len() < before {
+        let is_unused_by_program = |number: &u16, _: &mut Name| {
+            loopback_ports(spec).all(|(program_port, _)| program_port != *number)
+        };
+        let old_count = self.open.len();
+        self.open.retain(is_unused_by_program);
+        if self.open.len() < old_count {
             out.effect(Effect::Listen(self.open.clone()));
         }
-        // The engine publishes the ports of a container on loopback alone.
+        // The container engine publishes the ports of a container only on loopback, so they do not
+        // collide with the listeners for containers.
         if spec.runtime.kind() == RuntimeKind::Container {
             return;
         }
-        let before = self.for_containers.len();
-        self.for_containers.retain(is_other);
-        if self.for_containers.len() < before {
+        let old_count = self.for_containers.len();
+        self.for_containers.retain(is_unused_by_program);
+        if self.for_containers.len() < old_count {
             out.effect(Effect::ListenForContainers(self.for_containers.clone()));
         }
     }
@@ -95,13 +97,14 @@ impl TcpPorts {
         self.update_lan(me, holders, view, out);
         let gossip = view.gossip;
         let neighbours = neighbours(me, view);
-        // An agent without a node may start beside this one at any moment.
+        // An agent that has no node yet may start on a neighbour at any moment, so it counts as
+        // remote only if this node has no neighbours.
         let is_elsewhere = |name: Name| {
             let holder = holders.holder(&name, view);
             holder.map_or(neighbours.is_empty(), |(node, _)| !neighbours.contains(&node))
         };
-        let own = hosted.values().flat_map(|hosted| loopback_ports(&hosted.spec));
-        let own: BTreeSet<u16> = own.map(|(number, _)| number).collect();
+        let local_ports = hosted.values().flat_map(|hosted| loopback_ports(&hosted.spec));
+        let local_ports: BTreeSet<u16> = local_ports.map(|(number, _)| number).collect();
         let should_run =
             |name: Name| desired_state(gossip, &name).is_some_and(|desired| desired.intent.run);
         // Two partitions may have assigned the same number. The first name then wins on every node.
@@ -112,7 +115,7 @@ impl TcpPorts {
                 let numbers = spec.ports.iter().filter_map(Port::tcp_number);
                 numbers.map(move |number| (number, spec.name.clone()))
             })
-            .filter(|(number, _)| !own.contains(number))
+            .filter(|(number, _)| !local_ports.contains(number))
             .collect();
         let mut for_containers = open.clone();
         for hosted in hosted.values().filter(|hosted| !is_starting_program(hosted)) {
@@ -161,8 +164,8 @@ fn is_starting_program(hosted: &HostedAgent) -> bool {
 /// Returns `true` if an agent moves from its node to another by a hand-off. Otherwise it stops
 /// first, and then starts there.
 ///
-/// A service without state could not listen at its port numbers on a computer with several nodes:
-/// the first instance does, or another node on its behalf.
+/// A service without state gets no hand-off to a computer with several nodes. Its port numbers are
+/// in use there, by the old instance or by a node that listens on its behalf.
 pub(crate) fn moves_by_hand_off(
     name: &Name,
     from: NodeId,
@@ -192,18 +195,18 @@ pub(crate) fn moves_by_hand_off(
 /// Different computers may share single addresses, such as those of bridges.
 fn neighbours(me: NodeId, view: LocalView<'_>) -> BTreeSet<NodeId> {
     let hosts = |node| hosts_of(summary_of(view.gossip, node));
-    let own: BTreeSet<&str> = hosts(me).collect();
-    if own.is_empty() {
+    let own_hosts: BTreeSet<&str> = hosts(me).collect();
+    if own_hosts.is_empty() {
         return BTreeSet::new();
     }
     // Avoids building a set per node, because a cluster with waiting agents runs this for each load
     // sample.
     let is_equal = |node: &NodeId| {
-        hosts(*node).all(|host| own.contains(host))
-            && own.iter().all(|address| hosts(*node).any(|host| host == *address))
+        hosts(*node).all(|host| own_hosts.contains(host))
+            && own_hosts.iter().all(|address| hosts(*node).any(|host| host == *address))
     };
-    let others = view.roster.iter().map(|(node, _)| node).filter(|node| *node != me);
-    others.filter(|node| view.membership.is_present(*node) && is_equal(node)).collect()
+    let peers = view.roster.iter().map(|(node, _)| node).filter(|node| *node != me);
+    peers.filter(|node| view.membership.is_present(*node) && is_equal(node)).collect()
 }
 
 /// Iterates over the addresses of a node's fabric without their ports.
@@ -223,59 +226,62 @@ fn loopback_ports(spec: &AgentSpec) -> impl Iterator<Item = (u16, &Port)> {
 }
 
 /// Checks the numbers of an agent's ports, and chooses those that the specification leaves open. A
-/// port of the specification `before`, which is replaced, keeps its number.
+/// port of the specification `old_spec`, which is replaced, keeps its number.
 ///
 /// # Errors
 ///
 /// Returns [`SpecError::PortTaken`] if a number belongs to a different agent.
 pub(super) fn choose_numbers(
     spec: &mut AgentSpec,
-    before: Option<&AgentSpec>,
+    old_spec: Option<&AgentSpec>,
     gossip: &GossipState,
 ) -> Result<(), SpecError> {
     let is_tcp = |port: &Port| port.speaks == PortProtocol::Tcp;
     if !spec.ports.iter().any(|port| port.number.is_some() || is_tcp(port)) {
         return Ok(());
     }
-    let mut taken: Vec<(u16, &Port, &Name)> = Vec::new();
+    let mut taken_ports: Vec<(u16, &Port, &Name)> = Vec::new();
     for (_, value) in gossip.shared().iter() {
-        if let SharedValue::Spec(other) = value
-            && other.name != spec.name
+        if let SharedValue::Spec(other_spec) = value
+            && other_spec.name != spec.name
         {
-            let owner = &other.name;
-            taken.extend(loopback_ports(other).map(|(number, port)| (number, port, owner)));
+            let owner = &other_spec.name;
+            taken_ports
+                .extend(loopback_ports(other_spec).map(|(number, port)| (number, port, owner)));
         }
     }
-    for (own, port) in loopback_ports(spec) {
+    for (wanted_number, port) in loopback_ports(spec) {
         // HTTP ports are reached by name, so agents on different nodes may share a number.
-        let clash = taken
-            .iter()
-            .find(|(number, other, _)| own == *number && (is_tcp(port) || is_tcp(other)));
+        let clash = taken_ports.iter().find(|(number, other_port, _)| {
+            wanted_number == *number && (is_tcp(port) || is_tcp(other_port))
+        });
         if let Some((number, _, owner)) = clash {
             return Err(SpecError::PortTaken { number: *number, owner: (*owner).clone() });
         }
     }
     let AgentSpec { name, ports, .. } = spec;
-    let mut used: BTreeSet<u16> = taken.iter().map(|(number, ..)| *number).collect();
-    used.extend(ports.iter().filter_map(|port| port.number));
+    let mut used_numbers: BTreeSet<u16> = taken_ports.iter().map(|(number, ..)| *number).collect();
+    used_numbers.extend(ports.iter().filter_map(|port| port.number));
     for port in ports.iter_mut().filter(|port| is_tcp(port) && port.number.is_none()) {
-        let old = before.and_then(|spec| spec.ports.iter().find(|old| old.name == port.name));
-        let kept = old.and_then(Port::tcp_number);
-        let mut numbers = kept.into_iter().chain(numbers_for(name, &port.name));
-        let number = numbers.find(|number| !used.contains(number)).ok_or(SpecError::Needs {
-            field: "ports.number",
-            needs: "a stated value: all numbers from 20000 to 29999 are in use",
-        })?;
-        used.insert(number);
+        let old_port =
+            old_spec.and_then(|spec| spec.ports.iter().find(|old_port| old_port.name == port.name));
+        let old_number = old_port.and_then(Port::tcp_number);
+        let mut numbers = old_number.into_iter().chain(numbers_for(name, &port.name));
+        let number =
+            numbers.find(|number| !used_numbers.contains(number)).ok_or(SpecError::Needs {
+                field: "ports.number",
+                needs: "a stated value: all numbers from 20000 to 29999 are in use",
+            })?;
+        used_numbers.insert(number);
         port.number = Some(number);
     }
     Ok(())
 }
 
-/// Returns all numbers of the range, in an order that depends on the port: partitions rarely choose
-/// the same number for two agents.
+/// Returns all numbers of the range, starting at a hash of the agent and the port, so that two
+/// partitions rarely choose the same number for different agents.
 fn numbers_for(agent: &Name, port: &str) -> impl Iterator<Item = u16> + use<> {
     let [low, high, ..] = *blake3::hash(format!("{agent}:{port}").as_bytes()).as_bytes();
-    let start = u16::from_le_bytes([low, high]) % COUNT;
-    (start..COUNT).chain(0..start).map(|step| FIRST + step)
+    let start = u16::from_le_bytes([low, high]) % AUTO_PORT_COUNT;
+    (start..AUTO_PORT_COUNT).chain(0..start).map(|step| FIRST_AUTO_PORT + step)
 }

@@ -14,22 +14,22 @@ use covey_types::{
 };
 
 use crate::supervision::placement::{
-    Exclusion, MemberReachability, PlacementCandidate, exclusions, highest,
+    Exclusion, MemberReachability, PlacementCandidate, best_node, exclusions,
 };
 
 /// The same members yield the same placement a thousand times, in any order of the member list.
 #[test]
 fn placement_is_the_same_on_every_node_in_any_order() {
     let summaries = summaries(5);
-    let mut places = candidates(&summaries);
-    let first = choose(&spec("a"), &places);
+    let mut nodes = candidates(&summaries);
+    let first_choice = choose(&spec("a"), &nodes);
 
-    for ask in 0..1_000 {
-        places.rotate_left(1);
-        if ask % 7 == 0 {
-            places.reverse();
+    for round in 0..1_000 {
+        nodes.rotate_left(1);
+        if round % 7 == 0 {
+            nodes.reverse();
         }
-        assert_eq!(choose(&spec("a"), &places), first);
+        assert_eq!(choose(&spec("a"), &nodes), first_choice);
     }
 }
 
@@ -41,7 +41,7 @@ fn node_that_joins_takes_its_share_and_no_other_agent_moves() {
     let before = candidates(&four);
     let after = candidates(&five);
     let newcomer = after[4].node;
-    let mut moved = 0;
+    let mut moved_count = 0;
 
     for n in 0..1_000 {
         let spec = spec(&format!("agent-{n}"));
@@ -49,11 +49,14 @@ fn node_that_joins_takes_its_share_and_no_other_agent_moves() {
         let new = choose(&spec, &after);
         if old != new {
             assert_eq!(new, Some(newcomer));
-            moved += 1;
+            moved_count += 1;
         }
     }
 
-    assert!((150..250).contains(&moved), "{moved} of 1,000 moved; a fifth was expected");
+    assert!(
+        (150..250).contains(&moved_count),
+        "{moved_count} of 1,000 moved; a fifth was expected"
+    );
 }
 
 #[test]
@@ -62,12 +65,12 @@ fn shares_follow_the_weights() {
     for ((_, summary), weight) in summaries.iter_mut().zip([5, 10, 20]) {
         summary.weight = weight;
     }
-    let places = candidates(&summaries);
+    let nodes = candidates(&summaries);
     let mut counts = [0_u32; 3];
 
     for n in 0..10_000 {
-        let chosen = choose(&spec(&format!("agent-{n}")), &places).unwrap();
-        counts[places.iter().position(|place| place.node == chosen).unwrap()] += 1;
+        let target = choose(&spec(&format!("agent-{n}")), &nodes).unwrap();
+        counts[nodes.iter().position(|candidate| candidate.node == target).unwrap()] += 1;
     }
 
     for (count, share) in counts.into_iter().zip([10_000 / 7, 20_000 / 7, 40_000 / 7]) {
@@ -76,7 +79,7 @@ fn shares_follow_the_weights() {
 }
 
 #[test]
-fn greater_weight_moves_agents_to_its_node_alone() {
+fn greater_weight_moves_agents_only_to_its_node() {
     let before = summaries(4);
     let mut after = before.clone();
     after[2].1.weight = 30;
@@ -94,11 +97,11 @@ fn greater_weight_moves_agents_to_its_node_alone() {
 #[test]
 fn ten_thousand_agents_are_spread_within_five_percent() {
     let summaries = summaries(3);
-    let places = candidates(&summaries);
+    let nodes = candidates(&summaries);
     let mut counts = BTreeMap::new();
 
     for n in 0..10_000 {
-        *counts.entry(choose(&spec(&format!("agent-{n}")), &places)).or_insert(0_u32) += 1;
+        *counts.entry(choose(&spec(&format!("agent-{n}")), &nodes)).or_insert(0_u32) += 1;
     }
 
     assert!(counts.values().all(|count| (3_167..=3_500).contains(count)), "{counts:?}");
@@ -107,14 +110,14 @@ fn ten_thousand_agents_are_spread_within_five_percent() {
 #[test]
 fn no_node_is_chosen_when_all_are_down() {
     let summaries = summaries(3);
-    let mut places = candidates(&summaries);
-    places.iter_mut().for_each(|place| place.reachability = MemberReachability::Away);
+    let mut nodes = candidates(&summaries);
+    nodes.iter_mut().for_each(|candidate| candidate.reachability = MemberReachability::Away);
 
-    assert_eq!(choose(&spec("a"), &places), None);
+    assert_eq!(choose(&spec("a"), &nodes), None);
 }
 
 #[test]
-fn replica_is_found_by_its_canonical_number_alone() {
+fn replica_name_needs_a_canonical_number() {
     assert_eq!(base_of(&Name::new("lab/a.12").unwrap()), Some(Name::new("lab/a").unwrap()));
     for text in ["a", "a.", "a.0", "a.01", "a.x"] {
         assert_eq!(base_of(&Name::new(text).unwrap()), None, "{text}");
@@ -124,21 +127,21 @@ fn replica_is_found_by_its_canonical_number_alone() {
 #[test]
 fn program_of_another_user_stays_off_a_node_that_allows_none() {
     let summaries = summaries(2);
-    let places = candidates(&summaries);
-    let intent = Intent { owner: places[0].node, ..intent() };
+    let nodes = candidates(&summaries);
+    let intent = Intent { owner: nodes[0].node, ..intent() };
     let program = Runtime::Program(Program::default());
     for runtime in [program, Runtime::Container(Container::default())] {
         let spec = AgentSpec { runtime, ..spec("a") };
 
-        assert_eq!(exclusions(&spec, &intent, &places[0]), []);
-        assert_eq!(exclusions(&spec, &intent, &places[1]), [Exclusion::Programs]);
+        assert_eq!(exclusions(&spec, &intent, &nodes[0]), []);
+        assert_eq!(exclusions(&spec, &intent, &nodes[1]), [Exclusion::Programs]);
     }
 }
 
 #[test]
 fn violated_constraints_are_named() {
     let summaries = summaries(1);
-    let places = candidates(&summaries);
+    let nodes = candidates(&summaries);
     let placement = Placement {
         os: vec!["macos".to_owned()],
         arch: vec!["aarch64".to_owned()],
@@ -149,10 +152,11 @@ fn violated_constraints_are_named() {
         ..Placement::default()
     };
     let spec = AgentSpec { placement, ..spec("a") };
-    let place = PlacementCandidate { cordoned: true, agents: NodeSummary::MAX_AGENTS, ..places[0] };
+    let candidate =
+        PlacementCandidate { cordoned: true, agents: NodeSummary::MAX_AGENTS, ..nodes[0] };
 
     assert_eq!(
-        exclusions(&spec, &intent(), &place),
+        exclusions(&spec, &intent(), &candidate),
         [
             Exclusion::Cordoned,
             Exclusion::Full(NodeSummary::MAX_AGENTS),
@@ -172,35 +176,39 @@ fn backoff_doubles_until_the_intensity_is_used_up() {
     let mut ends = Vec::new();
     let crash = exit(ExitReason::Exited { code: 1 });
 
-    let verdicts: Vec<ExitConsequence> =
-        (0..4).map(|n| ExitConsequence::of(&mut ends, Wall(n), &rule, &crash)).collect();
+    let consequences: Vec<ExitConsequence> =
+        (0..4).map(|n| ExitConsequence::from_exit(&mut ends, Wall(n), &rule, &crash)).collect();
 
     let wait = |ms| ExitConsequence::Restart(Duration::from_millis(ms));
-    assert_eq!(verdicts, [wait(100), wait(200), wait(400), ExitConsequence::Park]);
+    assert_eq!(consequences, [wait(100), wait(200), wait(400), ExitConsequence::Park]);
 }
 
 #[test]
 fn exits_caused_by_messages_consume_no_restarts() {
     let rule = RestartRule { max_restarts: 1, backoff_ms: 100, ..RestartRule::default() };
     let mut ends = Vec::new();
-    let mut judged = |exit| ExitConsequence::of(&mut ends, Wall(0), &rule, &exit);
-    let caused = AgentExit { handling: true, ..exit(ExitReason::Exited { code: 1 }) };
+    let mut consequence_of = |exit| ExitConsequence::from_exit(&mut ends, Wall(0), &rule, &exit);
+    let caused_by_message = AgentExit { handling: true, ..exit(ExitReason::Exited { code: 1 }) };
 
     for _ in 0..100 {
-        assert_eq!(judged(caused.clone()), ExitConsequence::Restart(Duration::from_millis(100)));
+        assert_eq!(
+            consequence_of(caused_by_message.clone()),
+            ExitConsequence::Restart(Duration::from_millis(100))
+        );
     }
 
-    let by_itself = exit(ExitReason::Exited { code: 1 });
-    assert!(matches!(judged(by_itself.clone()), ExitConsequence::Restart(_)));
-    assert_eq!(judged(by_itself), ExitConsequence::Park);
+    let spontaneous_exit = exit(ExitReason::Exited { code: 1 });
+    assert!(matches!(consequence_of(spontaneous_exit.clone()), ExitConsequence::Restart(_)));
+    assert_eq!(consequence_of(spontaneous_exit), ExitConsequence::Park);
 }
 
 #[test]
 fn exit_before_the_window_is_forgotten() {
     let rule = RestartRule { max_restarts: 1, window_ms: 1_000, ..RestartRule::default() };
     let crash = exit(ExitReason::Exited { code: 1 });
-    let after =
-        |ms: u64| ExitConsequence::of(&mut vec![Wall(5_000)], Wall(5_000 + ms), &rule, &crash);
+    let after = |ms: u64| {
+        ExitConsequence::from_exit(&mut vec![Wall(5_000)], Wall(5_000 + ms), &rule, &crash)
+    };
 
     let inside = after(999);
     let outside = after(1_000);
@@ -212,10 +220,11 @@ fn exit_before_the_window_is_forgotten() {
 #[test]
 fn transient_agent_finishes_after_a_clean_exit_only() {
     let rule = RestartRule { policy: RestartPolicy::Transient, ..RestartRule::default() };
-    let judged = |reason| ExitConsequence::of(&mut Vec::new(), Wall(0), &rule, &exit(reason));
+    let consequence_of =
+        |reason| ExitConsequence::from_exit(&mut Vec::new(), Wall(0), &rule, &exit(reason));
 
-    let clean = judged(ExitReason::Exited { code: 0 });
-    let crashed = judged(ExitReason::Killed { signal: 9 });
+    let clean = consequence_of(ExitReason::Exited { code: 0 });
+    let crashed = consequence_of(ExitReason::Killed { signal: 9 });
 
     assert_eq!(clean, ExitConsequence::Finish);
     assert!(matches!(crashed, ExitConsequence::Restart(_)));
@@ -258,8 +267,8 @@ fn candidates(summaries: &[(NodeId, NodeSummary)]) -> Vec<PlacementCandidate<'_>
         .collect()
 }
 
-fn choose(spec: &AgentSpec, places: &[PlacementCandidate<'_>]) -> Option<NodeId> {
-    highest(&spec.name, spec, &intent(), places)
+fn choose(spec: &AgentSpec, nodes: &[PlacementCandidate<'_>]) -> Option<NodeId> {
+    best_node(&spec.name, spec, &intent(), nodes)
 }
 
 fn spec(name: &str) -> AgentSpec {

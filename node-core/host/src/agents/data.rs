@@ -1,4 +1,4 @@
-//! Operations on the data of agents that no instance performs.
+//! Operations on the data of agents that need no running instance.
 
 use std::{io, sync::Arc};
 
@@ -27,9 +27,10 @@ impl Host {
         self.0.programs.folders.catalog(name)
     }
 
-    /// Records that a client has reached an instance: in a conflict, its data then counts as in use.
+    /// Records that a client has reached an instance. If its data later conflicts with another
+    /// version, it counts as having been in use.
     pub fn mark_served(&self, name: &Name, epoch: Epoch) {
-        if let InstanceLookup::Life(instance) = self.0.table.find(name, epoch)
+        if let InstanceLookup::Found(instance) = self.0.table.find(name, epoch)
             && let Some(folder) = &instance.folder
         {
             folder.mark_served();
@@ -40,7 +41,7 @@ impl Host {
     pub async fn operate_on_data(&self, name: Name, operation: DataOperation) {
         let host = &self.0;
         let agent = name.clone();
-        let done = match operation {
+        let result = match operation {
             DataOperation::Fetch { snapshot, sources, is_standby } => {
                 return host.fetch(&name, &snapshot, &sources, is_standby).await;
             }
@@ -64,19 +65,19 @@ impl Host {
             }
             DataOperation::EndStandby => host.on_disk(move |folders| folders.unstage(&agent)).await,
         };
-        if let Err(error) = done {
+        if let Err(error) = result {
             tracing::warn!(agent = %name, %error, "operation on data failed, and is repeated");
         }
         host.report_data(&name, DataOutcome::Done).await;
     }
 
-    /// Makes the files `content`, which are in the store, the newest snapshot of a stopped agent, as a
-    /// child of `base`. Emits [`HostEvent::Data`](crate::HostEvent::Data).
+    /// Makes the stored tree `content` the newest snapshot of a stopped agent, as a child of
+    /// `base`. Emits [`HostEvent::Data`](crate::HostEvent::Data).
     ///
     /// # Errors
     ///
-    /// The files are incomplete, the store has no room, or the agent has started here; its data is as
-    /// before.
+    /// The tree is incomplete, the store is full, or the agent has started on this node. The data
+    /// of the agent is then unchanged.
     pub async fn put_data(
         &self,
         name: &Name,
@@ -85,21 +86,22 @@ impl Host {
         cause: SnapshotCause,
     ) -> io::Result<()> {
         let _guard = self.0.programs.folders.guard();
-        // The history keeps the parent of a restore on the node that has both. The parent may be
-        // damaged, which is a reason to restore.
+        // Fetches the replaced snapshot, so that the history on this node has both. A failure is
+        // tolerated, because damage to that snapshot may be the reason for the restore.
         if let Some(parent) = &base.snapshot
             && let Err(error) = self.0.store_snapshot(name, parent, &base.sources).await
         {
             tracing::info!(agent = %name, %error, "replaced snapshot stays on its nodes alone");
         }
         let agent = name.clone();
-        let put = self.0.on_disk(move |folders| folders.put(&agent, &base, content, cause)).await;
+        let result =
+            self.0.on_disk(move |folders| folders.put(&agent, &base, content, cause)).await;
         self.0.report_data(name, DataOutcome::Done).await;
-        put
+        result
     }
 }
 
-/// Programs, and with them data folders, exist on Unix alone.
+/// Stubs for systems other than Unix, which run no programs and therefore have no data folders.
 #[cfg(not(unix))]
 impl Host {
     /// Returns no catalogs.

@@ -11,7 +11,7 @@ use crate::{methods::MethodMeasure, runtime::instance::Instance};
 pub struct AgentMeasure {
     pub name: Name,
     pub epoch: Epoch,
-    /// Messages in the mailbox or in progress, and their limit.
+    /// Number of messages in the mailbox or in progress, and the capacity of the mailbox.
     pub mailbox: (u32, u32),
     /// Calls to the instance, failures included.
     pub calls: u64,
@@ -29,11 +29,11 @@ pub struct AgentMeasure {
 }
 
 impl Host {
-    /// Measures every agent on this node. With `latency`, takes the latencies since the last such
-    /// call.
+    /// Measures every agent on this node. If `with_latency` is set, also returns and resets the
+    /// latencies that were recorded since the last such call.
     #[must_use]
-    pub fn measure(&self, latency: bool) -> Vec<AgentMeasure> {
-        let of = |instance: &Instance| {
+    pub fn measure(&self, with_latency: bool) -> Vec<AgentMeasure> {
+        let measure_instance = |instance: &Instance| {
             let (calls, failed) = instance.meter.counts();
             AgentMeasure {
                 name: instance.name.clone(),
@@ -41,13 +41,13 @@ impl Host {
                 mailbox: (instance.pending_messages(), instance.limits.mailbox),
                 calls,
                 failed,
-                ended: self.0.exits.of(&instance.name),
+                ended: self.0.exits.count(&instance.name),
                 cpu_ms: instance.meter.cpu_ms(),
                 memory_kib: instance.meter.memory_kib(),
-                latency: latency.then(|| instance.meter.take_latency()).flatten(),
+                latency: with_latency.then(|| instance.meter.take_latency()).flatten(),
             }
         };
-        self.0.table.all().iter().map(|instance| of(instance)).collect()
+        self.0.table.all().iter().map(|instance| measure_instance(instance)).collect()
     }
 
     /// Returns the calls of each method of an agent on this node; empty if this node does not run

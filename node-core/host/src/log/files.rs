@@ -1,7 +1,8 @@
 //! Log files: one per agent and node that ran the agent, in two segments.
 //!
-//! A segment has one line of JSON per log line; a line whose count grew is repeated. Segments are
-//! not synced: a power failure may lose the last seconds and cut a line, which readers skip.
+//! A segment has one line of JSON per log line. A log line is written again when its repeat count
+//! grows. Segments are not synced, so a power failure may lose the last seconds and truncate a
+//! line, which readers skip.
 
 use std::{
     collections::BTreeSet,
@@ -19,10 +20,10 @@ use covey_types::{
 
 /// Maximum length of a segment, in bytes: about ten thousand lines, read within milliseconds.
 pub(super) const SEGMENT_LEN: u64 = 1 << 20;
-/// Space of the smallest file on most volumes, in bytes.
-const BLOCK: u64 = 4 << 10;
-/// Extensions of the segment in use, and of the full segment before.
-const SEGMENTS: [&str; 2] = ["log", "old"];
+/// Disk space in bytes that even the smallest file takes on most volumes.
+const BLOCK_SIZE: u64 = 4 << 10;
+/// File extensions of the current segment, and of the previous, full one.
+const SEGMENT_EXTENSIONS: [&str; 2] = ["log", "old"];
 
 /// Log files in a folder; cheap to clone.
 #[derive(Clone, Debug)]
@@ -39,10 +40,11 @@ struct LogSegment {
 }
 
 impl LogFiles {
-    /// Maximum length of all segments, in bytes: the full logs of a hundred agents.
+    /// Maximum total length of all segments, in bytes. This holds the full logs of a hundred
+    /// agents.
     pub(super) const MAX_LEN: u64 = 256 << 20;
     /// Free space in bytes that logs leave to the database and the Raft store.
-    const RESERVE: u64 = 4 * volume::ROOM;
+    const RESERVE: u64 = 4 * volume::MIN_FREE_BYTES;
     /// Retention of a removed agent's log, long enough to investigate its end.
     const RETENTION: Duration = Duration::from_hours(24);
 
@@ -60,57 +62,63 @@ impl LogFiles {
         if volume::room(&self.folder).is_some_and(|(free, _)| free < Self::RESERVE) {
             return Err(io::ErrorKind::StorageFull.into());
         }
-        let [path, full] = SEGMENTS.map(|extension| self.path(name, node, extension));
+        let [path, old_path] = SEGMENT_EXTENSIONS.map(|extension| self.path(name, node, extension));
         let open = || OpenOptions::new().read(true).append(true).create(true).open(&path);
         let mut file = open()?;
         let len = file.metadata()?.len();
         if len > 0 && len + lines.len() as u64 > SEGMENT_LEN {
             drop(file);
-            fs::rename(&path, full)?;
+            fs::rename(&path, old_path)?;
             file = open()?;
         } else if len > 0 {
             // A crash or a full disk may have cut the last line.
-            let mut end = [0];
+            let mut last_byte = [0];
             file.seek(SeekFrom::End(-1))?;
-            file.read_exact(&mut end)?;
-            if end != *b"\n" {
+            file.read_exact(&mut last_byte)?;
+            if last_byte != *b"\n" {
                 file.write_all(b"\n")?;
             }
         }
         file.write_all(lines)
     }
 
-    /// Returns the newest `most` selected lines of an agent from all nodes; unreadable lines are
+    /// Returns the newest `max_lines` selected lines of an agent from all nodes; unreadable lines are
     /// omitted.
-    pub(super) fn read(&self, name: &Name, most: usize, filter: &LogFilter) -> Vec<LogLine> {
+    pub(super) fn read(&self, name: &Name, max_lines: usize, filter: &LogFilter) -> Vec<LogLine> {
         let segments = self.segments().into_iter().filter(|segment| segment.name == *name);
         let nodes: BTreeSet<NodeId> = segments.map(|segment| segment.node).collect();
-        let lines = nodes.into_iter().flat_map(|node| self.read_log(name, node, most, filter));
-        filter.newest(lines, most)
+        let lines = nodes.into_iter().flat_map(|node| self.read_log(name, node, max_lines, filter));
+        filter.newest(lines, max_lines)
     }
 
-    fn read_log(&self, name: &Name, node: NodeId, most: usize, filter: &LogFilter) -> Vec<LogLine> {
-        let mut found = Vec::new();
-        // In this order, a segment that is renamed meanwhile is read twice instead of never.
-        for extension in SEGMENTS {
+    fn read_log(
+        &self,
+        name: &Name,
+        node: NodeId,
+        max_lines: usize,
+        filter: &LogFilter,
+    ) -> Vec<LogLine> {
+        let mut newest_lines = Vec::new();
+        // Reads the current segment first. A segment that is rotated meanwhile is then read twice
+        // instead of being missed.
+        for extension in SEGMENT_EXTENSIONS {
             let text = fs::read(self.path(name, node, extension)).unwrap_or_default();
             let lines = text.split(|byte| *byte == b'\n');
             let lines = lines.filter_map(|line| serde_json::from_slice::<LogLine>(line).ok());
-            found.extend(lines.map(|line| LogLine { node: Some(node), ..line }));
-            found = filter.newest(found, most);
-            if found.len() >= most {
+            newest_lines.extend(lines.map(|line| LogLine { node: Some(node), ..line }));
+            newest_lines = filter.newest(newest_lines, max_lines);
+            if newest_lines.len() >= max_lines {
                 break;
             }
         }
-        found
+        newest_lines
     }
 
-    /// Deletes the segments that were not written for the longest time, until all others take
-    /// `max_len` bytes at most.
+    /// Deletes the least recently written segments, until the rest takes at most `max_len` bytes.
     pub(super) fn shrink(&self, max_len: u64) {
         let measure = |segment: LogSegment| {
-            let found = segment.path.metadata().ok()?;
-            Some((found.modified().ok()?, space_of(found.len()), segment))
+            let metadata = segment.path.metadata().ok()?;
+            Some((metadata.modified().ok()?, space_of(metadata.len()), segment))
         };
         let mut segments: Vec<_> = self.segments().into_iter().filter_map(measure).collect();
         segments.sort_by_key(|(modified, ..)| *modified);
@@ -124,15 +132,16 @@ impl LogFiles {
         }
     }
 
-    /// Deletes the logs of agents outside `known` that were not written for a day.
-    pub(super) fn forget(&self, known: &BTreeSet<Name>, now: Wall) {
-        let kept = Duration::from_millis(now.0).saturating_sub(Self::RETENTION);
+    /// Deletes the logs of agents outside `known_agents` that were not written for a day.
+    pub(super) fn forget(&self, known_agents: &BTreeSet<Name>, now: Wall) {
+        let cutoff = Duration::from_millis(now.0).saturating_sub(Self::RETENTION);
         let is_old = |segment: &LogSegment| {
-            let modified = segment.path.metadata().and_then(|found| found.modified());
-            modified.is_ok_and(|modified: SystemTime| modified < UNIX_EPOCH + kept)
+            let modified = segment.path.metadata().and_then(|metadata| metadata.modified());
+            modified.is_ok_and(|modified: SystemTime| modified < UNIX_EPOCH + cutoff)
         };
-        let unknown = self.segments().into_iter().filter(|segment| !known.contains(&segment.name));
-        unknown.filter(is_old).for_each(|segment| segment.delete());
+        let orphaned_segments =
+            self.segments().into_iter().filter(|segment| !known_agents.contains(&segment.name));
+        orphaned_segments.filter(is_old).for_each(|segment| segment.delete());
     }
 
     fn segments(&self) -> Vec<LogSegment> {
@@ -147,9 +156,9 @@ impl LogFiles {
     }
 }
 
-/// Returns the space that a file takes: many small ones would fill a volume, too.
+/// Returns the disk space that a file of `len` bytes takes, which is at least one block.
 pub(super) fn space_of(len: u64) -> u64 {
-    len.max(BLOCK)
+    len.max(BLOCK_SIZE)
 }
 
 impl LogSegment {
@@ -195,8 +204,8 @@ mod tests {
         files.append(name, node, &text).unwrap();
     }
 
-    fn numbers(files: &LogFiles, name: &Name, most: usize) -> Vec<(Option<NodeId>, u64)> {
-        let lines = files.read(name, most, &LogFilter::default());
+    fn numbers(files: &LogFiles, name: &Name, max_lines: usize) -> Vec<(Option<NodeId>, u64)> {
+        let lines = files.read(name, max_lines, &LogFilter::default());
         lines.into_iter().map(|line| (line.node, line.seq)).collect()
     }
 
@@ -237,13 +246,13 @@ mod tests {
         let day = 24 * 60 * 60 * 1_000;
         for (at, name) in [(1, &old), (2, &new)] {
             write(&files, name, A, at, 1_000);
-            let written = OpenOptions::new().append(true).open(files.path(name, A, "log"));
-            written.unwrap().set_modified(UNIX_EPOCH + Duration::from_secs(at)).unwrap();
+            let file = OpenOptions::new().append(true).open(files.path(name, A, "log"));
+            file.unwrap().set_modified(UNIX_EPOCH + Duration::from_secs(at)).unwrap();
         }
 
         files.forget(&BTreeSet::from([new.clone()]), Wall(day));
         assert_eq!(numbers(&files, &old, 9).len(), 1, "a day is not over");
-        files.shrink(BLOCK);
+        files.shrink(BLOCK_SIZE);
         assert_eq!((numbers(&files, &old, 9).len(), numbers(&files, &new, 9).len()), (0, 1));
         files.forget(&BTreeSet::from([new.clone()]), Wall(9 * day));
         assert_eq!(numbers(&files, &new, 9).len(), 1, "its agent is known");

@@ -35,12 +35,12 @@ pub(crate) struct InstanceLog {
 #[derive(Debug)]
 pub(super) struct LineRing {
     /// Sequence number of the last line.
-    last: u64,
+    last_seq: u64,
     lines: VecDeque<LogLine>,
-    /// Lines of the current instance.
-    current: usize,
+    /// Number of lines at the end of `lines` that the current instance wrote.
+    instance_line_count: usize,
     /// Stream of the last line while that line is unterminated.
-    open: Option<LogStream>,
+    open_stream: Option<LogStream>,
     /// `true` if the last line changed since it was queued for the disk.
     is_unsaved: bool,
     /// Number of consecutive lines that were dropped because the queue to the disk was full.
@@ -60,55 +60,58 @@ impl InstanceLog {
 
     /// Appends a line; a repetition of the last line only increments its count.
     pub(crate) fn write(&self, stream: LogStream, text: String) {
-        self.put(stream, text, true);
+        self.add_line(stream, text, true);
     }
 
-    /// Shows an unterminated line in place of its previous content.
+    /// Writes an unterminated line, such as a progress bar. The next text on the same stream
+    /// replaces it.
     pub(crate) fn show(&self, stream: LogStream, text: String) {
-        self.put(stream, text, false);
+        self.add_line(stream, text, false);
     }
 
-    /// Masks the text before it reaches memory, the disk or a different node.
-    fn put(&self, stream: LogStream, text: String, ended: bool) {
-        let is_whole = ended && text.len() < LogLine::MAX_LEN;
+    /// Adds or updates a line. Masks secrets before the text reaches memory, the disk or another
+    /// node.
+    fn add_line(&self, stream: LogStream, text: String, is_terminated: bool) {
+        let is_complete = is_terminated && text.len() < LogLine::MAX_LEN;
         let mut text =
-            if is_whole { self.mask.apply(text) } else { self.mask.apply_to_start(text) };
+            if is_complete { self.mask.apply(text) } else { self.mask.apply_to_start(text) };
         text.truncate(text.floor_char_boundary(LogLine::MAX_LEN));
-        let most = self.lines.load(Ordering::Relaxed);
+        let max_lines = self.lines.load(Ordering::Relaxed);
         let mut ring = self.ring.lock();
-        let open = (!ended).then_some(stream);
-        let grows = std::mem::replace(&mut ring.open, open) == Some(stream);
-        let of_this_instance = ring.current > 0;
-        let is_due = match ring.lines.back_mut().filter(|_| of_this_instance) {
-            Some(last) if grows => {
+        let open_stream = (!is_terminated).then_some(stream);
+        let continues_line = std::mem::replace(&mut ring.open_stream, open_stream) == Some(stream);
+        let has_own_lines = ring.instance_line_count > 0;
+        let should_save = match ring.lines.back_mut().filter(|_| has_own_lines) {
+            Some(last) if continues_line => {
                 last.text = text;
-                ended
+                is_terminated
             }
-            Some(last) if ended && last.stream == stream && last.text == text => {
+            Some(last) if is_terminated && last.stream == stream && last.text == text => {
                 last.times = last.times.saturating_add(1);
-                // A crash loses at most half of the count, and a flood of one line stays short.
+                // Saves the line each time its count doubles. A crash then loses at most half of
+                // the count, and a flood of equal lines causes few writes.
                 last.times.is_power_of_two()
             }
             Some(_) | None => {
-                // An unterminated line ends here, and a count is complete.
+                // The previous line is final now, so its last text and count are saved.
                 self.save(&mut ring);
-                ring.last += 1;
-                let seq = ring.last;
+                ring.last_seq += 1;
+                let seq = ring.last_seq;
                 let at = (self.wall)();
                 let node = Some(self.node);
                 ring.lines.push_back(LogLine { seq, at, stream, text, times: 1, node });
-                ring.current += 1;
-                ring.shrink(most);
-                ended
+                ring.instance_line_count += 1;
+                ring.shrink(max_lines);
+                is_terminated
             }
         };
         ring.is_unsaved = true;
-        if is_due {
+        if should_save {
             self.save(&mut ring);
         }
     }
 
-    /// Queues the last line for the disk if the line changed since.
+    /// Queues the last line for the disk, if it has changed since it was last queued.
     fn save(&self, ring: &mut LineRing) {
         if !std::mem::take(&mut ring.is_unsaved) {
             return;
@@ -122,43 +125,46 @@ impl InstanceLog {
     /// Returns the last lines that the agent wrote in this instance, for its [`AgentExit`].
     pub(crate) fn last_lines(&self) -> Vec<String> {
         let ring = self.ring.lock();
-        let own = ring.tail(ring.current).into_iter().filter(|line| line.stream != LogStream::Host);
-        let own: Vec<_> = own.map(|line| line.text).collect();
-        let mut room = AgentExit::MAX_TAIL_LEN;
+        let agent_lines = ring
+            .tail(ring.instance_line_count)
+            .into_iter()
+            .filter(|line| line.stream != LogStream::Host);
+        let agent_lines: Vec<_> = agent_lines.map(|line| line.text).collect();
+        let mut free_bytes = AgentExit::MAX_TAIL_LEN;
         let fits = |text: &String| {
-            let left = room.checked_sub(text.len());
-            room = left.unwrap_or(0);
-            left.is_some()
+            let remainder = free_bytes.checked_sub(text.len());
+            free_bytes = remainder.unwrap_or(0);
+            remainder.is_some()
         };
-        let last = own.into_iter().rev().take(AgentExit::MAX_TAIL_LINES).take_while(fits);
-        let mut last: Vec<_> = last.collect();
-        last.reverse();
-        last
+        let tail = agent_lines.into_iter().rev().take(AgentExit::MAX_TAIL_LINES).take_while(fits);
+        let mut tail: Vec<_> = tail.collect();
+        tail.reverse();
+        tail
     }
 }
 
 impl LineRing {
-    /// Creates an empty ring. Its sequence numbers begin with the microseconds of `now`, so that
-    /// they increase across starts of the node, whatever became of its files.
+    /// Creates an empty ring. Its sequence numbers start at `now` in microseconds, so that they
+    /// increase across restarts of the node even if the log files are lost.
     pub(super) fn new(now: Wall) -> Self {
         Self {
-            last: now.0.saturating_mul(1_000),
+            last_seq: now.0.saturating_mul(1_000),
             lines: VecDeque::new(),
-            current: 0,
-            open: None,
+            instance_line_count: 0,
+            open_stream: None,
             is_unsaved: false,
             dropped: 0,
         }
     }
 
     pub(super) fn begin_instance(&mut self) {
-        (self.current, self.open) = (0, None);
+        (self.instance_line_count, self.open_stream) = (0, None);
     }
 
-    pub(super) fn shrink(&mut self, most: usize) {
-        let surplus = self.lines.len().saturating_sub(most);
+    pub(super) fn shrink(&mut self, max_lines: usize) {
+        let surplus = self.lines.len().saturating_sub(max_lines);
         self.lines.drain(..surplus);
-        self.current = self.current.min(self.lines.len());
+        self.instance_line_count = self.instance_line_count.min(self.lines.len());
     }
 
     pub(super) fn tail(&self, count: usize) -> Vec<LogLine> {
@@ -166,9 +172,9 @@ impl LineRing {
     }
 
     pub(super) fn after(&self, last: (u64, u32)) -> Vec<LogLine> {
-        let complete = self.lines.iter().rev().skip(usize::from(self.open.is_some()));
+        let complete_lines = self.lines.iter().rev().skip(usize::from(self.open_stream.is_some()));
         let is_new = |line: &&LogLine| (line.seq, line.times) > last;
-        let mut lines: Vec<_> = complete.take_while(is_new).cloned().collect();
+        let mut lines: Vec<_> = complete_lines.take_while(is_new).cloned().collect();
         lines.reverse();
         lines
     }
@@ -221,7 +227,8 @@ mod tests {
         assert!(!disk.contains("corr"), "{disk}");
     }
 
-    /// A status goes to every node, so its part of the output must fit into one publication.
+    /// The tail is part of the agent's status, which is gossiped to every node and must fit into
+    /// one message.
     #[test]
     fn output_tail_is_bounded() {
         let (logs, _name, log, _folder) = log();
@@ -229,9 +236,9 @@ mod tests {
             log.write(LogStream::Stderr, format!("{number:1000}"));
         }
 
-        let words = log.last_lines();
-        assert_eq!(words.len(), 4);
-        assert!(words.last().unwrap().ends_with("29"));
+        let tail = log.last_lines();
+        assert_eq!(tail.len(), 4);
+        assert!(tail.last().unwrap().ends_with("29"));
         logs.close();
     }
 
@@ -239,7 +246,7 @@ mod tests {
     fn complete_lines_are_replicated_once_and_again_when_repeated() {
         let (logs, name, log, _folder) = log();
         let mut last = (0, 0);
-        let mut copied = || {
+        let mut take_new_lines = || {
             let lines = logs.after(&name, last);
             last = lines.last().map_or(last, |line| (line.seq, line.times));
             lines.into_iter().map(|line| (line.text, line.times)).collect::<Vec<_>>()
@@ -248,13 +255,13 @@ mod tests {
 
         log.write(LogStream::Stdout, "one".to_owned());
         log.show(LogStream::Stdout, "10 %".to_owned());
-        assert_eq!(copied(), [line("one", 1)]);
+        assert_eq!(take_new_lines(), [line("one", 1)]);
         log.write(LogStream::Stdout, "100 %".to_owned());
         log.write(LogStream::Stdout, "100 %".to_owned());
-        assert_eq!(copied(), [line("100 %", 2)]);
+        assert_eq!(take_new_lines(), [line("100 %", 2)]);
         log.write(LogStream::Stdout, "100 %".to_owned());
-        assert_eq!(copied(), [line("100 %", 3)]);
-        assert!(copied().is_empty());
+        assert_eq!(take_new_lines(), [line("100 %", 3)]);
+        assert!(take_new_lines().is_empty());
         logs.close();
     }
 }

@@ -23,7 +23,7 @@ pub(super) struct LogWriter(SyncSender<WriterOrder>);
 pub(super) struct QueuedLine {
     /// Agent, and the node that ran the agent.
     pub(super) log: (Name, NodeId),
-    /// Number of lines before this line that found the queue full.
+    /// Number of lines directly before this one that were dropped because the queue was full.
     pub(super) dropped: u64,
     pub(super) line: LogLine,
 }
@@ -31,7 +31,8 @@ pub(super) struct QueuedLine {
 #[derive(Debug)]
 enum WriterOrder {
     Write(QueuedLine),
-    /// Ends the thread after the lines before; the sender is dropped at the end.
+    /// Ends the thread once the earlier lines are written. The thread signals its end by dropping
+    /// the sender.
     Close(SyncSender<()>),
 }
 
@@ -39,8 +40,8 @@ impl LogWriter {
     /// Capacity in lines, for a burst during one write. It takes 1 MiB with typical lines, and 16
     /// MiB with the longest.
     const CAPACITY: usize = 4_096;
-    /// Lines per batch, so that a batch is short beside a segment.
-    const BATCH: usize = 256;
+    /// Maximum number of lines per batch, which keeps a batch small compared with a segment.
+    const MAX_BATCH_LINES: usize = 256;
 
     /// Starts the thread, which ends with the last clone of the queue at the latest.
     pub(super) fn start(files: LogFiles) -> Self {
@@ -59,57 +60,60 @@ impl LogWriter {
 
     /// Waits until the queued lines are written, and ends the thread.
     pub(super) fn close(&self) {
-        let (closing, closed) = sync_channel(0);
-        if self.0.send(WriterOrder::Close(closing)).is_ok() {
-            let _thread_ended = closed.recv();
+        let (done_sender, done_receiver) = sync_channel(0);
+        if self.0.send(WriterOrder::Close(done_sender)).is_ok() {
+            let _thread_ended = done_receiver.recv();
         }
     }
 }
 
 /// Writes queued lines in batches until the queue is closed.
 fn write_all(files: &LogFiles, orders: &Receiver<WriterOrder>) {
-    // The files of the last run may exceed the limit.
-    let mut unchecked = SEGMENT_LEN;
+    // Counts the bytes written since the total size was last checked. The initial value forces a
+    // check after the first batch, because the files of the previous run may exceed the limit.
+    let mut unchecked_bytes = SEGMENT_LEN;
     while let Ok(first) = orders.recv() {
         let mut batch = BTreeMap::<(Name, NodeId), Vec<u8>>::new();
-        let mut closing = None;
-        for order in iter::once(first).chain(orders.try_iter()).take(LogWriter::BATCH) {
+        let mut close_signal = None;
+        for order in iter::once(first).chain(orders.try_iter()).take(LogWriter::MAX_BATCH_LINES) {
             match order {
                 WriterOrder::Write(QueuedLine { log, dropped, line }) => {
                     append(batch.entry(log).or_default(), dropped, line);
                 }
-                WriterOrder::Close(sender) => closing = Some(sender),
+                WriterOrder::Close(sender) => close_signal = Some(sender),
             }
         }
         for ((name, node), lines) in batch {
-            unchecked += space_of(lines.len() as u64);
+            unchecked_bytes += space_of(lines.len() as u64);
             if let Err(error) = files.append(&name, node, &lines) {
-                // Without the agent, so that equal warnings are counted.
+                // The warning omits the agent's name, so that repeats for different agents are
+                // folded into one.
                 tracing::warn!(%error, "log lines of agents stay in memory alone");
             }
         }
-        if unchecked >= SEGMENT_LEN {
-            unchecked = 0;
+        if unchecked_bytes >= SEGMENT_LEN {
+            unchecked_bytes = 0;
             files.shrink(LogFiles::MAX_LEN);
         }
-        if closing.is_some() {
+        if close_signal.is_some() {
             return;
         }
     }
 }
 
-/// Appends a line to a batch, after a remark on dropped lines.
+/// Appends a line to a batch. If lines were dropped before it, first appends a line that says how
+/// many.
 fn append(batch: &mut Vec<u8>, dropped: u64, line: LogLine) {
     let line = LogLine { node: None, ..line };
-    let remark = (dropped > 0).then(|| LogLine {
-        // The number of the last dropped line is free.
+    let drop_notice = (dropped > 0).then(|| LogLine {
+        // Reuses the sequence number of the last dropped line.
         seq: line.seq.saturating_sub(1),
         stream: LogStream::Host,
         text: format!("the disk was too slow for {dropped} lines"),
         times: 1,
         ..line.clone()
     });
-    for line in remark.iter().chain([&line]) {
+    for line in drop_notice.iter().chain([&line]) {
         if serde_json::to_writer(&mut *batch, line).is_ok() {
             batch.push(b'\n');
         }

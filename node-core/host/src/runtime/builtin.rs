@@ -74,18 +74,18 @@ impl Builtins {
 
     /// Restores a state that [`Self::state`] exported.
     pub(crate) fn restore(&self, state: &AgentState) -> Result<(), String> {
-        let garbled = |error: serde_json::Error| error.to_string();
+        let describe_error = |error: serde_json::Error| error.to_string();
         match self {
             Self::Echo | Self::Delegate => {}
             Self::Counter(count) => {
-                let value = serde_json::from_slice(&state.0).map_err(garbled)?;
+                let value = serde_json::from_slice(&state.0).map_err(describe_error)?;
                 count.store(value, Ordering::Release);
             }
             Self::Ticker(seconds) => {
-                let value = serde_json::from_slice(&state.0).map_err(garbled)?;
+                let value = serde_json::from_slice(&state.0).map_err(describe_error)?;
                 seconds.store(value, Ordering::Release);
             }
-            Self::Bidder(bidder) => bidder.restore(state).map_err(garbled)?,
+            Self::Bidder(bidder) => bidder.restore(state).map_err(describe_error)?,
         }
         Ok(())
     }
@@ -96,7 +96,7 @@ impl Builtins {
         method: &str,
         params: &Bytes,
     ) -> Option<Result<Bytes, LocalCallError>> {
-        let answer = match (self, method) {
+        let result = match (self, method) {
             (Self::Echo, "echo") if params.is_empty() => Ok(Bytes::from_static(b"null")),
             (Self::Echo, "echo") => Ok(params.clone()),
             (Self::Echo, "sleep") => return None,
@@ -106,7 +106,7 @@ impl Builtins {
                         .try_update(Ordering::AcqRel, Ordering::Acquire, |count| {
                             count.checked_add(by)
                         })
-                        .map(|before| json(before.wrapping_add(by)))
+                        .map(|old_count| json(old_count.wrapping_add(by)))
                         .map_err(|count| {
                             invalid(format!("{count} and {by} are more than a counter holds"))
                         })
@@ -118,11 +118,11 @@ impl Builtins {
             (Self::Delegate, method) => delegate::answer(method, params),
             (Self::Echo | Self::Counter(_) | Self::Ticker(_), _) => Err(no_method(method)),
         };
-        Some(answer)
+        Some(result)
     }
 
     /// Runs the instance until an order ends it, and returns the exit reason.
-    pub(crate) async fn live(
+    pub(crate) async fn run_to_end(
         &self,
         orders: &mut tokio::sync::mpsc::Receiver<TerminateOrder>,
         open_log: impl Fn() -> InstanceLog,
@@ -148,19 +148,19 @@ impl Builtins {
     }
 }
 
-/// Answers after the requested time. A sleep beyond the agent's timeout ends the instance, as with
-/// any other agent.
+/// Handles the `sleep` method of `echo`, which responds after the requested time. A sleep beyond
+/// the agent's timeout ends the instance, as with any other agent.
 pub(crate) async fn sleep(
     instance: &Arc<Instance>,
     slot: Option<MailboxSlot>,
     call: &LocalCall,
 ) -> Result<Bytes, LocalCallError> {
     let SleepParams { ms } = parse(&call.params)?;
-    let place = slot.ok_or(LocalCallError::Busy)?;
+    let reserved_slot = slot.ok_or(LocalCallError::Busy)?;
     let limit_ms = instance.limits.handle_ms;
-    let nap = time::sleep(Duration::from_millis(ms.min(limit_ms)));
+    let timer = time::sleep(Duration::from_millis(ms.min(limit_ms)));
     let deadline = call.begin();
-    let late = async {
+    let deadline_expiry = async {
         match deadline {
             Some(deadline) => time::sleep_until(deadline).await,
             None => std::future::pending().await,
@@ -168,11 +168,11 @@ pub(crate) async fn sleep(
     };
     tokio::select! {
         biased;
-        () = nap => {}
-        () = late => return Err(LocalCallError::TimedOut),
+        () = timer => {}
+        () = deadline_expiry => return Err(LocalCallError::TimedOut),
         () = instance.ended() => return Err(LocalCallError::Crashed),
     }
-    drop(place);
+    drop(reserved_slot);
     if ms > limit_ms {
         instance.kill(ExitReason::OverTime { limit_ms });
         return Err(LocalCallError::Crashed);

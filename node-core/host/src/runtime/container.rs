@@ -34,19 +34,19 @@ use super::{
     ports::{self, AssignedPort},
     program::files::ProgramStartError,
     programs::{ProgramParts, Programs},
-    supervisor::{Supervisor, Verdict, classify_early_exit, killed, stop_reason},
+    supervisor::{Supervisor, Verdict, classify_early_exit, stop_reason, wait_for_kill_order},
 };
 use crate::log::InstanceLog;
 
-/// Capacity of the queue of signals: a start, and an end.
-const SIGNALS: usize = 2;
+/// Capacity of the channel of signals. An instance sends at most two: its start and its end.
+const SIGNAL_CAPACITY: usize = 2;
 /// Interval at which a container with open output is polled for its exit. Podman 4 misses the exit
 /// of a container that ends at once.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// Time between two requests to an engine that does not respond, or whose output broke off.
 const RETRY_INTERVAL: Duration = Duration::from_millis(200);
-/// Time that an engine takes for a restart, such as during an update.
-const RESTART_TIME: Duration = Duration::from_secs(30);
+/// Longest time that an engine is expected to be down for a restart, such as during an update.
+const ENGINE_RESTART_TIMEOUT: Duration = Duration::from_secs(30);
 /// Time for the remaining output to arrive after the end.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 /// Interval of the metrics.
@@ -60,51 +60,52 @@ pub(crate) struct InstanceContainer {
 }
 
 /// Runs a container until its end, and calls `started` once its ports accept connections.
-pub(crate) async fn live(
+pub(crate) async fn run_to_end(
     programs: &Programs,
-    part: ProgramParts<'_>,
+    context: ProgramParts<'_>,
     container: &Container,
     orders: &mut mpsc::Receiver<TerminateOrder>,
     mut started: impl FnMut() + Send,
 ) -> ExitReason {
-    let run = run(programs, part, container, orders, &mut started);
+    let run = run(programs, context, container, orders, &mut started);
     let reason = run.await.unwrap_or_else(ExitReason::from);
-    part.log.write(LogStream::Host, format!("ended: {reason}"));
+    context.log.write(LogStream::Host, format!("ended: {reason}"));
     reason
 }
 
 async fn run(
     programs: &Programs,
-    part: ProgramParts<'_>,
+    context: ProgramParts<'_>,
     container: &Container,
     orders: &mut mpsc::Receiver<TerminateOrder>,
     started: &mut (impl FnMut() + Send),
 ) -> Result<ExitReason, ProgramStartError> {
-    let prepared = async {
+    let preparation = async {
         sweep(&programs.swept, programs.node).await?;
         let engine = Engine::find().await?;
-        let secrets = programs.secrets(&part.spec.secrets).await?;
-        engine.ensure_image(&container.image, part.log).await?;
+        let secrets = programs.secrets(&context.spec.secrets).await?;
+        engine.ensure_image(&container.image, context.log).await?;
         Ok::<_, ProgramStartError>((engine, secrets))
     };
     let (engine, secrets) = tokio::select! {
-        prepared = prepared => prepared?,
+        result = preparation => result?,
         order = orders.recv() => return Ok(ended_by(order)),
     };
-    let log = part.log.masking(&secrets);
-    let part = ProgramParts { log: &log, secrets: &secrets, ..part };
-    let agent = part.spec.name.as_str().replace('/', ".");
-    let name = format!("covey-{agent}-{}", part.instance.epoch.0);
+    let log = context.log.masking(&secrets);
+    let context = ProgramParts { log: &log, secrets: &secrets, ..context };
+    let agent = context.spec.name.as_str().replace('/', ".");
+    let name = format!("covey-{agent}-{}", context.instance.epoch.0);
     let instance = InstanceContainer { engine, name };
-    let reason = match instance.start(programs, part, container).await {
-        Ok(ports) => Ok(instance.follow(programs, part, ports, orders, started).await),
+    let reason = match instance.start(programs, context, container).await {
+        Ok(ports) => Ok(instance.follow(programs, context, ports, orders, started).await),
         Err(error) => Err(error),
     };
     instance.remove(programs).await;
     reason
 }
 
-/// Removes the containers that earlier processes of this node left behind, once there is an engine.
+/// Removes the containers that earlier processes of this node left behind. After one success,
+/// `swept` makes further calls do nothing.
 async fn sweep(swept: &OnceCell<()>, node: NodeId) -> Result<(), ProgramStartError> {
     let remove_all = || async move {
         let engine = Engine::find().await?;
@@ -117,8 +118,8 @@ async fn sweep(swept: &OnceCell<()>, node: NodeId) -> Result<(), ProgramStartErr
     Ok(())
 }
 
-/// Removes the containers that earlier processes of this node left behind. Without an engine, the
-/// next start of a container does.
+/// Tries to remove leftover containers at the start of the node. If no engine is available, the
+/// next start of a container tries again.
 pub(crate) async fn sweep_at_start(swept: Arc<OnceCell<()>>, node: NodeId) {
     if let Err(error) = sweep(&swept, node).await {
         tracing::debug!(?error, "containers of earlier processes are not removed yet");
@@ -130,16 +131,16 @@ impl InstanceContainer {
     async fn start(
         &self,
         programs: &Programs,
-        part: ProgramParts<'_>,
+        context: ProgramParts<'_>,
         container: &Container,
     ) -> Result<Vec<AssignedPort>, ProgramStartError> {
         let mut container = container.clone();
-        if let Some((_, folder)) = programs.folder_variable(part.spec) {
-            // `Z` admits the container on systems that label files.
+        if let Some((_, folder)) = programs.folder_variable(context.spec) {
+            // The option `Z` relabels the folder, so that SELinux lets the container access it.
             container.volumes.push(format!("{folder}:{}:Z", DataFolder::CONTAINER_PATH));
         }
         for path in container.node_paths() {
-            // An engine would create an empty folder.
+            // Fails early, because the engine would create an empty folder for a missing path.
             if !fs::try_exists(path).await? {
                 let error = format!("there is no {path} on this node, a volume of the container");
                 return Err(ProgramStartError::CannotRun(error));
@@ -147,20 +148,21 @@ impl InstanceContainer {
         }
         let route = self.engine.route_to_node().await?;
         if let Some(bridge) = route.bridge {
-            // The node opens its ports there while the engine creates the container.
+            // Publishes the bridge now, so that the node opens its ports on it while the engine
+            // creates the container.
             programs
                 .container_network
-                .send_if_modified(|known| known.replace(bridge) != Some(bridge));
+                .send_if_modified(|current| current.replace(bridge) != Some(bridge));
         }
-        let ports = ports::publish(&part.spec.ports).await?;
-        let request = request::creation(part, &container, programs.node, &route, &ports);
+        let ports = ports::publish(&context.spec.ports).await?;
+        let request = request::creation_body(context, &container, programs.node, &route, &ports);
         let socket = Some(self.engine.socket.clone());
         programs.spawner()?.guard_container(self.name.clone(), socket).await;
         self.engine.create(&self.name, &request).await?;
         self.engine.start(&self.name).await?;
-        part.instance.set_ports(ports.clone());
-        part.instance.set_folder_user(Some(FolderUser::Container(self.clone())));
-        part.log.write(LogStream::Host, format!("started as container {}", self.name));
+        context.instance.set_ports(ports.clone());
+        context.instance.set_folder_user(Some(FolderUser::Container(self.clone())));
+        context.log.write(LogStream::Host, format!("started as container {}", self.name));
         Ok(ports)
     }
 
@@ -168,43 +170,45 @@ impl InstanceContainer {
     async fn follow(
         &self,
         programs: &Programs,
-        part: ProgramParts<'_>,
+        context: ProgramParts<'_>,
         ports: Vec<AssignedPort>,
         orders: &mut mpsc::Receiver<TerminateOrder>,
         started: &mut (impl FnMut() + Send),
     ) -> ExitReason {
-        let (signal, signals) = mpsc::channel(SIGNALS);
+        let (signal_sender, signals) = mpsc::channel(SIGNAL_CAPACITY);
         let (ready, _no_writer) = oneshot::channel();
-        let start = programs.starts(part.instance.limits.start_ms);
-        let mut supervisor = Supervisor::new(signals, ready, start);
-        // Aborted at the end of this function.
+        let start_timeout = programs.begin_start_timeout(context.instance.limits.start_ms);
+        let mut supervisor = Supervisor::new(signals, ready, start_timeout);
+        // The tasks are aborted when this function returns.
         let mut tasks = JoinSet::new();
-        tasks.spawn(ports::watch_start(ports, signal));
-        tasks.spawn(self.clone().measure(Arc::clone(part.instance)));
-        let mut output = Task::spawn(self.clone().copy_output(part.log.clone()));
+        tasks.spawn(ports::watch_start(ports, signal_sender));
+        tasks.spawn(self.clone().measure(Arc::clone(context.instance)));
+        let mut output = Task::spawn(self.clone().copy_output(context.log.clone()));
 
-        let end = self.ended(&mut output);
-        let verdict = supervisor.follow(part, orders, started, end).await;
+        let end = self.wait_for_exit(&mut output);
+        let verdict = supervisor.follow(context, orders, started, end).await;
         let reason = match verdict {
-            Verdict::Ended => {
-                exit_reason(self.engine.state(&self.name).await, part.instance.limits, part.log)
-            }
+            Verdict::Ended => exit_reason(
+                self.engine.state(&self.name).await,
+                context.instance.limits,
+                context.log,
+            ),
             Verdict::Kill(reason) => reason,
             Verdict::Stop(grace, reason) => {
-                let kill = tokio::select! {
+                let kill_reason = tokio::select! {
                     in_time = self.stop(grace) => (!in_time).then(|| ExitReason::stop_timeout(grace)),
-                    kill = killed(orders) => Some(kill),
+                    kill_reason = wait_for_kill_order(orders) => Some(kill_reason),
                 };
-                stop_reason(reason, kill, part.log)
+                stop_reason(reason, kill_reason, context.log)
             }
         };
-        // Before the removal, so that the last output is read.
+        // Kills the container without removing it yet, so that its last output can still be read.
         let _ended_already = self.engine.kill(&self.name).await;
-        part.instance.set_folder_user(None);
+        context.instance.set_folder_user(None);
         if !output.is_finished() && timeout(DRAIN_TIMEOUT, &mut output).await.is_err() {
             output.abort();
         }
-        if supervisor.has_started() { reason } else { classify_early_exit(reason, part.log) }
+        if supervisor.has_started() { reason } else { classify_early_exit(reason, context.log) }
     }
 
     /// Requests a graceful stop. Returns `true` if the container has ended within `grace`.
@@ -221,27 +225,29 @@ impl InstanceContainer {
 
     /// Pauses the container. Some engines without root cannot do that.
     pub(crate) async fn pause(&self) -> Result<(), String> {
-        let paused = self.engine.pause(&self.name).await;
-        if matches!(paused, Err(EngineError::Silent(_))) {
-            // Only the response may be lost.
+        let result = self.engine.pause(&self.name).await;
+        if matches!(result, Err(EngineError::NoResponse(_))) {
+            // The engine may have paused the container, with only its response lost.
             self.resume().await;
         }
-        paused.map_err(|error| error.to_string())
+        result.map_err(|error| error.to_string())
     }
 
-    /// Lets the container continue; an engine that restarts is asked again.
+    /// Resumes the container. Retries while the engine does not respond, because it may be
+    /// restarting.
     pub(crate) async fn resume(&self) {
-        let deadline = Instant::now() + RESTART_TIME;
+        let deadline = Instant::now() + ENGINE_RESTART_TIMEOUT;
         while let Err(error) = self.engine.resume(&self.name).await {
-            if !matches!(error, EngineError::Silent(_)) || Instant::now() > deadline {
+            if !matches!(error, EngineError::NoResponse(_)) || Instant::now() > deadline {
                 return tracing::warn!(container = %self.name, %error, "container stands still");
             }
             time::sleep(RETRY_INTERVAL).await;
         }
     }
 
-    /// Waits until the container has ended, and with it the task that copies its output.
-    async fn ended(&self, output: &mut Task) {
+    /// Waits until the container has ended. The end of the `output` task shows that; the engine is
+    /// also polled in case the output stays open.
+    async fn wait_for_exit(&self, output: &mut Task) {
         while timeout(CHECK_INTERVAL, &mut *output).await.is_err() {
             if self.engine.has_ended(&self.name).await {
                 return;
@@ -259,6 +265,7 @@ impl InstanceContainer {
             if self.engine.has_ended(&self.name).await {
                 return;
             }
+            // After a reconnect, only new lines are requested.
             tail = "0";
             time::sleep(RETRY_INTERVAL).await;
         }
@@ -271,18 +278,19 @@ impl InstanceContainer {
         loop {
             ticks.tick().await;
             match self.engine.usage(&self.name).await {
-                Ok(GroupUsage { kib, cpu }) => instance.meter.set_use(cpu, kib),
-                Err(EngineError::Silent(_)) => {}
+                Ok(GroupUsage { kib, cpu }) => instance.meter.set_usage(cpu, kib),
+                Err(EngineError::NoResponse(_)) => {}
                 Err(EngineError::Missing(_) | EngineError::Reported(_)) => return,
             }
         }
     }
 
-    /// Removes the container, if it was created. What is left behind remains under guard.
+    /// Removes the container, if it was created. A container that cannot be removed stays
+    /// registered with the guard.
     async fn remove(&self, programs: &Programs) {
-        let deadline = Instant::now() + RESTART_TIME;
+        let deadline = Instant::now() + ENGINE_RESTART_TIMEOUT;
         while let Err(error) = self.engine.remove(&self.name).await {
-            if !matches!(error, EngineError::Silent(_)) || Instant::now() > deadline {
+            if !matches!(error, EngineError::NoResponse(_)) || Instant::now() > deadline {
                 return tracing::warn!(container = %self.name, %error, "container is left behind");
             }
             time::sleep(RETRY_INTERVAL).await;

@@ -1,5 +1,5 @@
-//! Data folder of an instance: ready before the program starts, snapshotted while the program runs, and
-//! once more at its end.
+//! Data folder of an instance. The folder is prepared before the program starts, snapshotted while
+//! the program runs, and snapshotted once more at its end.
 
 pub(crate) mod folders;
 mod operations;
@@ -27,7 +27,7 @@ use tokio::{
     time,
 };
 
-use self::folders::{DataFolders, Occasion};
+use self::folders::{DataFolders, SnapshotContext};
 use super::{
     container::InstanceContainer,
     handoff::HandOffState,
@@ -90,25 +90,26 @@ impl InstanceFolder {
         self.has_served.store(true, Ordering::Release);
     }
 
-    /// Runs a program once its folder is ready, and takes a last snapshot at its end.
-    pub(crate) async fn live(
+    /// Runs a program once its folder is ready, and takes a last snapshot at its end. Returns the
+    /// exit reason, and `true` if a message was in progress.
+    pub(crate) async fn run_to_end(
         &self,
         host: &HostInner,
-        part: ProgramParts<'_>,
+        context: ProgramParts<'_>,
         orders: &mut mpsc::Receiver<TerminateOrder>,
-        started: impl FnMut() + Send,
+        on_started: impl FnMut() + Send,
     ) -> (ExitReason, bool) {
-        let name = &part.instance.name;
-        self.log.get_or_init(|| part.log.clone());
+        let name = &context.instance.name;
+        self.log.get_or_init(|| context.log.clone());
         let start = tokio::select! {
-            start = receive(host, part.instance) => start,
+            start = receive_data(host, context.instance) => start,
             order = orders.recv() => return (ended_by(order), false),
         };
-        let opened = match start {
+        let open_result = match start {
             Ok(start) => self.open(host, name, start).await,
             Err(error) => Err(error),
         };
-        match opened {
+        match open_result {
             Ok(outcome) => host.report_data(name, outcome).await,
             Err(error) => {
                 host.report_data(name, DataOutcome::Done).await;
@@ -123,15 +124,17 @@ impl InstanceFolder {
             }
         }
         self.opened.notify_one();
-        let ended = Box::pin(host.programs.live(part, orders, started)).await;
-        // The folder of a node that stops at once stays open, and is snapshotted at the next start.
+        let exit = Box::pin(host.programs.run_to_end(context, orders, on_started)).await;
+        // A node that is shutting down skips the last snapshot. The folder stays open, and is
+        // snapshotted at the next start of the node.
         if !host.is_closed() {
-            self.close(host, part.instance, &ended.0).await;
+            self.close(host, context.instance, &exit.0).await;
         }
-        ended
+        exit
     }
 
-    /// Makes the folder ready. Parts of the snapshot that the disk has damaged are fetched again, once.
+    /// Prepares the folder. If parts of the snapshot turn out to be damaged, fetches them again and
+    /// retries once.
     async fn open(
         &self,
         host: &HostInner,
@@ -144,30 +147,33 @@ impl InstanceFolder {
             let exclude = self.folder.exclude.clone();
             host.on_disk(move |folders| folders.open(&name, &start, &exclude))
         };
-        let mut opened = open().await;
-        if let (Err(error), Some(snapshot)) = (&opened, &start.snapshot)
+        let mut result = open().await;
+        if let (Err(error), Some(snapshot)) = (&result, &start.snapshot)
             && error.kind() == io::ErrorKind::InvalidData
         {
             host.store_snapshot(name, snapshot, &start.sources).await?;
-            opened = open().await;
+            result = open().await;
         }
-        opened.map_err(|error| FetchError::Store(error.to_string()))
+        result.map_err(|error| FetchError::Store(error.to_string()))
     }
 
+    /// Takes the last snapshot. If the agent is moving, reports that snapshot as the state for the
+    /// next instance.
     async fn close(&self, host: &HostInner, instance: &Instance, reason: &ExitReason) {
         let mut has_ended = self.has_ended.lock().await;
         *has_ended = true;
         let is_killed = matches!(reason, ExitReason::StopTimeout { .. });
         let cause = if is_killed { SnapshotCause::Killed } else { SnapshotCause::Stopped };
         let name = instance.name.clone();
-        let occasion = self.occasion(cause, None);
-        let closed = host.on_disk(move |folders| folders.close(&name, occasion)).await;
-        self.report(host, &instance.name, &closed).await;
+        let snapshot_context = self.snapshot_context(cause, None);
+        let close_result =
+            host.on_disk(move |folders| folders.close(&name, snapshot_context)).await;
+        self.report(host, &instance.name, &close_result).await;
         if self.is_moving.load(Ordering::Acquire) {
             let name = instance.name.clone();
             let epoch = instance.epoch;
             let successor = host.programs.folders.catalog(&name).successor_start();
-            let result = closed
+            let result = close_result
                 .and_then(|()| successor.ok_or_else(|| io::Error::other("the folder is gone")))
                 .map(|start| AgentState::from(&start))
                 .map_err(|error| format!("its last snapshot failed: {error}"));
@@ -176,17 +182,17 @@ impl InstanceFolder {
     }
 
     /// Snapshots the folder of the running program, and reports the result.
-    async fn check(&self, host: &HostInner, name: &Name) {
+    async fn snapshot_and_report(&self, host: &HostInner, name: &Name) {
         let has_ended = self.has_ended.lock().await;
         if *has_ended {
             return;
         }
         match self.snapshot(host, name).await {
             Ok(false) => {}
-            // The last snapshot follows.
+            // The program has ended meanwhile, and `close` takes the last snapshot.
             Err(_) if self.user().is_none() => {}
-            checked => {
-                if checked.is_err() {
+            result => {
+                if result.is_err() {
                     let name = name.clone();
                     let mark = move |folders: &DataFolders| {
                         folders.mark_behind(&name);
@@ -194,7 +200,7 @@ impl InstanceFolder {
                     };
                     let _runtime_gone = host.on_disk(mark).await;
                 }
-                self.report(host, name, &checked.map(drop)).await;
+                self.report(host, name, &result.map(drop)).await;
             }
         }
     }
@@ -207,38 +213,50 @@ impl InstanceFolder {
         host.report_data(name, DataOutcome::SnapshotFailed(error.to_string())).await;
     }
 
-    /// Stores all changed files while the program runs, and the rest while it is paused: the
-    /// snapshot is that of one instant, as after a power failure. Returns `false` if the folder has
-    /// changed while no program can be paused.
+    /// Snapshots the folder of the running program. Returns `false` if the folder has changed, but
+    /// there is no program to pause.
+    ///
+    /// A first pass stores the changed files while the program runs, and a second pass stores the
+    /// rest while it is paused. The snapshot thus shows one instant, like the disk after a power
+    /// failure.
     async fn snapshot(&self, host: &HostInner, name: &Name) -> io::Result<bool> {
         let agent = name.clone();
         let _guard = host.programs.folders.guard();
-        let scanned = host.on_disk(move |folders| folders.scan(&agent)).await?;
-        let mut files = scanned;
+        let scanned_files = host.on_disk(move |folders| folders.scan(&agent)).await?;
+        let mut files = scanned_files;
         let mut pause = (host.programs.folders.now(), Duration::ZERO);
         if !host.programs.folders.catalog(name).is_unchanged(&files) {
-            let taken = host.programs.folders.now();
-            let begun = Instant::now();
-            let Some(others) = self.pause().await? else { return Ok(false) };
+            let snapshot_time = host.programs.folders.now();
+            let pause_start = Instant::now();
+            let Some(stopped_processes) = self.pause().await? else { return Ok(false) };
             let agent = name.clone();
-            let frozen = host.on_disk(move |folders| folders.freeze(&agent)).await;
-            drop(others);
+            let frozen_folder = host.on_disk(move |folders| folders.freeze(&agent)).await;
+            // Dropping the value resumes the processes outside of the group.
+            drop(stopped_processes);
             self.resume().await;
-            pause = (taken, begun.elapsed());
+            pause = (snapshot_time, pause_start.elapsed());
             let agent = name.clone();
-            let frozen = frozen?;
-            files = host.on_disk(move |folders| folders.store_frozen(&agent, frozen)).await?;
+            let frozen_folder = frozen_folder?;
+            files =
+                host.on_disk(move |folders| folders.store_frozen(&agent, frozen_folder)).await?;
         }
         let name = name.clone();
-        let occasion = self.occasion(SnapshotCause::Running, Some(pause));
-        host.on_disk(move |folders| folders.record(&name, files, occasion)).await.map(|()| true)
+        let snapshot_context = self.snapshot_context(SnapshotCause::Running, Some(pause));
+        host.on_disk(move |folders| folders.record(&name, files, snapshot_context))
+            .await
+            .map(|()| true)
     }
 
-    fn occasion(&self, cause: SnapshotCause, pause: Option<(Wall, Duration)>) -> Occasion {
-        Occasion { cause, pause, has_served: self.has_served.load(Ordering::Acquire) }
+    fn snapshot_context(
+        &self,
+        cause: SnapshotCause,
+        pause: Option<(Wall, Duration)>,
+    ) -> SnapshotContext {
+        SnapshotContext { cause, pause, has_served: self.has_served.load(Ordering::Acquire) }
     }
 
-    /// Pauses the program. Returns its processes outside of its group; `None` if no program runs.
+    /// Pauses the program. Returns the stopped processes that are outside of its process group;
+    /// `None` if no program runs.
     async fn pause(&self) -> io::Result<Option<StoppedProcesses>> {
         match self.user() {
             Some(FolderUser::Container(container)) => {
@@ -247,11 +265,11 @@ impl InstanceFolder {
             }
             Some(FolderUser::Program(group)) => {
                 self.signal(Signal::STOP);
-                let others = tree::stop_others(group).await;
-                if others.is_err() {
+                let stopped_processes = tree::stop_others(group).await;
+                if stopped_processes.is_err() {
                     self.signal(Signal::CONT);
                 }
-                others.map(Some).map_err(io::Error::other)
+                stopped_processes.map(Some).map_err(io::Error::other)
             }
             None => Ok(None),
         }
@@ -264,7 +282,8 @@ impl InstanceFolder {
         }
     }
 
-    /// Sends a signal to the program, if it has not ended: its id may belong to others by then.
+    /// Sends a signal to the program's process group, unless the program has ended and its id may
+    /// have been reused.
     fn signal(&self, signal: Signal) {
         if let Some(FolderUser::Program(group)) = &*self.user.lock() {
             let _gone_already = kill_process_group(*group, signal);
@@ -277,8 +296,8 @@ impl InstanceFolder {
 }
 
 impl Instance {
-    /// Sets the program that uses the data folder, if there is one; `None` before the id of an ended
-    /// program is free again.
+    /// Sets the program that uses the data folder, if the instance has one. Must be called with
+    /// `None` before an ended program is reaped, after which its id may be reused.
     pub(crate) fn set_folder_user(&self, user: Option<FolderUser>) {
         if let Some(folder) = &self.folder {
             *folder.user.lock() = user;
@@ -286,21 +305,23 @@ impl Instance {
     }
 }
 
-/// Waits for the data with which an instance begins, and stores its files.
-async fn receive(host: &HostInner, instance: &Instance) -> Result<DataStart, FetchError> {
+/// Waits until the node states the snapshot with which the instance starts, and fetches the files
+/// of that snapshot.
+async fn receive_data(host: &HostInner, instance: &Instance) -> Result<DataStart, FetchError> {
     let name = &instance.name;
     let epoch = instance.epoch;
     let no_state = || FetchError::Unavailable("the node has stated no data".to_owned());
     let handoff = instance.handoff.as_ref().ok_or_else(no_state)?;
-    // A moving agent runs on its node until most of its files are here.
+    // Prefetches the newest snapshot first. A moving agent keeps running on its old node until
+    // `Warm` is emitted, so this shortens its downtime.
     tokio::select! {
         biased;
-        _state = handoff.given_state() => {}
-        fetched = prefetch(host, name) => fetched?,
+        _state = handoff.wait_for_state() => {}
+        result = prefetch(host, name) => result?,
     }
     host.emit(HostEvent::Warm { name: name.clone(), epoch }).await;
-    let state = handoff.given_state().await;
-    let start = state.as_ref().and_then(DataStart::of).ok_or_else(no_state)?;
+    let state = handoff.wait_for_state().await;
+    let start = state.as_ref().and_then(DataStart::from_state).ok_or_else(no_state)?;
     if let Some(snapshot) = &start.snapshot
         && !host.programs.folders.has_folder_for(name, &start)
     {
@@ -309,8 +330,8 @@ async fn receive(host: &HostInner, instance: &Instance) -> Result<DataStart, Fet
     Ok(start)
 }
 
-/// Stores and stages the newest snapshot. A node without room fails here, before the program stops on
-/// its present node.
+/// Fetches and stages the newest snapshot. If this node lacks the space, the move fails here,
+/// before the program stops on its old node.
 async fn prefetch(host: &HostInner, name: &Name) -> Result<(), FetchError> {
     let Some(DataStart { snapshot: Some(snapshot), sources, .. }) =
         host.programs.agent_api.newest_data(name.clone()).await
@@ -343,14 +364,15 @@ pub(crate) async fn follow_folder(
             started.notify_one();
         }
     };
-    // A program that takes minutes to start may change its files meanwhile.
+    // Snapshots begin before the program has started, because a start may take minutes and change
+    // files.
     let take_snapshots = async {
         let mut cost = Duration::ZERO;
         loop {
             let _elapsed = time::timeout(folder.folder.interval(cost), started.notified()).await;
-            let begun = Instant::now();
-            folder.check(host, name).await;
-            cost = begun.elapsed();
+            let start_time = Instant::now();
+            folder.snapshot_and_report(host, name).await;
+            cost = start_time.elapsed();
         }
     };
     tokio::join!(report_start, take_snapshots);

@@ -1,7 +1,8 @@
 //! State hand-off of agents: suspends their calls, and exports, restores and merges their state.
 //!
-//! The node decides on the time of a hand-off; this module makes it exact. A call is either handled
-//! before the export and part of the exported state, or held back until the agent resumes.
+//! The node decides when a hand-off happens; this module ensures that no call is lost in it. A call
+//! is either handled before the export and reflected in the exported state, or held back until the
+//! agent resumes.
 
 use std::{
     sync::{
@@ -24,7 +25,7 @@ use super::{
 };
 use crate::{call::LocalCallError, event::HostEvent};
 
-/// Refusal to export or restore a state.
+/// Error text for an endpoint that is asked to export or restore a state.
 const NO_STATE: &str = "an endpoint has no state";
 
 /// Admission of calls to an instance.
@@ -44,8 +45,8 @@ enum CallIntake {
 #[derive(Debug)]
 pub(crate) struct HandOffState {
     intake: watch::Sender<CallIntake>,
-    /// Locked for reading during the delivery of a call; the write lock proves that no delivery is
-    /// in progress.
+    /// Locked for reading during the delivery of a call. Taking the write lock therefore waits
+    /// until no delivery is in progress.
     delivery: RwLock<()>,
     /// State to restore, `Some(None)` for a start without one; `None` until known.
     state: watch::Sender<Option<Option<AgentState>>>,
@@ -57,9 +58,9 @@ pub(crate) struct HandOffState {
     generation: AtomicU64,
     /// Notified at the end of the last call in progress.
     pub(crate) idle: Notify,
-    /// Messages delivered to the agent's mailbox.
+    /// Number of messages that were delivered to the agent's mailbox.
     delivered: AtomicU64,
-    checkpoint: Duration,
+    checkpoint_interval: Duration,
 }
 
 impl HandOffState {
@@ -74,7 +75,7 @@ impl HandOffState {
             generation: AtomicU64::new(0),
             idle: Notify::new(),
             delivered: AtomicU64::new(0),
-            checkpoint: Duration::from_millis(spec.handoff.checkpoint_ms),
+            checkpoint_interval: Duration::from_millis(spec.handoff.checkpoint_ms),
         })
     }
 
@@ -89,26 +90,26 @@ impl HandOffState {
     }
 
     /// Provides the state to restore; only the first call counts.
-    pub(crate) fn give(&self, state: Option<AgentState>) {
-        self.state.send_if_modified(|given| {
-            let first = given.is_none();
-            if first {
-                *given = Some(state);
+    pub(crate) fn provide_state(&self, state: Option<AgentState>) {
+        self.state.send_if_modified(|slot| {
+            let is_first = slot.is_none();
+            if is_first {
+                *slot = Some(state);
             }
-            first
+            is_first
         });
     }
 
     /// Waits for the state to restore; `None` for a start without one.
-    pub(crate) async fn given_state(&self) -> Option<AgentState> {
-        let mut given = self.state.subscribe();
-        // The sender lives as long as the instance.
-        given.wait_for(Option::is_some).await.ok().and_then(|given| given.clone()).flatten()
+    pub(crate) async fn wait_for_state(&self) -> Option<AgentState> {
+        let mut receiver = self.state.subscribe();
+        // Cannot fail, because the sender lives as long as the instance.
+        receiver.wait_for(Option::is_some).await.ok().and_then(|state| state.clone()).flatten()
     }
 
     /// Waits until [`Self::mark_ready`].
     pub(crate) async fn ready(&self) {
-        // The sender lives as long as the instance.
+        // Cannot fail, because the sender lives as long as the instance.
         let _ready = self.is_ready.subscribe().wait_for(|ready| *ready).await.is_ok();
     }
 
@@ -123,13 +124,14 @@ impl HandOffState {
         self.switch_intake(CallIntake::Held, CallIntake::Open);
     }
 
+    /// Changes the intake from `from` to `to`. Returns `false` if it had another value.
     fn switch_intake(&self, from: CallIntake, to: CallIntake) -> bool {
         self.intake.send_if_modified(|intake| {
-            let turns = *intake == from;
-            if turns {
+            let is_expected = *intake == from;
+            if is_expected {
                 *intake = to;
             }
-            turns
+            is_expected
         })
     }
 
@@ -145,15 +147,16 @@ impl HandOffState {
         deadline: Instant,
     ) -> Result<(), LocalCallError> {
         if *self.intake.borrow() != CallIntake::Open {
-            let held = HeldCall(&self.held);
+            let held_call = HeldCall(&self.held);
             if self.held.fetch_add(1, Ordering::AcqRel) >= instance.limits.mailbox {
                 return Err(LocalCallError::Busy);
             }
             let mut intake = self.intake.subscribe();
-            let open = intake.wait_for(|it| matches!(it, CallIntake::Open | CallIntake::Closed));
-            let open = timeout_at(deadline, open).await;
-            drop(held);
-            match open {
+            let admission =
+                intake.wait_for(|state| matches!(state, CallIntake::Open | CallIntake::Closed));
+            let admission = timeout_at(deadline, admission).await;
+            drop(held_call);
+            match admission {
                 Ok(Ok(intake)) if *intake == CallIntake::Open => {}
                 _ => return Err(LocalCallError::Stopping),
             }
@@ -163,29 +166,30 @@ impl HandOffState {
 
     /// Delivers a call; `None` if the agent no longer admits calls, and the caller has to wait
     /// again.
-    pub(crate) fn try_deliver<T>(&self, hand: impl FnOnce() -> T) -> Option<T> {
-        let _handing = self.delivery.read();
+    pub(crate) fn try_deliver<T>(&self, deliver: impl FnOnce() -> T) -> Option<T> {
+        let _delivery_lock = self.delivery.read();
         if *self.intake.borrow() != CallIntake::Open {
             return None;
         }
         self.delivered.fetch_add(1, Ordering::AcqRel);
-        Some(hand())
+        Some(deliver())
     }
 
     /// Returns the number of messages that the agent has completed.
-    fn done(&self, instance: &Instance) -> u64 {
-        // No delivery is in progress while both counters are read.
-        let _handing = self.delivery.write();
+    fn completed_messages(&self, instance: &Instance) -> u64 {
+        // The write lock excludes deliveries while both counters are read.
+        let _delivery_lock = self.delivery.write();
         self.delivered.load(Ordering::Acquire).saturating_sub(instance.pending_messages().into())
     }
 
     /// Holds back new calls, lets those in progress finish, and exports the state; `None` if the
     /// agent resumed or ended meanwhile.
     async fn suspend(&self, instance: &Arc<Instance>) -> Option<Result<AgentState, String>> {
-        let turn = self.generation.fetch_add(1, Ordering::AcqRel) + 1;
+        let generation = self.generation.fetch_add(1, Ordering::AcqRel) + 1;
         if !self.switch_intake(CallIntake::Open, CallIntake::Held) {
             return Some(Err("it takes no calls".to_owned()));
         }
+        // Waits for the deliveries that began before the intake was switched.
         drop(self.delivery.write());
         let state = async {
             loop {
@@ -200,7 +204,7 @@ impl HandOffState {
             instance.snapshot().await
         };
         tokio::select! {
-            state = state => (self.generation.load(Ordering::Acquire) == turn).then_some(state),
+            state = state => (self.generation.load(Ordering::Acquire) == generation).then_some(state),
             () = instance.ended() => None,
         }
     }
@@ -210,18 +214,20 @@ impl HandOffState {
 enum MergeOfferResult {
     Ignored,
     #[cfg(unix)]
-    Handed(Result<super::program::mailbox::PendingMerge, LocalCallError>),
+    Delivered(Result<super::program::mailbox::PendingMerge, LocalCallError>),
 }
 
 impl MergeOfferResult {
-    async fn answer(self) -> Result<(), String> {
+    async fn wait_for_result(self) -> Result<(), String> {
         match self {
             Self::Ignored => Err("its kind merges no states".to_owned()),
             #[cfg(unix)]
-            Self::Handed(answer) => match answer.map_err(|error| error.to_string())?.await {
-                Ok(result) => result.map(drop).map_err(|error| error.to_string()),
-                Err(_ended) => Err(LocalCallError::Crashed.to_string()),
-            },
+            Self::Delivered(pending_merge) => {
+                match pending_merge.map_err(|error| error.to_string())?.await {
+                    Ok(result) => result.map(drop).map_err(|error| error.to_string()),
+                    Err(_ended) => Err(LocalCallError::Crashed.to_string()),
+                }
+            }
         }
     }
 }
@@ -251,7 +257,7 @@ impl Instance {
         match &self.body {
             InstanceRuntime::Builtin(_) | InstanceRuntime::Endpoint(_) => MergeOfferResult::Ignored,
             #[cfg(unix)]
-            InstanceRuntime::Process(mailbox) => MergeOfferResult::Handed(mailbox.merge(state)),
+            InstanceRuntime::Process(mailbox) => MergeOfferResult::Delivered(mailbox.merge(state)),
         }
     }
 
@@ -280,20 +286,21 @@ pub(crate) async fn suspend(host: Arc<HostInner>, instance: Arc<Instance>) {
     }
 }
 
-/// Offers an instance the state of a duplicate that lost the name, delivered like a call. The next
-/// exported state contains the merge, unless a suspension held it back.
+/// Offers an instance the state of a duplicate that lost the agent's name to it. The offer is
+/// delivered like a call, so the next exported state contains the merge unless a suspension held
+/// the offer back.
 pub(crate) async fn merge(instance: Arc<Instance>, state: AgentState) {
     let Some(handoff) = &instance.handoff else { return };
     let deadline = Instant::now() + Duration::from_millis(instance.limits.handle_ms);
-    let merged = loop {
+    let result = loop {
         if let Err(error) = handoff.admit(&instance, deadline).await {
             break Err(error.to_string());
         }
-        if let Some(offered) = handoff.try_deliver(|| instance.offer(&state)) {
-            break offered.answer().await;
+        if let Some(offer) = handoff.try_deliver(|| instance.offer(&state)) {
+            break offer.wait_for_result().await;
         }
     };
-    if let Err(reason) = merged {
+    if let Err(reason) = result {
         tracing::debug!(agent = %instance.name, reason, "agent did not merge a state");
     }
 }
@@ -302,7 +309,8 @@ pub(crate) async fn merge(instance: Arc<Instance>, state: AgentState) {
 pub(crate) async fn stop(host: Arc<HostInner>, instance: Arc<Instance>, grace: Duration) {
     #[cfg(unix)]
     if instance.folder.is_some() {
-        // The state is that after the end of the program.
+        // The state of an agent with a data folder is the snapshot that is taken after the program
+        // has ended.
         return instance.stop(grace);
     }
     let deadline = Instant::now() + grace;
@@ -335,7 +343,7 @@ async fn restore_and_checkpoint(host: &HostInner, instance: &Arc<Instance>) {
     let epoch = instance.epoch;
     handoff.ready().await;
     host.emit(HostEvent::Warm { name: name.clone(), epoch }).await;
-    if let Some(state) = handoff.given_state().await
+    if let Some(state) = handoff.wait_for_state().await
         && let Err(error) = instance.restore(&state).await
     {
         let error = format!("its state could not be restored: {error}");
@@ -345,29 +353,29 @@ async fn restore_and_checkpoint(host: &HostInner, instance: &Arc<Instance>) {
         return;
     }
     host.emit(HostEvent::Started { name: name.clone(), epoch }).await;
-    let mut copied = 0;
+    let mut checkpointed_count = 0;
     loop {
-        sleep(handoff.checkpoint).await;
-        let done = handoff.done(instance);
-        if done == copied || *handoff.intake.borrow() != CallIntake::Open {
+        sleep(handoff.checkpoint_interval).await;
+        let completed_count = handoff.completed_messages(instance);
+        if completed_count == checkpointed_count || *handoff.intake.borrow() != CallIntake::Open {
             continue;
         }
         match instance.snapshot().await {
-            // The agent was suspended meanwhile: the exact export, or its stop, supersedes this
-            // checkpoint.
+            // The agent was suspended meanwhile. The export of the suspension or of the stop
+            // supersedes this checkpoint.
             Ok(_) if *handoff.intake.borrow() != CallIntake::Open => {}
             Ok(state) if state.len() <= AgentState::MAX_LEN => {
-                copied = done;
+                checkpointed_count = completed_count;
                 host.emit(HostEvent::Snapshot { name: name.clone(), epoch, state }).await;
             }
             Ok(state) => {
                 let bytes = state.len();
                 tracing::warn!(agent = %name, bytes, "state is too long to be copied");
-                copied = done;
+                checkpointed_count = completed_count;
             }
             Err(error) => {
                 tracing::warn!(agent = %name, error, "agent gave no state");
-                copied = done;
+                checkpointed_count = completed_count;
             }
         }
     }

@@ -40,17 +40,18 @@ pub(crate) struct HostInner {
 }
 
 impl HostInner {
-    /// Waits until the agents that are stopping have released these ports.
+    /// Waits until the stopping instances that use any of the fixed port numbers in `ports` have
+    /// ended.
     #[cfg(unix)]
-    pub(crate) async fn ports_released(&self, wanted: &[Port]) {
-        if wanted.iter().all(|port| port.number.is_none()) {
+    pub(crate) async fn ports_released(&self, ports: &[Port]) {
+        if ports.iter().all(|port| port.number.is_none()) {
             return;
         }
         for instance in self.table.all() {
             let numbers = instance.ports().iter().map(|port| Some(port.local.number));
-            let mut shared =
-                numbers.filter(|number| wanted.iter().any(|port| port.number == *number));
-            if instance.is_stopping() && shared.next().is_some() {
+            let mut conflicts =
+                numbers.filter(|number| ports.iter().any(|port| port.number == *number));
+            if instance.is_stopping() && conflicts.next().is_some() {
                 instance.ended().await;
             }
         }
@@ -67,27 +68,27 @@ impl HostInner {
     }
 }
 
-/// Counts unexpected exits per agent.
+/// Number of unexpected exits of each agent, with the time of the last one.
 #[derive(Debug, Default)]
 pub(crate) struct ExitCounts(Mutex<BTreeMap<Name, (u64, Instant)>>);
 
 impl ExitCounts {
-    /// Retention of the count after the last exit. The next instance may run elsewhere and then
-    /// return.
-    const MEMORY: Duration = Duration::from_mins(10);
+    /// Time for which a count is kept after the last exit, because the agent may run elsewhere for
+    /// a while and then return.
+    const RETENTION: Duration = Duration::from_mins(10);
 
-    pub(crate) fn note(&self, name: &Name, reason: &ExitReason) {
+    pub(crate) fn record(&self, name: &Name, reason: &ExitReason) {
         if matches!(reason, ExitReason::Stopped | ExitReason::StopTimeout { .. }) {
             return;
         }
-        let mut ends = self.0.lock();
-        ends.retain(|_, (_, last)| last.elapsed() < Self::MEMORY);
-        let (count, last) = ends.entry(name.clone()).or_insert((0, Instant::now()));
-        (*count, *last) = (*count + 1, Instant::now());
+        let mut exits = self.0.lock();
+        exits.retain(|_, (_, last_exit)| last_exit.elapsed() < Self::RETENTION);
+        let (count, last_exit) = exits.entry(name.clone()).or_insert((0, Instant::now()));
+        (*count, *last_exit) = (*count + 1, Instant::now());
     }
 
-    pub(crate) fn of(&self, name: &Name) -> u64 {
-        let ends = self.0.lock();
-        ends.get(name).map_or(0, |(count, _)| *count)
+    pub(crate) fn count(&self, name: &Name) -> u64 {
+        let exits = self.0.lock();
+        exits.get(name).map_or(0, |(count, _)| *count)
     }
 }

@@ -1,4 +1,4 @@
-//! APIs for language models at a URL, which demand a key.
+//! Hosted APIs for language models: endpoints at a URL, which usually require an API key.
 //!
 //! The key is decrypted for each request. No log or response contains it.
 
@@ -41,7 +41,7 @@ use crate::{
 pub(crate) struct HostedApi {
     /// Address without a `/` at the end.
     url: String,
-    /// Name of the key; empty for an API that demands none.
+    /// Name of the secret with the API key; empty for an API that needs no key.
     key: Vec<SecretName>,
     node: Arc<dyn NodeApi>,
     /// Latest list of models, as the API sent it; empty before the first.
@@ -65,19 +65,21 @@ enum HostedApiError {
     TimedOut,
 }
 
-/// Interval between two requests for the list of models, which also check the key: some lists have half a
-/// megabyte, and some APIs limit the requests per minute.
+/// Interval between two requests for the list of models, which also check the key. It is long,
+/// because some lists have half a megabyte, and some APIs limit the requests per minute.
 const LIST_INTERVAL: Duration = Duration::from_mins(1);
 /// Pause after a request for the list that failed.
 const RETRY_INTERVAL: Duration = Duration::from_secs(15);
-/// Lists that an API may fail to send in a row: a moment without internet ends no agent.
+/// Number of consecutive failed list requests after which the API counts as lost. A brief internet
+/// outage thus ends no agent.
 const MAX_FAILURES: u32 = 3;
-/// Maximum length of a list of models, in bytes: thousands with their descriptions.
+/// Maximum length of a list of models, in bytes. This is enough for thousands of models with
+/// descriptions.
 const MAX_LIST_LEN: usize = 4 << 20;
 /// Timeout of a request for the list of models.
 const LIST_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Headers of clients that the API does not get, besides `X-Forwarded-*`.
+/// Request headers that are not forwarded to the API, in addition to `X-Forwarded-*`.
 const PRIVATE_HEADERS: [HeaderName; 3] = [AUTHORIZATION, COOKIE, HOST];
 const JSON: HeaderValue = HeaderValue::from_static("application/json");
 
@@ -97,32 +99,33 @@ impl HostedApi {
     }
 
     /// Keeps the list of models current until the API refuses the key or is lost, or an order ends the
-    /// instance. Calls `started` once the API answers, however long that takes.
-    pub(crate) async fn live(
+    /// instance. Calls `on_started` once the API answers, however long that takes.
+    pub(crate) async fn run_to_end(
         &self,
         orders: &mut mpsc::Receiver<TerminateOrder>,
         log: &InstanceLog,
-        started: impl FnOnce() + Send,
+        on_started: impl FnOnce() + Send,
     ) -> ExitReason {
         let reason = tokio::select! {
-            reason = self.follow(log, started) => reason,
+            reason = self.poll_models(log, on_started) => reason,
             order = orders.recv() => ended_by(order),
         };
         log.write(LogStream::Host, format!("ended: {reason}"));
         reason
     }
 
-    async fn follow(&self, log: &InstanceLog, started: impl FnOnce() + Send) -> ExitReason {
-        let mut started = Some(started);
+    /// Polls the list of models, and returns the exit reason once the API is unusable.
+    async fn poll_models(&self, log: &InstanceLog, on_started: impl FnOnce() + Send) -> ExitReason {
+        let mut on_started = Some(on_started);
         let mut failures = 0;
         loop {
-            let failure = match self.list().await {
+            let failure = match self.fetch_models().await {
                 Ok(models) => {
                     self.models.send_replace(models);
                     failures = 0;
-                    if let Some(started) = started.take() {
+                    if let Some(on_started) = on_started.take() {
                         log.write(LogStream::Host, format!("{} answers", self.url));
-                        started();
+                        on_started();
                     }
                     sleep(LIST_INTERVAL).await;
                     continue;
@@ -132,17 +135,20 @@ impl HostedApi {
             let error = failure.to_string();
             log.write(LogStream::Host, format!("no list of models: {error}"));
             failures += 1;
-            // A proxy may refuse requests while the API behind it restarts.
-            let is_lost = started.is_none() && failures >= MAX_FAILURES;
+            // After the first success, even a refused key counts only after several failures,
+            // because a proxy may refuse requests while the API behind it restarts.
+            let is_lost = on_started.is_none() && failures >= MAX_FAILURES;
             match failure {
-                HostedApiError::Misconfigured(_) if started.is_some() || is_lost => {
+                HostedApiError::Misconfigured(_) if on_started.is_some() || is_lost => {
                     return ExitReason::CannotRun { error };
                 }
-                // The next start may succeed: a clock gets set, and a captive portal opens.
-                HostedApiError::Client(HttpClientError::Certificate(_)) if started.is_some() => {
+                // A later start may succeed, for example once the clock is set or a captive portal
+                // is passed.
+                HostedApiError::Client(HttpClientError::Certificate(_)) if on_started.is_some() => {
                     return ExitReason::NotStarted { error };
                 }
                 _ if is_lost => {
+                    // The scheme of the URL serves as the name of the port.
                     let port = self.url.split(':').next().unwrap_or_default().to_owned();
                     return ExitReason::Unhealthy { port, error };
                 }
@@ -155,7 +161,7 @@ impl HostedApi {
     }
 
     /// Requests the list of models.
-    async fn list(&self) -> Result<Bytes, HostedApiError> {
+    async fn fetch_models(&self) -> Result<Bytes, HostedApiError> {
         let url = format!("{}/models", self.url);
         let request = http_client::get(&url, self.key_header().await?, MAX_LIST_LEN);
         let response = timeout(LIST_TIMEOUT, request).await;
@@ -164,9 +170,9 @@ impl HostedApi {
         let is_list = fields.is_ok_and(|fields| fields.contains_key("data"));
         match status.as_u16() {
             200 if is_list => Ok(list),
-            // The API is up, and the clients have used up the requests of the key for now.
+            // The API is up, but the key has hit its rate limit. The previous list stays valid.
             429 if !self.models().is_empty() => Ok(self.models()),
-            400 | 401 | 403 => Err(HostedApiError::Misconfigured(self.refusal())),
+            400 | 401 | 403 => Err(HostedApiError::Misconfigured(self.key_refusal_text())),
             200 | 404 => Err(HostedApiError::Misconfigured(format!(
                 "{url} is no list of models: state the address that programs use for the API, \
                  which often ends in /v1"
@@ -176,7 +182,7 @@ impl HostedApi {
     }
 
     /// Describes the refusal of the key, and the remedy.
-    fn refusal(&self) -> String {
+    fn key_refusal_text(&self) -> String {
         let url = &self.url;
         match self.key.first() {
             Some(name) => {
@@ -211,22 +217,26 @@ impl HostedApi {
             }
         }
         headers.insert(CONTENT_TYPE, JSON);
-        let sent = http_client::send(Method::POST, url.as_str(), headers, Body::wrap(body)).await;
-        if let Err(HttpClientError::Certificate(refusal)) = &sent {
-            let message = format!("{}: {refusal}", self.url);
+        let result = http_client::send(Method::POST, url.as_str(), headers, Body::wrap(body)).await;
+        if let Err(HttpClientError::Certificate(error)) = &result {
+            let message = format!("{}: {error}", self.url);
             return Ok(error_response(StatusCode::BAD_GATEWAY, "certificate_refused", &message));
         }
-        let mut response = sent?;
+        let mut response = result?;
         if response.status() == StatusCode::UNAUTHORIZED {
-            // The response of the API may repeat the key.
-            return Ok(error_response(StatusCode::BAD_GATEWAY, "key_refused", &self.refusal()));
+            // Replaces the response, because the API may have quoted the key in it.
+            return Ok(error_response(
+                StatusCode::BAD_GATEWAY,
+                "key_refused",
+                &self.key_refusal_text(),
+            ));
         }
         if response.status() == StatusCode::TOO_MANY_REQUESTS {
-            // Without a time, the node of the client repeats the request several times a second, and
-            // the API counts each attempt.
+            // Without `Retry-After`, the client's node would retry several times a second, and the
+            // API counts each attempt against the limit.
             response.headers_mut().entry(RETRY_AFTER).or_insert(HeaderValue::from_static("1"));
         }
-        // The API may speak HTTP/2.
+        // The API may have responded with HTTP/2, but the connection to the client uses HTTP/1.1.
         *response.version_mut() = Version::HTTP_11;
         Ok(response)
     }

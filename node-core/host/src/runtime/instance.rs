@@ -42,8 +42,8 @@ pub(crate) struct Instance {
     ports: OnceLock<Vec<super::ports::AssignedPort>>,
     stopping: AtomicBool,
     orders: mpsc::Sender<TerminateOrder>,
-    /// Messages in the mailbox or in progress.
-    waiting: AtomicU32,
+    /// Number of messages in the mailbox or in progress.
+    pending_count: AtomicU32,
     ended: watch::Sender<bool>,
 }
 
@@ -76,7 +76,8 @@ pub(crate) enum TerminateOrder {
     Kill(ExitReason),
 }
 
-/// Returns the exit reason of an instance that has nothing to end when `order` arrives.
+/// Returns the exit reason for an instance that `order` ends at once, because it has no process to
+/// stop.
 pub(crate) fn ended_by(order: Option<TerminateOrder>) -> ExitReason {
     match order {
         Some(TerminateOrder::Kill(reason)) => reason,
@@ -95,7 +96,7 @@ impl Instance {
         token: Option<u64>,
         body: InstanceRuntime,
     ) -> (Arc<Self>, mpsc::Receiver<TerminateOrder>) {
-        let (orders, ordered) = mpsc::channel(ORDER_CAPACITY);
+        let (orders, order_receiver) = mpsc::channel(ORDER_CAPACITY);
         let instance = Self {
             name: spec.name.clone(),
             epoch,
@@ -114,10 +115,10 @@ impl Instance {
             ports: OnceLock::new(),
             stopping: AtomicBool::new(false),
             orders,
-            waiting: AtomicU32::new(0),
+            pending_count: AtomicU32::new(0),
             ended: watch::Sender::new(false),
         };
-        (Arc::new(instance), ordered)
+        (Arc::new(instance), order_receiver)
     }
 
     /// Returns the identity under which the agent calls its node.
@@ -178,7 +179,7 @@ impl Instance {
 
     /// Returns the number of messages in the mailbox or in progress.
     pub(crate) fn pending_messages(&self) -> u32 {
-        self.waiting.load(Ordering::Acquire)
+        self.pending_count.load(Ordering::Acquire)
     }
 
     /// Waits until the instance has ended.
@@ -194,9 +195,10 @@ impl Instance {
 
     /// Reserves a slot in the mailbox; `None` if the mailbox is full.
     pub(crate) fn reserve_slot(self: &Arc<Self>) -> Option<MailboxSlot> {
-        let taken = self.waiting.fetch_add(1, Ordering::AcqRel);
-        let place = MailboxSlot(Arc::clone(self));
-        (taken < self.limits.mailbox).then_some(place)
+        let occupied_slots = self.pending_count.fetch_add(1, Ordering::AcqRel);
+        // If the mailbox is full, dropping the slot undoes the increment.
+        let slot = MailboxSlot(Arc::clone(self));
+        (occupied_slots < self.limits.mailbox).then_some(slot)
     }
 }
 
@@ -206,8 +208,8 @@ pub(crate) struct MailboxSlot(Arc<Instance>);
 
 impl Drop for MailboxSlot {
     fn drop(&mut self) {
-        let before = self.0.waiting.fetch_sub(1, Ordering::AcqRel);
-        if let Some(handoff) = self.0.handoff.as_ref().filter(|_| before == 1) {
+        let previous_count = self.0.pending_count.fetch_sub(1, Ordering::AcqRel);
+        if let Some(handoff) = self.0.handoff.as_ref().filter(|_| previous_count == 1) {
             handoff.idle.notify_waiters();
         }
     }

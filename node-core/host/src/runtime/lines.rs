@@ -9,17 +9,19 @@ use tokio::{
     task::coop::consume_budget,
 };
 
-/// Reads lines; truncates longer ones, but keeps their last [`END`] bytes.
+/// Reader of lines. A line longer than `max_len` is truncated, but its last `TAIL_LEN` bytes are
+/// kept separately.
 #[derive(Debug)]
 pub(crate) struct Lines<R> {
-    from: BufReader<R>,
-    max: usize,
-    /// Text after a message, which is read as the next line.
+    reader: BufReader<R>,
+    max_len: usize,
+    /// Remainder of a line after its first JSON object, which is returned as the next line.
     rest: Bytes,
 }
 
-/// Sufficient for the id at the end of a message.
-const END: usize = 128;
+/// Bytes that are kept from the end of a truncated line. They suffice for an id at the end of a
+/// message.
+const TAIL_LEN: usize = 128;
 
 /// Line without its terminator.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -41,22 +43,22 @@ impl OutputLine {
         self.length > self.bytes.len()
     }
 
-    fn add(&mut self, chunk: &[u8], max: usize) {
+    fn add(&mut self, chunk: &[u8], max_len: usize) {
         self.length += chunk.len();
-        let (kept, rest) = chunk.split_at(chunk.len().min(max - self.bytes.len()));
-        self.bytes.extend(kept);
+        let (head, rest) = chunk.split_at(chunk.len().min(max_len - self.bytes.len()));
+        self.bytes.extend(head);
         self.end.extend(rest);
-        self.end.drain(..self.end.len().saturating_sub(END));
+        self.end.drain(..self.end.len().saturating_sub(TAIL_LEN));
     }
 }
 
 impl<R: AsyncRead + Unpin> Lines<R> {
-    pub(crate) fn new(from: R, max: usize) -> Self {
-        Self { from: BufReader::new(from), max, rest: Bytes::new() }
+    pub(crate) fn new(reader: R, max_len: usize) -> Self {
+        Self { reader: BufReader::new(reader), max_len, rest: Bytes::new() }
     }
 
-    /// Reads the next line; `None` at the end of the input. An unterminated last line counts, and
-    /// so does the text after a JSON object.
+    /// Reads the next line; `None` at the end of the input. An unterminated last line is returned
+    /// too. Text that follows a JSON object on the same line is returned as a separate line.
     pub(crate) async fn next(&mut self) -> io::Result<Option<OutputLine>> {
         if self.rest.is_empty() {
             match self.read().await? {
@@ -64,25 +66,26 @@ impl<R: AsyncRead + Unpin> Lines<R> {
                 line => return Ok(line),
             }
         }
-        // Thousands of objects on one line must not keep the thread from other tasks.
+        // Yields to the runtime, so that thousands of objects on one line do not starve other
+        // tasks.
         consume_budget().await;
-        let first = self.rest.split_to(first_object(&self.rest));
+        let first = self.rest.split_to(first_object_len(&self.rest));
         Ok(Some(OutputLine::new(&first)))
     }
 
     async fn read(&mut self) -> io::Result<Option<OutputLine>> {
         let mut line = OutputLine::default();
-        let mut begun = false;
+        let mut has_bytes = false;
         loop {
-            let chunk = self.from.fill_buf().await?;
+            let chunk = self.reader.fill_buf().await?;
             if chunk.is_empty() {
-                return Ok(begun.then_some(line));
+                return Ok(has_bytes.then_some(line));
             }
-            begun = true;
+            has_bytes = true;
             let end = chunk.iter().position(|byte| *byte == b'\n');
             let length = end.unwrap_or(chunk.len());
-            line.add(chunk.get(..length).unwrap_or_default(), self.max);
-            self.from.consume(end.map_or(length, |end| end + 1));
+            line.add(chunk.get(..length).unwrap_or_default(), self.max_len);
+            self.reader.consume(end.map_or(length, |end| end + 1));
             if end.is_some() {
                 if !line.is_truncated() && line.bytes.last() == Some(&b'\r') {
                     line.bytes.pop();
@@ -94,16 +97,16 @@ impl<R: AsyncRead + Unpin> Lines<R> {
     }
 }
 
-/// Returns the length of the first JSON object if other text follows, or else of the whole line:
-/// threads of a program that print at once may write several messages before a line end.
-fn first_object(line: &[u8]) -> usize {
+/// Returns the length of the first JSON object if other text follows it, or else the length of the
+/// whole line. Threads of a program that print concurrently may put several messages on one line.
+fn first_object_len(line: &[u8]) -> usize {
     if line.trim_ascii_start().first() != Some(&b'{') {
         return line.len();
     }
     let mut values = serde_json::Deserializer::from_slice(line).into_iter::<IgnoredAny>();
-    let is_whole = matches!(values.next(), Some(Ok(_)));
+    let is_complete = matches!(values.next(), Some(Ok(_)));
     let end = values.byte_offset().min(line.len());
-    if is_whole && line.iter().skip(end).any(|byte| !byte.is_ascii_whitespace()) {
+    if is_complete && line.iter().skip(end).any(|byte| !byte.is_ascii_whitespace()) {
         end
     } else {
         line.len()
@@ -133,9 +136,9 @@ mod tests {
     #[tokio::test]
     async fn long_line_is_cut_and_the_next_one_whole() {
         let mut lines = Lines::new(&b"abcdef\n\r\nxyz"[..], 4);
-        let cut = OutputLine { bytes: b"abcd".to_vec(), length: 6, end: b"ef".to_vec() };
+        let truncated_line = OutputLine { bytes: b"abcd".to_vec(), length: 6, end: b"ef".to_vec() };
 
-        assert_eq!(lines.next().await.unwrap(), Some(cut));
+        assert_eq!(lines.next().await.unwrap(), Some(truncated_line));
         assert_eq!(lines.next().await.unwrap(), Some(OutputLine::new(b"")));
         assert_eq!(lines.next().await.unwrap(), Some(OutputLine::new(b"xyz")));
         assert_eq!(lines.next().await.unwrap(), None);

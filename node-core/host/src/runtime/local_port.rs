@@ -29,55 +29,55 @@ pub(crate) struct LocalPort {
 }
 
 /// Maximum length of the first line of an HTTP response that is read, in bytes.
-const STATUS_LEN: usize = 64;
-/// Time in which the proxy of a container engine closes a connection to a port at which nothing in
-/// the container listens.
-const PROXY_TIME: Duration = Duration::from_millis(100);
+const MAX_STATUS_LINE_LEN: usize = 64;
+/// Time to wait for a container engine's proxy to close a connection. The proxy accepts every
+/// connection, and closes it if nothing in the container listens.
+const PROXY_CLOSE_TIMEOUT: Duration = Duration::from_millis(100);
 
 impl LocalPort {
-    /// Describes the port `stated` of a specification, which has the number `number` on this node.
-    pub(crate) fn new(stated: &Port, number: u16) -> Self {
+    /// Creates the local port for `spec_port`, which has the number `number` on this node.
+    pub(crate) fn new(spec_port: &Port, number: u16) -> Self {
         Self {
-            name: stated.name.clone(),
+            name: spec_port.name.clone(),
             number,
-            speaks: stated.speaks,
+            speaks: spec_port.speaks,
             is_published: false,
-            health: stated.health.clone(),
+            health: spec_port.health.clone(),
         }
     }
 
-    /// Runs an instance whose server is not started by the host, until the server fails its health
-    /// check or an order ends the instance. Calls `started` once the server answers, however long
-    /// that takes: a person starts it.
-    pub(crate) async fn live(
+    /// Runs an instance whose server the host does not start, until the server fails its health
+    /// check or an order ends the instance. Calls `on_started` once the server responds. There is
+    /// no timeout, because a person starts the server.
+    pub(crate) async fn run_to_end(
         &self,
         orders: &mut mpsc::Receiver<TerminateOrder>,
         log: &InstanceLog,
-        started: impl FnOnce() + Send,
+        on_started: impl FnOnce() + Send,
     ) -> ExitReason {
-        let served = async {
+        let monitor = async {
             self.until_healthy(self.interval()).await;
             log.write(LogStream::Host, format!("the server at port {} answers", self.number));
-            started();
+            on_started();
             self.until_unhealthy().await
         };
         let reason = tokio::select! {
-            reason = served => reason,
+            reason = monitor => reason,
             order = orders.recv() => ended_by(order),
         };
         log.write(LogStream::Host, format!("ended: {reason}"));
         reason
     }
 
-    /// Waits until the check passes, with at most `longest` between two attempts.
-    pub(crate) async fn until_healthy(&self, longest: Duration) {
+    /// Waits until the check passes, with at most `max_interval` between two attempts.
+    pub(crate) async fn until_healthy(&self, max_interval: Duration) {
         while self.check().await.is_err() {
-            sleep(longest.min(self.interval())).await;
+            sleep(max_interval.min(self.interval())).await;
         }
     }
 
-    /// Waits until the check has failed too often in a row. Checks of a node that is itself too
-    /// slow to make them in time do not count.
+    /// Waits until the check has failed too often in a row. A failure does not count if the check
+    /// ran late, because then the node itself is overloaded.
     pub(crate) async fn until_unhealthy(&self) -> ExitReason {
         let interval = self.interval();
         let mut failures = 0;
@@ -98,11 +98,11 @@ impl LocalPort {
         }
     }
 
-    /// Describes what the check expects of the server at `place`.
-    pub(crate) fn expectation(&self, place: &str) -> String {
+    /// Describes what the check expects of the server at `address`.
+    pub(crate) fn expectation(&self, address: &str) -> String {
         match &self.health.path {
-            Some(path) => format!("answer GET {path} on {place} with a status below 400"),
-            None => format!("listen on {place}"),
+            Some(path) => format!("answer GET {path} on {address} with a status below 400"),
+            None => format!("listen on {address}"),
         }
     }
 
@@ -113,12 +113,12 @@ impl LocalPort {
     /// Makes one check; returns the reason of a failure.
     async fn check(&self) -> Result<(), String> {
         let check = async {
-            let at = SocketAddr::from((Ipv4Addr::LOCALHOST, self.number));
-            let mut stream = TcpStream::connect(at).await?;
+            let address = SocketAddr::from((Ipv4Addr::LOCALHOST, self.number));
+            let mut stream = TcpStream::connect(address).await?;
             match &self.health.path {
                 Some(path) => status(&mut stream, path).await.map(Some),
                 None if self.is_published => {
-                    let wait = PROXY_TIME.min(self.interval() / 2);
+                    let wait = PROXY_CLOSE_TIMEOUT.min(self.interval() / 2);
                     match timeout(wait, stream.read_u8()).await {
                         Ok(Err(_closed)) => Err(io::Error::other("nothing listens there")),
                         Ok(Ok(_)) | Err(_) => Ok(None),
@@ -132,8 +132,8 @@ impl LocalPort {
             Ok(Ok(None | Some(100..=399))) => Ok(()),
             Ok(Ok(Some(status))) => Err(format!("status {status}")),
             Ok(Err(error)) => Err(error.to_string()),
-            // Loopback refuses a connection at once unless a server listens. This one is busy, and
-            // its backlog is full, if only of earlier checks.
+            // Loopback refuses a connection at once if no server listens. A timeout therefore means
+            // a busy server with a full backlog, which earlier checks alone may have filled.
             Err(_) if self.health.path.is_none() => Ok(()),
             Err(_) => Err(format!(
                 "no answer within {limit:?}; a server that is busy for longer needs `--health-timeout`"
@@ -148,8 +148,8 @@ async fn status(stream: &mut TcpStream, path: &str) -> io::Result<u16> {
         "GET {path} HTTP/1.1\r\nHost: localhost\r\nUser-Agent: covey\r\nConnection: close\r\n\r\n"
     );
     stream.write_all(request.as_bytes()).await?;
-    let mut line = Vec::with_capacity(STATUS_LEN);
-    while line.len() < STATUS_LEN && !line.contains(&b'\n') {
+    let mut line = Vec::with_capacity(MAX_STATUS_LINE_LEN);
+    while line.len() < MAX_STATUS_LINE_LEN && !line.contains(&b'\n') {
         if stream.read_buf(&mut line).await? == 0 {
             break;
         }
@@ -174,8 +174,8 @@ mod tests {
         let proxy = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
         let number = proxy.local_addr().unwrap().port();
         tokio::spawn(async move {
-            let (closed, _) = proxy.accept().await.unwrap();
-            drop(closed);
+            let (connection, _) = proxy.accept().await.unwrap();
+            drop(connection);
             let _open = proxy.accept().await.unwrap();
             std::future::pending::<()>().await;
         });
@@ -194,8 +194,8 @@ mod tests {
                 let (mut client, _) = server.accept().await.unwrap();
                 let mut request = [0; 512];
                 let _length = client.read(&mut request).await.unwrap();
-                let answer = format!("HTTP/1.1 {status}\r\ncontent-length: 0\r\n\r\n");
-                client.write_all(answer.as_bytes()).await.unwrap();
+                let response = format!("HTTP/1.1 {status}\r\ncontent-length: 0\r\n\r\n");
+                client.write_all(response.as_bytes()).await.unwrap();
             }
         });
         let health = HealthCheck { path: Some("/health".to_owned()), ..HealthCheck::default() };
@@ -212,9 +212,9 @@ mod tests {
     async fn busy_server_with_a_full_backlog_passes_the_default_check() {
         let socket = tokio::net::TcpSocket::new_v4().unwrap();
         socket.bind((Ipv4Addr::LOCALHOST, 0).into()).unwrap();
-        let busy = socket.listen(1).unwrap();
+        let listener = socket.listen(1).unwrap();
         let health = HealthCheck { every_ms: 100, ..HealthCheck::default() };
-        let number = busy.local_addr().unwrap().port();
+        let number = listener.local_addr().unwrap().port();
         let port = LocalPort::new(&Port { health, ..Port::default() }, number);
 
         for _ in 0..5 {
@@ -224,17 +224,17 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn check_with_a_path_waits_for_its_timeout() {
-        let busy = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
         let path = Some("/".to_owned());
         let timeout_ms = Some(600_000);
         let health = HealthCheck { path, timeout_ms, ..HealthCheck::default() };
-        let number = busy.local_addr().unwrap().port();
+        let number = listener.local_addr().unwrap().port();
         let port = LocalPort::new(&Port { health, ..Port::default() }, number);
-        let begun = Instant::now();
+        let start_time = Instant::now();
 
         let error = port.check().await.unwrap_err();
 
-        assert!(begun.elapsed() >= Duration::from_mins(10), "{error}");
+        assert!(start_time.elapsed() >= Duration::from_mins(10), "{error}");
     }
 
     /// If a server listens but rejects the path, the error must not claim that nothing listens.

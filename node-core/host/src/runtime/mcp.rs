@@ -1,7 +1,7 @@
 //! MCP servers: one session with each server, which all clients share.
 //!
-//! Clients connect from any node, as [`serve`] describes. A client that closes its connection cancels
-//! its request. [`call_tool`] makes the tools methods of the agent.
+//! Clients connect from any node, as [`serve`] describes. A client that closes its connection
+//! cancels its request. [`call_tool`] exposes the tools of the server as methods of the agent.
 
 mod http;
 mod stdio;
@@ -47,7 +47,7 @@ pub(crate) struct McpServer {
 enum McpTransport {
     /// Standard streams of the program.
     Stdio(StdioSession),
-    /// First port of the agent that speaks the protocol.
+    /// Streamable HTTP, at the agent's first port whose protocol is MCP.
     Http(HttpSession),
 }
 
@@ -60,14 +60,14 @@ struct McpRequest<'a> {
     progress: mpsc::Sender<Vec<u8>>,
 }
 
-/// Maximum length of a message in bytes: images and documents are part of results. A WebSocket frame
-/// has room for 16 MiB.
+/// Maximum length of a message in bytes. It is large because results may contain images and
+/// documents, and stays below the 16 MiB of a WebSocket frame.
 const MAX_MESSAGE_LEN: usize = 12 << 20;
-/// Code of a request whose server was lost, and may have executed the request. No revision of the
-/// protocol uses the code.
-const LOST: i64 = -32_099;
-/// Notifications that wait for a slow client, which misses further ones.
-const NOTICES: usize = 16;
+/// Error code for a request whose server was lost and may have executed it. No revision of MCP uses
+/// this code.
+const SERVER_LOST: i64 = -32_099;
+/// Number of notifications that are buffered for a slow client. The client misses any further ones.
+const NOTIFICATION_CAPACITY: usize = 16;
 
 impl McpServer {
     /// Creates the server of an instance; `None` if the agent is no MCP server.
@@ -79,7 +79,7 @@ impl McpServer {
         } else {
             return None;
         };
-        Some(Self { transport, notices: broadcast::Sender::new(NOTICES) })
+        Some(Self { transport, notices: broadcast::Sender::new(NOTIFICATION_CAPACITY) })
     }
 
     /// Returns the result of `initialize` or `server/discover`.
@@ -96,7 +96,7 @@ impl McpServer {
             (McpTransport::Stdio(session), InstanceRuntime::Process(mailbox)) => {
                 session.request(mailbox, request).await
             }
-            (McpTransport::Stdio(_), _) => Err(starting()),
+            (McpTransport::Stdio(_), _) => Err(starting_error()),
             (McpTransport::Http(session), _) => session.request(port(instance)?, request).await,
         }
     }
@@ -104,30 +104,32 @@ impl McpServer {
 
 /// Serves a client until either side closes the connection.
 ///
-/// Messages are lines. The client first gets the response to `initialize`, and then the
-/// notifications that concern no request. It may write one request, and gets the notifications
-/// about the progress, and the response. The connection ends without a response if the server does;
-/// an error without an id states that the server did not get the request.
+/// Each message is one line. The client first gets the response to `initialize`, and then the
+/// notifications that concern no request. It may send one request, and then gets the progress
+/// notifications and the response.
+///
+/// If the server ends, the connection closes without a response. An error without an id means that
+/// the server never got the request.
 pub(crate) async fn serve(instance: Arc<Instance>, client: impl AsyncRead + AsyncWrite) {
-    // Either end may close at any time.
+    // I/O errors are ignored, because either side may close the connection at any time.
     let _closed = serve_client(&instance, client).await;
 }
 
 async fn serve_client(instance: &Instance, client: impl AsyncRead + AsyncWrite) -> io::Result<()> {
     let Some(server) = &instance.mcp else { return Ok(()) };
-    let (from, mut to) = split(client);
+    let (reader, mut writer) = split(client);
     let mut notices = server.notices.subscribe();
-    to.write_all(&message::answer("0", server.describe(instance).await)).await?;
-    let mut lines = Lines::new(from, MAX_MESSAGE_LEN);
+    writer.write_all(&message::answer("0", server.describe(instance).await)).await?;
+    let mut lines = Lines::new(reader, MAX_MESSAGE_LEN);
     let line = {
         let mut next = pin!(lines.next());
         loop {
             tokio::select! {
                 line = &mut next => break line?,
                 notice = notices.recv() => if let Ok(notice) = notice {
-                    to.write_all(&notice).await?;
+                    writer.write_all(&notice).await?;
                 },
-                () = instance.ended() => return refuse(&mut to).await,
+                () = instance.ended() => return refuse(&mut writer).await,
             }
         }
     };
@@ -136,38 +138,39 @@ async fn serve_client(instance: &Instance, client: impl AsyncRead + AsyncWrite) 
         return Ok(());
     };
     if instance.is_stopping() {
-        return refuse(&mut to).await;
+        return refuse(&mut writer).await;
     }
-    let (progress, mut notified) = mpsc::channel(NOTICES);
+    let (progress, mut progress_receiver) = mpsc::channel(NOTIFICATION_CAPACITY);
     let request = McpRequest { method: &method, params: &params, progress };
-    let mut answer = pin!(server.request(instance, request));
-    let mut end = pin!(lines.next());
-    let answer = loop {
+    let mut response = pin!(server.request(instance, request));
+    let mut client_closed = pin!(lines.next());
+    let response = loop {
         tokio::select! {
             biased;
-            Some(line) = notified.recv() => to.write_all(&line).await?,
-            answer = &mut answer => break answer,
-            _ = &mut end => return Ok(()),
+            Some(line) = progress_receiver.recv() => writer.write_all(&line).await?,
+            response = &mut response => break response,
+            _ = &mut client_closed => return Ok(()),
             () = instance.ended() => return Ok(()),
         }
     };
-    if answer.as_ref().is_err_and(|error| is_loss(error, instance.is_stopping())) {
-        // The client learns that the server is lost, and retries the requests that are safe to
-        // repeat.
+    if response.as_ref().is_err_and(|error| is_loss(error, instance.is_stopping())) {
+        // Closes the connection without a response. The client thus learns that the server is lost,
+        // and retries the request if that is safe.
         return Ok(());
     }
-    to.write_all(&message::answer(&id, answer)).await?;
-    to.shutdown().await
+    writer.write_all(&message::answer(&id, response)).await?;
+    writer.shutdown().await
 }
 
-/// Ends the connection of a client whose request did not reach the server: the client may repeat it.
+/// Tells a client that its request did not reach the server and may be repeated, and closes the
+/// connection.
 async fn refuse(client: &mut (impl AsyncWrite + Unpin)) -> io::Result<()> {
     client.write_all(&message::answer("null", Err(failure("the server is stopping")))).await?;
     client.shutdown().await
 }
 
-/// Calls the tool that the method of a call names. The value is the structured content of the result,
-/// or its text, or else all of its content.
+/// Calls the tool that the method of `call` names. Returns the structured content of the result if
+/// there is any, otherwise its text, otherwise all of its content.
 pub(crate) async fn call_tool(
     instance: &Instance,
     call: &LocalCall,
@@ -180,24 +183,24 @@ pub(crate) async fn call_tool(
     let progress = mpsc::channel(1).0;
     let request = McpRequest { method: "tools/call", params: params.get().as_bytes(), progress };
     let deadline = call.begin();
-    let answer = async {
-        let answer = server.request(instance, request);
+    let response = async {
+        let response = server.request(instance, request);
         match deadline {
-            Some(deadline) => timeout_at(deadline, answer).await.ok(),
-            None => Some(answer.await),
+            Some(deadline) => timeout_at(deadline, response).await.ok(),
+            None => Some(response.await),
         }
     };
-    let answer = tokio::select! {
-        answer = answer => answer.ok_or(LocalCallError::TimedOut)?,
+    let response = tokio::select! {
+        response = response => response.ok_or(LocalCallError::TimedOut)?,
         () = instance.ended() => return Err(LocalCallError::Crashed),
     };
-    call_result(answer, instance.is_stopping())
+    call_result(response, instance.is_stopping())
 }
 
-/// Returns the result of a call. The loss of the server is no error of the agent, which would state that
-/// the call had no effect.
-fn call_result(answer: NodeApiResult, is_stopping: bool) -> Result<Bytes, LocalCallError> {
-    match answer {
+/// Converts the response of a tool to the result of a call. A lost server becomes `Crashed` and not
+/// an error of the agent, which would imply that the call had no effect.
+fn call_result(response: NodeApiResult, is_stopping: bool) -> Result<Bytes, LocalCallError> {
+    match response {
         Ok(result) => tool_value(&result),
         Err(error) if is_loss(&error, is_stopping) => Err(LocalCallError::Crashed),
         Err(NodeApiError { code, message, data }) => {
@@ -209,7 +212,7 @@ fn call_result(answer: NodeApiResult, is_stopping: bool) -> Result<Bytes, LocalC
 /// Returns `true` if an error reports the loss of the server. A server that is stopping may end its
 /// requests with any error.
 fn is_loss(error: &NodeApiError, is_stopping: bool) -> bool {
-    is_stopping || error.code == LOST
+    is_stopping || error.code == SERVER_LOST
 }
 
 /// Result of a tool.
@@ -229,14 +232,14 @@ struct ToolContent {
 }
 
 fn tool_value(result: &[u8]) -> Result<Bytes, LocalCallError> {
-    let unusable = |error: serde_json::Error| {
+    let to_call_error = |error: serde_json::Error| {
         let text = format!("the result of the tool cannot be read: {error}");
         LocalCallError::agent(LocalCallError::INTERNAL_ERROR, text)
     };
     let ToolResult { structured_content, content, is_error } =
-        serde_json::from_slice(result).map_err(unusable)?;
+        serde_json::from_slice(result).map_err(to_call_error)?;
     let parts = content.as_ref().map(|content| serde_json::from_str(content.get()));
-    let parts: Vec<ToolContent> = parts.transpose().map_err(unusable)?.unwrap_or_default();
+    let parts: Vec<ToolContent> = parts.transpose().map_err(to_call_error)?.unwrap_or_default();
     let texts: Option<Vec<String>> = parts.into_iter().map(|part| part.text).collect();
     let text = texts.map(|texts| texts.join("\n"));
     if is_error {
@@ -256,10 +259,14 @@ fn port(instance: &Instance) -> Result<u16, NodeApiError> {
         return Ok(port.number);
     }
     let mut ports = instance.ports().iter().map(|port| &port.local);
-    ports.find(|port| port.speaks == PortProtocol::Mcp).map(|port| port.number).ok_or_else(starting)
+    ports
+        .find(|port| port.speaks == PortProtocol::Mcp)
+        .map(|port| port.number)
+        .ok_or_else(starting_error)
 }
 
-/// Answers a request of a server. It got no capabilities of a client, as it has several.
+/// Responds to a request from a server. Only `ping` is supported, because the session is shared by
+/// several clients and announces no client capabilities.
 fn answer_as_client(method: &str) -> NodeApiResult {
     match method {
         "ping" => Ok(Bytes::from_static(b"{}")),
@@ -267,11 +274,11 @@ fn answer_as_client(method: &str) -> NodeApiResult {
     }
 }
 
-fn starting() -> NodeApiError {
+fn starting_error() -> NodeApiError {
     failure("the server is starting")
 }
 
-/// Creates the error of a request that the server did not respond.
+/// Creates the error for a request that got no response from the server.
 fn failure(message: &str) -> NodeApiError {
     NodeApiError { code: NodeApiError::FAILED, message: message.to_owned(), data: Bytes::new() }
 }
@@ -320,9 +327,9 @@ mod tests {
 
         serve(instance, server).await;
 
-        let mut answers = String::new();
-        client.read_to_string(&mut answers).await.unwrap();
-        assert!(answers.ends_with("\"id\":null}\n"), "{answers}");
+        let mut responses = String::new();
+        client.read_to_string(&mut responses).await.unwrap();
+        assert!(responses.ends_with("\"id\":null}\n"), "{responses}");
     }
 
     #[test]
@@ -344,11 +351,11 @@ mod tests {
 
     #[test]
     fn call_of_a_lost_server_may_have_had_its_effect() {
-        let lost = NodeApiError { code: LOST, ..failure("the connection broke") };
+        let loss_error = NodeApiError { code: SERVER_LOST, ..failure("the connection broke") };
 
-        assert_eq!(call_result(Err(lost), false), Err(LocalCallError::Crashed));
+        assert_eq!(call_result(Err(loss_error), false), Err(LocalCallError::Crashed));
         assert_eq!(call_result(Err(failure("no")), true), Err(LocalCallError::Crashed));
-        let refused = LocalCallError::agent(NodeApiError::FAILED, "no".to_owned());
-        assert_eq!(call_result(Err(failure("no")), false), Err(refused));
+        let agent_error = LocalCallError::agent(NodeApiError::FAILED, "no".to_owned());
+        assert_eq!(call_result(Err(failure("no")), false), Err(agent_error));
     }
 }

@@ -14,7 +14,7 @@ use crate::sampler::proc::{self, kib_in, resident_in_status};
 /// Time between two samples.
 #[cfg(target_os = "linux")]
 pub(crate) const SAMPLE_INTERVAL: Duration = Duration::from_millis(250);
-/// Time between two samples; each sample starts a program.
+/// Time between two samples. It is longer than on Linux, because each sample runs `ps`.
 #[cfg(not(target_os = "linux"))]
 pub(crate) const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -29,63 +29,66 @@ pub(crate) struct GroupUsage {
 
 /// Returns the resource usage of each of `groups`, without processes that left their group.
 #[cfg(target_os = "linux")]
-pub(crate) fn used(groups: &BTreeSet<i32>) -> io::Result<BTreeMap<i32, GroupUsage>> {
+pub(crate) fn group_usage(groups: &BTreeSet<i32>) -> io::Result<BTreeMap<i32, GroupUsage>> {
     use std::fs;
 
-    let mut used: BTreeMap<i32, GroupUsage> = BTreeMap::new();
+    let mut usages: BTreeMap<i32, GroupUsage> = BTreeMap::new();
     for entry in fs::read_dir("/proc")?.flatten() {
         let is_process = entry.file_name().to_str().is_some_and(|name| name.parse::<u32>().is_ok());
         if !is_process {
             continue;
         }
-        // The process has ended meanwhile.
+        // Skips a process that has ended meanwhile.
         let Ok(stat) = fs::read_to_string(entry.path().join("stat")) else { continue };
         let group = tree::state_in_stat(&stat).map(|(_, _, group)| group);
         let Some(group) = group.filter(|group| groups.contains(group)) else { continue };
         let Ok(status) = fs::read_to_string(entry.path().join("status")) else { continue };
-        let used = used.entry(group).or_default();
-        used.kib += resident_in_status(&status);
-        used.cpu = proc::cpu_in_stat(&stat).map(|cpu| cpu + used.cpu.unwrap_or_default());
+        let usage = usages.entry(group).or_default();
+        usage.kib += resident_in_status(&status);
+        usage.cpu = proc::cpu_in_stat(&stat).map(|cpu| cpu + usage.cpu.unwrap_or_default());
     }
-    Ok(used)
+    Ok(usages)
 }
 
-/// Returns the same by means of `ps`, except for CPU time, which `ps` rounds to seconds.
+/// Returns the resource usage of each of `groups` by running `ps`. CPU time is omitted, because
+/// `ps` rounds it to seconds.
 #[cfg(not(target_os = "linux"))]
-pub(crate) fn used(groups: &BTreeSet<i32>) -> io::Result<BTreeMap<i32, GroupUsage>> {
+pub(crate) fn group_usage(groups: &BTreeSet<i32>) -> io::Result<BTreeMap<i32, GroupUsage>> {
     let output =
         std::process::Command::new("ps").args(["-A", "-o", "pgid=", "-o", "rss="]).output()?;
-    let mut used: BTreeMap<i32, GroupUsage> = BTreeMap::new();
+    let mut usages: BTreeMap<i32, GroupUsage> = BTreeMap::new();
     for line in String::from_utf8_lossy(&output.stdout).lines() {
         let mut columns = line.split_whitespace();
         let group = columns.next().and_then(|group| group.parse().ok());
         let kib = columns.next().and_then(|kib| kib.parse::<u64>().ok());
         if let Some((group, kib)) = group.zip(kib).filter(|(group, _)| groups.contains(group)) {
-            used.entry(group).or_default().kib += kib;
+            usages.entry(group).or_default().kib += kib;
         }
     }
-    Ok(used)
+    Ok(usages)
 }
 
-/// Returns the resident KiB of a process group, in which shared pages count once; `None` for a single
-/// process. The kernel reads the page tables for it, which takes milliseconds per GiB.
+/// Returns the resident KiB of a process group, with shared pages counted once; `None` for a single
+/// process. This is slow, because the kernel walks the page tables, which takes milliseconds per
+/// GiB.
 #[cfg(target_os = "linux")]
-pub(crate) fn without_duplicates(group: i32) -> Option<u64> {
+pub(crate) fn deduplicated_resident_kib(group: i32) -> Option<u64> {
     use std::fs;
 
     let members = tree::members(group).ok().filter(|members| members.len() > 1)?;
     let kib = |process: i32| {
         let read = |file: &str| fs::read_to_string(format!("/proc/{process}/{file}"));
-        // Each process has its share of the pages. Those of other users do not report it.
+        // `Pss` divides shared pages among their processes. It is unreadable for processes of other
+        // users, which count with their full resident size.
         let share = read("smaps_rollup").ok().and_then(|shares| kib_in(&shares, "Pss:"));
         share.unwrap_or_else(|| read("status").map_or(0, |status| resident_in_status(&status)))
     };
     Some(members.into_iter().map(kib).sum())
 }
 
-/// The system does not report shared pages.
+/// Returns `None`, because the system does not report shared pages.
 #[cfg(not(target_os = "linux"))]
-pub(crate) fn without_duplicates(_: i32) -> Option<u64> {
+pub(crate) fn deduplicated_resident_kib(_: i32) -> Option<u64> {
     None
 }
 
@@ -113,12 +116,16 @@ mod tests {
         let group = Pid::from_child(&program);
 
         let id = group.as_raw_pid();
-        let all = used(&BTreeSet::from([id])).unwrap()[&id].kib;
-        let once = without_duplicates(id);
+        let total_kib = group_usage(&BTreeSet::from([id])).unwrap()[&id].kib;
+        let deduplicated_kib = deduplicated_resident_kib(id);
         kill_process_group(group, Signal::KILL).unwrap();
         program.wait().unwrap();
 
-        assert!(all > 200 << 10, "{all}");
-        assert!(once.is_some_and(|once| (100 << 10..150 << 10).contains(&once)), "{once:?}");
+        assert!(total_kib > 200 << 10, "{total_kib}");
+        assert!(
+            deduplicated_kib
+                .is_some_and(|deduplicated_kib| (100 << 10..150 << 10).contains(&deduplicated_kib)),
+            "{deduplicated_kib:?}"
+        );
     }
 }

@@ -25,28 +25,29 @@ pub(crate) const SNAPSHOT: &str = "covey/snapshot";
 /// Method that restores a state, given in the parameter `state`.
 pub(crate) const RESTORE: &str = "covey/restore";
 
-/// Method that offers the state of an instance that lost the name, in the parameter `state`.
+/// Method that offers the state of a duplicate instance, which lost the agent's name, in the
+/// parameter `state`.
 pub(crate) const MERGE: &str = "covey/merge";
 
 /// Parsed line of a program's output.
 #[derive(Debug)]
 pub(crate) enum ProgramMessage {
-    /// Response to a call. `None` for an id that no call can have.
+    /// Response to a call. `id` is `None` if the response has no id that a call could have.
     Answer { id: Option<u64>, result: Result<Bytes, LocalCallError> },
     /// Text for the agent's log: a `log` notification, or a line that is not a message.
     Log(String),
     /// Request to the node; the id is JSON as written by the program, the parameters are JSON text.
     Request { id: String, method: String, params: Bytes },
     /// Request that cannot be parsed, and the reason.
-    Unreadable { id: String, why: String },
+    Unreadable { id: String, reason: String },
     /// The guard could not execute the program.
     NotStarted(String),
     /// Other notification, with the parameters as JSON text, empty if absent.
     Notification { method: String, params: Bytes },
 }
 
-/// Members of a message, or of its error. A truncated message yields the members before the break;
-/// the last of duplicate members counts.
+/// Members of the JSON object of a message, or of its error. A truncated message yields the members
+/// before the cut. If a member occurs twice, the last one counts.
 #[derive(Default)]
 struct MessageMembers<'a> {
     jsonrpc: Option<&'a RawValue>,
@@ -81,19 +82,21 @@ impl<'a> MessageMembers<'a> {
         serde_json::Deserializer::from_str(text).deserialize_map(self)
     }
 
-    /// Distinguishes responses from other objects, such as structured log lines. Languages that
-    /// omit members without a value send no result.
+    /// Distinguishes responses from other objects, such as structured log lines. `jsonrpc` and `id`
+    /// suffice, because some languages omit a `result` that is null.
     fn is_answer(&self) -> bool {
         self.id.is_some() && self.jsonrpc.or(self.result).or(self.error).is_some()
     }
 
-    fn result(&self, has_call: bool) -> Result<Bytes, LocalCallError> {
+    fn result(&self, has_valid_id: bool) -> Result<Bytes, LocalCallError> {
         if let Some(error) = non_null(self.error) {
             return Err(parse_error(error));
         }
-        if !has_call {
+        if !has_valid_id {
             let id = self.id.map_or("null", RawValue::get);
-            return Err(unusable(format!("the answer has the id {id}, which is no call's")));
+            return Err(unusable_response(format!(
+                "the answer has the id {id}, which is no call's"
+            )));
         }
         Ok(self.result.map_or(Bytes::from_static(b"null"), bytes))
     }
@@ -145,19 +148,21 @@ pub(crate) fn parse(line: &OutputLine) -> ProgramMessage {
         return ProgramMessage::Log(text.to_owned());
     }
     let mut members = MessageMembers::default();
-    let problem = match members.read(text) {
+    let parse_failure = match members.read(text) {
         _ if line.is_truncated() => Some(format!("it has {} bytes", line.length)),
-        read => read.err().map(|error| error.to_string()),
+        result => result.err().map(|error| error.to_string()),
     };
-    let end = if line.is_truncated() { &line.end } else { &line.bytes };
-    let end = problem.is_some().then(|| decode(end));
-    let last = end.as_deref().and_then(last_id);
-    let id = non_null(members.id.or(last));
-    match (non_null(members.method), id, problem) {
+    // If parsing stopped early, the id may still be found at the end of the line.
+    let tail = if line.is_truncated() { &line.end } else { &line.bytes };
+    let tail = parse_failure.is_some().then(|| decode(tail));
+    let trailing_id = tail.as_deref().and_then(last_id);
+    let id = non_null(members.id.or(trailing_id));
+    match (non_null(members.method), id, parse_failure) {
         (Some(_), Some(id), Some(reason)) => {
-            ProgramMessage::Unreadable { id: id.get().to_owned(), why: reason }
+            ProgramMessage::Unreadable { id: id.get().to_owned(), reason }
         }
-        // A program that wrote half a response to `initialize` has not started.
+        // A malformed response to `initialize` is only logged, so that the program does not count
+        // as started.
         (None, Some(id), Some(_)) if !line.is_truncated() && number(id) == Some(INITIALIZE) => {
             ProgramMessage::Log(text.to_owned())
         }
@@ -165,7 +170,7 @@ pub(crate) fn parse(line: &OutputLine) -> ProgramMessage {
             let error = if line.is_truncated() {
                 LocalCallError::TooBig { size: line.length, max: LocalCall::MAX_SIZE }
             } else {
-                unusable(format!("the answer is no JSON: {reason}"))
+                unusable_response(format!("the answer is no JSON: {reason}"))
             };
             ProgramMessage::Answer { id: number(id), result: Err(error) }
         }
@@ -213,11 +218,12 @@ fn string(value: &RawValue) -> String {
 /// Parses an integer, also if written as a float or as text.
 fn number<T: FromStr>(value: &RawValue) -> Option<T> {
     let text = value.get().trim_matches('"');
-    let whole = text.split_once('.').filter(|(_, zeros)| zeros.bytes().all(|digit| digit == b'0'));
-    whole.map_or(text, |(whole, _)| whole).parse().ok()
+    let integer_part =
+        text.split_once('.').filter(|(_, zeros)| zeros.bytes().all(|digit| digit == b'0'));
+    integer_part.map_or(text, |(integer_part, _)| integer_part).parse().ok()
 }
 
-/// Returns the id at the end of a message that cannot be parsed up to there.
+/// Returns the id at the very end of a message whose earlier part cannot be parsed.
 fn last_id(text: &str) -> Option<&RawValue> {
     let (_, id) = text.trim_end().strip_suffix('}')?.rsplit_once("\"id\":")?;
     serde_json::from_str(id).ok()
@@ -235,13 +241,13 @@ fn parse_error(error: &RawValue) -> LocalCallError {
 }
 
 /// Creates the error of a call with an unusable response.
-fn unusable(reason: String) -> LocalCallError {
+fn unusable_response(reason: String) -> LocalCallError {
     LocalCallError::agent(LocalCallError::INTERNAL_ERROR, reason)
 }
 
 fn notification(method: &str, params: Option<&RawValue>) -> ProgramMessage {
     let text = params.map_or("null", RawValue::get);
-    let known = match method {
+    let known_message = match method {
         "log" => serde_json::from_str(text)
             .ok()
             .map(|LogParams { message }| ProgramMessage::Log(message)),
@@ -250,7 +256,7 @@ fn notification(method: &str, params: Option<&RawValue>) -> ProgramMessage {
             .map(|NotStartedParams { error }| ProgramMessage::NotStarted(error)),
         _ => None,
     };
-    known.unwrap_or_else(|| ProgramMessage::Notification {
+    known_message.unwrap_or_else(|| ProgramMessage::Notification {
         method: method.to_owned(),
         params: params.map(bytes).unwrap_or_default(),
     })
@@ -300,12 +306,14 @@ pub(crate) fn begin(method: &str, params: &[u8]) -> Vec<u8> {
     if !params.is_empty() {
         line.extend(br#","params":"#);
         // Line breaks occur in JSON only between tokens, where a space is equivalent.
-        let spaced = |byte: &u8| if matches!(byte, b'\n' | b'\r') { b' ' } else { *byte };
-        line.extend(params.iter().map(spaced));
+        let replace_line_break =
+            |byte: &u8| if matches!(byte, b'\n' | b'\r') { b' ' } else { *byte };
+        line.extend(params.iter().map(replace_line_break));
     }
     line
 }
 
+/// Completes a request from `begin` with its id and the line end.
 pub(crate) fn finish(mut line: Vec<u8>, id: u64) -> Vec<u8> {
     line.extend(br#","id":"#);
     line.extend(id.to_string().bytes());
@@ -329,8 +337,8 @@ pub(crate) fn shutdown() -> Vec<u8> {
 }
 
 /// Encodes the response to a program's request; `id` is JSON as written by the program.
-pub(crate) fn answer(id: &str, asked: NodeApiResult) -> Vec<u8> {
-    let (kind, body) = match asked {
+pub(crate) fn answer(id: &str, response: NodeApiResult) -> Vec<u8> {
+    let (kind, body) = match response {
         Ok(result) => ("result", Vec::from(result)),
         Err(NodeApiError { code, message, data }) => {
             let mut error = format!(r#"{{"code":{code},"message":{}"#, json!(message)).into_bytes();
@@ -385,8 +393,8 @@ mod tests {
     #[test]
     fn responses_keep_the_id_verbatim() {
         let data = Bytes::from_static(b"[1]");
-        let declined = NodeApiError { code: -1, message: "no \"x\"".to_owned(), data };
-        let text = |asked| String::from_utf8(answer("\"a\"", asked)).unwrap();
+        let api_error = NodeApiError { code: -1, message: "no \"x\"".to_owned(), data };
+        let text = |response| String::from_utf8(answer("\"a\"", response)).unwrap();
 
         assert_eq!(
             text(Ok(Bytes::from_static(b"{}"))),
@@ -394,7 +402,7 @@ mod tests {
         );
         let error = r#"{"code":-1,"message":"no \"x\"","data":[1]}"#;
         assert_eq!(
-            text(Err(declined)),
+            text(Err(api_error)),
             format!("{{\"jsonrpc\":\"2.0\",\"error\":{error},\"id\":\"a\"}}\n")
         );
     }
@@ -404,7 +412,7 @@ mod tests {
     }
 
     /// Returns the id and the result of a response, or the code, message and data of an error.
-    fn answered(text: &str) -> (Option<u64>, Result<String, String>) {
+    fn parse_response(text: &str) -> (Option<u64>, Result<String, String>) {
         let ProgramMessage::Answer { id, result } = read(text) else { panic!("{text}") };
         let text = |bytes: Bytes| String::from_utf8(bytes.into()).unwrap();
         let error = |error: LocalCallError| {
@@ -420,7 +428,7 @@ mod tests {
     fn numbers_keep_every_digit() {
         let result = "123456789012345678901234567890.50";
 
-        let answer = answered(&format!(r#"{{"id":1,"result":{result}}}"#));
+        let answer = parse_response(&format!(r#"{{"id":1,"result":{result}}}"#));
 
         assert_eq!(answer, (Some(1), Ok(result.to_owned())));
     }
@@ -453,7 +461,7 @@ mod tests {
         ] {
             let result = result.map(str::to_owned).map_err(str::to_owned);
 
-            assert_eq!(answered(text), (id, result), "{text}");
+            assert_eq!(parse_response(text), (id, result), "{text}");
         }
     }
 
@@ -470,9 +478,9 @@ mod tests {
             (r#"{"id":"abc","result":1}"#, None, r#"-32603 the answer has the id "abc""#),
             (r#"{"id":null,"result":1}"#, None, "-32603 the answer has the id null"),
         ] {
-            let (found, result) = answered(text);
+            let (actual_id, result) = parse_response(text);
 
-            assert_eq!(found, id, "{text}");
+            assert_eq!(actual_id, id, "{text}");
             assert!(result.as_ref().is_err_and(|error| error.starts_with(reason)), "{result:?}");
         }
     }
@@ -489,14 +497,14 @@ mod tests {
             let line = Lines::new(text.as_bytes(), 100).next().await.unwrap().unwrap();
 
             let message = parse(&line);
-            let refused = if let ProgramMessage::Answer { id, result: Err(error) } = &message {
-                let size =
+            let is_refused = if let ProgramMessage::Answer { id, result: Err(error) } = &message {
+                let has_size =
                     matches!(error, LocalCallError::TooBig { size, .. } if *size == text.len());
-                is_answer && size && *id == Some(7)
+                is_answer && has_size && *id == Some(7)
             } else {
                 matches!(&message, ProgramMessage::Unreadable { id, .. } if !is_answer && id == "7")
             };
-            assert!(refused, "{message:?}");
+            assert!(is_refused, "{message:?}");
         }
     }
 
@@ -505,9 +513,9 @@ mod tests {
         let text = format!(r#"{{"method":"log","params":["{}"]}}"#, "x".repeat(1_000));
         let line = Lines::new(text.as_bytes(), 100).next().await.unwrap().unwrap();
 
-        let ProgramMessage::Log(logged) = parse(&line) else { panic!() };
+        let ProgramMessage::Log(log_text) = parse(&line) else { panic!() };
 
-        assert!(text.starts_with(&logged) && logged.len() >= 100, "{logged}");
+        assert!(text.starts_with(&log_text) && log_text.len() >= 100, "{log_text}");
     }
 
     #[test]

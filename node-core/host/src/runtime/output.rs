@@ -14,22 +14,23 @@ const READ_SIZE: usize = 8 << 10;
 pub(crate) struct UnfinishedLine {
     stream: LogStream,
     line: Vec<u8>,
-    /// Set after a carriage return: the next character restarts the line, as in progress bars.
-    restarts: bool,
+    /// Set after a carriage return. The next character then overwrites the line, as in a progress
+    /// bar.
+    is_after_carriage_return: bool,
 }
 
 /// Logs an output stream of a program, including unterminated lines.
-pub(crate) async fn log(mut from: impl AsyncRead + Unpin, stream: LogStream, log: InstanceLog) {
+pub(crate) async fn log(mut pipe: impl AsyncRead + Unpin, stream: LogStream, log: InstanceLog) {
     let mut output = UnfinishedLine::new(stream);
     let mut bytes = vec![0; READ_SIZE];
-    while let Ok(length @ 1..) = from.read(&mut bytes).await {
+    while let Ok(length @ 1..) = pipe.read(&mut bytes).await {
         output.append(bytes.get(..length).unwrap_or_default(), &log);
     }
 }
 
 impl UnfinishedLine {
     pub(crate) fn new(stream: LogStream) -> Self {
-        Self { stream, line: Vec::new(), restarts: false }
+        Self { stream, line: Vec::new(), is_after_carriage_return: false }
     }
 
     /// Appends output; each line end completes a line of the log.
@@ -38,14 +39,15 @@ impl UnfinishedLine {
             match byte {
                 b'\n' => {
                     let text = self.text();
-                    // The guard reports in a message that it could not execute the program.
+                    // If the guard could not execute the program, it prints a JSON message. Only
+                    // the error text of that message is logged.
                     let error = text.contains(NOT_STARTED).then(|| message::start_error(&text));
                     log.write(self.stream, error.flatten().unwrap_or(text));
                     *self = Self::new(self.stream);
                 }
-                b'\r' => self.restarts = true,
+                b'\r' => self.is_after_carriage_return = true,
                 byte => {
-                    if std::mem::take(&mut self.restarts) {
+                    if std::mem::take(&mut self.is_after_carriage_return) {
                         self.line.clear();
                     }
                     if self.line.len() < LogLine::MAX_LEN {
@@ -78,14 +80,14 @@ mod tests {
         let name = Name::new("a").unwrap();
         let log = logs.open(&name);
         let mut output = UnfinishedLine::new(LogStream::Stderr);
-        let mut shown = |written: &str| {
-            output.append(written.as_bytes(), &log);
+        let mut append_and_read = |text: &str| {
+            output.append(text.as_bytes(), &log);
             logs.recent(&name, 10).into_iter().map(|line| line.text).collect::<Vec<_>>()
         };
 
-        assert_eq!(shown("loading … "), ["loading … "]);
-        assert_eq!(shown("done\r\n10%\r20%\r"), ["loading … done", "20%"]);
-        assert_eq!(shown("100%"), ["loading … done", "100%"]);
-        assert_eq!(shown("\n\nend"), ["loading … done", "100%", "", "end"]);
+        assert_eq!(append_and_read("loading … "), ["loading … "]);
+        assert_eq!(append_and_read("done\r\n10%\r20%\r"), ["loading … done", "20%"]);
+        assert_eq!(append_and_read("100%"), ["loading … done", "100%"]);
+        assert_eq!(append_and_read("\n\nend"), ["loading … done", "100%", "", "end"]);
     }
 }

@@ -31,47 +31,48 @@ pub(crate) struct AssignedPort {
 /// exits at once.
 const SETTLE_TIME: Duration = Duration::from_millis(200);
 /// Longest interval between the checks of a starting program.
-const START_INTERVAL: Duration = Duration::from_millis(200);
-/// Time for which a stated port may still be in use. Killed processes of the last instance close
-/// their sockets a moment after its end.
-const RELEASE_TIME: Duration = Duration::from_millis(500);
+const START_CHECK_INTERVAL: Duration = Duration::from_millis(200);
+/// Time to wait for a fixed port that is still in use. Killed processes of the previous instance
+/// close their sockets a moment after its end.
+const RELEASE_TIMEOUT: Duration = Duration::from_millis(500);
 /// Interval between attempts to use a port that is in use.
 const RELEASE_INTERVAL: Duration = Duration::from_millis(20);
 
-/// Selects the numbers of the ports: the stated ones, or free ones.
+/// Assigns a number to each port: the fixed number of the specification, or else a free one.
 pub(crate) async fn assign(ports: &[Port]) -> Result<Vec<AssignedPort>, ProgramStartError> {
     // All ports stay open until the last is chosen, so that no number is chosen twice.
-    let mut open = Vec::new();
-    let mut assigned = Vec::new();
+    let mut listeners = Vec::new();
+    let mut assigned_ports = Vec::new();
     for port in ports {
-        let wanted = port.number.unwrap_or(0);
-        let listener = match bind(wanted).await {
+        let requested_number = port.number.unwrap_or(0);
+        let listener = match bind(requested_number).await {
             Err(error) if error.kind() == io::ErrorKind::AddrInUse => {
                 return Err(ProgramStartError::CannotRun(format!(
-                    "port {wanted} is in use; end the other program, or let Covey choose a free \
+                    "port {requested_number} is in use; end the other program, or let Covey choose a free \
                      port, which the program gets as PORT"
                 )));
             }
             Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
                 return Err(ProgramStartError::CannotRun(format!(
-                    "port {wanted} needs more rights than the node has; use one above 1023"
+                    "port {requested_number} needs more rights than the node has; use one above 1023"
                 )));
             }
             listener => listener?,
         };
-        assigned.push(AssignedPort {
+        assigned_ports.push(AssignedPort {
             local: LocalPort::new(port, listener.local_addr()?.port()),
             variable: port.variable(),
             in_container: None,
         });
-        open.push(listener);
+        listeners.push(listener);
     }
-    Ok(assigned)
+    Ok(assigned_ports)
 }
 
-/// Listens at a port of loopback, once the last instance has released the port.
+/// Binds a port on loopback. Retries for a short time, in case the previous instance still holds
+/// the port.
 async fn bind(number: u16) -> io::Result<TcpListener> {
-    let deadline = Instant::now() + RELEASE_TIME;
+    let deadline = Instant::now() + RELEASE_TIMEOUT;
     loop {
         match TcpListener::bind((Ipv4Addr::LOCALHOST, number)) {
             Err(error) if error.kind() == io::ErrorKind::AddrInUse && Instant::now() < deadline => {
@@ -82,17 +83,18 @@ async fn bind(number: u16) -> io::Result<TcpListener> {
     }
 }
 
-/// Selects the numbers at which the ports of a container are published. A TCP port has the same
-/// number on every node, and HTTP ports get free numbers. A port without a stated number has the
-/// same one in the container.
+/// Assigns the numbers on the host under which the ports of a container are published.
+///
+/// A TCP port has the same number on every node, and HTTP ports get free numbers. A port without a
+/// number in the specification uses the host's number inside the container too.
 pub(crate) async fn publish(ports: &[Port]) -> Result<Vec<AssignedPort>, ProgramStartError> {
-    let published = ports.iter().map(|port| Port { number: port.tcp_number(), ..port.clone() });
-    let mut assigned = assign(&published.collect::<Vec<_>>()).await?;
-    for (published, port) in assigned.iter_mut().zip(ports) {
-        published.in_container = Some(port.number.unwrap_or(published.local.number));
-        published.local.is_published = true;
+    let host_ports = ports.iter().map(|port| Port { number: port.tcp_number(), ..port.clone() });
+    let mut assigned_ports = assign(&host_ports.collect::<Vec<_>>()).await?;
+    for (assigned_port, port) in assigned_ports.iter_mut().zip(ports) {
+        assigned_port.in_container = Some(port.number.unwrap_or(assigned_port.local.number));
+        assigned_port.local.is_published = true;
     }
-    Ok(assigned)
+    Ok(assigned_ports)
 }
 
 /// Returns the environment variables with the numbers of the ports.
@@ -124,7 +126,8 @@ pub(crate) async fn watch_start(ports: Vec<AssignedPort>, signals: mpsc::Sender<
     }
 }
 
-/// Signals the end of a program when a port that was healthy has failed its check too often.
+/// Waits until all ports are healthy, and then signals a failure once any port has failed its check
+/// too often.
 pub(crate) async fn watch(ports: Vec<AssignedPort>, signals: mpsc::Sender<Signal>) {
     wait_until_healthy(&ports).await;
     if ports.is_empty() {
@@ -132,12 +135,12 @@ pub(crate) async fn watch(ports: Vec<AssignedPort>, signals: mpsc::Sender<Signal
     }
     let checks = ports.iter().map(|port| Box::pin(port.local.until_unhealthy()));
     let (reason, ..) = futures::future::select_all(checks).await;
-    let _program_gone = signals.send(Signal::Over(reason)).await;
+    let _program_gone = signals.send(Signal::Failed(reason)).await;
 }
 
 async fn wait_until_healthy(ports: &[AssignedPort]) {
     for port in ports {
-        port.local.until_healthy(START_INTERVAL).await;
+        port.local.until_healthy(START_CHECK_INTERVAL).await;
     }
 }
 
@@ -159,23 +162,23 @@ mod tests {
     #[tokio::test]
     async fn ports_get_free_numbers_and_are_named_in_the_command() {
         let ports = assign(&[port("web", None), port("admin-ui", None)]).await.unwrap();
-        let numbers = [0, 1].map(|place| ports[place].local.number);
+        let numbers = [0, 1].map(|index| ports[index].local.number);
         let variables = variables(&ports);
 
         assert_ne!(numbers[0], numbers[1]);
         assert_eq!(variables["PORT"], numbers[0].to_string());
-        let expanded = expand("--port=${PORT} --ui=${PORT_ADMIN_UI} ${OTHER}", &variables);
-        assert_eq!(expanded, format!("--port={} --ui={} ${{OTHER}}", numbers[0], numbers[1]));
+        let command_line = expand("--port=${PORT} --ui=${PORT_ADMIN_UI} ${OTHER}", &variables);
+        assert_eq!(command_line, format!("--port={} --ui={} ${{OTHER}}", numbers[0], numbers[1]));
     }
 
     #[tokio::test(start_paused = true)]
     async fn port_of_another_program_is_refused_with_the_remedy() {
-        let other = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
-        let taken = other.local_addr().unwrap().port();
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
+        let taken_port = listener.local_addr().unwrap().port();
 
-        let refused = assign(&[port("web", Some(taken))]).await;
+        let result = assign(&[port("web", Some(taken_port))]).await;
 
-        let Err(ProgramStartError::CannotRun(reason)) = refused else { panic!("{refused:?}") };
-        assert!(reason.contains(&format!("port {taken} is in use")), "{reason}");
+        let Err(ProgramStartError::CannotRun(reason)) = result else { panic!("{result:?}") };
+        assert!(reason.contains(&format!("port {taken_port} is in use")), "{reason}");
     }
 }

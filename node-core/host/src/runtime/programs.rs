@@ -61,30 +61,32 @@ pub(crate) struct Programs {
     pub(crate) container_network: watch::Sender<Option<ContainerNetwork>>,
     starts: PendingStarts,
     /// Leases of exclusive agents.
-    terms: Mutex<BTreeMap<Name, LeaseTerm>>,
+    leases: Mutex<BTreeMap<Name, LeaseTerm>>,
 }
 
-/// Lease of an exclusive agent: its end, and the process group that runs under it.
+/// Lease of an exclusive agent.
 #[derive(Clone, Copy, Debug, Default)]
 struct LeaseTerm {
+    /// End of the lease, in time since the machine booted.
     until: Duration,
+    /// Process group that runs under the lease.
     group: Option<u32>,
 }
 
-/// Running process groups, for the memory limits.
+/// Instances by the id of their process group, for enforcing memory limits.
 #[derive(Debug, Default)]
 struct ProcessGroups {
     instances: Mutex<BTreeMap<i32, Weak<Instance>>>,
 }
 
-/// Parts of one instance.
+/// References to the parts of one instance that its program or container needs.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ProgramParts<'a> {
     pub(crate) instance: &'a Arc<Instance>,
     pub(crate) spec: &'a AgentSpec,
     pub(crate) mailbox: &'a Mailbox,
     pub(crate) log: &'a InstanceLog,
-    /// Secrets, once the instance starts; its log masks them.
+    /// Secrets of the instance, empty before its start. The log masks their values.
     pub(crate) secrets: &'a [(SecretName, SecretValue)],
 }
 
@@ -103,16 +105,19 @@ impl ProgramParts<'_> {
             ("COVEY_NODE", node.to_string()),
             ("COVEY_EPOCH", self.instance.epoch.0.to_string()),
         ];
-        let own = |(name, value): (&str, String)| (name.to_owned(), value);
-        let numbers = ports.iter().map(|(name, number)| own((*name, number.clone())));
-        let mut variables: BTreeMap<_, _> = numbers.collect();
+        let to_owned_pair = |(name, value): (&str, String)| (name.to_owned(), value);
+        let port_variables =
+            ports.iter().map(|(name, number)| to_owned_pair((*name, number.clone())));
+        let mut variables: BTreeMap<_, _> = port_variables.collect();
         variables.extend(
-            env.iter().map(|(name, value)| own((name.as_str(), ports::expand(value, ports)))),
+            env.iter()
+                .map(|(name, value)| to_owned_pair((name.as_str(), ports::expand(value, ports)))),
         );
         let secrets = self.secrets.iter();
-        variables
-            .extend(secrets.map(|(name, value)| own((name.as_str(), value.reveal().to_owned()))));
-        variables.extend(identity.into_iter().chain(token).map(own));
+        variables.extend(
+            secrets.map(|(name, value)| to_owned_pair((name.as_str(), value.reveal().to_owned()))),
+        );
+        variables.extend(identity.into_iter().chain(token).map(to_owned_pair));
         variables
     }
 }
@@ -126,7 +131,7 @@ impl Programs {
         files::sweep(&config.work_dir);
         tree::resume_below(&config.data_dir);
         let groups = Arc::new(ProcessGroups::default());
-        tasks.spawn_critical("memory limits", watch(Arc::downgrade(&groups)));
+        tasks.spawn_critical("memory limits", enforce_memory_limits(Arc::downgrade(&groups)));
         let swept = Arc::new(OnceCell::new());
         tasks.spawn(container::sweep_at_start(Arc::clone(&swept), config.node));
         let folders = DataFolders::new(config.node, config.wall, &config.data_dir, config.content);
@@ -142,22 +147,22 @@ impl Programs {
             swept,
             container_network,
             starts: PendingStarts::default(),
-            terms: Mutex::default(),
+            leases: Mutex::default(),
         }
     }
 
     /// Runs a program or container until its end, and calls `started` once it accepts calls or
     /// connections. Returns the exit reason, and whether a message was in progress.
-    pub(crate) async fn live(
+    pub(crate) async fn run_to_end(
         &self,
-        part: ProgramParts<'_>,
+        context: ProgramParts<'_>,
         orders: &mut mpsc::Receiver<TerminateOrder>,
         started: impl FnMut() + Send,
     ) -> (ExitReason, bool) {
-        if let Runtime::Container(container) = &part.spec.runtime {
-            return (container::live(self, part, container, orders, started).await, false);
+        if let Runtime::Container(container) = &context.spec.runtime {
+            return (container::run_to_end(self, context, container, orders, started).await, false);
         }
-        run::live(self, part, orders, started).await
+        run::run_to_end(self, context, orders, started).await
     }
 
     /// Runs the program of a job; see [`Host::run_job`](crate::Host::run_job).
@@ -170,7 +175,7 @@ impl Programs {
         job::run(self, job, spool, stop).await
     }
 
-    /// Returns secrets with their values.
+    /// Fetches the values of the secrets `names` from the node.
     pub(crate) async fn secrets(
         &self,
         names: &[SecretName],
@@ -178,8 +183,8 @@ impl Programs {
         if names.is_empty() {
             return Ok(AgentSecrets::new());
         }
-        let found = self.agent_api.secrets(names.to_vec()).await;
-        found.map_err(ProgramStartError::CannotRun)
+        let result = self.agent_api.secrets(names.to_vec()).await;
+        result.map_err(ProgramStartError::CannotRun)
     }
 
     /// Returns the variable with the path of an agent's data folder, if there is one.
@@ -199,12 +204,12 @@ impl Programs {
             return Ok(());
         };
         files::remove(folder)?;
-        let written = self.agent_api.files(*tree, folder.to_owned()).await;
-        written.map_err(ProgramStartError::CannotRun)
+        let result = self.agent_api.files(*tree, folder.to_owned()).await;
+        result.map_err(ProgramStartError::CannotRun)
     }
 
     /// Starts the timeout for the start of a program.
-    pub(crate) fn starts(&self, limit_ms: u64) -> ProgramStart {
+    pub(crate) fn begin_start_timeout(&self, limit_ms: u64) -> ProgramStart {
         self.starts.begin(Duration::from_millis(limit_ms))
     }
 
@@ -215,38 +220,43 @@ impl Programs {
     /// Extends the lease of an exclusive agent's program.
     pub(crate) async fn extend_lease(&self, name: &Name, until: Duration) {
         let group = {
-            let mut terms = self.terms.lock();
-            let term = terms.entry(name.clone()).or_default();
-            term.until = until;
-            term.group
+            let mut leases = self.leases.lock();
+            let lease = leases.entry(name.clone()).or_default();
+            lease.until = until;
+            lease.group
         };
         if let (Some(group), Ok(spawner)) = (group, self.spawner()) {
             spawner.extend_lease(group, until).await;
         }
     }
 
-    /// Drops the lease of an exclusive agent; none of its programs runs, or will before the next
-    /// grant.
+    /// Forgets the lease of an exclusive agent. No program of the agent may be running, or start
+    /// before the next grant.
     pub(crate) fn drop_lease(&self, name: &Name) {
-        self.terms.lock().remove(name);
+        self.leases.lock().remove(name);
     }
 
     /// Returns the end of the lease of an exclusive agent's instance; `None` for other agents.
-    pub(crate) fn term(&self, instance: &Instance) -> Option<Duration> {
+    pub(crate) fn lease_end(&self, instance: &Instance) -> Option<Duration> {
         instance.token?;
-        Some(self.terms.lock().get(&instance.name).copied().unwrap_or_default().until)
+        Some(self.leases.lock().get(&instance.name).copied().unwrap_or_default().until)
     }
 
     /// Records the process group of an exclusive agent's program, or its end with `None`. Returns
     /// the end of the lease, which may have changed meanwhile.
-    pub(crate) fn runs_in(&self, instance: &Instance, group: Option<u32>) -> Option<Duration> {
+    pub(crate) fn set_process_group(
+        &self,
+        instance: &Instance,
+        group: Option<u32>,
+    ) -> Option<Duration> {
         instance.token?;
-        let mut terms = self.terms.lock();
-        let term = terms.get_mut(&instance.name)?;
-        term.group = group;
-        Some(term.until)
+        let mut leases = self.leases.lock();
+        let lease = leases.get_mut(&instance.name)?;
+        lease.group = group;
+        Some(lease.until)
     }
 
+    /// Starts enforcing the memory limit of `instance` on the process group `group`.
     pub(crate) fn watch(&self, group: i32, instance: &Arc<Instance>) {
         self.groups.instances.lock().insert(group, Arc::downgrade(instance));
     }
@@ -257,12 +267,14 @@ impl Programs {
 }
 
 /// Kills instances that exceed their memory limit; ends with the host.
-async fn watch(groups: Weak<ProcessGroups>) {
-    /// Pause after a count of shared pages, as a multiple of its duration: 5 % of a CPU.
-    const PAUSE: u32 = 20;
+async fn enforce_memory_limits(groups: Weak<ProcessGroups>) {
+    /// Pause after an exact measurement of a group, as a multiple of the time that the measurement
+    /// took. This limits the cost to 5 % of a CPU.
+    const PAUSE_FACTOR: u32 = 20;
 
-    // Groups that are below their limits only without duplicates.
-    let mut paused: BTreeMap<i32, time::Instant> = BTreeMap::new();
+    // Groups that are below their limits only if shared pages count once, each with the earliest
+    // time for the next exact measurement.
+    let mut next_measurements: BTreeMap<i32, time::Instant> = BTreeMap::new();
     loop {
         time::sleep(memory::SAMPLE_INTERVAL).await;
         let Some(groups) = groups.upgrade() else { return };
@@ -272,29 +284,33 @@ async fn watch(groups: Weak<ProcessGroups>) {
             drop(groups);
             continue;
         }
-        let used = match task::spawn_blocking(move || memory::used(&ids)).await {
-            Ok(Ok(used)) => used,
+        let usages = match task::spawn_blocking(move || memory::group_usage(&ids)).await {
+            Ok(Ok(usages)) => usages,
             Ok(Err(error)) => {
                 tracing::warn!(%error, "memory of agents cannot be read");
                 continue;
             }
             Err(_runtime_ends) => return,
         };
-        paused.retain(|_, until| *until > time::Instant::now());
-        for (group, memory::GroupUsage { kib, cpu }) in used {
+        next_measurements.retain(|_, until| *until > time::Instant::now());
+        for (group, memory::GroupUsage { kib, cpu }) in usages {
             let instance = groups.instances.lock().get(&group).and_then(Weak::upgrade);
             let Some(instance) = instance else { continue };
-            instance.meter.set_use(cpu, kib);
+            instance.meter.set_usage(cpu, kib);
             let limit_mib = instance.limits.memory_mib;
             let limit_kib = u64::from(limit_mib) * 1_024;
-            if kib <= limit_kib || paused.contains_key(&group) {
+            if kib <= limit_kib || next_measurements.contains_key(&group) {
                 continue;
             }
-            let begun = time::Instant::now();
-            let counted = task::spawn_blocking(move || memory::without_duplicates(group)).await;
-            let kib = counted.ok().flatten().unwrap_or(kib);
+            // The sum over the processes counts shared pages repeatedly, so measure exactly before
+            // killing the instance.
+            let start = time::Instant::now();
+            let exact_kib =
+                task::spawn_blocking(move || memory::deduplicated_resident_kib(group)).await;
+            let kib = exact_kib.ok().flatten().unwrap_or(kib);
             if kib <= limit_kib {
-                paused.insert(group, time::Instant::now() + PAUSE * begun.elapsed());
+                next_measurements
+                    .insert(group, time::Instant::now() + PAUSE_FACTOR * start.elapsed());
             } else {
                 let used_mib = u32::try_from(kib.div_ceil(1_024)).unwrap_or(u32::MAX);
                 instance.kill(ExitReason::OverMemory { used_mib, limit_mib });

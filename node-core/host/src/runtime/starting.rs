@@ -16,16 +16,17 @@ use tokio::time::Instant;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct PendingStarts(Arc<AtomicU32>);
 
-/// Start of a program, until the response to `initialize`.
+/// Timeout of a starting program, which runs until the response to `initialize`.
 ///
-/// Time counts in full only while each starting program has a CPU to itself. Interpreters and their
-/// imports take a second of CPU time, so a hundred simultaneous starts take minutes.
+/// The timeout runs more slowly while more programs are starting than there are CPUs. An
+/// interpreter and its imports take a second of CPU time, so a hundred simultaneous starts take
+/// minutes.
 #[derive(Debug)]
 pub(crate) struct ProgramStart {
     starts: PendingStarts,
     processors: u32,
     remaining: Duration,
-    counted: Instant,
+    last_check: Instant,
 }
 
 impl PendingStarts {
@@ -37,19 +38,20 @@ impl PendingStarts {
             starts: self.clone(),
             processors: u32::try_from(processors).unwrap_or(u32::MAX),
             remaining: limit,
-            counted: Instant::now(),
+            last_check: Instant::now(),
         }
     }
 }
 
 impl ProgramStart {
-    /// Counts the time since the last call; returns `true` once the timeout has elapsed.
+    /// Subtracts the program's share of the time since the last call from the timeout. Returns
+    /// `true` once the timeout has elapsed.
     pub(crate) fn is_overdue(&mut self) -> bool {
         let now = Instant::now();
-        let passed = now - std::mem::replace(&mut self.counted, now);
+        let elapsed = now - std::mem::replace(&mut self.last_check, now);
         let programs = self.starts.0.load(Ordering::Relaxed).max(1);
         self.remaining =
-            self.remaining.saturating_sub(passed * self.processors.min(programs) / programs);
+            self.remaining.saturating_sub(elapsed * self.processors.min(programs) / programs);
         self.remaining.is_zero()
     }
 }
@@ -70,17 +72,17 @@ mod tests {
     async fn start_timeout_grows_with_concurrent_starts() {
         let starts = PendingStarts::default();
         let limit = Duration::from_secs(10);
-        let mut alone = starts.begin(limit);
-        alone.processors = 2;
+        let mut start = starts.begin(limit);
+        start.processors = 2;
         tokio::time::advance(Duration::from_secs(9)).await;
-        assert!(!alone.is_overdue());
+        assert!(!start.is_overdue());
 
-        let others: Vec<_> = (1..100).map(|_| starts.begin(limit)).collect();
+        let other_starts: Vec<_> = (1..100).map(|_| starts.begin(limit)).collect();
         tokio::time::advance(Duration::from_secs(49)).await;
-        assert!(!alone.is_overdue());
+        assert!(!start.is_overdue());
 
-        drop(others);
+        drop(other_starts);
         tokio::time::advance(Duration::from_secs(1)).await;
-        assert!(alone.is_overdue());
+        assert!(start.is_overdue());
     }
 }

@@ -18,8 +18,10 @@ use crate::log::InstanceLog;
 #[derive(Debug)]
 pub(crate) struct Supervisor {
     pub(crate) signals: mpsc::Receiver<Signal>,
-    /// Allows the writer to continue after the first line; present until the program has started.
+    /// Signals the task that writes to the program's input to send the messages after the first
+    /// line. `None` once the program has started.
     ready: Option<oneshot::Sender<()>>,
+    /// Start timeout; `None` once the program has started.
     start: Option<ProgramStart>,
 }
 
@@ -48,18 +50,18 @@ impl Supervisor {
         self.ready.is_none()
     }
 
-    /// Waits until the program has ended or must end; `ended` completes with the program. Calls
-    /// `started` once the program has started.
+    /// Waits until the program has ended or must end. The future `ended` must complete when the
+    /// program exits. Calls `started` once the program has started.
     pub(crate) async fn follow(
         &mut self,
-        part: ProgramParts<'_>,
+        context: ProgramParts<'_>,
         orders: &mut mpsc::Receiver<TerminateOrder>,
         started: &mut (impl FnMut() + Send),
         ended: impl Future<Output = ()> + Send,
     ) -> Verdict {
-        let limit_ms = part.instance.limits.handle_ms;
+        let limit_ms = context.instance.limits.handle_ms;
         let limit = Duration::from_millis(limit_ms);
-        // A quarter of the limit, which bounds the delay in detecting an overdue call.
+        // Check at least four times per time limit, so that an overdue call is detected soon.
         let mut ticks =
             time::interval((limit / 4).clamp(Duration::from_millis(1), Duration::from_millis(250)));
         ticks.set_missed_tick_behavior(time::MissedTickBehavior::Delay);
@@ -68,14 +70,14 @@ impl Supervisor {
             tokio::select! {
                 () = &mut ended => return Verdict::Ended,
                 Some(signal) = self.signals.recv() => match signal {
-                    Signal::Over(reason) => {
+                    Signal::Failed(reason) => {
                         self.ready = None;
-                        part.instance.refuse_calls();
-                        return Verdict::Stop(part.spec.stop_grace(), reason);
+                        context.instance.refuse_calls();
+                        return Verdict::Stop(context.spec.stop_grace(), reason);
                     }
                     Signal::Ready => if let Some(ready) = self.ready.take() {
                         self.start = None;
-                        part.mailbox.open();
+                        context.mailbox.open();
                         started();
                         let _writer_gone = ready.send(());
                     },
@@ -90,10 +92,10 @@ impl Supervisor {
                 },
                 _ = ticks.tick() => if self.ready.is_some() {
                     if self.start.as_mut().is_some_and(ProgramStart::is_overdue) {
-                        let error = describe_timeout(part);
+                        let error = describe_timeout(context);
                         return Verdict::Kill(ExitReason::NotStarted { error });
                     }
-                } else if part.mailbox.is_overdue(limit) {
+                } else if context.mailbox.is_overdue(limit) {
                     return Verdict::Kill(ExitReason::OverTime { limit_ms });
                 },
             }
@@ -101,22 +103,24 @@ impl Supervisor {
     }
 }
 
-/// Waits for an order to kill the instance, which is being stopped. Returns the exit reason.
-pub(crate) async fn killed(orders: &mut mpsc::Receiver<TerminateOrder>) -> ExitReason {
-    let begun = time::Instant::now();
+/// Waits for an order to kill an instance that is stopping gracefully, and returns the exit reason.
+pub(crate) async fn wait_for_kill_order(orders: &mut mpsc::Receiver<TerminateOrder>) -> ExitReason {
+    let start = time::Instant::now();
     loop {
         match orders.recv().await {
             Some(TerminateOrder::Stop(_)) => {}
             Some(TerminateOrder::Kill(ExitReason::Stopped)) | None => {
-                return ExitReason::stop_timeout(begun.elapsed());
+                return ExitReason::stop_timeout(start.elapsed());
             }
             Some(TerminateOrder::Kill(reason)) => return reason,
         }
     }
 }
 
-/// Returns the exit reason of an instance that was stopped for `reason`; `kill` is the reason why
-/// it had to be killed, if it was. A fault that led to the stop remains the reason.
+/// Returns the exit reason of an instance that was stopped for `reason`.
+///
+/// `kill` is the reason for killing the instance, if the graceful stop failed. If a fault caused
+/// the stop, the fault remains the exit reason and `kill` is only logged.
 pub(crate) fn stop_reason(
     reason: ExitReason,
     kill: Option<ExitReason>,
@@ -132,37 +136,41 @@ pub(crate) fn stop_reason(
     }
 }
 
-/// Recognizes a program that cannot run on this node by its end before its start: by the exit codes
-/// with which shells and `env` report a missing (127) or non-executable (126) program, and by the
-/// last line of a container whose image is for another architecture.
+/// Turns the exit of a program that never finished starting into `ExitReason::CannotRun` if the
+/// program cannot run on this node.
+///
+/// Shells and `env` exit with 127 for a missing program and with 126 for a non-executable one. A
+/// container whose image is for another architecture is recognized by its last log line.
 pub(crate) fn classify_early_exit(reason: ExitReason, log: &InstanceLog) -> ExitReason {
-    const FOREIGN: &str = "exec format error";
+    const WRONG_ARCHITECTURE_MESSAGE: &str = "exec format error";
 
     let ExitReason::Exited { code } = reason else { return reason };
-    let last = log.last_lines().pop();
-    let is_foreign = last.as_ref().is_some_and(|line| line.to_lowercase().contains(FOREIGN));
-    if !matches!(code, 126 | 127) && !is_foreign {
+    let last_line = log.last_lines().pop();
+    let is_wrong_architecture = last_line
+        .as_ref()
+        .is_some_and(|line| line.to_lowercase().contains(WRONG_ARCHITECTURE_MESSAGE));
+    if !matches!(code, 126 | 127) && !is_wrong_architecture {
         return reason;
     }
-    let error = last.unwrap_or_else(|| "a program that it starts is missing".to_owned());
+    let error = last_line.unwrap_or_else(|| "a program that it starts is missing".to_owned());
     ExitReason::CannotRun { error }
 }
 
 /// Describes a program that did not start in time, and the remedies.
-fn describe_timeout(part: ProgramParts<'_>) -> String {
-    let limit = Duration::from_millis(part.instance.limits.start_ms);
-    if !part.spec.reads_input() {
-        let address = match part.spec.runtime {
+fn describe_timeout(context: ProgramParts<'_>) -> String {
+    let limit = Duration::from_millis(context.instance.limits.start_ms);
+    if !context.spec.reads_input() {
+        let address = match context.spec.runtime {
             Runtime::Container(_) => "0.0.0.0 in its container",
             Runtime::Program(_) | Runtime::Builtin { .. } | Runtime::Endpoint { .. } => "127.0.0.1",
         };
-        let expected = part.instance.ports().iter().map(|port| {
+        let expectations = context.instance.ports().iter().map(|port| {
             port.local.expectation(&format!("port {} of {address}", port.own_number()))
         });
         return format!(
             "it did not {} within {limit:?}; it gets the number as PORT, and may be given longer \
              (`--start-timeout`, `limits.start_ms`)",
-            expected.collect::<Vec<_>>().join(" and ")
+            expectations.collect::<Vec<_>>().join(" and ")
         );
     }
     format!(

@@ -17,6 +17,7 @@ pub(crate) struct InstanceTable(Sharded<InstanceShard>);
 #[derive(Debug, Default)]
 struct InstanceShard {
     instances: RwLock<NameMap<Vec<Arc<Instance>>>>,
+    /// Number of completed calls.
     handled: AtomicU64,
 }
 
@@ -24,26 +25,29 @@ struct InstanceShard {
 #[derive(Debug)]
 pub(crate) enum InstanceLookup {
     /// Requested instance.
-    Life(Arc<Instance>),
-    /// Another instance of the agent.
-    Other,
+    Found(Arc<Instance>),
+    /// The agent has instances on this node, but none with the requested epoch.
+    OtherEpoch,
     /// No instance of the agent.
-    Nothing,
+    Missing,
 }
 
 impl InstanceTable {
     pub(crate) fn find(&self, name: &Name, epoch: Epoch) -> InstanceLookup {
-        let instances = self.0.of(name).instances.read();
-        let Some(instances) = instances.get(name) else { return InstanceLookup::Nothing };
+        let instances = self.0.shard_for(name).instances.read();
+        let Some(instances) = instances.get(name) else { return InstanceLookup::Missing };
         instances
             .iter()
             .find(|instance| instance.epoch == epoch)
-            .map_or(InstanceLookup::Other, |instance| InstanceLookup::Life(Arc::clone(instance)))
+            .map_or(InstanceLookup::OtherEpoch, |instance| {
+                InstanceLookup::Found(Arc::clone(instance))
+            })
     }
 
-    /// Adds an instance; fails with the latest epoch if the same or a later instance is here.
+    /// Adds an instance. Fails with the highest known epoch if the table already has an instance of
+    /// the agent with the same or a higher epoch.
     pub(crate) fn add(&self, instance: Arc<Instance>) -> Result<(), Epoch> {
-        let mut instances = self.0.of(&instance.name).instances.write();
+        let mut instances = self.0.shard_for(&instance.name).instances.write();
         let instances = instances.entry(instance.name.clone()).or_default();
         match instances.iter().map(|other| other.epoch).max() {
             Some(latest) if latest >= instance.epoch => Err(latest),
@@ -55,7 +59,7 @@ impl InstanceTable {
     }
 
     pub(crate) fn remove(&self, name: &Name, epoch: Epoch) {
-        let mut shard = self.0.of(name).instances.write();
+        let mut shard = self.0.shard_for(name).instances.write();
         if let Some(instances) = shard.get_mut(name) {
             instances.retain(|instance| instance.epoch != epoch);
             if instances.is_empty() {
@@ -66,23 +70,24 @@ impl InstanceTable {
 
     /// Returns the latest instance of an agent.
     pub(crate) fn latest(&self, name: &Name) -> Option<Arc<Instance>> {
-        let shard = self.0.of(name).instances.read();
+        let shard = self.0.shard_for(name).instances.read();
         shard.get(name)?.iter().max_by_key(|instance| instance.epoch).map(Arc::clone)
     }
 
     pub(crate) fn all(&self) -> Vec<Arc<Instance>> {
-        let of = |shard: &InstanceShard| -> Vec<_> {
+        let instances_of = |shard: &InstanceShard| -> Vec<_> {
             let instances = shard.instances.read();
             instances.values().flatten().map(Arc::clone).collect()
         };
-        self.0.iter().flat_map(of).collect()
+        self.0.iter().flat_map(instances_of).collect()
     }
 
     /// Counts a completed call.
     pub(crate) fn count(&self, name: &Name) {
-        self.0.of(name).handled.fetch_add(1, Ordering::Relaxed);
+        self.0.shard_for(name).handled.fetch_add(1, Ordering::Relaxed);
     }
 
+    /// Returns the total number of completed calls.
     pub(crate) fn handled(&self) -> u64 {
         self.0.iter().map(|shard| shard.handled.load(Ordering::Relaxed)).sum()
     }

@@ -5,15 +5,16 @@ use std::{fs, time::Duration};
 /// Clock tick of CPU times in `/proc`: `USER_HZ` is 100 on every supported machine.
 const TICK: Duration = Duration::from_millis(10);
 /// Sector size in `/proc/diskstats`, independent of the disk.
-const SECTOR: u64 = 512;
+const SECTOR_BYTES: u64 = 512;
 
 /// Returns the CPU time of a process and of the children that it waited for.
 pub(crate) fn cpu_in_stat(stat: &str) -> Option<Duration> {
     let (_, fields) = stat.rsplit_once(')')?;
-    // utime, stime, cutime, cstime: fields 14 to 17, of which the first two are cut off.
+    // utime, stime, cutime and cstime are fields 14 to 17. Fields 1 and 2 were split off above.
     let fields = fields.split_whitespace().skip(11).take(4);
     let ticks: Vec<u32> = fields.map_while(|field| field.parse().ok()).collect();
-    (ticks.len() == 4).then(|| TICK * ticks.iter().fold(0, |all, one| one.saturating_add(all)))
+    (ticks.len() == 4)
+        .then(|| TICK * ticks.iter().fold(0, |total, count| count.saturating_add(total)))
 }
 
 /// Returns the resident KiB of a process.
@@ -34,25 +35,30 @@ pub(super) fn own_usage() -> Option<(Duration, u64)> {
 
 /// Returns the bytes read from and written to disks since the machine booted.
 pub(super) fn disks() -> Option<(u64, u64)> {
-    let whole: Vec<String> = fs::read_dir("/sys/block")
+    let whole_disks: Vec<String> = fs::read_dir("/sys/block")
         .ok()?
         .flatten()
         .filter_map(|entry| entry.file_name().into_string().ok())
         .collect();
     disks_in(&fs::read_to_string("/proc/diskstats").ok()?, |name| {
         // Virtual devices are backed by other disks and would count twice.
-        let virtual_ = ["loop", "ram", "zram", "dm-", "md"];
-        whole.iter().any(|disk| disk == name) && !virtual_.iter().any(|kind| name.starts_with(kind))
+        let virtual_prefixes = ["loop", "ram", "zram", "dm-", "md"];
+        whole_disks.iter().any(|disk| disk == name)
+            && !virtual_prefixes.iter().any(|kind| name.starts_with(kind))
     })
 }
 
-fn disks_in(text: &str, counts: impl Fn(&str) -> bool) -> Option<(u64, u64)> {
+/// Sums the bytes read and written over the disks in `/proc/diskstats` that `is_counted` selects.
+fn disks_in(text: &str, is_counted: impl Fn(&str) -> bool) -> Option<(u64, u64)> {
     let disk = |line: &str| -> Option<(u64, u64)> {
         let mut fields = line.split_whitespace().skip(2);
-        counts(fields.next()?).then_some(())?;
-        let read: u64 = fields.nth(2)?.parse().ok()?;
-        let written: u64 = fields.nth(3)?.parse().ok()?;
-        Some((read.saturating_mul(SECTOR), written.saturating_mul(SECTOR)))
+        is_counted(fields.next()?).then_some(())?;
+        let sectors_read: u64 = fields.nth(2)?.parse().ok()?;
+        let sectors_written: u64 = fields.nth(3)?.parse().ok()?;
+        Some((
+            sectors_read.saturating_mul(SECTOR_BYTES),
+            sectors_written.saturating_mul(SECTOR_BYTES),
+        ))
     };
     text.lines().filter_map(disk).reduce(sum)
 }
@@ -62,6 +68,7 @@ pub(super) fn network() -> Option<(u64, u64)> {
     network_in(&fs::read_to_string("/proc/net/dev").ok()?)
 }
 
+/// Sums the bytes received and sent over the interfaces in `/proc/net/dev`, without loopback.
 fn network_in(text: &str) -> Option<(u64, u64)> {
     let interface = |line: &str| -> Option<(u64, u64)> {
         let (name, counts) = line.split_once(':')?;
@@ -89,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn sectors_of_whole_disks_are_bytes() {
+    fn sectors_of_selected_disks_are_converted_to_bytes() {
         let text = "   8 0 sda 10 0 4 0 20 0 6 0 0 0 0\n   8 1 sda1 9 0 3 0 19 0 5 0 0 0 0\n";
 
         assert_eq!(disks_in(text, |name| name == "sda"), Some((2_048, 3_072)));
@@ -97,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn loopback_is_no_network() {
+    fn network_totals_exclude_loopback() {
         let text = "Inter-| Receive\n face |bytes\n    lo: 99 1 0 0 0 0 0 0 99 1 0 0 0 0 0 0\n  \
                     eth0: 100 1 0 0 0 0 0 0 200 2 0 0 0 0 0 0\n";
 

@@ -10,11 +10,12 @@ const SUFFIX: [&str; 3] = ["_covey-beacon", "_udp", "local"];
 const HEADER: [u8; 12] = [0, 0, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0];
 /// Question type TXT, class IN.
 const QUESTION: [u8; 4] = [0, 16, 0, 1];
-/// Hexadecimal digits of the node id per label: half of the id, as a label has at most 63
-/// characters.
-const HALF: usize = 32;
-/// Length of the first label.
-const PLACE: usize = 29;
+/// Hexadecimal digits of the node id per label. The id is split in two, because a label has at most
+/// 63 characters.
+const ID_LABEL_LEN: usize = 32;
+/// Length of the first label, in hexadecimal digits: query flag (1), instance (16), port (4) and
+/// interface index (8).
+const FIELDS_LABEL_LEN: usize = 29;
 
 /// Announcement of a node on one link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,13 +33,13 @@ pub(super) struct Beacon {
 }
 
 impl Beacon {
-    pub(super) fn write(&self) -> Vec<u8> {
-        let Self { node, instance, port, index, is_query: asks } = self;
-        let place = format!("{}{instance:016x}{port:04x}{index:08x}", u8::from(*asks));
+    pub(super) fn encode(&self) -> Vec<u8> {
+        let Self { node, instance, port, index, is_query } = self;
+        let fields = format!("{}{instance:016x}{port:04x}{index:08x}", u8::from(*is_query));
         let node = node.to_string();
-        let (first, second) = node.split_at(HALF);
+        let (first, second) = node.split_at(ID_LABEL_LEN);
         let mut bytes = HEADER.to_vec();
-        for label in [place.as_str(), first, second].into_iter().chain(SUFFIX) {
+        for label in [fields.as_str(), first, second].into_iter().chain(SUFFIX) {
             bytes.push(u8::try_from(label.len()).unwrap_or_default());
             bytes.extend(label.as_bytes());
         }
@@ -48,33 +49,33 @@ impl Beacon {
     }
 
     /// Parses a beacon; `None` for any other datagram.
-    pub(super) fn read(bytes: &[u8]) -> Option<Self> {
+    pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
         let rest = bytes.strip_prefix(&HEADER)?.strip_suffix(&QUESTION)?;
-        let (place, rest) = label(rest)?;
-        let (first, rest) = label(rest)?;
-        let (second, mut rest) = label(rest)?;
+        let (fields, rest) = split_label(rest)?;
+        let (first, rest) = split_label(rest)?;
+        let (second, mut rest) = split_label(rest)?;
         for expected in SUFFIX {
-            let (found, after) = label(rest)?;
-            if found != expected {
+            let (suffix_label, after) = split_label(rest)?;
+            if suffix_label != expected {
                 return None;
             }
             rest = after;
         }
-        if rest != [0] || place.len() != PLACE {
+        if rest != [0] || fields.len() != FIELDS_LABEL_LEN {
             return None;
         }
         Some(Self {
             node: format!("{first}{second}").parse().ok()?,
-            instance: u64::from_str_radix(place.get(1..17)?, 16).ok()?,
-            port: u16::from_str_radix(place.get(17..21)?, 16).ok()?,
-            index: u32::from_str_radix(place.get(21..)?, 16).ok()?,
-            is_query: place.starts_with('1'),
+            instance: u64::from_str_radix(fields.get(1..17)?, 16).ok()?,
+            port: u16::from_str_radix(fields.get(17..21)?, 16).ok()?,
+            index: u32::from_str_radix(fields.get(21..)?, 16).ok()?,
+            is_query: fields.starts_with('1'),
         })
     }
 }
 
 /// Splits the first label off a name.
-fn label(bytes: &[u8]) -> Option<(&str, &[u8])> {
+fn split_label(bytes: &[u8]) -> Option<(&str, &[u8])> {
     let (length, rest) = bytes.split_first()?;
     let (label, rest) = rest.split_at_checked(usize::from(*length))?;
     Some((std::str::from_utf8(label).ok()?, rest))
@@ -90,24 +91,24 @@ mod tests {
     #[test]
     fn beacon_round_trips() {
         for beacon in [BEACON, Beacon { is_query: false, port: 0, index: u32::MAX, ..BEACON }] {
-            assert_eq!(Beacon::read(&beacon.write()), Some(beacon));
+            assert_eq!(Beacon::decode(&beacon.encode()), Some(beacon));
         }
     }
 
     #[test]
     fn other_datagrams_are_no_beacons() {
-        let whole = BEACON.write();
-        let name = HEADER.len() + 1 + PLACE + 2 * (1 + HALF);
+        let bytes = BEACON.encode();
+        let suffix_start = HEADER.len() + 1 + FIELDS_LABEL_LEN + 2 * (1 + ID_LABEL_LEN);
 
-        for length in 0..whole.len() {
-            assert_eq!(Beacon::read(&whole[..length]), None, "{length}");
+        for length in 0..bytes.len() {
+            assert_eq!(Beacon::decode(&bytes[..length]), None, "{length}");
         }
-        for place in 0..whole.len() {
-            let mut broken = whole.clone();
-            broken[place] = 0xff;
-            // No truncated input may panic. The end of the name is required.
-            let read = Beacon::read(&broken);
-            assert!(place < name || read.is_none(), "{place}");
+        for index in 0..bytes.len() {
+            let mut corrupted = bytes.clone();
+            corrupted[index] = 0xff;
+            // No corrupt input may cause a panic, and one with a corrupt suffix must be rejected.
+            let result = Beacon::decode(&corrupted);
+            assert!(index < suffix_start || result.is_none(), "{index}");
         }
     }
 }

@@ -1,5 +1,5 @@
-//! Sockets of the beacons, separate for each link: an interface that refuses multicast does not
-//! affect the rest.
+//! Sockets of the beacons. Each link has its own, so that an interface that refuses multicast does
+//! not affect the others.
 
 use std::{
     io,
@@ -21,17 +21,18 @@ const TTL: u32 = 255;
 
 /// Opens a socket that receives multicast DNS on a single link and shares the port.
 pub(super) fn open(link: &MulticastLink) -> io::Result<UdpSocket> {
-    let socket = socket(link)?;
+    let socket = new_socket(link)?;
     socket.set_reuse_address(true)?;
     #[cfg(unix)]
     socket.set_reuse_port(true)?;
-    // Binding to the multicast group leaves all other datagrams to other responders.
-    let bound: IpAddr = match link.ip {
+    // On Unix, the socket binds to the group address, so that unicast datagrams to this port still
+    // reach the other responders on this machine.
+    let bind_ip: IpAddr = match link.ip {
         _ if cfg!(unix) => group(link).ip(),
         IpAddr::V4(_) => Ipv4Addr::UNSPECIFIED.into(),
         IpAddr::V6(_) => Ipv6Addr::UNSPECIFIED.into(),
     };
-    socket.bind(&at(bound, PORT, link.index).into())?;
+    socket.bind(&socket_addr(bind_ip, PORT, link.index).into())?;
     match link.ip {
         IpAddr::V4(ip) => {
             #[cfg(target_os = "linux")]
@@ -49,7 +50,7 @@ pub(super) fn open(link: &MulticastLink) -> io::Result<UdpSocket> {
 
 /// Sends a datagram to the multicast group through `link`, without blocking.
 pub(super) fn send(link: &MulticastLink, bytes: &[u8]) -> io::Result<()> {
-    let socket = socket(link)?;
+    let socket = new_socket(link)?;
     match link.ip {
         IpAddr::V4(ip) => {
             socket.bind(&SocketAddr::from((ip, 0)).into())?;
@@ -69,10 +70,10 @@ pub(super) fn send(link: &MulticastLink, bytes: &[u8]) -> io::Result<()> {
 /// Returns the multicast group of the link's address family.
 pub(super) fn group(link: &MulticastLink) -> SocketAddr {
     let ip = if link.ip.is_ipv4() { GROUP_V4.into() } else { GROUP_V6.into() };
-    at(ip, PORT, link.index)
+    socket_addr(ip, PORT, link.index)
 }
 
-fn socket(link: &MulticastLink) -> io::Result<Socket> {
+fn new_socket(link: &MulticastLink) -> io::Result<Socket> {
     let domain = if link.ip.is_ipv4() { Domain::IPV4 } else { Domain::IPV6 };
     let socket = Socket::new(domain, Type::DGRAM, Some(Protocol::UDP))?;
     if link.ip.is_ipv6() {
@@ -82,7 +83,7 @@ fn socket(link: &MulticastLink) -> io::Result<Socket> {
     Ok(socket)
 }
 
-fn at(ip: IpAddr, port: u16, index: u32) -> SocketAddr {
+fn socket_addr(ip: IpAddr, port: u16, index: u32) -> SocketAddr {
     match ip {
         IpAddr::V4(ip) => (ip, port).into(),
         IpAddr::V6(ip) => SocketAddrV6::new(ip, port, 0, index).into(),

@@ -11,12 +11,12 @@ use covey_types::NodeId;
 use super::{packet::Beacon, socket};
 use crate::{
     interfaces::MulticastLink,
-    limits::{BEACON_INTERVAL, BEACON_TTL, KNOWN_ADDRESSES, KNOWN_NODES},
+    limits::{BEACON_INTERVAL, BEACON_TTL, MAX_KNOWN_ADDRESSES, MAX_KNOWN_NODES},
     report::{MulticastCheck, MulticastFailure},
 };
 
 /// Minimum time between two beacons on one link.
-pub(super) const PAUSE: Duration = Duration::from_millis(500);
+pub(super) const MIN_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Links, their schedules, and the nodes heard.
 #[derive(Debug, Default)]
@@ -24,7 +24,7 @@ pub(super) struct BeaconState {
     /// Listening addresses of the lobby.
     listening: Vec<SocketAddr>,
     links: BTreeMap<MulticastLink, LinkState>,
-    others: BTreeMap<NodeId, BeaconSources>,
+    peers: BTreeMap<NodeId, BeaconSources>,
 }
 
 /// Source addresses of a node's beacons, with the time of the last beacon from each.
@@ -34,11 +34,11 @@ struct BeaconSources(BTreeMap<IpAddr, Instant>);
 #[derive(Debug)]
 struct LinkState {
     /// Due time of the next beacon.
-    next: Instant,
-    /// Pause after the next beacon; doubles up to [`BEACON_INTERVAL`], so that a beacon lost at the
-    /// start costs one second.
-    pause: Duration,
-    sent: Option<Instant>,
+    next_due_at: Instant,
+    /// Interval after the last beacon. It starts short and doubles up to [`BEACON_INTERVAL`], so
+    /// that the loss of the first beacon delays discovery by only one second.
+    interval: Duration,
+    last_sent_at: Option<Instant>,
     /// Makes the next beacon ask for responses, even if other nodes are known.
     is_query: bool,
     /// Time at which the last own beacon came back.
@@ -61,12 +61,12 @@ pub(super) enum BeaconMeaning {
 }
 
 impl BeaconSources {
-    /// Records a beacon. Removes outdated addresses, and the oldest beyond [`KNOWN_ADDRESSES`].
+    /// Records a beacon. Removes outdated addresses, and the oldest beyond [`MAX_KNOWN_ADDRESSES`].
     fn add(&mut self, from: IpAddr, now: Instant) {
         self.0.insert(from, now);
         self.0.retain(|_, at| now.duration_since(*at) < BEACON_TTL);
         let oldest = self.0.iter().min_by_key(|(_, at)| **at).map(|(ip, _)| *ip);
-        if let Some(oldest) = oldest.filter(|_| self.0.len() > KNOWN_ADDRESSES) {
+        if let Some(oldest) = oldest.filter(|_| self.0.len() > MAX_KNOWN_ADDRESSES) {
             self.0.remove(&oldest);
         }
     }
@@ -82,37 +82,38 @@ impl BeaconSources {
 
 impl LinkState {
     fn new(now: Instant) -> Self {
-        let (sent, heard, met, unsent, receive_error) = Default::default();
         Self {
-            next: now,
-            pause: PAUSE,
-            sent,
+            next_due_at: now,
+            interval: MIN_INTERVAL,
+            last_sent_at: None,
             is_query: true,
-            last_own_beacon: heard,
-            last_other_beacon: met,
-            send_error: unsent,
-            receive_error,
+            last_own_beacon: None,
+            last_other_beacon: None,
+            send_error: None,
+            receive_error: None,
         }
     }
 
-    /// Makes a beacon due [`PAUSE`] after the last one.
+    /// Makes a beacon due now, or [`MIN_INTERVAL`] after the last one if that is later.
     fn schedule_now(&mut self, now: Instant) {
-        let earliest = self.sent.map_or(now, |sent| now.max(sent + PAUSE));
-        self.next = self.next.min(earliest);
+        let earliest = self.last_sent_at.map_or(now, |at| now.max(at + MIN_INTERVAL));
+        self.next_due_at = self.next_due_at.min(earliest);
     }
 }
 
 impl BeaconState {
     /// Sets the listening addresses of the lobby; returns `false` if they are unchanged.
     pub(super) fn set_listening(&mut self, listening: Vec<SocketAddr>, now: Instant) -> bool {
-        let before: Vec<_> = self.links.keys().map(|link| self.port(link)).collect();
+        let old_ports: Vec<_> = self.links.keys().map(|link| self.port(link)).collect();
         if self.listening == listening {
             return false;
         }
         self.listening = listening;
-        let after: Vec<_> = self.links.keys().map(|link| self.port(link)).collect();
-        for (state, (before, after)) in self.links.values_mut().zip(before.into_iter().zip(after)) {
-            if before != after {
+        let new_ports: Vec<_> = self.links.keys().map(|link| self.port(link)).collect();
+        for (state, (old_port, new_port)) in
+            self.links.values_mut().zip(old_ports.into_iter().zip(new_ports))
+        {
+            if old_port != new_port {
                 state.schedule_now(now);
             }
         }
@@ -127,7 +128,8 @@ impl BeaconState {
         }
     }
 
-    /// Records the receive state of a link; a recovered link asks for responses.
+    /// Records the result of opening the receiving socket of a link. A link that has recovered
+    /// sends a query.
     pub(super) fn set_receive_state(
         &mut self,
         link: &MulticastLink,
@@ -143,45 +145,46 @@ impl BeaconState {
         }
     }
 
-    /// Returns the due beacons and records them as sent: link, lobby port on the link, and request
-    /// for responses.
-    pub(super) fn due(&mut self, now: Instant) -> Vec<(MulticastLink, u16, bool)> {
+    /// Returns the beacons that are due, and records them as sent. Each consists of the link, the
+    /// lobby port on that link, and `true` for a query.
+    pub(super) fn take_due_beacons(&mut self, now: Instant) -> Vec<(MulticastLink, u16, bool)> {
         if self.listening.is_empty() {
             return Vec::new();
         }
         let ports: Vec<_> = self.links.keys().map(|link| self.port(link)).collect();
-        let mut due = Vec::new();
+        let mut beacons = Vec::new();
         for ((link, state), port) in self.links.iter_mut().zip(ports) {
-            if state.next > now {
+            if state.next_due_at > now {
                 continue;
             }
-            let alone =
-                state.last_other_beacon.is_none_or(|met| now.duration_since(met) >= BEACON_TTL);
-            // Two nodes without a lobby on this link would ask each other without end.
-            due.push((link.clone(), port, port != 0 && (state.is_query || alone)));
+            let is_alone =
+                state.last_other_beacon.is_none_or(|at| now.duration_since(at) >= BEACON_TTL);
+            // Without a lobby on this link the node sends no queries. Such nodes do not count as
+            // found, so two of them would query each other forever.
+            beacons.push((link.clone(), port, port != 0 && (state.is_query || is_alone)));
             state.is_query = false;
-            state.sent = Some(now);
-            state.pause = (state.pause * 2).min(BEACON_INTERVAL);
-            state.next = now + state.pause;
+            state.last_sent_at = Some(now);
+            state.interval = (state.interval * 2).min(BEACON_INTERVAL);
+            state.next_due_at = now + state.interval;
         }
-        due
+        beacons
     }
 
     /// Returns the time of the next beacon; `None` if no beacon is scheduled.
     pub(super) fn next_due(&self) -> Option<Instant> {
         let links = self.links.values().filter(|_| !self.listening.is_empty());
-        links.map(|state| state.next).min()
+        links.map(|state| state.next_due_at).min()
     }
 
     /// Records the result of sending a beacon.
-    pub(super) fn sent(&mut self, link: &MulticastLink, error: Option<String>) {
+    pub(super) fn record_send_result(&mut self, link: &MulticastLink, error: Option<String>) {
         if let Some(state) = self.links.get_mut(link) {
             state.send_error = error;
         }
     }
 
-    /// Processes a beacon received on `link`, with its source address, by this `node` and process
-    /// `instance`.
+    /// Processes a beacon that arrived on `link` from the address `from`. `node` and `instance`
+    /// identify this node and its process.
     pub(super) fn on_beacon(
         &mut self,
         node: NodeId,
@@ -194,7 +197,8 @@ impl BeaconState {
         let listens = self.port(link) != 0;
         let Some(state) = self.links.get_mut(link) else { return BeaconMeaning::Nothing };
         if beacon.node == node && beacon.instance == instance {
-            // Other interfaces on the same network receive the beacon, too.
+            // This node's own beacon also arrives on its other interfaces in the same network. Only
+            // its return on the sending interface shows that the link works.
             if beacon.index == link.index {
                 state.last_own_beacon = Some(now);
             }
@@ -210,29 +214,29 @@ impl BeaconState {
             return BeaconMeaning::Duplicate;
         }
         state.last_other_beacon = Some(now);
-        self.others.retain(|_, sources| sources.is_recent(now));
-        if self.others.len() < KNOWN_NODES || self.others.contains_key(&beacon.node) {
-            self.others.entry(beacon.node).or_default().add(from, now);
+        self.peers.retain(|_, sources| sources.is_recent(now));
+        if self.peers.len() < MAX_KNOWN_NODES || self.peers.contains_key(&beacon.node) {
+            self.peers.entry(beacon.node).or_default().add(from, now);
         }
         BeaconMeaning::Node
     }
 
     /// Returns the nodes heard within [`BEACON_TTL`].
     pub(super) fn present(&self, now: Instant) -> BTreeSet<NodeId> {
-        let present = self.others.iter().filter(|(_, sources)| sources.is_recent(now));
-        present.map(|(node, _)| *node).collect()
+        let recent_nodes = self.peers.iter().filter(|(_, sources)| sources.is_recent(now));
+        recent_nodes.map(|(node, _)| *node).collect()
     }
 
     /// Returns the time of the last beacon sent.
     pub(super) fn last_sent(&self) -> Option<Instant> {
-        self.links.values().filter_map(|state| state.sent).max()
+        self.links.values().filter_map(|state| state.last_sent_at).max()
     }
 
     /// Returns the nodes heard since `since`, with the source addresses of their beacons.
     pub(super) fn nodes_since(&self, since: Instant) -> BTreeMap<NodeId, Vec<IpAddr>> {
-        let heard =
-            self.others.iter().map(|(node, sources)| (*node, sources.addresses_since(since)));
-        heard.filter(|(_, sources)| !sources.is_empty()).collect()
+        let nodes =
+            self.peers.iter().map(|(node, sources)| (*node, sources.addresses_since(since)));
+        nodes.filter(|(_, sources)| !sources.is_empty()).collect()
     }
 
     /// Schedules a beacon that asks for responses on every link.
@@ -245,17 +249,17 @@ impl BeaconState {
 
     /// Returns `true` if other nodes are known and no further response is expected.
     pub(super) fn all_answered(&self, since: Instant) -> bool {
-        !self.others.is_empty() && self.is_complete_since(since)
+        !self.peers.is_empty() && self.is_complete_since(since)
     }
 
     /// Returns `true` if every usable link, and every known node at each of its addresses, was heard
     /// since `since`.
     pub(super) fn is_complete_since(&self, since: Instant) -> bool {
-        let came = |state: &LinkState| state.last_own_beacon.is_some_and(|at| at >= since);
-        let broken =
+        let has_echo = |state: &LinkState| state.last_own_beacon.is_some_and(|at| at >= since);
+        let is_broken =
             |state: &LinkState| state.send_error.is_some() || state.receive_error.is_some();
-        self.links.values().all(|state| came(state) || broken(state))
-            && self.others.values().flat_map(|sources| sources.0.values()).all(|at| *at >= since)
+        self.links.values().all(|state| has_echo(state) || is_broken(state))
+            && self.peers.values().flat_map(|sources| sources.0.values()).all(|at| *at >= since)
     }
 
     /// Returns the state of each link since `since`.
@@ -283,8 +287,8 @@ impl BeaconState {
 
     /// Returns the port of the lobby on a link; 0 if the lobby does not listen there.
     fn port(&self, link: &MulticastLink) -> u16 {
-        let here = self.listening.iter().find(|at| at.ip() == link.ip);
-        here.map_or(0, SocketAddr::port)
+        let address = self.listening.iter().find(|at| at.ip() == link.ip);
+        address.map_or(0, SocketAddr::port)
     }
 }
 
@@ -304,7 +308,8 @@ mod tests {
         MulticastLink { interface: format!("eth{index}"), index: index.into(), ip }
     }
 
-    /// A node that listens on two links, and the moment at which it began.
+    /// Returns the state of a node with two links whose lobby listens on the first, and the start
+    /// time.
     fn two_links() -> (BeaconState, Instant) {
         let now = Instant::now();
         let mut state = BeaconState::default();
@@ -316,14 +321,14 @@ mod tests {
     #[test]
     fn beacons_name_the_port_of_their_link_and_become_rarer() {
         let (mut state, mut now) = two_links();
-        assert_eq!(state.due(now), [(link(1), 4_700, true), (link(2), 0, false)]);
+        assert_eq!(state.take_due_beacons(now), [(link(1), 4_700, true), (link(2), 0, false)]);
         let mut pauses = Vec::new();
 
         for _ in 0..8 {
-            let next = state.next_due().unwrap();
-            pauses.push((next - now).as_secs());
-            now = next;
-            state.due(now);
+            let due_at = state.next_due().unwrap();
+            pauses.push((due_at - now).as_secs());
+            now = due_at;
+            state.take_due_beacons(now);
         }
 
         assert_eq!(pauses, [1, 2, 4, 8, 16, 30, 30, 30]);
@@ -332,13 +337,13 @@ mod tests {
     #[test]
     fn new_address_is_announced_at_once_on_its_link_only() {
         let (mut state, now) = two_links();
-        state.due(now);
+        state.take_due_beacons(now);
         let listening = ["10.0.0.1:4700", "10.0.0.2:4700"].map(|at| at.parse().unwrap());
 
         assert!(state.set_listening(listening.to_vec(), now));
 
-        assert!(state.due(now).is_empty(), "two beacons are {PAUSE:?} apart");
-        assert_eq!(state.due(now + PAUSE), [(link(2), 4_700, true)]);
+        assert!(state.take_due_beacons(now).is_empty(), "two beacons are {MIN_INTERVAL:?} apart");
+        assert_eq!(state.take_due_beacons(now + MIN_INTERVAL), [(link(2), 4_700, true)]);
         assert!(!state.set_listening(listening.to_vec(), now));
     }
 
@@ -346,16 +351,20 @@ mod tests {
     fn only_query_beacons_are_answered() {
         let (mut state, _) = two_links();
         let now = Instant::now();
-        state.due(now);
+        state.take_due_beacons(now);
 
         assert_eq!(state.on_beacon(ME.0, ME.1, &link(1), &OTHER, FROM), BeaconMeaning::Node);
-        assert!(state.due(now + PAUSE).is_empty());
+        assert!(state.take_due_beacons(now + MIN_INTERVAL).is_empty());
         assert_eq!(
             state.on_beacon(ME.0, ME.1, &link(1), &Beacon { is_query: true, ..OTHER }, FROM),
             BeaconMeaning::Node
         );
 
-        assert_eq!(state.due(now + PAUSE), [(link(1), 4_700, false)], "it knows that one is there");
+        assert_eq!(
+            state.take_due_beacons(now + MIN_INTERVAL),
+            [(link(1), 4_700, false)],
+            "it knows that one is there"
+        );
         assert_eq!(state.nodes_since(now), BTreeMap::from([(OTHER.node, vec![FROM])]));
         let duplicate = Beacon { node: ME.0, ..OTHER };
         assert_eq!(
@@ -366,25 +375,28 @@ mod tests {
 
     #[test]
     fn multicast_failure_on_one_link_spares_the_others() {
-        let (mut state, begun) = two_links();
-        let refused = MulticastFailure::from(&io::Error::from(io::ErrorKind::AddrInUse));
-        state.due(begun);
-        state.set_receive_state(&link(1), Some(refused.clone()), begun);
-        let own = Beacon { node: ME.0, instance: ME.1, index: 2, ..OTHER };
+        let (mut state, start) = two_links();
+        let failure = MulticastFailure::from(&io::Error::from(io::ErrorKind::AddrInUse));
+        state.take_due_beacons(start);
+        state.set_receive_state(&link(1), Some(failure.clone()), start);
+        let own_beacon = Beacon { node: ME.0, instance: ME.1, index: 2, ..OTHER };
 
-        assert_eq!(state.on_beacon(ME.0, ME.1, &link(2), &own, FROM), BeaconMeaning::Nothing);
+        assert_eq!(
+            state.on_beacon(ME.0, ME.1, &link(2), &own_beacon, FROM),
+            BeaconMeaning::Nothing
+        );
 
-        let checks = state.checks(begun);
-        let seen: Vec<_> =
+        let checks = state.checks(start);
+        let results: Vec<_> =
             checks.iter().map(|check| (check.received, check.receive_error.clone())).collect();
-        assert_eq!(seen, [(false, Some(refused.clone())), (true, None)]);
-        assert_eq!((state.fault(), state.is_complete_since(begun)), (None, true));
+        assert_eq!(results, [(false, Some(failure.clone())), (true, None)]);
+        assert_eq!((state.fault(), state.is_complete_since(start)), (None, true));
 
-        state.set_receive_state(&link(2), Some(refused.clone()), begun);
-        assert_eq!(state.fault(), Some(refused.to_string()));
+        state.set_receive_state(&link(2), Some(failure.clone()), start);
+        assert_eq!(state.fault(), Some(failure.to_string()));
         // Once the fault is gone, the link sends a query.
-        state.set_receive_state(&link(1), None, begun + PAUSE);
-        assert_eq!(state.due(begun + PAUSE), [(link(1), 4_700, true)]);
+        state.set_receive_state(&link(1), None, start + MIN_INTERVAL);
+        assert_eq!(state.take_due_beacons(start + MIN_INTERVAL), [(link(1), 4_700, true)]);
         assert_eq!(state.fault(), None);
     }
 }

@@ -59,7 +59,8 @@ fn behaviour(key: &Keypair) -> Result<FabricBehaviour, SetupError> {
     Ok(FabricBehaviour {
         allowed: allow_block_list::Behaviour::default(),
         limits: connection_limits::Behaviour::new(limits),
-        // The number of members is unbounded, and members on one machine share its address.
+        // Established connections per address are not limited, because any number of members may
+        // run on one machine.
         sources: sources::SourceLimits::new(usize::MAX),
         lanes: lanes::LanesBehaviour::default(),
         gossip: gossip::behaviour(key)?,
@@ -68,14 +69,15 @@ fn behaviour(key: &Keypair) -> Result<FabricBehaviour, SetupError> {
     })
 }
 
-/// Creates a routing table in server mode: without a confirmed external address, all nodes would
-/// stay clients and no table would fill.
+/// Creates a Kademlia routing table in server mode. By default, a node without a confirmed external
+/// address stays a client, so no table would fill.
 fn routing(peer: PeerId) -> kad::Behaviour<kad::store::MemoryStore> {
     let mut config = kad::Config::new(StreamProtocol::new("/covey/kad/1"));
     config
         .set_query_timeout(LOOKUP_TIMEOUT)
         .set_substreams_timeout(LOOKUP_TIMEOUT)
-        // `Providers` bounds the announcements of content.
+        // Announcements of content are passed to `Providers`, which bounds their number, instead of
+        // being stored directly.
         .set_record_filtering(kad::StoreInserts::FilterBoth);
     let store = kad::store::MemoryStore::new(peer);
     let mut routing = kad::Behaviour::with_config(peer, store, config);

@@ -20,7 +20,7 @@ use crate::address;
 /// Dials in progress, and address lookups for dials.
 #[derive(Debug, Default)]
 pub(super) struct Dials {
-    dialling: BTreeMap<ConnectionId, PendingDial>,
+    pending_dials: BTreeMap<ConnectionId, PendingDial>,
     lookups: Vec<(QueryId, NodeId)>,
     /// Number of dials to each member since its last connection.
     attempts: BTreeMap<NodeId, usize>,
@@ -31,49 +31,50 @@ pub(super) struct Dials {
 pub(super) struct PendingDial {
     pub(super) node: NodeId,
     addresses: Vec<Multiaddr>,
-    begun: Instant,
+    started_at: Instant,
 }
 
 impl PendingDial {
-    pub(super) fn new(node: NodeId, addresses: Vec<Multiaddr>, begun: Instant) -> Self {
-        Self { node, addresses, begun }
+    pub(super) fn new(node: NodeId, addresses: Vec<Multiaddr>, started_at: Instant) -> Self {
+        Self { node, addresses, started_at }
     }
 
     /// Returns the addresses that are left to dial after a failure.
     ///
-    /// A former address of the member may belong to another node now. The first response ends the
-    /// attempts at all other addresses, and the other node may always be the fastest.
+    /// A former address of the member may now belong to another node. The first response ends the
+    /// attempts at all other addresses, and that node may always be the fastest, so the dial is
+    /// repeated without its address.
     pub(super) fn remaining_addresses(mut self, error: &DialError) -> Vec<Multiaddr> {
         let DialError::WrongPeerId { address, .. } = error else { return Vec::new() };
-        let wrong = address::without_peer(address);
+        let wrong_address = address::without_peer(address);
         let count = self.addresses.len();
-        self.addresses.retain(|address| *address != wrong);
-        // Each further dial has fewer addresses, so that the last one ends.
+        self.addresses.retain(|address| *address != wrong_address);
+        // A dial is repeated only with fewer addresses, so that the repetitions end.
         if self.addresses.len() < count { self.addresses } else { Vec::new() }
     }
 }
 
 impl Dials {
     /// Maximum number of concurrent dials to a member. One is not enough, because a dial hangs if
-    /// the path closes again during its handshake.
+    /// the network path fails again during its handshake.
     const MAX_CONCURRENT: usize = 2;
     /// Minimum time between two dials to a member.
     const INTERVAL: Duration = Duration::from_millis(1_000);
 
     /// Returns `true` if a further dial to the member has to wait.
     pub(super) fn is_dial_throttled(&self, node: NodeId, now: Instant) -> bool {
-        let dials = || self.dialling.values().filter(|dial| dial.node == node);
-        let recent = |at: Instant| now.saturating_duration_since(at) < Self::INTERVAL;
+        let dials = || self.pending_dials.values().filter(|dial| dial.node == node);
+        let is_recent = |at: Instant| now.saturating_duration_since(at) < Self::INTERVAL;
         dials().count() >= Self::MAX_CONCURRENT
-            || dials().any(|dial| recent(dial.begun))
+            || dials().any(|dial| is_recent(dial.started_at))
             || self.lookups.iter().any(|(_, to)| *to == node)
     }
 
     /// Counts a dial; returns the number of earlier dials since the member was last reached.
     pub(super) fn count_dial(&mut self, node: NodeId) -> usize {
-        let turn = self.attempts.entry(node).or_default();
-        *turn = turn.wrapping_add(1);
-        turn.wrapping_sub(1)
+        let count = self.attempts.entry(node).or_default();
+        *count = count.wrapping_add(1);
+        count.wrapping_sub(1)
     }
 
     /// Resets the dial count of a reached member.
@@ -81,33 +82,33 @@ impl Dials {
         self.attempts.remove(&node);
     }
 
-    pub(super) fn dial(&mut self, id: ConnectionId, dial: PendingDial) {
-        self.dialling.insert(id, dial);
+    pub(super) fn record_dial(&mut self, id: ConnectionId, dial: PendingDial) {
+        self.pending_dials.insert(id, dial);
     }
 
-    pub(super) fn record_lookup(&mut self, query: QueryId, of: NodeId) {
-        self.lookups.push((query, of));
+    pub(super) fn record_lookup(&mut self, query: QueryId, node: NodeId) {
+        self.lookups.push((query, node));
     }
 
     /// Ends a dial; `None` if the driver did not request it.
     pub(super) fn end_dial(&mut self, id: ConnectionId) -> Option<PendingDial> {
-        self.dialling.remove(&id)
+        self.pending_dials.remove(&id)
     }
 
     /// Ends a lookup; returns the member if the lookup served a dial.
     pub(super) fn end_lookup(&mut self, query: QueryId) -> Option<NodeId> {
-        let at = self.lookups.iter().position(|(id, _)| *id == query)?;
-        Some(self.lookups.swap_remove(at).1)
+        let index = self.lookups.iter().position(|(id, _)| *id == query)?;
+        Some(self.lookups.swap_remove(index).1)
     }
 }
 
-/// Classifies a failed dial: [`DialFailure::Refused`], a sign of a dead process, only if every
-/// address refused.
+/// Classifies a failed dial. The result is [`DialFailure::Refused`], which indicates a dead
+/// process, only if every address refused the connection.
 pub(crate) fn failure_of(error: &DialError) -> DialFailure {
     match error {
         DialError::Transport(errors) => {
-            let refused = errors.iter().all(|(_, error)| refuses(error));
-            if refused && !errors.is_empty() {
+            let all_refused = errors.iter().all(|(_, error)| is_connection_refused(error));
+            if all_refused && !errors.is_empty() {
                 DialFailure::Refused
             } else {
                 DialFailure::Unreachable
@@ -123,7 +124,7 @@ pub(crate) fn failure_of(error: &DialError) -> DialFailure {
 }
 
 /// Returns `true` if the cause of an error, however wrapped, is a refused connection.
-fn refuses(error: &(dyn Error + 'static)) -> bool {
+fn is_connection_refused(error: &(dyn Error + 'static)) -> bool {
     let inner = error.downcast_ref::<io::Error>();
     if inner.is_some_and(|error| error.kind() == io::ErrorKind::ConnectionRefused) {
         return true;
@@ -131,7 +132,7 @@ fn refuses(error: &(dyn Error + 'static)) -> bool {
     // `io::Error::source` skips the wrapped error and returns the source of that error.
     let wrapped =
         inner.and_then(io::Error::get_ref).map(|wrapped| wrapped as &(dyn Error + 'static));
-    wrapped.or_else(|| error.source()).is_some_and(refuses)
+    wrapped.or_else(|| error.source()).is_some_and(is_connection_refused)
 }
 
 #[cfg(test)]
@@ -157,34 +158,37 @@ mod tests {
         for number in 0..Dials::MAX_CONCURRENT {
             assert!(!dials.is_dial_throttled(node, now));
             let dial = PendingDial::new(node, Vec::new(), now);
-            dials.dial(ConnectionId::new_unchecked(number), dial);
+            dials.record_dial(ConnectionId::new_unchecked(number), dial);
             assert!(dials.is_dial_throttled(node, now));
             now += Dials::INTERVAL;
         }
 
         assert!(dials.is_dial_throttled(node, now));
-        let ended = dials.end_dial(ConnectionId::new_unchecked(0));
-        assert_eq!(ended.map(|dial| dial.node), Some(node));
+        let finished_dial = dials.end_dial(ConnectionId::new_unchecked(0));
+        assert_eq!(finished_dial.map(|dial| dial.node), Some(node));
         assert!(!dials.is_dial_throttled(node, now));
     }
 
     #[test]
     fn address_of_another_node_is_left_out_of_the_next_dial() {
         let address = |text: &str| text.parse::<Multiaddr>().unwrap();
-        let former = address("/ip4/10.0.0.1/tcp/1");
-        let current = address("/ip4/10.0.0.2/tcp/1");
+        let former_address = address("/ip4/10.0.0.1/tcp/1");
+        let current_address = address("/ip4/10.0.0.2/tcp/1");
         let remaining = |addresses: &[&Multiaddr], error: &DialError| {
             let addresses = addresses.iter().copied().cloned().collect();
             PendingDial::new(NodeId([1; 32]), addresses, Instant::now()).remaining_addresses(error)
         };
         let obtained = PeerId::random();
-        let dialled = former.clone().with_p2p(obtained).unwrap();
-        let wrong = DialError::WrongPeerId { obtained, address: dialled };
+        let dialled_address = former_address.clone().with_p2p(obtained).unwrap();
+        let wrong_peer_error = DialError::WrongPeerId { obtained, address: dialled_address };
 
-        assert_eq!(remaining(&[&former, &current], &wrong), std::slice::from_ref(&current));
-        assert!(remaining(&[&former], &wrong).is_empty());
-        assert!(remaining(&[&current], &wrong).is_empty(), "it was not dialled");
-        assert!(remaining(&[&former, &current], &DialError::Aborted).is_empty());
+        assert_eq!(
+            remaining(&[&former_address, &current_address], &wrong_peer_error),
+            std::slice::from_ref(&current_address)
+        );
+        assert!(remaining(&[&former_address], &wrong_peer_error).is_empty());
+        assert!(remaining(&[&current_address], &wrong_peer_error).is_empty(), "it was not dialled");
+        assert!(remaining(&[&former_address, &current_address], &DialError::Aborted).is_empty());
     }
 
     #[test]

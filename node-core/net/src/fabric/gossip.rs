@@ -14,13 +14,14 @@ use libp2p_gossipsub::{
 use crate::{limits::MAX_PUBLICATION, translate::node_of};
 
 /// Bytes for the signature and the names around a publication.
-const ENVELOPE: usize = 1024;
+const ENVELOPE_BYTES: usize = 1024;
 /// Interval of mesh maintenance.
-const HEARTBEAT: Duration = Duration::from_millis(500);
-/// Back-off before a pruned member may rejoin a mesh: short, as the member may have restarted.
+const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(500);
+/// Back-off before a pruned member may rejoin a mesh. It is short, because the member may have
+/// restarted.
 const PRUNE_BACKOFF: Duration = Duration::from_secs(5);
 /// Peers outside the mesh that receive announcements of messages at each heartbeat.
-const ANNOUNCED_TO: usize = 3;
+const ANNOUNCEMENT_PEERS: usize = 3;
 /// Length of a message id, in bytes.
 const ID_LEN: usize = 20;
 
@@ -29,33 +30,35 @@ pub(super) fn behaviour(
     key: &Keypair,
 ) -> Result<Behaviour, Box<dyn std::error::Error + Send + Sync>> {
     let config = ConfigBuilder::default()
-        .heartbeat_interval(HEARTBEAT)
+        .heartbeat_interval(HEARTBEAT_INTERVAL)
         .heartbeat_initial_delay(Duration::ZERO)
         .prune_backoff(PRUNE_BACKOFF)
         .unsubscribe_backoff(Duration::from_secs(1))
-        // In a cluster on a LAN all members are one hop away; the mesh repairs losses.
+        // On a LAN all members are one hop away, so the author sends to all of them. The mesh only
+        // repairs losses.
         .flood_publish(true)
         // Few announcements suffice, because anti-entropy repairs lost messages. By default, each
         // peer announces every message to a quarter of all peers, at a cost quadratic in their
         // number.
         .gossip_factor(0.0)
-        .gossip_lazy(ANNOUNCED_TO)
-        .max_transmit_size(MAX_PUBLICATION + ENVELOPE)
+        .gossip_lazy(ANNOUNCEMENT_PEERS)
+        .max_transmit_size(MAX_PUBLICATION + ENVELOPE_BYTES)
         .validation_mode(ValidationMode::Strict)
         .validate_messages()
-        .message_id_fn(id_of)
+        .message_id_fn(message_id)
         .build()?;
     let mut gossip = Behaviour::new(MessageAuthenticity::Signed(key.clone()), config)?;
-    gossip.subscribe(&replica())?;
-    gossip.subscribe(&events())?;
+    gossip.subscribe(&replica_topic())?;
+    gossip.subscribe(&events_topic())?;
     Ok(gossip)
 }
 
-/// Publishes to all members; a failed publication is lost, as gossip may be.
+/// Publishes to all members. A failed publication is not retried, because anti-entropy repairs lost
+/// gossip.
 pub(super) fn publish(gossip: &mut Behaviour, publication: &Publication) {
     let topic = match publication {
-        Publication::Delta(_) => replica(),
-        Publication::Events(_) | Publication::EventNews(_) => events(),
+        Publication::Delta(_) => replica_topic(),
+        Publication::Events(_) | Publication::EventNews(_) => events_topic(),
     };
     let bytes = wire::encode(publication);
     let length = bytes.len();
@@ -73,40 +76,41 @@ pub(super) fn publish(gossip: &mut Behaviour, publication: &Publication) {
     }
 }
 
-/// Validates a gossip message: returns whether to forward it, and the author and publication if
-/// valid.
+/// Validates a gossip message. Returns the verdict that decides about forwarding, and the author
+/// and publication if the message is valid.
 ///
-/// The author must be a member: a member that has not yet received a revocation still forwards
-/// messages of the revoked node.
+/// The author must be a member, because a member that has not yet received a revocation still
+/// forwards messages of the revoked node.
 pub(super) fn check(
     message: &Message,
-    allowed: impl FnOnce(NodeId) -> bool,
+    is_member: impl FnOnce(NodeId) -> bool,
 ) -> (MessageAcceptance, Option<(NodeId, Publication)>) {
-    let author = message.source.as_ref().and_then(node_of).filter(|node| allowed(*node));
+    let author = message.source.as_ref().and_then(node_of).filter(|node| is_member(*node));
     let Some(author) = author else { return (MessageAcceptance::Ignore, None) };
     match wire::decode(&message.data) {
         Ok(publication) => (MessageAcceptance::Accept, Some((author, publication))),
-        // Members of a later version may depend on this node for forwarding.
+        // The message is of a later version. It is still forwarded, because members of that version
+        // may depend on this node.
         Err(wire::DecodeError::Version(_) | wire::DecodeError::Unknown) => {
             (MessageAcceptance::Accept, None)
         }
-        Err(wire::DecodeError::Empty | wire::DecodeError::Garbled) => {
+        Err(wire::DecodeError::Empty | wire::DecodeError::Malformed) => {
             tracing::debug!(peer = ?author, "publication cannot be read");
             (MessageAcceptance::Reject, None)
         }
     }
 }
 
-fn replica() -> IdentTopic {
+fn replica_topic() -> IdentTopic {
     IdentTopic::new("covey/replica/1")
 }
 
-fn events() -> IdentTopic {
+fn events_topic() -> IdentTopic {
     IdentTopic::new("covey/events/1")
 }
 
 /// Derives the id of a message from author and content, so that duplicates travel once.
-fn id_of(message: &Message) -> MessageId {
+fn message_id(message: &Message) -> MessageId {
     let mut hasher = blake3::Hasher::new();
     if let Some(author) = message.source {
         hasher.update(&author.to_bytes());

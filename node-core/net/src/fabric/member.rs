@@ -12,7 +12,7 @@ use covey_os::task::Task;
 use libp2p::{PeerId, Stream, swarm::ConnectionId};
 use tokio::sync::mpsc;
 
-use crate::{lanes::Lane, limits::SPARE_GRACE};
+use crate::{lanes::Lane, limits::REDUNDANT_CONNECTION_GRACE};
 
 /// Member with at least one connection.
 #[derive(Debug)]
@@ -22,7 +22,7 @@ pub(super) struct ConnectedMember {
     pub(super) streams: Option<MemberStreams>,
     /// Streams that the peer opened before the member was reported as connected.
     pub(super) pending_streams: Vec<(ConnectionId, Lane, Stream)>,
-    /// Oldest first.
+    /// Open connections, oldest first.
     connections: Vec<Connection>,
 }
 
@@ -30,6 +30,7 @@ pub(super) struct ConnectedMember {
 #[derive(Debug)]
 pub(super) struct MemberStreams {
     writers: [mpsc::Sender<(ConnectionId, Stream)>; Lane::COUNT],
+    /// Connection that the writer of each lane currently uses.
     connections: [Option<ConnectionId>; Lane::COUNT],
     readers: [Option<Task>; Lane::COUNT],
 }
@@ -40,6 +41,7 @@ struct Connection {
     since: Instant,
     /// Set if the driver requested the connection.
     is_requested: bool,
+    /// Set by a reader once data has arrived on the connection.
     is_active: Arc<AtomicBool>,
     streams: [LaneSlot; Lane::COUNT],
 }
@@ -61,23 +63,17 @@ impl ConnectedMember {
     }
 
     /// Adds a new connection as the newest.
-    pub(super) fn connected(&mut self, id: ConnectionId, asked: bool, now: Instant) {
+    pub(super) fn add_connection(&mut self, id: ConnectionId, is_requested: bool, now: Instant) {
         let streams = Lane::ALL.map(|_| LaneSlot::Opening);
-        let heard = Arc::default();
-        self.connections.push(Connection {
-            id,
-            since: now,
-            is_requested: asked,
-            is_active: heard,
-            streams,
-        });
+        let is_active = Arc::default();
+        self.connections.push(Connection { id, since: now, is_requested, is_active, streams });
     }
 
-    /// Removes a closed connection; returns `true` if the driver had requested it, `None` if
-    /// unknown.
+    /// Removes a closed connection. Returns `Some(true)` if the driver had requested the
+    /// connection, and `None` if the connection is unknown.
     pub(super) fn on_closed(&mut self, id: ConnectionId) -> Option<bool> {
-        let at = self.connections.iter().position(|connection| connection.id == id)?;
-        let connection = self.connections.remove(at);
+        let index = self.connections.iter().position(|connection| connection.id == id)?;
+        let connection = self.connections.remove(index);
         for lane in Lane::ALL {
             self.detach_writer(id, lane);
         }
@@ -120,7 +116,7 @@ impl ConnectedMember {
         self.switch_connections();
     }
 
-    /// Sets the writers of the member, now reported as connected.
+    /// Sets the writers of the member, at the moment when the member is reported as connected.
     pub(super) fn set_writers(
         &mut self,
         writers: [mpsc::Sender<(ConnectionId, Stream)>; Lane::COUNT],
@@ -133,29 +129,35 @@ impl ConnectedMember {
         self.switch_connections();
     }
 
-    /// Returns the idle lanes to reopen on the newest connection, and marks their streams as
-    /// opening.
+    /// Returns the lanes that have no usable stream and must be reopened on the newest connection,
+    /// and marks their streams as opening.
     pub(super) fn reopen(&mut self) -> Vec<(ConnectionId, Lane)> {
-        let on = self.streams.as_ref().map_or([None; Lane::COUNT], |streams| streams.connections);
+        let writer_connections =
+            self.streams.as_ref().map_or([None; Lane::COUNT], |streams| streams.connections);
         let Some(newest) = self.connections.last_mut() else { return Vec::new() };
-        let idle = Lane::ALL.into_iter().zip(&mut newest.streams).zip(on);
-        idle.filter_map(|((lane, slot), on)| {
-            let open = on.is_none() && matches!(slot, LaneSlot::Spent);
-            open.then(|| {
-                *slot = LaneSlot::Opening;
-                (newest.id, lane)
+        let lanes = Lane::ALL.into_iter().zip(&mut newest.streams).zip(writer_connections);
+        lanes
+            .filter_map(|((lane, slot), writer_connection)| {
+                let needs_stream = writer_connection.is_none() && matches!(slot, LaneSlot::Spent);
+                needs_stream.then(|| {
+                    *slot = LaneSlot::Opening;
+                    (newest.id, lane)
+                })
             })
-        })
-        .collect()
+            .collect()
     }
 
-    /// Returns the connections made redundant by the newest, once the newest has carried traffic of
-    /// the peer and stood for [`SPARE_GRACE`].
+    /// Returns the connections that the newest one makes redundant. There are none until the newest
+    /// has carried traffic of the peer and has been open for [`REDUNDANT_CONNECTION_GRACE`].
     pub(super) fn redundant_connections(&self, now: Instant) -> Vec<ConnectionId> {
         let Some((newest, older)) = self.connections.split_last() else { return Vec::new() };
-        let proven = newest.is_active.load(Ordering::Relaxed)
-            && now.saturating_duration_since(newest.since) >= SPARE_GRACE;
-        if proven { older.iter().map(|connection| connection.id).collect() } else { Vec::new() }
+        let is_newest_proven = newest.is_active.load(Ordering::Relaxed)
+            && now.saturating_duration_since(newest.since) >= REDUNDANT_CONNECTION_GRACE;
+        if is_newest_proven {
+            older.iter().map(|connection| connection.id).collect()
+        } else {
+            Vec::new()
+        }
     }
 
     fn slot(&mut self, id: ConnectionId, lane: Lane) -> Option<&mut LaneSlot> {
@@ -166,20 +168,21 @@ impl ConnectedMember {
     /// Records that no writer uses the stream any more.
     fn detach_writer(&mut self, id: ConnectionId, lane: Lane) {
         if let Some(streams) = &mut self.streams
-            && let Some(on) = streams.connections.get_mut(lane.index())
-            && *on == Some(id)
+            && let Some(writer_connection) = streams.connections.get_mut(lane.index())
+            && *writer_connection == Some(id)
         {
-            *on = None;
+            *writer_connection = None;
         }
     }
 
     /// Moves the writers to the newest connections with an open stream (L1).
     fn switch_connections(&mut self) {
         let Some(streams) = &mut self.streams else { return };
-        for (lane, (writer, on)) in streams.writers.iter().zip(&mut streams.connections).enumerate()
+        for (lane, (writer, writer_connection)) in
+            streams.writers.iter().zip(&mut streams.connections).enumerate()
         {
             for connection in self.connections.iter_mut().rev() {
-                if *on == Some(connection.id) {
+                if *writer_connection == Some(connection.id) {
                     break;
                 }
                 let Some(slot) = connection.streams.get_mut(lane) else { break };
@@ -189,7 +192,7 @@ impl ConnectedMember {
                 if let LaneSlot::Ready(stream) = std::mem::replace(slot, LaneSlot::Spent)
                     && writer.try_send((connection.id, stream)).is_ok()
                 {
-                    *on = Some(connection.id);
+                    *writer_connection = Some(connection.id);
                     break;
                 }
             }

@@ -15,13 +15,14 @@ use crate::{
 };
 
 /// Capacity of the queue of streams for a writer: one stream per connection.
-const STREAM_QUEUE: usize = 8;
+const STREAM_QUEUE_CAPACITY: usize = 8;
 /// Capacity of the queue of broken streams.
-const BROKEN_QUEUE: usize = 64;
+const BROKEN_QUEUE_CAPACITY: usize = 64;
 
 /// Members with at least one connection.
 pub(super) struct ConnectedMembers {
     members: BTreeMap<NodeId, ConnectedMember>,
+    /// Member at the other end of each connection.
     owners: BTreeMap<ConnectionId, NodeId>,
     table: SendQueues,
     events: mpsc::Sender<NetEvent>,
@@ -51,7 +52,7 @@ pub(super) enum MemberEnd {
     Disconnected,
     /// No connection remains; the peer closed a requested connection at once.
     Denied,
-    /// No connection remains; the member was never reported.
+    /// No connection remains; the member was never reported as connected.
     Unnoticed,
 }
 
@@ -62,25 +63,31 @@ impl ConnectedMembers {
         events: mpsc::Sender<NetEvent>,
         sink: Arc<dyn FrameSink>,
     ) -> (Self, mpsc::Receiver<BrokenStream>) {
-        let (broken, receiver) = mpsc::channel(BROKEN_QUEUE);
+        let (broken_streams, receiver) = mpsc::channel(BROKEN_QUEUE_CAPACITY);
         let (members, owners) = Default::default();
         let tasks = TaskSet::default();
-        (Self { members, owners, table, events, sink, broken_streams: broken, tasks }, receiver)
+        (Self { members, owners, table, events, sink, broken_streams, tasks }, receiver)
     }
 
-    pub(super) fn connected(&mut self, node: NodeId, peer: PeerId, id: ConnectionId, asked: bool) {
+    pub(super) fn add_connection(
+        &mut self,
+        node: NodeId,
+        peer: PeerId,
+        id: ConnectionId,
+        is_requested: bool,
+    ) {
         let member = self.members.entry(node).or_insert_with(|| ConnectedMember::new(peer));
-        member.connected(id, asked, Instant::now());
+        member.add_connection(id, is_requested, Instant::now());
         self.owners.insert(id, node);
     }
 
     pub(super) fn on_closed(&mut self, id: ConnectionId) -> Option<ClosedConnection> {
         let node = self.owners.remove(&id)?;
         let member = self.members.get_mut(&node)?;
-        let asked = member.on_closed(id)?;
+        let was_requested = member.on_closed(id)?;
         let reopen = member.reopen();
         let peer = member.peer;
-        let end = match (member.is_gone(), member.streams.is_some(), asked) {
+        let end = match (member.is_gone(), member.streams.is_some(), was_requested) {
             (false, ..) => MemberEnd::Remains,
             (true, true, _) => MemberEnd::Disconnected,
             (true, false, true) => MemberEnd::Denied,
@@ -95,7 +102,8 @@ impl ConnectedMembers {
         Some(ClosedConnection { node, peer, end, reopen })
     }
 
-    /// Adds an open outgoing stream; returns the resulting input of the node.
+    /// Adds an open outgoing stream. A stream of the failure detector's lane yields an input for
+    /// the node: `Connected` for the first one, `Renewed` for later ones.
     pub(super) fn on_stream_opened(
         &mut self,
         id: ConnectionId,
@@ -114,7 +122,7 @@ impl ConnectedMembers {
         let (peer, queues) = PeerQueues::new();
         let mut queues = queues.into_iter();
         let writers = Lane::ALL.map(|lane| {
-            let (streams, receiver) = mpsc::channel(STREAM_QUEUE);
+            let (streams, receiver) = mpsc::channel(STREAM_QUEUE_CAPACITY);
             if let Some(queue) = queues.next() {
                 let broken = self.broken_streams.clone();
                 let writer = LaneWriter { peer: node, lane, queue, streams: receiver, broken };
@@ -127,37 +135,40 @@ impl ConnectedMembers {
         Some(Input::Connected { peer: node })
     }
 
-    /// Reads from a stream that the peer opened, or defers this until the member is reported.
-    pub(super) fn accepted(&mut self, id: ConnectionId, lane: Lane, stream: Stream) {
+    /// Starts to read a stream that the peer opened, or defers this until the member is reported as
+    /// connected.
+    pub(super) fn on_stream_accepted(&mut self, id: ConnectionId, lane: Lane, stream: Stream) {
         let Some(node) = self.owners.get(&id).copied() else { return };
         let Some(member) = self.members.get_mut(&node) else { return };
         if member.streams.is_some() {
-            self.read(node, id, lane, stream);
-        } else if member.pending_streams.len() < STREAM_QUEUE {
+            self.start_reader(node, id, lane, stream);
+        } else if member.pending_streams.len() < STREAM_QUEUE_CAPACITY {
             member.pending_streams.push((id, lane, stream));
         }
     }
 
     /// Reads the streams that a member opened before being reported as connected.
-    pub(super) fn read_early(&mut self, node: NodeId) {
-        let early =
+    pub(super) fn read_pending_streams(&mut self, node: NodeId) {
+        let pending_streams =
             self.members.get_mut(&node).map(|member| std::mem::take(&mut member.pending_streams));
-        for (id, lane, stream) in early.unwrap_or_default() {
-            self.read(node, id, lane, stream);
+        for (id, lane, stream) in pending_streams.unwrap_or_default() {
+            self.start_reader(node, id, lane, stream);
         }
     }
 
-    fn read(&mut self, node: NodeId, id: ConnectionId, lane: Lane, stream: Stream) {
+    fn start_reader(&mut self, node: NodeId, id: ConnectionId, lane: Lane, stream: Stream) {
         let Some(member) = self.members.get_mut(&node) else { return };
         let reader = LaneReader::new(stream, lane, member.activity_flag(id));
         let Some(streams) = &mut member.streams else { return };
         let events = self.events.clone();
         let sink = Arc::clone(&self.sink);
-        streams.replace_reader(lane, |before| match lane {
+        streams.replace_reader(lane, |previous_reader| match lane {
             Lane::Detect | Lane::Repair | Lane::Move => {
-                streams::spawn_messages(reader, node, events, before)
+                streams::spawn_messages(reader, node, events, previous_reader)
             }
-            Lane::Group | Lane::Frames => streams::spawn_frames(reader, node, sink, before),
+            Lane::Group | Lane::Frames => {
+                streams::spawn_frames(reader, node, sink, previous_reader)
+            }
         });
     }
 
@@ -182,7 +193,7 @@ impl ConnectedMembers {
     }
 
     /// Records an outgoing stream that the peer refused.
-    pub(super) fn refused(&mut self, id: ConnectionId, lane: Lane) {
+    pub(super) fn on_stream_refused(&mut self, id: ConnectionId, lane: Lane) {
         let Some(peer) = self.owners.get(&id).copied() else { return };
         tracing::debug!(?peer, ?lane, "stream not taken");
         self.on_stream_broken(BrokenStream { peer, connection: id, lane });
@@ -201,10 +212,10 @@ impl ConnectedMembers {
 
     /// Returns the redundant connections to close. Only the node with the smaller id closes
     /// connections, so that the two sides never close different ones.
-    pub(super) fn redundant_connections(&self, me: NodeId) -> Vec<ConnectionId> {
+    pub(super) fn redundant_connections(&self, own_id: NodeId) -> Vec<ConnectionId> {
         let now = Instant::now();
-        let larger = self.members.iter().filter(|(node, _)| me < **node);
-        larger.flat_map(|(_, member)| member.redundant_connections(now)).collect()
+        let members_with_greater_id = self.members.iter().filter(|(node, _)| own_id < **node);
+        members_with_greater_id.flat_map(|(_, member)| member.redundant_connections(now)).collect()
     }
 
     /// Removes a member and its connections; returns the peer id, and `true` if the member had been

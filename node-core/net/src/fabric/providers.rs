@@ -23,14 +23,14 @@ pub(super) struct Providers {
 }
 
 impl Providers {
-    /// Maximum number of stored announcements: the capacity of the store, which never removes
-    /// announcements that nobody searches, and refuses new ones when full.
+    /// Maximum number of stored announcements. This is the capacity of Kademlia's store, which
+    /// refuses new announcements when full and does not evict those that are never searched.
     const CAPACITY: usize = 1_024;
 
-    /// Announces that this node, `me`, holds content.
-    pub(super) fn provide(&mut self, routing: &mut Routing, me: PeerId, content: ContentId) {
+    /// Announces that this node, whose peer id is `own_peer`, holds content.
+    pub(super) fn provide(&mut self, routing: &mut Routing, own_peer: PeerId, content: ContentId) {
         let key = RecordKey::new(&content.0);
-        self.make_room(routing, (key.clone(), me));
+        self.make_room(routing, (key.clone(), own_peer));
         if let Err(error) = routing.start_providing(key) {
             tracing::warn!(%error, "content is not announced to the members");
         }
@@ -44,41 +44,42 @@ impl Providers {
         }
     }
 
-    /// Removes the oldest announcement if the store is full.
-    fn make_room(&mut self, routing: &mut Routing, new: (RecordKey, PeerId)) {
-        self.announcements.retain(|known| *known != new);
+    /// Records `announcement` as the newest, and removes the oldest one from the store if the store
+    /// is full.
+    fn make_room(&mut self, routing: &mut Routing, announcement: (RecordKey, PeerId)) {
+        self.announcements.retain(|entry| *entry != announcement);
         if self.announcements.len() == Self::CAPACITY
             && let Some((key, provider)) = self.announcements.pop_front()
         {
             routing.store_mut().remove_provider(&key, &provider);
         }
-        self.announcements.push_back(new);
+        self.announcements.push_back(announcement);
     }
 
-    /// Searches the members that hold content, and sends them to `found`.
+    /// Searches the members that hold content, and sends them to `provider_sender`.
     pub(super) fn search(
         &mut self,
         routing: &mut Routing,
         content: ContentId,
-        found: mpsc::Sender<NodeId>,
+        provider_sender: mpsc::Sender<NodeId>,
     ) {
-        self.searches.push((routing.get_providers(RecordKey::new(&content.0)), found));
+        self.searches.push((routing.get_providers(RecordKey::new(&content.0)), provider_sender));
     }
 
     /// Passes on the members that a search has found; the last result ends the search.
     pub(super) fn on_result(&mut self, query: QueryId, result: GetProvidersResult, is_last: bool) {
-        let Some(place) = self.searches.iter().position(|(id, _)| *id == query) else { return };
-        if let (Ok(GetProvidersOk::FoundProviders { providers, .. }), Some((_, found))) =
-            (result, self.searches.get(place))
+        let Some(index) = self.searches.iter().position(|(id, _)| *id == query) else { return };
+        if let (Ok(GetProvidersOk::FoundProviders { providers, .. }), Some((_, provider_sender))) =
+            (result, self.searches.get(index))
         {
             let nodes: BTreeSet<NodeId> = providers.iter().filter_map(node_of).collect();
             for node in nodes {
-                // A full queue has more members than a download needs.
-                let _full = found.try_send(node);
+                // A full queue already holds more members than a download needs.
+                let _full = provider_sender.try_send(node);
             }
         }
         if is_last {
-            self.searches.swap_remove(place);
+            self.searches.swap_remove(index);
         }
     }
 }

@@ -10,7 +10,7 @@ use tokio::sync::mpsc;
 use crate::{
     event::{FrameSink, NetEvent},
     lanes::{LaneReadError, LaneReader, read_frames, read_messages},
-    limits::READER_HANDOVER,
+    limits::READER_HANDOVER_TIMEOUT,
 };
 
 /// Reads frames after the previous reader has ended.
@@ -18,9 +18,9 @@ pub(super) fn spawn_frames(
     reader: LaneReader<Stream>,
     from: NodeId,
     sink: Arc<dyn FrameSink>,
-    before: Option<Task>,
+    previous_reader: Option<Task>,
 ) -> Task {
-    Task::spawn(after(before, from, read_frames(reader, from, sink)))
+    Task::spawn(read_after(previous_reader, from, read_frames(reader, from, sink)))
 }
 
 /// Reads messages after the previous reader has ended.
@@ -28,22 +28,25 @@ pub(super) fn spawn_messages(
     reader: LaneReader<Stream>,
     from: NodeId,
     events: mpsc::Sender<NetEvent>,
-    before: Option<Task>,
+    previous_reader: Option<Task>,
 ) -> Task {
-    Task::spawn(after(before, from, read_messages(reader, from, events)))
+    Task::spawn(read_after(previous_reader, from, read_messages(reader, from, events)))
 }
 
-/// Lets the previous reader drain its stream for up to [`READER_HANDOVER`], which keeps the order
-/// when the peer moves to a newer connection. The reader of a dead connection would never end.
-async fn after(
-    before: Option<Task>,
+/// Runs `read` after the previous reader has drained its stream, which keeps the order of messages
+/// when the peer moves to a newer connection.
+///
+/// The previous reader is aborted after [`READER_HANDOVER_TIMEOUT`], because on a dead connection it would
+/// never end.
+async fn read_after(
+    previous_reader: Option<Task>,
     from: NodeId,
     read: impl Future<Output = Result<(), LaneReadError>>,
 ) {
-    if let Some(mut before) = before
-        && tokio::time::timeout(READER_HANDOVER, &mut before).await.is_err()
+    if let Some(mut previous_reader) = previous_reader
+        && tokio::time::timeout(READER_HANDOVER_TIMEOUT, &mut previous_reader).await.is_err()
     {
-        before.abort();
+        previous_reader.abort();
     }
     match read.await {
         Ok(()) => {}

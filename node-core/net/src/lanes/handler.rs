@@ -117,7 +117,7 @@ impl ConnectionHandler for LanesHandler {
             }) => match info {
                 StreamRequest::Lane(lane) => StreamEvent::Opened(lane, stream),
                 StreamRequest::Tunnel(reply) => {
-                    let _gave_up = reply.send(stream);
+                    let _requester_gone = reply.send(stream);
                     return;
                 }
             },

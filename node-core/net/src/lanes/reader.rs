@@ -33,7 +33,7 @@ pub(crate) struct LaneReader<S> {
 /// Reason why reading a stream ended early.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum LaneReadError {
-    /// Stream failed, perhaps against the intent of the peer.
+    /// Reading from the stream failed, for example because the connection broke.
     #[error("the stream broke")]
     Io(#[from] io::Error),
     /// Announced length exceeds the maximum of the lane.
@@ -48,26 +48,26 @@ pub(crate) enum LaneReadError {
 }
 
 impl<S: AsyncRead + Unpin> LaneReader<S> {
-    /// Creates a reader of `stream`; arriving data sets `heard`.
-    pub(crate) fn new(stream: S, lane: Lane, heard: Arc<AtomicBool>) -> Self {
+    /// Creates a reader of `stream` that sets `is_active` when data arrives.
+    pub(crate) fn new(stream: S, lane: Lane, is_active: Arc<AtomicBool>) -> Self {
         let scratch = match lane {
             Lane::Detect => vec![0; lane.max_len()],
             Lane::Repair | Lane::Move | Lane::Group | Lane::Frames => vec![0; READ_BYTES],
         };
         let buffer = BytesMut::with_capacity(2 * scratch.len());
-        Self { stream, lane, is_active: heard, scratch, buffer }
+        Self { stream, lane, is_active, scratch, buffer }
     }
 
     /// Returns the next messages, at least one; empty at the end of the stream. Not cancel safe.
     async fn next(&mut self) -> Result<Vec<Bytes>, LaneReadError> {
         let mut messages = Vec::new();
         while messages.is_empty() {
-            let n = self.stream.read(&mut self.scratch).await?;
-            if n == 0 {
+            let bytes_read = self.stream.read(&mut self.scratch).await?;
+            if bytes_read == 0 {
                 break;
             }
             self.is_active.store(true, Ordering::Relaxed);
-            self.buffer.extend_from_slice(self.scratch.get(..n).unwrap_or_default());
+            self.buffer.extend_from_slice(self.scratch.get(..bytes_read).unwrap_or_default());
             while let Some(message) = self.take_frame()? {
                 messages.push(message);
             }
@@ -147,13 +147,13 @@ mod tests {
 
     async fn read_all(bytes: Vec<u8>, lane: Lane) -> Result<Vec<Bytes>, LaneReadError> {
         let mut reader = LaneReader::new(Cursor::new(bytes), lane, Arc::default());
-        let mut all = Vec::new();
+        let mut all_messages = Vec::new();
         loop {
             let messages = reader.next().await?;
             if messages.is_empty() {
-                return Ok(all);
+                return Ok(all_messages);
             }
-            all.extend(messages);
+            all_messages.extend(messages);
         }
     }
 

@@ -115,9 +115,9 @@ impl SendQueue {
             return Err(SendError::Busy);
         }
         self.bytes.fetch_add(length, Ordering::Relaxed);
-        self.sender.try_send(message).map_err(|refused| {
+        self.sender.try_send(message).map_err(|error| {
             self.bytes.fetch_sub(length, Ordering::Relaxed);
-            match refused {
+            match error {
                 mpsc::error::TrySendError::Full(_) => SendError::Busy,
                 mpsc::error::TrySendError::Closed(_) => SendError::NotConnected,
             }
@@ -126,7 +126,7 @@ impl SendQueue {
 }
 
 impl SendQueueEnd {
-    /// Releases the queued bytes of a received message.
+    /// Subtracts the length of a dequeued message from the count of queued bytes.
     pub(super) fn release(&self, length: usize) {
         self.bytes.fetch_sub(length, Ordering::Relaxed);
     }
@@ -144,10 +144,10 @@ mod tests {
         let (peer, _ends) = PeerQueues::new();
         table.insert(NODE, &peer);
 
-        let taken =
+        let accepted_count =
             (0..).take_while(|_| table.send(NODE, Lane::Detect, Bytes::new()).is_ok()).count();
 
-        assert_eq!(taken, DETECT_QUEUE);
+        assert_eq!(accepted_count, DETECT_QUEUE);
         assert_eq!(table.send(NODE, Lane::Detect, Bytes::new()), Err(SendError::Busy));
     }
 
@@ -158,14 +158,14 @@ mod tests {
         table.insert(NODE, &peer);
         let large = Bytes::from(vec![0; crate::MAX_FRAME]);
 
-        let taken =
+        let accepted_count =
             (0..).take_while(|_| table.send(NODE, Lane::Frames, large.clone()).is_ok()).count();
 
-        assert_eq!(taken, 4);
+        assert_eq!(accepted_count, 4);
     }
 
     #[test]
-    fn gone_member_is_not_connected() {
+    fn send_to_a_removed_member_fails_as_not_connected() {
         let table = SendQueues::default();
         let (peer, _ends) = PeerQueues::new();
         table.insert(NODE, &peer);

@@ -38,13 +38,13 @@ impl LaneWriter {
     /// Writes until the member's queues or connections are dropped.
     pub(crate) async fn run(mut self) {
         let mut batch = FrameBatch::default();
-        let closing = TaskSet::default();
+        let close_tasks = TaskSet::default();
         let Some(mut stream) = self.streams.recv().await else { return };
         loop {
             let next = match self.drain_into(&mut batch, &mut stream.1).await {
                 WriterExit::Move(next) => {
-                    let (_, old) = std::mem::replace(&mut stream, next);
-                    closing.spawn(close(old));
+                    let (_, old_stream) = std::mem::replace(&mut stream, next);
+                    close_tasks.spawn(close(old_stream));
                     batch.rewind();
                     continue;
                 }
@@ -84,11 +84,11 @@ impl LaneWriter {
                     batch.push(&message);
                 }
             }
-            let idle = self.queue.receiver.is_empty();
+            let is_queue_empty = self.queue.receiver.is_empty();
             tokio::select! {
                 biased;
                 next = self.streams.recv() => return next.map_or(WriterExit::Done, WriterExit::Move),
-                written = batch.write(stream, idle) => if written.is_err() {
+                result = batch.write(stream, is_queue_empty) => if result.is_err() {
                     return WriterExit::Broken;
                 },
             }
@@ -106,7 +106,8 @@ enum WriterExit {
     Done,
 }
 
-/// Messages with their lengths, partly written.
+/// Buffer of length-prefixed messages, of which the first `written` bytes are already on the
+/// stream.
 #[derive(Debug, Default)]
 struct FrameBatch {
     bytes: BytesMut,
@@ -151,12 +152,12 @@ impl FrameBatch {
         while written > 0 {
             let length = rest.get(..4).and_then(|head| head.try_into().ok());
             let length = length.map_or(0, u32::from_be_bytes);
-            let whole = usize::try_from(length).unwrap_or(usize::MAX).saturating_add(4);
-            if written < whole {
+            let frame_len = usize::try_from(length).unwrap_or(usize::MAX).saturating_add(4);
+            if written < frame_len {
                 break;
             }
-            rest.advance(whole.min(rest.len()));
-            written -= whole;
+            rest.advance(frame_len.min(rest.len()));
+            written -= frame_len;
         }
         self.bytes = rest;
     }
@@ -201,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn untouched_batch_stays_as_it_is() {
+    fn rewind_keeps_an_unwritten_batch() {
         let mut batch = batch_of(&[b"abc"], 0);
 
         batch.rewind();

@@ -16,7 +16,7 @@ use super::{
 use crate::{
     error::{NetError, Network},
     limits::{
-        LOBBY_CONNECTIONS, LOBBY_IDLE, LOBBY_PER_ADDRESS, LOBBY_PER_PEER, LOBBY_REQUESTS,
+        LOBBY_CONNECTIONS, LOBBY_IDLE_TIMEOUT, LOBBY_PER_ADDRESS, LOBBY_PER_PEER, LOBBY_REQUESTS,
         LOBBY_STREAMS, LOBBY_TIMEOUT, PENDING_CONNECTIONS,
     },
     sources, transport,
@@ -36,7 +36,7 @@ pub(crate) fn swarm(key: &Keypair) -> Result<Swarm<LobbyBehaviour>, NetError> {
     let mut yamux = yamux::Config::default();
     yamux.set_max_num_streams(LOBBY_STREAMS);
     let config = SwarmConfig::with_tokio_executor()
-        .with_idle_connection_timeout(LOBBY_IDLE)
+        .with_idle_connection_timeout(LOBBY_IDLE_TIMEOUT)
         .with_max_negotiating_inbound_streams(LOBBY_REQUESTS);
     transport::swarm(key, yamux, behaviour(), config)
         .map_err(|error| NetError::Setup { network: Network::Lobby, source: Box::new(error) })

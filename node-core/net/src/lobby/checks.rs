@@ -1,7 +1,7 @@
 //! Checks between nodes in the lobby: reachability, clock offset and version.
 //!
-//! The answering node dials the two ports of the asking node only at the source address of the
-//! question, so that a node can have only its own ports probed.
+//! The answering node probes the two ports of the asking node only at the source address of the
+//! question. A node therefore cannot make its peers probe a third machine.
 
 use std::{
     collections::BTreeMap,
@@ -34,7 +34,8 @@ use crate::{
 /// Protocol of the checks.
 pub(super) const PROTOCOL: StreamProtocol = StreamProtocol::new("/covey/check/1");
 
-/// Maximum number of nodes asked per check. They suffice to reveal a cause on this machine.
+/// Maximum number of nodes asked per check. This many suffice to reveal a problem whose cause is on
+/// this machine.
 const MAX_PEERS: usize = 24;
 /// Timeout of a check; a dial to a dead address takes two seconds.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(4);
@@ -91,6 +92,7 @@ pub(super) struct ProbedQuestion {
 #[derive(Debug)]
 pub(super) struct PeerChecks {
     instance: ProcessInstance,
+    /// Questions without a response, each with the id of its round.
     pending: BTreeMap<OutboundRequestId, (u64, PendingCheck)>,
     rounds: BTreeMap<u64, CheckRound>,
     next_round: u64,
@@ -109,7 +111,7 @@ struct PendingCheck {
     addresses: Vec<IpAddr>,
     /// Addresses at which the node announced itself at the start of the check.
     announced_at: Vec<IpAddr>,
-    sent: Instant,
+    sent_at: Instant,
 }
 
 /// Check that asked several nodes at once.
@@ -117,13 +119,13 @@ struct PendingCheck {
 struct CheckRound {
     reply: oneshot::Sender<Vec<PeerCheck>>,
     pending: usize,
-    done: Vec<PeerCheck>,
-    until: Instant,
+    results: Vec<PeerCheck>,
+    deadline: Instant,
 }
 
 impl PeerChecks {
     pub(super) fn new(instance: ProcessInstance) -> (Self, mpsc::Receiver<ProbedQuestion>) {
-        let (tried, receiver) = mpsc::channel(MAX_PORT_PROBES);
+        let (probe_results, receiver) = mpsc::channel(MAX_PORT_PROBES);
         let checks = Self {
             instance,
             pending: BTreeMap::new(),
@@ -132,94 +134,102 @@ impl PeerChecks {
             active_probes: 0,
             last_probes: BTreeMap::new(),
             probes: TaskSet::default(),
-            probe_results: tried,
+            probe_results,
             last_failed_dial: None,
         };
         (checks, receiver)
     }
 
     /// Reserves a port probe for an address; returns `false` beyond the limits.
-    fn may_try(&mut self, ip: IpAddr) -> bool {
+    fn try_reserve_probe(&mut self, ip: IpAddr) -> bool {
         self.last_probes.retain(|_, at| at.elapsed() < PORT_PROBE_INTERVAL);
-        let free = self.active_probes < MAX_PORT_PROBES && !self.last_probes.contains_key(&ip);
-        if free {
+        let is_allowed =
+            self.active_probes < MAX_PORT_PROBES && !self.last_probes.contains_key(&ip);
+        if is_allowed {
             self.last_probes.insert(ip, Instant::now());
             self.active_probes += 1;
         }
-        free
+        is_allowed
     }
 
-    fn end(&mut self, id: OutboundRequestId, result: Result<CheckReply, CheckFailure>) {
+    /// Records the result of a question, and closes its round if that was the last one.
+    fn finish_question(&mut self, id: OutboundRequestId, result: Result<CheckReply, CheckFailure>) {
         let Some((round_id, pending)) = self.pending.remove(&id) else { return };
-        let result = result.map(|reply| pending.answer(reply));
+        let result = result.map(|reply| pending.to_peer_answer(reply));
         let Some(round) = self.rounds.get_mut(&round_id) else { return };
         let (address, announced) = pending.addresses();
-        round.done.push(PeerCheck { node: pending.node, address, announced, result });
+        round.results.push(PeerCheck { node: pending.node, address, announced, result });
         round.pending -= 1;
         if round.pending == 0 {
-            self.close(round_id);
+            self.close_round(round_id);
         }
     }
 
-    /// Records the addresses of a failed dial, before the requests that waited for the dial fail. An
-    /// earlier dial may have tried other addresses than those of the check.
-    pub(super) fn dial_failed(&mut self, connection: ConnectionId, error: &DialError) {
-        if let DialError::Transport(tried) = error {
-            let tried = tried.iter().filter_map(|(at, _)| address::ip_of(at)).collect();
-            self.last_failed_dial = Some((connection, tried));
+    /// Records the addresses of a failed dial, before the requests that waited for the dial fail.
+    ///
+    /// A check may have joined an earlier dial, whose addresses differ from those of the check.
+    pub(super) fn record_failed_dial(&mut self, connection: ConnectionId, error: &DialError) {
+        if let DialError::Transport(errors) = error {
+            let ips = errors.iter().filter_map(|(at, _)| address::ip_of(at)).collect();
+            self.last_failed_dial = Some((connection, ips));
         }
     }
 
-    /// Replaces the addresses at which a node was asked by the actual ones.
+    /// Replaces the addresses that were planned for a question by those that were actually used.
     fn set_asked_addresses(&mut self, id: OutboundRequestId, addresses: Vec<IpAddr>) {
         if let Some((_, pending)) = self.pending.get_mut(&id) {
             pending.addresses = addresses;
         }
     }
 
-    fn close(&mut self, id: u64) {
+    fn close_round(&mut self, id: u64) {
         if let Some(round) = self.rounds.remove(&id) {
             // The requester may have given up.
-            drop(round.reply.send(round.done));
+            drop(round.reply.send(round.results));
         }
     }
 
     /// Ends checks after their timeout; missing responses count as [`CheckFailure::Silent`].
-    pub(super) fn sweep(&mut self) {
+    pub(super) fn expire_rounds(&mut self) {
         let now = Instant::now();
-        let late: Vec<u64> =
-            self.rounds.iter().filter(|(_, round)| round.until <= now).map(|(id, _)| *id).collect();
-        for id in late {
-            let silent: Vec<_> = self
+        let expired_rounds: Vec<u64> = self
+            .rounds
+            .iter()
+            .filter(|(_, round)| round.deadline <= now)
+            .map(|(id, _)| *id)
+            .collect();
+        for id in expired_rounds {
+            let unanswered_requests: Vec<_> = self
                 .pending
                 .iter()
                 .filter(|(_, (round, _))| *round == id)
                 .map(|(id, _)| *id)
                 .collect();
-            for request in silent {
-                self.end(request, Err(CheckFailure::Silent));
+            for request in unanswered_requests {
+                self.finish_question(request, Err(CheckFailure::Silent));
             }
         }
     }
 }
 
 impl PendingCheck {
-    /// Returns the address at which the node was asked, and the one at which it announced itself:
-    /// the same if possible, and preferably not link-local.
+    /// Returns the address at which the node was asked, and the one at which it announced itself.
+    /// Prefers an address that is in both lists, and one that is not link-local.
     fn addresses(&self) -> (Option<IpAddr>, Option<IpAddr>) {
         let best = |ips: &mut dyn Iterator<Item = &IpAddr>| {
             // `false` precedes `true`, and of equal elements the first is the minimum.
             ips.min_by_key(|ip| is_link_local(**ip)).copied()
         };
-        let both = best(&mut self.addresses.iter().filter(|ip| self.announced_at.contains(ip)));
-        let asked = both.or_else(|| best(&mut self.addresses.iter()));
-        (asked, both.or_else(|| best(&mut self.announced_at.iter())))
+        let common_ip =
+            best(&mut self.addresses.iter().filter(|ip| self.announced_at.contains(ip)));
+        let asked_ip = common_ip.or_else(|| best(&mut self.addresses.iter()));
+        (asked_ip, common_ip.or_else(|| best(&mut self.announced_at.iter())))
     }
 
-    fn answer(&self, reply: CheckReply) -> PeerAnswer {
+    fn to_peer_answer(&self, reply: CheckReply) -> PeerAnswer {
         // The peer read its clock about half a round trip ago.
-        let then = clock::wall().0.saturating_sub(millis(self.sent.elapsed()) / 2);
-        let clock_ms = i128::from(reply.now.0) - i128::from(then);
+        let own_time_at_reply = clock::wall().0.saturating_sub(millis(self.sent_at.elapsed()) / 2);
+        let clock_ms = i128::from(reply.now.0) - i128::from(own_time_at_reply);
         PeerAnswer {
             version: reply.version,
             clock_ms: i64::try_from(clock_ms).unwrap_or(i64::MAX),
@@ -229,50 +239,54 @@ impl PendingCheck {
 }
 
 impl Lobby {
-    /// Asks the known nodes, for a check that started at `begun`.
+    /// Sends a question to each known node. `started_at` is the start of the multicast check that
+    /// preceded this call.
     pub(super) fn check_peers(
         &mut self,
-        fabric: u16,
-        begun: Instant,
+        fabric_port: u16,
+        started_at: Instant,
         reply: oneshot::Sender<Vec<PeerCheck>>,
     ) {
-        let mut announced = self.beacons.nodes_since(begun);
+        let mut announced_ips = self.beacons.nodes_since(started_at);
         let mut peers = self.beacons.present();
         peers.extend(self.dials.targets.found_nodes());
         peers.extend(self.book.members());
         peers.remove(&self.node);
         let lobby = self.listening.iter().find_map(address::tcp_port).unwrap_or_default();
         let instance = self.checks.instance;
-        let question = CheckQuestion { lobby, fabric, ..CheckQuestion::without_probes(instance) };
+        let question =
+            CheckQuestion { lobby, fabric: fabric_port, ..CheckQuestion::without_probes(instance) };
         let bytes = wire::encode(&question);
         let round = self.checks.next_round;
         self.checks.next_round += 1;
-        let mut left = 0;
+        let mut pending_count = 0;
         for node in peers.into_iter().take(MAX_PEERS) {
             let Some(peer) = peer_of(node) else { continue };
-            let known = address::dialable_addresses(self.book.lobby(node), &self.listening);
-            if known.is_empty() && !self.swarm.is_connected(&peer) {
-                // Member known from the fabric only, without an address of its lobby.
+            let lobby_addresses =
+                address::dialable_addresses(self.book.lobby(node), &self.listening);
+            if lobby_addresses.is_empty() && !self.swarm.is_connected(&peer) {
+                // The member is known only from the fabric, and no address of its lobby is known.
                 continue;
             }
-            let mut asked_at = self.requests.addresses_of(peer);
-            if asked_at.is_empty() {
-                asked_at = known.iter().filter_map(address::ip_of).collect();
+            let mut asked_ips = self.requests.addresses_of(peer);
+            if asked_ips.is_empty() {
+                asked_ips = lobby_addresses.iter().filter_map(address::ip_of).collect();
             }
             let checks = &mut self.swarm.behaviour_mut().checks;
-            let id = checks.send_request_with_addresses(&peer, bytes.clone(), known);
-            let announced_at = announced.remove(&node).unwrap_or_default();
+            let id = checks.send_request_with_addresses(&peer, bytes.clone(), lobby_addresses);
+            let announced_at = announced_ips.remove(&node).unwrap_or_default();
             let pending =
-                PendingCheck { node, addresses: asked_at, announced_at, sent: Instant::now() };
+                PendingCheck { node, addresses: asked_ips, announced_at, sent_at: Instant::now() };
             self.checks.pending.insert(id, (round, pending));
-            left += 1;
+            pending_count += 1;
         }
-        let until = Instant::now() + CHECK_TIMEOUT;
-        self.checks
-            .rounds
-            .insert(round, CheckRound { reply, pending: left, done: Vec::new(), until });
-        if left == 0 {
-            self.checks.close(round);
+        let deadline = Instant::now() + CHECK_TIMEOUT;
+        self.checks.rounds.insert(
+            round,
+            CheckRound { reply, pending: pending_count, results: Vec::new(), deadline },
+        );
+        if pending_count == 0 {
+            self.checks.close_round(round);
         }
     }
 
@@ -290,19 +304,19 @@ impl Lobby {
                         wire::DecodeError::Version(_) | wire::DecodeError::Unknown => {
                             CheckFailure::Version
                         }
-                        wire::DecodeError::Empty | wire::DecodeError::Garbled => {
+                        wire::DecodeError::Empty | wire::DecodeError::Malformed => {
                             CheckFailure::Silent
                         }
                     });
-                    self.checks.end(request_id, result);
+                    self.checks.finish_question(request_id, result);
                 }
             },
             Event::OutboundFailure { connection_id, request_id, error, .. } => {
-                if let Some((failed, tried)) = &self.checks.last_failed_dial
-                    && *failed == connection_id
+                if let Some((failed_connection, dialled_ips)) = &self.checks.last_failed_dial
+                    && *failed_connection == connection_id
                 {
-                    let tried = tried.clone();
-                    self.checks.set_asked_addresses(request_id, tried);
+                    let dialled_ips = dialled_ips.clone();
+                    self.checks.set_asked_addresses(request_id, dialled_ips);
                 }
                 let failure = match &error {
                     OutboundFailure::DialFailure => CheckFailure::Unreachable,
@@ -311,7 +325,7 @@ impl Lobby {
                     | OutboundFailure::Timeout
                     | OutboundFailure::Io(_) => CheckFailure::Silent,
                 };
-                self.checks.end(request_id, Err(failure));
+                self.checks.finish_question(request_id, Err(failure));
             }
             Event::InboundFailure { .. } | Event::ResponseSent { .. } => {}
         }
@@ -325,21 +339,22 @@ impl Lobby {
         question: &[u8],
         channel: ResponseChannel<Vec<u8>>,
     ) {
-        let Some(ip) = self.requests.admits(connection) else {
+        let Some(ip) = self.requests.admit_request(connection) else {
             tracing::debug!(%peer, "question dropped");
             return;
         };
         let Ok(question) = wire::decode::<CheckQuestion>(question) else { return };
         let ports = (question.lobby != 0 && question.fabric != 0)
             .then_some((question.lobby, question.fabric));
-        let at = node_of(&peer).and_then(|node| self.probe_target(node, ip));
-        match (ports, at) {
-            (Some(ports), Some(at)) if self.checks.may_try(ip) => {
-                let tried = self.checks.probe_results.clone();
+        let target = node_of(&peer).and_then(|node| self.probe_target(node, ip));
+        match (ports, target) {
+            (Some(ports), Some(target)) if self.checks.try_reserve_probe(ip) => {
+                let result_sender = self.checks.probe_results.clone();
                 self.checks.probes.spawn(async move {
-                    let reached = tokio::join!(probe_port(at, ports.0), probe_port(at, ports.1));
+                    let reached =
+                        tokio::join!(probe_port(target, ports.0), probe_port(target, ports.1));
                     // Sending fails only after the lobby has stopped.
-                    drop(tried.send(ProbedQuestion { channel, reached }).await);
+                    drop(result_sender.send(ProbedQuestion { channel, reached }).await);
                 });
             }
             _ => self.reply(channel, None),
@@ -352,8 +367,11 @@ impl Lobby {
         if !is_link_local(ip) {
             return Some(SocketAddr::new(ip, 0));
         }
-        let known = self.book.lobby(node);
-        known.iter().filter_map(address::zoned).find(|at| at.ip() == ip)
+        let lobby_addresses = self.book.lobby(node);
+        lobby_addresses
+            .iter()
+            .filter_map(address::zoned_socket_addr)
+            .find(|socket| socket.ip() == ip)
     }
 
     pub(super) fn on_probe_result(&mut self, ProbedQuestion { channel, reached }: ProbedQuestion) {
@@ -381,9 +399,9 @@ impl Lobby {
     }
 }
 
-async fn probe_port(mut at: SocketAddr, port: u16) -> ProbeResult {
-    at.set_port(port);
-    match tokio::time::timeout(PORT_PROBE_TIMEOUT, TcpStream::connect(at)).await {
+async fn probe_port(mut target: SocketAddr, port: u16) -> ProbeResult {
+    target.set_port(port);
+    match tokio::time::timeout(PORT_PROBE_TIMEOUT, TcpStream::connect(target)).await {
         Ok(Ok(_)) => ProbeResult::Open,
         Ok(Err(error)) if error.kind() == std::io::ErrorKind::ConnectionRefused => {
             ProbeResult::Refused
@@ -405,12 +423,12 @@ mod tests {
     #[test]
     fn address_that_was_announced_and_queried_is_reported() {
         let ip = |text: &str| text.parse::<IpAddr>().unwrap();
-        let addresses = |asked: &[&str], announced: &[&str]| {
+        let addresses = |asked_texts: &[&str], announced_texts: &[&str]| {
             let ips = |texts: &[&str]| texts.iter().map(|text| ip(text)).collect();
-            let asked_at = ips(asked);
-            let announced_at = ips(announced);
+            let asked_at = ips(asked_texts);
+            let announced_at = ips(announced_texts);
             let node = NodeId([1; 32]);
-            PendingCheck { node, addresses: asked_at, announced_at, sent: Instant::now() }
+            PendingCheck { node, addresses: asked_at, announced_at, sent_at: Instant::now() }
                 .addresses()
         };
         let bridge = "172.17.0.1";

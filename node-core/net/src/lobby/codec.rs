@@ -10,7 +10,8 @@ use crate::limits::MAX_LOBBY_MESSAGE;
 /// Protocol of lobby requests.
 pub(super) const PROTOCOL: StreamProtocol = StreamProtocol::new("/covey/lobby/1");
 
-/// Transfers messages as bytes; decoding happens later, where an error can be answered.
+/// Codec that transfers messages as bytes. They are decoded later, where the lobby can respond to a
+/// decoding error.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct LobbyCodec;
 

@@ -23,7 +23,7 @@ use super::{
     targets::{SearchPlace, TargetId, Targets},
 };
 use crate::{
-    address::{self, Typed},
+    address::{self, TypedAddress},
     beacon::DuplicateSighting,
     book::AddressOrigin,
     error::DialAddressError,
@@ -54,7 +54,7 @@ pub(super) struct DialAttempts {
     connections: BTreeMap<ConnectionId, DialId>,
     next_id: u64,
     resolved: mpsc::Sender<Resolved>,
-    /// Resolutions of addresses, and removals of stale files.
+    /// Tasks that resolve addresses or remove the files of dead instances.
     tasks: TaskSet,
 }
 
@@ -95,7 +95,7 @@ impl DialAttempts {
     }
 
     /// Resolves an address in a separate task.
-    fn resolve(&self, target: TargetId, typed: Typed) {
+    fn resolve(&self, target: TargetId, typed: TypedAddress) {
         let resolved = self.resolved.clone();
         self.tasks.spawn(async move {
             let addresses = typed.resolve().await;
@@ -110,12 +110,12 @@ impl Lobby {
     pub(super) fn dial_due_targets(&mut self) {
         let now = Instant::now();
         let table = &self.table;
-        let due = self.dials.targets.due(now, |node| table.contains(node));
-        for (target, place, node) in due {
+        let due_targets = self.dials.targets.take_due(now, |node| table.contains(node));
+        for (target, place, node) in due_targets {
             if let Some(node) = node
                 && peer_of(node).is_some_and(|peer| self.swarm.is_connected(&peer))
             {
-                self.target_found(target, node);
+                self.on_target_found(target, node);
                 continue;
             }
             match place {
@@ -138,7 +138,7 @@ impl Lobby {
                 let attempt = self.dials.begin(DialPurpose::Search(target));
                 self.dial_unknown_peers(attempt, &addresses);
             }
-            Err(error) => self.target_failed(target, &error),
+            Err(error) => self.on_target_failed(target, &error),
         }
     }
 
@@ -199,16 +199,16 @@ impl Lobby {
         &mut self,
         connection: ConnectionId,
         node: Option<NodeId>,
-        at: &Multiaddr,
+        remote_address: &Multiaddr,
     ) {
         let Some(id) = self.dials.connections.remove(&connection) else { return };
         let Some(node) = node else {
-            return self.dial_ended(id, DialAddressError::NotCovey);
+            return self.fail_dial(id, DialAddressError::NotCovey);
         };
         self.book.add_lobby_addresses(
             node,
             AddressOrigin::Reached,
-            vec![address::without_peer(at)],
+            vec![address::without_peer(remote_address)],
         );
         let Some(attempt) = self.dials.attempts.get_mut(&id) else { return };
         match (&attempt.purpose, peer_of(node), &self.dials.hello) {
@@ -220,12 +220,13 @@ impl Lobby {
         }
     }
 
-    /// Completes a person's dial attempt: only a Covey node answers the greeting.
+    /// Completes a dial attempt that a person requested. Only a Covey node answers the `Hello`, so
+    /// without an answer the attempt fails.
     pub(super) fn on_hello(&mut self, id: DialId, node: NodeId, answered: bool) {
         if answered {
             self.on_dial_completed(id, node);
         } else {
-            self.dial_ended(id, DialAddressError::NotCovey);
+            self.fail_dial(id, DialAddressError::NotCovey);
         }
     }
 
@@ -235,15 +236,15 @@ impl Lobby {
             if let DialError::LocalPeerId { address } = error {
                 self.report_duplicate_identity(address);
             }
-            self.dial_ended(id, dial_error(error));
+            self.fail_dial(id, dial_error(error));
         }
     }
 
     fn on_dial_completed(&mut self, id: DialId, node: NodeId) {
         match self.dials.attempts.remove(&id).map(|attempt| attempt.purpose) {
-            Some(DialPurpose::Search(target)) => self.target_found(target, node),
+            Some(DialPurpose::Search(target)) => self.on_target_found(target, node),
             Some(DialPurpose::Person(reply)) => {
-                self.found(node, DiscoveryMethod::Address);
+                self.report_found(node, DiscoveryMethod::Address);
                 // The person may have given up.
                 drop(reply.send(Ok(node)));
             }
@@ -251,7 +252,7 @@ impl Lobby {
         }
     }
 
-    fn dial_ended(&mut self, id: DialId, failure: DialAddressError) {
+    fn fail_dial(&mut self, id: DialId, failure: DialAddressError) {
         if let Some(attempt) = self.dials.attempts.get_mut(&id) {
             attempt.open_dials = attempt.open_dials.saturating_sub(1);
             attempt.failure = failure;
@@ -265,24 +266,24 @@ impl Lobby {
         }
         match self.dials.attempts.remove(&id) {
             Some(DialAttempt { purpose: DialPurpose::Search(target), failure, .. }) => {
-                self.target_failed(target, &failure);
+                self.on_target_failed(target, &failure);
             }
             Some(DialAttempt { purpose: DialPurpose::Person(reply), failure, .. }) => {
-                // As above.
+                // The person may have given up.
                 drop(reply.send(Err(failure)));
             }
             None => {}
         }
     }
 
-    fn target_found(&mut self, target: TargetId, node: NodeId) {
-        if let Some(by) = self.dials.targets.found(target, node, Instant::now()) {
-            self.found(node, by);
+    fn on_target_found(&mut self, target: TargetId, node: NodeId) {
+        if let Some(by) = self.dials.targets.record_success(target, node, Instant::now()) {
+            self.report_found(node, by);
         }
     }
 
-    fn target_failed(&mut self, target: TargetId, failure: &DialAddressError) {
-        let Some(place) = self.dials.targets.failed(target, failure, Instant::now()) else {
+    fn on_target_failed(&mut self, target: TargetId, failure: &DialAddressError) {
+        let Some(place) = self.dials.targets.record_failure(target, failure, Instant::now()) else {
             return;
         };
         tracing::debug!(?place, %failure, "nobody found there");
@@ -294,15 +295,15 @@ impl Lobby {
 }
 
 impl Lobby {
-    /// Reports a duplicate identity: a peer with this node's own key at an address of another
-    /// machine.
+    /// Reports a suspected duplicate identity if a peer with this node's key is at an address of
+    /// another machine.
     pub(super) fn report_duplicate_identity(&self, address: &Multiaddr) {
         let (Some(ip), Some(port)) = (address::ip_of(address), address::tcp_port(address)) else {
             return;
         };
-        let ours = ip.is_loopback()
+        let is_own_address = ip.is_loopback()
             || self.listening.iter().any(|listening| address::ip_of(listening) == Some(ip));
-        if !ours {
+        if !is_own_address {
             // A full queue already holds a sighting.
             let _full =
                 self.sightings.try_send(DuplicateSighting { lobby: SocketAddr::new(ip, port) });
@@ -311,7 +312,8 @@ impl Lobby {
 }
 
 fn dial_error(error: &DialError) -> DialAddressError {
-    // The swarm removes its own addresses before dialling.
+    // `NoAddresses` also means this node, because the swarm removes its own addresses before
+    // dialling.
     if matches!(error, DialError::LocalPeerId { .. } | DialError::NoAddresses) {
         return DialAddressError::Itself;
     }

@@ -18,40 +18,40 @@ use super::{
     targets::{SearchPlace, Targets},
 };
 use crate::{
-    address::Typed,
+    address::TypedAddress,
     config::NetConfig,
     dns::DnsName,
     error::DialAddressError,
-    limits::{FOUND_INTERVAL, KNOWN_NODES},
+    limits::{FOUND_INTERVAL, MAX_KNOWN_NODES},
     report::SourceKind,
     translate::node_of,
 };
 
 /// Time for which a node with an unsupported version is remembered.
-const VERSION_TTL: Duration = Duration::from_secs(600);
+const UNSUPPORTED_PEER_TTL: Duration = Duration::from_secs(600);
 /// Maximum number of remembered nodes with an unsupported version.
-const MAX_VERSIONS: usize = 256;
-/// Time after which a node that announces itself, and was not reached, is reported again. With the
-/// timeout of a request, a second attempt ends within ten seconds.
+const MAX_UNSUPPORTED_PEERS: usize = 256;
+/// Time after which a node is reported again if it announces itself but a request to it failed.
+/// Together with the request timeout, a second attempt then ends within ten seconds.
 const UNREACHED_INTERVAL: Duration = Duration::from_secs(3);
 
 /// Schedule of discovery reports to the driver, and nodes with an unsupported version.
 #[derive(Debug, Default)]
 pub(super) struct Discovery {
     /// Time of the next report of each node.
-    next: BTreeMap<NodeId, Instant>,
+    next_reports: BTreeMap<NodeId, Instant>,
     /// Nodes with an unsupported version, and the time of contact.
-    versions: BTreeMap<NodeId, Instant>,
+    unsupported_peers: BTreeMap<NodeId, Instant>,
 }
 
-/// Configured places to search for nodes, beside multicast.
+/// Configured places to search for nodes, in addition to multicast.
 #[derive(Debug, Default)]
 pub(crate) struct Search {
     places: Vec<SearchPlace>,
     /// DNS names to look up.
     pub(crate) names: Vec<DnsName>,
     /// Invalid settings with their errors.
-    pub(super) refused: Vec<(SourceKind, String, DialAddressError)>,
+    pub(super) invalid_settings: Vec<(SourceKind, String, DialAddressError)>,
     /// Set if multicast discovery is on.
     pub(super) mdns: bool,
     /// Folder of this machine's instances, if enabled.
@@ -61,32 +61,33 @@ pub(crate) struct Search {
 
 impl Search {
     /// Creates the search from a configuration.
-    pub(crate) fn new(config: &NetConfig, me: NodeId) -> Self {
+    pub(crate) fn new(config: &NetConfig, own_id: NodeId) -> Self {
         let folder = config.same_machine.as_ref().map(|folder| folder.display().to_string());
         let mut search = Self { same_machine: folder, mdns: config.mdns, ..Self::default() };
         for text in &config.static_addresses {
-            match Typed::parse(text) {
+            match TypedAddress::parse(text) {
                 Ok(typed) => {
                     search.places.push(SearchPlace::Address { text: text.as_str().into(), typed });
                 }
-                Err(error) => search.refuse(SourceKind::Address, text, error),
+                Err(error) => search.record_invalid_setting(SourceKind::Address, text, error),
             }
         }
         for text in &config.dns_names {
             match DnsName::parse(text) {
                 Ok(name) => search.names.push(name),
-                Err(error) => search.refuse(SourceKind::Dns, text, error),
+                Err(error) => search.record_invalid_setting(SourceKind::Dns, text, error),
             }
         }
-        let book = config.address_book.iter().map(|known| known.node).filter(|node| *node != me);
-        search.places.extend(book.map(SearchPlace::Book));
+        let known_nodes =
+            config.address_book.iter().map(|peer| peer.node).filter(|node| *node != own_id);
+        search.places.extend(known_nodes.map(SearchPlace::Book));
         search
     }
 
     /// Records an invalid setting; the node starts nevertheless.
-    fn refuse(&mut self, kind: SourceKind, text: &str, error: DialAddressError) {
+    fn record_invalid_setting(&mut self, kind: SourceKind, text: &str, error: DialAddressError) {
         tracing::warn!(%error, "left out of what is looked for");
-        self.refused.push((kind, text.to_owned(), error));
+        self.invalid_settings.push((kind, text.to_owned(), error));
     }
 
     pub(super) fn targets(&mut self, now: Instant) -> Targets {
@@ -103,33 +104,40 @@ impl Discovery {
     /// Records a peer with an unsupported version.
     pub(super) fn record_unsupported_peer(&mut self, peer: PeerId) {
         let now = Instant::now();
-        self.versions.retain(|_, at| now.saturating_duration_since(*at) < VERSION_TTL);
-        if let Some(node) = node_of(&peer).filter(|_| self.versions.len() < MAX_VERSIONS) {
-            self.versions.insert(node, now);
+        self.unsupported_peers
+            .retain(|_, at| now.saturating_duration_since(*at) < UNSUPPORTED_PEER_TTL);
+        if let Some(node) =
+            node_of(&peer).filter(|_| self.unsupported_peers.len() < MAX_UNSUPPORTED_PEERS)
+        {
+            self.unsupported_peers.insert(node, now);
         }
     }
 
     /// Returns the nodes that recently used an unsupported version.
     pub(super) fn other_versions(&self) -> Vec<NodeId> {
-        let is_recent = |at: &Instant| at.elapsed() < VERSION_TTL;
-        self.versions.iter().filter(|(_, at)| is_recent(at)).map(|(node, _)| *node).collect()
+        let is_recent = |at: &Instant| at.elapsed() < UNSUPPORTED_PEER_TTL;
+        self.unsupported_peers
+            .iter()
+            .filter(|(_, at)| is_recent(at))
+            .map(|(node, _)| *node)
+            .collect()
     }
 
     /// Returns `true` if a node seen by multicast is due to be reported, and records the report.
-    fn due(&mut self, node: NodeId, now: Instant) -> bool {
-        self.next.retain(|_, next| now < *next);
-        if self.next.contains_key(&node) || self.next.len() >= KNOWN_NODES {
+    fn try_record_report(&mut self, node: NodeId, now: Instant) -> bool {
+        self.next_reports.retain(|_, at| now < *at);
+        if self.next_reports.contains_key(&node) || self.next_reports.len() >= MAX_KNOWN_NODES {
             return false;
         }
-        self.next.insert(node, now + FOUND_INTERVAL);
+        self.next_reports.insert(node, now + FOUND_INTERVAL);
         true
     }
 
-    /// Reports a node again soon after a failed request. Its address, or this node's, may have
-    /// changed a moment ago.
+    /// Schedules an early next report of a node after a failed request, because the address of that
+    /// node or of this one may have changed a moment ago.
     pub(super) fn report_soon(&mut self, node: NodeId, now: Instant) {
-        if let Some(next) = self.next.get_mut(&node) {
-            *next = (*next).min(now + UNREACHED_INTERVAL);
+        if let Some(at) = self.next_reports.get_mut(&node) {
+            *at = (*at).min(now + UNREACHED_INTERVAL);
         }
     }
 }
@@ -139,14 +147,15 @@ impl Lobby {
     pub(super) fn report_nearby(&mut self) {
         let now = Instant::now();
         for node in self.beacons.present() {
-            if self.discovery.due(node, now) {
-                self.found(node, DiscoveryMethod::Mdns);
+            if self.discovery.try_record_report(node, now) {
+                self.report_found(node, DiscoveryMethod::Mdns);
             }
         }
     }
 
-    /// Reports a node to the driver; a busy driver receives the next report instead.
-    pub(super) fn found(&mut self, node: NodeId, by: DiscoveryMethod) {
+    /// Reports a node to the driver. The report is dropped if the driver is busy, because another
+    /// one follows.
+    pub(super) fn report_found(&mut self, node: NodeId, by: DiscoveryMethod) {
         tracing::debug!(peer = ?node, ?by, "found in the lobby");
         self.outbox.offer(Input::Found(DiscoveredNode { node, by }));
     }
@@ -161,12 +170,15 @@ mod tests {
         let node = NodeId([1; 32]);
         let now = Instant::now();
         let mut discovery = Discovery::default();
-        assert!(discovery.due(node, now) && !discovery.due(node, now + UNREACHED_INTERVAL));
+        assert!(
+            discovery.try_record_report(node, now)
+                && !discovery.try_record_report(node, now + UNREACHED_INTERVAL)
+        );
 
         discovery.report_soon(node, now);
 
-        assert!(discovery.due(node, now + UNREACHED_INTERVAL));
-        assert!(!discovery.due(node, now + FOUND_INTERVAL));
-        assert!(discovery.due(node, now + UNREACHED_INTERVAL + FOUND_INTERVAL));
+        assert!(discovery.try_record_report(node, now + UNREACHED_INTERVAL));
+        assert!(!discovery.try_record_report(node, now + FOUND_INTERVAL));
+        assert!(discovery.try_record_report(node, now + UNREACHED_INTERVAL + FOUND_INTERVAL));
     }
 }

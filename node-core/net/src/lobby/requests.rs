@@ -23,7 +23,7 @@ use super::{Lobby, dials::DialId};
 use crate::{
     address,
     bucket::RequestRates,
-    limits::{LOBBY_OUTSTANDING, LOBBY_UNANSWERED, MAX_LOBBY_MESSAGE},
+    limits::{MAX_LOBBY_MESSAGE, MAX_OUTSTANDING_REQUESTS, MAX_UNANSWERED_REQUESTS},
     translate::{node_of, peer_of},
 };
 
@@ -32,8 +32,10 @@ use crate::{
 pub(super) struct LobbyRequests {
     rates: RequestRates,
     /// Peers and their addresses by connection.
-    from: BTreeMap<ConnectionId, (PeerId, IpAddr)>,
+    remotes: BTreeMap<ConnectionId, (PeerId, IpAddr)>,
+    /// Incoming requests that wait for a response of the driver.
     unanswered: BTreeMap<Ticket, ResponseChannel<Vec<u8>>>,
+    /// Outgoing requests that wait for a response.
     outstanding: BTreeMap<OutboundRequestId, RequestOrigin>,
     next_ticket: u64,
 }
@@ -51,35 +53,40 @@ impl LobbyRequests {
     pub(super) fn new(now: Instant) -> Self {
         Self {
             rates: RequestRates::new(now),
-            from: BTreeMap::new(),
+            remotes: BTreeMap::new(),
             unanswered: BTreeMap::new(),
             outstanding: BTreeMap::new(),
             next_ticket: 1,
         }
     }
 
-    pub(super) fn connected(&mut self, id: ConnectionId, peer: PeerId, from: &Multiaddr) {
+    pub(super) fn on_connected(&mut self, id: ConnectionId, peer: PeerId, from: &Multiaddr) {
         if let Some(ip) = address::ip_of(from) {
-            self.from.insert(id, (peer, ip));
+            self.remotes.insert(id, (peer, ip));
         }
     }
 
     /// Returns the remote address of a connection.
     pub(super) fn address_of(&self, connection: ConnectionId) -> Option<IpAddr> {
-        self.from.get(&connection).map(|(_, ip)| *ip)
+        self.remotes.get(&connection).map(|(_, ip)| *ip)
     }
 
     /// Returns the remote addresses of the connections to a peer.
     pub(super) fn addresses_of(&self, peer: PeerId) -> Vec<IpAddr> {
-        self.from.values().filter(|(of, _)| *of == peer).map(|(_, ip)| *ip).collect()
+        self.remotes
+            .values()
+            .filter(|(remote_peer, _)| *remote_peer == peer)
+            .map(|(_, ip)| *ip)
+            .collect()
     }
 
-    pub(super) fn closed(&mut self, id: ConnectionId) {
-        self.from.remove(&id);
+    pub(super) fn on_closed(&mut self, id: ConnectionId) {
+        self.remotes.remove(&id);
     }
 
-    /// Returns the source address of a connection if a further request is within the rates.
-    pub(super) fn admits(&mut self, connection: ConnectionId) -> Option<IpAddr> {
+    /// Counts a request against the rate limits. Returns the source address of the connection, or
+    /// `None` if the request exceeds the limits.
+    pub(super) fn admit_request(&mut self, connection: ConnectionId) -> Option<IpAddr> {
         let address = self.address_of(connection)?;
         self.rates.take(address, Instant::now()).then_some(address)
     }
@@ -94,27 +101,27 @@ impl Lobby {
     /// Sends a request of the driver to a node, at any known address.
     pub(super) fn request(&mut self, ticket: Ticket, to: NodeId, request: &LobbyRequest) {
         let Some(peer) = peer_of(to) else {
-            return self.answered(ticket, Err(LobbyFailure::Unreachable));
+            return self.report_result(ticket, Err(LobbyFailure::Unreachable));
         };
-        if self.requests.outstanding.len() >= LOBBY_OUTSTANDING {
-            return self.answered(ticket, Err(LobbyFailure::Timeout));
+        if self.requests.outstanding.len() >= MAX_OUTSTANDING_REQUESTS {
+            return self.report_result(ticket, Err(LobbyFailure::Timeout));
         }
         self.send_request(peer, RequestOrigin::Driver(ticket), request);
     }
 
-    /// Sends a request on behalf of `asker`.
+    /// Sends a request on behalf of `origin`.
     pub(super) fn send_request(
         &mut self,
         peer: PeerId,
-        asker: RequestOrigin,
+        origin: RequestOrigin,
         request: &LobbyRequest,
     ) {
-        let known = node_of(&peer).map(|node| self.book.lobby(node)).unwrap_or_default();
-        let addresses = address::dialable_addresses(known, &self.listening);
+        let known_addresses = node_of(&peer).map(|node| self.book.lobby(node)).unwrap_or_default();
+        let addresses = address::dialable_addresses(known_addresses, &self.listening);
         let bytes = wire::encode(request);
         let requests = &mut self.swarm.behaviour_mut().requests;
         let id = requests.send_request_with_addresses(&peer, bytes, addresses);
-        self.requests.outstanding.insert(id, asker);
+        self.requests.outstanding.insert(id, origin);
     }
 
     /// Answers a request, unless the requester has given up.
@@ -142,15 +149,16 @@ impl Lobby {
                 }
                 Message::Response { request_id, response } => {
                     let result = wire::decode(&response);
-                    let refused = matches!(&result, Ok(LobbyAnswer::Refused(Refusal::Version)));
-                    if refused || matches!(result, Err(Version(_) | Unknown)) {
+                    let is_version_refused =
+                        matches!(&result, Ok(LobbyAnswer::Refused(Refusal::Version)));
+                    if is_version_refused || matches!(result, Err(Version(_) | Unknown)) {
                         self.discovery.record_unsupported_peer(peer);
                     }
                     let result = result.or_else(|error| match error {
                         Version(_) | Unknown => Ok(LobbyAnswer::Refused(Refusal::Version)),
                         // The peer closed the stream without a response, as after a timeout.
                         wire::DecodeError::Empty => Err(LobbyFailure::Timeout),
-                        wire::DecodeError::Garbled => Err(LobbyFailure::Garbled),
+                        wire::DecodeError::Malformed => Err(LobbyFailure::Malformed),
                     });
                     self.on_answer(request_id, result);
                 }
@@ -162,11 +170,11 @@ impl Lobby {
                     }
                     OutboundFailure::Timeout => LobbyFailure::Timeout,
                     OutboundFailure::UnsupportedProtocols | OutboundFailure::Io(_) => {
-                        LobbyFailure::Garbled
+                        LobbyFailure::Malformed
                     }
                 };
                 tracing::debug!(%peer, %error, "lobby request failed");
-                if let (Some(node), true) = (node_of(&peer), failure != LobbyFailure::Garbled) {
+                if let (Some(node), true) = (node_of(&peer), failure != LobbyFailure::Malformed) {
                     self.discovery.report_soon(node, Instant::now());
                 }
                 if failure == LobbyFailure::Timeout {
@@ -183,7 +191,8 @@ impl Lobby {
         }
     }
 
-    /// Handles a request: dropped beyond the rates, refused while the driver is busy.
+    /// Passes an incoming request to the driver. The request is dropped if it exceeds the rate
+    /// limits, and refused if the driver is busy.
     fn on_request(
         &mut self,
         peer: PeerId,
@@ -191,8 +200,8 @@ impl Lobby {
         request: &[u8],
         channel: ResponseChannel<Vec<u8>>,
     ) {
-        let within = self.requests.admits(connection).is_some();
-        let Some(from) = node_of(&peer).filter(|_| within) else {
+        let is_within_limits = self.requests.admit_request(connection).is_some();
+        let Some(from) = node_of(&peer).filter(|_| is_within_limits) else {
             tracing::debug!(%peer, "lobby request dropped");
             return;
         };
@@ -202,14 +211,14 @@ impl Lobby {
                 self.discovery.record_unsupported_peer(peer);
                 return self.respond(channel, &LobbyAnswer::Refused(Refusal::Version));
             }
-            Err(error @ (wire::DecodeError::Empty | wire::DecodeError::Garbled)) => {
+            Err(error @ (wire::DecodeError::Empty | wire::DecodeError::Malformed)) => {
                 tracing::debug!(peer = ?from, %error, "lobby request cannot be read");
                 return;
             }
         };
         let ticket = Ticket(self.requests.next_ticket);
-        let room = self.requests.unanswered.len() < LOBBY_UNANSWERED;
-        if room && self.outbox.offer(Input::LobbyAsked { from, ticket, request }) {
+        let has_room = self.requests.unanswered.len() < MAX_UNANSWERED_REQUESTS;
+        if has_room && self.outbox.offer(Input::LobbyAsked { from, ticket, request }) {
             self.requests.next_ticket += 1;
             self.requests.unanswered.insert(ticket, channel);
         } else {
@@ -219,13 +228,13 @@ impl Lobby {
 
     fn on_answer(&mut self, id: OutboundRequestId, result: Result<LobbyAnswer, LobbyFailure>) {
         match self.requests.outstanding.remove(&id) {
-            Some(RequestOrigin::Driver(ticket)) => self.answered(ticket, result),
+            Some(RequestOrigin::Driver(ticket)) => self.report_result(ticket, result),
             Some(RequestOrigin::Person(dial, node)) => self.on_hello(dial, node, result.is_ok()),
             None => {}
         }
     }
 
-    fn answered(&mut self, ticket: Ticket, result: Result<LobbyAnswer, LobbyFailure>) {
+    fn report_result(&mut self, ticket: Ticket, result: Result<LobbyAnswer, LobbyFailure>) {
         self.outbox.send(Input::LobbyAnswered { ticket, result });
     }
 }

@@ -21,13 +21,15 @@ impl Lobby {
         let targets = &self.dials.targets;
         for target in targets.targets.values() {
             if let SearchPlace::Address { text, .. } = &target.place {
-                reports.push(summary(SourceKind::Address, text, &[target]));
+                reports.push(summarise(SourceKind::Address, text, &[target]));
             }
         }
         reports.extend(targets.names.keys().map(|name| self.dns_report(name)));
-        reports.extend(self.search.refused.iter().map(|(kind, text, error)| SourceReport {
-            error: Some(error.to_string()),
-            ..source_report(*kind, text, SourceState::Failing)
+        reports.extend(self.search.invalid_settings.iter().map(|(kind, text, error)| {
+            SourceReport {
+                error: Some(error.to_string()),
+                ..source_report(*kind, text, SourceState::Failing)
+            }
         }));
         reports
     }
@@ -45,7 +47,7 @@ impl Lobby {
         }
         let found = count(self.beacons.present().len());
         let state = if found > 0 { SourceState::Found } else { SourceState::NoneFound };
-        let tried_ms_ago = ago(self.beacons.last_sent());
+        let tried_ms_ago = ms_ago(self.beacons.last_sent());
         SourceReport { found, tried_ms_ago, ..source_report(kind, "", state) }
     }
 
@@ -57,19 +59,20 @@ impl Lobby {
             let report = source_report(SourceKind::SameMachine, folder, SourceState::Failing);
             return SourceReport { error: Some(error), ..report };
         }
-        let here = |target: &&Target| matches!(target.place, SearchPlace::SameMachine { .. });
-        let targets: Vec<_> = self.dials.targets.targets.values().filter(here).collect();
+        let is_same_machine =
+            |target: &&Target| matches!(target.place, SearchPlace::SameMachine { .. });
+        let targets: Vec<_> = self.dials.targets.targets.values().filter(is_same_machine).collect();
         // The folder is polled continuously, and an empty folder is not a failure.
-        let report = summary(SourceKind::SameMachine, folder, &targets);
-        let empty = report.state == SourceState::Searching && targets.is_empty();
-        let state = if empty { SourceState::NoneFound } else { report.state };
+        let report = summarise(SourceKind::SameMachine, folder, &targets);
+        let is_empty = report.state == SourceState::Searching && targets.is_empty();
+        let state = if is_empty { SourceState::NoneFound } else { report.state };
         SourceReport { state, ..report }
     }
 
     fn address_book_report(&self) -> SourceReport {
-        let known = |target: &&Target| matches!(target.place, SearchPlace::Book(_));
-        let targets: Vec<_> = self.dials.targets.targets.values().filter(known).collect();
-        let report = summary(SourceKind::AddressBook, "", &targets);
+        let is_from_book = |target: &&Target| matches!(target.place, SearchPlace::Book(_));
+        let targets: Vec<_> = self.dials.targets.targets.values().filter(is_from_book).collect();
+        let report = summarise(SourceKind::AddressBook, "", &targets);
         let state = if targets.is_empty() { SourceState::NoneFound } else { report.state };
         SourceReport { state, ..report }
     }
@@ -79,10 +82,10 @@ impl Lobby {
         let Some(Some((at, outcome))) = targets.names.get(name) else {
             return source_report(SourceKind::Dns, name, SourceState::Searching);
         };
-        let of = |target: &&Target| matches!(&target.place, SearchPlace::Dns { name: of, .. } if of == name);
-        let stands_for: Vec<_> = targets.targets.values().filter(of).collect();
-        let report = summary(SourceKind::Dns, name, &stands_for);
-        let tried_ms_ago = ago(Some(*at));
+        let is_from_name = |target: &&Target| matches!(&target.place, SearchPlace::Dns { name: source, .. } if source == name);
+        let name_targets: Vec<_> = targets.targets.values().filter(is_from_name).collect();
+        let report = summarise(SourceKind::Dns, name, &name_targets);
+        let tried_ms_ago = ms_ago(Some(*at));
         match outcome {
             Err(error) => SourceReport {
                 state: SourceState::Failing,
@@ -95,10 +98,10 @@ impl Lobby {
     }
 }
 
-/// Summarises several targets: found if a node is at any of them.
-fn summary(kind: SourceKind, text: &str, targets: &[&Target]) -> SourceReport {
-    let tried = targets.iter().filter_map(|target| target.last_attempt.as_ref());
-    let failures = tried.clone().filter_map(|(_, failure)| failure.as_ref());
+/// Summarises several targets in one report, whose state is `Found` if a node is at any of them.
+fn summarise(kind: SourceKind, text: &str, targets: &[&Target]) -> SourceReport {
+    let attempts = targets.iter().filter_map(|target| target.last_attempt.as_ref());
+    let failures = attempts.clone().filter_map(|(_, failure)| failure.as_ref());
     let found = count(targets.iter().filter(|target| target.has_found_node()).count());
     let error = failures.clone().find(|failure| **failure != DialAddressError::Itself);
     let state = if found > 0 {
@@ -111,7 +114,7 @@ fn summary(kind: SourceKind, text: &str, targets: &[&Target]) -> SourceReport {
         SourceState::Searching
     };
     SourceReport {
-        tried_ms_ago: ago(tried.map(|(at, _)| *at).max()),
+        tried_ms_ago: ms_ago(attempts.map(|(at, _)| *at).max()),
         found,
         error: error.filter(|_| found == 0).map(ToString::to_string),
         ..source_report(kind, text, state)
@@ -129,7 +132,7 @@ fn source_report(kind: SourceKind, target: &str, state: SourceState) -> SourceRe
     }
 }
 
-fn ago(at: Option<Instant>) -> Option<u64> {
+fn ms_ago(at: Option<Instant>) -> Option<u64> {
     at.map(|at| at.elapsed().saturating_millis())
 }
 

@@ -12,7 +12,7 @@ use covey_types::NodeId;
 use libp2p::Multiaddr;
 
 use crate::{
-    address::Typed,
+    address::TypedAddress,
     dns::{DnsError, DnsLookup},
     error::DialAddressError,
     limits::{DIAL_BACKOFF_MAX, DIAL_BACKOFF_MIN, FOUND_INTERVAL, MAX_DIALS},
@@ -27,7 +27,7 @@ pub(super) struct TargetId(u64);
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum SearchPlace {
     /// Address from the settings.
-    Address { text: Arc<str>, typed: Typed },
+    Address { text: Arc<str>, typed: TypedAddress },
     /// Address of a DNS name from the settings.
     Dns { name: Arc<str>, address: Multiaddr },
     /// Member with an entry in the address book.
@@ -39,7 +39,7 @@ pub(super) enum SearchPlace {
 /// Time and result of a DNS lookup: the number of addresses or the error.
 type LookupResult = (Instant, Result<usize, DnsError>);
 
-/// Targets, and the DNS names that provide some.
+/// Discovery targets, and the DNS names from which some of them come.
 #[derive(Debug, Default)]
 pub(super) struct Targets {
     pub(super) targets: BTreeMap<TargetId, Target>,
@@ -53,8 +53,9 @@ pub(super) struct Target {
     pub(super) place: SearchPlace,
     /// Node last found or expected at the target.
     pub(super) node: Option<NodeId>,
-    /// Time and error of the last attempt.
+    /// Time of the last attempt, and its error; no error means that a node was found.
     pub(super) last_attempt: Option<(Instant, Option<DialAddressError>)>,
+    /// Time of the next attempt.
     next: Instant,
     backoff: Duration,
     is_dialled: bool,
@@ -96,9 +97,9 @@ impl Targets {
     /// Replaces the targets of instances on this machine; unchanged targets keep their schedule.
     pub(super) fn set_neighbours(&mut self, neighbours: Vec<LocalInstance>, now: Instant) {
         self.targets.retain(|_, target| match &target.place {
-            SearchPlace::SameMachine { file, addresses, .. } => {
-                neighbours.iter().any(|there| there.file == *file && there.addresses == *addresses)
-            }
+            SearchPlace::SameMachine { file, addresses, .. } => neighbours
+                .iter()
+                .any(|instance| instance.file == *file && instance.addresses == *addresses),
             SearchPlace::Address { .. } | SearchPlace::Dns { .. } | SearchPlace::Book(_) => true,
         });
         for LocalInstance { node, addresses, file } in neighbours {
@@ -113,14 +114,16 @@ impl Targets {
     pub(super) fn set_dns(&mut self, DnsLookup { name, result }: DnsLookup, now: Instant) {
         let outcome = result.as_ref().map(Vec::len).map_err(Clone::clone);
         self.names.insert(Arc::clone(&name), Some((now, outcome)));
-        let Ok(listed) = result else { return };
+        let Ok(addresses) = result else { return };
         self.targets.retain(|_, target| match &target.place {
-            SearchPlace::Dns { name: of, address } => *of != name || listed.contains(address),
+            SearchPlace::Dns { name: source, address } => {
+                *source != name || addresses.contains(address)
+            }
             SearchPlace::Address { .. }
             | SearchPlace::Book(_)
             | SearchPlace::SameMachine { .. } => true,
         });
-        for address in listed {
+        for address in addresses {
             let place = SearchPlace::Dns { name: Arc::clone(&name), address };
             if !self.targets.values().any(|target| target.place == place) {
                 self.add(place, now);
@@ -133,40 +136,41 @@ impl Targets {
         self.targets
             .values()
             .filter(|target| target.has_found_node())
-            .filter_map(|t| t.node)
+            .filter_map(|target| target.node)
             .collect()
     }
 
-    /// Returns the due targets and marks them as being dialled.
+    /// Returns the targets that are due, each with its place and its expected node, and marks them
+    /// as being dialled.
     ///
-    /// `reached` returns `true` for nodes that need no search.
-    pub(super) fn due(
+    /// `is_connected` returns `true` for nodes that need no search.
+    pub(super) fn take_due(
         &mut self,
         now: Instant,
-        reached: impl Fn(NodeId) -> bool,
+        is_connected: impl Fn(NodeId) -> bool,
     ) -> Vec<(TargetId, SearchPlace, Option<NodeId>)> {
-        let busy = self.targets.values().filter(|target| target.is_dialled).count();
-        let mut due = Vec::new();
+        let dialling_count = self.targets.values().filter(|target| target.is_dialled).count();
+        let mut due_targets = Vec::new();
         for (id, target) in &mut self.targets {
             if target.is_dialled || target.next > now {
                 continue;
             }
-            if target.node.is_some_and(&reached) {
+            if target.node.is_some_and(&is_connected) {
                 target.last_attempt = Some((now, None));
                 target.next = now + FOUND_INTERVAL;
                 continue;
             }
-            if busy + due.len() >= MAX_DIALS {
+            if dialling_count + due_targets.len() >= MAX_DIALS {
                 break;
             }
             target.is_dialled = true;
-            due.push((*id, target.place.clone(), target.node));
+            due_targets.push((*id, target.place.clone(), target.node));
         }
-        due
+        due_targets
     }
 
     /// Records a node found at a target; returns the discovery source.
-    pub(super) fn found(
+    pub(super) fn record_success(
         &mut self,
         id: TargetId,
         node: NodeId,
@@ -182,7 +186,7 @@ impl Targets {
     }
 
     /// Records a failed attempt and doubles the back-off; returns the place.
-    pub(super) fn failed(
+    pub(super) fn record_failure(
         &mut self,
         id: TargetId,
         failure: &DialAddressError,
@@ -212,8 +216,8 @@ mod tests {
         let mut pauses = Vec::new();
 
         for _ in 0..7 {
-            let (id, ..) = targets.due(now, |_| false)[0];
-            targets.failed(id, &DialAddressError::Unreachable, now);
+            let (id, ..) = targets.take_due(now, |_| false)[0];
+            targets.record_failure(id, &DialAddressError::Unreachable, now);
             let next = targets.targets[&id].next;
             pauses.push((next - now).as_secs());
             now = next;
@@ -228,24 +232,24 @@ mod tests {
         let mut targets = Targets::default();
         targets.add(SearchPlace::Book(NODE), now);
 
-        assert!(targets.due(now, |_| true).is_empty());
-        assert_eq!(targets.due(now + FOUND_INTERVAL, |_| false).len(), 1);
+        assert!(targets.take_due(now, |_| true).is_empty());
+        assert_eq!(targets.take_due(now + FOUND_INTERVAL, |_| false).len(), 1);
     }
 
-    /// A source replaces its targets with each answer, and keeps them after a failed request.
+    /// Each successful lookup replaces the targets of its name, and a failed lookup keeps them.
     #[test]
     fn empty_dns_answer_clears_targets_and_failed_lookup_keeps_them() {
         let now = Instant::now();
-        let at = |port: u16| vec![format!("/ip4/10.0.0.1/tcp/{port}").parse().unwrap()];
-        let looked = |result| DnsLookup { name: "nodes.lan".into(), result };
+        let addresses_at = |port: u16| vec![format!("/ip4/10.0.0.1/tcp/{port}").parse().unwrap()];
+        let lookup = |result| DnsLookup { name: "nodes.lan".into(), result };
         let mut targets = Targets::default();
 
-        targets.set_dns(looked(Ok(at(1))), now);
-        targets.set_dns(looked(Err(DnsError::Silent)), now);
+        targets.set_dns(lookup(Ok(addresses_at(1))), now);
+        targets.set_dns(lookup(Err(DnsError::Silent)), now);
         assert_eq!(targets.targets.len(), 1);
-        targets.set_dns(looked(Ok(at(2))), now);
+        targets.set_dns(lookup(Ok(addresses_at(2))), now);
         assert_eq!(targets.targets.len(), 1);
-        targets.set_dns(looked(Ok(Vec::new())), now);
+        targets.set_dns(lookup(Ok(Vec::new())), now);
 
         assert!(targets.targets.is_empty());
     }

@@ -1,4 +1,4 @@
-//! Members.
+//! Tests of the fabric: connections, messages and frames between members.
 
 use std::time::{Duration, Instant};
 
@@ -10,7 +10,7 @@ use covey_core::{
 };
 use covey_types::ContentId;
 
-use super::support::{PATIENCE, Peer, config, connected_pair, heartbeat};
+use super::support::{Peer, WAIT_TIMEOUT, config, connected_pair, heartbeat};
 use crate::{MAX_FRAME, NetEvent, SendError};
 
 #[tokio::test]
@@ -25,38 +25,37 @@ async fn message_reaches_the_member() {
 #[tokio::test]
 async fn publication_reaches_the_member() {
     let (a, mut b) = connected_pair().await;
-    let said = Publication::Delta(GossipDelta::Shared(Vec::new()));
-    let until = Instant::now() + PATIENCE;
+    let sent_publication = Publication::Delta(GossipDelta::Shared(Vec::new()));
+    let deadline = Instant::now() + WAIT_TIMEOUT;
 
-    // Gossip is lost until the member's subscription is known. Each attempt differs, because a
-    // repeated message would be dropped as a duplicate.
-    let received = loop {
-        a.net.publish(said.clone());
+    // Gossip is lost until the member's subscription is known, so the test repeats the publication.
+    let delivery = loop {
+        a.net.publish(sent_publication.clone());
         match tokio::time::timeout(Duration::from_millis(100), b.events.recv()).await {
             Ok(Some(Ok(Input::Published { from, publication }))) => break (from, publication),
-            _ => assert!(Instant::now() < until),
+            _ => assert!(Instant::now() < deadline),
         }
     };
 
-    assert_eq!(received, (a.node(), said));
+    assert_eq!(delivery, (a.node(), sent_publication));
 }
 
 #[tokio::test]
 async fn announced_content_is_found_at_the_member() {
     let (a, b) = connected_pair().await;
     let content = ContentId([7; 32]);
-    let until = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + WAIT_TIMEOUT;
     a.net.provide(content);
 
     // The routing tables know the member a moment after the connection.
-    let found = loop {
+    let provider = loop {
         match b.net.providers(content).await.recv().await {
             Some(node) => break node,
-            None => assert!(Instant::now() < until),
+            None => assert!(Instant::now() < deadline),
         }
     };
 
-    assert_eq!(found, a.node());
+    assert_eq!(provider, a.node());
 }
 
 #[tokio::test]
@@ -70,13 +69,13 @@ async fn frames_arrive_in_order() {
 }
 
 #[tokio::test]
-async fn longest_frame_passes_and_a_longer_one_does_not() {
+async fn frame_of_maximum_length_arrives_and_a_longer_one_is_rejected() {
     let (a, b) = connected_pair().await;
 
     a.net.send_frame(b.node(), vec![7; MAX_FRAME].into()).unwrap();
-    let longer = a.net.send_frame(b.node(), vec![7; MAX_FRAME + 1].into());
+    let result = a.net.send_frame(b.node(), vec![7; MAX_FRAME + 1].into());
 
-    assert_eq!(longer, Err(SendError::TooLong(MAX_FRAME + 1)));
+    assert_eq!(result, Err(SendError::TooLong(MAX_FRAME + 1)));
     assert_eq!(b.frames.wait_for(1).await[0].len(), MAX_FRAME);
 }
 
@@ -91,7 +90,7 @@ async fn frame_to_a_non_member_fails_as_not_connected() {
 }
 
 #[tokio::test]
-async fn gone_process_disconnects_and_refuses() {
+async fn stopped_member_disconnects_and_refuses_dials() {
     let (mut a, b) = connected_pair().await;
     let node = b.node();
     let addresses = b.fabric.clone();
@@ -99,39 +98,39 @@ async fn gone_process_disconnects_and_refuses() {
     b.net.stop().await;
 
     assert_eq!(a.disconnected().await, node);
-    let asked = Instant::now();
+    let dialled_at = Instant::now();
     a.net.dial(node, addresses).await;
-    assert_eq!(a.wait_for(failure).await, DialFailure::Refused);
-    assert!(asked.elapsed() < Duration::from_secs(1));
+    assert_eq!(a.wait_for(dial_failure).await, DialFailure::Refused);
+    assert!(dialled_at.elapsed() < Duration::from_secs(1));
 }
 
 #[tokio::test]
 async fn silent_address_is_unreachable_and_not_refused() {
     let mut a = Peer::start(config(1)).await;
     let b = Peer::start(config(2)).await;
-    let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-    let address = format!("/ip4/127.0.0.1/tcp/{}", silent.local_addr().unwrap().port());
+    let silent_listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = format!("/ip4/127.0.0.1/tcp/{}", silent_listener.local_addr().unwrap().port());
     a.allow(&[b.node()]).await;
-    let asked = Instant::now();
+    let dialled_at = Instant::now();
 
     a.net.dial(b.node(), vec![address]).await;
 
-    assert_eq!(a.wait_for(failure).await, DialFailure::Unreachable);
-    assert!(asked.elapsed() < 2 * crate::limits::DIAL_TIMEOUT);
+    assert_eq!(a.wait_for(dial_failure).await, DialFailure::Unreachable);
+    assert!(dialled_at.elapsed() < 2 * crate::limits::DIAL_TIMEOUT);
 }
 
 #[tokio::test]
-async fn member_that_does_not_know_us_denies() {
+async fn dial_to_a_node_that_does_not_allow_the_dialer_is_denied() {
     let mut a = Peer::start(config(1)).await;
     let b = Peer::start(config(2)).await;
     a.allow(&[b.node()]).await;
 
     a.net.dial(b.node(), b.fabric.clone()).await;
 
-    let first = a.next().await;
+    let event = a.next().await;
     assert!(
-        matches!(first, Ok(Input::DialFailed { failure: DialFailure::Denied, .. })),
-        "{first:?}"
+        matches!(event, Ok(Input::DialFailed { failure: DialFailure::Denied, .. })),
+        "{event:?}"
     );
 }
 
@@ -144,7 +143,7 @@ async fn other_node_at_the_address_is_denied() {
 
     a.net.dial(b.node(), c.fabric.clone()).await;
 
-    assert_eq!(a.wait_for(failure).await, DialFailure::Denied);
+    assert_eq!(a.wait_for(dial_failure).await, DialFailure::Denied);
 }
 
 #[tokio::test]
@@ -169,7 +168,7 @@ async fn revoked_member_is_disconnected_at_once() {
     assert_eq!(a.disconnected().await, b.node());
     assert_eq!(b.disconnected().await, a.node());
     b.net.dial(a.node(), a.fabric.clone()).await;
-    assert_eq!(b.wait_for(failure).await, DialFailure::Denied);
+    assert_eq!(b.wait_for(dial_failure).await, DialFailure::Denied);
 }
 
 #[tokio::test]
@@ -194,38 +193,38 @@ async fn second_connection_takes_over_without_message_loss() {
     send_numbers(&a, &b, 0..HALF).await;
 
     a.net.dial(b.node(), b.fabric.clone()).await;
-    let until = Instant::now() + Duration::from_secs(4);
-    let mut sent = HALF;
-    while Instant::now() < until {
-        send_numbers(&a, &b, sent..sent + 100).await;
+    let deadline = Instant::now() + Duration::from_secs(4);
+    let mut sent_count = HALF;
+    while Instant::now() < deadline {
+        send_numbers(&a, &b, sent_count..sent_count + 100).await;
         b.net.send(a.node(), &heartbeat(1));
-        sent += 100;
+        sent_count += 100;
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
 
-    let count = usize::try_from(sent).unwrap();
-    assert_eq!(numbers(&b.frames.wait_for(count).await), (0..sent).collect::<Vec<_>>());
+    let count = usize::try_from(sent_count).unwrap();
+    assert_eq!(numbers(&b.frames.wait_for(count).await), (0..sent_count).collect::<Vec<_>>());
 }
 
 #[tokio::test]
 async fn member_without_known_address_is_looked_up() {
     let (mut a, mut b) = connected_pair().await;
     let mut c = Peer::start(config(3)).await;
-    let all = [a.node(), b.node(), c.node()];
+    let members = [a.node(), b.node(), c.node()];
     for peer in [&a, &b, &c] {
-        peer.allow(&all).await;
+        peer.allow(&members).await;
     }
     c.net.dial(b.node(), b.fabric.clone()).await;
     assert_eq!(c.connected().await, b.node());
     assert_eq!(b.connected().await, c.node());
-    let until = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + WAIT_TIMEOUT;
 
     // The routing tables fill after the identify exchange, a moment after the connection.
     loop {
         a.net.dial(c.node(), Vec::new()).await;
         match a.next().await {
             Ok(Input::Connected { peer }) => break assert_eq!(peer, c.node()),
-            _ => assert!(Instant::now() < until),
+            _ => assert!(Instant::now() < deadline),
         }
     }
 }
@@ -253,7 +252,8 @@ fn numbers(frames: &[Bytes]) -> Vec<u32> {
     frames.iter().map(|frame| u32::from_be_bytes(frame[..].try_into().unwrap())).collect()
 }
 
-fn failure(event: NetEvent) -> Option<DialFailure> {
+/// Returns the failure of a failed dial, and panics if a dial succeeds.
+fn dial_failure(event: NetEvent) -> Option<DialFailure> {
     match event {
         Ok(Input::DialFailed { failure, .. }) => Some(failure),
         Ok(Input::Connected { peer }) => panic!("{peer:?} let us in"),

@@ -22,15 +22,15 @@ use libp2p_identify as identify;
 use libp2p_kad as kad;
 use tokio::net::TcpStream;
 
-use super::support::{PATIENCE, connected_pair, heartbeat};
+use super::support::{WAIT_TIMEOUT, connected_pair, heartbeat};
 use crate::{translate::peer_of, transport};
 
-/// Allowed growth of the process under attack: a quarter of the lobby's stated worst case. The
-/// attackers run in the same process.
-const GROWTH_BOUND: usize = 64 * 1024 * 1024;
+/// Allowed memory growth of the process under attack, in bytes: a quarter of the lobby's stated
+/// worst case. The attackers run in the same process.
+const MAX_GROWTH_BYTES: usize = 64 * 1024 * 1024;
 
 /// Messages that an attacker sends.
-const FLOOD: usize = 10_000;
+const FLOOD_MESSAGES: usize = 10_000;
 
 #[derive(NetworkBehaviour)]
 struct Stranger {
@@ -50,20 +50,20 @@ async fn intruder_reaches_no_protocol_of_the_fabric() {
     let mut control = stranger.behaviour().streams.new_control();
     stranger.dial(DialOpts::peer_id(member).addresses(vec![address]).build()).unwrap();
     let streams = tokio::spawn(async move {
-        let mut opened = 0;
+        let mut opened_count = 0;
         for protocol in ["/covey/detect/1", "/covey/repair/1", "/covey/frames/1", "/covey/lobby/1"]
         {
             let protocol = StreamProtocol::new(protocol);
-            opened += usize::from(control.open_stream(member, protocol).await.is_ok());
+            opened_count += usize::from(control.open_stream(member, protocol).await.is_ok());
         }
-        opened
+        opened_count
     });
 
     // Collects all events until shortly after the connection is closed.
-    let mut reached = false;
-    let mut closed = false;
-    let until = tokio::time::Instant::now() + Duration::from_secs(3);
-    while let Ok(event) = tokio::time::timeout_at(until, stranger.select_next_some()).await {
+    let mut was_connected = false;
+    let mut was_closed = false;
+    let deadline = tokio::time::Instant::now() + Duration::from_secs(3);
+    while let Ok(event) = tokio::time::timeout_at(deadline, stranger.select_next_some()).await {
         match event {
             SwarmEvent::Behaviour(StrangerEvent::Gossip(gossipsub::Event::Subscribed {
                 ..
@@ -74,7 +74,7 @@ async fn intruder_reaches_no_protocol_of_the_fabric() {
             SwarmEvent::Behaviour(StrangerEvent::Routing(
                 kad::Event::OutboundQueryProgressed { stats, .. },
             )) => assert_eq!(stats.num_successes(), 0, "it was told of members"),
-            SwarmEvent::ConnectionClosed { .. } => closed = true,
+            SwarmEvent::ConnectionClosed { .. } => was_closed = true,
             SwarmEvent::OutgoingConnectionError { error, .. } => {
                 // Closed in the middle of the handshake, or dialled again by a protocol.
                 assert!(
@@ -83,15 +83,15 @@ async fn intruder_reaches_no_protocol_of_the_fabric() {
                 );
             }
             SwarmEvent::ConnectionEstablished { .. } => {
-                reached = true;
-                let own = *stranger.local_peer_id();
-                stranger.behaviour_mut().routing.get_closest_peers(own);
+                was_connected = true;
+                let own_peer = *stranger.local_peer_id();
+                stranger.behaviour_mut().routing.get_closest_peers(own_peer);
             }
             _ => {}
         }
     }
 
-    assert!(reached && closed, "it was answered, and its connection closed");
+    assert!(was_connected && was_closed, "it was answered, and its connection closed");
     assert_eq!(stranger.network_info().connection_counters().num_established(), 0);
     drop(stranger);
     assert_eq!(streams.await.unwrap(), 0, "it opened a stream");
@@ -106,7 +106,7 @@ async fn garbage_leaves_memory_bounded_and_members_unaffected() {
     let control = attacker.behaviour().streams.new_control();
     let dial = move || DialOpts::peer_id(member).addresses(vec![address.clone()]).build();
     attacker.dial(dial()).unwrap();
-    let before = resident_bytes();
+    let initial_bytes = resident_bytes();
     // The lobby closes a connection with too many streams; the attacker opens another.
     let swarm = tokio::spawn(async move {
         loop {
@@ -120,74 +120,75 @@ async fn garbage_leaves_memory_bounded_and_members_unaffected() {
         }
     });
 
-    let taken = Arc::new(AtomicUsize::new(0));
-    let floods: Vec<_> =
-        (0..3).map(|_| tokio::spawn(flood(control.clone(), member, Arc::clone(&taken)))).collect();
-    let mut beats = 0;
-    let until = Instant::now() + 6 * PATIENCE;
-    while taken.load(Ordering::Relaxed) < FLOOD {
-        assert!(Instant::now() < until, "{taken:?} messages were taken");
-        a.net.send(b.node(), &heartbeat(beats));
-        let sent = Instant::now();
-        assert_eq!(b.heartbeat().await, beats);
-        assert!(sent.elapsed() < Duration::from_secs(2), "members are heard in time");
-        beats += 1;
+    let stream_count = Arc::new(AtomicUsize::new(0));
+    let floods: Vec<_> = (0..3)
+        .map(|_| tokio::spawn(flood(control.clone(), member, Arc::clone(&stream_count))))
+        .collect();
+    let mut heartbeat_count = 0;
+    let deadline = Instant::now() + 6 * WAIT_TIMEOUT;
+    while stream_count.load(Ordering::Relaxed) < FLOOD_MESSAGES {
+        assert!(Instant::now() < deadline, "{stream_count:?} messages were taken");
+        a.net.send(b.node(), &heartbeat(heartbeat_count));
+        let sent_at = Instant::now();
+        assert_eq!(b.heartbeat().await, heartbeat_count);
+        assert!(sent_at.elapsed() < Duration::from_secs(2), "members are heard in time");
+        heartbeat_count += 1;
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
 
     for flood in floods {
         flood.await.unwrap();
     }
-    assert!(beats > 0);
-    let growth = resident_bytes().saturating_sub(before);
-    assert!(growth < GROWTH_BOUND, "grew by {growth}");
+    assert!(heartbeat_count > 0);
+    let growth = resident_bytes().saturating_sub(initial_bytes);
+    assert!(growth < MAX_GROWTH_BYTES, "grew by {growth}");
     swarm.abort();
 }
 
 #[tokio::test]
 async fn half_open_connections_leave_memory_bounded_and_members_unaffected() {
     let (mut a, mut b) = connected_pair().await;
-    let before = resident_bytes();
-    let mut held = Vec::new();
+    let initial_bytes = resident_bytes();
+    let mut open_streams = Vec::new();
 
     for n in 0..1_000 {
         let port = if n % 2 == 0 { b.lobby_port() } else { b.fabric_port() };
         if let Ok(stream) = TcpStream::connect(("127.0.0.1", port)).await {
-            held.push(stream);
+            open_streams.push(stream);
         }
     }
     a.net.send(b.node(), &heartbeat(1));
     assert_eq!(b.heartbeat().await, 1);
-    let growth = resident_bytes().saturating_sub(before);
+    let growth = resident_bytes().saturating_sub(initial_bytes);
 
-    assert!(held.len() >= 900, "{} were open", held.len());
-    assert!(growth < GROWTH_BOUND, "grew by {growth}");
-    // Silent connections are closed after two seconds, so a member from the same address can
+    assert!(open_streams.len() >= 900, "{} were open", open_streams.len());
+    assert!(growth < MAX_GROWTH_BYTES, "grew by {growth}");
+    // Silent connections are closed after `DIAL_TIMEOUT`, so a member from the same address can
     // connect again.
     a.net.disconnect(b.node()).await;
     a.disconnected().await;
-    let until = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + WAIT_TIMEOUT;
     loop {
         a.net.dial(b.node(), b.fabric.clone()).await;
         match a.next().await {
             Ok(Input::Connected { .. }) => break,
-            _ => assert!(Instant::now() < until, "the member comes back"),
+            _ => assert!(Instant::now() < deadline, "the member comes back"),
         }
     }
 }
 
 /// Alternates garbage and oversized requests, each on a new stream, until the lobby has accepted
-/// [`FLOOD`] streams.
-async fn flood(mut control: libp2p_stream::Control, to: PeerId, taken: Arc<AtomicUsize>) {
+/// [`FLOOD_MESSAGES`] streams.
+async fn flood(mut control: libp2p_stream::Control, to: PeerId, stream_count: Arc<AtomicUsize>) {
     let garbage = vec![wire::VERSION; 200];
     let oversized = vec![wire::VERSION; 64 * 1024];
-    while taken.load(Ordering::Relaxed) < FLOOD {
+    while stream_count.load(Ordering::Relaxed) < FLOOD_MESSAGES {
         let protocol = StreamProtocol::new("/covey/lobby/1");
         let Ok(mut stream) = control.open_stream(to, protocol).await else {
             tokio::time::sleep(Duration::from_millis(1)).await;
             continue;
         };
-        let nth = taken.fetch_add(1, Ordering::Relaxed);
+        let nth = stream_count.fetch_add(1, Ordering::Relaxed);
         let message = if nth.is_multiple_of(2) { &garbage } else { &oversized };
         // The lobby closes the stream when it has read enough, or when too many streams are unread.
         if stream.write_all(message).await.is_ok() && stream.close().await.is_ok() {

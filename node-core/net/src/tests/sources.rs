@@ -19,35 +19,35 @@ use hickory_resolver::proto::{
 };
 use tokio::net::UdpSocket;
 
-use super::support::{PATIENCE, Peer, config, hello};
+use super::support::{Peer, WAIT_TIMEOUT, config, hello};
 use crate::{Evidence, NetConfig, NetEvent, ProbeResult, SourceKind, SourceReport, SourceState};
 
-/// An SRV record names host and port, and a name is looked up again.
+/// The SRV record gives a host and a port, and the address of that host is then looked up.
 #[tokio::test]
 async fn node_is_found_by_the_srv_record_of_a_dns_name() {
     let b = Peer::start(config(2)).await;
     let server = dns_server(b.lobby_port()).await;
 
-    let mut a = Peer::start(by_dns(server, &["nodes.test"])).await;
+    let mut a = Peer::start(dns_config(server, &["nodes.test"])).await;
 
-    let found = a.wait_for(found).await;
-    assert_eq!(found, DiscoveredNode { node: b.node(), by: DiscoveryMethod::Dns });
-    let report = settled(&a, SourceKind::Dns).await;
+    let discovery = a.wait_for(discovered_node).await;
+    assert_eq!(discovery, DiscoveredNode { node: b.node(), by: DiscoveryMethod::Dns });
+    let report = wait_for_report(&a, SourceKind::Dns).await;
     assert_eq!((report.target.as_str(), report.state), ("nodes.test", SourceState::Found));
     assert_eq!((report.found, report.error), (1, None));
 }
 
-/// Without such a record the name stands for its own addresses.
+/// A name with a port resolves to its own addresses, without an SRV record.
 #[tokio::test]
 async fn node_is_found_by_the_address_and_port_of_a_dns_name() {
     let b = Peer::start(config(2)).await;
     let server = dns_server(1).await;
     let name = format!("plain.test:{}", b.lobby_port());
 
-    let mut a = Peer::start(by_dns(server, &[&name])).await;
+    let mut a = Peer::start(dns_config(server, &[&name])).await;
 
     assert_eq!(
-        a.wait_for(found).await,
+        a.wait_for(discovered_node).await,
         DiscoveredNode { node: b.node(), by: DiscoveryMethod::Dns }
     );
 }
@@ -58,7 +58,7 @@ async fn unreachable_seeds_are_reported_and_block_nothing() {
     let server = dns_server(1).await;
     let seeds = NetConfig {
         static_addresses: vec!["no address".to_owned(), "127.0.0.1:1".to_owned()],
-        ..by_dns(server, &["missing.test", "10.0.0.1"])
+        ..dns_config(server, &["missing.test", "10.0.0.1"])
     };
 
     let a = Peer::start(seeds).await;
@@ -69,40 +69,41 @@ async fn unreachable_seeds_are_reported_and_block_nothing() {
         ("missing.test", "is not known to DNS"),
         ("10.0.0.1", "is no DNS name"),
     ];
-    for (target, words) in expected {
-        let report = until(&a, |evidence| {
+    for (target, expected_error) in expected {
+        let report = wait_for_evidence(&a, |evidence| {
             let report = evidence.sources.iter().find(|source| source.target == target)?;
             (report.state == SourceState::Failing).then(|| report.clone())
         })
         .await;
-        assert!(report.error.unwrap().contains(words), "{target}");
+        assert!(report.error.unwrap().contains(expected_error), "{target}");
     }
 }
 
 /// A peer list that is the same on every machine also contains this machine.
 #[tokio::test]
-async fn address_of_this_node_is_no_failure() {
+async fn own_address_is_not_reported_as_a_failure() {
     let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
     let address = format!("127.0.0.1:{port}");
-    let own = NetConfig { lobby_port: port, static_addresses: vec![address], ..config(1) };
+    let own_config = NetConfig { lobby_port: port, static_addresses: vec![address], ..config(1) };
 
-    let a = Peer::start(own).await;
+    let a = Peer::start(own_config).await;
 
-    let report = settled(&a, SourceKind::Address).await;
+    let report = wait_for_report(&a, SourceKind::Address).await;
     assert_eq!((report.state, report.error), (SourceState::OnlySelf, None));
 }
 
-/// A known node that another source finds is one node, with one report per source.
+/// A node that two sources find is checked only once.
 #[tokio::test]
 async fn node_found_twice_is_reported_once() {
     let b = Peer::start(config(2)).await;
     let address = format!("127.0.0.1:{}", b.lobby_port());
     let server = dns_server(b.lobby_port()).await;
-    let twice = NetConfig { static_addresses: vec![address], ..by_dns(server, &["nodes.test"]) };
-    let a = Peer::start(twice).await;
+    let two_sources =
+        NetConfig { static_addresses: vec![address], ..dns_config(server, &["nodes.test"]) };
+    let a = Peer::start(two_sources).await;
 
-    settled(&a, SourceKind::Address).await;
-    settled(&a, SourceKind::Dns).await;
+    wait_for_report(&a, SourceKind::Address).await;
+    wait_for_report(&a, SourceKind::Dns).await;
 
     let evidence = a.net.evidence().await;
     let nodes: Vec<_> = evidence.peers.iter().map(|peer| peer.node).collect();
@@ -114,10 +115,10 @@ async fn peer_reports_our_port_reachability_and_its_time() {
     let b = Peer::start(config(2)).await;
     let address = format!("127.0.0.1:{}", b.lobby_port());
     let a = Peer::start(NetConfig { static_addresses: vec![address], ..config(1) }).await;
-    settled(&a, SourceKind::Address).await;
+    wait_for_report(&a, SourceKind::Address).await;
 
     // The ports of one address are probed at most every half second.
-    let answer = until(&a, |evidence| {
+    let answer = wait_for_evidence(&a, |evidence| {
         let answer = evidence.peers.first()?.result.clone().ok()?;
         answer.reached.is_some().then_some(answer)
     })
@@ -128,27 +129,28 @@ async fn peer_reports_our_port_reachability_and_its_time() {
     assert!(answer.clock_ms.unsigned_abs() < 5_000, "{answer:?}");
 }
 
-/// Two nodes with one key detect each other, and the later one stops.
+/// Two nodes with one key detect each other, and exactly one of them yields.
 #[tokio::test]
 async fn second_node_with_the_same_key_yields() {
     let mut first = Peer::start(config(1)).await;
     tokio::time::sleep(Duration::from_millis(10)).await;
-    let at = format!("127.0.0.1:{}", first.lobby_port());
+    let first_address = format!("127.0.0.1:{}", first.lobby_port());
     // Both nodes share loopback. A separate address makes them look like two machines.
-    let elsewhere = NetConfig {
+    let second_config = NetConfig {
         listen: vec![Ipv4Addr::new(127, 0, 0, 2).into()],
-        static_addresses: vec![at.clone()],
+        static_addresses: vec![first_address.clone()],
         ..config(1)
     };
-    let mut second = Peer::start(elsewhere).await;
+    let mut second = Peer::start(second_config).await;
 
-    second.net.on_duplicate_identity(at.parse().unwrap()).await;
+    second.net.on_duplicate_identity(first_address.parse().unwrap()).await;
     first.net.on_duplicate_identity(SocketAddr::from(([127, 0, 0, 2], second.lobby_port()))).await;
 
-    let (one, other) = tokio::join!(first.wait_for(Result::err), second.wait_for(Result::err));
-    assert_ne!(one.later, other.later, "{one:?} {other:?}");
-    assert_eq!(other.address, at);
-    assert_eq!(first.net.evidence().await.duplicate, Some(one));
+    let (first_report, second_report) =
+        tokio::join!(first.wait_for(Result::err), second.wait_for(Result::err));
+    assert_ne!(first_report.later, second_report.later, "{first_report:?} {second_report:?}");
+    assert_eq!(second_report.address, first_address);
+    assert_eq!(first.net.evidence().await.duplicate, Some(first_report));
 }
 
 #[tokio::test]
@@ -158,12 +160,13 @@ async fn node_that_finds_itself_reports_no_duplicate() {
 
     a.net.on_duplicate_identity(SocketAddr::from(([127, 0, 0, 1], a.lobby_port()))).await;
 
-    // The question takes milliseconds; the evidence that follows it has none.
+    // The query takes milliseconds, so a false duplicate would be reported by the end of this
+    // pause.
     tokio::time::sleep(Duration::from_millis(300)).await;
     assert_eq!(a.net.evidence().await.duplicate, None);
 }
 
-fn by_dns(server: SocketAddr, names: &[&str]) -> NetConfig {
+fn dns_config(server: SocketAddr, names: &[&str]) -> NetConfig {
     NetConfig {
         dns_names: names.iter().map(|name| (*name).to_owned()).collect(),
         dns_servers: vec![server],
@@ -171,29 +174,30 @@ fn by_dns(server: SocketAddr, names: &[&str]) -> NetConfig {
     }
 }
 
-/// The report of a source, once it has a result.
-async fn settled(peer: &Peer, kind: SourceKind) -> SourceReport {
-    until(peer, |evidence| {
+/// Waits until a source has a result, and returns its report.
+async fn wait_for_report(peer: &Peer, kind: SourceKind) -> SourceReport {
+    wait_for_evidence(peer, |evidence| {
         let report = evidence.sources.iter().find(|source| source.kind == kind)?;
         (report.state != SourceState::Searching).then(|| report.clone())
     })
     .await
 }
 
-async fn until<T>(peer: &Peer, look: impl Fn(&Evidence) -> Option<T>) -> T {
-    let end = Instant::now() + PATIENCE;
+/// Collects evidence until `extract` returns a value.
+async fn wait_for_evidence<T>(peer: &Peer, extract: impl Fn(&Evidence) -> Option<T>) -> T {
+    let deadline = Instant::now() + WAIT_TIMEOUT;
     loop {
         let evidence = peer.net.evidence().await;
-        if let Some(found) = look(&evidence) {
-            return found;
+        if let Some(value) = extract(&evidence) {
+            return value;
         }
-        assert!(Instant::now() < end, "{evidence:#?}");
+        assert!(Instant::now() < deadline, "{evidence:#?}");
         tokio::time::sleep(Duration::from_millis(100)).await;
     }
 }
 
-/// A server that knows `nodes.test` by an SRV record with `port`, and `plain.test` and
-/// `host.test` by their address, which is loopback's.
+/// Starts a DNS server that has an SRV record with `port` for `nodes.test`, and resolves
+/// `plain.test` and `host.test` to loopback.
 async fn dns_server(port: u16) -> SocketAddr {
     let socket = UdpSocket::bind("127.0.0.1:0").await.unwrap();
     let address = socket.local_addr().unwrap();
@@ -201,14 +205,14 @@ async fn dns_server(port: u16) -> SocketAddr {
         let mut buffer = [0; 512];
         while let Ok((length, from)) = socket.recv_from(&mut buffer).await {
             let Ok(question) = Message::from_vec(&buffer[..length]) else { continue };
-            let answer = answer(&question, port).to_vec().unwrap();
+            let answer = dns_response(&question, port).to_vec().unwrap();
             socket.send_to(&answer, from).await.unwrap();
         }
     });
     address
 }
 
-fn answer(question: &Message, port: u16) -> Message {
+fn dns_response(question: &Message, port: u16) -> Message {
     let query = question.queries.first().unwrap().clone();
     let name = query.name.clone();
     let kind = query.query_type;
@@ -220,9 +224,9 @@ fn answer(question: &Message, port: u16) -> Message {
         ("host.test." | "plain.test.", RecordType::A) => Some(RData::A(A(Ipv4Addr::LOCALHOST))),
         _ => None,
     };
-    let known = ["nodes.test.", "host.test.", "plain.test."].contains(&text.as_str());
+    let is_known_name = ["nodes.test.", "host.test.", "plain.test."].contains(&text.as_str());
     let mut answer = Message::new(question.metadata.id, MessageType::Response, OpCode::Query);
-    answer.metadata.response_code = match data.is_some() || known {
+    answer.metadata.response_code = match data.is_some() || is_known_name {
         true => ResponseCode::NoError,
         false => ResponseCode::NXDomain,
     };
@@ -231,9 +235,9 @@ fn answer(question: &Message, port: u16) -> Message {
     answer
 }
 
-fn found(event: NetEvent) -> Option<DiscoveredNode> {
+fn discovered_node(event: NetEvent) -> Option<DiscoveredNode> {
     match event {
-        Ok(Input::Found(found)) => Some(found),
+        Ok(Input::Found(node)) => Some(node),
         _ => None,
     }
 }

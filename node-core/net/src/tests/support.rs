@@ -18,7 +18,7 @@ use tokio::sync::{Notify, mpsc};
 use crate::{FrameSink, Net, NetConfig, NetEvent, TrafficClass, start};
 
 /// Timeout of every wait, with a margin for a busy machine.
-pub(super) const PATIENCE: Duration = Duration::from_secs(20);
+pub(super) const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Network stack with all events that it emitted.
 pub(super) struct Peer {
@@ -29,36 +29,36 @@ pub(super) struct Peer {
     pub(super) lobby: Vec<String>,
 }
 
-/// Frames as they came.
+/// Received frames, in order of arrival.
 #[derive(Default)]
 pub(super) struct Frames {
-    all: Mutex<Vec<Bytes>>,
-    came: Notify,
+    received_frames: Mutex<Vec<Bytes>>,
+    arrival: Notify,
 }
 
 impl FrameSink for Frames {
     fn deliver(&self, _: TrafficClass, _: NodeId, frames: Vec<Bytes>) {
-        self.all.lock().unwrap().extend(frames);
-        self.came.notify_one();
+        self.received_frames.lock().unwrap().extend(frames);
+        self.arrival.notify_one();
     }
 
     fn accept(&self, _: NodeId, _: crate::Tunnel) {}
 }
 
 impl Frames {
-    /// Waits until `count` frames came in all.
+    /// Waits until at least `count` frames have arrived, and takes all of them.
     pub(super) async fn wait_for(&self, count: usize) -> Vec<Bytes> {
-        let enough = async {
-            while self.all.lock().unwrap().len() < count {
-                self.came.notified().await;
+        let wait = async {
+            while self.received_frames.lock().unwrap().len() < count {
+                self.arrival.notified().await;
             }
         };
-        tokio::time::timeout(PATIENCE, enough).await.expect("frames come");
-        std::mem::take(&mut *self.all.lock().unwrap())
+        tokio::time::timeout(WAIT_TIMEOUT, wait).await.expect("frames come");
+        std::mem::take(&mut *self.received_frames.lock().unwrap())
     }
 }
 
-/// A net on loopback, on any ports.
+/// Returns the configuration of a network stack on loopback, with any free ports.
 pub(super) fn config(seed: u8) -> NetConfig {
     NetConfig {
         lobby_port: 0,
@@ -98,15 +98,15 @@ impl Peer {
     }
 
     pub(super) async fn next(&mut self) -> NetEvent {
-        let event = tokio::time::timeout(PATIENCE, self.events.recv()).await;
+        let event = tokio::time::timeout(WAIT_TIMEOUT, self.events.recv()).await;
         event.expect("an event comes").expect("the net runs")
     }
 
-    /// Returns the first event that `wanted` accepts, and skips the others.
-    pub(super) async fn wait_for<T>(&mut self, wanted: impl Fn(NetEvent) -> Option<T>) -> T {
+    /// Returns the first event that `extract` accepts, and skips the others.
+    pub(super) async fn wait_for<T>(&mut self, extract: impl Fn(NetEvent) -> Option<T>) -> T {
         loop {
-            if let Some(found) = wanted(self.next().await) {
-                return found;
+            if let Some(value) = extract(self.next().await) {
+                return value;
             }
         }
     }
@@ -132,7 +132,7 @@ impl Peer {
         .await
     }
 
-    /// The number of the next heartbeat from a member.
+    /// Waits for the next heartbeat from a member, and returns its sequence number.
     pub(super) async fn heartbeat(&mut self) -> u64 {
         self.wait_for(|event| match event {
             Ok(Input::Message {
@@ -144,7 +144,7 @@ impl Peer {
         .await
     }
 
-    /// Answers the next stranger's hello.
+    /// Answers the next `Hello` in the lobby, and returns its sender.
     pub(super) async fn answer_hello(&mut self) -> NodeId {
         let (from, ticket) = self
             .wait_for(|event| match event {
@@ -159,7 +159,7 @@ impl Peer {
     }
 }
 
-/// Two members that are connected; the first dialled.
+/// Returns two connected members, of which the first dialled the second.
 pub(super) async fn connected_pair() -> (Peer, Peer) {
     let mut a = Peer::start(config(1)).await;
     let mut b = Peer::start(config(2)).await;

@@ -19,7 +19,7 @@ use ts_rs::TS;
 /// State of a node before it joined another cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct Archive {
-    /// Time of the leave by the node's clock; identifies the archive.
+    /// Time at which the node left the cluster, by its own clock. Also the id of the archive.
     pub left: Wall,
     /// State outside consensus.
     pub state: ExportedState,
@@ -47,10 +47,10 @@ pub struct ArchivedGroup {
 /// Summary of an archive.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct ArchiveRow {
-    /// Id of the archive: time of the leave in milliseconds since 1970.
+    /// Id of the archive: the time at which the node left the cluster, in milliseconds since 1970.
     pub id: Wall,
     pub cluster_name: String,
-    /// Number of other members of the left cluster.
+    /// Number of other members of the cluster that the node left.
     pub others: u32,
     pub path: String,
 }
@@ -66,7 +66,7 @@ pub enum ArchiveError {
     Io { path: PathBuf, source: io::Error },
     /// The file is not a valid archive.
     #[error("{} is no archive", path.display())]
-    Garbled { path: PathBuf, source: serde_json::Error },
+    Malformed { path: PathBuf, source: serde_json::Error },
 }
 
 /// Archives of this node; cheap to clone.
@@ -78,25 +78,32 @@ pub(crate) struct Archives {
 impl From<&ClusterState> for ArchivedGroup {
     fn from(cluster_state: &ClusterState) -> Self {
         let state = cluster_state.coordination();
-        let settings = cluster_state.settings().values().map(|(target, key, held)| SettingChange {
-            key: key.clone(),
-            target,
-            value: Some(held.value.clone()),
+        let settings = cluster_state.settings().values().map(|(target, key, setting)| {
+            SettingChange { key: key.clone(), target, value: Some(setting.value.clone()) }
         });
         Self {
             revision: cluster_state.revision(),
             settings: settings.collect(),
             locks: state
-                .places()
+                .locks()
                 .map(|(lock, lock_state)| LockView::new(lock, lock_state))
                 .collect(),
-            barriers: state.barriers().map(|(name, there)| BarrierView::new(name, there)).collect(),
-            counters: state.counters().map(|(name, at)| CounterView::new(name, *at)).collect(),
+            barriers: state
+                .barriers()
+                .map(|(name, barrier)| BarrierView::new(name, barrier))
+                .collect(),
+            counters: state
+                .counters()
+                .map(|(name, counter)| CounterView::new(name, *counter))
+                .collect(),
             variables: state
                 .variables()
-                .map(|(name, held)| VariableView::new(name, held))
+                .map(|(name, variable)| VariableView::new(name, variable))
                 .collect(),
-            decisions: state.decisions().map(|(name, to)| DecisionView::new(name, to)).collect(),
+            decisions: state
+                .decisions()
+                .map(|(name, decision)| DecisionView::new(name, decision))
+                .collect(),
         }
     }
 }
@@ -134,14 +141,14 @@ impl Archives {
     ///
     /// [`ArchiveError::Io`] for the folder.
     pub(crate) fn list(&self) -> Result<Vec<ArchiveRow>, ArchiveError> {
-        let failed = |source| ArchiveError::Io { path: self.folder.clone(), source };
+        let to_io_error = |source| ArchiveError::Io { path: self.folder.clone(), source };
         let entries = match fs::read_dir(&self.folder) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
-            entries => entries.map_err(failed)?,
+            entries => entries.map_err(to_io_error)?,
         };
         let mut rows = Vec::new();
         for entry in entries {
-            let path = entry.map_err(failed)?.path();
+            let path = entry.map_err(to_io_error)?.path();
             if path.extension().is_none_or(|extension| extension != "json") {
                 continue;
             }
@@ -177,5 +184,5 @@ fn read(path: &Path) -> Result<Archive, ArchiveError> {
     let text = fs::read(path);
     let text = text.map_err(|source| ArchiveError::Io { path: path.to_owned(), source })?;
     serde_json::from_slice(&text)
-        .map_err(|source| ArchiveError::Garbled { path: path.to_owned(), source })
+        .map_err(|source| ArchiveError::Malformed { path: path.to_owned(), source })
 }

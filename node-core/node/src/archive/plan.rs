@@ -40,23 +40,23 @@ pub struct JoinPlan {
     pub secrets: Listed,
 }
 
-/// Number of items and their first names.
+/// Count of items, with the names of the first few.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct Listed {
     pub count: u32,
-    /// At most [`Listed::NAMES`] names.
+    /// At most [`Listed::MAX_NAMES`] names.
     pub names: Vec<String>,
 }
 
 impl Listed {
-    /// Maximum number of listed names; fits a screen.
-    pub const NAMES: usize = 50;
+    /// Maximum number of listed names, chosen to fit on a screen.
+    pub const MAX_NAMES: usize = 50;
 
-    fn of(names: impl Iterator<Item = String>) -> Self {
+    fn from_names(names: impl Iterator<Item = String>) -> Self {
         let mut listed = Self::default();
         for name in names {
             listed.count = listed.count.saturating_add(1);
-            if listed.names.len() < Self::NAMES {
+            if listed.names.len() < Self::MAX_NAMES {
                 listed.names.push(name);
             }
         }
@@ -70,21 +70,28 @@ impl JoinPlan {
     pub fn new(state: &ExportedState, group: &ArchivedGroup) -> Self {
         let counters = group.counters.iter().chain(&state.counters);
         let variables = group.variables.iter().chain(&state.variables);
-        let texts = |names: &[covey_types::Name]| Listed::of(names.iter().map(ToString::to_string));
+        let list_names =
+            |names: &[covey_types::Name]| Listed::from_names(names.iter().map(ToString::to_string));
         Self {
             cluster_name: state.cluster_name.clone(),
             others: state.others,
-            agents: Listed::of(state.agents.iter().map(|spec| spec.name.to_string())),
-            locals: texts(&state.locals),
+            agents: Listed::from_names(state.agents.iter().map(|spec| spec.name.to_string())),
+            locals: list_names(&state.locals),
             events: state.events,
-            foreign_agents: texts(&state.foreign_agents),
-            settings: Listed::of(group.settings.iter().map(|change| change.key.to_string())),
-            locks: Listed::of(group.locks.iter().map(|held| held.lock.to_string())),
-            barriers: Listed::of(group.barriers.iter().map(|barrier| barrier.name.to_string())),
-            counters: Listed::of(counters.map(|counter| counter.name.to_string())),
-            variables: Listed::of(variables.map(|variable| variable.name.to_string())),
-            decisions: Listed::of(group.decisions.iter().map(|it| it.question.to_string())),
-            secrets: Listed::of(state.secrets.iter().map(ToString::to_string)),
+            foreign_agents: list_names(&state.foreign_agents),
+            settings: Listed::from_names(
+                group.settings.iter().map(|change| change.key.to_string()),
+            ),
+            locks: Listed::from_names(group.locks.iter().map(|view| view.lock.to_string())),
+            barriers: Listed::from_names(
+                group.barriers.iter().map(|barrier| barrier.name.to_string()),
+            ),
+            counters: Listed::from_names(counters.map(|counter| counter.name.to_string())),
+            variables: Listed::from_names(variables.map(|variable| variable.name.to_string())),
+            decisions: Listed::from_names(
+                group.decisions.iter().map(|decision| decision.question.to_string()),
+            ),
+            secrets: Listed::from_names(state.secrets.iter().map(ToString::to_string)),
         }
     }
 }

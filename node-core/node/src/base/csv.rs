@@ -2,15 +2,15 @@
 
 /// Formats a row without its line end.
 pub fn row(cells: impl IntoIterator<Item = String>) -> String {
-    cells.into_iter().map(escaped).collect::<Vec<_>>().join(",")
+    cells.into_iter().map(escape).collect::<Vec<_>>().join(",")
 }
 
-/// Quotes a cell that contains separators. An apostrophe precedes text that a spreadsheet would
-/// execute as a formula, because names come from other users.
-fn escaped(cell: String) -> String {
-    let number = cell.parse::<f64>().is_ok();
-    let formula = !number && cell.starts_with(['=', '+', '-', '@', '\t', '\r']);
-    let cell = if formula { format!("'{cell}") } else { cell };
+/// Quotes a cell that contains separators. Text that a spreadsheet would execute as a formula gets
+/// a leading apostrophe, because cells contain names that other users chose.
+fn escape(cell: String) -> String {
+    let is_number = cell.parse::<f64>().is_ok();
+    let is_formula = !is_number && cell.starts_with(['=', '+', '-', '@', '\t', '\r']);
+    let cell = if is_formula { format!("'{cell}") } else { cell };
     if cell.contains([',', '"', '\r', '\n']) {
         format!("\"{}\"", cell.replace('"', "\"\""))
     } else {

@@ -26,7 +26,7 @@ pub fn has_display() -> bool {
 ///
 /// # Errors
 ///
-/// There is no display, or the desktop has no program for this.
+/// Fails if there is no display, or if the program that opens addresses cannot be started.
 pub fn open(url: &str) -> io::Result<()> {
     if !has_display() {
         return Err(io::Error::new(io::ErrorKind::Unsupported, "there is no display"));
@@ -40,7 +40,7 @@ pub fn open(url: &str) -> io::Result<()> {
         .arg(url)
         .spawn()
         .map_err(|error| io::Error::new(error.kind(), format!("{program}: {error}")))?;
-    // Collects the exit status, so that no process is left behind.
+    // Reap the child on a detached thread, so that no zombie process remains.
     drop(thread::spawn(move || child.wait()));
     Ok(())
 }

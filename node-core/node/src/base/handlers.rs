@@ -13,7 +13,7 @@ use serde::Serialize;
 pub(crate) struct Handlers<H: ?Sized>(RwLock<BTreeMap<&'static str, Arc<H>>>);
 
 impl<H: ?Sized> Handlers<H> {
-    /// Adds the handler of the requests named `name`, which no other request may be named.
+    /// Adds the handler for requests named `name`. Panics if the name already has a handler.
     pub(crate) fn insert(&self, name: &'static str, handler: Arc<H>) {
         let previous = self.0.write().insert(name, handler);
         assert!(previous.is_none(), "two requests have the name {name}");

@@ -7,7 +7,8 @@ use serde_json::Value;
 ///
 /// # Panics
 ///
-/// If a view does not serialise: a bug in this crate, as no view has a key that JSON lacks.
+/// Panics if the value cannot be serialized. That is a bug in this crate, because no view has map
+/// keys that JSON cannot represent.
 #[expect(clippy::expect_used, reason = "a view that JSON cannot express is a fault to be seen")]
 pub fn to_json<T: Serialize>(value: &T) -> Value {
     serde_json::to_value(value).expect("every view is expressible in JSON")

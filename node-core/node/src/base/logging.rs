@@ -12,11 +12,11 @@ use repeats::FoldingLogWriter;
 use tracing_subscriber::{EnvFilter, Registry, layer::SubscriberExt as _, reload};
 
 /// Environment variable for log levels, such as `covey=debug,info`.
-const VARIABLE: &str = "COVEY_LOG";
+const LOG_VARIABLE: &str = "COVEY_LOG";
 
 /// Log levels of libraries: libp2p reports every interface and every start without peers, which
 /// does not help an operator.
-const LIBRARIES: &str = "openraft=off,libp2p=warn,libp2p_swarm=warn,\
+const LIBRARY_LEVELS: &str = "openraft=off,libp2p=warn,libp2p_swarm=warn,\
                          libp2p_kad=error,yamux=off,zbus=warn,tracing=warn";
 
 /// Log of the process, shared by all of its nodes.
@@ -32,10 +32,10 @@ struct AdjustableLog {
 /// Writes the log to standard error, unless the embedding program has installed a logger.
 pub fn to_stderr() {
     let (filter, handle) = reload::Layer::new(directives(None));
-    let writing = tracing_subscriber::fmt::layer()
+    let output_layer = tracing_subscriber::fmt::layer()
         .with_writer(FoldingLogWriter::default())
         .with_ansi(io::IsTerminal::is_terminal(&io::stderr()));
-    let subscriber = tracing_subscriber::registry().with(filter).with(writing);
+    let subscriber = tracing_subscriber::registry().with(filter).with(output_layer);
     if tracing::subscriber::set_global_default(subscriber).is_ok() {
         // `LOG` is set only once, like the global subscriber.
         drop(LOG.set(AdjustableLog { filter: handle, level: Mutex::default() }));
@@ -55,11 +55,12 @@ pub fn set_level(level: Option<Level>) {
     }
 }
 
+/// Builds the log filter for `level`. Without a level, the environment variable applies.
 fn directives(level: Option<Level>) -> EnvFilter {
-    let filter = env::var(VARIABLE).ok().filter(|_| level.is_none());
+    let filter = env::var(LOG_VARIABLE).ok().filter(|_| level.is_none());
     let filter = filter.and_then(|levels| EnvFilter::try_new(levels).ok());
     let word = level.unwrap_or(Level::Info).word();
-    filter.unwrap_or_else(|| EnvFilter::new(format!("{word},{LIBRARIES}")))
+    filter.unwrap_or_else(|| EnvFilter::new(format!("{word},{LIBRARY_LEVELS}")))
 }
 
 #[cfg(test)]
@@ -68,7 +69,7 @@ mod tests {
 
     use super::*;
 
-    /// `log.level`.
+    /// Covers the setting `log.level`.
     #[test]
     fn level_changes_while_the_process_runs() {
         let (filter, handle) = reload::Layer::new(directives(Some(Level::Info)));

@@ -29,7 +29,7 @@ pub struct StartOptions {
     /// Program that supervises agent processes; default: [`covey_host::GuardProgram::installed`].
     #[serde(skip)]
     pub guard: Option<PathBuf>,
-    /// Name of the node; default: the last name, initially two generated words.
+    /// Name of the node; default: the name at the previous start, initially two generated words.
     #[serde(deserialize_with = "name")]
     pub name: Option<String>,
     /// Port of the lobby, for nodes that are not members; 0: any free port.
@@ -51,13 +51,15 @@ pub struct StartOptions {
     /// DNS servers, as `IP` or `IP:port`; empty: the servers of the system.
     #[serde(deserialize_with = "dns_servers")]
     pub dns_servers: Vec<SocketAddr>,
-    /// Secret that admits its holders without a person; at least 16 characters.
+    /// Secret that admits a node to the cluster without approval by a person; at least 16
+    /// characters.
     pub join_key: Option<SecretText>,
-    /// Programs that this node may run for others; default: the last choice.
+    /// Programs that this node may run for others; default: the previously stored choice.
     pub programs: Option<ProgramPolicy>,
-    /// Declares the computer portable or fixed; default: the last choice, initially by its battery.
+    /// Declares the computer portable or fixed; default: the previously stored choice, initially
+    /// portable if the computer has a battery.
     pub portable: Option<bool>,
-    /// Labels of this node; default: the last labels.
+    /// Labels of this node; default: the previously stored labels.
     #[serde(deserialize_with = "labels")]
     pub labels: Option<BTreeMap<String, String>>,
     /// Weight of this node when agents are placed, from 1 to 255.
@@ -68,7 +70,8 @@ pub struct StartOptions {
     pub event_days: NonZeroU32,
     /// Maximum size of the events of all nodes in MiB; the oldest are deleted first.
     pub event_mib: NonZeroU32,
-    /// Address of the control interface; port 0: the last port, initially 4702 if free.
+    /// Address of the control interface. Port 0 selects the previously used port, initially 4702 if
+    /// that is free.
     pub control: SocketAddr,
     /// Defaults of this node for settings of the cluster: `[settings]`, by key.
     #[serde(deserialize_with = "settings")]
@@ -86,8 +89,8 @@ pub struct UnusableSetting {
 }
 
 impl StartOptions {
-    /// Discovery settings, which are ignored if invalid. A node that runs undiscovered can be
-    /// diagnosed, but a node that fails to start cannot.
+    /// Discovery settings, which are ignored if invalid. A node that runs without discovery can
+    /// report the mistake, whereas a node that fails to start cannot.
     const IGNORED_IF_INVALID: [&str; 5] = ["mdns", "same_machine", "peers", "dns", "dns_servers"];
     /// Name of the settings file in the data folder.
     pub const FILE: &str = "covey.toml";
@@ -96,8 +99,8 @@ impl StartOptions {
     /// Maximum length of a profile name in bytes; the name is one component of a path.
     pub const MAX_PROFILE_LEN: usize = 40;
 
-    /// Returns the options of the profile `name`: the data folder lies below the user's, and only
-    /// the default profile has fixed ports by default.
+    /// Returns the options of the profile `name`, whose data folder is a subfolder of the user's
+    /// Covey folder. Only the default profile has fixed ports by default.
     ///
     /// # Errors
     ///
@@ -110,50 +113,58 @@ impl StartOptions {
             return Err(OptionsError::Profile(name.to_owned()));
         }
         let data_dir = folder::user_data_dir().ok_or(OptionsError::NoHome)?.join(name);
-        let ports = if name == Self::DEFAULT_PROFILE {
+        let (lobby_port, fabric_port) = if name == Self::DEFAULT_PROFILE {
             (DEFAULT_LOBBY_PORT, DEFAULT_FABRIC_PORT)
         } else {
             (0, 0)
         };
-        Self::read(data_dir, ports)
+        Self::read(data_dir, lobby_port, fabric_port)
     }
 
-    /// Returns the options of the data folder `data_dir`; ports are free ones unless configured.
+    /// Returns the options of the data folder `data_dir`. The node uses any free ports unless the
+    /// settings file specifies them.
     ///
     /// # Errors
     ///
     /// See [`OptionsError`]; nothing is written.
     pub fn in_folder(data_dir: PathBuf) -> Result<Self, OptionsError> {
-        // Programs of the node get the path, and work in other folders.
+        // Make the path absolute, because programs receive it and run in other working directories.
         let data_dir = path::absolute(&data_dir).unwrap_or(data_dir);
-        Self::read(data_dir, (0, 0))
+        Self::read(data_dir, 0, 0)
     }
 
-    fn read(data_dir: PathBuf, (lobby, fabric): (u16, u16)) -> Result<Self, OptionsError> {
+    /// Reads the settings file in `data_dir`. `default_lobby_port` and `default_fabric_port` are the default ports.
+    fn read(
+        data_dir: PathBuf,
+        default_lobby_port: u16,
+        default_fabric_port: u16,
+    ) -> Result<Self, OptionsError> {
         let path = data_dir.join(Self::FILE);
         let text = match std::fs::read_to_string(&path) {
             Ok(text) => text,
             Err(error) if error.kind() == io::ErrorKind::NotFound => String::new(),
             Err(source) => return Err(OptionsError::Read { path, source }),
         };
-        let parse = |source| OptionsError::Parse { path: path.clone(), source: Box::new(source) };
-        let mut table: toml::Table = text.parse().map_err(parse)?;
+        let to_parse_error =
+            |source| OptionsError::Parse { path: path.clone(), source: Box::new(source) };
+        let mut table: toml::Table = text.parse().map_err(to_parse_error)?;
         let unusable = Self::take_unusable(&mut table);
-        let states = |key| table.contains_key(key);
-        let lobby_stated = states("lobby_port");
-        let fabric_stated = states("fabric_port");
-        // Parsed from the text if possible, because errors then contain the line.
+        let has_key = |key| table.contains_key(key);
+        let has_lobby_port = has_key("lobby_port");
+        let has_fabric_port = has_key("fabric_port");
+        // Parse the text rather than the table if nothing was removed, because errors then include
+        // the line number.
         let mut options: Self = if unusable.is_empty() {
-            toml::from_str(&text).map_err(parse)?
+            toml::from_str(&text).map_err(to_parse_error)?
         } else {
-            Self::deserialize(table).map_err(parse)?
+            Self::deserialize(table).map_err(to_parse_error)?
         };
         options.unusable = unusable;
-        if !lobby_stated {
-            options.lobby_port = lobby;
+        if !has_lobby_port {
+            options.lobby_port = default_lobby_port;
         }
-        if !fabric_stated {
-            options.fabric_port = fabric;
+        if !has_fabric_port {
+            options.fabric_port = default_fabric_port;
         }
         options.data_dir = data_dir;
         Ok(options)
@@ -164,8 +175,8 @@ impl StartOptions {
         let mut unusable = Vec::new();
         for key in Self::IGNORED_IF_INVALID {
             let Some(value) = table.get(key) else { continue };
-            let alone = toml::Table::from_iter([(key.to_owned(), value.clone())]);
-            if let Err(error) = Self::deserialize(alone) {
+            let single_setting = toml::Table::from_iter([(key.to_owned(), value.clone())]);
+            if let Err(error) = Self::deserialize(single_setting) {
                 let reason = error.message().trim().to_owned();
                 tracing::warn!(key, reason, "setting left out");
                 unusable.push(UnusableSetting { key: key.to_owned(), reason });
@@ -175,8 +186,8 @@ impl StartOptions {
         unusable
     }
 
-    /// Returns `true` if the node listens on loopback alone: all members are on this computer, and
-    /// sleep and travel together.
+    /// Returns `true` if the node listens only on loopback. All members then run on this computer,
+    /// so they sleep and change networks together.
     pub(crate) fn is_local(&self) -> bool {
         self.listen.iter().all(IpAddr::is_loopback)
     }
@@ -195,20 +206,24 @@ impl StartOptions {
     /// Returns the configured defaults for settings of the cluster.
     pub(crate) fn cluster_defaults(&self) -> BTreeMap<Name, String> {
         let default = Self::default();
-        let mut stated = self.settings.clone();
-        let mut state = |key: &str, differs: bool, value: String| {
+        let mut defaults = self.settings.clone();
+        let mut set_if_changed = |key: &str, differs: bool, value: String| {
             if differs && let Some(setting) = setting(key) {
-                stated.insert(setting.name(), value);
+                defaults.insert(setting.name(), value);
             }
         };
-        state("placement.weight", self.weight != default.weight, self.weight.to_string());
-        let most = self.max_agents;
-        state("placement.max_agents", most != default.max_agents, most.to_string());
+        set_if_changed("placement.weight", self.weight != default.weight, self.weight.to_string());
+        let max_agents = self.max_agents;
+        set_if_changed(
+            "placement.max_agents",
+            max_agents != default.max_agents,
+            max_agents.to_string(),
+        );
         let days = self.event_days;
         let mib = self.event_mib;
-        state("events.age", days != default.event_days, format!("{days}d"));
-        state("events.size", mib != default.event_mib, mib.to_string());
-        stated
+        set_if_changed("events.age", days != default.event_days, format!("{days}d"));
+        set_if_changed("events.size", mib != default.event_mib, mib.to_string());
+        defaults
     }
 
     /// Returns the path of `file` in the data folder.
@@ -270,7 +285,7 @@ pub enum OptionsError {
     /// Correct the permissions of the file, or repair the disk.
     #[error("{} cannot be read", path.display())]
     Read { path: PathBuf, source: io::Error },
-    /// Correct the line given by the source.
+    /// Correct the line of the file that `source` names.
     #[error("{} is not understood", path.display())]
     Parse { path: PathBuf, source: Box<toml::de::Error> },
 }
@@ -281,9 +296,9 @@ pub enum OptionsError {
 ///
 /// The violated rule.
 pub fn node_name(text: &str) -> Result<String, String> {
-    let most = Node::MAX_NAME_LEN;
+    let max_len = Node::MAX_NAME_LEN;
     let name = Node::valid_name(text).map(str::to_owned);
-    name.ok_or_else(|| format!("a node's name has 1 to {most} characters, and no line breaks"))
+    name.ok_or_else(|| format!("a node's name has 1 to {max_len} characters, and no line breaks"))
 }
 
 /// Validates the labels of a node.
@@ -292,11 +307,13 @@ pub fn node_name(text: &str) -> Result<String, String> {
 ///
 /// The violated rule.
 pub fn node_labels(labels: BTreeMap<String, String>) -> Result<BTreeMap<String, String>, String> {
-    let count = Node::MAX_LABELS;
-    let length = Node::MAX_NAME_LEN;
-    let fit = Node::are_valid_labels(&labels);
-    fit.then_some(labels).ok_or_else(|| {
-        format!("a node has {count} labels at most, with keys and values of {length} characters")
+    let max_count = Node::MAX_LABELS;
+    let max_len = Node::MAX_NAME_LEN;
+    let are_valid = Node::are_valid_labels(&labels);
+    are_valid.then_some(labels).ok_or_else(|| {
+        format!(
+            "a node has {max_count} labels at most, with keys and values of {max_len} characters"
+        )
     })
 }
 
@@ -330,20 +347,21 @@ fn rendezvous<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<PathB
 fn dns_servers<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<SocketAddr>, D::Error> {
     const DNS_PORT: u16 = 53;
 
-    let read = |text: String| {
+    let parse_address = |text: String| {
         let with_port = text.parse::<SocketAddr>();
-        let plain = || text.parse::<IpAddr>().map(|ip| SocketAddr::new(ip, DNS_PORT));
-        let wrong = |_| serde::de::Error::custom(format!("{text:?} is no IP address of a server"));
-        with_port.or_else(|_| plain()).map_err(wrong)
+        let without_port = || text.parse::<IpAddr>().map(|ip| SocketAddr::new(ip, DNS_PORT));
+        let to_error =
+            |_| serde::de::Error::custom(format!("{text:?} is no IP address of a server"));
+        with_port.or_else(|_| without_port()).map_err(to_error)
     };
-    Vec::<String>::deserialize(deserializer)?.into_iter().map(read).collect()
+    Vec::<String>::deserialize(deserializer)?.into_iter().map(parse_address).collect()
 }
 
-/// Parses and validates settings by key; dots in a key may be written as tables.
+/// Parses and validates the `[settings]` table. A dotted key may also be written as nested tables.
 fn settings<'de, D: Deserializer<'de>>(
     deserializer: D,
 ) -> Result<BTreeMap<Name, String>, D::Error> {
-    let mut stated = BTreeMap::new();
+    let mut values = BTreeMap::new();
     let mut tables = vec![(String::new(), toml::Table::deserialize(deserializer)?)];
     while let Some((prefix, table)) = tables.pop() {
         for (key, value) in table {
@@ -354,20 +372,21 @@ fn settings<'de, D: Deserializer<'de>>(
                     continue;
                 }
                 toml::Value::String(text) => text,
-                other @ (toml::Value::Integer(_)
+                non_string @ (toml::Value::Integer(_)
                 | toml::Value::Float(_)
                 | toml::Value::Boolean(_)
                 | toml::Value::Datetime(_)
-                | toml::Value::Array(_)) => other.to_string(),
+                | toml::Value::Array(_)) => non_string.to_string(),
             };
-            let (key, text) = stated_setting(&key, &text).map_err(serde::de::Error::custom)?;
-            stated.insert(key, text);
+            let (key, text) = parse_setting(&key, &text).map_err(serde::de::Error::custom)?;
+            values.insert(key, text);
         }
     }
-    Ok(stated)
+    Ok(values)
 }
 
-fn stated_setting(key: &str, text: &str) -> Result<(Name, String), String> {
+/// Validates one entry of `[settings]`, and returns its key and its normalized value.
+fn parse_setting(key: &str, text: &str) -> Result<(Name, String), String> {
     let setting = setting(key).ok_or_else(|| format!("there is no setting {key}"))?;
     if setting.scope == SettingScope::Cluster {
         return Err(format!("{key} is set for the whole cluster alone"));

@@ -11,7 +11,8 @@ use tokio::{
 
 use super::views::Views;
 
-/// Timeout of a command: the store writes within milliseconds, so a slower disk counts as failed.
+/// Timeout of a command. The store normally writes within milliseconds, so a disk that takes this
+/// long counts as failed.
 pub(crate) const COMMAND_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Request to the event loop.
@@ -28,7 +29,7 @@ pub(crate) enum DriverRequest {
     Read(NodeReader),
     /// Refreshes the views immediately.
     View { reply: oneshot::Sender<Arc<Views>> },
-    /// Announces a subscriber of the views.
+    /// Wakes the event loop because the views have a new subscriber.
     Watched,
     /// Leaves gracefully, then stops.
     Stop { reason: String },
@@ -39,7 +40,7 @@ pub(crate) enum DriverRequest {
     Break,
 }
 
-/// Read access to the node's state, between two steps.
+/// Function that reads the node's state between two steps of the event loop.
 pub(crate) struct NodeReader(pub(crate) Box<dyn FnOnce(&Node) + Send>);
 
 impl fmt::Debug for NodeReader {
@@ -77,10 +78,10 @@ impl RequestQueue {
         actor: NodeId,
         command: Command,
     ) -> Result<CommandOutcome, AskError> {
-        let reply = |reply: oneshot::Sender<Result<CommandOutcome, CommandError>>| {
+        let make_request = |reply: oneshot::Sender<Result<CommandOutcome, CommandError>>| {
             DriverRequest::Command { actor, command, reply }
         };
-        match timeout(COMMAND_TIMEOUT, self.request(reply)).await {
+        match timeout(COMMAND_TIMEOUT, self.request(make_request)).await {
             Ok(outcome) => Ok(outcome??),
             Err(_) => Err(AskError::TimedOut),
         }
@@ -91,29 +92,29 @@ impl RequestQueue {
         self.request(|reply| DriverRequest::View { reply }).await
     }
 
-    /// Runs `look` on the node; see [`NodeHandle::read`](crate::NodeHandle::read).
+    /// Runs `reader` on the node's state; see [`NodeHandle::read`](crate::NodeHandle::read).
     ///
     /// # Errors
     ///
     /// [`AskError::Stopped`].
     pub(crate) async fn read<T: Send + 'static>(
         &self,
-        look: impl FnOnce(&Node) -> T + Send + 'static,
+        reader: impl FnOnce(&Node) -> T + Send + 'static,
     ) -> Result<T, AskError> {
-        // The caller may have given up.
-        let look =
-            |reply: oneshot::Sender<T>| NodeReader(Box::new(|node| drop(reply.send(look(node)))));
-        self.request(|reply| DriverRequest::Read(look(reply))).await
+        // Sending the reply fails only if the caller has stopped waiting.
+        let make_reader =
+            |reply: oneshot::Sender<T>| NodeReader(Box::new(|node| drop(reply.send(reader(node)))));
+        self.request(|reply| DriverRequest::Read(make_reader(reply))).await
     }
 
     /// Sends a request, and waits for the response.
     pub(crate) async fn request<T>(
         &self,
-        request: impl FnOnce(oneshot::Sender<T>) -> DriverRequest + Send,
+        make_request: impl FnOnce(oneshot::Sender<T>) -> DriverRequest + Send,
     ) -> Result<T, AskError> {
-        let (reply, answer) = oneshot::channel();
-        self.send(request(reply)).await.ok_or(AskError::Stopped)?;
-        answer.await.map_err(|_| AskError::Stopped)
+        let (reply, response) = oneshot::channel();
+        self.send(make_request(reply)).await.ok_or(AskError::Stopped)?;
+        response.await.map_err(|_| AskError::Stopped)
     }
 
     /// Sends a request to the node; `None` if the node has stopped.

@@ -1,8 +1,9 @@
 //! Work that one member, the steward, does for the whole cluster.
 //!
-//! The state of this work is in the Raft log; the steward of its key proposes due changes.
-//! Rendezvous hashing selects the steward among the members that are up. Two nodes may act as
-//! steward at once, or none for a while: only the log decides on proposals.
+//! The state of this work is in the Raft log. Each piece of work has a key, and the steward of that
+//! key proposes the changes that are due. Rendezvous hashing selects the steward among the members
+//! that are up. Two nodes may act as steward at once, or none for a while. This is safe, because
+//! the log alone decides which proposals take effect.
 
 use std::{future::pending, sync::Arc};
 
@@ -15,14 +16,16 @@ use covey_state::{
 use covey_types::{ClusterId, NodeId};
 use tokio::sync::{mpsc, watch};
 
-/// State that a steward task follows.
+/// View of the cluster state and the membership for a task that does the work of a steward.
 #[derive(Debug)]
 pub(crate) struct Stewardship {
     me: NodeId,
     part: StatePart,
     consensus: ConsensusHandle,
-    opened: watch::Receiver<()>,
+    /// Signals that a Raft group was opened.
+    group_opened: watch::Receiver<()>,
     membership: watch::Receiver<Option<(ClusterId, MembershipSnapshot)>>,
+    /// Current Raft group, and a receiver that signals changes of `part`.
     group: Option<(Arc<RaftGroup>, watch::Receiver<u64>)>,
     /// Input queue of the node; closes when the node ends.
     inputs: mpsc::Sender<Input>,
@@ -36,11 +39,12 @@ impl Stewardship {
         consensus: ConsensusHandle,
         inputs: mpsc::Sender<Input>,
     ) -> Self {
-        let opened = consensus.subscribe();
+        let group_opened = consensus.subscribe();
         let membership = consensus.membership();
-        let mut new = Self { me, part, consensus, opened, membership, group: None, inputs };
-        new.find_group();
-        new
+        let mut stewardship =
+            Self { me, part, consensus, group_opened, membership, group: None, inputs };
+        stewardship.refresh_group();
+        stewardship
     }
 
     /// Returns `true` if this node is the steward of `key`.
@@ -53,15 +57,15 @@ impl Stewardship {
     }
 
     /// Returns `true` if a member is up and may run programs, as this node sees it.
-    pub(crate) fn is_able(&self, node: NodeId) -> bool {
+    pub(crate) fn can_run_programs(&self, node: NodeId) -> bool {
         let membership = self.membership.borrow();
         let mut eligible = membership.iter().flat_map(|(_, members)| members.able_members(self.me));
         eligible.any(|eligible| eligible == node)
     }
 
-    /// Returns `true` if this node does the work alone, outside the log.
+    /// Returns `true` if this node does the work alone in an overlay, outside the Raft log.
     pub(crate) fn has_overlay(&self) -> bool {
-        self.is_of_tasks() && self.group.as_ref().is_some_and(|(group, _)| group.has_overlay())
+        self.is_overlay_part() && self.group.as_ref().is_some_and(|(group, _)| group.has_overlay())
     }
 
     /// Returns the id of this node.
@@ -70,22 +74,22 @@ impl Stewardship {
     }
 
     /// Reads the cluster state as applied by this node; `None` without a [group](Self::group).
-    pub(crate) fn read_local<T>(&self, look: impl FnOnce(&ClusterState) -> T) -> Option<T> {
+    pub(crate) fn read_local<T>(&self, read: impl FnOnce(&ClusterState) -> T) -> Option<T> {
         let group = self.group()?;
-        Some(if self.is_of_tasks() { group.read_tasks(look) } else { group.read_local(look).0 })
+        Some(if self.is_overlay_part() { group.read_tasks(read) } else { group.read_local(read).0 })
     }
 
-    /// Returns the Raft group; `None` also while it replays its log, since work that was open in an
-    /// earlier state would be done twice.
+    /// Returns the Raft group. Returns `None` if there is no group, or while the group replays its
+    /// log, because work that was pending in an earlier state would then be done twice.
     pub(crate) fn group(&self) -> Option<Arc<RaftGroup>> {
         let (group, _) = self.group.as_ref()?;
         (self.has_overlay() || !group.is_replaying()).then(|| Arc::clone(group))
     }
 
-    /// Returns a lower bound of the group clock in nanoseconds; 0 without a Raft group.
+    /// Returns a lower bound of the Raft clock in nanoseconds; 0 without a Raft group.
     pub(crate) fn clock(&self) -> u64 {
         let Some((group, _)) = &self.group else { return 0 };
-        if self.is_of_tasks() { group.task_clock() } else { group.raft_clock() }
+        if self.is_overlay_part() { group.task_clock() } else { group.raft_clock() }
     }
 
     /// Proposes a change; proposals with the same key are applied once, whichever node makes them.
@@ -101,35 +105,36 @@ impl Stewardship {
     /// Waits until its part of the cluster state, the Raft group or the live members change;
     /// returns `false` once the node has stopped.
     pub(crate) async fn changed(&mut self) -> bool {
-        let Self { opened, membership, group, inputs, .. } = self;
+        let Self { group_opened, membership, group, inputs, .. } = self;
         let applied = async {
             if let Some((_, changes)) = group
                 && changes.changed().await.is_ok()
             {
                 return;
             }
-            // The group is closed; `opened` announces the next one.
+            // There is no open group, so wait until `group_opened` announces the next one.
             pending::<()>().await;
         };
-        let runs = tokio::select! {
+        let is_running = tokio::select! {
             () = inputs.closed() => false,
             () = applied => true,
             changed = membership.changed() => changed.is_ok(),
-            changed = opened.changed() => changed.is_ok(),
+            changed = group_opened.changed() => changed.is_ok(),
         };
-        self.find_group();
-        runs
+        self.refresh_group();
+        is_running
     }
 
-    /// Returns `true` for the parts of the cluster state that an overlay continues.
-    fn is_of_tasks(&self) -> bool {
+    /// Returns `true` if `part` is one of the parts of the cluster state that an overlay contains.
+    fn is_overlay_part(&self) -> bool {
         matches!(self.part, StatePart::Tasks | StatePart::Schedules)
     }
 
-    fn find_group(&mut self) {
+    /// Subscribes to the current Raft group if the group has been replaced.
+    fn refresh_group(&mut self) {
         let current = self.consensus.group();
-        let known = self.group.as_ref().map(|(group, _)| Arc::as_ptr(group));
-        if current.as_ref().map(Arc::as_ptr) != known {
+        let previous = self.group.as_ref().map(|(group, _)| Arc::as_ptr(group));
+        if current.as_ref().map(Arc::as_ptr) != previous {
             self.group = current.map(|group| {
                 let changes = group.follow(self.part);
                 (group, changes)

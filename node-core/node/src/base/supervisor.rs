@@ -1,7 +1,8 @@
 //! Supervision of the node's long-lived tasks.
 //!
-//! A task that panics is created again after a pause, and the node lists the panic as a problem. A
-//! node whose steward tasks was paused would keep its stewardships, and look healthy.
+//! A task that panics is created again after a pause, and the node lists the panic as a problem.
+//! Without the restart, the node would look healthy and remain the steward of work that it no
+//! longer does.
 //!
 //! # Invariants
 //!
@@ -46,7 +47,8 @@ struct Panics {
 }
 
 impl Supervisor {
-    /// Spawns a future of [`Self::supervise`] or [`Self::critical`]; it ends with the node at the latest.
+    /// Spawns a future from [`Self::supervise`] or [`Self::critical`]. The future is aborted when
+    /// the node stops.
     pub(crate) fn spawn(&self, future: impl Future<Output = ()> + Send + 'static) {
         self.tasks.spawn(future);
     }
@@ -100,7 +102,7 @@ impl Supervisor {
     /// Returns the latest panic of each task that was restarted recently.
     pub(crate) fn recent_panics(&self) -> Vec<TaskPanic> {
         let mut panics = self.panics.lock();
-        panics.restarted.retain(|_, (_, at)| at.elapsed() < PROBLEM_TTL);
+        panics.restarted.retain(|_, (_, panicked_at)| panicked_at.elapsed() < PROBLEM_TTL);
         panics.restarted.values().map(|(panic, _)| panic.clone()).collect()
     }
 
@@ -124,6 +126,7 @@ impl Supervisor {
         catch_panic(name, task)
     }
 
+    /// Records `panic` as the reason to stop the node, unless an earlier panic is recorded.
     fn escalate(&self, panic: TaskPanic) {
         self.panics.lock().fatal.get_or_insert(panic);
     }

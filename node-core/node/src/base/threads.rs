@@ -6,8 +6,9 @@ use tokio::runtime::{Builder, Runtime};
 
 /// Creates a runtime with one thread per two CPUs, at least one.
 ///
-/// Waking another thread costs a task more than waiting for its turn. Agent processes, the database
-/// and slow disks have separate threads, which use the remaining CPUs.
+/// Few worker threads suffice, because waking another thread delays a task more than waiting in the
+/// queue of a running one. Agent processes, the database and disk I/O have separate threads, which
+/// use the remaining CPUs.
 ///
 /// # Errors
 ///

@@ -1,4 +1,4 @@
-//! Tunnels between members: byte streams with a purpose that their first message states.
+//! Tunnels between members: byte streams whose first message states their purpose.
 //!
 //! Messages are preceded by their length in two bytes, big-endian. The bytes after them depend on
 //! the purpose. Each feature defines its [`TunnelRequest`], and registers a handler in [`Tunnels`].
@@ -29,19 +29,20 @@ pub(crate) struct Tunnels(Arc<Handlers<TunnelHandler>>);
 /// Decodes a request of a member, and returns the future that serves its tunnel.
 type TunnelHandler = dyn Fn(NodeId, &[u8], Tunnel) -> Option<BoxFuture<'static, ()>> + Send + Sync;
 
-/// Timeout for the first message, which the opener writes at once: a round trip.
+/// Timeout for the first message. The opening member writes it at once, so it takes one round trip.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl Tunnels {
-    /// Serves the tunnels that begin with an `R`. The handler also gets the member that opened one.
+    /// Registers the handler for tunnels whose first message is an `R`. The handler also receives
+    /// the id of the member that opened the tunnel.
     pub(crate) fn register<R: TunnelRequest, F: Future<Output = ()> + Send + 'static>(
         &self,
         handler: impl Fn(NodeId, R, Tunnel) -> F + Send + Sync + 'static,
     ) {
-        let decoding = move |from, fields: &[u8], tunnel| {
+        let decode_and_handle = move |from, fields: &[u8], tunnel| {
             Some(handler(from, wire::from_bytes(fields).ok()?, tunnel).boxed())
         };
-        self.0.insert(R::NAME, Arc::new(decoding));
+        self.0.insert(R::NAME, Arc::new(decode_and_handle));
     }
 
     /// Serves a tunnel that the member `from` opened, until either side closes it.
@@ -50,8 +51,8 @@ impl Tunnels {
             return;
         };
         let Some((handler, fields)) = self.0.find(&request) else { return };
-        if let Some(serving) = handler(from, fields, tunnel) {
-            serving.await;
+        if let Some(future) = handler(from, fields, tunnel) {
+            future.await;
         }
     }
 }
@@ -70,28 +71,28 @@ pub(crate) async fn open<R: TunnelRequest>(
 
 /// Writes a message.
 pub(crate) async fn write<T: Serialize>(
-    to: &mut (impl AsyncWrite + Unpin),
+    writer: &mut (impl AsyncWrite + Unpin),
     value: &T,
 ) -> io::Result<()> {
     let bytes = wire::to_bytes(value).map_err(io::Error::other)?;
-    write_bytes(to, &bytes).await
+    write_bytes(writer, &bytes).await
 }
 
 /// Reads a message.
 pub(crate) async fn read<T: DeserializeOwned>(
-    from: &mut (impl AsyncRead + Unpin),
+    reader: &mut (impl AsyncRead + Unpin),
 ) -> io::Result<T> {
-    wire::from_bytes(&read_bytes(from).await?).map_err(io::Error::other)
+    wire::from_bytes(&read_bytes(reader).await?).map_err(io::Error::other)
 }
 
-async fn write_bytes(to: &mut (impl AsyncWrite + Unpin), bytes: &[u8]) -> io::Result<()> {
+async fn write_bytes(writer: &mut (impl AsyncWrite + Unpin), bytes: &[u8]) -> io::Result<()> {
     let length = u16::try_from(bytes.len()).map_err(io::Error::other)?;
-    to.write_all(&[&length.to_be_bytes()[..], bytes].concat()).await?;
-    to.flush().await
+    writer.write_all(&[&length.to_be_bytes()[..], bytes].concat()).await?;
+    writer.flush().await
 }
 
-async fn read_bytes(from: &mut (impl AsyncRead + Unpin)) -> io::Result<Vec<u8>> {
-    let mut bytes = vec![0; from.read_u16().await?.into()];
-    from.read_exact(&mut bytes).await?;
+async fn read_bytes(reader: &mut (impl AsyncRead + Unpin)) -> io::Result<Vec<u8>> {
+    let mut bytes = vec![0; reader.read_u16().await?.into()];
+    reader.read_exact(&mut bytes).await?;
     Ok(bytes)
 }

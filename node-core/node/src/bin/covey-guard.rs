@@ -1,4 +1,5 @@
-//! The guard between a node and its programs, without the node, so that each program starts sooner.
+//! Guard process that starts and watches the programs of a node. This small executable omits the
+//! node's code, so that each program starts sooner.
 
 use std::process::ExitCode;
 

@@ -21,8 +21,8 @@ use crate::base::{Base, ticks::Ticks};
 /// Interval between two comparisons with the specifications. The files of a new agent are
 /// replicated within this time.
 const INTERVAL: Duration = Duration::from_secs(5);
-/// Beginning of the names under which agents own content.
-const OWNER: &str = "agent/";
+/// Prefix of the owner names under which the store keeps the files of agents.
+const OWNER_PREFIX: &str = "agent/";
 
 /// Keeps the files of the agents for which this node is selected, until the node stops.
 pub(super) async fn keep_copies(base: Base, content: Content) {
@@ -45,26 +45,26 @@ pub(super) async fn keep_copies(base: Base, content: Content) {
 
 /// Returns the stored files of all agents, by owner.
 fn files_of_agents(node: &Node) -> BTreeMap<String, ContentId> {
-    let files = |value: &SharedValue| {
+    let owner_and_tree = |value: &SharedValue| {
         let SharedValue::Spec(spec) = value else { return None };
         let Runtime::Program(Program { tree: Some(tree), .. }) = spec.runtime else { return None };
-        Some((format!("{OWNER}{}", spec.name), tree))
+        Some((format!("{OWNER_PREFIX}{}", spec.name), tree))
     };
-    node.shared().iter().filter_map(|(_, value)| files(value)).collect()
+    node.shared().iter().filter_map(|(_, value)| owner_and_tree(value)).collect()
 }
 
 /// Returns `true` if the node `me` is one of the two that keep the files of an owner.
 fn is_selected(me: NodeId, owner: &str, eligible: &BTreeSet<NodeId>) -> bool {
     let first = steward(owner, eligible.iter().copied());
-    let others = eligible.iter().copied().filter(|node| Some(*node) != first);
-    first == Some(me) || steward(owner, others) == Some(me)
+    let remaining_nodes = eligible.iter().copied().filter(|node| Some(*node) != first);
+    first == Some(me) || steward(owner, remaining_nodes) == Some(me)
 }
 
-/// Makes `files` the only content of agents that this node keeps. Files that no reachable member
-/// has are left for the next time.
+/// Fetches and keeps `files`, and releases the files of all other agents. Files that no reachable
+/// member has are retried on the next call.
 async fn keep(content: &Content, files: BTreeMap<String, ContentId>) -> Result<(), ContentError> {
     let mut owners = content.run(ContentStore::owners).await?;
-    owners.retain(|owner, _| owner.starts_with(OWNER));
+    owners.retain(|owner, _| owner.starts_with(OWNER_PREFIX));
     for (owner, id) in files {
         if owners.remove(&owner) == Some(vec![id]) {
             continue;

@@ -1,10 +1,11 @@
 //! Download of a tree from all of its holders at once.
 //!
-//! A round fetches one level of the tree, from the root to the chunks, and only below pages that are new here.
-//! Each holder sends batches of missing objects over a tunnel. An object that did not arrive is
-//! requested from another holder. A further round asks again, also the members that have announced
-//! themselves meanwhile, until the tree is complete or rounds bring nothing. Receivers thus load from each
-//! other as well.
+//! A download proceeds in rounds. Each round fetches one level of the tree, from the root down to
+//! the chunks, and skips subtrees that this node already has. Each holder sends batches of missing
+//! objects over a tunnel. An object that did not arrive is requested from another holder. Later
+//! rounds also ask the members that have announced themselves meanwhile, so nodes that download the
+//! same tree also fetch from each other. The download ends when the tree is complete, or after
+//! several rounds without progress.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -27,7 +28,7 @@ use crate::base::tunnel;
 
 /// Number of objects that a holder sends for one request. They average one to four megabytes, so
 /// the round trip between requests costs little.
-const BATCH: usize = 64;
+const BATCH_SIZE: usize = 64;
 /// Number of missing objects, about a megabyte, up to which a download uses only the known holders.
 /// The download searches for further members if these fail.
 const SMALL_DOWNLOAD_OBJECTS: usize = 16;
@@ -36,22 +37,23 @@ const SMALL_DOWNLOAD_OBJECTS: usize = 16;
 const HEAD_START: Duration = Duration::from_millis(500);
 /// Timeout for each object.
 const OBJECT_TIMEOUT: Duration = Duration::from_secs(10);
-/// Interval between searches for members that have begun to fetch the tree as well: a search takes three
-/// seconds.
+/// Interval between searches for members that have also begun to fetch the tree. One search takes
+/// three seconds.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(5);
 /// Consecutive rounds without a new object that end a download.
 const MAX_IDLE_ROUNDS: u32 = 3;
-/// Pause after such a round: lost connections between members return within a second or two.
+/// Pause after a round without a new object. A lost connection between members is normally restored
+/// within two seconds.
 const IDLE_PAUSE: Duration = Duration::from_secs(1);
 
 /// Missing objects of one round.
 #[derive(Debug)]
-struct Missing {
+struct MissingObjects {
     /// All objects, in the order in which this node requests them.
     order: Vec<ObjectId>,
-    /// Objects that have neither arrived, nor are requested.
-    open: Mutex<BTreeSet<ObjectId>>,
-    begun: Instant,
+    /// Objects that have not arrived and are not currently requested from any holder.
+    unrequested: Mutex<BTreeSet<ObjectId>>,
+    start: Instant,
 }
 
 /// Member that may hold the tree.
@@ -63,29 +65,30 @@ struct ContentHolder {
     is_faulty: bool,
 }
 
-impl Missing {
-    /// Orders the objects by their distance to the id of this node. Nodes that fetch a tree at the
-    /// same time thus begin with different parts, and can continue among themselves if the source
-    /// is lost.
+impl MissingObjects {
+    /// Orders the objects by their XOR distance to the id of this node. Nodes that fetch a tree at
+    /// the same time thus begin with different parts, and can continue among themselves if the
+    /// source is lost.
     fn new(mut objects: Vec<ObjectId>, node: NodeId) -> Self {
-        let open = Mutex::new(objects.iter().copied().collect());
+        let unrequested = Mutex::new(objects.iter().copied().collect());
         objects.sort_by_cached_key(|object| {
             let mut distance = object.0;
-            distance.iter_mut().zip(node.0).for_each(|(byte, own)| *byte ^= own);
+            distance.iter_mut().zip(node.0).for_each(|(byte, node_byte)| *byte ^= node_byte);
             distance
         });
-        Self { order: objects, open, begun: Instant::now() }
+        Self { order: objects, unrequested, start: Instant::now() }
     }
 
-    /// Takes the next objects for a holder; `next` is its position in the order.
+    /// Takes the next batch of objects for a holder, except those in `lacking`. `next` is the
+    /// holder's position in `order`.
     fn take(&self, next: &mut usize, lacking: &BTreeSet<ObjectId>) -> BTreeSet<ObjectId> {
-        let mut open = self.open.lock();
+        let mut unrequested = self.unrequested.lock();
         let mut batch = BTreeSet::new();
-        while batch.len() < BATCH
+        while batch.len() < BATCH_SIZE
             && let Some(object) = self.order.get(*next)
         {
             *next += 1;
-            if !lacking.contains(object) && open.remove(object) {
+            if !lacking.contains(object) && unrequested.remove(object) {
                 batch.insert(*object);
             }
         }
@@ -95,7 +98,7 @@ impl Missing {
 
 impl Content {
     /// Fetches the missing parts of a tree from `holders`, and from members that announced
-    /// themselves. Ends at once if the tree is here.
+    /// themselves as holders. Returns at once if this node has the whole tree.
     pub(crate) async fn fetch(
         &self,
         id: ContentId,
@@ -122,13 +125,14 @@ impl Content {
                 return Ok(());
             }
             if objects.len() > SMALL_DOWNLOAD_OBJECTS && !is_announced {
-                // Others can fetch the parts that are here already. For less, it is not worthwhile.
+                // Announce early, so that other nodes can fetch the parts that have arrived. This
+                // is not worthwhile for a small download.
                 self.provide(id);
                 is_announced = true;
             }
-            let round = Missing::new(objects, self.net.node());
+            let round = MissingObjects::new(objects, self.net.node());
             self.fetch_round(id, &round, &mut holders).await?;
-            if round.open.lock().len() < round.order.len() {
+            if round.unrequested.lock().len() < round.order.len() {
                 idle_rounds = 0;
                 continue;
             }
@@ -136,7 +140,7 @@ impl Content {
             if idle_rounds == MAX_IDLE_ROUNDS {
                 return Err(ContentFetchError::NoHolder(id));
             }
-            // Holders may be fetching the tree, too.
+            // Ask for everything again, because the holders may still be fetching the tree too.
             holders.values_mut().for_each(|holder| holder.lacking.clear());
             sleep(IDLE_PAUSE).await;
         }
@@ -146,41 +150,42 @@ impl Content {
     async fn fetch_round(
         &self,
         id: ContentId,
-        missing: &Missing,
+        missing: &MissingObjects,
         holders: &mut BTreeMap<NodeId, ContentHolder>,
     ) -> Result<(), ContentFetchError> {
-        let mut found = None;
+        let mut providers = None;
         let mut searches = interval_at(Instant::now() + SEARCH_INTERVAL, SEARCH_INTERVAL);
         let mut transfers = FuturesUnordered::new();
-        let mut known = BTreeSet::from([self.net.node()]);
+        let mut seen_nodes = BTreeSet::from([self.net.node()]);
         for (node, holder) in mem::take(holders) {
-            if known.insert(node) && !holder.is_faulty {
+            if seen_nodes.insert(node) && !holder.is_faulty {
                 transfers.push(self.fetch_from(node, holder, missing));
             } else {
                 holders.insert(node, holder);
             }
         }
-        while !transfers.is_empty() || !missing.open.lock().is_empty() {
-            if found.is_none()
+        while !transfers.is_empty() || !missing.unrequested.lock().is_empty() {
+            if providers.is_none()
                 && (transfers.is_empty()
                     || missing.order.len() > SMALL_DOWNLOAD_OBJECTS
-                    || missing.begun.elapsed() >= HEAD_START)
+                    || missing.start.elapsed() >= HEAD_START)
             {
-                found = Some(self.net.providers(id).await);
+                providers = Some(self.net.providers(id).await);
             }
-            let is_searching = found.is_some();
+            let is_searching = providers.is_some();
             tokio::select! {
-                () = sleep_until(missing.begun + HEAD_START), if !is_searching => {}
-                Some(node) = async { found.as_mut()?.recv().await } => if known.insert(node) {
+                () = sleep_until(missing.start + HEAD_START), if !is_searching => {}
+                Some(node) = async { providers.as_mut()?.recv().await } => if seen_nodes.insert(node) {
                     transfers.push(self.fetch_from(node, ContentHolder::default(), missing));
                 },
-                Some(ended) = transfers.next() => {
-                    let (node, holder) = ended?;
+                Some(result) = transfers.next() => {
+                    let (node, holder) = result?;
                     holders.insert(node, holder);
                 }
                 _ = searches.tick(), if !transfers.is_empty() => {
-                    found = Some(self.net.providers(id).await);
-                    // Receivers have more of the tree by now.
+                    providers = Some(self.net.providers(id).await);
+                    // Ask the finished holders again, because they may have received more of the
+                    // tree meanwhile.
                     for (node, holder) in holders.extract_if(.., |_, holder| !holder.is_faulty) {
                         let holder = ContentHolder { lacking: BTreeSet::new(), ..holder };
                         transfers.push(self.fetch_from(node, holder, missing));
@@ -197,7 +202,7 @@ impl Content {
         &self,
         node: NodeId,
         mut holder: ContentHolder,
-        missing: &Missing,
+        missing: &MissingObjects,
     ) -> Result<(NodeId, ContentHolder), ContentFetchError> {
         let Ok(mut tunnel) = tunnel::open(&self.net, node, &ContentRequest::Objects).await else {
             return Ok((node, holder));
@@ -209,9 +214,10 @@ impl Content {
             if batch.is_empty() {
                 break;
             }
-            let received = receive(&self.store, &mut tunnel, &mut batch, &mut holder).await;
-            missing.open.lock().extend(batch);
-            is_open = received?;
+            let result = receive(&self.store, &mut tunnel, &mut batch, &mut holder).await;
+            // Return the objects that did not arrive, so that another holder can send them.
+            missing.unrequested.lock().extend(batch);
+            is_open = result?;
         }
         if holder.is_faulty {
             tracing::warn!(peer = ?node, "member sent damaged content, and is left out");
@@ -229,28 +235,28 @@ async fn receive(
     holder: &mut ContentHolder,
 ) -> Result<bool, ContentError> {
     let mut is_open = tunnel::write(tunnel, batch).await.is_ok();
-    let mut requested = batch.clone().into_iter().peekable();
-    while is_open && !holder.is_faulty && requested.peek().is_some() {
-        // Small objects share the change to a thread that may block.
-        let mut arrived = Vec::new();
+    let mut requested_ids = batch.clone().into_iter().peekable();
+    while is_open && !holder.is_faulty && requested_ids.peek().is_some() {
+        // Collect small objects, so that one call on a blocking thread stores all of them.
+        let mut objects = Vec::new();
         let mut size = 0;
         while size < ContentStore::MAX_OBJECT_LEN
             && is_open
             && !holder.is_faulty
-            && let Some(id) = requested.next()
+            && let Some(id) = requested_ids.next()
         {
             match read_object(tunnel).await {
                 Ok(Some(bytes)) if bytes.is_empty() => drop(holder.lacking.insert(id)),
                 Ok(Some(bytes)) => {
                     size += bytes.len();
-                    arrived.push((id, bytes));
+                    objects.push((id, bytes));
                 }
                 Ok(None) => holder.is_faulty = true,
                 Err(_) => is_open = false,
             }
         }
         let put = move |store: &ContentStore| {
-            Ok(arrived.iter().map(|(id, bytes)| (*id, store.put_object(id, bytes))).collect())
+            Ok(objects.iter().map(|(id, bytes)| (*id, store.put_object(id, bytes))).collect())
         };
         let results: Vec<(ObjectId, Result<(), ContentError>)> = run(store, put).await?;
         for (id, result) in results {
@@ -292,44 +298,44 @@ mod tests {
         let id = source.put_bytes("a", &[7; 10_000]).unwrap();
         let chunks = source.file_chunks(id, "a".as_ref()).unwrap();
         let [FileChunk::Object(chunk)] = chunks[..] else { panic!("{chunks:?}") };
-        let requested = BTreeSet::from([id.into(), chunk]);
-        let (near, mut far) = tokio::io::duplex(1 << 10);
-        let mut near: Tunnel = Box::new(near);
-        let mut batch = requested.clone();
+        let requested_ids = BTreeSet::from([id.into(), chunk]);
+        let (local_end, mut remote_end) = tokio::io::duplex(1 << 10);
+        let mut local_end: Tunnel = Box::new(local_end);
+        let mut batch = requested_ids.clone();
         let mut holder = ContentHolder::default();
-        let sending = async {
-            let ids: Vec<ObjectId> = tunnel::read(&mut far).await.unwrap();
-            for (place, id) in ids.iter().enumerate() {
+        let send_objects = async {
+            let ids: Vec<ObjectId> = tunnel::read(&mut remote_end).await.unwrap();
+            for (index, id) in ids.iter().enumerate() {
                 let mut bytes = source.object(id).unwrap().unwrap();
-                if place == 1 {
+                if index == 1 {
                     bytes[0] ^= 1;
                 }
-                far.write_u32(u32::try_from(bytes.len()).unwrap()).await.unwrap();
-                far.write_all(&bytes).await.unwrap();
+                remote_end.write_u32(u32::try_from(bytes.len()).unwrap()).await.unwrap();
+                remote_end.write_all(&bytes).await.unwrap();
             }
         };
 
-        let (received, ()) =
-            tokio::join!(receive(&target, &mut near, &mut batch, &mut holder), sending);
+        let (result, ()) =
+            tokio::join!(receive(&target, &mut local_end, &mut batch, &mut holder), send_objects);
 
-        assert!(received.unwrap() && holder.is_faulty);
-        assert_eq!(batch.iter().collect::<Vec<_>>(), [requested.last().unwrap()]);
-        assert!(target.object(requested.first().unwrap()).unwrap().is_some());
+        assert!(result.unwrap() && holder.is_faulty);
+        assert_eq!(batch.iter().collect::<Vec<_>>(), [requested_ids.last().unwrap()]);
+        assert!(target.object(requested_ids.first().unwrap()).unwrap().is_some());
     }
 
     #[tokio::test]
-    async fn member_that_sends_too_long_an_object_is_left_out() {
+    async fn holder_that_sends_an_oversized_object_is_marked_faulty() {
         let folder = tempfile::tempdir().unwrap();
         let target = ContentStore::open(folder.path().to_owned(), 1 << 20).unwrap();
-        let (near, mut far) = tokio::io::duplex(1 << 10);
-        let mut near: Tunnel = Box::new(near);
+        let (local_end, mut remote_end) = tokio::io::duplex(1 << 10);
+        let mut local_end: Tunnel = Box::new(local_end);
         let mut batch = BTreeSet::from([ObjectId([1; 32])]);
         let mut holder = ContentHolder::default();
-        far.write_u32(u32::MAX).await.unwrap();
+        remote_end.write_u32(u32::MAX).await.unwrap();
 
-        let received = receive(&target, &mut near, &mut batch, &mut holder).await;
+        let result = receive(&target, &mut local_end, &mut batch, &mut holder).await;
 
-        assert!(received.unwrap() && holder.is_faulty);
+        assert!(result.unwrap() && holder.is_faulty);
         assert_eq!(batch.len(), 1);
     }
 }

@@ -13,15 +13,15 @@ use crate::base::{Base, ticks::Ticks};
 /// Interval between two scans of the in-memory index for unused and lost objects. It is half the
 /// interval between two snapshots.
 const INTERVAL: Duration = Duration::from_secs(5);
-/// Time for which new files are kept regardless of their size, unless their space is needed. A
-/// person may fetch the result of a job the next morning.
+/// Time for which unused files stay in the cache regardless of their size, unless their space is
+/// needed. A person may fetch the result of a job the next morning.
 const CACHE_TIME: Duration = Duration::from_hours(24);
-/// Time between the start and the first verification: the agents start first.
-const FIRST_VERIFICATION: Duration = Duration::from_secs(15);
+/// Delay of the first verification after the node's start, so that the agents start first.
+const FIRST_VERIFICATION_DELAY: Duration = Duration::from_secs(15);
 /// Time between two verifications of all kept objects, as is usual for scrubs of consumer disks.
 const VERIFICATION_INTERVAL: Duration = Duration::from_hours(7 * 24);
-/// Objects that are verified at once, and the pause after them: 4 MiB a second on average, or a terabyte in
-/// three days.
+/// Number of objects verified in one step, and the pause after each step. This reads 4 MiB per
+/// second on average, or a terabyte in three days.
 const VERIFICATION_STEP: (usize, Duration) = (64, Duration::from_secs(1));
 /// Interval between two repairs while the same members are up.
 const REPAIR_INTERVAL: Duration = Duration::from_mins(1);
@@ -29,27 +29,28 @@ const REPAIR_INTERVAL: Duration = Duration::from_mins(1);
 /// Deletes unused objects, until the node stops.
 pub(super) async fn trim(base: Base, content: Content) {
     let mut ticks = Ticks::new(INTERVAL, &base.inputs);
-    let mut cache_due = Instant::now();
+    let mut next_cache_trim = Instant::now();
     while ticks.next().await {
-        let mut trimmed = content.run(ContentStore::trim).await;
-        if cache_due <= Instant::now() {
-            cache_due = Instant::now() + CACHE_TIME;
-            trimmed = trimmed.and(content.run(ContentStore::trim_cache).await);
+        let mut result = content.run(ContentStore::trim).await;
+        if next_cache_trim <= Instant::now() {
+            next_cache_trim = Instant::now() + CACHE_TIME;
+            result = result.and(content.run(ContentStore::trim_cache).await);
         }
-        if let Err(error) = trimmed {
+        if let Err(error) = result {
             tracing::warn!(%error, "unused content is not deleted");
         }
     }
 }
 
-/// Reads all kept objects, again and again.
+/// Periodically reads all kept objects to detect corruption.
 pub(super) async fn verify(content: Content) {
     let store = content.store();
-    sleep(FIRST_VERIFICATION).await;
+    sleep(FIRST_VERIFICATION_DELAY).await;
     loop {
         let (size, pause) = VERIFICATION_STEP;
         let mut objects = super::run(store, ContentStore::kept_objects).await.unwrap_or_default();
-        // A computer that runs for an hour a day reaches all objects in time.
+        // Start at a random object, so that a computer that runs for only an hour a day still
+        // verifies all objects eventually.
         let start = entropy::bytes().map_or(0, usize::from_le_bytes) % objects.len().max(1);
         objects.rotate_left(start);
         for step in objects.chunks(size) {
@@ -68,18 +69,20 @@ pub(super) async fn verify(content: Content) {
 pub(super) async fn repair(base: Base, content: Content) {
     let membership = base.consensus.membership();
     let mut ticks = Ticks::new(INTERVAL, &base.inputs);
-    let mut due = Instant::now();
-    let mut asked = Vec::new();
+    let mut next_repair = Instant::now();
+    let mut asked_members = Vec::new();
     while ticks.next().await {
         let members: Vec<NodeId> = membership
             .borrow()
             .iter()
             .flat_map(|(_, members)| members.able_members(base.id))
             .collect();
-        let is_due = due <= Instant::now() || members != asked;
+        let is_due = next_repair <= Instant::now() || members != asked_members;
         match content.repair(is_due.then_some(&members)).await {
-            Ok(true) => due = Instant::now(),
-            Ok(false) if is_due => (due, asked) = (Instant::now() + REPAIR_INTERVAL, members),
+            Ok(true) => next_repair = Instant::now(),
+            Ok(false) if is_due => {
+                (next_repair, asked_members) = (Instant::now() + REPAIR_INTERVAL, members)
+            }
             Ok(false) => {}
             Err(error) => tracing::warn!(%error, "the content store fails"),
         }
@@ -87,27 +90,30 @@ pub(super) async fn repair(base: Base, content: Content) {
 }
 
 impl Content {
-    /// Fetches lost objects if there are `holders` to ask. Returns `true` if all kept trees are complete.
+    /// Fetches lost objects from `holders`; with `None`, only updates the list of damaged trees.
+    /// Returns `true` if all kept trees are complete.
     async fn repair(&self, holders: Option<&[NodeId]>) -> Result<bool, ContentError> {
-        let mut damaged = self.run(ContentStore::damaged).await?;
-        if let (Some(first), Some(holders)) = (damaged.first(), holders) {
-            let fetched =
-                self.fetch_objects(first.content, holders, ContentStore::lost_objects).await;
-            match fetched {
-                Ok(()) => tracing::info!(trees = damaged.len(), "damaged content was repaired"),
+        let mut damaged_trees = self.run(ContentStore::damaged).await?;
+        if let (Some(first_tree), Some(holders)) = (damaged_trees.first(), holders) {
+            let result =
+                self.fetch_objects(first_tree.content, holders, ContentStore::lost_objects).await;
+            match result {
+                Ok(()) => {
+                    tracing::info!(trees = damaged_trees.len(), "damaged content was repaired")
+                }
                 Err(ContentFetchError::NoHolder(_)) => {}
                 Err(error) => tracing::warn!(%error, "damaged content is not repaired"),
             }
-            damaged = self.run(ContentStore::damaged).await?;
+            damaged_trees = self.run(ContentStore::damaged).await?;
         }
-        let is_complete = damaged.is_empty();
-        if !is_complete && damaged != self.damaged() {
+        let is_complete = damaged_trees.is_empty();
+        if !is_complete && damaged_trees != self.damaged() {
             tracing::warn!(
-                trees = damaged.len(),
+                trees = damaged_trees.len(),
                 "no member has the objects that kept content lacks"
             );
         }
-        *self.damaged.lock() = damaged;
+        *self.damaged.lock() = damaged_trees;
         Ok(is_complete)
     }
 }

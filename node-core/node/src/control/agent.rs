@@ -45,10 +45,10 @@ pub struct StartAgent {
 }
 
 impl StartAgent {
-    /// Longest wait for a quorum. A person would not wait longer.
+    /// Maximum wait for a quorum, which is as long as a person would wait.
     pub const MAX_WAIT: Duration = Duration::from_mins(10);
     /// Interval between attempts. The node checks the voters at the same interval.
-    const TRY_INTERVAL: Duration = Duration::from_millis(100);
+    const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 }
 
 /// Previews the placement of an agent, and starts nothing.
@@ -146,15 +146,15 @@ pub(super) async fn start(control: &Control, request: StartAgent) -> ApiResult<(
     let class = spec.class;
     let command = Command::StartAgent { spec: Box::new(spec), pin, replace };
     loop {
-        let done = try_start(control, class, command.clone()).await;
-        let lacks = matches!(
-            &done,
+        let result = try_start(control, class, command.clone()).await;
+        let lacks_quorum = matches!(
+            &result,
             Err(error) if matches!(error.cause, ErrorCode::NoQuorum { .. } | ErrorCode::NoLeader)
         );
-        if !lacks || Instant::now() >= deadline {
-            return done;
+        if !lacks_quorum || Instant::now() >= deadline {
+            return result;
         }
-        sleep_until(deadline.min(Instant::now() + StartAgent::TRY_INTERVAL)).await;
+        sleep_until(deadline.min(Instant::now() + StartAgent::RETRY_INTERVAL)).await;
     }
 }
 
@@ -162,26 +162,26 @@ async fn try_start(control: &Control, class: PartitionClass, start: Command) -> 
     if class == PartitionClass::Exclusive {
         confirm_majority(control).await?;
     }
-    control.done(start).await
+    control.execute(start).await
 }
 
-/// Confirms a majority by a linearizable read: the local view counts lost voters as reachable until
-/// they have been silent for long enough.
+/// Confirms by a linearizable read that a majority of the voters is reachable. The local view is
+/// not enough, because it counts a lost voter as reachable until a timeout expires.
 async fn confirm_majority(control: &Control) -> ApiResult<()> {
     control.node.primitives().read_all(Freshness::Linearizable, |_| ()).await?;
     Ok(())
 }
 
 pub(super) async fn stop(control: &Control, request: StopAgent) -> ApiResult<()> {
-    control.done(Command::StopAgent { name: request.name }).await
+    control.execute(Command::StopAgent { name: request.name }).await
 }
 
 pub(super) async fn restart(control: &Control, request: RestartAgent) -> ApiResult<()> {
-    control.done(Command::RestartAgent { name: request.name }).await
+    control.execute(Command::RestartAgent { name: request.name }).await
 }
 
 pub(super) async fn resume(control: &Control, request: ResumeAgent) -> ApiResult<()> {
-    control.done(Command::ResumeAgent { name: request.name }).await
+    control.execute(Command::ResumeAgent { name: request.name }).await
 }
 
 /// Removes an agent after its credits are transferred to its owner. A later agent of the same name
@@ -189,18 +189,19 @@ pub(super) async fn resume(control: &Control, request: ResumeAgent) -> ApiResult
 pub(super) async fn remove(control: &Control, request: RemoveAgent) -> ApiResult<()> {
     precondition::check(control, Operation::Remove(request.name.clone()), request.force).await?;
     let views = control.view_now().await?;
-    let of = |agent: &&AgentView| *agent.replica_of.as_ref().unwrap_or(&agent.id) == request.name;
-    for agent in views.agents.iter().filter(of) {
+    let is_agent_or_replica =
+        |agent: &&AgentView| *agent.replica_of.as_ref().unwrap_or(&agent.id) == request.name;
+    for agent in views.agents.iter().filter(is_agent_or_replica) {
         close_account(control, &agent.id, agent.owner).await?;
     }
-    control.done(Command::RemoveAgent { name: request.name }).await
+    control.execute(Command::RemoveAgent { name: request.name }).await
 }
 
 pub(super) async fn relocate(control: &Control, request: MoveAgent) -> ApiResult<()> {
     if request.to.is_some() {
         precondition::check(control, Operation::Move(request.name.clone()), request.force).await?;
     }
-    control.done(Command::MoveAgent { name: request.name, to: request.to }).await
+    control.execute(Command::MoveAgent { name: request.name, to: request.to }).await
 }
 
 pub(super) async fn logs(control: &Control, request: AgentLogs) -> ApiResult<LogPage> {
@@ -224,8 +225,8 @@ pub(super) async fn preview(control: &Control, request: PreviewAgent) -> ApiResu
 
 pub(super) async fn spec(control: &Control, request: GetAgentSpec) -> ApiResult<AgentSpec> {
     let GetAgentSpec { name } = request;
-    let wanted = name.clone();
-    let spec = control.node.read(move |node| node.spec(&wanted).cloned()).await?;
+    let agent = name.clone();
+    let spec = control.node.read(move |node| node.spec(&agent).cloned()).await?;
     spec.map(Arc::unwrap_or_clone).ok_or_else(|| ErrorCode::UnknownAgent { name }.into())
 }
 
@@ -262,9 +263,9 @@ async fn query_host<Q: PeerQuery>(
     let agent = views.agents.iter().find(|agent| agent.id == *name);
     let agent = agent.ok_or_else(|| ErrorCode::UnknownAgent { name: name.clone() })?;
     let node = agent.node.ok_or_else(|| ErrorCode::NotRunning { name: name.clone() })?;
-    control.node.parts.rpc.query(node, query).await.ok_or_else(no_answer)
+    control.node.parts.rpc.query(node, query).await.ok_or_else(no_response_error)
 }
 
-fn no_answer() -> ApiError {
+fn no_response_error() -> ApiError {
     ErrorCode::Unavailable { reason: "the agent's node did not answer".to_owned() }.into()
 }

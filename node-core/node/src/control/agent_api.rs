@@ -22,8 +22,8 @@ use crate::{
 pub(crate) struct AgentApi {
     guard: Guard,
     content: Content,
-    /// User of the node; set before the first agent runs. Its commands call agents, whose host needs this
-    /// API first.
+    /// Caller for the node's user, set before the first agent runs. It cannot be passed to `new`,
+    /// because it needs the host, and the host needs this API.
     user: OnceLock<Caller>,
 }
 
@@ -36,7 +36,7 @@ impl NodeApi for AgentApi {
         trace: Option<TraceContext>,
     ) -> BoxFuture<'_, NodeApiResult> {
         let method = method.to_owned();
-        Box::pin(async move { self.answer(agent, trace, &method, &params).await })
+        Box::pin(async move { self.handle_request(agent, trace, &method, &params).await })
     }
 
     fn secrets(&self, names: Vec<SecretName>) -> BoxFuture<'_, Result<AgentSecrets, String>> {
@@ -56,8 +56,8 @@ impl NodeApi for AgentApi {
         sources: Vec<NodeId>,
     ) -> BoxFuture<'_, Result<(), FetchError>> {
         Box::pin(async move {
-            let fetched = self.content.fetch(tree, &sources).await;
-            fetched.map_err(|error| match &error {
+            let result = self.content.fetch(tree, &sources).await;
+            result.map_err(|error| match &error {
                 ContentFetchError::Store(cause) if cause.is_full() => {
                     FetchError::Full(error.to_string())
                 }
@@ -89,21 +89,22 @@ impl AgentApi {
     async fn open_secrets(&self, names: Vec<SecretName>) -> Result<AgentSecrets, String> {
         let user = self.user.get().ok_or("the node is starting")?;
         let open = move |node: &Node| node.open_secrets(&names);
-        let opened = user.messages().request_queue().read(open).await;
-        let opened = opened.map_err(|error| error.to_string())?;
-        opened.map_err(|missing| missing.to_string())
+        let result = user.messages().request_queue().read(open).await;
+        let result = result.map_err(|error| error.to_string())?;
+        result.map_err(|missing| missing.to_string())
     }
 
-    async fn answer(
+    async fn handle_request(
         &self,
         agent: AgentIdentity,
         trace: Option<TraceContext>,
         method: &str,
         params: &[u8],
     ) -> NodeApiResult {
-        // Requests of agents count against the rate limits of the agent's name, or of all names.
-        let admitted = self.guard.admit(Some(&agent.name), method).await;
-        admitted.map_err(|refused| node_api_error(&refused.into()))?;
+        // A request of an agent counts against the rate limits for the agent's name and those for
+        // all callers.
+        let admission = self.guard.admit(Some(&agent.name), method).await;
+        admission.map_err(|refusal| node_api_error(&refusal.into()))?;
         let Some(user) = self.user.get() else { return Err(NodeApiError::unknown(method)) };
         let params = if params.is_empty() { b"{}" } else { params };
         let arguments = serde_json::from_slice(params)

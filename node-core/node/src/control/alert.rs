@@ -78,9 +78,10 @@ pub struct ListPastAlerts {
 }
 
 impl ListPastAlerts {
-    /// An alert takes two events; a reply holds at most a thousand.
+    /// Maximum number of alerts. Each alert takes two events, and an event query returns at most
+    /// 1,000.
     pub const MAX: u32 = 500;
-    const DEFAULT: u32 = 100;
+    const DEFAULT_LIMIT: u32 = 100;
 }
 
 /// Episode of an alert, from raised to cleared.
@@ -96,7 +97,7 @@ pub struct AlertEpisode {
     pub raised: Wall,
     /// Time of clearing, in milliseconds since the Unix epoch; `None` if no end is stored.
     pub cleared: Option<Wall>,
-    /// Number of times raised until then, if the events stand for several alerts.
+    /// Number of times that the alert was raised, if repeated events were merged into this episode.
     pub times: u64,
     /// Description of the condition that raised the alert.
     pub sentence: Sentence,
@@ -133,29 +134,31 @@ pub(super) async fn list(control: &Control, _: ListAlerts) -> ApiResult<Vec<Aler
 
 pub(super) async fn rules(control: &Control, _: ListAlertRules) -> ApiResult<Vec<AlertRuleRow>> {
     let values = control.node.settings().values();
-    let row = |rule: AlertRule| {
-        let band = AlertThresholds::of(rule, &values);
-        let subject_kind = rule.of()?;
-        let lost = matches!(rule, AlertRule::NodeLost | AlertRule::NoQuorum);
+    let builtin_row = |rule: AlertRule| {
+        let thresholds = AlertThresholds::of(rule, &values);
+        let subject_kind = rule.subject_kind()?;
+        let is_always_enabled = matches!(rule, AlertRule::NodeLost | AlertRule::NoQuorum);
         let raise_after =
             if rule == AlertRule::NodeLost { Some(values.alert_node_lost) } else { None };
-        let raise_after = raise_after.or(band.map(|band| band.raise_after)).unwrap_or_default();
+        let raise_after =
+            raise_after.or(thresholds.map(|thresholds| thresholds.raise_after)).unwrap_or_default();
         Some(AlertRuleRow {
             rule,
             title: rule_title(rule),
-            condition: threshold_condition(rule, band, raise_after),
+            condition: threshold_condition(rule, thresholds, raise_after),
             subject_kind,
             severity: rule.severity(),
-            raise: band.map(|band| band.raise),
-            clear: band.map(|band| band.clear),
+            raise: thresholds.map(|thresholds| thresholds.raise),
+            clear: thresholds.map(|thresholds| thresholds.clear),
             raise_after_ms: raise_after.saturating_millis(),
-            clear_after_ms: band.map_or(0, |band| band.clear_after.saturating_millis()),
-            enabled: lost || band.is_some(),
+            clear_after_ms: thresholds
+                .map_or(0, |thresholds| thresholds.clear_after.saturating_millis()),
+            enabled: is_always_enabled || thresholds.is_some(),
             setting: (rule != AlertRule::NoQuorum).then(|| format!("alerts.{}", rule.name())),
             definition: None,
         })
     };
-    let own = values.alert_rules.iter().map(|rule| AlertRuleRow {
+    let user_rules = values.alert_rules.iter().map(|rule| AlertRuleRow {
         rule: AlertRule::Own(rule.name),
         title: rule_title(AlertRule::Own(rule.name)),
         condition: rule.to_string(),
@@ -169,14 +172,14 @@ pub(super) async fn rules(control: &Control, _: ListAlertRules) -> ApiResult<Vec
         setting: Some("alerts.rules".to_owned()),
         definition: Some(rule.to_string()),
     });
-    Ok(AlertRule::ALL.into_iter().filter_map(row).chain(own).collect())
+    Ok(AlertRule::ALL.into_iter().filter_map(builtin_row).chain(user_rules).collect())
 }
 
 pub(super) async fn history(
     control: &Control,
     request: ListPastAlerts,
 ) -> ApiResult<Vec<AlertEpisode>> {
-    let limit = request.limit.unwrap_or(ListPastAlerts::DEFAULT);
+    let limit = request.limit.unwrap_or(ListPastAlerts::DEFAULT_LIMIT);
     let limit = up_to("limit", limit, ListPastAlerts::MAX)?;
     let query = EventQuery {
         kinds: Some(vec!["alert_raised".to_owned(), "alert_cleared".to_owned()]),
@@ -185,12 +188,14 @@ pub(super) async fn history(
     };
     let page = event::query(control, query).await?;
     let mut episodes = episodes(page.events.into_iter().map(|event| event.record));
-    // The clearance of a repeated alert may be recorded with a delay.
+    // The event that clears a repeated alert may be recorded with a delay, so take the time of
+    // clearing from the current alerts.
     for alert in control.node.alerts().await? {
-        let mut past = episodes.iter_mut();
-        let last = past.find(|past| past.rule == alert.rule && past.subject == alert.subject);
-        if let Some(last) = last {
-            last.cleared = last.cleared.or(alert.cleared);
+        let mut past_episodes = episodes.iter_mut();
+        let latest_episode = past_episodes
+            .find(|episode| episode.rule == alert.rule && episode.subject == alert.subject);
+        if let Some(latest_episode) = latest_episode {
+            latest_episode.cleared = latest_episode.cleared.or(alert.cleared);
         }
     }
     episodes.truncate(usize::try_from(limit).unwrap_or(usize::MAX));
@@ -199,36 +204,37 @@ pub(super) async fn history(
 
 /// Merges alert events into episodes, latest first; several nodes may report one episode.
 fn episodes(events: impl IntoIterator<Item = Arc<EventRecord>>) -> Vec<AlertEpisode> {
-    let mut found: BTreeMap<(AlertRule, Subject, u64), AlertEpisode> = BTreeMap::new();
+    let mut episodes_by_key: BTreeMap<(AlertRule, Subject, u64), AlertEpisode> = BTreeMap::new();
     for event in events {
-        let at = event.stamp.wall;
+        let event_time = event.stamp.wall;
         let times = event.fact.repeats().map_or(1, |repeats| repeats.times);
         if let EventKind::AlertRaised { rule, subject, severity, value, episode } =
             event.fact.known()
         {
             let key = (*rule, subject.clone(), *episode);
-            let fresh = || episode_of(*rule, subject, *severity, at);
-            let held = found.entry(key).or_insert_with(fresh);
-            held.value = *value;
-            held.sentence = alert_raised(*rule, subject, *value);
-            held.raised = held.raised.min(at);
-            held.times = held.times.max(times);
+            let create = || new_episode(*rule, subject, *severity, event_time);
+            let entry = episodes_by_key.entry(key).or_insert_with(create);
+            entry.value = *value;
+            entry.sentence = alert_raised(*rule, subject, *value);
+            entry.raised = entry.raised.min(event_time);
+            entry.times = entry.times.max(times);
         } else if let EventKind::AlertCleared { rule, subject, raised, episode } =
             event.fact.known()
         {
             let key = (*rule, subject.clone(), *episode);
-            let fresh = || episode_of(*rule, subject, rule.severity(), *raised);
-            let held = found.entry(key).or_insert_with(fresh);
-            held.cleared = Some(held.cleared.map_or(at, |cleared| cleared.min(at)));
-            held.times = held.times.max(times);
+            let create = || new_episode(*rule, subject, rule.severity(), *raised);
+            let entry = episodes_by_key.entry(key).or_insert_with(create);
+            entry.cleared =
+                Some(entry.cleared.map_or(event_time, |cleared| cleared.min(event_time)));
+            entry.times = entry.times.max(times);
         }
     }
-    let mut episodes: Vec<AlertEpisode> = found.into_values().collect();
+    let mut episodes: Vec<AlertEpisode> = episodes_by_key.into_values().collect();
     episodes.sort_by_key(|episode| std::cmp::Reverse(episode.raised));
     episodes
 }
 
-fn episode_of(
+fn new_episode(
     rule: AlertRule,
     subject: &Subject,
     severity: Severity,
@@ -245,17 +251,17 @@ fn episode_of(
 pub(super) async fn mute(control: &Control, request: MuteAlert) -> ApiResult<()> {
     let MuteAlert { rule, subject, duration_ms } = request;
     let until = duration_ms.map(|ms| Wall(clock::wall().0.saturating_add(ms)));
-    control.done(Command::Alert { rule, subject, command: AlertCommand::Mute(until) }).await
+    control.execute(Command::Alert { rule, subject, command: AlertCommand::Mute(until) }).await
 }
 
 pub(super) async fn unmute(control: &Control, request: UnmuteAlert) -> ApiResult<()> {
     let UnmuteAlert { rule, subject } = request;
-    control.done(Command::Alert { rule, subject, command: AlertCommand::Unmute }).await
+    control.execute(Command::Alert { rule, subject, command: AlertCommand::Unmute }).await
 }
 
 pub(super) async fn acknowledge(control: &Control, request: AcknowledgeAlert) -> ApiResult<()> {
     let AcknowledgeAlert { rule, subject } = request;
-    control.done(Command::Alert { rule, subject, command: AlertCommand::Acknowledge }).await
+    control.execute(Command::Alert { rule, subject, command: AlertCommand::Acknowledge }).await
 }
 
 #[cfg(test)]
@@ -284,10 +290,10 @@ mod tests {
             .repeated(&Repeats { times: 2, since: Wall(20), names: Vec::new() }),
         );
 
-        let found = episodes([cleared, raised(51), raised(50)].map(Arc::new));
+        let merged_episodes = episodes([cleared, raised(51), raised(50)].map(Arc::new));
 
         assert_eq!(
-            found,
+            merged_episodes,
             [AlertEpisode {
                 rule: AlertRule::NodeLost,
                 subject: subject.clone(),

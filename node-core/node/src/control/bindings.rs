@@ -1,4 +1,5 @@
-//! Generates the TypeScript bindings of the control interface: one file, committed.
+//! Generates the TypeScript bindings of the control interface, as one file that is committed to the
+//! repository.
 
 use std::{
     any::TypeId,
@@ -43,7 +44,11 @@ const TOPICS: [(&str, &str, &str); 10] = [
 #[must_use]
 pub fn generate() -> String {
     let config = Config::new().with_large_int("number");
-    let mut types = Types { config: &config, declared: BTreeMap::new(), seen: BTreeSet::new() };
+    let mut types = Types {
+        config: &config,
+        declarations_by_name: BTreeMap::new(),
+        seen_std_types: BTreeSet::new(),
+    };
     commands::visit_types(&mut types);
     types.visit::<AgentSpec>();
     types.visit::<Frame>();
@@ -60,7 +65,7 @@ pub fn generate() -> String {
     types.visit::<LogLine>();
     types.visit::<ChangeView>();
 
-    let declarations: Vec<String> = types.declared.into_values().collect();
+    let declarations: Vec<String> = types.declarations_by_name.into_values().collect();
     let command =
         |(name, arguments, reply)| format!("  {name:?}: {{ args: {arguments}; reply: {reply} }};");
     let commands: Vec<String> = commands::signatures(&config).into_iter().map(command).collect();
@@ -106,28 +111,29 @@ export const COMMANDS = [
 /// Collects the declaration of every visited type once, by name.
 struct Types<'a> {
     config: &'a Config,
-    declared: BTreeMap<String, String>,
-    /// Visited types of the standard library: a boxed type may lead back to itself.
-    seen: BTreeSet<TypeId>,
+    declarations_by_name: BTreeMap<String, String>,
+    /// Types of the standard library that were visited. Prevents endless recursion through `Box`.
+    seen_std_types: BTreeSet<TypeId>,
 }
 
 impl TypeVisitor for Types<'_> {
     fn visit<T: TS + 'static + ?Sized>(&mut self) {
         if T::output_path().is_none() {
-            // A type of the standard library: its parameters may be types of Covey.
-            if self.seen.insert(TypeId::of::<T>()) {
+            // Types of the standard library need no declaration, but their parameters may be types
+            // of Covey.
+            if self.seen_std_types.insert(TypeId::of::<T>()) {
                 T::visit_generics(self);
                 T::visit_dependencies(self);
             }
             return;
         }
         let name = T::ident(self.config);
-        if self.declared.contains_key(&name) {
+        if self.declarations_by_name.contains_key(&name) {
             return;
         }
         let docs = T::docs().unwrap_or_default();
         let declaration = format!("{docs}export {}", T::decl(self.config));
-        self.declared.insert(name, declaration);
+        self.declarations_by_name.insert(name, declaration);
         T::visit_dependencies(self);
         T::visit_generics(self);
     }

@@ -1,4 +1,4 @@
-//! Client of the commands that people and agents share.
+//! Identity on whose behalf a command runs: the user of this node, or an agent.
 
 use std::sync::Arc;
 
@@ -17,8 +17,8 @@ use crate::{
     work::messages::Messages,
 };
 
-/// Client of the commands that people and agents share: the user of this node, or an agent that runs
-/// here. Cheap to clone, and does not keep the node running.
+/// User of this node, or an agent that runs here, with the clients for the commands that both may
+/// execute. Cheap to clone, and does not keep the node running.
 #[derive(Clone, Debug)]
 pub(crate) struct Caller {
     pub(super) party: TradingParty,
@@ -35,7 +35,7 @@ pub(crate) struct Caller {
 }
 
 impl Caller {
-    /// Returns the user of `node`.
+    /// Creates the caller for the user of `node`.
     pub(super) fn user(node: &NodeHandle) -> Self {
         Self {
             party: TradingParty::Owner,
@@ -50,7 +50,7 @@ impl Caller {
         }
     }
 
-    /// Returns an agent of the same node.
+    /// Creates the caller for an agent of the same node.
     pub(super) fn for_agent(&self, agent: AgentIdentity) -> Self {
         let primitives = self.primitives.for_agent(agent.name.clone());
         Self { party: TradingParty::Agent(agent), primitives, ..self.clone() }
@@ -70,10 +70,10 @@ impl Caller {
     /// # Errors
     ///
     /// [`ErrorCode::BadArguments`] if an agent states another name.
-    pub(super) fn name(&self, stated: Option<Name>) -> ApiResult<Option<Name>> {
-        match (self.agent(), stated) {
-            (None, stated) => Ok(stated),
-            (Some(agent), Some(stated)) if stated != agent.name => {
+    pub(super) fn acting_name(&self, requested_name: Option<Name>) -> ApiResult<Option<Name>> {
+        match (self.agent(), requested_name) {
+            (None, requested_name) => Ok(requested_name),
+            (Some(agent), Some(requested_name)) if requested_name != agent.name => {
                 let reason = format!("an agent acts under its own name, {}", agent.name);
                 Err(ErrorCode::BadArguments { reason }.into())
             }
@@ -81,22 +81,23 @@ impl Caller {
         }
     }
 
-    /// Returns the agent of this node that a request is about: the calling agent, or the stated one.
+    /// Returns the local agent that a request refers to: the calling agent, or for a user the agent
+    /// with the requested name.
     ///
     /// # Errors
     ///
     /// [`ErrorCode::BadArguments`] without a name, or if an agent states another name;
     /// [`ErrorCode::NotRunningHere`].
-    pub(super) fn resident(&self, stated: Option<Name>) -> ApiResult<AgentIdentity> {
-        let name = self.name(stated)?;
+    pub(super) fn local_agent(&self, requested_name: Option<Name>) -> ApiResult<AgentIdentity> {
+        let name = self.acting_name(requested_name)?;
         if let Some(agent) = self.agent() {
             return Ok(agent.clone());
         }
         let reason = || "state the name of an agent that runs on this node".to_owned();
         let name = name.ok_or_else(|| ErrorCode::BadArguments { reason: reason() })?;
         let mut residents = self.messages().host().residents().into_iter();
-        let found = residents.find(|agent| agent.name == name);
-        found.ok_or_else(|| ErrorCode::NotRunningHere { name }.into())
+        let identity = residents.find(|agent| agent.name == name);
+        identity.ok_or_else(|| ErrorCode::NotRunningHere { name }.into())
     }
 
     /// Returns the current views of the node.
@@ -104,15 +105,16 @@ impl Caller {
         Ok(self.messages().request_queue().view_now().await?)
     }
 
-    /// Runs `look` on the node between two steps.
+    /// Runs `reader` on the node between two steps.
     pub(super) async fn read<T: Send + 'static>(
         &self,
-        look: impl FnOnce(&Node) -> T + Send + 'static,
+        reader: impl FnOnce(&Node) -> T + Send + 'static,
     ) -> ApiResult<T> {
-        Ok(self.messages().request_queue().read(look).await?)
+        Ok(self.messages().request_queue().read(reader).await?)
     }
 
-    /// Executes a command as the user of this node; for an agent as its owner, with the owner's role.
+    /// Executes a command. The actor is the user of this node, or for an agent the agent's owner,
+    /// whose role then applies.
     pub(super) async fn command(&self, command: Command) -> ApiResult<CommandOutcome> {
         let actor = match self.agent() {
             None => self.messages().node(),

@@ -50,8 +50,8 @@ pub enum ConfirmationLevel {
 
 /// Generates the table, the dispatch for people and for agents, and the types from one list.
 ///
-/// The handler of a row takes the [`Control`](super::Control), or a `Caller` if the row names it:
-/// then agents may execute the command as well.
+/// The handler of a row normally takes the [`Control`](super::Control). If the row ends with
+/// `Caller`, the handler takes a `Caller`, and agents may execute the command as well.
 macro_rules! commands {
     ($(
         $name:literal $run:path: $request:ty => $reply:ty,
@@ -122,13 +122,13 @@ macro_rules! commands {
 }
 pub(super) use commands;
 
-/// Execution of a command.
+/// Future that executes a command.
 pub(super) type Execution<'a, T> = BoxFuture<'a, ApiResult<T>>;
 
 /// Checks the role, parses the arguments, executes the command and serialises the reply.
 ///
-/// A separate function that returns a boxed future. If it were inlined, a debug build would reserve
-/// stack space for the variables of every command in the dispatching function.
+/// This is a separate function that returns a boxed future. If it were inlined, a debug build would
+/// reserve stack space for the variables of every command in the dispatching function.
 pub(super) fn execute<'a, R: CommandRequest + Send + 'a>(
     control: &'a Control,
     role: Role,
@@ -158,6 +158,7 @@ pub(super) fn actor(arguments: &Value) -> Option<Name> {
     Name::new(arguments.get("session")?.as_str()?).ok()
 }
 
+/// Parses the arguments of a command; `null` counts as an empty object.
 pub(super) fn read<T: DeserializeOwned>(arguments: Value) -> ApiResult<T> {
     let arguments = if arguments.is_null() { serde_json::json!({}) } else { arguments };
     serde_json::from_value(arguments)

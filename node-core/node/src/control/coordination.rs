@@ -69,7 +69,7 @@ pub struct ReadDecision {
     pub stale: bool,
 }
 
-/// Answer to a question, as read.
+/// Result of reading the answer to a question.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct DecisionRead {
     /// Final answer; `None` if the question is open.
@@ -85,30 +85,32 @@ pub struct ReopenDecision {
     pub question: Name,
 }
 
-/// Longest wait of a command.
-const LONGEST_WAIT: Duration = Duration::from_hours(1);
+/// Maximum value of `wait_ms` in a command.
+const MAX_WAIT: Duration = Duration::from_hours(1);
 
 pub(super) async fn coordination(
     control: &Control,
     _: GetCoordination,
 ) -> ApiResult<CoordinationView> {
-    Ok(control.caller.primitives.whole_view().await?)
+    Ok(control.caller.primitives.view_all_scopes().await?)
 }
 
 pub(super) async fn decide(caller: &Caller, request: ProposeDecision) -> ApiResult<Settled> {
     let ProposeDecision { question, value, key } = request;
     let command = CoordinationCommand::Decide { question: question.clone(), value };
-    let done = propose(caller, command, key).await?;
-    let CoordinationResponse::Decided { first, .. } = done else { return Err(unexpected(&done)) };
-    let read = ReadDecision { question, stale: false };
-    Ok(Settled { first, decision: decision(caller, read).await?.found })
+    let response = propose(caller, command, key).await?;
+    let CoordinationResponse::Decided { first, .. } = response else {
+        return Err(unexpected(&response));
+    };
+    let read_request = ReadDecision { question, stale: false };
+    Ok(Settled { first, decision: decision(caller, read_request).await?.found })
 }
 
 pub(super) async fn decision(caller: &Caller, request: ReadDecision) -> ApiResult<DecisionRead> {
     let ReadDecision { question, stale } = request;
     let consensus = &caller.primitives.consensus;
-    let (found, index) = consensus.decision(&question, freshness(stale)).await?;
-    let found = found.map(|found| DecisionView::new(&question, &found));
+    let (decision, index) = consensus.decision(&question, freshness(stale)).await?;
+    let found = decision.map(|decision| DecisionView::new(&question, &decision));
     Ok(DecisionRead { found, index })
 }
 
@@ -120,11 +122,12 @@ pub(super) async fn reopen(control: &Control, request: ReopenDecision) -> ApiRes
 async fn propose(
     caller: &Caller,
     command: CoordinationCommand,
-    text: Option<String>,
+    key_text: Option<String>,
 ) -> ApiResult<CoordinationResponse> {
-    Ok(caller.primitives.consensus.propose(command, key(text)?).await?)
+    Ok(caller.primitives.consensus.propose(command, key(key_text)?).await?)
 }
 
+/// Wraps `command` so that it applies only while the lease of `fence` is held.
 fn fenced(fence: Option<Fence>, command: CoordinationCommand) -> CoordinationCommand {
     match fence {
         Some(Fence { lock, token }) => {
@@ -134,25 +137,27 @@ fn fenced(fence: Option<Fence>, command: CoordinationCommand) -> CoordinationCom
     }
 }
 
-/// Returns the session of a request: `requested`, or a generated session. Generated sessions are unique,
-/// so an idempotency key, which is for retries, requires a named session.
+/// Returns the session of a request: `requested`, or a newly generated one.
+///
+/// An idempotency key requires a named session, because a retry would otherwise get a different
+/// session.
 fn session(requested: Option<Name>, key: Option<&String>) -> ApiResult<Name> {
-    let bad = |reason: String| ErrorCode::BadArguments { reason };
+    let bad_arguments = |reason: String| ErrorCode::BadArguments { reason };
     match (requested, key) {
         (Some(session), _) => Ok(session),
         (None, Some(_)) => {
-            Err(bad("a key takes a session, which asks again with it".into()).into())
+            Err(bad_arguments("a key takes a session, which asks again with it".into()).into())
         }
         (None, None) => {
-            let number = entropy::bytes().map_err(|error| bad(error.to_string()))?;
+            let number = entropy::bytes().map_err(|error| bad_arguments(error.to_string()))?;
             let session = Name::new(&format!("session-{:016x}", u64::from_be_bytes(number)));
-            Ok(session.map_err(|error| bad(error.to_string()))?)
+            Ok(session.map_err(|error| bad_arguments(error.to_string()))?)
         }
     }
 }
 
 fn check_wait(ms: Option<u64>) -> ApiResult<Duration> {
-    wait_time("wait_ms", ms.unwrap_or(0), LONGEST_WAIT)
+    wait_time("wait_ms", ms.unwrap_or(0), MAX_WAIT)
 }
 
 #[cfg(test)]
@@ -166,26 +171,26 @@ mod tests {
     use super::*;
     use crate::control::ApiError;
 
-    /// Regression: two shells of one machine were one holder, and both had the lock.
+    /// Regression test: two shells on one machine counted as one holder, so both acquired the lock.
     #[test]
     fn caller_without_a_session_gets_a_distinct_one() {
-        let night = Name::new("night").unwrap();
+        let session_name = Name::new("night").unwrap();
 
         assert_ne!(session(None, None).unwrap(), session(None, None).unwrap());
-        assert_eq!(session(Some(night.clone()), None).unwrap(), night);
+        assert_eq!(session(Some(session_name.clone()), None).unwrap(), session_name);
         let key = "k".to_owned();
-        let nobody = session(None, Some(&key)).unwrap_err();
-        assert!(matches!(nobody.cause, ErrorCode::BadArguments { .. }), "who would ask again?");
+        let error = session(None, Some(&key)).unwrap_err();
+        assert!(matches!(error.cause, ErrorCode::BadArguments { .. }), "who would ask again?");
     }
 
     #[test]
     fn reused_idempotency_key_is_refused_with_an_explanation() {
         let key = IdempotencyKey::new("job-1").unwrap();
-        let refused =
+        let error =
             ApiError::from(ProposeError::Refused(ApplyError::Key(KeyError::Reused { key })));
 
-        assert_eq!(serde_json::to_value(&refused).unwrap()["code"], "key_reused");
+        assert_eq!(serde_json::to_value(&error).unwrap()["code"], "key_reused");
         let text = "The idempotency key \"job-1\" belongs to another request or caller.";
-        assert_eq!(&*refused.why, text);
+        assert_eq!(&*error.why, text);
     }
 }

@@ -59,9 +59,9 @@ impl Control {
 
     /// Waits for a person's request to stop this node; the caller then stops the node.
     pub async fn stop_requested(&self) {
-        let mut asked = self.stop.subscribe();
-        // The sender lives as long as `self`.
-        if asked.wait_for(|asked| *asked).await.is_err() {
+        let mut receiver = self.stop.subscribe();
+        // The error cannot occur, because `self` owns the sender.
+        if receiver.wait_for(|is_requested| *is_requested).await.is_err() {
             std::future::pending::<()>().await;
         }
     }
@@ -88,9 +88,9 @@ impl Control {
     }
 
     /// Executes a command whose only outcome is success.
-    pub(super) async fn done(&self, command: Command) -> ApiResult<()> {
-        let done = self.command(command).await?;
-        if matches!(done, CommandOutcome::Done) { Ok(()) } else { Err(unexpected(&done)) }
+    pub(super) async fn execute(&self, command: Command) -> ApiResult<()> {
+        let outcome = self.command(command).await?;
+        if matches!(outcome, CommandOutcome::Done) { Ok(()) } else { Err(unexpected(&outcome)) }
     }
 }
 
@@ -108,7 +108,7 @@ pub(super) fn up_to(field: &str, number: u32, max: u32) -> ApiResult<u32> {
     if (1..=max).contains(&number) { Ok(number) } else { Err(invalid().into()) }
 }
 
-/// Converts the milliseconds in a field, and checks that the time is at most `max`.
+/// Converts the milliseconds of the argument `field` to a duration, which must be at most `max`.
 pub(super) fn wait_time(field: &str, ms: u64, max: Duration) -> ApiResult<Duration> {
     let wait = Duration::from_millis(ms);
     if wait <= max { Ok(wait) } else { Err(ErrorCode::bad_value(field, ms.to_string()).into()) }
@@ -119,9 +119,11 @@ pub(super) fn freshness(stale: bool) -> Freshness {
     if stale { Freshness::Stale } else { Freshness::Linearizable }
 }
 
+/// Reports an outcome that does not match its command. The return type only suits the callers.
+///
 /// # Panics
 ///
-/// Always: each command has outcomes of one kind.
+/// Always. Each command has one kind of outcome, so any other kind is a bug.
 #[expect(clippy::panic, reason = "C1: the node and the list disagree on what a command gives")]
 pub(super) fn unexpected(outcome: &impl fmt::Debug) -> ApiError {
     panic!("C1: {outcome:?} is no outcome of this command")

@@ -1,7 +1,8 @@
 //! Commands about the data folders of agents: history, restore, export.
 //!
-//! Folders are paths on this node's computer, on which every client of the control interface runs.
-//! The node reads and writes them itself, with all names and attributes.
+//! Folders in requests are paths on this node's computer, where every client of the control
+//! interface also runs. The node reads and writes these folders itself, which preserves all file
+//! names and attributes.
 
 mod error;
 mod export;
@@ -28,7 +29,8 @@ pub(super) use self::{
 use self::{history::History, selector::SnapshotSelector};
 use super::{ApiResult, Control, requests::requests_with};
 
-/// Maximum number of files in a reply: with paths of 100 bytes, half of the 16 MiB that a client reads.
+/// Maximum number of files in a reply. With paths of 100 bytes, such a reply takes half of the 16
+/// MiB that a client accepts.
 pub const MAX_LISTED_FILES: u32 = 50_000;
 
 requests_with! {
@@ -153,20 +155,20 @@ pub(super) async fn list(control: &Control, _: ListData) -> ApiResult<Vec<DataHi
 }
 
 pub(super) async fn history(control: &Control, request: GetDataHistory) -> ApiResult<DataHistory> {
-    Ok(History::of(&control.node, &request.name).await?.view)
+    Ok(History::collect(&control.node, &request.name).await?.view)
 }
 
 pub(super) async fn discard(control: &Control, request: DiscardData) -> ApiResult<()> {
     let DiscardData { name, id } = request;
-    let history = History::of(&control.node, &name).await?;
+    let history = History::collect(&control.node, &name).await?;
     if id.is_empty() {
         return Err(BackupError::Selector { text: id }.into());
     }
-    let found = history.find(&SnapshotSelector::Id(id.to_ascii_lowercase()))?;
-    if !found.view.standing.is_undecided() {
+    let selection = history.find(&SnapshotSelector::Id(id.to_ascii_lowercase()))?;
+    if !selection.view.standing.is_undecided() {
         return Err(BackupError::NotDiscardable { id }.into());
     }
-    control.done(Command::DiscardSnapshot { name, id: found.snapshot.id() }).await
+    control.execute(Command::DiscardSnapshot { name, id: selection.snapshot.id() }).await
 }
 
 pub(super) async fn accept_loss(
@@ -176,6 +178,6 @@ pub(super) async fn accept_loss(
     let AcceptDataLoss { name } = request;
     let wait = History::tips(&control.node, &name).await?.view.wait;
     let wait = wait.ok_or_else(|| BackupError::NotWaiting { name: name.clone() })?;
-    control.done(Command::AcceptDataLoss { name }).await?;
+    control.execute(Command::AcceptDataLoss { name }).await?;
     Ok(wait)
 }

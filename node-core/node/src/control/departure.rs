@@ -9,28 +9,29 @@ use tokio::time::{Instant, sleep};
 use super::{ApiResult, Control, ErrorCode};
 use crate::base::requests::{AskError, DriverRequest};
 
-/// Time for a hand-over: agents stop, and send the last changes of their data.
+/// Timeout of a hand-over, in which agents stop and send the last changes of their data.
 const HAND_OVER_TIMEOUT: Duration = Duration::from_mins(2);
-/// Time for the transfer of this node's vote.
+/// Timeout for the transfer of this node's vote.
 const VOTE_TIMEOUT: Duration = Duration::from_secs(3);
 /// Interval between two checks of a drain.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Hands the agents of other owners over; those of this node's user move to its new cluster.
-pub(super) async fn hand_over_own(control: &Control) -> ApiResult<()> {
+/// Hands over the agents on this node that belong to other users. The agents of this node's user
+/// move with the node to its new cluster.
+pub(super) async fn hand_over_foreign_agents(control: &Control) -> ApiResult<()> {
     let actor = control.node.id();
     let command = Command::HandOver { before: HandOverReason::Departure, limit: HAND_OVER_TIMEOUT };
     let queue = control.node.messages.request_queue();
-    let begun = Instant::now();
+    let start = Instant::now();
     let outcome = queue.request(|reply| DriverRequest::Command { actor, command, reply }).await?;
     outcome.map_err(AskError::from)?;
-    let left_behind = move |node: &Node| {
+    let remaining_foreign_agents = move |node: &Node| {
         let mut agents = movable_agents(node, actor);
         agents.retain(|name| node.agent_owner(name) != Some(actor));
         agents
     };
-    let agents = control.node.read(left_behind).await?;
-    if !agents.is_empty() && begun.elapsed() >= HAND_OVER_TIMEOUT {
+    let agents = control.node.read(remaining_foreign_agents).await?;
+    if !agents.is_empty() && start.elapsed() >= HAND_OVER_TIMEOUT {
         return Err(ErrorCode::HandOverIncomplete { agents }.into());
     }
     Ok(())
@@ -43,22 +44,22 @@ pub(super) async fn transfer_vote(control: &Control) {
     }
 }
 
-/// Drains another member, and waits until its agents run elsewhere: until then, their new nodes may
-/// need its files.
+/// Drains another member, and waits until its agents run elsewhere. The member must stay in the
+/// cluster until then, because the new nodes may need its files.
 pub(super) async fn drain(control: &Control, member: NodeId) -> ApiResult<()> {
     let mut agents = control.node.read(move |node| movable_agents(node, member)).await?;
     if agents.is_empty() || member == control.node.id() {
         return Ok(());
     }
     let deadline = control.node.settings().values().drain_deadline;
-    control.done(Command::Drain { node: member, deadline }).await?;
-    let until = Instant::now() + HAND_OVER_TIMEOUT;
-    while Instant::now() < until {
-        let pending = move |node: &Node| {
+    control.execute(Command::Drain { node: member, deadline }).await?;
+    let timeout_at = Instant::now() + HAND_OVER_TIMEOUT;
+    while Instant::now() < timeout_at {
+        let retain_pending = move |node: &Node| {
             agents.retain(|name| !has_left(node, name, member));
             agents
         };
-        agents = control.node.read(pending).await?;
+        agents = control.node.read(retain_pending).await?;
         if agents.is_empty() {
             return Ok(());
         }
@@ -75,6 +76,7 @@ fn movable_agents(node: &Node, member: NodeId) -> Vec<Name> {
     agents.map(|agent| agent.id).filter(|name| node.has_other_node(name, member)).collect()
 }
 
+/// Returns `true` if the agent `name` is off `member`, and is no longer starting elsewhere.
 fn has_left(node: &Node, name: &Name, member: NodeId) -> bool {
     node.agent(name).is_none_or(|agent| {
         let is_under_way =

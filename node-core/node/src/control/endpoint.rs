@@ -45,8 +45,8 @@ impl Endpoint {
     /// # Errors
     ///
     /// I/O errors.
-    pub fn post(self, data: &Path) -> io::Result<EndpointFile> {
-        let path = data.join(Self::FILE);
+    pub fn write_to(self, data_dir: &Path) -> io::Result<EndpointFile> {
+        let path = data_dir.join(Self::FILE);
         volume::replace_private(&path, &serde_json::to_vec_pretty(&self)?)?;
         Ok(EndpointFile { path, endpoint: self })
     }
@@ -56,8 +56,8 @@ impl Endpoint {
     /// # Errors
     ///
     /// I/O errors, or an invalid file.
-    pub fn find(data: &Path) -> io::Result<Option<Self>> {
-        match fs::read(data.join(Self::FILE)) {
+    pub fn find(data_dir: &Path) -> io::Result<Option<Self>> {
+        match fs::read(data_dir.join(Self::FILE)) {
             Ok(bytes) => Ok(Some(serde_json::from_slice(&bytes)?)),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
             Err(error) => Err(error),
@@ -79,14 +79,15 @@ impl PersistedEndpoint {
     }
 
     /// Returns the persistent port and token; `None` if the file is missing or invalid.
-    pub(super) fn read(data: &Path) -> Option<(Self, Token)> {
-        let kept: Self = serde_json::from_slice(&fs::read(data.join(Self::FILE)).ok()?).ok()?;
-        let token = Token::read(&kept.token)?;
-        Some((kept, token))
+    pub(super) fn read(data_dir: &Path) -> Option<(Self, Token)> {
+        let persisted: Self =
+            serde_json::from_slice(&fs::read(data_dir.join(Self::FILE)).ok()?).ok()?;
+        let token = Token::read(&persisted.token)?;
+        Some((persisted, token))
     }
 
-    pub(super) fn write(&self, data: &Path) -> io::Result<()> {
-        volume::replace_private(&data.join(Self::FILE), &serde_json::to_vec_pretty(self)?)
+    pub(super) fn write(&self, data_dir: &Path) -> io::Result<()> {
+        volume::replace_private(&data_dir.join(Self::FILE), &serde_json::to_vec_pretty(self)?)
     }
 }
 
@@ -101,9 +102,10 @@ impl EndpointFile {
 impl Drop for EndpointFile {
     fn drop(&mut self) {
         // Another node may have taken over the folder in the meantime.
-        let data = self.path.parent().unwrap_or(Path::new("."));
-        let ours = matches!(Endpoint::find(data), Ok(Some(found)) if found == self.endpoint);
-        if ours && let Err(error) = fs::remove_file(&self.path) {
+        let data_dir = self.path.parent().unwrap_or(Path::new("."));
+        let is_own_file =
+            matches!(Endpoint::find(data_dir), Ok(Some(endpoint)) if endpoint == self.endpoint);
+        if is_own_file && let Err(error) = fs::remove_file(&self.path) {
             tracing::warn!(%error, "Leaving the control file behind");
         }
     }

@@ -20,8 +20,8 @@ use crate::serve::wake::WakeError;
 /// Outcome of a command.
 pub type ApiResult<T> = Result<T, ApiError>;
 
-/// Error of a command, the same at every endpoint: a cause for programs, three sentences for
-/// people.
+/// Error of a command, the same at every endpoint. It has a cause for programs, and three sentences
+/// for people.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS, thiserror::Error)]
 #[error("{what} {why} {next}")]
 pub struct ApiError {
@@ -184,9 +184,9 @@ pub enum ErrorCode {
     PlacementFrozen,
     /// This computer is in no local network.
     NoNetwork,
-    /// The network is a home because another member is in it.
+    /// The network counts as a home network because another member is in it.
     SharedNetwork,
-    /// The node is still a member: these agents have not reached another node in time.
+    /// The node remains a member, because these agents have not reached another node in time.
     HandOverIncomplete { agents: Vec<Name> },
     /// The alert does not exist, or is not active.
     NoActiveAlert,

@@ -225,16 +225,16 @@ impl FollowEvents {
 
 pub(super) async fn append(caller: &Caller, request: AppendEvents) -> ApiResult<EventsAppended> {
     let source = caller.agent().map(|agent| agent.name.clone());
-    let report = |new: NewEvent| {
-        let NewEvent { kind, body, correlation, parent } = new;
+    let report = |event: NewEvent| {
+        let NewEvent { kind, body, correlation, parent } = event;
         let body = body.into();
         let class = EventClass::Local;
         let source = source.clone();
         AppEvent { kind, body, correlation, parent, class, batch: None, source }
     };
     let reports = request.events.into_iter().map(report).collect();
-    let done = caller.command(Command::Report { reports, class: request.class }).await?;
-    let CommandOutcome::Reported(receipt) = done else { return Err(unexpected(&done)) };
+    let outcome = caller.command(Command::Report { reports, class: request.class }).await?;
+    let CommandOutcome::Reported(receipt) = outcome else { return Err(unexpected(&outcome)) };
     Ok(EventsAppended {
         first: EventId { origin: receipt.origin, seq: receipt.first },
         count: receipt.count,
@@ -245,7 +245,7 @@ pub(super) async fn append(caller: &Caller, request: AppendEvents) -> ApiResult<
 pub(super) async fn query(control: &Control, query: EventQuery) -> ApiResult<EventPage> {
     check_limit(query.limit)?;
     query.kinds.iter().flatten().try_for_each(|kind| check_kind(kind))?;
-    let page = control.node.query_events(&query.stored()?).await?;
+    let page = control.node.query_events(&query.into_store_query()?).await?;
     let events = page.events.into_iter().map(EventView::from).collect();
     Ok(EventPage { events, next: page.next.map(|next| next.to_string()) })
 }
@@ -257,14 +257,14 @@ pub(super) async fn get(control: &Control, request: GetEvent) -> ApiResult<Optio
 }
 
 pub(super) async fn trace(control: &Control, request: TraceEvents) -> ApiResult<EventTrace> {
-    let of_correlation = EventQuery {
+    let correlation_query = EventQuery {
         correlation: Some(request.correlation),
         order: Some(EventOrder::Oldest),
         limit: Some(EventQuery::MAX_LIMIT),
         ..EventQuery::default()
     };
-    let page = query(control, of_correlation).await?;
-    Ok(EventTrace { events: causal(page.events, links), more: page.next.is_some() })
+    let page = query(control, correlation_query).await?;
+    Ok(EventTrace { events: causal(page.events, id_and_parent), more: page.next.is_some() })
 }
 
 pub(super) async fn check(control: &Control, _: CheckEvents) -> ApiResult<EventCheck> {
@@ -279,43 +279,47 @@ fn check_limit(limit: Option<u32>) -> ApiResult<()> {
 /// types.
 fn check_kind(kind: &str) -> ApiResult<()> {
     if kind.contains('.') {
-        let whole = kind.strip_suffix('.').map_or_else(|| kind.to_owned(), |it| format!("{it}.x"));
-        let refusal = |error: EventNameError| ErrorCode::BadArguments { reason: error.to_string() };
-        return EventType::new(&whole).map(drop).map_err(|error| refusal(error).into());
+        // Complete a prefix such as `shop.` with a dummy word, so that it validates as a type.
+        let full_type =
+            kind.strip_suffix('.').map_or_else(|| kind.to_owned(), |prefix| format!("{prefix}.x"));
+        let to_error =
+            |error: EventNameError| ErrorCode::BadArguments { reason: error.to_string() };
+        return EventType::new(&full_type).map(drop).map_err(|error| to_error(error).into());
     }
     match serde_json::from_value::<EventKind>(serde_json::json!({ "kind": kind })) {
         Err(error) if error.to_string().starts_with("unknown variant") => {
             Err(ErrorCode::BadArguments { reason: error.to_string() }.into())
         }
-        // The kind is known; only the fields of the fact are missing.
+        // The kind is known. Any other error only means that the test value lacks the kind's
+        // fields.
         Ok(_) | Err(_) => Ok(()),
     }
 }
 
 /// Returns the id of an event, and the id of its parent.
-fn links(event: &EventView) -> (EventId, Option<EventId>) {
+fn id_and_parent(event: &EventView) -> (EventId, Option<EventId>) {
     (event.id(), event.report().and_then(|report| report.parent))
 }
 
 /// Orders parents before children. Timestamps do not suffice, because a clock that is far ahead may
-/// stamp a parent later than its child. `links` returns the id of an item and the id of its parent.
+/// stamp a parent later than its child. `id_and_parent` returns the id of an item and the id of its parent.
 pub(super) fn causal<T, I: Copy + Ord>(
     items: Vec<T>,
-    links: impl Fn(&T) -> (I, Option<I>),
+    id_and_parent: impl Fn(&T) -> (I, Option<I>),
 ) -> Vec<T> {
-    let mut waiting: BTreeMap<I, Vec<T>> = BTreeMap::new();
-    let mut missing: BTreeSet<I> = items.iter().map(|item| links(item).0).collect();
+    let mut children_by_parent: BTreeMap<I, Vec<T>> = BTreeMap::new();
+    let mut unordered_ids: BTreeSet<I> = items.iter().map(|item| id_and_parent(item).0).collect();
     let mut ordered = Vec::with_capacity(items.len());
     for item in items {
-        match links(&item).1.filter(|parent| missing.contains(parent)) {
-            Some(parent) => waiting.entry(parent).or_default().push(item),
+        match id_and_parent(&item).1.filter(|parent| unordered_ids.contains(parent)) {
+            Some(parent) => children_by_parent.entry(parent).or_default().push(item),
             None => {
                 let mut ready = vec![item];
                 while let Some(item) = ready.pop() {
-                    let (id, _) = links(&item);
-                    missing.remove(&id);
-                    // Children keep their order.
-                    ready.extend(waiting.remove(&id).into_iter().flatten().rev());
+                    let (id, _) = id_and_parent(&item);
+                    unordered_ids.remove(&id);
+                    // Reversed, because `ready` is a stack and the children must keep their order.
+                    ready.extend(children_by_parent.remove(&id).into_iter().flatten().rev());
                     ordered.push(item);
                 }
             }
@@ -333,7 +337,7 @@ mod tests {
     #[test]
     fn child_whose_clock_was_behind_comes_after_its_parent() {
         let events = vec![event(3, Some(5)), event(4, Some(3)), event(5, None), event(6, None)];
-        let order = causal(events, links);
+        let order = causal(events, id_and_parent);
 
         assert_eq!(order.iter().map(|event| event.seq).collect::<Vec<_>>(), [5, 3, 4, 6]);
     }
@@ -351,7 +355,7 @@ mod tests {
 
     #[test]
     fn missing_parent_delays_no_event() {
-        let order = causal(vec![event(3, Some(1)), event(4, None)], links);
+        let order = causal(vec![event(3, Some(1)), event(4, None)], id_and_parent);
 
         assert_eq!(order.iter().map(|event| event.seq).collect::<Vec<_>>(), [3, 4]);
     }

@@ -48,7 +48,7 @@ pub struct FrameRows {
 pub enum FrameError {
     /// The node sent an error frame.
     #[error("{0}")]
-    Said(Box<ApiError>),
+    Remote(Box<ApiError>),
     /// A row has no `id`.
     #[error("a row has no id")]
     NoId,
@@ -71,7 +71,7 @@ impl TopicView {
                 rows
             }
             Frame::Patch(rows) => rows,
-            Frame::Error { error, .. } => return Err(FrameError::Said(Box::new(error))),
+            Frame::Error { error, .. } => return Err(FrameError::Remote(Box::new(error))),
         };
         for id in &rows.removed {
             self.0.remove(id);
@@ -79,7 +79,7 @@ impl TopicView {
         for row in rows.rows {
             let id = row.get("id").and_then(Value::as_str).ok_or(FrameError::NoId)?.to_owned();
             match (self.0.get_mut(&id).and_then(Value::as_object_mut), row) {
-                (Some(known), Value::Object(fields)) => known.extend(fields),
+                (Some(existing_fields), Value::Object(fields)) => existing_fields.extend(fields),
                 (_, row) => drop(self.0.insert(id, row)),
             }
         }

@@ -64,12 +64,12 @@ pub struct CleanNamespace {
 
 pub(super) async fn join(control: &Control, request: JoinGroup) -> ApiResult<()> {
     let JoinGroup { group, agent, metadata } = request;
-    control.done(Command::Name(NameCommand::Join { group, agent, metadata })).await
+    control.execute(Command::Name(NameCommand::Join { group, agent, metadata })).await
 }
 
 pub(super) async fn leave(control: &Control, request: LeaveGroup) -> ApiResult<()> {
     let LeaveGroup { group, agent } = request;
-    control.done(Command::Name(NameCommand::Quit { group, agent })).await
+    control.execute(Command::Name(NameCommand::Quit { group, agent })).await
 }
 
 pub(super) async fn members(caller: &Caller, request: ListMembers) -> ApiResult<Vec<MemberView>> {
@@ -90,10 +90,10 @@ pub(super) async fn namespaces(
 
 pub(super) async fn set(control: &Control, request: SetNamespace) -> ApiResult<()> {
     let SetNamespace { namespace, backend } = request;
-    control.done(Command::Name(NameCommand::SetBackend { namespace, backend })).await
+    control.execute(Command::Name(NameCommand::SetBackend { namespace, backend })).await
 }
 
 pub(super) async fn clean(control: &Control, request: CleanNamespace) -> ApiResult<()> {
     let CleanNamespace { namespace } = request;
-    control.done(Command::Name(NameCommand::CleanUp { namespace })).await
+    control.execute(Command::Name(NameCommand::CleanUp { namespace })).await
 }

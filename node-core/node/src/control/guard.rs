@@ -36,13 +36,14 @@ pub struct ResetRate {
     pub actor: Option<Name>,
 }
 
-/// Commands exempt from rate limits, so that an overly strict rule can be read and reverted.
-const UNLIMITED: [&str; 4] = ["agent.call", "guard.", "rate.", "setting."];
+/// Prefixes of the commands that `admit` does not limit. An overly strict rule can thus always be
+/// read and reverted.
+const UNLIMITED_PREFIXES: [&str; 4] = ["agent.call", "guard.", "rate.", "setting."];
 
-/// Takes tokens from the rate limits of a command. Calls of agents take tokens when the call is
-/// made, by agent and method.
+/// Takes tokens from the rate limits of a command. `agent.call` is skipped here, because the call
+/// itself takes tokens by agent and method.
 pub(super) async fn admit(control: &Control, command: &str, actor: Option<Name>) -> ApiResult<()> {
-    if UNLIMITED.iter().any(|start| command.starts_with(start)) {
+    if UNLIMITED_PREFIXES.iter().any(|prefix| command.starts_with(prefix)) {
         return Ok(());
     }
     Ok(control.node.parts.rpc.guard().admit(actor.as_ref(), command).await?)

@@ -48,12 +48,12 @@ use crate::serve::{
     models::prometheus_text,
 };
 
-/// Maximum size of a request in bytes: the files of an agent take up to 1 MiB, and base64 adds a
+/// Maximum size of a request in bytes. The files of an agent take up to 1 MiB, and base64 adds a
 /// third.
 pub const MAX_BODY_LEN: usize = 2 << 20;
 
-/// Ports to try without a persistent port, in order, except that of agents on the LAN; the range
-/// follows the ports of the lobby and the fabric.
+/// Ports to try in order if there is no persistent port; `Port::LAN` is skipped. The range begins
+/// after the default ports of the lobby and the fabric.
 const PORTS: RangeInclusive<u16> = 4702..=4799;
 
 /// Time for pending requests to finish after the endpoint closes.
@@ -77,7 +77,8 @@ struct HttpState {
     close: watch::Receiver<bool>,
     logins: LoginCodes,
     mcp_calls: OpenMcpCalls,
-    /// Owner of the connections, which outlive the node: a client waits for the response to its stop.
+    /// Owner of the connection tasks. They outlive the node, so that a client that stops the node
+    /// still gets its response.
     connections: TaskSet,
 }
 
@@ -99,34 +100,34 @@ impl HttpEndpoint {
         if !address.ip().is_loopback() {
             return Err(HttpEndpointError::NotLoopback { address });
         }
-        let fail = |source| HttpEndpointError::Listen { address, source };
-        let listener = LoopbackListener::bind(address).await.map_err(fail)?;
-        let address = listener.local_addr().map_err(fail)?;
-        let (close, closed) = watch::channel(false);
+        let to_listen_error = |source| HttpEndpointError::Listen { address, source };
+        let listener = LoopbackListener::bind(address).await.map_err(to_listen_error)?;
+        let address = listener.local_addr().map_err(to_listen_error)?;
+        let (close, close_receiver) = watch::channel(false);
         let state = HttpState {
             gateway: control.node.parts.gateway.with_own_connections(),
             control,
             token,
             address,
-            close: closed,
+            close: close_receiver,
             logins: LoginCodes::default(),
             mcp_calls: OpenMcpCalls::default(),
             connections: TaskSet::default(),
         };
         let gateway = state.gateway.clone();
         let supervisor = state.control.node.parts.supervisor.clone();
-        let serving = serve(listener, Arc::new(state));
-        let serving = async move {
+        let http_server = serve(listener, Arc::new(state));
+        let servers = async move {
             tokio::select! {
-                () = serving => {}
+                () = http_server => {}
                 () = gateway.serve_containers(address.port()) => {}
             }
         };
-        let serving = Task::spawn(supervisor.critical("HTTP endpoint", serving));
-        Ok(Self { address, token, close, task: serving })
+        let task = Task::spawn(supervisor.critical("HTTP endpoint", servers));
+        Ok(Self { address, token, close, task })
     }
 
-    /// Opens the endpoint of the data folder `data` with the folder's persistent token, and writes
+    /// Opens the endpoint of the data folder `data_dir` with the folder's persistent token, and writes
     /// the endpoint file. Port 0 selects the folder's persistent port, or else a free port, which
     /// becomes persistent.
     ///
@@ -136,29 +137,35 @@ impl HttpEndpoint {
     pub async fn open_in(
         control: Control,
         address: SocketAddr,
-        data: &std::path::Path,
+        data_dir: &std::path::Path,
     ) -> Result<(Self, EndpointFile), HttpEndpointError> {
-        let (kept, token) = match PersistedEndpoint::read(data) {
-            Some((kept, token)) => (Some(kept), token),
+        let (persisted, token) = match PersistedEndpoint::read(data_dir) {
+            Some((persisted, token)) => (Some(persisted), token),
             None => (None, Token::new(entropy::bytes()?)),
         };
         let ports: Vec<u16> = match address.port() {
             0 => {
-                let free = PORTS.filter(|port| *port != Port::LAN);
-                kept.iter().map(|kept| kept.port).chain(free).chain([0]).collect()
+                let fallback_ports = PORTS.filter(|port| *port != Port::LAN);
+                persisted
+                    .iter()
+                    .map(|persisted| persisted.port)
+                    .chain(fallback_ports)
+                    .chain([0])
+                    .collect()
             }
             port => vec![port],
         };
         let open = |address| Self::open(control.clone(), address, token);
         let endpoint = first_available(address, &ports, open).await?;
-        let write = |source| HttpEndpointError::Write { source };
-        let now = PersistedEndpoint::new(endpoint.address.port(), token);
-        let written = if kept.as_ref() == Some(&now) { Ok(()) } else { now.write(data) };
-        match written.and_then(|()| endpoint.endpoint().post(data)) {
-            Ok(posted) => Ok((endpoint, posted)),
+        let to_write_error = |source| HttpEndpointError::Write { source };
+        let current = PersistedEndpoint::new(endpoint.address.port(), token);
+        let write_result =
+            if persisted.as_ref() == Some(&current) { Ok(()) } else { current.write(data_dir) };
+        match write_result.and_then(|()| endpoint.endpoint().write_to(data_dir)) {
+            Ok(endpoint_file) => Ok((endpoint, endpoint_file)),
             Err(source) => {
                 endpoint.close().await;
-                Err(write(source))
+                Err(to_write_error(source))
             }
         }
     }
@@ -189,9 +196,9 @@ impl HttpEndpoint {
     /// requests.
     pub async fn close(self) {
         self.close.send_replace(true);
-        let mut serving = self.task;
-        if tokio::time::timeout(CLOSE_TIMEOUT, &mut serving).await.is_err() {
-            serving.abort();
+        let mut task = self.task;
+        if tokio::time::timeout(CLOSE_TIMEOUT, &mut task).await.is_err() {
+            task.abort();
         }
     }
 }
@@ -213,7 +220,8 @@ pub enum HttpEndpointError {
     Entropy(#[from] EntropyError),
 }
 
-/// Opens at the first of `ports` that this program may use.
+/// Calls `open` with each of `ports` in turn, and returns the first result other than "in use" or
+/// "denied".
 async fn first_available<T, F>(
     mut address: SocketAddr,
     ports: &[u16],
@@ -222,7 +230,7 @@ async fn first_available<T, F>(
 where
     F: Future<Output = Result<T, HttpEndpointError>>,
 {
-    let mut last = io::Error::from(io::ErrorKind::AddrInUse);
+    let mut last_error = io::Error::from(io::ErrorKind::AddrInUse);
     for port in ports {
         address.set_port(*port);
         match open(address).await {
@@ -233,16 +241,16 @@ where
                     io::ErrorKind::AddrInUse | io::ErrorKind::PermissionDenied
                 ) =>
             {
-                last = source;
+                last_error = source;
             }
-            opened => return opened,
+            result => return result,
         }
     }
-    Err(HttpEndpointError::Listen { address, source: last })
+    Err(HttpEndpointError::Listen { address, source: last_error })
 }
 
 fn router(shared: Arc<HttpState>) -> Router {
-    let token = middleware::from_fn_with_state(Arc::clone(&shared), guard::token);
+    let require_token = middleware::from_fn_with_state(Arc::clone(&shared), guard::token);
     let metrics = Router::new()
         .route("/metrics", get(prometheus))
         .route_layer(middleware::from_fn_with_state(Arc::clone(&shared), guard::token));
@@ -251,8 +259,9 @@ fn router(shared: Arc<HttpState>) -> Router {
         .route("/login/{code}", post(login::add))
         .route("/content/tree", post(content::put))
         .route("/content/tree/{id}", get(content::get))
-        .route_layer(token)
-        // These handlers check the token themselves: a browser cannot set headers of a WebSocket.
+        .route_layer(require_token)
+        // These handlers check the token themselves, because a browser cannot set the headers of a
+        // WebSocket request.
         .route("/subscribe", get(socket::open))
         .route("/jobs", get(jobs::open))
         .route("/mcp", get(mcp::open))
@@ -278,28 +287,29 @@ async fn serve(listener: LoopbackListener, shared: Arc<HttpState>) {
         // An error means that the endpoint was dropped.
         let _dropped = close.wait_for(|close| *close).await.is_err();
     };
-    // Without the option, the parts of a streamed response wait for acknowledgements.
+    // Without `TCP_NODELAY`, each part of a streamed response would wait for the acknowledgement of
+    // the previous part.
     let listener = listener.tap_io(|stream| {
         let _gone_already = stream.set_nodelay(true);
     });
     let connections = shared.connections.clone();
     let targets = Arc::new((shared.gateway.clone(), TowerToHyperService::new(router(shared))));
-    let answer = move |request, client: Arc<Downstream>| {
+    let handle = move |request, client: Arc<Downstream>| {
         let targets = Arc::clone(&targets);
-        async move { answer(&targets.0, &targets.1, request, &client).await }
+        async move { route_request(&targets.0, &targets.1, request, &client).await }
     };
-    gateway::serve(listener, &connections, gateway::MAX_STREAMS, closed, answer).await;
+    gateway::serve(listener, &connections, gateway::MAX_STREAMS, closed, handle).await;
 }
 
 /// Passes requests for `NAME.localhost` on to the agent `NAME`, which has a separate origin, and all
 /// others to the routes of this endpoint.
-async fn answer(
+async fn route_request(
     gateway: &Gateway,
     routes: &TowerToHyperService<Router>,
     request: Request,
     client: &Downstream,
 ) -> Response {
-    let agent = guard::one(request.headers(), &header::HOST).and_then(agent_of);
+    let agent = guard::single_header(request.headers(), &header::HOST).and_then(agent_of);
     match agent.map(|agent| Name::new(&agent.to_ascii_lowercase())) {
         None => Box::pin(routes.call(request)).await.into_response(),
         Some(Ok(agent)) => gateway.serve(&agent, request, client).await,
@@ -320,23 +330,25 @@ async fn command(
     shared.control.call(&name, arguments).await.map(Json)
 }
 
-/// Serves the models of the cluster, without a token: programs of this machine know none.
+/// Serves the models of the cluster. Requires no token, because the local programs that use the
+/// models do not know the token.
 async fn models(State(shared): HttpContext, request: Request) -> Response {
     shared.gateway.serve_models(request, &Downstream::local()).await
 }
 
 /// Serves the metrics of this node in the text format of Prometheus, version 0.0.4.
 async fn prometheus(State(shared): HttpContext) -> Response {
-    let kind = [(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")];
+    let content_type = [(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")];
     let parts = &shared.control.node.parts;
     let text = parts.monitor.prometheus() + &prometheus_text(&parts.models.report().uses);
-    (kind, text).into_response()
+    (content_type, text).into_response()
 }
 
 /// Proves that this node wrote the endpoint file, before a client reveals the token.
 async fn proof(State(shared): HttpContext, Path(nonce): Path<String>) -> ApiResult<String> {
-    let bad = || ErrorCode::BadArguments { reason: "a nonce has 64 hexadecimal digits".to_owned() };
-    Ok(shared.token.proof(&unhex(&nonce).ok_or_else(bad)?, shared.address.port()))
+    let invalid_nonce =
+        || ErrorCode::BadArguments { reason: "a nonce has 64 hexadecimal digits".to_owned() };
+    Ok(shared.token.proof(&unhex(&nonce).ok_or_else(invalid_nonce)?, shared.address.port()))
 }
 
 async fn no_such_route() -> ApiError {
@@ -345,12 +357,12 @@ async fn no_such_route() -> ApiError {
 
 impl IntoResponse for ApiError {
     fn into_response(self) -> Response {
-        (status(&self.cause), Json(self)).into_response()
+        (http_status(&self.cause), Json(self)).into_response()
     }
 }
 
 #[expect(clippy::too_many_lines, reason = "one arm for each status")]
-fn status(cause: &ErrorCode) -> StatusCode {
+fn http_status(cause: &ErrorCode) -> StatusCode {
     match cause {
         ErrorCode::Unauthorized => StatusCode::UNAUTHORIZED,
         ErrorCode::ForeignOrigin | ErrorCode::Forbidden { .. } => StatusCode::FORBIDDEN,
@@ -448,11 +460,13 @@ mod tests {
             ready(Err(HttpEndpointError::Listen { address, source: refusal.into() }))
         };
 
-        let found = first_available(address, &[4_702, 4_703, 4_704], open).await;
-        let none = first_available(address, &[4_703, 4_702], open).await;
+        let success = first_available(address, &[4_702, 4_703, 4_704], open).await;
+        let failure = first_available(address, &[4_703, 4_702], open).await;
 
-        assert_eq!(found.unwrap(), 4_704);
-        let Err(HttpEndpointError::Listen { address, source }) = none else { panic!("{none:?}") };
+        assert_eq!(success.unwrap(), 4_704);
+        let Err(HttpEndpointError::Listen { address, source }) = failure else {
+            panic!("{failure:?}")
+        };
         assert_eq!((address.port(), source.kind()), (4_702, io::ErrorKind::PermissionDenied));
     }
 }

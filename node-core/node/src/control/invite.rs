@@ -7,8 +7,8 @@ use covey_types::NodeId;
 
 /// Invite link: address and identity of the inviting node, and a single-use secret.
 ///
-/// Short, since people copy and scan it: `covey://join/KEY?at=192.168.1.7:4700`, where `KEY` is the
-/// Base64 text of id and secret.
+/// The link is short, since people copy and scan it. Its form is
+/// `covey://join/KEY?at=192.168.1.7:4700`, where `KEY` is the node id and the secret in Base64.
 #[derive(Clone, PartialEq, Eq)]
 pub struct InviteLink {
     pub host: NodeId,
@@ -30,7 +30,7 @@ pub enum LinkError {
     /// The link has no address.
     #[error("it has no address in it")]
     NoAddress,
-    /// An address has characters that no address has.
+    /// An address contains invalid characters.
     #[error("an address in it cannot be read")]
     Address,
     /// The link has an unknown part: another version of Covey created the link.
@@ -39,18 +39,18 @@ pub enum LinkError {
 }
 
 impl InviteLink {
-    /// Maximum number of addresses: more than a machine has networks.
+    /// Maximum number of addresses, which exceeds the number of networks of a machine.
     pub const MAX_ADDRESSES: usize = 16;
-    const START: &str = "covey://join/";
+    const PREFIX: &str = "covey://join/";
 }
 
 impl fmt::Display for InviteLink {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let key = URL_SAFE_NO_PAD.encode([self.host.0.as_slice(), self.secret.as_slice()].concat());
-        write!(f, "{}{key}", Self::START)?;
+        write!(f, "{}{key}", Self::PREFIX)?;
         let separators = iter::once('?').chain(iter::repeat('&'));
         let mut addresses = self.addresses.iter().take(Self::MAX_ADDRESSES).zip(separators);
-        addresses.try_for_each(|(at, separator)| write!(f, "{separator}at={at}"))
+        addresses.try_for_each(|(address, separator)| write!(f, "{separator}at={address}"))
     }
 }
 
@@ -64,7 +64,7 @@ impl FromStr for InviteLink {
     type Err = LinkError;
 
     fn from_str(text: &str) -> Result<Self, LinkError> {
-        let rest = text.trim().strip_prefix(Self::START).ok_or(LinkError::Scheme)?;
+        let rest = text.trim().strip_prefix(Self::PREFIX).ok_or(LinkError::Scheme)?;
         let (key, query) = rest.split_once('?').ok_or(LinkError::NoAddress)?;
         let key = URL_SAFE_NO_PAD.decode(key).map_err(|_| LinkError::Key)?;
         let (host, secret) = key.split_first_chunk().ok_or(LinkError::Key)?;
@@ -73,7 +73,7 @@ impl FromStr for InviteLink {
         for part in query.split('&') {
             match part.split_once('=') {
                 Some(("at", address)) if addresses.len() < Self::MAX_ADDRESSES => {
-                    addresses.push(checked(address)?);
+                    addresses.push(validate_address(address)?);
                 }
                 Some(_) | None => return Err(LinkError::UnknownPart),
             }
@@ -86,7 +86,7 @@ impl FromStr for InviteLink {
 }
 
 /// Shortens the multiaddress of a TCP port to `ip:port`.
-pub(super) fn typed(address: &str) -> String {
+pub(super) fn to_short_address(address: &str) -> String {
     match address.split('/').collect::<Vec<_>>().as_slice() {
         ["", "ip4", ip, "tcp", port] => format!("{ip}:{port}"),
         ["", "ip6", ip, "tcp", port] => format!("[{ip}]:{port}"),
@@ -95,9 +95,9 @@ pub(super) fn typed(address: &str) -> String {
 }
 
 /// Validates an address. IP addresses and DNS names need no escaping in a link.
-fn checked(address: &str) -> Result<String, LinkError> {
-    let plain = |c: char| c.is_ascii_alphanumeric() || "/.:-_[]".contains(c);
-    (!address.is_empty() && address.len() <= 200 && address.chars().all(plain))
+fn validate_address(address: &str) -> Result<String, LinkError> {
+    let is_allowed = |c: char| c.is_ascii_alphanumeric() || "/.:-_[]".contains(c);
+    (!address.is_empty() && address.len() <= 200 && address.chars().all(is_allowed))
         .then(|| address.to_owned())
         .ok_or(LinkError::Address)
 }
@@ -110,7 +110,9 @@ mod tests {
         InviteLink {
             host: NodeId([7; 32]),
             secret: [9; 16],
-            addresses: ["/ip4/10.0.0.1/tcp/4100", "/ip6/fd77::1/tcp/4100"].map(typed).into(),
+            addresses: ["/ip4/10.0.0.1/tcp/4100", "/ip6/fd77::1/tcp/4100"]
+                .map(to_short_address)
+                .into(),
         }
     }
 
@@ -125,16 +127,16 @@ mod tests {
 
     #[test]
     fn link_that_was_cut_or_changed_is_refused() {
-        let whole = link().to_string();
+        let full_link = link().to_string();
 
         for (text, error) in [
-            (whole.replace("covey", "http"), LinkError::Scheme),
-            (whole.replace("join/Bw", "join/"), LinkError::Key),
-            (whole.replace("join/", "join/BwcH"), LinkError::Key),
-            (whole.split('?').next().unwrap().to_owned(), LinkError::NoAddress),
-            (whole.replace("10.0.0.1:4100", ""), LinkError::Address),
-            (whole.replace("4100", "%20"), LinkError::Address),
-            (format!("{whole}&role=admin"), LinkError::UnknownPart),
+            (full_link.replace("covey", "http"), LinkError::Scheme),
+            (full_link.replace("join/Bw", "join/"), LinkError::Key),
+            (full_link.replace("join/", "join/BwcH"), LinkError::Key),
+            (full_link.split('?').next().unwrap().to_owned(), LinkError::NoAddress),
+            (full_link.replace("10.0.0.1:4100", ""), LinkError::Address),
+            (full_link.replace("4100", "%20"), LinkError::Address),
+            (format!("{full_link}&role=admin"), LinkError::UnknownPart),
         ] {
             assert_eq!(text.parse::<InviteLink>(), Err(error), "{text}");
         }

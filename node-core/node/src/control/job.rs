@@ -85,10 +85,12 @@ pub enum JobReply {
     Error(ApiError),
 }
 
-/// Default and maximum number of listed jobs.
-const LIST_LIMITS: (u32, u32) = (100, 1_000);
-/// Pieces of output on their way to a reader.
-pub(super) const FRAMES: usize = 16;
+/// Default number of listed jobs.
+const DEFAULT_LIST_LIMIT: u32 = 100;
+/// Maximum number of listed jobs.
+const MAX_LIST_LIMIT: u32 = 1_000;
+/// Capacity of the channels that carry frames of output to a reader.
+pub(super) const FRAME_QUEUE_CAPACITY: usize = 16;
 
 pub(super) async fn run(control: &Control, request: RunJobs) -> ApiResult<TasksSubmitted> {
     let RunJobs { jobs, name, attempts, parent } = request;
@@ -99,31 +101,33 @@ pub(super) async fn run(control: &Control, request: RunJobs) -> ApiResult<TasksS
             return Err(ErrorCode::bad_value("command", "").into());
         }
         let task = NewTask::job_of_class(&spec, control.node.id(), JobClass::Level(level));
-        let invalid = |_| ErrorCode::bad_value("needs", needs(&spec));
+        let invalid = |_| ErrorCode::bad_value("needs", describe_needs(&spec));
         let task = task.map_err(invalid)?;
         Ok(NewTask { attempts: attempts.unwrap_or(task.attempts), session: name.clone(), ..task })
     };
     let jobs: Vec<NewTask> = jobs.into_iter().map(task).collect::<Result<_, _>>()?;
-    let mut known = match &name {
+    // For each job, the id of an equal job that succeeded under `name` and can be reused.
+    let mut reused_ids = match &name {
         Some(name) => task_client.successful_jobs(name, &jobs)?,
         None => vec![None; jobs.len()],
     };
-    let successful = known.iter().flatten().copied().collect();
-    let evicted = control.node.parts.jobs.without_files(successful).await;
-    for job in &mut known {
-        *job = job.filter(|job| !evicted.contains(job));
+    // A job whose result files were evicted must run again.
+    let successful_ids = reused_ids.iter().flatten().copied().collect();
+    let evicted_ids = control.node.parts.jobs.without_files(successful_ids).await;
+    for job in &mut reused_ids {
+        *job = job.filter(|job| !evicted_ids.contains(job));
     }
-    let unknown = jobs.into_iter().zip(&known).filter(|(_, known)| known.is_none());
-    let unknown: Vec<NewTask> = unknown.map(|(job, _)| job).collect();
-    let are_known = unknown.is_empty() && !known.is_empty();
-    let new = if are_known { Vec::new() } else { task_client.submit(unknown).await? };
-    let mut new = new.into_iter();
-    let tasks = known.into_iter().filter_map(|known| known.or_else(|| new.next())).collect();
+    let new_jobs = jobs.into_iter().zip(&reused_ids).filter(|(_, id)| id.is_none());
+    let new_jobs: Vec<NewTask> = new_jobs.map(|(job, _)| job).collect();
+    let are_all_reused = new_jobs.is_empty() && !reused_ids.is_empty();
+    let new_ids = if are_all_reused { Vec::new() } else { task_client.submit(new_jobs).await? };
+    let mut new_ids = new_ids.into_iter();
+    let tasks = reused_ids.into_iter().filter_map(|id| id.or_else(|| new_ids.next())).collect();
     Ok(TasksSubmitted { tasks })
 }
 
 pub(super) async fn list(control: &Control, request: ListJobs) -> ApiResult<Vec<JobView>> {
-    let limit = up_to("limit", request.limit.unwrap_or(LIST_LIMITS.0), LIST_LIMITS.1)?;
+    let limit = up_to("limit", request.limit.unwrap_or(DEFAULT_LIST_LIMIT), MAX_LIST_LIMIT)?;
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
     let mut jobs = control.caller.task_client.jobs(request.before, limit)?;
     for result in jobs.iter_mut().filter_map(|job| job.result.as_mut()) {
@@ -154,10 +158,9 @@ pub(super) async fn get(control: &Control, request: GetJob) -> ApiResult<JobView
 }
 
 pub(super) async fn output(control: &Control, request: GetJobOutput) -> ApiResult<JobOutputView> {
-    let (frames, mut output) = mpsc::channel::<OutputFrame>(FRAMES);
+    let (frames, mut output) = mpsc::channel::<OutputFrame>(FRAME_QUEUE_CAPACITY);
     let jobs = control.node.parts.jobs.clone();
-    let reading =
-        Task::spawn(async move { jobs.read(request.job, OutputPart::End, &frames).await });
+    let reader = Task::spawn(async move { jobs.read(request.job, OutputPart::End, &frames).await });
     let max_len = usize::try_from(JobSpool::END_LEN).unwrap_or(usize::MAX);
     let mut text = Vec::new();
     let mut is_cut = false;
@@ -167,7 +170,7 @@ pub(super) async fn output(control: &Control, request: GetJobOutput) -> ApiResul
         is_cut |= excess > 0;
         text.drain(..excess);
     }
-    reading.await.map_err(|_ended| ErrorCode::Stopping)??;
+    reader.await.map_err(|_ended| ErrorCode::Stopping)??;
     Ok(JobOutputView { text: String::from_utf8_lossy(&text).into_owned(), is_cut })
 }
 
@@ -180,7 +183,7 @@ impl From<JobOutputError> for ApiError {
     }
 }
 
-fn needs(spec: &JobSpec) -> String {
+fn describe_needs(spec: &JobSpec) -> String {
     let labels = spec.needs.iter().map(|(label, value)| format!("{label}={value}"));
     labels.collect::<Vec<_>>().join(", ")
 }

@@ -19,7 +19,7 @@ pub struct Local {
 #[derive(Debug)]
 #[must_use = "dropping it ends the subscription"]
 pub struct Watching {
-    _reading: Task,
+    _reader: Task,
     viewport: Viewport,
 }
 
@@ -39,7 +39,7 @@ impl Local {
     pub async fn call(&self, command: String, arguments: Value) -> ApiResult<Value> {
         let control = self.control.clone();
         let (reply, response) = oneshot::channel();
-        // The caller may have given up.
+        // Sending the reply fails only if the caller has stopped waiting.
         let call = async move { drop(reply.send(control.call(&command, arguments).await)) };
         self.commands.spawn_on(call, &self.runtime);
         response.await.unwrap_or_else(|_stopped| Err(ErrorCode::Stopping.into()))
@@ -61,14 +61,14 @@ impl Local {
         let _on_runtime = self.runtime.enter();
         let mut subscription = self.control.subscribe(id, topic, params)?;
         let viewport = subscription.viewport();
-        let reading = Task::spawn(async move {
+        let reader = Task::spawn(async move {
             while let Some(frame) = subscription.next().await {
                 if !sink(frame) {
                     break;
                 }
             }
         });
-        Ok(Watching { _reading: reading, viewport })
+        Ok(Watching { _reader: reader, viewport })
     }
 
     /// Waits for a request to stop the node; see [`Control::stop_requested`].

@@ -1,8 +1,8 @@
 //! The cluster as one MCP server, for assistants on this computer: the tools, resources and prompts of
 //! all MCP servers, and tools of Covey itself.
 //!
-//! Names of tools and prompts begin with their agent. Lists come from memory, so they never wait. The
-//! endpoints are in `http/mcp.rs`.
+//! The name of each tool and prompt begins with the name of its agent. List requests are served
+//! from memory, so they never wait for a server. The endpoints are in `http/mcp.rs`.
 
 mod own;
 mod revision;
@@ -48,23 +48,23 @@ pub struct ToolView {
     pub schema: String,
 }
 
-/// Choice of a client.
+/// Options that a client selects by its address and its key.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct McpOptions {
     pub(crate) access: McpAccess,
-    /// Agent whose server alone is offered, under its own names.
+    /// Agent whose server is the only one offered; its tools then have no prefix.
     pub(crate) agent: Option<Name>,
-    /// `true` for two tools that find and call all others.
-    pub(crate) searches: bool,
+    /// `true` to offer only two tools, which search for and call all other tools.
+    pub(crate) is_search_mode: bool,
 }
 
 impl McpOptions {
-    /// Returns the choice of a client by the agent and the query in its address; `None` if no agent can
-    /// have the name.
+    /// Parses the options from the `agent` and the `query` of a client's address; `None` if `agent`
+    /// is not a valid name.
     pub(super) fn read(agent: Option<&str>, query: &str, access: McpAccess) -> Option<Self> {
-        let searches = query.split('&').any(|part| part == "mode=search");
+        let is_search_mode = query.split('&').any(|part| part == "mode=search");
         let agent = agent.map(Name::new).transpose().ok()?;
-        Some(Self { access, agent, searches })
+        Some(Self { access, agent, is_search_mode })
     }
 }
 
@@ -78,7 +78,7 @@ pub enum McpAccess {
     Change,
 }
 
-/// Message of a client; the command line reads those of the node, too.
+/// JSON-RPC message of a client. The command line also uses this type for messages of the node.
 #[derive(Debug, Deserialize)]
 pub struct McpMessage {
     /// Absent in a notification.
@@ -87,13 +87,13 @@ pub struct McpMessage {
     /// Absent in a response.
     #[serde(default)]
     pub method: Option<String>,
-    /// Some clients write `null` instead of none.
+    /// Parameters; `null`, which some clients send, counts as empty.
     #[serde(default, deserialize_with = "members_or_null")]
     pub params: Members,
 }
 
 impl McpMessage {
-    /// Notification of a client that wants to learn about changes.
+    /// Notification that ends the handshake. The client then receives notifications about changes.
     pub const INITIALIZED: &str = "notifications/initialized";
     /// Notification of a client that needs no response any more.
     pub const CANCELLED: &str = "notifications/cancelled";
@@ -102,10 +102,11 @@ impl McpMessage {
     ///
     /// # Errors
     ///
-    /// The message is no JSON, or no request; the response has the id `null`. Lists of messages,
-    /// which only the revision 2025-03-26 has, are refused.
+    /// Fails if the text is not JSON or not a request; the response then has the id `null`. Batches
+    /// of messages, which only revision 2025-03-26 has, are refused.
     pub fn read(text: &[u8]) -> Result<Self, McpError> {
-        // The parser would take the entries of a list for the members of one message.
+        // Reject a batch explicitly, because serde would read the entries of a list as the fields
+        // of one message.
         if text.trim_ascii_start().starts_with(b"[") {
             let message = "lists of messages are not supported: send each message alone".to_owned();
             return Err(McpError { code: McpError::INVALID_REQUEST, message, data: None });
@@ -120,8 +121,8 @@ impl McpMessage {
     }
 }
 
-fn members_or_null<'de, D: Deserializer<'de>>(params: D) -> Result<Members, D::Error> {
-    Ok(Option::deserialize(params)?.unwrap_or_default())
+fn members_or_null<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Members, D::Error> {
+    Ok(Option::deserialize(deserializer)?.unwrap_or_default())
 }
 
 pub(super) async fn tools(control: &Control, request: ListTools) -> ApiResult<Vec<ToolView>> {
@@ -132,12 +133,12 @@ pub(super) async fn tools(control: &Control, request: ListTools) -> ApiResult<Ve
         let tools = lists.get(&McpList::Tools).into_iter().flatten();
         tools.filter_map(move |tool| Some((agent.clone(), serde_json::from_str(tool).ok()?)))
     });
-    let found = find_tools(tools.collect(), search.as_deref().unwrap_or_default());
+    let matches = find_tools(tools.collect(), search.as_deref().unwrap_or_default());
     let view = |(agent, tool): (Name, McpTool)| {
         let McpTool { name, title, description, input_schema } = tool;
         ToolView { agent, name, title, description, schema: input_schema.get().to_owned() }
     };
-    Ok(found.into_iter().map(view).collect())
+    Ok(matches.into_iter().map(view).collect())
 }
 
 /// Encodes the response to the request `id`.
@@ -149,8 +150,8 @@ pub fn answer(id: Box<RawValue>, result: McpResult) -> String {
     object([("jsonrpc", encode("2.0")), ("id", id), outcome]).get().to_owned()
 }
 
-/// Returns a text among the parameters of a request.
-fn text(params: &Members, name: &str) -> Result<String, McpError> {
+/// Returns the string parameter `name` of a request.
+fn string_param(params: &Members, name: &str) -> Result<String, McpError> {
     let value = params.get(name).and_then(|value| serde_json::from_str(value.get()).ok());
     value.ok_or_else(|| McpError::invalid(format!("`{name}` is missing, or no text")))
 }
@@ -160,15 +161,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn message_may_lack_parameters_and_its_error_has_the_code_of_the_fault() {
-        let code = |text: &str| McpMessage::read(text.as_bytes()).map_err(|error| error.code);
+    fn params_are_optional_and_malformed_messages_get_json_rpc_error_codes() {
+        let parse = |text: &str| McpMessage::read(text.as_bytes()).map_err(|error| error.code);
 
         for params in ["", r#","params":null"#, r#","params":{}"#] {
-            let message = code(&format!(r#"{{"jsonrpc":"2.0","id":1,"method":"ping"{params}}}"#));
+            let message = parse(&format!(r#"{{"jsonrpc":"2.0","id":1,"method":"ping"{params}}}"#));
             assert!(message.unwrap().params.is_empty(), "{params}");
         }
-        assert_eq!(code(r#"{"id":1,"#).unwrap_err(), -32_700);
-        assert_eq!(code(r#"{"id":1,"method":"ping","params":[1]}"#).unwrap_err(), -32_600);
-        assert_eq!(code(r#" [{"jsonrpc":"2.0","id":1,"method":"ping"}]"#).unwrap_err(), -32_600);
+        assert_eq!(parse(r#"{"id":1,"#).unwrap_err(), -32_700);
+        assert_eq!(parse(r#"{"id":1,"method":"ping","params":[1]}"#).unwrap_err(), -32_600);
+        assert_eq!(parse(r#" [{"jsonrpc":"2.0","id":1,"method":"ping"}]"#).unwrap_err(), -32_600);
     }
 }

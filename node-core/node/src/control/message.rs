@@ -44,15 +44,16 @@ pub struct CallAgent {
 }
 
 impl CallAgent {
-    /// Longest timeout. A person would not wait longer.
+    /// Maximum timeout, which is as long as a person would wait.
     pub const MAX_TIMEOUT: Duration = Duration::from_mins(10);
 
     /// Returns the call that `caller` makes.
     pub(super) fn into_rpc_call(self, caller: &Caller) -> ApiResult<RpcCall> {
         let Self { name, method, params, timeout_ms, session, key, traceparent } = self;
-        let actor = caller.name(session)?;
-        let timeout = timeout(timeout_ms, caller)?;
-        let call = RpcCall::new(name, open_method(method)?, encode_params(&params), timeout);
+        let actor = caller.acting_name(session)?;
+        let timeout = call_timeout(timeout_ms, caller)?;
+        let call =
+            RpcCall::new(name, reject_reserved_method(method)?, encode_params(&params), timeout);
         let trace = traceparent.or(caller.trace);
         Ok(RpcCall { actor, key: key.map(Into::into), trace, ..call })
     }
@@ -158,7 +159,7 @@ pub struct CallState {
 }
 
 pub(super) async fn call(caller: &Caller, request: CallAgent) -> ApiResult<CallAnswer> {
-    answer(&caller.messages().call(request.into_rpc_call(caller)?).await?)
+    to_call_answer(&caller.messages().call(request.into_rpc_call(caller)?).await?)
 }
 
 pub(super) async fn notify(caller: &Caller, request: NotifyAgent) -> ApiResult<Notified> {
@@ -172,23 +173,23 @@ pub(super) async fn broadcast(
     request: Broadcast,
 ) -> ApiResult<Vec<TargetOutcome>> {
     let Broadcast { names, capabilities, method, params, timeout_ms, session, notice } = request;
-    let actor = caller.name(session)?;
-    let timeout = timeout(timeout_ms, caller)?;
+    let actor = caller.acting_name(session)?;
+    let timeout = call_timeout(timeout_ms, caller)?;
     let messages = caller.messages();
     let names = match (names, capabilities) {
         (Some(names), None) => names,
-        (None, Some(all)) => messages.capable(all).await?,
+        (None, Some(required)) => messages.agents_with_capabilities(required).await?,
         (Some(_), Some(_)) | (None, None) => {
             let reason = "either names or capabilities".to_owned();
             return Err(ErrorCode::BadArguments { reason }.into());
         }
     };
-    let method: Arc<str> = open_method(method)?.into();
+    let method: Arc<str> = reject_reserved_method(method)?.into();
     let params = encode_params(&params);
-    let answered = !notice.unwrap_or(false);
+    let expects_reply = !notice.unwrap_or(false);
     let call = |name| {
         let call = RpcCall::new(name, Arc::clone(&method), params.clone(), timeout);
-        RpcCall { actor: actor.clone(), answered, trace: caller.trace, ..call }
+        RpcCall { actor: actor.clone(), answered: expects_reply, trace: caller.trace, ..call }
     };
     send(messages, names, call).await
 }
@@ -200,10 +201,10 @@ pub(super) async fn submit(caller: &Caller, request: SubmitCall) -> ApiResult<Ca
 pub(super) async fn result(caller: &Caller, request: GetResult) -> ApiResult<CallState> {
     let wait = wait_time("wait_ms", request.wait_ms.unwrap_or(0), CallAgent::MAX_TIMEOUT)?;
     let handle = request.handle;
-    let ending = caller.messages().wait_for_result(handle, wait).await;
-    let ending = ending.ok_or_else(|| ErrorCode::UnknownCall { handle: handle.to_string() })?;
-    let pending = ending.is_none();
-    let (answer, error) = ending.map(split_result).unwrap_or_default();
+    let outcome = caller.messages().wait_for_result(handle, wait).await;
+    let outcome = outcome.ok_or_else(|| ErrorCode::UnknownCall { handle: handle.to_string() })?;
+    let pending = outcome.is_none();
+    let (answer, error) = outcome.map(split_result).unwrap_or_default();
     Ok(CallState { pending, answer, error })
 }
 
@@ -229,18 +230,19 @@ async fn send(
 
 /// Returns the response or the error of a call that has ended.
 fn split_result(
-    ended: Result<CallReply, AgentCallError>,
+    result: Result<CallReply, AgentCallError>,
 ) -> (Option<CallAnswer>, Option<ApiError>) {
-    match ended.map_err(ApiError::from).and_then(|reply| answer(&reply)) {
+    match result.map_err(ApiError::from).and_then(|reply| to_call_answer(&reply)) {
         Ok(answer) => (Some(answer), None),
         Err(error) => (None, Some(error)),
     }
 }
 
 /// Converts a reply; the value of a notification is `null`.
-fn answer(reply: &CallReply) -> ApiResult<CallAnswer> {
+fn to_call_answer(reply: &CallReply) -> ApiResult<CallAnswer> {
     let text: &[u8] = if reply.value.is_empty() { b"null" } else { &reply.value };
-    // The host has already rejected lines of an agent that are not JSON.
+    // Parsing should not fail, because the host has already rejected output of an agent that is not
+    // JSON.
     let value = serde_json::from_slice(text).map_err(|error| {
         let message = format!("an answer that is no JSON: {error}");
         ErrorCode::AgentError { rpc_code: -32_700, message, data: None }
@@ -249,9 +251,9 @@ fn answer(reply: &CallReply) -> ApiResult<CallAnswer> {
 }
 
 /// Returns the timeout of a call; rejects values out of range.
-fn timeout(stated_ms: Option<u64>, caller: &Caller) -> ApiResult<Duration> {
+fn call_timeout(timeout_ms: Option<u64>, caller: &Caller) -> ApiResult<Duration> {
     let default = caller.settings.values().call_timeout;
-    let timeout = stated_ms.map_or(default, Duration::from_millis);
+    let timeout = timeout_ms.map_or(default, Duration::from_millis);
     if timeout.is_zero() || timeout > CallAgent::MAX_TIMEOUT {
         return Err(ErrorCode::bad_value("timeout_ms", timeout.as_millis().to_string()).into());
     }
@@ -259,7 +261,7 @@ fn timeout(stated_ms: Option<u64>, caller: &Caller) -> ApiResult<Duration> {
 }
 
 /// Rejects methods that are reserved for nodes.
-pub(super) fn open_method(method: String) -> ApiResult<String> {
+pub(super) fn reject_reserved_method(method: String) -> ApiResult<String> {
     if is_reserved(&method) {
         let reason = format!("only nodes send {method:?}");
         return Err(ErrorCode::BadArguments { reason }.into());
@@ -276,6 +278,6 @@ fn json(value: &serde_json::Value) -> Bytes {
     value.to_string().into_bytes().into()
 }
 
-fn micros(took: Duration) -> u64 {
-    took.saturating_micros()
+fn micros(duration: Duration) -> u64 {
+    duration.saturating_micros()
 }

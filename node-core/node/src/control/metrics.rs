@@ -30,7 +30,7 @@ use crate::{
     rpc::PeerQuery,
 };
 
-/// Metric.
+/// Description of a metric.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct MetricRow {
     pub metric: Metric,
@@ -120,35 +120,40 @@ pub struct HeatRow {
     pub values: Vec<Option<f32>>,
 }
 
-/// Steps to read.
+/// Time range of a query, divided into equal steps.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct MetricsWindow {
+    /// Start, in seconds since the Unix epoch.
     from: u64,
+    /// Length of a step in seconds.
     step: u32,
+    /// Number of steps.
     count: u32,
 }
 
 impl MetricsWindow {
-    /// Longest span: the retention of metrics.
-    const MAX_SPAN: u32 = 86_400;
-    const DEFAULT_SPAN: u32 = 900;
+    /// Maximum span in seconds, which equals the retention of metrics.
+    const MAX_SPAN_S: u32 = 86_400;
+    const DEFAULT_SPAN_S: u32 = 900;
     /// Default number of steps, chosen for charts.
-    const STEPS: u32 = 180;
-    const MINUTE: u32 = 60;
+    const DEFAULT_STEPS: u32 = 180;
+    const MINUTE_S: u32 = 60;
 
     fn new(now: Wall, span: Option<u32>, step: Option<u32>) -> ApiResult<Self> {
         let invalid =
             |field, value: u32| ApiError::from(ErrorCode::bad_value(field, value.to_string()));
-        let span = span.unwrap_or(Self::DEFAULT_SPAN);
-        if !(1..=Self::MAX_SPAN).contains(&span) {
+        let span = span.unwrap_or(Self::DEFAULT_SPAN_S);
+        if !(1..=Self::MAX_SPAN_S).contains(&span) {
             return Err(invalid("span_s", span));
         }
-        let live = span <= Self::DEFAULT_SPAN;
-        let fitting = span.div_ceil(Self::STEPS);
-        let fitting = if live { fitting } else { fitting.next_multiple_of(Self::MINUTE) };
-        let step = step.unwrap_or(fitting);
-        let whole = live || step.is_multiple_of(Self::MINUTE);
-        if step == 0 || step > span || !whole {
+        // Nodes keep a value for every second of the default span, and older values by minute.
+        let has_seconds = span <= Self::DEFAULT_SPAN_S;
+        let default_step = span.div_ceil(Self::DEFAULT_STEPS);
+        let default_step =
+            if has_seconds { default_step } else { default_step.next_multiple_of(Self::MINUTE_S) };
+        let step = step.unwrap_or(default_step);
+        let is_aligned = has_seconds || step.is_multiple_of(Self::MINUTE_S);
+        if step == 0 || step > span || !is_aligned {
             return Err(invalid("step_s", step));
         }
         let count = span / step;
@@ -156,11 +161,11 @@ impl MetricsWindow {
         Ok(Self { from: until.saturating_sub(u64::from(step) * u64::from(count)), step, count })
     }
 
-    fn read(self, metrics: Vec<Metric>) -> SeriesQuery {
+    fn to_query(self, metrics: Vec<Metric>) -> SeriesQuery {
         SeriesQuery { from: self.from, step: self.step, count: self.count, metrics, own: false }
     }
 
-    fn begin(self) -> Wall {
+    fn start_time(self) -> Wall {
         Wall(self.from.saturating_mul(1_000))
     }
 }
@@ -168,22 +173,29 @@ impl MetricsWindow {
 pub(super) async fn list(control: &Control, _: ListMetrics) -> ApiResult<Vec<MetricRow>> {
     let now = now(control, GetMetricsNow::default()).await?;
     let values = now.iter().flat_map(|row| &row.values).map(|value| value.metric);
-    let own: BTreeSet<Metric> = values.filter(|metric| matches!(metric, Metric::Own(_))).collect();
+    let agent_defined_metrics: BTreeSet<Metric> =
+        values.filter(|metric| matches!(metric, Metric::Own(_))).collect();
     let row = |metric: Metric| MetricRow {
         metric,
-        subject_kind: metric.of(),
+        subject_kind: metric.subject_kind(),
         unit: metric.unit(),
         description: metric.doc().to_owned(),
     };
-    Ok(Metric::ALL.iter().copied().chain(own).map(row).collect())
+    Ok(Metric::ALL.iter().copied().chain(agent_defined_metrics).map(row).collect())
 }
 
-/// Returns the chosen metrics, or else all metrics of the kind of subject.
-fn chosen(metrics: Option<Vec<Metric>>, of: MetricSubject) -> ApiResult<Vec<Metric>> {
-    let all = || Metric::ALL.iter().copied().filter(|metric| metric.of() == of).collect();
-    let metrics: Vec<Metric> = metrics.unwrap_or_else(all);
-    if let Some(other) = metrics.iter().find(|metric| metric.of() != of) {
-        return Err(ErrorCode::bad_value("metrics", other.name()).into());
+/// Returns the requested metrics, or by default all metrics of that kind of subject. Fails for a
+/// metric of another kind.
+fn select_metrics(
+    metrics: Option<Vec<Metric>>,
+    subject_kind: MetricSubject,
+) -> ApiResult<Vec<Metric>> {
+    let all_metrics = || {
+        Metric::ALL.iter().copied().filter(|metric| metric.subject_kind() == subject_kind).collect()
+    };
+    let metrics: Vec<Metric> = metrics.unwrap_or_else(all_metrics);
+    if let Some(mismatch) = metrics.iter().find(|metric| metric.subject_kind() != subject_kind) {
+        return Err(ErrorCode::bad_value("metrics", mismatch.name()).into());
     }
     Ok(metrics)
 }
@@ -191,25 +203,27 @@ fn chosen(metrics: Option<Vec<Metric>>, of: MetricSubject) -> ApiResult<Vec<Metr
 pub(super) async fn get(control: &Control, request: GetMetrics) -> ApiResult<MetricsRead> {
     let GetMetrics { subject, metrics, span_s, step_s } = request;
     let window = MetricsWindow::new(clock::wall(), span_s, step_s)?;
-    let of = if subject.node().is_some() { MetricSubject::Node } else { MetricSubject::Agent };
-    let own = metrics.is_none();
-    let metrics = chosen(metrics, of)?;
-    let (nodes, which) = match &subject {
+    let subject_kind =
+        if subject.node().is_some() { MetricSubject::Node } else { MetricSubject::Agent };
+    let includes_agent_defined = metrics.is_none();
+    let metrics = select_metrics(metrics, subject_kind)?;
+    let (nodes, subjects) = match &subject {
         Subject::Node(node) => (vec![*node], SeriesSubjects::Node),
         Subject::Agent(name) => {
-            let nodes = present(control).await?.into_iter().map(|(node, _)| node).collect();
+            let nodes = live_members(control).await?.into_iter().map(|(node, _)| node).collect();
             (nodes, SeriesSubjects::Agent(name.clone()))
         }
         Subject::Schedule(_) | Subject::Cluster(_) => {
             return Err(ErrorCode::bad_value("subject", subject.kind()).into());
         }
     };
-    let read = SeriesQuery { own, ..window.read(metrics.clone()) };
-    let query = MetricQuery::Series(which, read);
-    let answers = query_nodes(control, &nodes, &query).await?;
-    let silent = answers.iter().filter(|(_, answer)| answer.is_none());
-    let silent = silent.map(|(node, _)| *node).collect();
-    let series = answers.into_iter().filter_map(|(_, answer)| answer).flat_map(series_in);
+    let series_query =
+        SeriesQuery { own: includes_agent_defined, ..window.to_query(metrics.clone()) };
+    let query = MetricQuery::Series(subjects, series_query);
+    let responses = query_nodes(control, &nodes, &query).await?;
+    let silent_nodes = responses.iter().filter(|(_, response)| response.is_none());
+    let silent_nodes = silent_nodes.map(|(node, _)| *node).collect();
+    let series = responses.into_iter().filter_map(|(_, response)| response).flat_map(series_in);
     let merged = merge(series, &metrics, window.count);
     let series = merged.iter().map(|(metric, points)| SeriesView {
         metric: *metric,
@@ -218,43 +232,43 @@ pub(super) async fn get(control: &Control, request: GetMetrics) -> ApiResult<Met
         max: map_points(points, |point| point.max),
     });
     let series = series.collect();
-    Ok(MetricsRead { from: window.begin(), step_s: window.step, series, silent })
+    Ok(MetricsRead { from: window.start_time(), step_s: window.step, series, silent: silent_nodes })
 }
 
 pub(super) async fn heat(control: &Control, request: GetHeat) -> ApiResult<HeatView> {
     let GetHeat { metric, span_s, step_s } = request;
-    if metric.of() != MetricSubject::Node {
+    if metric.subject_kind() != MetricSubject::Node {
         return Err(ErrorCode::bad_value("metric", metric.name()).into());
     }
     let window = MetricsWindow::new(clock::wall(), span_s, step_s)?;
-    let query = MetricQuery::Series(SeriesSubjects::Node, window.read(vec![metric]));
+    let query = MetricQuery::Series(SeriesSubjects::Node, window.to_query(vec![metric]));
     let views = control.view_now().await?;
     let nodes: Vec<NodeId> = views.nodes.iter().map(|node| node.id).collect();
-    let answers = query_nodes(control, &nodes, &query).await?;
-    let row = |(node, answer): (NodeId, Option<MetricResponse>)| {
+    let responses = query_nodes(control, &nodes, &query).await?;
+    let row = |(node, response): (NodeId, Option<MetricResponse>)| {
         let name = views.nodes.iter().find(|view| view.id == node);
-        let answered = answer.is_some();
-        let points = merge(answer.into_iter().flat_map(series_in), &[metric], window.count);
+        let answered = response.is_some();
+        let points = merge(response.into_iter().flat_map(series_in), &[metric], window.count);
         let points = points.first().map(|(_, points)| map_points(points, |point| point.mean));
         let values = points.filter(|_| answered).unwrap_or_default();
         let name = name.map_or_else(|| node.short(), |view| view.name.clone());
         HeatRow { node, name, answered, values }
     };
-    let mut rows: Vec<HeatRow> = answers.into_iter().map(row).collect();
+    let mut rows: Vec<HeatRow> = responses.into_iter().map(row).collect();
     rows.sort_by(|a, b| (&a.name, a.node).cmp(&(&b.name, b.node)));
-    let from = window.begin();
+    let from = window.start_time();
     let step_s = window.step;
     let steps = window.count;
     Ok(HeatView { metric, from, step_s, steps, rows })
 }
 
 /// Returns the id and the name of every member that is up.
-pub(super) async fn present(control: &Control) -> ApiResult<Vec<(NodeId, String)>> {
+pub(super) async fn live_members(control: &Control) -> ApiResult<Vec<(NodeId, String)>> {
     let views = control.view_now().await?;
-    let up = views.nodes.iter().filter(|node| {
+    let live_nodes = views.nodes.iter().filter(|node| {
         matches!(node.state, NodeState::Alive | NodeState::Suspect | NodeState::Resuming)
     });
-    Ok(up.map(|node| (node.id, node.name.clone())).collect())
+    Ok(live_nodes.map(|node| (node.id, node.name.clone())).collect())
 }
 
 /// Queries all members that are up; `None` marks a member without a response.
@@ -262,7 +276,8 @@ pub(super) async fn query_present<Q: PeerQuery>(
     control: &Control,
     query: &Q,
 ) -> ApiResult<Vec<(NodeId, Option<Q::Response>)>> {
-    let nodes: Vec<NodeId> = present(control).await?.into_iter().map(|(node, _)| node).collect();
+    let nodes: Vec<NodeId> =
+        live_members(control).await?.into_iter().map(|(node, _)| node).collect();
     Ok(control.node.parts.rpc.query_all(&nodes, query).await)
 }
 
@@ -276,20 +291,21 @@ pub(super) async fn query_nodes(
     nodes: &[NodeId],
     query: &MetricQuery,
 ) -> ApiResult<Vec<(NodeId, Option<MetricResponse>)>> {
-    let answers = control.node.parts.rpc.query_all(nodes, query).await;
-    for (_, answer) in &answers {
-        if let Some(MetricResponse::TooMuch { points, max }) = answer {
+    let responses = control.node.parts.rpc.query_all(nodes, query).await;
+    for (_, response) in &responses {
+        if let Some(MetricResponse::TooMuch { points, max }) = response {
             return Err(ErrorCode::TooManyPoints { points: *points, max: *max }.into());
         }
     }
-    Ok(answers)
+    Ok(responses)
 }
 
-fn series_in(answer: MetricResponse) -> Vec<SubjectSeries> {
-    if let MetricResponse::Series(series) = answer { series } else { Vec::new() }
+fn series_in(response: MetricResponse) -> Vec<SubjectSeries> {
+    if let MetricResponse::Series(series) = response { series } else { Vec::new() }
 }
 
-/// Merges series by metric. If several nodes measured the same step, the first node counts.
+/// Merges series by metric. If several nodes measured the same step, the value of the first node is
+/// used.
 fn merge(
     series: impl IntoIterator<Item = SubjectSeries>,
     metrics: &[Metric],
@@ -298,20 +314,22 @@ fn merge(
     let empty = vec![None; usize::try_from(count).unwrap_or_default()];
     let mut merged: Vec<(Metric, Vec<Option<Point>>)> =
         metrics.iter().map(|metric| (*metric, empty.clone())).collect();
-    for (metric, points) in series.into_iter().flat_map(|of| of.series) {
-        let Some((_, held)) = merged.iter_mut().find(|(held, _)| *held == metric) else {
+    for (metric, points) in series.into_iter().flat_map(|subject_series| subject_series.series) {
+        let Some((_, merged_points)) =
+            merged.iter_mut().find(|(candidate, _)| *candidate == metric)
+        else {
             merged.push((metric, points));
             continue;
         };
-        for (held, point) in held.iter_mut().zip(points) {
-            *held = held.or(point);
+        for (slot, point) in merged_points.iter_mut().zip(points) {
+            *slot = slot.or(point);
         }
     }
     merged
 }
 
-fn map_points(points: &[Option<Point>], of: impl Fn(&Point) -> f32) -> Vec<Option<f32>> {
-    points.iter().map(|point| point.as_ref().map(&of)).collect()
+fn map_points(points: &[Option<Point>], value_of: impl Fn(&Point) -> f32) -> Vec<Option<f32>> {
+    points.iter().map(|point| point.as_ref().map(&value_of)).collect()
 }
 
 #[cfg(test)]
@@ -339,15 +357,15 @@ mod tests {
 
     #[test]
     fn gaps_of_one_node_are_filled_by_the_other() {
-        let of = |points: Vec<Option<f32>>| SubjectSeries {
+        let series_with = |points: Vec<Option<f32>>| SubjectSeries {
             subject: Subject::Agent("adder".parse().unwrap()),
             series: vec![(
                 Metric::AgentCpu,
                 points.into_iter().map(|value| value.map(Point::of)).collect(),
             )],
         };
-        let before = of(vec![Some(1.0), Some(2.0), None, None]);
-        let after = of(vec![None, Some(9.0), Some(3.0), None]);
+        let before = series_with(vec![Some(1.0), Some(2.0), None, None]);
+        let after = series_with(vec![None, Some(9.0), Some(3.0), None]);
 
         let merged = merge([before, after], &[Metric::AgentCpu], 4);
 

@@ -21,9 +21,9 @@ use crate::serve::{
 /// Models of the cluster, as this node knows them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct ModelCatalog {
-    /// Models, each as often as servers have it.
+    /// Models, with one row for each server that has the model.
     pub models: Vec<ModelRow>,
-    /// Requests since the start of their nodes.
+    /// Usage of the models, counted since the start of each node.
     pub uses: Vec<ModelUse>,
     /// Servers on this computer that no agent shares.
     pub offers: Vec<ModelOffer>,
@@ -33,7 +33,7 @@ pub struct ModelCatalog {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct ModelRow {
     pub model: String,
-    /// Agent of the server, or the replica.
+    /// Agent, or replica, that shares the server.
     pub agent: Name,
     /// Node of the server; `None` while the server is unreachable.
     pub node: Option<NodeId>,
@@ -41,7 +41,7 @@ pub struct ModelRow {
     pub in_flight: u32,
     /// Average speed of the responses; `None` without a measurement.
     pub tokens_per_s: Option<u64>,
-    /// `true` if the server has used up its tokens of today.
+    /// `true` if the server has used up its token budget for today.
     pub is_used_up: bool,
 }
 
@@ -83,24 +83,24 @@ pub struct ChatMessage {
 }
 
 /// Maximum length of the response to a chat in bytes, enough for a book.
-const MAX_ANSWER_LEN: usize = 1 << 20;
+const MAX_RESPONSE_LEN: usize = 1 << 20;
 
 pub(super) async fn list(control: &Control, _: ListModels) -> ApiResult<ModelCatalog> {
-    let me = control.node.id();
-    let known = &control.node.parts.models;
-    let reports = known.reports().into_iter().chain([(me, known.report())]);
+    let own_id = control.node.id();
+    let registry = &control.node.parts.models;
+    let reports = registry.reports().into_iter().chain([(own_id, registry.report())]);
     let uses = reports.flat_map(|(node, report)| {
         report.uses.into_iter().map(move |(user, usage)| ModelUse { node, user, usage })
     });
     let uses = uses.collect();
     let mut models = Vec::new();
-    for (model, (_, agents)) in known.list() {
+    for (model, (_, agents)) in registry.list() {
         models.extend(agents.into_iter().map(|agent| {
-            let usage = known.usage(&agent, &model);
+            let usage = registry.usage(&agent, &model);
             ModelRow {
                 model: model.clone(),
                 node: control.node.lookup(&agent).map(|route| route.node),
-                is_used_up: known.is_used_up(&agent),
+                is_used_up: registry.is_used_up(&agent),
                 agent,
                 in_flight: usage.in_flight,
                 tokens_per_s: usage.tokens_per_s(),
@@ -111,10 +111,10 @@ pub(super) async fn list(control: &Control, _: ListModels) -> ApiResult<ModelCat
     let is_taken = |name: &Name| {
         let mut names =
             views.agents.iter().map(|agent| agent.replica_of.as_ref().unwrap_or(&agent.id));
-        names.any(|taken| taken == name)
+        names.any(|agent_name| agent_name == name)
     };
-    let found = known.find(&control.node.parts.host).await;
-    let offers = found.into_iter().filter_map(|server| offer(server, is_taken));
+    let servers = registry.find(&control.node.parts.host).await;
+    let offers = servers.into_iter().filter_map(|server| offer(server, is_taken));
     Ok(ModelCatalog { models, uses, offers: offers.collect() })
 }
 
@@ -132,27 +132,28 @@ fn offer(server: FoundServer, is_taken: impl Fn(&Name) -> bool) -> Option<ModelO
 }
 
 pub(super) async fn chat(control: &Control, chat: ChatWithModel) -> ApiResult<String> {
-    let failed = |reason: String| ApiError::from(ErrorCode::Unavailable { reason });
+    let unavailable = |reason: String| ApiError::from(ErrorCode::Unavailable { reason });
     let request = Request::post("/v1/chat/completions")
         .header(header::HOST, "localhost")
         .header(header::USER_AGENT, "Covey")
         .header(header::CONTENT_TYPE, "application/json")
         .body(Body::from(to_json(&chat).to_string()))
-        .map_err(|error| failed(error.to_string()))?;
-    let answer = control
+        .map_err(|error| unavailable(error.to_string()))?;
+    let response = control
         .node
         .parts
         .gateway
         .with_own_connections()
         .serve_models(request, &Downstream::local())
         .await;
-    let answer = to_bytes(answer.into_body(), MAX_ANSWER_LEN).await;
-    let answer = answer.map_err(|error| failed(error.to_string()))?;
-    let answer: Value =
-        serde_json::from_slice(&answer).map_err(|error| failed(error.to_string()))?;
-    let text = |place| answer.pointer(place).and_then(Value::as_str).map(str::to_owned);
-    let refusal = || text("/error/message").unwrap_or_else(|| "the answer has no text".to_owned());
-    text("/choices/0/message/content").ok_or_else(|| failed(refusal()))
+    let response = to_bytes(response.into_body(), MAX_RESPONSE_LEN).await;
+    let response = response.map_err(|error| unavailable(error.to_string()))?;
+    let response: Value =
+        serde_json::from_slice(&response).map_err(|error| unavailable(error.to_string()))?;
+    let text_at = |pointer| response.pointer(pointer).and_then(Value::as_str).map(str::to_owned);
+    let error_message =
+        || text_at("/error/message").unwrap_or_else(|| "the answer has no text".to_owned());
+    text_at("/choices/0/message/content").ok_or_else(|| unavailable(error_message()))
 }
 
 #[cfg(test)]
@@ -168,10 +169,10 @@ mod tests {
             models: vec![ServedModel { id: "llama".to_owned(), created: 0 }],
         };
 
-        let offered = offer(server, |name| name.as_str() == "ollama").unwrap();
+        let model_offer = offer(server, |name| name.as_str() == "ollama").unwrap();
 
-        assert_eq!(offered.spec.name.as_str(), "ollama-2");
-        assert_eq!(offered.spec.check(), Ok(()));
-        assert_eq!(offered.models, ["llama"]);
+        assert_eq!(model_offer.spec.name.as_str(), "ollama-2");
+        assert_eq!(model_offer.spec.check(), Ok(()));
+        assert_eq!(model_offer.models, ["llama"]);
     }
 }

@@ -130,16 +130,18 @@ const MAX_NAMES: usize = 1_000;
 
 pub(super) async fn register(control: &Control, request: Register) -> ApiResult<NameOutcomes> {
     check_name_count(request.names.len())?;
-    let asked: Vec<Name> = request.names.iter().map(|claim| claim.name.clone()).collect();
+    let requested_names: Vec<Name> = request.names.iter().map(|claim| claim.name.clone()).collect();
     let names = request.names.into_iter().map(|claim| (claim.name, claim.metadata)).collect();
     let command = match request.holder {
         None => Command::Register { names },
         Some(holder) => Command::Name(NameCommand::RegisterFor { holder, names }),
     };
-    let done = control.command(command).await?;
-    let CommandOutcome::Names(outcomes) = done else { return Err(unexpected(&done)) };
+    let command_outcome = control.command(command).await?;
+    let CommandOutcome::Names(outcomes) = command_outcome else {
+        return Err(unexpected(&command_outcome));
+    };
     Ok(NameOutcomes {
-        tokens: asked.iter().map(|name| token(control, name)).collect(),
+        tokens: requested_names.iter().map(|name| token(control, name)).collect(),
         outcomes: outcomes.into_iter().map(|outcome| outcome.err().map(Into::into)).collect(),
     })
 }
@@ -152,24 +154,28 @@ fn token(control: &Control, name: &Name) -> Option<u64> {
 
 pub(super) async fn deregister(control: &Control, request: Deregister) -> ApiResult<()> {
     check_name_count(request.names.len())?;
-    let done = control.command(Command::Deregister { names: request.names }).await?;
-    if matches!(done, CommandOutcome::Done) {
+    let outcome = control.command(Command::Deregister { names: request.names }).await?;
+    if matches!(outcome, CommandOutcome::Done) {
         return Ok(());
     }
-    let CommandOutcome::Names(outcomes) = done else { return Err(unexpected(&done)) };
-    released(outcomes)
+    let CommandOutcome::Names(outcomes) = outcome else { return Err(unexpected(&outcome)) };
+    combine_release_outcomes(outcomes)
 }
 
-/// Returns the first error, with the number of names that were released in spite of it.
-fn released(outcomes: Vec<Result<(), CommandError>>) -> ApiResult<()> {
-    let all = outcomes.len();
-    let done = outcomes.iter().filter(|outcome| outcome.is_ok()).count();
+/// Combines the outcomes of releasing several names. Returns the first error, whose text states how
+/// many names were released anyway.
+fn combine_release_outcomes(outcomes: Vec<Result<(), CommandError>>) -> ApiResult<()> {
+    let total = outcomes.len();
+    let released_count = outcomes.iter().filter(|outcome| outcome.is_ok()).count();
     let Some(error) = outcomes.into_iter().find_map(Result::err) else { return Ok(()) };
     let error = ApiError::from(error);
-    if done == 0 {
+    if released_count == 0 {
         return Err(error);
     }
-    Err(ApiError { what: format!("{done} of {all} names were released.").into(), ..error })
+    Err(ApiError {
+        what: format!("{released_count} of {total} names were released.").into(),
+        ..error
+    })
 }
 
 pub(super) async fn lookup(control: &Control, request: Lookup) -> ApiResult<Option<NameHolder>> {
@@ -190,9 +196,9 @@ async fn lookup_linearizable(control: &Control, name: Name) -> ApiResult<Option<
         return Err(ErrorCode::bad_value("linearizable", value).into());
     }
     let consensus = &control.caller.primitives.consensus;
-    let lease = |state: &ClusterState| state.name_leases().get(&name).cloned();
-    let (held, index) = consensus.read_all(Freshness::Linearizable, lease).await?;
-    Ok(held.map(|NameLease { node, token, .. }| NameHolder {
+    let read_lease = |state: &ClusterState| state.name_leases().get(&name).cloned();
+    let (lease, index) = consensus.read_all(Freshness::Linearizable, read_lease).await?;
+    Ok(lease.map(|NameLease { node, token, .. }| NameHolder {
         node,
         epoch: Epoch(0),
         token: Some(token),
@@ -226,9 +232,9 @@ pub(super) async fn deregister_matching(
     }
     let query = NameQuery::all(request.terms);
     let command = NameCommand::DeregisterMatching { query };
-    let answer = control.command(Command::Name(command)).await?;
-    let CommandOutcome::Name(NameOutcome::Count(count)) = answer else {
-        return Err(unexpected(&answer));
+    let outcome = control.command(Command::Name(command)).await?;
+    let CommandOutcome::Name(NameOutcome::Count(count)) = outcome else {
+        return Err(unexpected(&outcome));
     };
     Ok(NamesReleased { count })
 }
@@ -236,9 +242,9 @@ pub(super) async fn deregister_matching(
 pub(super) async fn set(control: &Control, request: SetName) -> ApiResult<Revision> {
     let SetName { name, expected, metadata } = request;
     let command = NameCommand::SetMetadata { name, expected, metadata };
-    let answer = control.command(Command::Name(command)).await?;
-    let CommandOutcome::Name(NameOutcome::Revision(revision)) = answer else {
-        return Err(unexpected(&answer));
+    let outcome = control.command(Command::Name(command)).await?;
+    let CommandOutcome::Name(NameOutcome::Revision(revision)) = outcome else {
+        return Err(unexpected(&outcome));
     };
     Ok(Revision { revision })
 }
@@ -250,10 +256,10 @@ pub(super) async fn wait(control: &Control, request: WaitForName) -> ApiResult<N
     Ok(NameHolder { node, epoch, token, index: None })
 }
 
-fn check_name_count(names: usize) -> ApiResult<()> {
-    match names {
+fn check_name_count(count: usize) -> ApiResult<()> {
+    match count {
         1..=MAX_NAMES => Ok(()),
-        _ => Err(ErrorCode::bad_value("names", format!("{names} names")).into()),
+        _ => Err(ErrorCode::bad_value("names", format!("{count} names")).into()),
     }
 }
 
@@ -263,13 +269,13 @@ mod tests {
 
     #[test]
     fn error_for_one_name_does_not_deny_the_release_of_others() {
-        let failed = || Err(CommandError::NotRegistered { name: "b".parse().unwrap() });
+        let failure = || Err(CommandError::NotRegistered { name: "b".parse().unwrap() });
 
-        let some = released(vec![Ok(()), failed(), Ok(())]).unwrap_err();
-        let none = released(vec![failed()]).unwrap_err();
+        let partial_error = combine_release_outcomes(vec![Ok(()), failure(), Ok(())]).unwrap_err();
+        let total_error = combine_release_outcomes(vec![failure()]).unwrap_err();
 
-        assert_eq!(&*some.what, "2 of 3 names were released.");
-        assert_eq!(&*none.what, "Nothing was done.");
-        assert_eq!(released(vec![Ok(())]), Ok(()));
+        assert_eq!(&*partial_error.what, "2 of 3 names were released.");
+        assert_eq!(&*total_error.what, "Nothing was done.");
+        assert_eq!(combine_release_outcomes(vec![Ok(())]), Ok(()));
     }
 }

@@ -61,9 +61,10 @@ pub struct MemberDetails {
 
 pub(super) async fn get(control: &Control, request: GetNode) -> ApiResult<MemberDetails> {
     let views = control.view_now().await?;
-    let named = |node: &&NodeView| node.name == request.node || node.id.to_string() == request.node;
-    let mut found = views.nodes.iter().filter(named);
-    let (Some(node), None) = (found.next(), found.next()) else {
+    let is_requested =
+        |node: &&NodeView| node.name == request.node || node.id.to_string() == request.node;
+    let mut matches = views.nodes.iter().filter(is_requested);
+    let (Some(node), None) = (matches.next(), matches.next()) else {
         return Err(ErrorCode::bad_value("node", request.node).into());
     };
     let agents = views.agents.iter().filter(|agent| agent.node == Some(node.id));
@@ -138,32 +139,32 @@ pub struct WakeNode {
 
 pub(super) async fn revoke(control: &Control, request: RevokeMember) -> ApiResult<()> {
     precondition::check(control, Operation::Retire(request.node), request.force).await?;
-    precondition::handed_over(departure::drain(control, request.node).await, request.force)?;
-    control.done(Command::Revoke { node: request.node }).await
+    precondition::check_hand_over(departure::drain(control, request.node).await, request.force)?;
+    control.execute(Command::Revoke { node: request.node }).await
 }
 
 pub(super) async fn set_role(control: &Control, request: SetRole) -> ApiResult<()> {
-    control.done(Command::SetRole { node: request.node, role: request.role }).await
+    control.execute(Command::SetRole { node: request.node, role: request.role }).await
 }
 
 pub(super) async fn rename(control: &Control, request: RenameNode) -> ApiResult<()> {
-    control.done(Command::Rename { name: request.name }).await
+    control.execute(Command::Rename { name: request.name }).await
 }
 
 pub(super) async fn label(control: &Control, request: LabelNode) -> ApiResult<()> {
-    control.done(Command::SetLabels { labels: request.labels }).await
+    control.execute(Command::SetLabels { labels: request.labels }).await
 }
 
 pub(super) async fn programs(control: &Control, request: SetPrograms) -> ApiResult<()> {
-    control.done(Command::SetPrograms { programs: request.programs }).await
+    control.execute(Command::SetPrograms { programs: request.programs }).await
 }
 
 pub(super) async fn portable(control: &Control, request: SetPortable) -> ApiResult<()> {
-    control.done(Command::SetPortable { portable: request.portable }).await
+    control.execute(Command::SetPortable { portable: request.portable }).await
 }
 
 pub(super) async fn home(control: &Control, request: SetHome) -> ApiResult<()> {
-    control.done(Command::SetHome { home: request.home }).await
+    control.execute(Command::SetHome { home: request.home }).await
 }
 
 pub(super) async fn stop(control: &Control, request: StopNode) -> ApiResult<()> {
@@ -174,10 +175,10 @@ pub(super) async fn stop(control: &Control, request: StopNode) -> ApiResult<()> 
 
 pub(super) async fn wake(control: &Control, request: WakeNode) -> ApiResult<()> {
     let node = request.node;
-    let found = control.node.read(move |known| WakeTarget::find(known, node)).await?;
-    let target = found.ok_or(ErrorCode::UnknownNode { node })?;
-    let sent = control.node.parts.wake.wake(&target).await;
-    sent.map_err(|reason| ErrorCode::WakeRejected { reason }.into())
+    let lookup = control.node.read(move |state| WakeTarget::find(state, node)).await?;
+    let target = lookup.ok_or(ErrorCode::UnknownNode { node })?;
+    let result = control.node.parts.wake.wake(&target).await;
+    result.map_err(|reason| ErrorCode::WakeRejected { reason }.into())
 }
 
 /// Returns log lines, oldest first.
@@ -196,7 +197,7 @@ pub(super) async fn what_if(
     control: &Control,
     request: WhatIfLost,
 ) -> ApiResult<Vec<FailoverTargetView>> {
-    let lost = request.node;
-    let targets = control.node.read(move |node| node.failover_targets(lost)).await?;
-    targets.ok_or_else(|| ErrorCode::UnknownNode { node: lost }.into())
+    let lost_node = request.node;
+    let targets = control.node.read(move |node| node.failover_targets(lost_node)).await?;
+    targets.ok_or_else(|| ErrorCode::UnknownNode { node: lost_node }.into())
 }

@@ -10,7 +10,7 @@ use ts_rs::TS;
 
 use super::{
     ApiResult, ConfirmCode, Control, ErrorCode, InviteLink, Withdraw, core::unexpected, departure,
-    invite::typed, precondition,
+    invite::to_short_address, precondition,
 };
 use crate::Views;
 
@@ -113,39 +113,43 @@ pub struct Join {
 const HELLO_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(super) async fn request(control: &Control, request: RequestJoin) -> ApiResult<()> {
-    control.done(Command::Ask { peer: request.node }).await
+    control.execute(Command::Ask { peer: request.node }).await
 }
 
 pub(super) async fn withdraw(control: &Control, _: Withdraw) -> ApiResult<()> {
-    control.done(Command::Withdraw).await
+    control.execute(Command::Withdraw).await
 }
 
 pub(super) async fn confirm(control: &Control, _: ConfirmCode) -> ApiResult<()> {
-    control.done(Command::Confirm).await
+    control.execute(Command::Confirm).await
 }
 
 pub(super) async fn leave(control: &Control, request: LeaveCluster) -> ApiResult<()> {
     precondition::check(control, Operation::Leave, request.force).await?;
-    precondition::handed_over(departure::hand_over_own(control).await, request.force)?;
+    precondition::check_hand_over(
+        departure::hand_over_foreign_agents(control).await,
+        request.force,
+    )?;
     departure::transfer_vote(control).await;
-    control.done(Command::LeaveCluster).await
+    control.execute(Command::LeaveCluster).await
 }
 
 pub(super) async fn accept(control: &Control, request: Accept) -> ApiResult<()> {
-    let role = role(control, request.role).await?;
-    control.done(Command::Accept { node: request.node, role }).await
+    let role = role_or_default(control, request.role).await?;
+    control.execute(Command::Accept { node: request.node, role }).await
 }
 
 /// Returns the chosen role, or else the default role of a new member.
-async fn role(control: &Control, chosen: Option<Role>) -> ApiResult<Role> {
-    match chosen {
+async fn role_or_default(control: &Control, requested_role: Option<Role>) -> ApiResult<Role> {
+    match requested_role {
         Some(role) => Ok(role),
         None => Ok(control.view_now().await?.status.default_role),
     }
 }
 
-/// Returns the default role of an invited node: an open invite may already admit the second admin.
-fn role_of_guest(views: &Views) -> Role {
+/// Returns the default role of an invited node. It is at most operator while an open invite already
+/// admits an admin, because only the second node becomes an admin by default.
+fn default_invite_role(views: &Views) -> Role {
     let invites_admin = views.pairing.invites.iter().any(|invite| invite.role == Role::Admin);
     if invites_admin {
         Role::Operator.min(views.status.default_role)
@@ -155,7 +159,7 @@ fn role_of_guest(views: &Views) -> Role {
 }
 
 pub(super) async fn refuse(control: &Control, request: Refuse) -> ApiResult<()> {
-    control.done(Command::Refuse { node: request.node }).await
+    control.execute(Command::Refuse { node: request.node }).await
 }
 
 pub(super) async fn dial(control: &Control, request: Dial) -> ApiResult<Dialled> {
@@ -164,8 +168,8 @@ pub(super) async fn dial(control: &Control, request: Dial) -> ApiResult<Dialled>
 
 pub(super) async fn invite(control: &Control, request: Invite) -> ApiResult<InviteCreated> {
     let values = control.node.settings().values();
-    let age = values.invite_age.min(values.max_invite_age);
-    let ttl = request.ttl_ms.map_or(age, Duration::from_millis);
+    let default_ttl = values.invite_age.min(values.max_invite_age);
+    let ttl = request.ttl_ms.map_or(default_ttl, Duration::from_millis);
     if ttl.is_zero() || ttl > values.max_invite_age {
         return Err(ErrorCode::bad_value("ttl_ms", ttl.as_millis().to_string()).into());
     }
@@ -173,28 +177,30 @@ pub(super) async fn invite(control: &Control, request: Invite) -> ApiResult<Invi
     if addresses.is_empty() {
         return Err(ErrorCode::Unreachable { target: "the lobby of this node".into() }.into());
     }
-    let made = clock::wall();
+    let created_at = clock::wall();
     let role = match request.role {
         Some(role) => role,
-        None => role_of_guest(&*control.view_now().await?),
+        None => default_invite_role(&*control.view_now().await?),
     };
-    let done = control.command(Command::Invite { role, ttl }).await?;
-    let CommandOutcome::Invite { secret, id } = done else { return Err(unexpected(&done)) };
-    let addresses = addresses.iter().map(|address| typed(address)).collect();
+    let outcome = control.command(Command::Invite { role, ttl }).await?;
+    let CommandOutcome::Invite { secret, id } = outcome else { return Err(unexpected(&outcome)) };
+    let addresses = addresses.iter().map(|address| to_short_address(address)).collect();
     let link = InviteLink { host: control.node.id(), secret, addresses }.to_string();
     let ttl_ms = ttl.saturating_millis();
-    Ok(InviteCreated { role, link, id, expires: Wall(made.0.saturating_add(ttl_ms)) })
+    Ok(InviteCreated { role, link, id, expires: Wall(created_at.0.saturating_add(ttl_ms)) })
 }
 
-/// Omits loopback addresses if others exist: they are useless on a remote machine.
+/// Removes loopback addresses, which are useless on a remote machine, unless there are no others.
 fn without_loopback(addresses: Vec<String>) -> Vec<String> {
-    let is_loopback = |at: &String| at.starts_with("/ip4/127.") || at.starts_with("/ip6/::1/");
-    let (here, others): (Vec<_>, Vec<_>) = addresses.into_iter().partition(is_loopback);
-    if others.is_empty() { here } else { others }
+    let is_loopback =
+        |address: &String| address.starts_with("/ip4/127.") || address.starts_with("/ip6/::1/");
+    let (loopback_addresses, external_addresses): (Vec<_>, Vec<_>) =
+        addresses.into_iter().partition(is_loopback);
+    if external_addresses.is_empty() { loopback_addresses } else { external_addresses }
 }
 
 pub(super) async fn revoke_invite(control: &Control, request: RevokeInvite) -> ApiResult<()> {
-    control.done(Command::Uninvite { id: request.id }).await
+    control.execute(Command::Uninvite { id: request.id }).await
 }
 
 /// Dials the addresses of the invite until its host responds, waits for the handshake, and uses the
@@ -219,14 +225,14 @@ pub(super) async fn join(control: &Control, request: Join) -> ApiResult<()> {
         return Err(error);
     }
     let mut views = control.node.views();
-    let nearby =
+    let handshake =
         views.wait_for(|views| views.pairing.nearby.iter().any(|nearby| nearby.node == host));
-    match tokio::time::timeout(HELLO_TIMEOUT, nearby).await {
+    match tokio::time::timeout(HELLO_TIMEOUT, handshake).await {
         Ok(Ok(_)) => {}
         Ok(Err(_)) => return Err(ErrorCode::Stopping.into()),
         Err(_) => return Err(ErrorCode::Unreachable { target: host.to_string() }.into()),
     }
-    control.done(Command::UseInvite { host, secret }).await
+    control.execute(Command::UseInvite { host, secret }).await
 }
 
 #[cfg(test)]
@@ -237,8 +243,8 @@ mod tests {
     fn invite_gives_a_link_that_another_machine_can_use() {
         let addresses = ["10.0.0.1", "127.0.0.1"].map(|ip| format!("/ip4/{ip}/tcp/26839"));
 
-        let reported = without_loopback(addresses.into());
+        let link_addresses = without_loopback(addresses.into());
 
-        assert_eq!(reported, ["/ip4/10.0.0.1/tcp/26839"], "none of loopback");
+        assert_eq!(link_addresses, ["/ip4/10.0.0.1/tcp/26839"], "none of loopback");
     }
 }

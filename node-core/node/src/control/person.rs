@@ -17,7 +17,7 @@ use tokio::time::sleep;
 use ts_rs::TS;
 
 use super::{ApiResult, Control, ErrorCode, caller::Caller, core::key};
-use crate::work::balancer::Check;
+use crate::work::balancer::SchemaValidator;
 
 /// Asks people, and waits for an answer or the deadline. Without `options` and `schema` the answer is
 /// `true` to approve, or `false` to reject.
@@ -65,9 +65,10 @@ pub struct ListQuestions {
     pub question: Option<u64>,
 }
 
-/// Default time for an answer: people are not always at a computer.
+/// Default time for an answer; long, because people are not always at a computer.
 const ANSWER_TIMEOUT_MS: u64 = 60 * 60 * 1_000;
-/// Maximum time between two checks of an open question: a forced recovery replaces the Raft group.
+/// Maximum time between two checks of an open question. Polling is needed because a forced recovery
+/// replaces the Raft group that is being watched.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 pub(super) async fn ask(caller: &Caller, request: AskPerson) -> ApiResult<QuestionView> {
@@ -75,8 +76,8 @@ pub(super) async fn ask(caller: &Caller, request: AskPerson) -> ApiResult<Questi
     let command = QuestionCommand::Ask(Box::new(plan(caller, request).await?));
     let primitives = &caller.primitives.consensus;
     let group = primitives.open_group().await?;
-    let done = group.propose(command, key, PROPOSE_TIMEOUT).await?;
-    let ApplyResponse::Questions(QuestionResponse::Asked { question }) = done else {
+    let response = group.propose(command, key, PROPOSE_TIMEOUT).await?;
+    let ApplyResponse::Questions(QuestionResponse::Asked { question }) = response else {
         return Err(ProposeError::Unknown.into());
     };
     wait_for_end(primitives, group.cluster(), question).await
@@ -89,17 +90,18 @@ pub(super) async fn answer(control: &Control, request: AnswerQuestion) -> ApiRes
         state.questions().get(question).map(|question| question.plan.clone())
     };
     let (plan, _) = group.read_linearizable(PROPOSE_TIMEOUT, find).await?;
-    let plan = plan.ok_or_else(|| unknown(question))?;
+    let plan = plan.ok_or_else(|| unknown_question_error(question))?;
     control.authorise(plan.role).await?;
     let answer = answer.to_string();
     if let AnswerForm::Fields { schema } = &plan.form {
         let schema: Value = serde_json::from_str(schema).unwrap_or_default();
-        let fits = Check::new(&schema).and_then(|check| check.fits(&answer));
-        fits.map_err(|reason| ErrorCode::BadArguments { reason })?;
+        let validation = SchemaValidator::new(&schema).and_then(|check| check.validate(&answer));
+        validation.map_err(|reason| ErrorCode::BadArguments { reason })?;
     }
     let command = QuestionCommand::Answer { question, role: plan.role, answer };
     group.propose(command, None, PROPOSE_TIMEOUT).await?;
-    // The answer is committed, even if this node does not apply it in time.
+    // Wait until this node has applied the answer, so that the next read shows it. A failure is
+    // ignored, because the answer is already committed.
     drop(group.read_linearizable(PROPOSE_TIMEOUT, |_| ()).await);
     Ok(())
 }
@@ -113,13 +115,13 @@ pub(super) async fn questions(
         let questions = state.questions();
         let questions = questions.iter_open().chain(questions.iter_ended());
         let is_wanted =
-            |asked: &&PersonQuestion| request.question.is_none_or(|wanted| asked.id == wanted);
+            |question: &&PersonQuestion| request.question.is_none_or(|id| question.id == id);
         questions.filter(is_wanted).map(QuestionView::from).collect()
     };
     Ok(group.read_local(views).0)
 }
 
-/// Waits for the end of a question, on whichever node a person answers.
+/// Waits until a question is answered on any node, or expires.
 async fn wait_for_end(
     primitives: &Primitives,
     cluster: ClusterId,
@@ -138,7 +140,7 @@ async fn wait_for_end(
         };
         match group.read_local(find).0 {
             (Some(view), _) if view.state != QuestionState::Open => return Ok(view),
-            (None, true) => return Err(unknown(id).into()),
+            (None, true) => return Err(unknown_question_error(id).into()),
             // This node may not have applied the question yet.
             (Some(_), _) | (None, false) => {}
         }
@@ -169,12 +171,12 @@ async fn plan(caller: &Caller, request: AskPerson) -> ApiResult<QuestionPlan> {
     {
         return Err(ErrorCode::UnknownNode { node }.into());
     }
-    let anyone = if node.is_none() { Role::Operator } else { Role::Worker };
+    let default_role = if node.is_none() { Role::Operator } else { Role::Worker };
     Ok(QuestionPlan {
         text,
         form,
         agent: caller.agent().map(|agent| agent.name.clone()),
-        role: role.unwrap_or(anyone),
+        role: role.unwrap_or(default_role),
         node,
         timeout_ms: timeout_ms.unwrap_or(ANSWER_TIMEOUT_MS),
         default: default.map(|answer| answer.to_string()),
@@ -184,7 +186,7 @@ async fn plan(caller: &Caller, request: AskPerson) -> ApiResult<QuestionPlan> {
 /// Checks that a form can show all properties of a JSON Schema, and that the default answer fits.
 fn check_fields(schema: &Value, default: Option<&Value>) -> Result<(), String> {
     const TYPES: [&str; 4] = ["boolean", "integer", "number", "string"];
-    let check = Check::new(schema)?;
+    let check = SchemaValidator::new(schema)?;
     let properties = schema.get("properties").and_then(Value::as_object);
     let properties = properties.ok_or("the schema describes no object with properties")?;
     let is_simple = |property: &Value| {
@@ -194,10 +196,10 @@ fn check_fields(schema: &Value, default: Option<&Value>) -> Result<(), String> {
     if let Some((name, _)) = properties.iter().find(|(_, property)| !is_simple(property)) {
         return Err(format!("the type of the property {name} is none of {}", TYPES.join(", ")));
     }
-    default.map_or(Ok(()), |answer| check.fits(&answer.to_string()))
+    default.map_or(Ok(()), |answer| check.validate(&answer.to_string()))
 }
 
-fn unknown(question: u64) -> ProposeError {
+fn unknown_question_error(question: u64) -> ProposeError {
     ProposeError::Refused(QuestionError::Unknown { question }.into())
 }
 

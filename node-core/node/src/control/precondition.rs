@@ -32,9 +32,9 @@ pub(super) async fn check(control: &Control, operation: Operation, force: bool) 
     }
 }
 
-/// Returns the result of the hand-over before a departure; a forced departure proceeds after an
-/// incomplete one.
-pub(super) fn handed_over(result: ApiResult<()>, force: bool) -> ApiResult<()> {
+/// Checks the result of the hand-over before a departure. With `force`, an incomplete hand-over is
+/// not an error.
+pub(super) fn check_hand_over(result: ApiResult<()>, force: bool) -> ApiResult<()> {
     match result {
         Err(error) if force && matches!(error.cause, ErrorCode::HandOverIncomplete { .. }) => {
             Ok(())

@@ -1,4 +1,4 @@
-//! Requests that have the same fields, and those without fields.
+//! Macro that declares several requests with the same fields, and the requests without fields.
 
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;

@@ -31,8 +31,9 @@ use crate::{
 /// Difference between two views.
 #[derive(Debug, Default, PartialEq)]
 pub(super) struct RowChanges {
+    /// New rows in full, and the changed fields of existing rows.
     pub(super) rows: Vec<Value>,
-    /// Changed fields of known rows, where only numbers changed.
+    /// Changed fields of existing rows in which only numbers changed.
     pub(super) numbers: Vec<Value>,
     pub(super) removed: Vec<String>,
     /// `true` if `rows` replaces all earlier rows.
@@ -56,15 +57,17 @@ impl RowChanges {
 /// Returns the changes of `topic` since `before`; `None` yields all rows.
 pub(super) fn changes(topic: &Topic, before: Option<&Views>, now: &Views) -> RowChanges {
     match topic {
-        Topic::Status => table(before.map(|views| from_ref(&views.status)), from_ref(&now.status)),
-        Topic::Pairing => {
-            table(before.map(|views| from_ref(&views.pairing)), from_ref(&now.pairing))
+        Topic::Status => {
+            diff_table(before.map(|views| from_ref(&views.status)), from_ref(&now.status))
         }
-        Topic::Nodes => table(before.map(|views| &*views.nodes), &now.nodes),
-        Topic::Agents => table(before.map(|views| &*views.agents), &now.agents),
-        Topic::Traffic => table(before.map(|views| &*views.traffic), &now.traffic),
-        Topic::Alerts => table(before.map(|views| &*views.alerts), &now.alerts),
-        Topic::Events => stream(before.map(|views| &*views.events), &now.events),
+        Topic::Pairing => {
+            diff_table(before.map(|views| from_ref(&views.pairing)), from_ref(&now.pairing))
+        }
+        Topic::Nodes => diff_table(before.map(|views| &*views.nodes), &now.nodes),
+        Topic::Agents => diff_table(before.map(|views| &*views.agents), &now.agents),
+        Topic::Traffic => diff_table(before.map(|views| &*views.traffic), &now.traffic),
+        Topic::Alerts => diff_table(before.map(|views| &*views.alerts), &now.alerts),
+        Topic::Events => diff_stream(before.map(|views| &*views.events), &now.events),
         Topic::Logs { .. } | Topic::Names { .. } | Topic::Settings { .. } => RowChanges::default(),
     }
 }
@@ -89,53 +92,54 @@ pub(super) fn row<R: TopicRow>(row: &R) -> Value {
 }
 
 /// Compares two tables, in which rows appear, change and disappear.
-fn table<R: TopicRow>(before: Option<&[R]>, now: &[R]) -> RowChanges {
+fn diff_table<R: TopicRow>(before: Option<&[R]>, now: &[R]) -> RowChanges {
     let Some(before) = before else {
         let rows = now.iter().map(row).collect();
         return RowChanges { rows, is_snapshot: true, ..RowChanges::default() };
     };
-    let mut gone: BTreeMap<R::Key, &R> = before.iter().map(|old| (old.key(), old)).collect();
+    let mut old_rows: BTreeMap<R::Key, &R> = before.iter().map(|old| (old.key(), old)).collect();
     let mut changes = RowChanges::default();
     for new in now {
-        match gone.remove(&new.key()) {
+        match old_rows.remove(&new.key()) {
             None => changes.rows.push(row(new)),
             Some(old) if old == new => {}
             Some(old) => {
                 let before = row(old);
                 let now = row(new);
-                let numbers = numbers_differ(&before, &now);
-                match fields(&before, now) {
-                    Ok(changed) if numbers => changes.numbers.push(changed),
-                    Ok(changed) => changes.rows.push(changed),
-                    Err(whole) => {
+                let is_numeric_change = differs_only_in_numbers(&before, &now);
+                match diff_fields(&before, now) {
+                    Ok(changed_fields) if is_numeric_change => changes.numbers.push(changed_fields),
+                    Ok(changed_fields) => changes.rows.push(changed_fields),
+                    Err(full_row) => {
+                        // A patch cannot delete a field, so remove the row and send it again.
                         changes.removed.push(new.key().to_string());
-                        changes.rows.push(whole);
+                        changes.rows.push(full_row);
                     }
                 }
             }
         }
     }
-    changes.removed.extend(gone.into_keys().map(|key| key.to_string()));
+    changes.removed.extend(old_rows.into_keys().map(|key| key.to_string()));
     changes
 }
 
 /// Returns `true` if two different values differ only in numbers.
-fn numbers_differ(old: &Value, new: &Value) -> bool {
+fn differs_only_in_numbers(old: &Value, new: &Value) -> bool {
     match (old, new) {
         (Value::Number(_), Value::Number(_)) => true,
         (Value::Object(old), Value::Object(new)) => {
             old.len() == new.len()
-                && old.iter().zip(new).all(|((field, old), (other, new))| {
-                    field == other && (old == new || numbers_differ(old, new))
+                && old.iter().zip(new).all(|((field, old), (new_field, new))| {
+                    field == new_field && (old == new || differs_only_in_numbers(old, new))
                 })
         }
         _ => false,
     }
 }
 
-/// Returns the `id` and the changed fields of a row; the whole row as an error if a field of `old`
-/// disappeared.
-fn fields(old: &Value, mut new: Value) -> Result<Value, Value> {
+/// Returns the `id` and the changed fields of a row. If a field of `old` has disappeared, returns
+/// the whole row as `Err`.
+fn diff_fields(old: &Value, mut new: Value) -> Result<Value, Value> {
     let (Some(before), Some(now)) = (old.as_object(), new.as_object_mut()) else {
         return Err(new);
     };
@@ -148,20 +152,20 @@ fn fields(old: &Value, mut new: Value) -> Result<Value, Value> {
 
 /// Compares two windows of a stream, in which rows appear but never change. Rows that left the
 /// window are not removed.
-fn stream<R: TopicRow>(before: Option<&[R]>, now: &[R]) -> RowChanges {
-    let Some(before) = before else { return table(None, now) };
-    let old: BTreeSet<R::Key> = before.iter().map(TopicRow::key).collect();
-    let fresh: Vec<&R> = now.iter().filter(|new| !old.contains(&new.key())).collect();
-    // Without an overlap, rows may have been missed: the subscriber starts again.
-    let whole = !old.is_empty() && fresh.len() == now.len() && !now.is_empty();
+fn diff_stream<R: TopicRow>(before: Option<&[R]>, now: &[R]) -> RowChanges {
+    let Some(before) = before else { return diff_table(None, now) };
+    let old_keys: BTreeSet<R::Key> = before.iter().map(TopicRow::key).collect();
+    let new_rows: Vec<&R> = now.iter().filter(|new| !old_keys.contains(&new.key())).collect();
+    // If the windows do not overlap, rows may have been missed, so send a snapshot.
+    let is_snapshot = !old_keys.is_empty() && new_rows.len() == now.len() && !now.is_empty();
     RowChanges {
-        rows: fresh.into_iter().map(row).collect(),
-        is_snapshot: whole,
+        rows: new_rows.into_iter().map(row).collect(),
+        is_snapshot,
         ..RowChanges::default()
     }
 }
 
-/// Implements [`TopicRow`]; a row `as` another type is converted only when it is sent.
+/// Implements [`TopicRow`]. With `as Type`, the row is converted to that type only when it is sent.
 macro_rules! keys {
     ($($row:ty $(as $sent:ty)?, $key:ty: |$view:ident| $value:expr;)*) => {$(
         impl TopicRow for $row {

@@ -76,7 +76,7 @@ pub struct ScheduleStarted {
     pub task: u64,
 }
 
-/// Schedule.
+/// Schedule with its next planned time and its latest runs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct ScheduleView {
     pub name: Name,
@@ -85,7 +85,7 @@ pub struct ScheduleView {
     pub missed: MissedRule,
     pub overlap: OverlapRule,
     pub alone: AloneRule,
-    /// Time after which a run is ended, in milliseconds; `None`: 30 days.
+    /// Time after which a run is aborted, in milliseconds; `None` means 30 days.
     pub timeout_ms: Option<u64>,
     /// Command line of the job, or method and capabilities of the task.
     pub work: String,
@@ -100,14 +100,14 @@ pub struct ScheduleView {
 pub(super) async fn add(control: &Control, request: AddSchedule) -> ApiResult<ScheduleAdded> {
     let AddSchedule { name, cron, zone, missed, overlap, alone, work } = request;
     // A system without a time zone uses UTC.
-    let local = || iana_time_zone::get_timezone().unwrap_or_else(|_| "UTC".to_owned());
-    let zone = zone.unwrap_or_else(local);
+    let local_zone = || iana_time_zone::get_timezone().unwrap_or_else(|_| "UTC".to_owned());
+    let zone = zone.unwrap_or_else(local_zone);
     let now = clock::wall();
     let next = Calendar::new(&cron, &zone).and_then(|calendar| calendar.next(now));
     let next = next.map_err(|error| ErrorCode::BadArguments { reason: error.to_string() })?;
     let task = match work {
         ScheduledWork::Job(job) => job_task(&job, control.node.id(), alone)?,
-        ScheduledWork::Task(task) => task.task(None, &control.caller)?,
+        ScheduledWork::Task(task) => task.into_task(None, &control.caller)?,
     };
     let task = NewTask { session: Some(name.clone()), ..task };
     let plan = Box::new(SchedulePlan { cron, zone: zone.clone(), missed, overlap, task, alone });
@@ -139,15 +139,16 @@ pub(super) async fn run(control: &Control, request: RunSchedule) -> ApiResult<Sc
 /// Proposes a change, and waits until this node has applied it.
 async fn propose(control: &Control, command: ScheduleCommand) -> ApiResult<ScheduleResponse> {
     let group = control.node.primitives().open_group().await?;
-    let ApplyResponse::Schedules(done) = group.propose(command, None, PROPOSE_TIMEOUT).await?
+    let ApplyResponse::Schedules(response) = group.propose(command, None, PROPOSE_TIMEOUT).await?
     else {
         return Err(ProposeError::Unknown.into());
     };
-    // The change is committed, even if this node does not apply it in time.
+    // Wait until this node has applied the change, so that the next read shows it. A failure is
+    // ignored, because the change is already committed.
     if !group.has_overlay() {
         drop(group.read_linearizable(PROPOSE_TIMEOUT, |_| ()).await);
     }
-    Ok(done)
+    Ok(response)
 }
 
 /// Returns the task that runs a job, on another computer if the first one is lost.

@@ -79,7 +79,7 @@ pub struct FreezePlacement {
 }
 
 pub(super) async fn cordon(control: &Control, request: CordonNode) -> ApiResult<()> {
-    control.done(Command::Cordon { node: request.node, on: request.on }).await
+    control.execute(Command::Cordon { node: request.node, on: request.on }).await
 }
 
 pub(super) async fn drain(control: &Control, request: DrainNode) -> ApiResult<()> {
@@ -87,11 +87,11 @@ pub(super) async fn drain(control: &Control, request: DrainNode) -> ApiResult<()
     let deadline = request
         .deadline_ms
         .map_or_else(|| control.node.settings().values().drain_deadline, Duration::from_millis);
-    control.done(Command::Drain { node: request.node, deadline }).await
+    control.execute(Command::Drain { node: request.node, deadline }).await
 }
 
 pub(super) async fn freeze(control: &Control, request: FreezePlacement) -> ApiResult<()> {
-    control.done(Command::Freeze { on: request.on }).await
+    control.execute(Command::Freeze { on: request.on }).await
 }
 
 pub(super) async fn preview(control: &Control, _: PreviewRebalance) -> ApiResult<RebalancePreview> {
@@ -102,7 +102,7 @@ pub(super) async fn start(control: &Control, request: StartRebalance) -> ApiResu
     let values = control.node.settings().values();
     let interval = request.interval_ms.map_or(values.move_interval, Duration::from_millis);
     let moves = request.moves;
-    control.done(Command::Rebalance(Rebalance::Start { moves, interval })).await
+    control.execute(Command::Rebalance(Rebalance::Start { moves, interval })).await
 }
 
 pub(super) async fn steer(control: &Control, request: SteerRebalance) -> ApiResult<()> {
@@ -111,7 +111,7 @@ pub(super) async fn steer(control: &Control, request: SteerRebalance) -> ApiResu
         RebalanceStep::Resume => Rebalance::Resume,
         RebalanceStep::Abort => Rebalance::Abort,
     };
-    control.done(Command::Rebalance(command)).await
+    control.execute(Command::Rebalance(command)).await
 }
 
 pub(super) async fn status(control: &Control, _: GetRebalance) -> ApiResult<Option<PlanView>> {

@@ -26,7 +26,7 @@ pub struct RemoveSecret {
 
 pub(super) async fn set(control: &Control, request: SetSecret) -> ApiResult<()> {
     let SetSecret { name, value } = request;
-    control.done(Command::SetSecret { name, value }).await
+    control.execute(Command::SetSecret { name, value }).await
 }
 
 pub(super) async fn list(control: &Control, _: ListSecrets) -> ApiResult<Vec<SecretView>> {
@@ -34,5 +34,5 @@ pub(super) async fn list(control: &Control, _: ListSecrets) -> ApiResult<Vec<Sec
 }
 
 pub(super) async fn remove(control: &Control, request: RemoveSecret) -> ApiResult<()> {
-    control.done(Command::RemoveSecret { name: request.name }).await
+    control.execute(Command::RemoveSecret { name: request.name }).await
 }

@@ -130,29 +130,29 @@ pub struct AssessParticipant {
     pub efficiency: u8,
 }
 
-/// Longest wait of a command.
-const LONGEST_WAIT: Duration = Duration::from_hours(1);
+/// Maximum time for which a command waits for the end of a session.
+const MAX_WAIT: Duration = Duration::from_hours(1);
 
 pub(super) async fn start(caller: &Caller, request: StartSession) -> ApiResult<SessionStarted> {
-    let wait = wait_time("wait_ms", request.wait_ms.unwrap_or(0), LONGEST_WAIT)?;
+    let wait = wait_time("wait_ms", request.wait_ms.unwrap_or(0), MAX_WAIT)?;
     let key = key(request.key.clone())?;
     let sessions = &caller.session_client;
-    let requester = caller.name(request.session.clone())?;
-    let plan = SessionPlan { requester, ..plan(sessions, request).await? };
-    let done = sessions.propose(SessionCommand::Start(Box::new(plan)), key).await?;
-    let SessionResponse::Started { session } = done else { return Err(unexpected(&done)) };
+    let requester = caller.acting_name(request.session.clone())?;
+    let plan = SessionPlan { requester, ..build_plan(sessions, request).await? };
+    let response = sessions.propose(SessionCommand::Start(Box::new(plan)), key).await?;
+    let SessionResponse::Started { session } = response else { return Err(unexpected(&response)) };
     let view = if wait.is_zero() { None } else { sessions.session(session, wait).await? };
     Ok(SessionStarted { session, view })
 }
 
 pub(super) async fn get(caller: &Caller, request: GetSession) -> ApiResult<SessionView> {
     let session = request.session;
-    found(session, caller.session_client.session(session, Duration::ZERO).await?)
+    view_or_error(session, caller.session_client.session(session, Duration::ZERO).await?)
 }
 
 pub(super) async fn wait_for(caller: &Caller, request: WaitForSession) -> ApiResult<SessionView> {
-    let wait = wait_time("wait_ms", request.wait_ms.unwrap_or(60_000), LONGEST_WAIT)?;
-    found(request.session, caller.session_client.session(request.session, wait).await?)
+    let wait = wait_time("wait_ms", request.wait_ms.unwrap_or(60_000), MAX_WAIT)?;
+    view_or_error(request.session, caller.session_client.session(request.session, wait).await?)
 }
 
 pub(super) async fn list(control: &Control, _: ListSessions) -> ApiResult<Vec<SessionRow>> {
@@ -166,13 +166,13 @@ pub(super) async fn cancel(control: &Control, request: CancelSession) -> ApiResu
 }
 
 pub(super) async fn answer(caller: &Caller, request: AnswerInSession) -> ApiResult<()> {
-    let AnswerInSession { session, round, agent, answer: word } = request;
+    let AnswerInSession { session, round, agent, answer } = request;
     let reason = || "an agent speaks: say which".to_owned();
-    let agent = caller.name(agent)?;
+    let agent = caller.acting_name(agent)?;
     let agent = agent.ok_or_else(|| ErrorCode::BadArguments { reason: reason() })?;
     let instance = caller.session_client.local_instance(&agent);
     let epoch = instance.ok_or_else(|| ErrorCode::NotRunningHere { name: agent.clone() })?.epoch;
-    let command = SessionCommand::Answer { session, round, agent, epoch, word: word.to_string() };
+    let command = SessionCommand::Answer { session, round, agent, epoch, word: answer.to_string() };
     caller.session_client.propose(command, None).await?;
     Ok(())
 }
@@ -196,32 +196,36 @@ pub(super) async fn protocols(_: &Control, _: ListProtocols) -> ApiResult<Vec<Pr
     Ok(PROTOCOLS.iter().map(ProtocolView::from).collect())
 }
 
-async fn plan(sessions: &SessionClient, request: StartSession) -> ApiResult<SessionPlan> {
+/// Builds the plan of a session: resolves the participants, and fills in defaults.
+async fn build_plan(sessions: &SessionClient, request: StartSession) -> ApiResult<SessionPlan> {
     let names = match (request.participants, request.capabilities) {
         (Some(names), None) => names,
-        (None, Some(all)) => sessions.messages().capable(all).await?,
+        (None, Some(capabilities)) => {
+            sessions.messages().agents_with_capabilities(capabilities).await?
+        }
         (Some(_), Some(_)) | (None, None) => {
             let reason = "either participants or capabilities".to_owned();
             return Err(ErrorCode::BadArguments { reason }.into());
         }
     };
-    let all = names.iter().chain(&request.spares).cloned().collect();
-    if let Some(name) = sessions.unknown(all).await? {
+    let all_names = names.iter().chain(&request.spares).cloned().collect();
+    if let Some(name) = sessions.find_unknown_agent(all_names).await? {
         return Err(ErrorCode::UnknownAgent { name }.into());
     }
     let mut options = request.options;
-    let with_prices = protocol(&request.protocol)
-        .filter(|described| described.options.iter().any(|option| option.name == "prices"));
-    if let Some(described) = with_prices
+    let priced_protocol = protocol(&request.protocol)
+        .filter(|description| description.options.iter().any(|option| option.name == "prices"));
+    if let Some(description) = priced_protocol
         && options.get("prices").is_none_or(String::is_empty)
     {
         let prices = sessions.token_prices(names.clone()).await?;
-        let stated = BTreeMap::from([("prices".to_owned(), prices)]);
-        // Without a budget of credits, a mistake in the metadata of an agent prevents no session.
+        let price_option = BTreeMap::from([("prices".to_owned(), prices)]);
+        // The prices come from the metadata of the agents. Invalid prices fail the session only if
+        // it has a budget (`credits`); otherwise they are left out.
         if options.contains_key("credits")
-            || SessionOptions::new(described.options, &stated).is_ok()
+            || SessionOptions::new(description.options, &price_option).is_ok()
         {
-            options.extend(stated);
+            options.extend(price_option);
         }
     }
     let instances: Vec<_> = names.iter().map(|name| sessions.agent_instance(name)).collect();
@@ -231,7 +235,7 @@ async fn plan(sessions: &SessionClient, request: StartSession) -> ApiResult<Sess
     plan.options = options;
     plan.spares = request.spares;
     plan.timeout_ms = request.timeout_ms.unwrap_or(plan.timeout_ms);
-    // The limit for a response must not exceed the limit for the session.
+    // The default timeout for a response is capped at the timeout of the session.
     plan.answer_timeout_ms =
         request.answer_timeout_ms.unwrap_or_else(|| plan.answer_timeout_ms.min(plan.timeout_ms));
     plan.quorum_percent = request.quorum_percent;
@@ -243,6 +247,6 @@ async fn plan(sessions: &SessionClient, request: StartSession) -> ApiResult<Sess
     Ok(plan)
 }
 
-fn found(session: u64, view: Option<SessionView>) -> ApiResult<SessionView> {
+fn view_or_error(session: u64, view: Option<SessionView>) -> ApiResult<SessionView> {
     view.ok_or_else(|| SessionError::UnknownSession { session }.into())
 }

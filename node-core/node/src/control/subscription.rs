@@ -52,28 +52,30 @@ struct FrameWriter {
     id: u64,
     topic: &'static str,
     seq: u64,
-    /// Time of the next keep-alive frame.
-    silence_ends: Instant,
+    /// Time at which a keep-alive frame is due, unless another frame is sent before.
+    keep_alive_at: Instant,
 }
 
-/// Changes of names, in order.
+/// Feed of the changes of names, in order.
 #[derive(Debug)]
 struct NameFeed {
     frames: FrameWriter,
     prefix: String,
     /// Number of the last sent change; `None` before the snapshot.
-    place: Option<u64>,
-    heads: watch::Receiver<u64>,
+    cursor: Option<u64>,
+    /// Number of the newest change in the registry.
+    head_receiver: watch::Receiver<u64>,
 }
 
-/// Versions of the settings, in order.
+/// Feed of the versions of the settings, in order.
 #[derive(Debug)]
 struct SettingsFeed {
     frames: FrameWriter,
     /// Version that the subscriber starts after; `None` for future versions only.
     after: Option<u64>,
     /// Last sent version; `None` before the snapshot.
-    place: Option<u64>,
+    cursor: Option<u64>,
+    /// Newest version of the settings.
     versions: watch::Receiver<u64>,
 }
 
@@ -93,12 +95,12 @@ impl Subscription {
             Topic::Names { prefix } => TopicFeed::Names(NameFeed {
                 frames,
                 prefix,
-                place: None,
-                heads: node.names.clone(),
+                cursor: None,
+                head_receiver: node.names.clone(),
             }),
             Topic::Settings { after } => {
                 let versions = node.settings().version();
-                TopicFeed::Settings(SettingsFeed { frames, after, place: None, versions })
+                TopicFeed::Settings(SettingsFeed { frames, after, cursor: None, versions })
             }
             table @ (Topic::Status
             | Topic::Nodes
@@ -146,33 +148,36 @@ impl TopicFeed {
 
 impl NameFeed {
     async fn next(&mut self, node: &NodeHandle) -> Option<Frame> {
-        let Some(mut place) = self.place else {
-            self.place = Some(*self.heads.borrow_and_update());
+        let Some(mut cursor) = self.cursor else {
+            self.cursor = Some(*self.head_receiver.borrow_and_update());
             return Some(self.frames.frame(RowChanges::snapshot()));
         };
         loop {
-            self.heads.mark_unchanged();
+            self.head_receiver.mark_unchanged();
             let prefix = self.prefix.clone();
-            let look = move |node: &Node| node.registry().changes().after(place, &prefix);
-            let (changes, next) = node.read(look).await.ok()?;
-            let moved = std::mem::replace(&mut place, next) != next;
-            self.place = Some(place);
+            let read_changes = move |node: &Node| node.registry().changes().after(cursor, &prefix);
+            let (changes, next) = node.read(read_changes).await.ok()?;
+            let has_advanced = std::mem::replace(&mut cursor, next) != next;
+            self.cursor = Some(cursor);
             if !changes.is_empty() {
                 return Some(self.frames.frame(name_rows(&changes)));
             }
-            if !moved && let Some(silence) = self.frames.wait(&mut self.heads).await? {
-                return Some(silence);
+            if !has_advanced
+                && let Some(keep_alive) = self.frames.wait(&mut self.head_receiver).await?
+            {
+                return Some(keep_alive);
             }
         }
     }
 }
 
-/// Returns the rows of name changes; a gap makes them a snapshot.
+/// Returns the rows of name changes. If the changes include a gap, the rows are marked as a
+/// snapshot.
 pub(super) fn name_rows(changes: &[ChangeView]) -> RowChanges {
-    let whole = changes.iter().any(|change| matches!(change.change, ChangeKind::Gap { .. }));
+    let has_gap = changes.iter().any(|change| matches!(change.change, ChangeKind::Gap { .. }));
     RowChanges {
         rows: changes.iter().map(rows::row).collect(),
-        is_snapshot: whole,
+        is_snapshot: has_gap,
         ..RowChanges::default()
     }
 }
@@ -181,20 +186,20 @@ impl SettingsFeed {
     async fn next(&mut self, node: &NodeHandle) -> Option<Frame> {
         loop {
             let head = *self.versions.borrow_and_update();
-            let whole = self.place.is_none();
-            let place = self.place.unwrap_or_else(|| self.after.unwrap_or(head));
-            let fresh = node.settings().versions(place);
-            self.place = Some(fresh.last().map_or(place, |version| version.version));
-            if whole || !fresh.is_empty() {
-                let rows = fresh.iter().map(rows::row).collect();
+            let is_snapshot = self.cursor.is_none();
+            let cursor = self.cursor.unwrap_or_else(|| self.after.unwrap_or(head));
+            let new_versions = node.settings().versions(cursor);
+            self.cursor = Some(new_versions.last().map_or(cursor, |version| version.version));
+            if is_snapshot || !new_versions.is_empty() {
+                let rows = new_versions.iter().map(rows::row).collect();
                 return Some(self.frames.frame(RowChanges {
                     rows,
-                    is_snapshot: whole,
+                    is_snapshot,
                     ..RowChanges::default()
                 }));
             }
-            if let Some(silence) = self.frames.wait(&mut self.versions).await? {
-                return Some(silence);
+            if let Some(keep_alive) = self.frames.wait(&mut self.versions).await? {
+                return Some(keep_alive);
             }
         }
     }
@@ -202,25 +207,27 @@ impl SettingsFeed {
 
 impl FrameWriter {
     fn new(id: u64, topic: &Topic) -> Self {
-        let silence_ends = Instant::now() + Subscription::SILENCE_TIMEOUT;
-        Self { id, topic: topic.name(), seq: 0, silence_ends }
+        let keep_alive_at = Instant::now() + Subscription::SILENCE_TIMEOUT;
+        Self { id, topic: topic.name(), seq: 0, keep_alive_at }
     }
 
     fn frame(&mut self, changes: RowChanges) -> Frame {
         self.seq += 1;
-        self.silence_ends = Instant::now() + Subscription::SILENCE_TIMEOUT;
-        let RowChanges { rows, removed, is_snapshot: whole, .. } = changes;
+        self.keep_alive_at = Instant::now() + Subscription::SILENCE_TIMEOUT;
+        let RowChanges { rows, removed, is_snapshot, .. } = changes;
         let id = self.id;
         let seq = self.seq;
         let topic = self.topic.to_owned();
         let rows = FrameRows { id, topic, seq, at: clock::wall(), rows, removed };
-        if whole { Frame::Snapshot(rows) } else { Frame::Patch(rows) }
+        if is_snapshot { Frame::Snapshot(rows) } else { Frame::Patch(rows) }
     }
 
-    /// Waits for a change of `head`; returns a keep-alive frame if the silence ends first, and the
-    /// outer `None` if no change can follow.
+    /// Waits for a change of `head`.
+    ///
+    /// Returns `Some(None)` after a change, `Some(Some(frame))` if a keep-alive frame is due first,
+    /// and `None` if the sender of `head` is gone.
     async fn wait(&mut self, head: &mut watch::Receiver<u64>) -> Option<Option<Frame>> {
-        match timeout_at(self.silence_ends, head.changed()).await {
+        match timeout_at(self.keep_alive_at, head.changed()).await {
             Ok(changed) => changed.ok().map(|()| None),
             Err(Elapsed { .. }) => Some(Some(self.frame(RowChanges::default()))),
         }
@@ -233,15 +240,15 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn idle_name_and_setting_subscriptions_get_an_empty_patch() {
-        let (head, mut heads) = watch::channel(3);
+        let (head, mut head_receiver) = watch::channel(3);
         let mut frames = FrameWriter::new(1, &Topic::Settings { after: None });
         let start = Instant::now();
 
-        let silence = frames.wait(&mut heads).await;
+        let keep_alive = frames.wait(&mut head_receiver).await;
 
-        let Some(Some(Frame::Patch(rows))) = silence else { panic!("{silence:?}") };
+        let Some(Some(Frame::Patch(rows))) = keep_alive else { panic!("{keep_alive:?}") };
         assert_eq!((start.elapsed(), rows.rows.len()), (Subscription::SILENCE_TIMEOUT, 0));
         head.send_replace(4);
-        assert_eq!(frames.wait(&mut heads).await, Some(None));
+        assert_eq!(frames.wait(&mut head_receiver).await, Some(None));
     }
 }

@@ -19,9 +19,9 @@ use super::{
     ApiResult, Control, ErrorCode,
     caller::Caller,
     core::{up_to, wait_time},
-    message::open_method,
+    message::reject_reserved_method,
 };
-use crate::work::balancer::Check;
+use crate::work::balancer::SchemaValidator;
 
 pub use balancer::*;
 
@@ -135,19 +135,22 @@ pub struct TasksCancelled {
 
 /// Longest wait for tasks.
 const MAX_WAIT: Duration = Duration::from_mins(10);
-/// Default and maximum number of listed tasks.
-const LIST_LIMITS: (u32, u32) = (100, 1_000);
+/// Default number of listed tasks.
+const DEFAULT_LIST_LIMIT: u32 = 100;
+/// Maximum number of listed tasks.
+const MAX_LIST_LIMIT: u32 = 1_000;
 
 /// Submits tasks; the caller pays.
 pub(super) async fn submit(caller: &Caller, request: SubmitTasks) -> ApiResult<TasksSubmitted> {
     let SubmitTasks { tasks, session, traceparent } = request;
-    let session = caller.name(session)?;
+    let session = caller.acting_name(session)?;
     let trace = traceparent.or(caller.trace);
-    // Set after the key, whose repetition may belong to another trace.
-    let task = |request: NewTaskRequest| -> ApiResult<NewTask> {
-        Ok(NewTask { trace, ..request.task(session.clone(), caller)? })
+    // The trace is set after the idempotency key has been derived from the task, because a retry
+    // with the same key may belong to another trace.
+    let to_task = |request: NewTaskRequest| -> ApiResult<NewTask> {
+        Ok(NewTask { trace, ..request.into_task(session.clone(), caller)? })
     };
-    let tasks: ApiResult<Vec<NewTask>> = tasks.into_iter().map(task).collect();
+    let tasks: ApiResult<Vec<NewTask>> = tasks.into_iter().map(to_task).collect();
     Ok(TasksSubmitted { tasks: caller.task_client.submit(tasks?).await? })
 }
 
@@ -157,7 +160,7 @@ pub(super) async fn get(caller: &Caller, request: GetTask) -> ApiResult<TaskView
 
 pub(super) async fn list(control: &Control, request: ListTasks) -> ApiResult<TaskPage> {
     let ListTasks { queue, state, before, limit } = request;
-    let limit = up_to("limit", limit.unwrap_or(LIST_LIMITS.0), LIST_LIMITS.1)?;
+    let limit = up_to("limit", limit.unwrap_or(DEFAULT_LIST_LIMIT), MAX_LIST_LIMIT)?;
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
     Ok(control.caller.task_client.list(&TaskFilter { queue, state, before, limit })?)
 }
@@ -186,7 +189,8 @@ fn check_task_count(tasks: Vec<u64>) -> ApiResult<Vec<u64>> {
 }
 
 impl NewTaskRequest {
-    pub(super) fn task(self, session: Option<Name>, caller: &Caller) -> ApiResult<NewTask> {
+    /// Validates the request, and converts it to a task that `caller` submits.
+    pub(super) fn into_task(self, session: Option<Name>, caller: &Caller) -> ApiResult<NewTask> {
         let Self {
             capabilities,
             method,
@@ -200,17 +204,17 @@ impl NewTaskRequest {
             check,
         } = self;
         let agent = caller.agent();
-        let key = key.as_ref().map(checked).transpose()?;
+        let key = key.as_ref().map(validate_key).transpose()?;
         if capabilities.iter().any(|capability| capability == JobQueue::WORD) {
-            // Agents submit tasks, but start no programs.
+            // The job queue is closed to tasks, because agents may submit tasks but must not start
+            // programs.
             let reason = "a task is no job: `job.run` and `schedule.add` run commands".to_owned();
             return Err(ErrorCode::BadArguments { reason }.into());
         }
         let task = NewTask {
             queue: queue(&capabilities)?,
             payload: TaskPayload::Call {
-                method: open_method(method)?,
-                // `null` becomes empty.
+                method: reject_reserved_method(method)?,
                 params: if params.is_null() { String::new() } else { params.to_string() },
             },
             priority,
@@ -221,7 +225,7 @@ impl NewTaskRequest {
             session,
             pay: pay
                 .map(|max| Pay { max, by: agent.map(|agent| (agent.name.clone(), agent.epoch)) }),
-            check: check.as_ref().map(schema).transpose()?,
+            check: check.as_ref().map(validate_schema).transpose()?,
             trace: None,
         };
         let node = caller.primitives.consensus.node();
@@ -234,21 +238,22 @@ impl NewTaskRequest {
 }
 
 /// Validates a JSON Schema and returns its text.
-fn schema(check: &serde_json::Value) -> ApiResult<String> {
+fn validate_schema(check: &serde_json::Value) -> ApiResult<String> {
     let text = check.to_string();
-    Check::new(check)
+    SchemaValidator::new(check)
         .map(|_check| text)
         .map_err(|reason| ErrorCode::bad_value("check", reason).into())
 }
 
 /// Validates the length of a key, 1 to 64 bytes: deserialisation does not.
-fn checked(key: &IdempotencyKey) -> ApiResult<IdempotencyKey> {
+fn validate_key(key: &IdempotencyKey) -> ApiResult<IdempotencyKey> {
     IdempotencyKey::new(key.as_str())
         .ok_or_else(|| ErrorCode::bad_value("key", key.as_str()).into())
 }
 
+/// Returns the queue of the tasks that require `capabilities`.
 fn queue(capabilities: &[String]) -> ApiResult<Queue> {
-    Queue::of(capabilities).map_err(|_none: covey_state::balancer::QueueError| {
+    Queue::of(capabilities).map_err(|_error: covey_state::balancer::QueueError| {
         ErrorCode::bad_value("capabilities", capabilities.join("+")).into()
     })
 }

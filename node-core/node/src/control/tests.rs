@@ -1,4 +1,4 @@
-//! The control interface of real nodes, which run in this process on loopback.
+//! Tests of the control interface against real nodes, which run in this process on loopback.
 
 mod bindings;
 mod commands;
@@ -22,9 +22,10 @@ use super::{Control, ErrorCode};
 use crate::{StartOptions, Views};
 
 /// Timeout of every wait. Most steps take milliseconds, but the machine may be busy.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TEST_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Discovery folder that the nodes of one test share.
+/// Temporary folder of one test, with the data folders of its nodes and their shared discovery
+/// folder.
 struct Site(TempDir);
 
 impl Site {
@@ -43,44 +44,45 @@ impl Site {
             ..StartOptions::default()
         };
         let control = Control::new(crate::start(options).await.unwrap());
-        agrees(&control).await;
+        wait_for_quorum(&control).await;
         control
     }
 }
 
-/// Returns a lone node and its folder.
-async fn alone() -> (Site, Control) {
+/// Starts a single node, and returns it with its folder.
+async fn lone_node() -> (Site, Control) {
     let site = Site::new();
     let control = site.start("otter").await;
     (site, control)
 }
 
-/// Waits until a majority answers a node.
-async fn agrees(control: &Control) {
+/// Waits until the node can make a linearizable read, which needs a quorum.
+async fn wait_for_quorum(control: &Control) {
     let read = async || control.caller.market.read(Freshness::Linearizable, |_, _| ()).await.ok();
     eventually(control, read).await;
 }
 
-/// Polls after each new view of the node until there is a result.
-async fn eventually<T>(control: &Control, ask: impl AsyncFn() -> Option<T>) -> T {
+/// Calls `poll` after each new view of the node, until `poll` returns a result.
+async fn eventually<T>(control: &Control, poll: impl AsyncFn() -> Option<T>) -> T {
     let mut views = control.node.views();
-    let found = timeout(PATIENCE, async {
+    let polling = timeout(TEST_TIMEOUT, async {
         loop {
-            if let Some(found) = ask().await {
-                return found;
+            if let Some(result) = poll().await {
+                return result;
             }
             views.changed().await.unwrap();
         }
     });
-    match found.await {
-        Ok(found) => found,
-        Err(_) => panic!("not within {PATIENCE:?}; {:#?}", control.view_now().await),
+    match polling.await {
+        Ok(result) => result,
+        Err(_) => panic!("not within {TEST_TIMEOUT:?}; {:#?}", control.view_now().await),
     }
 }
 
-/// Waits until the views of a node are as wanted.
-async fn until(control: &Control, wanted: impl Fn(&Views) -> bool) -> Arc<Views> {
-    eventually(control, async || control.view_now().await.ok().filter(|views| wanted(views))).await
+/// Waits until the views of a node meet `condition`.
+async fn until(control: &Control, condition: impl Fn(&Views) -> bool) -> Arc<Views> {
+    eventually(control, async || control.view_now().await.ok().filter(|views| condition(views)))
+        .await
 }
 
 /// Joins a node to the cluster of `host` by an invite.
@@ -91,7 +93,7 @@ async fn join(joiner: &Control, host: &Control, role: &str) {
 }
 
 /// Returns the error code of a command that must fail.
-async fn refused(control: &Control, command: &str, arguments: Value) -> ErrorCode {
+async fn expect_error(control: &Control, command: &str, arguments: Value) -> ErrorCode {
     match control.call(command, arguments).await {
         Ok(reply) => panic!("{command} was done: {reply}"),
         Err(refusal) => refusal.cause,

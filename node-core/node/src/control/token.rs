@@ -35,18 +35,19 @@ impl Token {
     /// HMAC-SHA-256, which browsers can verify. The proof does not reveal the token.
     #[must_use]
     pub fn proof(&self, nonce: &[u8; 32], port: u16) -> String {
-        // The 64 digits of the token fill the key, which is as long as a block.
+        // The HMAC key is the token's 64 hexadecimal digits, which fill one SHA-256 block exactly.
         let mut key = Key::<Hmac<Sha256>>::default();
-        key.iter_mut().zip(self.reveal().bytes()).for_each(|(place, digit)| *place = digit);
+        key.iter_mut().zip(self.reveal().bytes()).for_each(|(byte, digit)| *byte = digit);
         let mut mac = Hmac::<Sha256>::new(&key);
         mac.update(format!("{} {port}", hex(nonce)).as_bytes());
         format!("{port} {}", hex(&mac.finalize().into_bytes()))
     }
 
-    /// Returns the key of MCP clients with the right `access`, from which the token does not follow.
+    /// Derives the key for MCP clients with the right `access`. The token cannot be recovered from
+    /// the key.
     #[must_use]
     pub fn mcp_key(&self, access: McpAccess) -> Self {
-        // Other than a proof, the key belongs to a context that no request can choose.
+        // The derivation context is fixed. Unlike the nonce of a proof, no request can choose it.
         let context = match access {
             McpAccess::Read => "Covey 2026-11 key of MCP clients that read",
             McpAccess::Change => "Covey 2026-11 key of MCP clients that change",
@@ -54,7 +55,7 @@ impl Token {
         Self(blake3::derive_key(context, &self.0))
     }
 
-    /// Returns `true` if `text` spells the token; compares in constant time.
+    /// Returns `true` if `text` is the token in hexadecimal; compares in constant time.
     #[must_use]
     pub fn is(&self, text: &str) -> bool {
         // `blake3::Hash` compares in constant time.

@@ -74,6 +74,8 @@ impl Topic {
         }
     }
 
+    /// Parses a topic from its wire name and parameters. Invalid parameters count as an unknown
+    /// topic.
     pub(super) fn read(topic: &str, params: Value) -> ApiResult<Self> {
         let refusal = || ErrorCode::UnknownTopic { topic: topic.to_owned() };
         if topic == "logs" {
@@ -90,7 +92,8 @@ impl Topic {
             let SettingsParams { after } = serde_json::from_value(params).map_err(|_| refusal())?;
             return Ok(Self::Settings { after });
         }
-        let empty = params.is_null() || params.as_object().is_some_and(serde_json::Map::is_empty);
+        let has_no_params =
+            params.is_null() || params.as_object().is_some_and(serde_json::Map::is_empty);
         [
             Self::Status,
             Self::Nodes,
@@ -101,7 +104,7 @@ impl Topic {
             Self::Events,
         ]
         .into_iter()
-        .find(|candidate| candidate.name() == topic && empty)
+        .find(|candidate| candidate.name() == topic && has_no_params)
         .ok_or_else(|| refusal().into())
     }
 }

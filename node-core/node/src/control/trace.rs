@@ -43,15 +43,15 @@ const MAX_LISTED: usize = 100;
 
 pub(super) async fn list(control: &Control, _: ListTraces) -> ApiResult<TraceList> {
     let (parts, silent) = collect(control, &TracesQuery).await?;
-    let mut found: BTreeMap<TraceId, TraceSummary> = BTreeMap::new();
+    let mut summaries: BTreeMap<TraceId, TraceSummary> = BTreeMap::new();
     for part in parts {
-        let summary = match found.remove(&part.trace) {
-            Some(other) => other.merged(part),
+        let summary = match summaries.remove(&part.trace) {
+            Some(earlier_part) => earlier_part.merged(part),
             None => part,
         };
-        found.insert(summary.trace, summary);
+        summaries.insert(summary.trace, summary);
     }
-    let mut traces: Vec<TraceSummary> = found.into_values().collect();
+    let mut traces: Vec<TraceSummary> = summaries.into_values().collect();
     traces.sort_by_key(|trace| Reverse(trace.start_us));
     traces.truncate(MAX_LISTED);
     Ok(TraceList { traces, silent })

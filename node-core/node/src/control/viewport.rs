@@ -17,8 +17,8 @@ type VisibleRows = Option<BTreeSet<String>>;
 
 /// Reports the visible rows to a subscription; cheap to clone.
 ///
-/// Numeric changes of hidden rows arrive up to five seconds late, so that a thousand busy rows cost
-/// a page little. All other changes arrive at once.
+/// Numeric changes of hidden rows arrive up to five seconds late, which keeps the load on the panel
+/// low even with a thousand changing rows. All other changes arrive at once.
 #[derive(Clone, Debug)]
 pub struct Viewport(Arc<watch::Sender<VisibleRows>>);
 
@@ -30,28 +30,34 @@ impl Viewport {
 }
 
 /// Deferred changes of hidden rows.
+///
+/// The hidden rows are divided into `GROUPS` groups, which take turns: each turn sends the deferred
+/// changes of one group.
 #[derive(Debug)]
 pub(super) struct DeferredChanges {
     viewport: Viewport,
+    /// Rows that the subscriber sees.
     rows: watch::Receiver<VisibleRows>,
     /// Deferred numeric fields, by the `id` of the row.
     fields: BTreeMap<String, Map<String, Value>>,
+    /// Number of turns so far.
     turn: u64,
-    turned: Instant,
+    /// Time of the last turn.
+    last_turn_at: Instant,
 }
 
 impl DeferredChanges {
     /// Number of groups of hidden rows; each turn sends one group.
-    const PARTS: u64 = 4;
-    /// Minimum time between turns; a turn joins the next other change.
-    const TURN: Duration = Duration::from_millis(800);
-    /// Maximum time between turns.
-    const LONGEST_TURN: Duration = Duration::from_millis(1_250);
+    const GROUPS: u64 = 4;
+    /// Minimum time between turns. After this time, the next frame also carries a turn.
+    const MIN_TURN_INTERVAL: Duration = Duration::from_millis(800);
+    /// Maximum time between turns. After this time, a turn gets a frame of its own.
+    const MAX_TURN_INTERVAL: Duration = Duration::from_millis(1_250);
 
     pub(super) fn new() -> Self {
         let (sender, rows) = watch::channel(None);
         let viewport = Viewport(Arc::new(sender));
-        Self { viewport, rows, fields: BTreeMap::new(), turn: 0, turned: Instant::now() }
+        Self { viewport, rows, fields: BTreeMap::new(), turn: 0, last_turn_at: Instant::now() }
     }
 
     pub(super) fn viewport(&self) -> Viewport {
@@ -65,20 +71,21 @@ impl DeferredChanges {
         }
         tokio::select! {
             _ = self.rows.changed() => {}
-            () = tokio::time::sleep_until(self.turned + Self::LONGEST_TURN) => {}
+            () = tokio::time::sleep_until(self.last_turn_at + Self::MAX_TURN_INTERVAL) => {}
         }
     }
 
     /// Returns the changes to send now: `changes` without deferred fields, plus deferred fields
     /// that are due.
     pub(super) fn filter(&mut self, changes: RowChanges) -> RowChanges {
-        let RowChanges { mut rows, numbers, removed, is_snapshot: whole } = changes;
-        if whole {
+        let RowChanges { mut rows, numbers, removed, is_snapshot } = changes;
+        if is_snapshot {
             self.fields.clear();
         }
         for id in &removed {
             self.fields.remove(id);
         }
+        // A row that is sent anyway takes its deferred fields along.
         for row in &mut rows {
             if let Some(mut fields) = id_of(row).and_then(|id| self.fields.remove(id)) {
                 fields.extend(row.as_object_mut().map(mem::take).unwrap_or_default());
@@ -90,25 +97,27 @@ impl DeferredChanges {
             let Value::Object(fields) = row else { continue };
             self.fields.entry(id).or_default().extend(fields);
         }
-        let part = self.start_turn();
-        let seen = self.rows.borrow_and_update();
-        let reported = |id: &str| {
-            seen.as_ref().is_none_or(|seen| seen.contains(id)) || part == Some(group_of(id))
+        let due_group = self.start_turn();
+        let visible = self.rows.borrow_and_update();
+        let is_due = |id: &str| {
+            visible.as_ref().is_none_or(|visible| visible.contains(id))
+                || due_group == Some(group_of(id))
         };
-        let (now, late) = mem::take(&mut self.fields).into_iter().partition(|(id, _)| reported(id));
-        self.fields = late;
-        rows.extend(BTreeMap::into_values(now).map(Value::Object));
-        RowChanges { rows, numbers: Vec::new(), removed, is_snapshot: whole }
+        let (due_fields, deferred_fields) =
+            mem::take(&mut self.fields).into_iter().partition(|(id, _)| is_due(id));
+        self.fields = deferred_fields;
+        rows.extend(BTreeMap::into_values(due_fields).map(Value::Object));
+        RowChanges { rows, numbers: Vec::new(), removed, is_snapshot }
     }
 
     /// Starts a turn if one is due, and returns its group.
     fn start_turn(&mut self) -> Option<u64> {
-        let over = self.turned.elapsed() >= Self::TURN;
-        if over {
-            self.turned = Instant::now();
+        let is_due = self.last_turn_at.elapsed() >= Self::MIN_TURN_INTERVAL;
+        if is_due {
+            self.last_turn_at = Instant::now();
             self.turn += 1;
         }
-        over.then_some(self.turn % Self::PARTS)
+        is_due.then_some(self.turn % Self::GROUPS)
     }
 }
 
@@ -119,5 +128,5 @@ fn id_of(row: &Value) -> Option<&str> {
 /// Assigns a row to a group, evenly for similar ids (FNV-1a: RFC 9923).
 fn group_of(id: &str) -> u64 {
     let mix = |hash: u32, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
-    u64::from(id.bytes().fold(0x811c_9dc5, mix) >> 16) % DeferredChanges::PARTS
+    u64::from(id.bytes().fold(0x811c_9dc5, mix) >> 16) % DeferredChanges::GROUPS
 }

@@ -105,22 +105,23 @@ pub struct CancelWorkflow {
 const MAX_WAIT: Duration = Duration::from_mins(10);
 
 pub(super) async fn start(caller: &Caller, request: StartWorkflow) -> ApiResult<()> {
-    let StartWorkflow { name, steps, key: stated, parent } = request;
-    let key = key(stated)?;
+    let StartWorkflow { name, steps, key: raw_key, parent } = request;
+    let key = key(raw_key)?;
     let level = caller.task_client.job_level(parent)?;
     let names: BTreeSet<String> = steps.keys().cloned().collect();
-    let plan = |(step, value): (String, Value)| match step_plan(caller, level, &names, value) {
+    let to_plan = |(step, value): (String, Value)| match step_plan(caller, level, &names, value) {
         Ok(plan) => Ok((step, plan)),
         Err(reason) => Err(WorkflowError::Invalid { place: format!("step {step}"), reason }),
     };
-    let steps = steps.into_iter().map(plan).collect::<Result<_, WorkflowError>>()?;
+    let steps = steps.into_iter().map(to_plan).collect::<Result<_, WorkflowError>>()?;
     let start = WorkflowCommand::Start { name, plan: Box::new(WorkflowPlan { steps }) };
     match caller.task_client.change_workflow(start, key).await {
-        // The role for workflows without commands was checked before.
+        // The caller's role was checked already, and suffices for a workflow without commands. The
+        // leader therefore refused the commands, which need an operator.
         Err(ProposeError::Forbidden) => {
             Err(ErrorCode::Forbidden { required_role: Role::Operator }.into())
         }
-        started => Ok(started?),
+        result => Ok(result?),
     }
 }
 
@@ -161,7 +162,7 @@ fn step_plan(
     })
 }
 
-/// Returns the task for a step; `level` is that of commands.
+/// Returns the task for a step. `level` is the job level at which a command runs.
 fn new_task(
     caller: &Caller,
     level: usize,
@@ -169,7 +170,8 @@ fn new_task(
     work: StepWork,
 ) -> Result<NewTask, String> {
     match (work.run, work.task) {
-        // An agent may have fewer rights than its owner, as in a container.
+        // An agent must not run commands: they would run with the rights of its owner, and the
+        // agent may have fewer, for example in a container.
         (Some(_), None) if caller.agent().is_some() => {
             Err("workflows of agents have tasks, and no commands".to_owned())
         }
@@ -181,14 +183,15 @@ fn new_task(
             Ok(NewTask { attempts: NewTask::ATTEMPTS, ..task })
         }
         (None, Some(task)) => {
-            let task = task.task(None, caller);
+            let task = task.into_task(None, caller);
             task.map_err(|error| error.why.trim_end_matches('.').to_owned())
         }
         (Some(_), Some(_)) | (None, None) => Err("expected `run` or `task`".to_owned()),
     }
 }
 
-/// Returns the specification of a command. In a line for a shell, variables replace the references.
+/// Returns the job specification of a command. In a shell line, references to the values of other
+/// steps are replaced by environment variables.
 fn job_spec(run: Value, has_value: &impl Fn(&str) -> bool) -> Result<JobSpec, String> {
     let mut fields = if let Value::Object(fields) = run {
         fields
@@ -200,14 +203,14 @@ fn job_spec(run: Value, has_value: &impl Fn(&str) -> bool) -> Result<JobSpec, St
         fields.insert("command".to_owned(), command);
     }
     if let Some(line) = fields.get_mut("command").and_then(line_for_shell) {
-        let (new, variables) = shell_line(line, has_value);
-        *line = new;
+        let (new_line, variables) = shell_line(line, has_value);
+        *line = new_line;
         if let Value::Object(env) = fields.entry("env").or_insert_with(|| json!({})) {
             env.extend(variables.into_iter().map(|(name, value)| (name, value.into())));
         }
     }
     let mut spec = Value::Object(fields);
-    write_as_text(&mut spec);
+    stringify_scalars(&mut spec);
     let spec: JobSpec = serde_json::from_value(spec).map_err(|error| error.to_string())?;
     if spec.command.first().is_none_or(String::is_empty) {
         return Err("`run` has no program".to_owned());
@@ -229,12 +232,13 @@ fn line_for_shell(command: &mut Value) -> Option<&mut String> {
     if let Value::String(line) = words.get_mut(option + 1)? { Some(line) } else { None }
 }
 
-/// Turns numbers and truth values into text: a command has no others, and YAML has `PORT: 8080`.
-fn write_as_text(value: &mut Value) {
+/// Converts numbers and booleans to strings, recursively. A job specification has only strings, but
+/// YAML parses `PORT: 8080` as a number.
+fn stringify_scalars(value: &mut Value) {
     match value {
         Value::Number(_) | Value::Bool(_) => *value = Value::String(value.to_string()),
-        Value::Array(items) => items.iter_mut().for_each(write_as_text),
-        Value::Object(fields) => fields.values_mut().for_each(write_as_text),
+        Value::Array(items) => items.iter_mut().for_each(stringify_scalars),
+        Value::Object(fields) => fields.values_mut().for_each(stringify_scalars),
         Value::Null | Value::String(_) => {}
     }
 }
@@ -244,7 +248,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn command_is_a_line_or_words_or_a_specification() {
+    fn run_accepts_a_shell_line_an_argument_list_or_a_specification() {
         let has_value = |name: &str| name == "build";
         let command = |run: Value| job_spec(run, &has_value).map(|spec| spec.command);
         let words = |words: &[&str]| -> Result<Vec<String>, String> {

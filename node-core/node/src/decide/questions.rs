@@ -15,7 +15,8 @@ use crate::base::{Base, stewardship::Stewardship};
 
 /// Maximum time between two rounds, if nothing changes.
 const CHECK_INTERVAL: Duration = Duration::from_mins(1);
-/// Pause after a proposal, unless the questions change earlier: there may be no majority.
+/// Pause before a proposal is repeated, for example for lack of a majority. A change of the
+/// questions ends the pause early.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Starts the steward of questions.
@@ -26,27 +27,28 @@ pub(crate) fn start(base: &Base) {
 /// Runs until the node stops.
 async fn follow(mut stewardship: Stewardship) {
     loop {
-        let pause = end_due(&stewardship).await;
+        let pause = expire_due_questions(&stewardship).await;
         tokio::select! {
-            runs = stewardship.changed() => if !runs { return },
+            is_running = stewardship.changed() => if !is_running { return },
             () = sleep(pause) => {}
         }
     }
 }
 
-/// Proposes the ends that are due, and returns the time to the next round.
-async fn end_due(stewardship: &Stewardship) -> Duration {
+/// Proposes the expiry of the questions whose deadline has passed, and returns the time until the
+/// next round.
+async fn expire_due_questions(stewardship: &Stewardship) -> Duration {
     if !stewardship.is_steward(Questions::STEWARD_KEY) {
         return CHECK_INTERVAL;
     }
     let clock = stewardship.clock();
-    let open = stewardship.read_local(|state| -> Vec<(u64, u64)> {
+    let deadlines = stewardship.read_local(|state| -> Vec<(u64, u64)> {
         let open = state.questions().iter_open();
         open.map(|question| (question.id, question.deadline)).collect()
     });
     let mut pause = CHECK_INTERVAL;
     let mut proposals = Vec::new();
-    for (question, deadline) in open.unwrap_or_default() {
+    for (question, deadline) in deadlines.unwrap_or_default() {
         if deadline <= clock {
             pause = pause.min(RETRY_INTERVAL);
             proposals.push(stewardship.propose(QuestionCommand::Expire { question }, None));

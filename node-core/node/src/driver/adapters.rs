@@ -101,8 +101,8 @@ impl TokenSource for ConsensusHandle {
     fn quota_state(&self, key: &str, quota: &Quota) -> Option<QuotaState> {
         let group = self.group()?;
         let clock = group.raft_clock();
-        let look = |state: &ClusterState| state.quotas().state(key, quota, clock);
-        Some(group.read_local(look).0)
+        let read_state = |state: &ClusterState| state.quotas().state(key, quota, clock);
+        Some(group.read_local(read_state).0)
     }
 }
 
@@ -118,17 +118,15 @@ impl FrameTransport for Net {
 
 /// Converts the address book of the networks for the store.
 pub(super) fn to_store(book: Vec<covey_net::PeerAddresses>) -> Vec<covey_store::StoredAddresses> {
-    book.into_iter().map(|known| (known.node, known.lobby, known.fabric)).collect()
+    book.into_iter().map(|peer| (peer.node, peer.lobby, peer.fabric)).collect()
 }
 
 /// Converts the stored address book for the networks.
 pub(crate) fn from_store(book: &[covey_store::StoredAddresses]) -> Vec<covey_net::PeerAddresses> {
-    let known = |(node, lobby, fabric): &covey_store::StoredAddresses| covey_net::PeerAddresses {
-        node: *node,
-        lobby: lobby.clone(),
-        fabric: fabric.clone(),
+    let to_addresses = |(node, lobby, fabric): &covey_store::StoredAddresses| {
+        covey_net::PeerAddresses { node: *node, lobby: lobby.clone(), fabric: fabric.clone() }
     };
-    book.iter().map(known).collect()
+    book.iter().map(to_addresses).collect()
 }
 
 impl Agents for Host {
@@ -164,9 +162,10 @@ impl Agents for Host {
         })
     }
 
-    fn logs(&self, name: &Name, lines: usize, stored: Option<&LogFilter>) -> Vec<LogLine> {
+    fn logs(&self, name: &Name, lines: usize, stored_filter: Option<&LogFilter>) -> Vec<LogLine> {
         let logs = Self::logs(self);
-        stored.map_or_else(|| logs.recent(name, lines), |filter| logs.find(name, lines, filter))
+        stored_filter
+            .map_or_else(|| logs.recent(name, lines), |filter| logs.find(name, lines, filter))
     }
 
     fn store_log_copies(&self, from: NodeId, name: &Name, lines: Vec<LogLine>) {

@@ -9,10 +9,10 @@ pub(super) fn name_of(node: NodeId) -> String {
     let word = |list: &[&'static str; 32], byte: u8| {
         list.get(usize::from(byte % 32)).copied().unwrap_or_default()
     };
-    format!("{}-{}", word(&QUALITIES, first), word(&ANIMALS, second))
+    format!("{}-{}", word(&ADJECTIVES, first), word(&ANIMALS, second))
 }
 
-const QUALITIES: [&str; 32] = [
+const ADJECTIVES: [&str; 32] = [
     "amber", "azure", "bold", "brave", "bright", "calm", "clever", "coral", "crisp", "dapper",
     "eager", "early", "gentle", "golden", "hazel", "humble", "jolly", "keen", "lively", "lucky",
     "mellow", "merry", "misty", "noble", "olive", "quick", "quiet", "silver", "sunny", "swift",
@@ -39,7 +39,7 @@ mod tests {
 
     #[test]
     fn no_word_is_listed_twice() {
-        for list in [QUALITIES, ANIMALS] {
+        for list in [ADJECTIVES, ANIMALS] {
             assert!(list.is_sorted_by(|a, b| a < b));
         }
     }

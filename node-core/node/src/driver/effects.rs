@@ -14,7 +14,7 @@ use crate::archive::{Archive, ArchivedGroup};
 
 impl Driver {
     /// Executes all pending effects, in order.
-    pub(super) async fn drain(&mut self) {
+    pub(super) async fn execute_effects(&mut self) {
         while let Some(effect) = self.node.poll_effect() {
             self.execute(effect).await;
         }
@@ -47,7 +47,7 @@ impl Driver {
             Effect::Archive(state) => self.archive(*state).await,
             Effect::LoadEvents { ticket, origin, from, limit } => {
                 let store = self.parts.store.clone();
-                let found = self.results.clone();
+                let results = self.results.clone();
                 self.parts.tasks.spawn(async move {
                     let events = store.load_events(origin, from, limit).await;
                     let events = events.unwrap_or_else(|error| {
@@ -55,7 +55,7 @@ impl Driver {
                         Vec::new()
                     });
                     // A closed queue means that the node has stopped.
-                    drop(found.send(Input::EventsLoaded { ticket, events }).await);
+                    drop(results.send(Input::EventsLoaded { ticket, events }).await);
                 });
             }
             Effect::DropEvents(expiry) => self.parts.store.drop_events(expiry).await,
@@ -91,10 +91,10 @@ impl Driver {
                 self.parts.host.stop_agent(&name, epoch, grace);
             }
             Effect::Route { name, route } => {
-                self.views.changed(ViewChange::Facts);
+                self.views.changed(ViewChange::State);
                 self.parts.rpc.set_route(&name, route);
                 if let Some(route) = route {
-                    self.route_requests.routed(&name, route, self.is_reachable(route.node));
+                    self.route_requests.on_route(&name, route, self.is_reachable(route.node));
                 }
             }
             Effect::Listen(ports) => self.listeners.set(ports).await,
@@ -117,8 +117,8 @@ impl Driver {
         }
         let archive = Archive { left: self.clock.now().wall, state, group };
         let archives = self.parts.archives.clone();
-        let kept = tokio::task::spawn_blocking(move || archives.write(&archive)).await;
-        match kept.map_err(io::Error::other).flatten() {
+        let result = tokio::task::spawn_blocking(move || archives.write(&archive)).await;
+        match result.map_err(io::Error::other).flatten() {
             Ok(path) => tracing::info!(path = %path.display(), "what stays behind is archived"),
             Err(error) => tracing::warn!(%error, "what stays behind is not archived"),
         }
@@ -133,7 +133,7 @@ impl Driver {
     }
 
     async fn append(&mut self, ticket: Ticket, records: Vec<StoreRecord>) {
-        self.views.changed(ViewChange::Facts);
+        self.views.changed(ViewChange::State);
         for record in &records {
             if let StoreRecord::Event(event) = record {
                 self.views.add_event(event);
@@ -142,6 +142,8 @@ impl Driver {
         self.parts.store.append(ticket, records).await;
     }
 
+    /// Routes the result of a command to its origin: the graceful leave, the settings file, or a
+    /// requester.
     fn reply(&mut self, ticket: Ticket, result: Result<CommandOutcome, CommandError>) {
         if let Some(leaving) = self.leaving.as_mut().filter(|leaving| leaving.ticket == ticket) {
             leaving.until = leaving.until.min(Instant::now() + Self::SHUTDOWN_GRACE);

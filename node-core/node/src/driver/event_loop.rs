@@ -54,7 +54,8 @@ pub(crate) struct Driver {
     /// Queue for results of short tasks.
     pub(super) results: mpsc::Sender<Input>,
     pub(super) replies: HashMap<Ticket, oneshot::Sender<Result<CommandOutcome, CommandError>>>,
-    pub(super) tickets: u64,
+    /// Number of the last issued ticket.
+    pub(super) last_ticket: u64,
     /// Pending commands that originate from the settings file.
     pub(super) profile_commands: BTreeSet<Ticket>,
     pub(super) route_requests: RouteRequests,
@@ -62,8 +63,11 @@ pub(crate) struct Driver {
     pub(super) connected: BTreeSet<NodeId>,
     /// Nodes admitted to the fabric.
     pub(super) allowed: BTreeSet<NodeId>,
-    /// Last saved address book, and the time of that save.
-    saved: (Vec<PeerAddresses>, Instant),
+    /// Last saved address book.
+    saved_addresses: Vec<PeerAddresses>,
+    /// Time at which the address book was last compared with `saved_addresses`.
+    addresses_checked_at: Instant,
+    /// Addresses at which the lobby listens.
     pub(super) lobby: watch::Sender<Vec<String>>,
     pub(super) leaving: Option<LeaveProgress>,
     pub(super) listeners: TcpListeners,
@@ -108,13 +112,14 @@ impl Driver {
             problems: ShellProblems::default(),
             results: base.inputs.clone(),
             replies: HashMap::new(),
-            tickets: 0,
+            last_ticket: 0,
             profile_commands: BTreeSet::new(),
             route_requests: RouteRequests::default(),
             lease_tasks,
             connected: BTreeSet::new(),
             allowed: BTreeSet::new(),
-            saved: (Vec::new(), Instant::now()),
+            saved_addresses: Vec::new(),
+            addresses_checked_at: Instant::now(),
             lobby,
             leaving: None,
             listeners: TcpListeners::new(gateway.clone(), PortClients::Programs),
@@ -127,11 +132,13 @@ impl Driver {
         driver
     }
 
-    /// Rounds of queued inputs handled before the event loop checks its timers.
-    const BATCH: usize = 64;
+    /// Maximum number of rounds of queued inputs that are handled before the event loop checks its
+    /// timers.
+    const MAX_ROUNDS: usize = 64;
     /// Interval for sampling the machine.
     const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
-    /// Interval for saving a changed address book, which is only a hint.
+    /// Interval for saving a changed address book. The book is only a hint, so a lost change does
+    /// no harm.
     const ADDRESSES_INTERVAL: Duration = Duration::from_secs(10);
     /// Interval for checking pending route requests.
     const ROUTE_CHECK_INTERVAL: Duration = Duration::from_millis(50);
@@ -149,28 +156,28 @@ impl Driver {
         commands: Vec<Command>,
     ) -> StopCause {
         let mut sample_at = Instant::now();
-        let mut seek_at = Instant::now();
-        self.drain().await;
+        let mut route_check_at = Instant::now();
+        self.execute_effects().await;
         self.report_networks().await;
         for command in commands {
-            let ticket = self.ticket();
+            let ticket = self.next_ticket();
             let actor = self.node.id();
             self.profile_commands.insert(ticket);
             self.handle(Input::Command { ticket, actor, command }).await;
         }
         loop {
-            let due = self.due(sample_at, seek_at);
-            let mut arrivals = vec![inputs.next(due).await];
+            let deadline = self.next_deadline(sample_at, route_check_at);
+            let mut batch = vec![inputs.next(deadline).await];
             let mut rounds = 0;
-            while !arrivals.is_empty() {
-                for arrival in arrivals {
-                    if let Some(cause) = self.on_input(arrival).await {
+            while !batch.is_empty() {
+                for input in batch {
+                    if let Some(cause) = self.on_input(input).await {
                         return cause;
                     }
                 }
                 self.on_timeout().await;
                 rounds += 1;
-                arrivals = if rounds < Self::BATCH { inputs.waiting() } else { Vec::new() };
+                batch = if rounds < Self::MAX_ROUNDS { inputs.poll_queues() } else { Vec::new() };
             }
             let now = Instant::now();
             if sample_at <= now {
@@ -180,26 +187,26 @@ impl Driver {
                 self.sample().await;
                 sample_at = now + Self::SAMPLE_INTERVAL;
             }
-            if seek_at <= now && !self.route_requests.is_empty() {
+            if route_check_at <= now && !self.route_requests.is_empty() {
                 self.fail_unroutable_requests();
-                seek_at = now + Self::ROUTE_CHECK_INTERVAL;
+                route_check_at = now + Self::ROUTE_CHECK_INTERVAL;
             }
             if self.views.due().is_some_and(|at| at <= now) {
                 self.views.current_views(&self.node);
             }
-            if let Some(left) = self.leaving.take_if(|leaving| leaving.until <= now) {
-                return StopCause::Asked { reason: left.reason };
+            if let Some(leave) = self.leaving.take_if(|leaving| leaving.until <= now) {
+                return StopCause::Asked { reason: leave.reason };
             }
         }
     }
 
     /// Returns the time of the next timer.
-    fn due(&self, sample_at: Instant, seek_at: Instant) -> Instant {
+    fn next_deadline(&self, sample_at: Instant, route_check_at: Instant) -> Instant {
         [
             self.node.poll_timeout().map(|at| self.clock.deadline(at)),
             self.views.due(),
             self.leaving.as_ref().map(|leaving| leaving.until),
-            (!self.route_requests.is_empty()).then_some(seek_at),
+            (!self.route_requests.is_empty()).then_some(route_check_at),
         ]
         .into_iter()
         .flatten()
@@ -210,9 +217,9 @@ impl Driver {
     async fn on_timeout(&mut self) {
         let now = self.clock.now();
         if self.node.poll_timeout().is_some_and(|at| at <= now.at) {
-            self.views.changed(ViewChange::Measures);
+            self.views.changed(ViewChange::Metrics);
             self.node.handle_timeout(now);
-            self.drain().await;
+            self.execute_effects().await;
             self.update_membership();
         }
     }
@@ -241,7 +248,8 @@ impl Driver {
             generation: self.node.generation(),
             peer_loss: PeerLoss::Unconfirmed,
         };
-        // A computer that is away runs no schedules in place of the one at home.
+        // A portable computer that is away never counts its peer as lost, so that it does not run
+        // the schedules in place of the computer at home.
         if let Some(peer) = membership.only_peer(me).filter(|_| !self.node.is_away()) {
             membership.peer_loss = match self.node.loss(peer) {
                 Some(Loss::Announced | Loss::Seen { .. }) => PeerLoss::Seen,
@@ -255,7 +263,8 @@ impl Driver {
     async fn on_input(&mut self, arrival: DriverInput) -> Option<StopCause> {
         self.release_expired_names().await;
         match arrival {
-            // A duplicate identity does harm from its first message on.
+            // This node is the later of two with the same identity. It stops at once, without a
+            // graceful leave, because any message that it sends does harm.
             DriverInput::Net(Err(DuplicateIdentity { address, later: true, .. })) => {
                 return Some(StopCause::DuplicateIdentity { address });
             }
@@ -263,7 +272,7 @@ impl Driver {
                 self.problems.set_duplicate_identity(duplicate.address);
             }
             DriverInput::Net(Ok(input)) => {
-                self.note_connections(&input);
+                self.track_connections(&input);
                 self.handle(input).await;
             }
             DriverInput::Store(StoreEvent::Appended { ticket }) => {
@@ -272,7 +281,7 @@ impl Driver {
             DriverInput::Store(StoreEvent::Failed { ticket, reason }) => {
                 self.handle(Input::AppendFailed { ticket, reason }).await;
             }
-            DriverInput::Store(StoreEvent::Mended) => self.handle(Input::StoreRecovered).await,
+            DriverInput::Store(StoreEvent::Recovered) => self.handle(Input::StoreRecovered).await,
             DriverInput::Store(StoreEvent::Overrun) => return Some(StopCause::Disk),
             DriverInput::Store(StoreEvent::Dropped { firsts, more }) => {
                 self.handle(Input::EventsDropped { firsts, more }).await;
@@ -282,10 +291,10 @@ impl Driver {
                 tracing::debug!(?event, "host told");
                 self.handle(adapters::to_input(event)).await;
             }
-            DriverInput::Request(request) => return self.requested(request).await,
+            DriverInput::Request(request) => return self.on_request(request).await,
             DriverInput::Route(request) => self.on_route_request(request),
-            DriverInput::Found(input) => self.handle(input).await,
-            DriverInput::Time => {}
+            DriverInput::TaskResult(input) => self.handle(input).await,
+            DriverInput::Timer => {}
             DriverInput::Ended(InputSource::Handles) => {
                 self.leave("nobody holds the node any more".to_owned()).await;
             }
@@ -302,7 +311,7 @@ impl Driver {
             | Input::Data { .. }
             | Input::Uplink(_)
             | Input::Networks(_)
-            | Input::Measured(_) => ViewChange::Measures,
+            | Input::Measured(_) => ViewChange::Metrics,
             Input::AlertNotified(_)
             | Input::Appended { .. }
             | Input::EventsLoaded { .. }
@@ -312,11 +321,11 @@ impl Driver {
             | Input::AgentSnapshot { .. }
             | Input::LanAddresses(_)
             | Input::Lease { lease_update: LeaseUpdate::Granted { .. }, .. } => ViewChange::Nothing,
-            _ => ViewChange::Facts,
+            _ => ViewChange::State,
         };
         self.views.changed(change);
         self.node.handle(self.clock.now(), input);
-        self.drain().await;
+        self.execute_effects().await;
     }
 
     /// Releases names with an expired lease, even if the monotonic clock was paused.
@@ -329,11 +338,12 @@ impl Driver {
         }
     }
 
-    /// Records connected members and the addresses of the lobby, and reads changed interfaces.
-    fn note_connections(&mut self, input: &Input) {
+    /// Tracks the connected members and the addresses of the lobby, and reports the LAN addresses
+    /// after the listening interfaces have changed.
+    fn track_connections(&mut self, input: &Input) {
         if let Input::Connected { peer } = input {
             self.connected.insert(*peer);
-            self.route_requests.connected(*peer);
+            self.route_requests.on_connected(*peer);
         } else if let Input::Disconnected { peer } = input {
             self.connected.remove(peer);
             self.parts.rpc.disconnected(*peer);
@@ -344,18 +354,18 @@ impl Driver {
         }
     }
 
-    async fn requested(&mut self, request: DriverRequest) -> Option<StopCause> {
+    async fn on_request(&mut self, request: DriverRequest) -> Option<StopCause> {
         match request {
             DriverRequest::Command { actor, command, reply } => {
-                let ticket = self.ticket();
+                let ticket = self.next_ticket();
                 self.replies.insert(ticket, reply);
                 self.handle(Input::Command { ticket, actor, command }).await;
             }
-            DriverRequest::Read(look) => {
-                // After a suspension, the node may not have processed the expiry of its lease on
-                // names.
+            DriverRequest::Read(read) => {
+                // After the machine has slept, the node may not have processed the expiry of its
+                // name lease yet. The read must not see such names.
                 self.on_timeout().await;
-                (look.0)(&self.node);
+                (read.0)(&self.node);
             }
             DriverRequest::View { reply } => drop(reply.send(self.view())),
             DriverRequest::Watched => {}
@@ -377,21 +387,22 @@ impl Driver {
             return;
         }
         tracing::info!(reason, "node is leaving");
-        let ticket = self.ticket();
+        let ticket = self.next_ticket();
         let until = Instant::now() + Self::LEAVE_TIMEOUT + self.node.longest_stop_grace();
         self.leaving = Some(LeaveProgress { reason, ticket, until });
         let actor = self.node.id();
         self.handle(Input::Command { ticket, actor, command: Command::Leave }).await;
     }
 
-    pub(super) fn ticket(&mut self) -> Ticket {
-        self.tickets += 1;
-        Ticket(self.tickets)
+    pub(super) fn next_ticket(&mut self) -> Ticket {
+        self.last_ticket += 1;
+        Ticket(self.last_ticket)
     }
 
     async fn sample(&mut self) {
         self.set_callers();
-        let messages_per_s = self.views.count(self.parts.host.handled(), self.parts.rpc.counts());
+        let messages_per_s =
+            self.views.update_counts(self.parts.host.handled(), self.parts.rpc.counts());
         self.save_addresses().await;
         self.report_problems().await;
         self.report_networks().await;
@@ -401,31 +412,32 @@ impl Driver {
         self.handle(Input::Measured(self.parts.monitor.breaches())).await;
     }
 
-    /// Reports the local networks: the system announces no change of a router.
+    /// Reports the local networks. They are polled, because the system does not announce a change
+    /// of the router.
     async fn report_networks(&mut self) {
         self.handle(Input::Networks(covey_net::local_networks())).await;
     }
 
     /// Reports the problems of the shell to the node, and faults of the disk to the other members.
     async fn report_problems(&mut self) {
-        let before = self.problems.disk_state();
+        let old_disk = self.problems.disk_state();
         let Some(problems) = self.problems.poll(self.node.id(), &self.parts) else { return };
         self.handle(Input::Problems(problems)).await;
         let disk = self.problems.disk_state();
-        if disk != before {
+        if disk != old_disk {
             self.handle(Input::Disk(disk)).await;
         }
     }
 
     /// Saves a changed address book at limited intervals.
     async fn save_addresses(&mut self) {
-        if self.saved.1.elapsed() < Self::ADDRESSES_INTERVAL {
+        if self.addresses_checked_at.elapsed() < Self::ADDRESSES_INTERVAL {
             return;
         }
-        self.saved.1 = Instant::now();
+        self.addresses_checked_at = Instant::now();
         let book = self.parts.net.address_book();
-        if book != self.saved.0 {
-            self.saved.0.clone_from(&book);
+        if book != self.saved_addresses {
+            self.saved_addresses.clone_from(&book);
             self.parts.store.save_addresses(adapters::to_store(book)).await;
         }
     }

@@ -54,16 +54,16 @@ pub(crate) const IDENTITY: &str = "identity";
 
 /// Creates missing folders and locks the data folder.
 pub(crate) fn open_folder(options: &StartOptions) -> Result<Lock, StartError> {
-    let at = |path: &Path| {
+    let folder_error = |path: &Path| {
         let path = path.to_owned();
         move |source| StartError::Folder { path, source }
     };
     let path = &options.data_dir;
-    folder::create_private(path).map_err(at(path))?;
+    folder::create_private(path).map_err(folder_error(path))?;
     let lock = Lock::take(path).map_err(|failure| match failure {
         LockFailure::Held(holder) => StartError::Locked { path: path.clone(), holder },
-        LockFailure::Io(source) => at(path)(source),
+        LockFailure::Io(source) => folder_error(path)(source),
     })?;
-    quarantine::archive_lost_identity(options).map_err(at(path))?;
+    quarantine::archive_lost_identity(options).map_err(folder_error(path))?;
     Ok(lock)
 }

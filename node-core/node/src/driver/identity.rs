@@ -32,12 +32,13 @@ pub enum IdentityError {
 /// The caller holds the lock of the folder. The file contains both the secret and the public key,
 /// so that damage is detected.
 pub(crate) fn load_or_create(path: &Path) -> Result<SigningKey, IdentityError> {
-    let failed = |source| IdentityError::Io { path: path.to_owned(), source };
+    let io_error = |source| IdentityError::Io { path: path.to_owned(), source };
     match File::open(path) {
         Ok(file) => {
-            restrict_access(&file).map_err(failed)?;
+            restrict_access(&file).map_err(io_error)?;
             let mut bytes = Vec::with_capacity(64);
-            file.take(65).read_to_end(&mut bytes).map_err(failed)?;
+            // Reads one byte more than a key pair has, so that a longer file counts as damaged.
+            file.take(65).read_to_end(&mut bytes).map_err(io_error)?;
             <[u8; 64]>::try_from(bytes)
                 .ok()
                 .and_then(|pair| SigningKey::from_keypair_bytes(&pair).ok())
@@ -45,11 +46,11 @@ pub(crate) fn load_or_create(path: &Path) -> Result<SigningKey, IdentityError> {
         }
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
             let key = SigningKey::from_bytes(&entropy::bytes()?);
-            volume::replace_private(path, &key.to_keypair_bytes()).map_err(failed)?;
+            volume::replace_private(path, &key.to_keypair_bytes()).map_err(io_error)?;
             tracing::info!("identity made");
             Ok(key)
         }
-        Err(error) => Err(failed(error)),
+        Err(error) => Err(io_error(error)),
     }
 }
 

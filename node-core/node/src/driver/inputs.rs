@@ -34,9 +34,10 @@ pub(super) enum DriverInput {
     Host(HostEvent),
     Request(DriverRequest),
     Route(RouteRequest),
-    Found(Input),
+    /// Result of a short task that the event loop spawned.
+    TaskResult(Input),
     /// A timer has fired.
-    Time,
+    Timer,
     /// A queue has closed because its sender ended.
     Ended(InputSource),
 }
@@ -66,35 +67,35 @@ impl fmt::Display for InputSource {
 }
 
 impl DriverInputs {
-    /// Waits for the next input, until `due` at the latest. Cancel safe.
-    pub(super) async fn next(&mut self, due: Instant) -> DriverInput {
+    /// Waits for the next input, until `deadline` at the latest. Cancel safe.
+    pub(super) async fn next(&mut self, deadline: Instant) -> DriverInput {
         let requests = &mut self.requests;
         tokio::select! {
             event = self.net.recv() => event.map_or(DriverInput::Ended(InputSource::Net), DriverInput::Net),
             event = self.store.recv() => event.map_or(DriverInput::Ended(InputSource::Store), DriverInput::Store),
             event = self.host.recv() => event.map_or(DriverInput::Ended(InputSource::Host), DriverInput::Host),
-            request = next_of(requests) => {
-                request.map_or_else(|| self.no_handles(), DriverInput::Request)
+            request = recv_optional(requests) => {
+                request.map_or_else(|| self.on_handles_dropped(), DriverInput::Request)
             }
-            Some(seek) = self.route_requests.recv() => DriverInput::Route(seek),
-            Some(input) = self.results.recv() => DriverInput::Found(input),
-            () = sleep_until(due) => DriverInput::Time,
+            Some(route_request) = self.route_requests.recv() => DriverInput::Route(route_request),
+            Some(input) = self.results.recv() => DriverInput::TaskResult(input),
+            () = sleep_until(deadline) => DriverInput::Timer,
         }
     }
 
-    fn no_handles(&mut self) -> DriverInput {
+    fn on_handles_dropped(&mut self) -> DriverInput {
         self.requests = None;
         DriverInput::Ended(InputSource::Handles)
     }
 
     /// Returns queued inputs, at most one per queue, so that no queue starves another.
-    pub(super) fn waiting(&mut self) -> Vec<DriverInput> {
+    pub(super) fn poll_queues(&mut self) -> Vec<DriverInput> {
         [
             try_next(&mut self.store, DriverInput::Store, Some(InputSource::Store)),
             try_next(&mut self.host, DriverInput::Host, Some(InputSource::Host)),
             self.requests.as_mut().and_then(|queue| try_next(queue, DriverInput::Request, None)),
             try_next(&mut self.route_requests, DriverInput::Route, None),
-            try_next(&mut self.results, DriverInput::Found, None),
+            try_next(&mut self.results, DriverInput::TaskResult, None),
             try_next(&mut self.net, DriverInput::Net, Some(InputSource::Net)),
         ]
         .into_iter()
@@ -103,22 +104,24 @@ impl DriverInputs {
     }
 }
 
-/// Receives from a queue; `None` once when the queue closes, and pending forever without a queue.
-async fn next_of<T>(queue: &mut Option<mpsc::Receiver<T>>) -> Option<T> {
+/// Receives from `queue`, and returns `None` if it has closed. Without a queue, the future never
+/// completes.
+async fn recv_optional<T>(queue: &mut Option<mpsc::Receiver<T>>) -> Option<T> {
     match queue {
         Some(queue) => queue.recv().await,
         None => std::future::pending().await,
     }
 }
 
+/// Takes an input from `queue` without waiting. A closed queue yields `Ended` if `source` is given.
 fn try_next<T>(
     queue: &mut mpsc::Receiver<T>,
-    arrival: impl FnOnce(T) -> DriverInput,
-    part: Option<InputSource>,
+    to_input: impl FnOnce(T) -> DriverInput,
+    source: Option<InputSource>,
 ) -> Option<DriverInput> {
     match queue.try_recv() {
-        Ok(event) => Some(arrival(event)),
+        Ok(event) => Some(to_input(event)),
         Err(TryRecvError::Empty) => None,
-        Err(TryRecvError::Disconnected) => part.map(DriverInput::Ended),
+        Err(TryRecvError::Disconnected) => source.map(DriverInput::Ended),
     }
 }

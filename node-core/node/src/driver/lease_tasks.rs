@@ -57,7 +57,8 @@ struct LeaseTask {
     name_lease: NameLeaseClock,
     clock: Clock,
     inputs: mpsc::Sender<Input>,
-    until: Instant,
+    /// End of the lease, counted from the last successful request.
+    expires_at: Instant,
 }
 
 /// Interval for checking reachable voters; the failure detector takes 100 ms.
@@ -83,18 +84,19 @@ impl LeaseTasks {
     }
 
     /// Acquires a lease, and renews it until the claim is released.
-    pub(super) fn claim(&self, asked: LeaseClaim, clock: Clock, inputs: &mpsc::Sender<Input>) {
-        let (give_back, given_back) = oneshot::channel();
-        self.claims.lock().insert(asked.claim, give_back);
-        let held = Arc::clone(&self.claims);
+    pub(super) fn claim(&self, request: LeaseClaim, clock: Clock, inputs: &mpsc::Sender<Input>) {
+        let (release_sender, release_signal) = oneshot::channel();
+        self.claims.lock().insert(request.claim, release_sender);
+        let claims = Arc::clone(&self.claims);
         let Self { consensus, host, name_lease, .. } = self.clone();
         let inputs = inputs.clone();
-        let until = Instant::now();
-        let task = LeaseTask { claim: asked, consensus, host, name_lease, clock, inputs, until };
+        let expires_at = Instant::now();
+        let task =
+            LeaseTask { claim: request, consensus, host, name_lease, clock, inputs, expires_at };
         self.tasks.spawn(self.supervisor.critical("lease", async move {
             let claim = task.claim.claim;
-            task.run(given_back).await;
-            held.lock().remove(&claim);
+            task.run(release_signal).await;
+            claims.lock().remove(&claim);
         }));
     }
 
@@ -130,24 +132,24 @@ impl LeaseTask {
     /// Interval that allows four renewals before the lease is lost, so that two may fail.
     const RENEW_INTERVAL: Duration = Duration::from_millis(1_250);
     /// Timeout of one proposal: longer than a leader election takes.
-    const TRY_TIMEOUT: Duration = Duration::from_millis(1_000);
+    const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(1_000);
     /// Pause after a failed attempt.
-    const PAUSE: Duration = Duration::from_millis(100);
-    /// Timeout for acquiring the lease. An earlier lease that a dead leader still tracked expires
-    /// meanwhile.
-    const ASK_TIMEOUT: Duration = Duration::from_secs(3);
+    const RETRY_DELAY: Duration = Duration::from_millis(100);
+    /// Timeout for acquiring the lease. It is long enough for an earlier lease to expire that a
+    /// failed leader still tracked.
+    const ACQUIRE_TIMEOUT: Duration = Duration::from_secs(3);
     /// Margin before the end of a lease at which the guard kills a program that could not be
     /// stopped.
     const GUARD_MARGIN: Duration = Duration::from_millis(500);
 
-    async fn run(mut self, mut given_back: oneshot::Receiver<()>) {
+    async fn run(mut self, mut release_signal: oneshot::Receiver<()>) {
         let Some(token) = self.acquire().await else { return };
         let mut pause = Self::RENEW_INTERVAL;
         let lock = self.claim.lock.clone();
         loop {
             tokio::select! {
                 () = tokio::time::sleep(pause) => {}
-                _ = &mut given_back => return self.release_lease(lock, token).await,
+                _ = &mut release_signal => return self.release_lease(lock, token).await,
                 () = self.inputs.closed() => return,
             }
             let renew = CoordinationCommand::Renew { lock: lock.clone(), token };
@@ -156,10 +158,10 @@ impl LeaseTask {
                 Err(ProposeError::Refused(_) | ProposeError::Forbidden) => {
                     return self.report(LeaseUpdate::Over { holder: None }).await;
                 }
-                Err(_) if self.until <= Instant::now() => {
+                Err(_) if self.expires_at <= Instant::now() => {
                     return self.report(LeaseUpdate::Over { holder: None }).await;
                 }
-                Err(_) => Self::PAUSE,
+                Err(_) => Self::RETRY_DELAY,
             };
         }
     }
@@ -169,7 +171,7 @@ impl LeaseTask {
         let LeaseClaim { lock, claim, lease } = self.claim.clone();
         let me = self.host.node();
         let session = session(claim)?;
-        let names = lock.kind == LockKind::Names;
+        let is_name_lease = lock.kind == LockKind::Names;
         let command = CoordinationCommand::Acquire {
             lock,
             holder: LeaseHolder::session(me, session),
@@ -177,15 +179,15 @@ impl LeaseTask {
             lease,
             wait: false,
         };
-        let deadline = Instant::now() + Self::ASK_TIMEOUT;
+        let deadline = Instant::now() + Self::ACQUIRE_TIMEOUT;
         loop {
             match self.propose(command.clone()).await {
                 Ok(token) => return Some(token),
                 // An earlier claim of this node, from this run or a previous one, is about to end.
                 Err(ProposeError::Refused(ApplyError::Coordination(CoordinationError::Held {
                     ..
-                }))) if names && Instant::now() < deadline => {
-                    tokio::time::sleep(Self::PAUSE).await;
+                }))) if is_name_lease && Instant::now() < deadline => {
+                    tokio::time::sleep(Self::RETRY_DELAY).await;
                 }
                 Err(ProposeError::Refused(ApplyError::Coordination(CoordinationError::Held {
                     holder,
@@ -196,7 +198,7 @@ impl LeaseTask {
                 }
                 // The result is unknown: repeating the same claim yields the same response.
                 Err(ProposeError::Unknown) if Instant::now() < deadline => {
-                    tokio::time::sleep(Self::PAUSE).await;
+                    tokio::time::sleep(Self::RETRY_DELAY).await;
                 }
                 Err(error) => {
                     tracing::debug!(lock = %self.claim.lock, %error, "a lease was not granted");
@@ -210,24 +212,25 @@ impl LeaseTask {
     /// Proposes a grant or renewal, and reports the new lease to the node.
     async fn propose(&mut self, command: CoordinationCommand) -> Result<u64, ProposeError> {
         let lease = self.claim.lease;
-        // Read before the proposal: the Raft group counts the lease from no earlier moment.
-        let asked = Instant::now();
-        let at = self.clock.now().at;
-        let up = clock::uptime();
+        // The clocks are read before the proposal. The Raft group starts the lease later, so the
+        // lease never ends there before it ends here.
+        let requested_at = Instant::now();
+        let node_time = self.clock.now().at;
+        let uptime_at_request = clock::uptime();
         let group = self.consensus.group().ok_or(ProposeError::NoLeader)?;
-        let granted = group.propose(command, None, Self::TRY_TIMEOUT).await?;
-        let ApplyResponse::Coordination(CoordinationResponse::Held { token }) = granted else {
+        let response = group.propose(command, None, Self::ATTEMPT_TIMEOUT).await?;
+        let ApplyResponse::Coordination(CoordinationResponse::Held { token }) = response else {
             return Err(ProposeError::Unknown);
         };
-        self.until = asked + lease;
+        self.expires_at = requested_at + lease;
         let LeaseClaim { lock, claim, .. } = &self.claim;
         if lock.kind == LockKind::Names {
-            self.name_lease.extend_lease(*claim, asked, up, lease);
+            self.name_lease.extend_lease(*claim, requested_at, uptime_at_request, lease);
         } else {
-            let kill_at = (up + lease).saturating_sub(Self::GUARD_MARGIN);
+            let kill_at = (uptime_at_request + lease).saturating_sub(Self::GUARD_MARGIN);
             self.host.extend_lease(&lock.name, kill_at).await;
         }
-        self.report(LeaseUpdate::Granted { token, until: at + lease }).await;
+        self.report(LeaseUpdate::Granted { token, until: node_time + lease }).await;
         Ok(token)
     }
 
@@ -240,12 +243,12 @@ impl LeaseTask {
                 self.host.drop_lease(&lock.name);
             }
         }
-        while Instant::now() < self.until {
+        while Instant::now() < self.expires_at {
             let Some(group) = self.consensus.group() else { return };
             let release = CoordinationCommand::Release { lock: lock.clone(), token };
-            match group.propose(release, None, Self::TRY_TIMEOUT).await {
+            match group.propose(release, None, Self::ATTEMPT_TIMEOUT).await {
                 Ok(_) | Err(ProposeError::Refused(_) | ProposeError::Forbidden) => return,
-                Err(_) => tokio::time::sleep(Self::PAUSE).await,
+                Err(_) => tokio::time::sleep(Self::RETRY_DELAY).await,
             }
         }
     }
@@ -272,12 +275,12 @@ async fn propose_name_command(
     loop {
         let group = consensus.open_group().await.or(Err(NameCommandError::NoLeader))?;
         let number = number.get_or_insert_with(|| group.number());
-        let left = deadline.saturating_duration_since(Instant::now());
-        let proposed = group.propose_as(number, None, command.clone().into(), None, left).await;
-        let undone = match proposed {
-            Ok(ApplyResponse::Names(done)) => return Ok(done),
-            Err(ProposeError::Refused(ApplyError::Names(refused))) => {
-                NameCommandError::Refused(refused)
+        let remaining = deadline.saturating_duration_since(Instant::now());
+        let result = group.propose_as(number, None, command.clone().into(), None, remaining).await;
+        let error = match result {
+            Ok(ApplyResponse::Names(response)) => return Ok(response),
+            Err(ProposeError::Refused(ApplyError::Names(reason))) => {
+                NameCommandError::Refused(reason)
             }
             Err(ProposeError::NoQuorum { have, need }) => {
                 NameCommandError::NoQuorum(Voters { have, need })
@@ -290,9 +293,9 @@ async fn propose_name_command(
                 ProposeError::Unknown | ProposeError::Refused(_) | ProposeError::TooLarge { .. },
             ) => NameCommandError::Unknown,
         };
-        if undone != NameCommandError::Unknown || deadline <= Instant::now() {
-            return Err(undone);
+        if error != NameCommandError::Unknown || deadline <= Instant::now() {
+            return Err(error);
         }
-        tokio::time::sleep(LeaseTask::PAUSE).await;
+        tokio::time::sleep(LeaseTask::RETRY_DELAY).await;
     }
 }

@@ -11,10 +11,11 @@ use std::{
 
 /// Name of the lock file in the data folder.
 const FILE: &str = "lock";
-/// Attempts to take a lock that is held, and the pause between two attempts: [`Holder::find`] holds
-/// the lock briefly.
+/// Number of attempts to take a lock that is held. One attempt is not enough, because
+/// [`Holder::find`] holds the lock briefly.
 const LOCK_ATTEMPTS: usize = 5;
-const PAUSE: Duration = Duration::from_millis(20);
+/// Pause between two attempts.
+const RETRY_DELAY: Duration = Duration::from_millis(20);
 /// Maximum length of the file, in bytes: a process id and a machine name of at most 253 bytes.
 const MAX_LEN: u64 = 512;
 
@@ -47,21 +48,21 @@ impl Lock {
         let mut options = OpenOptions::new();
         let options = options.read(true).write(true).create(true).truncate(false);
         let mut file = options.open(data.join(FILE)).map_err(LockFailure::Io)?;
-        for left in (0..LOCK_ATTEMPTS).rev() {
+        for attempts_left in (0..LOCK_ATTEMPTS).rev() {
             match file.try_lock() {
                 Ok(()) => break,
-                Err(TryLockError::WouldBlock) if left > 0 => thread::sleep(PAUSE),
+                Err(TryLockError::WouldBlock) if attempts_left > 0 => thread::sleep(RETRY_DELAY),
                 Err(TryLockError::WouldBlock) => return Err(LockFailure::Held(Holder::read(file))),
                 Err(TryLockError::Error(error)) => return Err(LockFailure::Io(error)),
             }
         }
         let machine = sysinfo::System::host_name().unwrap_or_default();
-        let note = |file: &mut File| {
+        let write_holder = |file: &mut File| {
             file.set_len(0)?;
             file.rewind()?;
             writeln!(file, "{} {machine}", std::process::id())
         };
-        note(&mut file).map_err(LockFailure::Io)?;
+        write_holder(&mut file).map_err(LockFailure::Io)?;
         Ok(Self { _file: file })
     }
 }
@@ -83,8 +84,8 @@ impl Holder {
     #[must_use]
     pub fn remote_machine(&self) -> Option<&str> {
         let machine = self.machine.as_deref().filter(|machine| !machine.is_empty())?;
-        let this = sysinfo::System::host_name().ok()?;
-        (machine != this).then_some(machine)
+        let local_machine = sysinfo::System::host_name().ok()?;
+        (machine != local_machine).then_some(machine)
     }
 
     fn read(file: File) -> Self {

@@ -23,24 +23,31 @@ struct LeaseEnd {
 
 impl NameLeaseClock {
     /// Records a grant or renewal; the lease counts from the time of the request.
-    pub(super) fn extend_lease(&self, claim: Epoch, asked: Instant, up: Duration, lease: Duration) {
-        let believed = lease.saturating_sub(Registry::LEASE_MARGIN);
-        *self.lock() = Some(LeaseEnd { claim, at: asked + believed, up: up + believed });
+    pub(super) fn extend_lease(
+        &self,
+        claim: Epoch,
+        requested_at: Instant,
+        up: Duration,
+        lease: Duration,
+    ) {
+        let local_lease = lease.saturating_sub(Registry::LEASE_MARGIN);
+        *self.lock() =
+            Some(LeaseEnd { claim, at: requested_at + local_lease, up: up + local_lease });
     }
 
     /// Ends the lease of a claim that was released.
     pub(super) fn end(&self, claim: Epoch) {
-        self.lock().take_if(|until| until.claim == claim);
+        self.lock().take_if(|end| end.claim == claim);
     }
 
     /// Returns `true` while the lease is valid.
     pub(crate) fn is_valid(&self) -> bool {
-        self.lock().is_some_and(|until| until.is_valid())
+        self.lock().is_some_and(|end| end.is_valid())
     }
 
     /// Takes the claim of an expired lease; reported once.
     pub(super) fn take_expired(&self) -> Option<Epoch> {
-        self.lock().take_if(|until| !until.is_valid()).map(|until| until.claim)
+        self.lock().take_if(|end| !end.is_valid()).map(|end| end.claim)
     }
 
     fn lock(&self) -> MutexGuard<'_, Option<LeaseEnd>> {
@@ -65,12 +72,12 @@ mod tests {
         let lease = Duration::from_secs(6);
         name_lease.extend_lease(claim, Instant::now(), clock::uptime(), lease);
 
-        let believed = lease - Registry::LEASE_MARGIN;
-        tokio::time::advance(believed - Duration::from_millis(1)).await;
-        let before = name_lease.is_valid();
+        let local_lease = lease - Registry::LEASE_MARGIN;
+        tokio::time::advance(local_lease - Duration::from_millis(1)).await;
+        let was_valid = name_lease.is_valid();
         tokio::time::advance(Duration::from_millis(1)).await;
 
-        assert_eq!((before, name_lease.is_valid()), (true, false));
+        assert_eq!((was_valid, name_lease.is_valid()), (true, false));
         assert_eq!((name_lease.take_expired(), name_lease.take_expired()), (Some(claim), None));
     }
 
@@ -79,9 +86,9 @@ mod tests {
     async fn lease_ends_while_the_machine_sleeps() {
         let name_lease = NameLeaseClock::default();
         let lease = Duration::from_secs(6);
-        let booted = clock::uptime().saturating_sub(Duration::from_secs(10));
+        let uptime_before_sleep = clock::uptime().saturating_sub(Duration::from_secs(10));
 
-        name_lease.extend_lease(Epoch(7), Instant::now(), booted, lease);
+        name_lease.extend_lease(Epoch(7), Instant::now(), uptime_before_sleep, lease);
 
         assert!(!name_lease.is_valid());
     }

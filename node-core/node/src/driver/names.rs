@@ -24,26 +24,28 @@ pub(super) struct NameLeaseFollower {
 }
 
 /// Update for the node: log index, `true` for a full snapshot, and the holder of each name.
-type NameLeaseNews = (u64, bool, Vec<(Name, Option<NameLease>)>);
+type NameLeaseUpdate = (u64, bool, Vec<(Name, Option<NameLease>)>);
 
 impl NameLeaseFollower {
-    /// Timeout for ending an earlier lease, which has expired by then.
+    /// Time for which the release of an earlier lease is attempted. After this time the lease has
+    /// expired anyway.
     const END_TIMEOUT: Duration = Duration::from_secs(6);
-    /// Timeout of one attempt, and the pause between two: a starting node sees no majority at
+    /// Timeout of one attempt. Several are needed, because a starting node sees no majority at
     /// first.
-    const TRY_TIMEOUT: Duration = Duration::from_secs(1);
-    const PAUSE: Duration = Duration::from_millis(100);
+    const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(1);
+    /// Pause between two attempts.
+    const RETRY_DELAY: Duration = Duration::from_millis(100);
 
     /// Reports name leases until the node or consensus ends.
     pub(super) async fn follow(self, consensus: ConsensusHandle, inputs: mpsc::Sender<Input>) {
-        let mut opened = consensus.subscribe();
+        let mut group_changes = consensus.subscribe();
         loop {
-            opened.mark_unchanged();
+            group_changes.mark_unchanged();
             let group = consensus.group();
             tokio::select! {
                 () = self.follow_group(group, &inputs) => {}
                 () = inputs.closed() => return,
-                changed = opened.changed() => if changed.is_err() { return },
+                changed = group_changes.changed() => if changed.is_err() { return },
             }
         }
     }
@@ -52,18 +54,19 @@ impl NameLeaseFollower {
     async fn follow_group(&self, group: Option<Arc<RaftGroup>>, inputs: &mpsc::Sender<Input>) {
         let Some(group) = group else { return std::future::pending().await };
         let mut changes = group.follow(StatePart::Names);
-        let mut applied = None;
-        let mut ended = None;
+        let mut reported_index = None;
+        let mut released_token = None;
         loop {
             changes.mark_unchanged();
-            let (news, _) = group.read_local(|state| changes_since(state.name_leases(), applied));
-            if let Some((index, whole, names)) = news {
-                applied = Some(index);
+            let (update, _) =
+                group.read_local(|state| changes_since(state.name_leases(), reported_index));
+            if let Some((index, whole, names)) = update {
+                reported_index = Some(index);
                 if inputs.send(Input::NamesHeld { index, whole, names }).await.is_err() {
                     return;
                 }
             }
-            self.end_previous_lease(&group, &mut ended);
+            self.end_previous_lease(&group, &mut released_token);
             if changes.changed().await.is_err() {
                 // The Raft group is closed; `follow` continues with the next one.
                 return std::future::pending().await;
@@ -71,33 +74,36 @@ impl NameLeaseFollower {
         }
     }
 
-    /// Ends the lease of this node's previous run, or of an abandoned claim, so that other nodes
-    /// need not wait for its expiry.
-    fn end_previous_lease(&self, group: &Arc<RaftGroup>, ended: &mut Option<u64>) {
+    /// Releases the lease of this node's previous run, or of an abandoned claim, so that other
+    /// nodes need not wait for its expiry.
+    ///
+    /// `released_token` holds the token of the lease that was released last, so that each lease is released
+    /// only once.
+    fn end_previous_lease(&self, group: &Arc<RaftGroup>, released_token: &mut Option<u64>) {
         let lock = LockKey::names(self.me);
-        let (hold, _) = group.read_local(|state| {
+        let (lease, _) = group.read_local(|state| {
             state
                 .coordination()
                 .lock_state(&lock)
                 .and_then(|lock_state| lock_state.leases.first().cloned())
         });
-        let Some(hold) = hold.filter(|hold| !self.lease_tasks.holds_claim(&hold.holder)) else {
+        let Some(lease) = lease.filter(|lease| !self.lease_tasks.holds_claim(&lease.holder)) else {
             return;
         };
-        if ended.replace(hold.token) == Some(hold.token) {
+        if released_token.replace(lease.token) == Some(lease.token) {
             return;
         }
         let group = Arc::clone(group);
-        let token = hold.token;
+        let token = lease.token;
         self.tasks.spawn(async move {
             let deadline = Instant::now() + Self::END_TIMEOUT;
             while Instant::now() < deadline {
                 let command = CoordinationCommand::Release { lock: lock.clone(), token };
-                match group.propose(command, None, Self::TRY_TIMEOUT).await {
+                match group.propose(command, None, Self::ATTEMPT_TIMEOUT).await {
                     Ok(_) | Err(ProposeError::Refused(_) | ProposeError::Forbidden) => return,
                     Err(error) => {
                         tracing::debug!(%error, "the end of an earlier lease was not said");
-                        tokio::time::sleep(Self::PAUSE).await;
+                        tokio::time::sleep(Self::RETRY_DELAY).await;
                     }
                 }
             }
@@ -107,15 +113,16 @@ impl NameLeaseFollower {
 
 /// Returns the changes since log index `applied`; a full snapshot without an index, or after too many
 /// changes.
-fn changes_since(name_leases: &NameLeases, applied: Option<u64>) -> Option<NameLeaseNews> {
-    let index = name_leases.changed();
-    let current = |name: &Name| (name.clone(), name_leases.get(name).cloned());
+fn changes_since(name_leases: &NameLeases, applied: Option<u64>) -> Option<NameLeaseUpdate> {
+    let index = name_leases.last_change();
+    let current_entry = |name: &Name| (name.clone(), name_leases.get(name).cloned());
     match applied.and_then(|applied| name_leases.changed_after(applied)) {
         Some(_) if applied == Some(index) => None,
-        Some(names) => Some((index, false, names.map(current).collect())),
+        Some(names) => Some((index, false, names.map(current_entry).collect())),
         None => {
-            let all = name_leases.iter().map(|(name, held)| (name.clone(), Some(held.clone())));
-            Some((index, true, all.collect()))
+            let entries =
+                name_leases.iter().map(|(name, lease)| (name.clone(), Some(lease.clone())));
+            Some((index, true, entries.collect()))
         }
     }
 }

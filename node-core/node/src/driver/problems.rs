@@ -24,7 +24,7 @@ pub(super) struct ShellProblems {
     duplicate: Option<(String, Instant)>,
     leader: LeaderWatch,
     survivor: SurvivorWatch,
-    /// Problems that the node knows.
+    /// Problems that were last reported to the node.
     reported: Vec<ProblemView>,
 }
 
@@ -39,31 +39,34 @@ impl ShellProblems {
 
     /// Returns the problems; `None` if they are those of the last call.
     pub(super) fn poll(&mut self, me: NodeId, parts: &NodeParts) -> Option<Vec<ProblemView>> {
-        let mut found = disk::problems(me, parts);
-        found.extend(snapshots::problems(&parts.content.damaged()));
-        found.extend(panics::problem(me, &parts.supervisor.recent_panics()));
+        let mut problems = disk::problems(me, parts);
+        problems.extend(snapshots::problems(&parts.content.damaged()));
+        problems.extend(panics::problem(me, &parts.supervisor.recent_panics()));
         self.duplicate.take_if(|(_, at)| at.elapsed() >= Self::DUPLICATE_TTL);
-        found.extend(self.duplicate.iter().map(|(address, _)| {
+        problems.extend(self.duplicate.iter().map(|(address, _)| {
             let text = format!("Duplicate identity at {address}");
             ProblemView::new(ProblemKind::DuplicateIdentity, Subject::Node(me), text)
                 .detail("Its data folder is a copy of this one. Start that node with a new one.")
                 .remedy(Remedy::check_connection())
         }));
         if let Some(group) = parts.consensus.group() {
-            found.extend(self.leader.problem(Instant::now(), &group.view()));
+            problems.extend(self.leader.problem(Instant::now(), &group.view()));
             let is_alone = group.has_overlay() && group.voters().is_lost();
-            found.extend(self.survivor.problem(Instant::now(), is_alone.then(|| group.cluster())));
-            let of_schedules = |state: &ClusterState| {
-                let all = state.schedules().iter();
-                found.extend(all.filter_map(|(name, it)| schedules::problem(name, &it.runs)));
+            problems
+                .extend(self.survivor.problem(Instant::now(), is_alone.then(|| group.cluster())));
+            let add_schedule_problems = |state: &ClusterState| {
+                let entries = state.schedules().iter();
+                problems.extend(
+                    entries.filter_map(|(name, schedule)| schedules::problem(name, &schedule.runs)),
+                );
             };
-            group.read_tasks(of_schedules);
+            group.read_tasks(add_schedule_problems);
         }
-        if found == self.reported {
+        if problems == self.reported {
             return None;
         }
-        self.reported.clone_from(&found);
-        Some(found)
+        self.reported.clone_from(&problems);
+        Some(problems)
     }
 
     /// Returns the worst fault of the disk, which the members see.

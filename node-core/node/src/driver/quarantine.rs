@@ -77,13 +77,13 @@ pub fn discard_identity(folder: &Path) -> io::Result<()> {
 ///
 /// The caller holds the lock of the folder.
 pub(super) fn archive_lost_identity(options: &StartOptions) -> io::Result<()> {
-    let left = || IDENTITY_FILES.iter().filter(|name| options.path(name).exists());
-    if options.path(IDENTITY).exists() || left().next().is_none() {
+    let existing_files = || IDENTITY_FILES.iter().filter(|name| options.path(name).exists());
+    if options.path(IDENTITY).exists() || existing_files().next().is_none() {
         return Ok(());
     }
     let folder = options.path(&format!("without-identity-{}", clock::wall().0));
     fs::create_dir(&folder)?;
-    for name in left() {
+    for name in existing_files() {
         fs::rename(options.path(name), folder.join(name))?;
     }
     let folder = folder.display();

@@ -30,7 +30,7 @@ pub(crate) fn restore_node(
         default_name: options.name.clone().unwrap_or_else(|| default_name::name_of(id)),
         stored: StoredState { incarnation, ..stored },
         retention: options.retention(),
-        machine: with_share(machine, values),
+        machine: with_configured_limits(machine, values),
         pairing: PairingSettings { join_key: options.join_key.as_ref().map(|key| key.0.clone()) },
     };
     let clock = Clock::start();
@@ -39,23 +39,25 @@ pub(crate) fn restore_node(
 }
 
 /// Adds the configured weight and limits to the description of the machine.
-fn with_share(machine: Machine, values: &Values) -> Machine {
+fn with_configured_limits(machine: Machine, values: &Values) -> Machine {
     let weight = u8::try_from(values.weight).unwrap_or(u8::MAX);
     Machine { weight, max_agents: values.max_agents, ask: values.market_ask, ..machine }
 }
 
 /// Returns the settings that differ from the node's stored profile, as commands of the owner, so
 /// that they are persisted and published like any other change.
-pub(crate) fn profile_commands(options: &StartOptions, last: Option<&Profile>) -> Vec<Command> {
-    let name = options.name.clone().filter(|name| last.is_some_and(|last| last.name != *name));
+pub(crate) fn profile_commands(options: &StartOptions, profile: Option<&Profile>) -> Vec<Command> {
+    let name =
+        options.name.clone().filter(|name| profile.is_some_and(|profile| profile.name != *name));
     let labels = options
         .labels
         .clone()
-        .filter(|labels| last.map_or(!labels.is_empty(), |last| last.labels != *labels));
-    let programs =
-        options.programs.filter(|programs| last.and_then(|last| last.programs) != Some(*programs));
-    let chosen = last.and_then(|last| last.whereabouts.portable);
-    let portable = options.portable.filter(|portable| chosen != Some(*portable));
+        .filter(|labels| profile.map_or(!labels.is_empty(), |profile| profile.labels != *labels));
+    let programs = options
+        .programs
+        .filter(|programs| profile.and_then(|profile| profile.programs) != Some(*programs));
+    let stored_portable = profile.and_then(|profile| profile.whereabouts.portable);
+    let portable = options.portable.filter(|portable| stored_portable != Some(*portable));
     [
         name.map(|name| Command::Rename { name }),
         labels.map(|labels| Command::SetLabels { labels }),

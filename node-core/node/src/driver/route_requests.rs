@@ -40,7 +40,7 @@ impl RouteRequests {
     }
 
     /// Answers the requests for `name` that the new `route` satisfies.
-    pub(super) fn routed(&mut self, name: &Name, route: Route, reachable: bool) {
+    pub(super) fn on_route(&mut self, name: &Name, route: Route, reachable: bool) {
         let Some(requests) = self.waiting.remove(name) else { return };
         self.len -= requests.len();
         for request in requests {
@@ -62,16 +62,16 @@ impl RouteRequests {
     }
 
     /// Answers the requests that waited for a connection to `peer`.
-    pub(super) fn connected(&mut self, peer: NodeId) {
+    pub(super) fn on_connected(&mut self, peer: NodeId) {
         for requests in self.waiting.values_mut() {
-            let before = requests.len();
-            let (again, keep) = std::mem::take(requests).into_iter().partition(
-                |request| matches!(request.after, PreviousAttempt::NotConnected(r) if r.node == peer),
+            let count_before = requests.len();
+            let (resolved_requests, remaining_requests) = std::mem::take(requests).into_iter().partition(
+                |request| matches!(request.after, PreviousAttempt::NotConnected(tried_route) if tried_route.node == peer),
             );
-            *requests = keep;
-            self.len -= before - requests.len();
-            let again: Vec<RouteRequest> = again;
-            for request in again {
+            *requests = remaining_requests;
+            self.len -= count_before - requests.len();
+            let resolved_requests: Vec<RouteRequest> = resolved_requests;
+            for request in resolved_requests {
                 if let PreviousAttempt::NotConnected(route) = request.after {
                     request.answer(Ok(route));
                 }
@@ -118,26 +118,26 @@ mod tests {
     #[test]
     fn caller_is_notified_of_a_new_route() {
         let mut requests = RouteRequests::default();
-        let mut answer = seek(&mut requests, PreviousAttempt::NotHere(route(A, 1)));
+        let mut response = push_request(&mut requests, PreviousAttempt::NotHere(route(A, 1)));
 
-        requests.routed(&name(), route(A, 1), true);
-        assert!(answer.try_recv().is_err());
-        requests.routed(&name(), route(B, 2), true);
+        requests.on_route(&name(), route(A, 1), true);
+        assert!(response.try_recv().is_err());
+        requests.on_route(&name(), route(B, 2), true);
 
-        assert_eq!(answer.try_recv(), Ok(Ok(route(B, 2))));
+        assert_eq!(response.try_recv(), Ok(Ok(route(B, 2))));
         assert!(requests.is_empty());
     }
 
     #[test]
     fn caller_tries_again_when_its_peer_is_connected() {
         let mut requests = RouteRequests::default();
-        let mut answer = seek(&mut requests, PreviousAttempt::NotConnected(route(A, 1)));
+        let mut response = push_request(&mut requests, PreviousAttempt::NotConnected(route(A, 1)));
 
-        requests.connected(B);
-        assert!(answer.try_recv().is_err());
-        requests.connected(A);
+        requests.on_connected(B);
+        assert!(response.try_recv().is_err());
+        requests.on_connected(A);
 
-        assert_eq!(answer.try_recv(), Ok(Ok(route(A, 1))));
+        assert_eq!(response.try_recv(), Ok(Ok(route(A, 1))));
         assert!(requests.is_empty());
     }
 
@@ -149,20 +149,20 @@ mod tests {
     #[test]
     fn cancelled_route_request_frees_its_slot() {
         let mut requests = RouteRequests::default();
-        drop(seek(&mut requests, PreviousAttempt::Nothing));
+        drop(push_request(&mut requests, PreviousAttempt::Nothing));
 
         requests.prune();
 
         assert!(requests.is_empty());
     }
 
-    fn seek(
+    fn push_request(
         requests: &mut RouteRequests,
         after: PreviousAttempt,
     ) -> oneshot::Receiver<Result<Route, RouteError>> {
-        let (reply, answer) = oneshot::channel();
+        let (reply, response) = oneshot::channel();
         requests.push(RouteRequest { name: name(), after, reply });
-        answer
+        response
     }
 
     fn name() -> Name {

@@ -78,14 +78,14 @@ impl Driver {
 
 /// Runs the event loop until its end, then cleans up.
 async fn supervise(mut driver: Driver, inputs: DriverInputs, commands: Vec<Command>) -> StopCause {
-    let ran = catch_panic("event loop", driver.run(inputs, commands)).await;
+    let result = catch_panic("event loop", driver.run(inputs, commands)).await;
     driver.listeners.set(BTreeMap::new()).await;
     driver.container_listeners.set(BTreeMap::new()).await;
     driver.lan_services.set(BTreeSet::new());
     let NodeParts { net, store, host, rpc, consensus, supervisor, tasks, .. } =
         driver.parts.clone();
     drop(driver);
-    let cause = ran.unwrap_or_else(|panic| StopCause::Broken { message: panic.message });
+    let cause = result.unwrap_or_else(|panic| StopCause::Broken { message: panic.message });
     match &cause {
         StopCause::Broken { message } => tracing::error!(message, "node is broken"),
         StopCause::Ended { part } => tracing::error!(%part, "component ended unexpectedly"),
@@ -101,8 +101,9 @@ async fn supervise(mut driver: Driver, inputs: DriverInputs, commands: Vec<Comma
         net.stop().await;
     }
     supervisor.shutdown().await;
-    // Agents write their last lines until here.
-    let _runtime_ends = spawn_blocking(move || host.logs().close()).await;
+    // The logs are closed only now, because agents write lines until they have stopped. The join
+    // fails only if the runtime shuts down or the closing panics.
+    let _join_result = spawn_blocking(move || host.logs().close()).await;
     consensus.close().await;
     rpc.fail_pending();
     rpc.shutdown().await;

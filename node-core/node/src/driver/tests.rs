@@ -29,16 +29,16 @@ fn damaged_identity_is_refused_and_left_alone() {
     let dir = Scratch::new("damaged");
     let path = dir.0.join("identity");
     identity::load_or_create(&path).unwrap();
-    let whole = std::fs::read(&path).unwrap();
-    let mut flipped = whole.clone();
+    let intact = std::fs::read(&path).unwrap();
+    let mut flipped = intact.clone();
     flipped[3] ^= 1;
 
-    for damaged in [Vec::new(), whole[..63].to_vec(), [&whole[..], b"x"].concat(), flipped] {
+    for damaged in [Vec::new(), intact[..63].to_vec(), [&intact[..], b"x"].concat(), flipped] {
         std::fs::write(&path, &damaged).unwrap();
 
-        let refused = identity::load_or_create(&path);
+        let result = identity::load_or_create(&path);
 
-        assert!(matches!(refused, Err(IdentityError::Damaged(_))), "{}", damaged.len());
+        assert!(matches!(result, Err(IdentityError::Damaged(_))), "{}", damaged.len());
         assert_eq!(std::fs::read(&path).unwrap(), damaged);
     }
 }
@@ -68,9 +68,9 @@ fn lock_names_its_holder_and_is_free_afterwards() {
     assert_eq!(Holder::find(&dir.0), None);
     let lock = Lock::take(&dir.0).unwrap();
 
-    let Err(LockFailure::Held(held)) = Lock::take(&dir.0) else { panic!("taken twice") };
-    assert_eq!((held.pid, held.remote_machine()), (Some(std::process::id()), None));
-    assert_eq!(Holder::find(&dir.0), Some(held));
+    let Err(LockFailure::Held(holder)) = Lock::take(&dir.0) else { panic!("taken twice") };
+    assert_eq!((holder.pid, holder.remote_machine()), (Some(std::process::id()), None));
+    assert_eq!(Holder::find(&dir.0), Some(holder));
 
     drop(lock);
     assert_eq!(Holder::find(&dir.0), None);
@@ -84,26 +84,26 @@ fn folder_that_another_machine_uses_is_refused_with_its_name() {
     let lock = std::fs::File::open(dir.0.join("lock")).unwrap();
     lock.lock().unwrap();
 
-    let Err(LockFailure::Held(held)) = Lock::take(&dir.0) else { panic!("taken") };
+    let Err(LockFailure::Held(holder)) = Lock::take(&dir.0) else { panic!("taken") };
 
-    assert_eq!(held.to_string(), "process 12 on the machine shelf.lan");
+    assert_eq!(holder.to_string(), "process 12 on the machine shelf.lan");
 }
 
 #[tokio::test]
 async fn failed_node_reports_it_and_unlocks_its_folder() {
     let dir = Scratch::new("broken");
-    let node = start(alone(&dir)).await.unwrap();
+    let node = start(isolated_options(&dir)).await.unwrap();
 
     node.requests.send(DriverRequest::Break).await.unwrap();
 
     let cause = StopCause::Broken { message: "a rule is broken".to_owned() };
     assert_eq!(*node.stopped().await, cause);
     assert_eq!(node.view_now().await.unwrap_err(), AskError::Stopped);
-    start(alone(&dir)).await.unwrap().kill().await;
+    start(isolated_options(&dir)).await.unwrap().kill().await;
 }
 
 /// Returns the options of a node without discovery.
-fn alone(dir: &Scratch) -> StartOptions {
+fn isolated_options(dir: &Scratch) -> StartOptions {
     StartOptions {
         data_dir: dir.0.clone(),
         listen: vec![Ipv4Addr::LOCALHOST.into()],

@@ -20,9 +20,9 @@ pub(super) enum ViewChange {
     /// No change.
     Nothing,
     /// Only metrics, such as silences and round trips.
-    Measures,
+    Metrics,
     /// Changes of state.
-    Facts,
+    State,
 }
 
 /// Creates and publishes the views.
@@ -33,24 +33,27 @@ pub(crate) struct ViewPublisher {
     names: watch::Sender<u64>,
     events: BTreeMap<Stamp, Arc<EventRecord>>,
     traffic: Vec<TrafficView>,
+    /// Time of the last `update_counts`, with the number of handled calls and the message counts at
+    /// that time.
     counts: (Instant, u64, MessageCounts),
     change: ViewChange,
     /// Source of the questions to people.
     consensus: ConsensusHandle,
-    refreshed: Instant,
+    refreshed_at: Instant,
     /// Duration of the last refresh.
     cost: Duration,
 }
 
 impl ViewPublisher {
     /// Maximum number of recent events in the views.
-    const EVENTS: usize = 500;
+    const MAX_EVENTS: usize = 500;
     /// Minimum time between two refreshes: faster than a person reads a screen.
     const INTERVAL: Duration = Duration::from_millis(50);
     /// Minimum time between two refreshes if only metrics changed.
-    const MEASURES_INTERVAL: Duration = Duration::from_millis(500);
-    /// Refreshes take at most one part in `SHARE` of the event loop's time.
-    const SHARE: u32 = 10;
+    const METRICS_INTERVAL: Duration = Duration::from_millis(500);
+    /// Limits refreshes to a tenth of the event loop's time: the pause after a refresh is at least
+    /// this multiple of its duration.
+    const TIME_SHARE_DIVISOR: u32 = 10;
 
     pub(crate) fn new(
         node: &Node,
@@ -71,9 +74,9 @@ impl ViewPublisher {
             events: BTreeMap::new(),
             traffic: Vec::new(),
             counts: (Instant::now(), 0, MessageCounts::new()),
-            change: ViewChange::Facts,
+            change: ViewChange::State,
             consensus,
-            refreshed: Instant::now(),
+            refreshed_at: Instant::now(),
             cost: Duration::ZERO,
         };
         for event in events {
@@ -95,7 +98,7 @@ impl ViewPublisher {
 
     /// Notifies watchers of names if `head` is new.
     pub(super) fn names_changed(&self, head: u64) {
-        self.names.send_if_modified(|woken| std::mem::replace(woken, head) != head);
+        self.names.send_if_modified(|last_head| std::mem::replace(last_head, head) != head);
     }
 
     /// Records a change for the next refresh.
@@ -115,8 +118,8 @@ impl ViewPublisher {
         let Some(group) = self.consensus.group() else { return Vec::new() };
         let questions = |state: &ClusterState| {
             let open = state.questions().iter_open();
-            let own = open.filter(|question| question.plan.is_for(status.node, status.role));
-            own.map(OpenQuestionView::from).collect()
+            let answerable = open.filter(|question| question.plan.is_for(status.node, status.role));
+            answerable.map(OpenQuestionView::from).collect()
         };
         group.read_local(questions).0
     }
@@ -124,22 +127,22 @@ impl ViewPublisher {
     /// Adds an event to the views.
     pub(super) fn add_event(&mut self, event: &Arc<EventRecord>) {
         self.events.insert(event.stamp, Arc::clone(event));
-        if self.events.len() > Self::EVENTS {
+        if self.events.len() > Self::MAX_EVENTS {
             self.events.pop_first();
         }
     }
 
     /// Updates the message counters, about once a second. Returns the calls per second that were
     /// answered here since the last update.
-    pub(super) fn count(&mut self, handled: u64, counts: MessageCounts) -> u32 {
+    pub(super) fn update_counts(&mut self, handled: u64, counts: MessageCounts) -> u32 {
         let now = Instant::now();
         let (since, handled_before, before) =
             std::mem::replace(&mut self.counts, (now, handled, counts));
         let (_, _, counts) = &self.counts;
         let elapsed_ms = now.duration_since(since).as_millis().max(1);
         let per_s = |count: u64, before: u64| {
-            let more = u128::from(count.saturating_sub(before));
-            u32::try_from(more * 1_000 / elapsed_ms).unwrap_or(u32::MAX)
+            let increase = u128::from(count.saturating_sub(before));
+            u32::try_from(increase * 1_000 / elapsed_ms).unwrap_or(u32::MAX)
         };
         let traffic: Vec<TrafficView> = counts
             .iter()
@@ -155,7 +158,7 @@ impl ViewPublisher {
             .collect();
         if traffic != self.traffic {
             self.traffic = traffic;
-            self.changed(ViewChange::Measures);
+            self.changed(ViewChange::Metrics);
         }
         per_s(handled, handled_before)
     }
@@ -165,18 +168,20 @@ impl ViewPublisher {
         if self.views.receiver_count() == 0 {
             return None;
         }
-        let least = match self.change {
+        let min_interval = match self.change {
             ViewChange::Nothing => return None,
-            ViewChange::Measures => Self::MEASURES_INTERVAL,
-            ViewChange::Facts => Self::INTERVAL,
+            ViewChange::Metrics => Self::METRICS_INTERVAL,
+            ViewChange::State => Self::INTERVAL,
         };
-        Some(self.refreshed + least.max(self.cost * Self::SHARE))
+        Some(self.refreshed_at + min_interval.max(self.cost * Self::TIME_SHARE_DIVISOR))
     }
 
     /// Refreshes the views if they have subscribers and a refresh is cheap, so that a requester
     /// sees the change by the time the response arrives.
     pub(super) fn refresh(&mut self, node: &Node) {
-        if self.views.receiver_count() > 0 && self.refreshed.elapsed() >= self.cost * Self::SHARE {
+        if self.views.receiver_count() > 0
+            && self.refreshed_at.elapsed() >= self.cost * Self::TIME_SHARE_DIVISOR
+        {
             self.current_views(node);
         }
     }
@@ -186,7 +191,7 @@ impl ViewPublisher {
         if self.change == ViewChange::Nothing {
             return Arc::clone(&self.views.borrow());
         }
-        let begun = Instant::now();
+        let started_at = Instant::now();
         let views = Arc::new(Views {
             status: self.status(node),
             nodes: node.nodes(),
@@ -198,8 +203,8 @@ impl ViewPublisher {
         });
         drop(self.views.send_replace(Arc::clone(&views)));
         self.change = ViewChange::Nothing;
-        self.refreshed = Instant::now();
-        self.cost = self.refreshed.duration_since(begun);
+        self.refreshed_at = Instant::now();
+        self.cost = self.refreshed_at.duration_since(started_at);
         views
     }
 }

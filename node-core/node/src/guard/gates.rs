@@ -42,9 +42,9 @@ impl SharedGate {
     }
 
     fn is_idle(&self, now: Instant) -> bool {
-        let unused = Arc::strong_count(&self.0) == 1;
+        let is_unused = Arc::strong_count(&self.0) == 1;
         let gate = self.lock();
-        unused && gate.breaker.is_idle(now) && gate.bulkhead.counts() == (0, 0)
+        is_unused && gate.breaker.is_idle(now) && gate.bulkhead.counts() == (0, 0)
     }
 }
 
@@ -52,7 +52,8 @@ impl Gate {
     /// Admits queued calls while the bulkhead has free slots.
     pub(super) fn advance(&mut self, rule: &BulkheadRule) {
         while let Some(waiter) = self.bulkhead.advance(rule) {
-            // A caller that gave up meanwhile finds its ticket gone, and leaves.
+            // The send fails if the caller has given up. That caller then finds that its ticket is
+            // no longer queued, and releases the slot itself.
             let _gone = waiter.send(()).is_err();
         }
     }
@@ -65,7 +66,7 @@ impl Gates {
 
     /// Returns the guards of `name`, if present.
     pub(super) fn get(&self, name: &Name) -> Option<SharedGate> {
-        self.shards.of(name).read().get(name).cloned()
+        self.shards.shard_for(name).read().get(name).cloned()
     }
 
     /// Returns the guards of `name`; creates them if absent.
@@ -82,17 +83,17 @@ impl Gates {
                 rejected_by_bulkhead: 0,
             })))
         };
-        let mut shard = self.shards.of(name).write();
+        let mut shard = self.shards.shard_for(name).write();
         if shard.len() >= SHARD_CAPACITY {
             shard.retain(|_, gate| !gate.is_idle(now));
         }
         shard.entry(name.clone()).or_insert_with(gate).clone()
     }
 
-    /// Returns `true` if a report of another node may create an entry for `name`. Reports on agents
-    /// that this node does not call take no more memory than calls do.
+    /// Returns `true` if a report of another node may create an entry for `name`. The limit keeps
+    /// reports about agents that this node never calls from growing the table without bound.
     pub(super) fn has_room(&self, name: &Name) -> bool {
-        let shard = self.shards.of(name).read();
+        let shard = self.shards.shard_for(name).read();
         shard.len() < SHARD_CAPACITY || shard.contains_key(name)
     }
 
@@ -106,7 +107,7 @@ impl Gates {
                 shard.iter().map(|(name, gate)| (name.clone(), gate.clone())).collect::<Vec<_>>()
             })
             .collect();
-        gates.sort_by(|(one, _), (other, _)| one.cmp(other));
+        gates.sort_by(|(a, _), (b, _)| a.cmp(b));
         gates
     }
 }

@@ -51,7 +51,8 @@ pub(super) struct GuardInner {
     /// State changes of circuit breakers that are not yet published as events.
     pub(super) unpublished: UnpublishedChanges,
     pub(super) tokens: Arc<dyn TokenSource>,
-    /// Number of nodes that share a cluster-wide rate limit without a majority.
+    /// Number of nodes that divide a cluster-wide rate limit among themselves while there is no
+    /// majority.
     parties: AtomicU32,
     /// Quota requests in progress.
     pub(super) tasks: TaskSet,
@@ -104,7 +105,7 @@ impl Guard {
     /// Maximum number of listed entries of each kind.
     pub(super) const MAX_LISTED: usize = 1_000;
 
-    pub(crate) fn new(me: NodeId, rules: Rules, draws: Arc<dyn TokenSource>) -> Self {
+    pub(crate) fn new(me: NodeId, rules: Rules, tokens: Arc<dyn TokenSource>) -> Self {
         Self(Arc::new(GuardInner {
             clock: Clock::start(),
             rules: ArcSwap::from_pointee(rules),
@@ -113,7 +114,7 @@ impl Guard {
             quota_answered: Notify::new(),
             resets: watch::Sender::new(0),
             unpublished: UnpublishedChanges::default(),
-            tokens: draws,
+            tokens,
             parties: AtomicU32::new(1),
             tasks: TaskSet::default(),
         }))
@@ -121,14 +122,15 @@ impl Guard {
 
     /// Replaces the rules.
     pub(crate) fn set_rules(&self, rules: Rules) {
-        let before = self.0.rules.swap(Arc::new(rules));
+        let old_rules = self.0.rules.swap(Arc::new(rules));
         let bulkhead = self.0.rules.load().bulkhead;
-        if before.bulkhead != bulkhead {
+        if old_rules.bulkhead != bulkhead {
             self.0.gates.all().iter().for_each(|(_, gate)| gate.lock().advance(&bulkhead));
         }
     }
 
-    /// Sets the number of nodes that share a cluster-wide rate limit without a majority.
+    /// Sets the number of nodes that divide a cluster-wide rate limit among themselves while there
+    /// is no majority.
     pub(crate) fn set_parties(&self, parties: usize) {
         let parties = u32::try_from(parties).unwrap_or(u32::MAX).max(1);
         self.0.parties.store(parties, Ordering::Relaxed);
@@ -148,78 +150,89 @@ impl Guard {
         now: tokio::time::Instant,
         deadline: tokio::time::Instant,
     ) -> Result<(Permit, Option<BreakerChange>), GuardError> {
-        let (taken, now) = if self.0.rules.load().rates.is_empty() {
+        let (taken_tokens, now) = if self.0.rules.load().rates.is_empty() {
             (TakenTokens::default(), self.0.clock.at(now))
         } else {
-            let taken =
+            let taken_tokens =
                 self.take_tokens(actor, &format!("agent.call:{name}:{method}"), deadline).await?;
-            (taken, self.now())
+            (taken_tokens, self.now())
         };
         let result = self.acquire_permit(name, now, deadline).await;
         match result {
-            Ok((mut permit, turn)) => {
-                permit.tokens = taken;
-                Ok((permit, turn))
+            Ok((mut permit, breaker_change)) => {
+                permit.tokens = taken_tokens;
+                Ok((permit, breaker_change))
             }
             Err(error) => {
-                self.return_tokens(&taken);
+                self.return_tokens(&taken_tokens);
                 tracing::debug!(agent = %name, %error, "call refused by a guard");
                 Err(error)
             }
         }
     }
 
+    /// Passes the circuit breaker and the bulkhead of `name`, and waits in the bulkhead's queue if
+    /// necessary.
     async fn acquire_permit(
         &self,
         name: &Name,
         now: Instant,
         deadline: tokio::time::Instant,
     ) -> Result<(Permit, Option<BreakerChange>), GuardError> {
-        let (breaker, rule) = {
+        let (breaker_rule, bulkhead_rule) = {
             let rules = self.0.rules.load();
             (rules.breaker, rules.bulkhead)
         };
-        let shared = self.0.gates.open(name, now);
-        let mut waits = None;
-        let (place, turn, pass) = {
-            let mut gate = shared.lock();
-            let (pass, turn) = gate.breaker.admit(now, &breaker).map_err(|opened| {
-                gate.rejected_by_breaker += 1;
-                broken(name, opened, now)
-            })?;
-            let wait = || {
+        let shared_gate = self.0.gates.open(name, now);
+        let mut admission = None;
+        let (place, breaker_change, pass) = {
+            let mut gate = shared_gate.lock();
+            let (pass, breaker_change) =
+                gate.breaker.admit(now, &breaker_rule).map_err(|open_period| {
+                    gate.rejected_by_breaker += 1;
+                    breaker_error(name, open_period, now)
+                })?;
+            let make_waiter = || {
                 let (sender, reply) = oneshot::channel();
-                waits = Some(reply);
+                admission = Some(reply);
                 sender
             };
-            match gate.bulkhead.enter(&rule, wait) {
-                Ok(BulkheadEntry::Runs) => (BulkheadPlace::Runs, turn, pass),
-                Ok(BulkheadEntry::Waits(ticket)) => (BulkheadPlace::Waits(ticket), turn, pass),
+            match gate.bulkhead.enter(&bulkhead_rule, make_waiter) {
+                Ok(BulkheadEntry::Runs) => (BulkheadPlace::Running, breaker_change, pass),
+                Ok(BulkheadEntry::Waits(ticket)) => {
+                    (BulkheadPlace::Queued(ticket), breaker_change, pass)
+                }
                 Err(full) => {
                     gate.rejected_by_bulkhead += 1;
-                    // The call was not made, so the next probe starts the trial.
-                    gate.breaker.record_result(now, &breaker, (pass, guard::CallResult::Nothing));
-                    return Err(bulkhead_error(name, full, &rule, Duration::ZERO));
+                    // The call is not made, so its pass is returned without a result. If the call
+                    // was a probe of the circuit breaker, a later call takes its place.
+                    gate.breaker.record_result(
+                        now,
+                        &breaker_rule,
+                        pass,
+                        guard::CallResult::Inconclusive,
+                    );
+                    return Err(bulkhead_error(name, full, &bulkhead_rule, Duration::ZERO));
                 }
             }
         };
-        let mut permit = Permit::new(self.clone(), shared, pass, place);
-        if let Some(waits) = &mut waits {
-            let until = deadline.min(tokio::time::Instant::now() + rule.wait);
-            let came = timeout_at(until, waits).await.is_ok();
-            permit
-                .end_wait(came)
-                .map_err(|full| bulkhead_error(name, full, &rule, self.now().since(now)))?;
-            permit.recheck().map_err(|opened| broken(name, opened, self.now()))?;
+        let mut permit = Permit::new(self.clone(), shared_gate, pass, place);
+        if let Some(admission) = &mut admission {
+            let wait_deadline = deadline.min(tokio::time::Instant::now() + bulkhead_rule.wait);
+            let was_admitted = timeout_at(wait_deadline, admission).await.is_ok();
+            permit.end_wait(was_admitted).map_err(|full| {
+                bulkhead_error(name, full, &bulkhead_rule, self.now().since(now))
+            })?;
+            permit.recheck().map_err(|open_period| breaker_error(name, open_period, self.now()))?;
         }
-        Ok((permit, turn))
+        Ok((permit, breaker_change))
     }
 
     /// Applies a state change of another node's circuit breaker for `name`.
-    pub(crate) fn apply_remote_change(&self, name: &Name, heard: RemoteBreakerChange) {
+    pub(crate) fn apply_remote_change(&self, name: &Name, remote_change: RemoteBreakerChange) {
         let rule = self.0.rules.load().breaker;
         let now = self.now();
-        let gate = match heard.turn {
+        let gate = match remote_change.turn {
             BreakerChange::Opened { .. } if self.0.gates.has_room(name) => {
                 self.0.gates.open(name, now)
             }
@@ -229,29 +242,31 @@ impl Guard {
                 gate
             }
         };
-        gate.lock().breaker.apply_remote_change(now, &rule, heard);
+        gate.lock().breaker.apply_remote_change(now, &rule, remote_change);
     }
 
-    /// Handles a change of the node that runs `name`: the failures on one node prove nothing about the
-    /// agent on another. Returns the state change if this node had opened the circuit breaker.
+    /// Closes the circuit breaker of `name` if the agent has moved to another node, because
+    /// failures on the old node prove nothing about the new one.
+    ///
+    /// Returns the state change if this node had opened the circuit breaker.
     pub(crate) fn on_route(
         &self,
         name: &Name,
-        before: Option<NodeId>,
-        after: Option<NodeId>,
+        old_node: Option<NodeId>,
+        new_node: Option<NodeId>,
     ) -> Option<BreakerChange> {
         let gate = self.0.gates.get(name)?;
         let mut gate = gate.lock();
-        gate.node = before.or(gate.node);
-        if after.is_none() || after == gate.node {
+        gate.node = old_node.or(gate.node);
+        if new_node.is_none() || new_node == gate.node {
             return None;
         }
         let state = gate.breaker.phase(self.now());
         gate.breaker.close();
-        let (BreakerState::Open(opened) | BreakerState::HalfOpen(opened)) = state else {
+        let (BreakerState::Open(open_period) | BreakerState::HalfOpen(open_period)) = state else {
             return None;
         };
-        (opened.by == self.0.gates.me).then_some(BreakerChange::Closed)
+        (open_period.by == self.0.gates.me).then_some(BreakerChange::Closed)
     }
 
     /// Closes the circuit breaker of `name`, or all of them. Returns the names whose breaker was
@@ -279,8 +294,8 @@ impl Guard {
         let rules = self.0.rules.load_full();
         let gates = self.0.gates.all().into_iter().filter_map(|(name, gate)| {
             let gate = gate.lock();
-            let idle = gate.breaker.is_idle(now) && gate.bulkhead.counts() == (0, 0);
-            (!idle || gate.rejected_by_breaker > 0 || gate.rejected_by_bulkhead > 0)
+            let is_idle = gate.breaker.is_idle(now) && gate.bulkhead.counts() == (0, 0);
+            (!is_idle || gate.rejected_by_breaker > 0 || gate.rejected_by_bulkhead > 0)
                 .then(|| gate.view(name, now))
         });
         GuardView {
@@ -333,12 +348,12 @@ impl Gate {
     }
 }
 
-fn broken(name: &Name, opened: OpenPeriod, now: Instant) -> GuardError {
+fn breaker_error(name: &Name, open_period: OpenPeriod, now: Instant) -> GuardError {
     GuardError::Breaker {
         name: name.clone(),
-        by: opened.by,
-        elapsed_ms: millis(now.since(opened.since)),
-        retry_ms: millis(opened.until.since(now)),
+        by: open_period.by,
+        elapsed_ms: millis(now.since(open_period.since)),
+        retry_ms: millis(open_period.until.since(now)),
     }
 }
 
@@ -358,6 +373,7 @@ fn bulkhead_error(
     }
 }
 
+/// Returns `span` in milliseconds, rounded up.
 pub(super) fn millis(span: Duration) -> u64 {
     u64::try_from(span.as_micros().div_ceil(1_000)).unwrap_or(u64::MAX)
 }

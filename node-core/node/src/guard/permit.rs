@@ -23,8 +23,8 @@ pub(crate) struct Permit {
 /// Position of a call in its bulkhead.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum BulkheadPlace {
-    Runs,
-    Waits(QueueTicket),
+    Running,
+    Queued(QueueTicket),
     /// The call has left the bulkhead.
     None,
 }
@@ -48,17 +48,18 @@ impl Permit {
         Self { guard, gate, pass: Some(pass), place, tokens: TakenTokens::default() }
     }
 
-    /// Ends the wait in the queue; `came` is `true` if the call was admitted.
-    pub(super) fn end_wait(&mut self, came: bool) -> Result<(), BulkheadFull> {
-        let BulkheadPlace::Waits(ticket) = self.place else { return Ok(()) };
+    /// Ends the wait in the queue. `was_admitted` is `false` after a timeout; the call is then
+    /// rejected, unless it got a slot in the meantime.
+    pub(super) fn end_wait(&mut self, was_admitted: bool) -> Result<(), BulkheadFull> {
+        let BulkheadPlace::Queued(ticket) = self.place else { return Ok(()) };
         let mut gate = self.gate.lock();
-        if !came && gate.bulkhead.cancel(ticket) {
+        if !was_admitted && gate.bulkhead.cancel(ticket) {
             self.place = BulkheadPlace::None;
             gate.rejected_by_bulkhead += 1;
             let (running, queued) = gate.bulkhead.counts();
             return Err(BulkheadFull { running, queued });
         }
-        self.place = BulkheadPlace::Runs;
+        self.place = BulkheadPlace::Running;
         Ok(())
     }
 
@@ -86,18 +87,18 @@ impl Permit {
     fn end(&mut self, result: CallResult, now: Instant) -> Option<BreakerChange> {
         let rules = self.guard.0.rules.load();
         let mut gate = self.gate.lock();
-        let runs = match std::mem::replace(&mut self.place, BulkheadPlace::None) {
-            BulkheadPlace::Runs => true,
+        let holds_slot = match std::mem::replace(&mut self.place, BulkheadPlace::None) {
+            BulkheadPlace::Running => true,
             // The call may have been admitted at the moment it gave up.
-            BulkheadPlace::Waits(ticket) => !gate.bulkhead.cancel(ticket),
+            BulkheadPlace::Queued(ticket) => !gate.bulkhead.cancel(ticket),
             BulkheadPlace::None => false,
         };
-        if runs {
+        if holds_slot {
             gate.bulkhead.leave();
             gate.advance(&rules.bulkhead);
         }
         let pass = self.pass.take()?;
-        gate.breaker.record_result(now, &rules.breaker, (pass, result))
+        gate.breaker.record_result(now, &rules.breaker, pass, result)
     }
 }
 
@@ -105,7 +106,7 @@ impl Drop for Permit {
     fn drop(&mut self) {
         if self.pass.is_some() {
             // An abandoned call does not affect the circuit breaker.
-            self.end(CallResult::Nothing, self.guard.now());
+            self.end(CallResult::Inconclusive, self.guard.now());
         }
     }
 }

@@ -43,24 +43,24 @@ impl Guard {
     ) -> Result<TakenTokens, GuardError> {
         let rules = self.0.rules.load_full();
         let actor = actor.cloned().or_else(|| Name::new(ANONYMOUS_ACTOR).ok());
-        let mut taken = TakenTokens::default();
-        for rule in rules.rates.of(operation) {
-            let counted = actor.clone().filter(|_| rule.share == RateSharing::Each);
-            match self.take_one(rule, counted.as_ref(), deadline).await {
-                Ok(()) => taken.0.push((rule.clone(), counted)),
+        let mut taken_tokens = TakenTokens::default();
+        for rule in rules.rates.matching(operation) {
+            let bucket_actor = actor.clone().filter(|_| rule.share == RateSharing::Each);
+            match self.take_one(rule, bucket_actor.as_ref(), deadline).await {
+                Ok(()) => taken_tokens.0.push((rule.clone(), bucket_actor)),
                 Err(RateLimited { retry, shortage }) => {
-                    self.return_tokens(&taken);
+                    self.return_tokens(&taken_tokens);
                     let operation = rule.operation.clone();
                     let actor =
                         actor.map_or_else(|| ANONYMOUS_ACTOR.to_owned(), |actor| actor.to_string());
                     let retry_ms = millis(retry);
-                    let refused = GuardError::Rate { actor, operation, retry_ms, shortage };
-                    tracing::debug!(%refused, "refused by a rate");
-                    return Err(refused);
+                    let error = GuardError::Rate { actor, operation, retry_ms, shortage };
+                    tracing::debug!(refused = %error, "refused by a rate");
+                    return Err(error);
                 }
             }
         }
-        Ok(taken)
+        Ok(taken_tokens)
     }
 
     async fn take_one(
@@ -70,18 +70,18 @@ impl Guard {
         deadline: tokio::time::Instant,
     ) -> Result<(), RateLimited> {
         loop {
-            let mut answered = std::pin::pin!(self.0.quota_answered.notified());
+            let mut quota_response = std::pin::pin!(self.0.quota_answered.notified());
             // Registers before the check, so that no completed request is missed.
-            answered.as_mut().enable();
+            quota_response.as_mut().enable();
             let now = self.now();
-            let take = self.limiter().take(now, rule, actor, self.parties());
-            match take {
+            let decision = self.limiter().take(now, rule, actor, self.parties());
+            match decision {
                 TokenDecision::Passed => return Ok(()),
                 TokenDecision::Limited(limited) => return Err(limited),
                 TokenDecision::Draw(draw) => self.request_tokens(now, rule, actor, draw),
                 TokenDecision::Wait => {}
             }
-            if timeout_at(deadline, answered).await.is_err() {
+            if timeout_at(deadline, quota_response).await.is_err() {
                 let shortage = Shortage::Majority;
                 return Err(RateLimited { retry: Limiter::TOKEN_GRANT_TTL, shortage });
             }
@@ -92,7 +92,7 @@ impl Guard {
     /// wait.
     fn request_tokens(
         &self,
-        since: Instant,
+        requested_at: Instant,
         rule: &RateRule,
         actor: Option<&Name>,
         draw: TokenDraw,
@@ -105,7 +105,7 @@ impl Guard {
             let quota = rule.quota;
             let request = QuotaRequest { key, quota, want: draw.want, clock: 0 };
             let grant = guard.0.tokens.request_tokens(request, Limiter::TOKEN_GRANT_TTL).await;
-            guard.limiter().on_grant(guard.now(), since, &rule, actor.as_ref(), grant);
+            guard.limiter().on_grant(guard.now(), requested_at, &rule, actor.as_ref(), grant);
             guard.0.quota_answered.notify_waiters();
         });
     }
@@ -125,19 +125,19 @@ impl Guard {
     }
 
     /// Waits until this node has applied reset `number`.
-    pub(crate) async fn has_reset(&self, number: u64) {
+    pub(crate) async fn wait_for_reset(&self, number: u64) {
         let mut resets = self.0.resets.subscribe();
         // Cannot fail: the guard outlives the wait.
-        drop(resets.wait_for(|at| *at >= number).await);
+        drop(resets.wait_for(|applied_number| *applied_number >= number).await);
     }
 
-    pub(super) fn return_tokens(&self, taken: &TakenTokens) {
-        if taken.0.is_empty() {
+    pub(super) fn return_tokens(&self, taken_tokens: &TakenTokens) {
+        if taken_tokens.0.is_empty() {
             return;
         }
         let now = self.now();
         let mut limiter = self.limiter();
-        for (rule, actor) in &taken.0 {
+        for (rule, actor) in &taken_tokens.0 {
             limiter.return_tokens(now, rule, actor.as_ref());
         }
     }
@@ -146,31 +146,31 @@ impl Guard {
         let limiter = self.limiter();
         let mut views = Vec::new();
         for rule in rules.iter() {
-            let before = views.len();
-            for (actor, counted) in limiter.counted(now, rule) {
-                views.push(self.rate(rule, actor, Some(counted)));
+            let count_before = views.len();
+            for (actor, counters) in limiter.counters(now, rule) {
+                views.push(self.rate_view(rule, actor, Some(counters)));
             }
-            if views.len() == before {
-                views.push(self.rate(rule, None, None));
+            if views.len() == count_before {
+                views.push(self.rate_view(rule, None, None));
             }
         }
         views.truncate(Self::MAX_LISTED);
         views
     }
 
-    fn rate(
+    fn rate_view(
         &self,
         rule: &RateRule,
         actor: Option<&Name>,
-        counted: Option<CallerCounters>,
+        counters: Option<CallerCounters>,
     ) -> RateView {
         let key = || rate_key(&rule.operation, actor);
-        let standing = match rule.scope {
+        let cluster_quota = match rule.scope {
             RateScope::Node => None,
             RateScope::Cluster(_) => self.0.tokens.quota_state(&key(), &rule.quota),
         };
-        let asked = counted.is_some();
-        let counted = counted.unwrap_or_default();
+        let has_counters = counters.is_some();
+        let counters = counters.unwrap_or_default();
         RateView {
             rule: rule.to_string(),
             operation: rule.operation.clone(),
@@ -178,17 +178,19 @@ impl Guard {
             share: rule.share,
             actor: actor.cloned(),
             burst: rule.quota.burst,
-            remaining: if asked || rule.scope != RateScope::Node {
-                counted.left
+            remaining: if has_counters || rule.scope != RateScope::Node {
+                counters.remaining
             } else {
                 rule.quota.burst
             },
-            cluster_remaining: standing.map(|standing| standing.left),
-            next_ms: millis(counted.next),
-            full_ms: millis(standing.map_or(counted.full_in, |standing| standing.full_in)),
-            admitted: counted.passed,
-            rejected: counted.refused,
-            no_majority: counted.alone,
+            cluster_remaining: cluster_quota.map(|cluster_quota| cluster_quota.remaining),
+            next_ms: millis(counters.next),
+            full_ms: millis(
+                cluster_quota.map_or(counters.full_in, |cluster_quota| cluster_quota.full_in),
+            ),
+            admitted: counters.passed,
+            rejected: counters.refused,
+            no_majority: counters.no_majority,
         }
     }
 }

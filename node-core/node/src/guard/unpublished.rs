@@ -15,7 +15,7 @@ use super::Guard;
 /// Unpublished state changes of circuit breakers, oldest first.
 #[derive(Debug, Default)]
 pub(super) struct UnpublishedChanges {
-    turns: Mutex<VecDeque<(Name, BreakerTransition)>>,
+    transitions: Mutex<VecDeque<(Name, BreakerTransition)>>,
     added: Notify,
 }
 
@@ -24,44 +24,44 @@ impl UnpublishedChanges {
     /// are dropped.
     const CAPACITY: usize = 1_000;
 
-    fn note(&self, name: &Name, change: BreakerTransition) {
-        let mut turns = self.turns.lock();
-        if turns.len() < Self::CAPACITY {
-            turns.push_back((name.clone(), change));
+    fn push(&self, name: &Name, change: BreakerTransition) {
+        let mut transitions = self.transitions.lock();
+        if transitions.len() < Self::CAPACITY {
+            transitions.push_back((name.clone(), change));
             self.added.notify_one();
         }
     }
 
     fn take(&self) -> Vec<(Name, BreakerTransition)> {
-        self.turns.lock().drain(..).collect()
+        self.transitions.lock().drain(..).collect()
     }
 }
 
 impl Guard {
     /// Queues an event for a state change caused by calls of this node.
     pub(crate) fn queue_breaker_event(&self, name: &Name, change: BreakerChange) {
-        let turn = match change {
+        let transition = match change {
             BreakerChange::Opened { .. } => BreakerTransition::Opened,
             BreakerChange::Probing { .. } => BreakerTransition::HalfOpen,
             BreakerChange::Closed => BreakerTransition::Closed,
         };
-        self.0.unpublished.note(name, turn);
+        self.0.unpublished.push(name, transition);
     }
 
     /// Queues an event for a manual reset of the circuit breaker.
     pub(crate) fn queue_reset_event(&self, name: &Name) {
-        self.0.unpublished.note(name, BreakerTransition::Reset);
+        self.0.unpublished.push(name, BreakerTransition::Reset);
     }
 
     /// Waits for pending changes and returns their events.
     pub(crate) async fn pending_events(&self) -> Vec<(Name, EventKind)> {
         loop {
-            let turns = self.0.unpublished.take();
-            if !turns.is_empty() {
-                let kind = |(name, to): (Name, BreakerTransition)| {
+            let transitions = self.0.unpublished.take();
+            if !transitions.is_empty() {
+                let to_event = |(name, to): (Name, BreakerTransition)| {
                     (name.clone(), EventKind::BreakerChanged { name, to })
                 };
-                return turns.into_iter().map(kind).collect();
+                return transitions.into_iter().map(to_event).collect();
             }
             self.0.unpublished.added.notified().await;
         }

@@ -1,4 +1,4 @@
-//! Join plans.
+//! Preview of the state that a node takes along or archives when it joins another cluster.
 
 use covey_core::Node;
 

@@ -1,5 +1,5 @@
-//! Counters and variables of every scope: those that need no majority stand beside the primitives of
-//! the Raft group.
+//! Counters and variables of every scope. Combines the scopes `global` and `local`, which need no
+//! majority, with the primitives of the Raft group.
 
 use std::sync::Arc;
 
@@ -17,7 +17,7 @@ use crate::base::requests::{AskError, RequestQueue};
 
 /// Kind of value whose name can exist in several scopes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Named {
+pub enum ScopedValueKind {
     /// A counter.
     Counter,
     /// A variable.
@@ -63,9 +63,10 @@ impl ScopedPrimitives {
     ///
     /// See [`AskError`].
     pub async fn change(&self, command: CrdtCommand) -> Result<CrdtOutcome, AskError> {
-        let answer = self.requests.command(self.consensus.node(), Command::Merged(command)).await?;
-        let CommandOutcome::Merged(done) = answer else { return Err(AskError::TimedOut) };
-        Ok(done)
+        let response =
+            self.requests.command(self.consensus.node(), Command::Merged(command)).await?;
+        let CommandOutcome::Merged(outcome) = response else { return Err(AskError::TimedOut) };
+        Ok(outcome)
     }
 
     /// Returns this node's replica of a counter with scope `global`; `None` if no change is known.
@@ -98,12 +99,12 @@ impl ScopedPrimitives {
     /// [`AskError::Stopped`].
     pub async fn scopes(
         &self,
-        named: Named,
+        kind: ScopedValueKind,
         name: Name,
     ) -> Result<Vec<ReplicationScope>, AskError> {
         let is_coordinated =
-            self.consensus.group().is_ok_and(|group| is_in_consensus(&group, named, &name));
-        let mut scopes = self.requests.read(move |node| scopes(node, named, &name)).await?;
+            self.consensus.group().is_ok_and(|group| is_in_consensus(&group, kind, &name));
+        let mut scopes = self.requests.read(move |node| scopes(node, kind, &name)).await?;
         if is_coordinated {
             scopes.push(ReplicationScope::Cluster);
         }
@@ -115,42 +116,42 @@ impl ScopedPrimitives {
     /// # Errors
     ///
     /// [`AskError::Stopped`].
-    pub async fn whole_view(&self) -> Result<CoordinationView, AskError> {
+    pub async fn view_all_scopes(&self) -> Result<CoordinationView, AskError> {
         const MAX_LISTED: usize = Primitives::MAX_LISTED;
-        let look = |node: &Node| {
+        let read_crdts = |node: &Node| {
             let counters: Vec<_> = node.crdt_counters().take(MAX_LISTED).collect();
-            let variables = |reach| node.crdt_variables(reach, MAX_LISTED);
+            let variables = |scope| node.crdt_variables(scope, MAX_LISTED);
             (counters, [variables(CrdtScope::Global), variables(CrdtScope::Local)].concat())
         };
-        let (counters, variables) = self.requests.read(look).await?;
+        let (counters, variables) = self.requests.read(read_crdts).await?;
         let mut view = self.consensus.view();
         view.counters.extend(counters);
-        view.variables.extend(variables.iter().map(VariableRow::of));
-        view.counters.sort_by(|one, other| one.name.cmp(&other.name));
-        view.variables.sort_by(|one, other| one.name.cmp(&other.name));
+        view.variables.extend(variables.iter().map(VariableRow::from_view));
+        view.counters.sort_by(|a, b| a.name.cmp(&b.name));
+        view.variables.sort_by(|a, b| a.name.cmp(&b.name));
         view.counters.truncate(MAX_LISTED);
         view.variables.truncate(MAX_LISTED);
         Ok(view)
     }
 }
 
-fn is_in_consensus(group: &Arc<RaftGroup>, named: Named, name: &Name) -> bool {
-    let (there, _) = group.read_local(|state| {
+fn is_in_consensus(group: &Arc<RaftGroup>, kind: ScopedValueKind, name: &Name) -> bool {
+    let (exists, _) = group.read_local(|state| {
         let state = state.coordination();
-        match named {
-            Named::Counter => state.counter(name).version > 0,
-            Named::Variable => state.variable(name).is_some(),
+        match kind {
+            ScopedValueKind::Counter => state.counter(name).version > 0,
+            ScopedValueKind::Variable => state.variable(name).is_some(),
         }
     });
-    there
+    exists
 }
 
-fn scopes(node: &Node, named: Named, name: &Name) -> Vec<ReplicationScope> {
-    let variable = |reach| node.crdt_variable(name, reach).is_some();
-    let (global, local) = match named {
-        Named::Counter => (node.crdt_counter(name).is_some(), false),
-        Named::Variable => (variable(CrdtScope::Global), variable(CrdtScope::Local)),
+fn scopes(node: &Node, kind: ScopedValueKind, name: &Name) -> Vec<ReplicationScope> {
+    let variable = |crdt_scope| node.crdt_variable(name, crdt_scope).is_some();
+    let (global, local) = match kind {
+        ScopedValueKind::Counter => (node.crdt_counter(name).is_some(), false),
+        ScopedValueKind::Variable => (variable(CrdtScope::Global), variable(CrdtScope::Local)),
     };
-    let found = [(global, ReplicationScope::Global), (local, ReplicationScope::Local)];
-    found.into_iter().filter_map(|(there, scope)| there.then_some(scope)).collect()
+    let candidates = [(global, ReplicationScope::Global), (local, ReplicationScope::Local)];
+    candidates.into_iter().filter_map(|(exists, scope)| exists.then_some(scope)).collect()
 }

@@ -20,11 +20,11 @@ impl NodeHandle {
     pub async fn reset_rate(&self, reset: RateReset) -> Result<(), ProposeError> {
         let RateReset { operation, actor } = reset.clone();
         let group = self.primitives().open_group().await?;
-        let granted = group.propose(reset, None, PROPOSE_TIMEOUT).await?;
-        let ApplyResponse::RateReset(number) = granted else { return Err(ProposeError::Unknown) };
-        let followed = self.parts.rpc.guard().has_reset(number);
+        let response = group.propose(reset, None, PROPOSE_TIMEOUT).await?;
+        let ApplyResponse::RateReset(number) = response else { return Err(ProposeError::Unknown) };
+        let local_reset = self.parts.rpc.guard().wait_for_reset(number);
         // The reset is committed and will be applied here, even after the timeout.
-        drop(timeout(PROPOSE_TIMEOUT, followed).await);
+        drop(timeout(PROPOSE_TIMEOUT, local_reset).await);
         let events = vec![EventKind::RateReset { operation, actor }];
         // The reset stands even if its event cannot be recorded.
         drop(self.command(self.id, Command::NoteSettings { events }).await);

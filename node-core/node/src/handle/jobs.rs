@@ -29,7 +29,7 @@ impl TaskClient {
     /// [`TaskError::UnknownTask`], also for other tasks and for jobs that are no longer retained;
     /// see [`ProposeError`].
     pub async fn job(&self, id: u64) -> Result<JobView, ProposeError> {
-        self.follow(&[id]).await?;
+        self.wait_until_known(&[id]).await?;
         let unknown = || ProposeError::Refused(TaskError::UnknownTask { task: id }.into());
         self.read_tasks(|tasks, clock| tasks.job(id, clock))?.ok_or_else(unknown)
     }
@@ -45,14 +45,15 @@ impl TaskClient {
         jobs: &BTreeSet<u64>,
     ) -> Result<Vec<(u64, Option<JobView>)>, ProposeError> {
         self.read_tasks(|tasks, clock| {
-            // This node may not have applied the submission yet.
+            // A job that is missing from the state has ended and was evicted, or this node has not
+            // applied its submission yet. `was_accepted` tells the two cases apart.
             let has_ended =
                 |id: &&u64| tasks.was_accepted(**id) && tasks.get(**id).is_none_or(Task::is_over);
             jobs.iter().filter(has_ended).map(|id| (*id, tasks.job(*id, clock))).collect()
         })
     }
 
-    /// Returns the number of the last change of tasks, as it grows.
+    /// Subscribes to changes of tasks; the channel holds the number of the last change.
     pub(crate) async fn changes(&self) -> Result<watch::Receiver<u64>, ProposeError> {
         Ok(self.consensus.open_group().await?.follow(StatePart::Tasks))
     }

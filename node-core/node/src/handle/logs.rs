@@ -14,8 +14,8 @@ use crate::rpc::{AgentCallError, MAX_LOG_LINES};
 impl NodeHandle {
     /// Timeout for reading an agent's output from another node.
     pub const LOGS_TIMEOUT: Duration = Duration::from_secs(5);
-    /// Timeout for collecting the lines of all nodes: a node that was lost a moment ago does not
-    /// respond, and a person waits for the others.
+    /// Timeout for collecting the lines of all nodes. It is short, because a node that has failed a
+    /// moment ago never responds, and a person waits for the result.
     const COLLECT_TIMEOUT: Duration = Duration::from_secs(2);
 
     /// Returns the latest log lines of an agent, oldest first, from the memory of the node that
@@ -31,7 +31,7 @@ impl NodeHandle {
     ) -> Result<Vec<LogLine>, AgentCallError> {
         let node = match self.lookup(name) {
             Some(route) => route.node,
-            None => self.holder(name).await?,
+            None => self.last_node_of(name).await?,
         };
         self.parts.rpc.logs(node, name, lines, None, Self::LOGS_TIMEOUT).await
     }
@@ -53,15 +53,16 @@ impl NodeHandle {
         let read = |node: &NodeId| {
             self.parts.rpc.logs(*node, name, lines, Some(filter), Self::COLLECT_TIMEOUT)
         };
-        let answers = join_all(nodes.iter().map(read)).await;
-        let silent = nodes.iter().zip(&answers).filter(|(_, answer)| answer.is_err());
+        let responses = join_all(nodes.iter().map(read)).await;
+        let silent = nodes.iter().zip(&responses).filter(|(_, response)| response.is_err());
         let silent = silent.map(|(node, _)| *node).collect();
-        let most = usize::try_from(lines.min(MAX_LOG_LINES)).unwrap_or_default();
-        let found = filter.newest(answers.into_iter().flatten().flatten(), most);
-        if found.is_empty() {
-            self.holder(name).await?;
+        let max_lines = usize::try_from(lines.min(MAX_LOG_LINES)).unwrap_or_default();
+        let newest_lines = filter.newest(responses.into_iter().flatten().flatten(), max_lines);
+        // Fails if the agent is unknown, which tells an unknown agent from an empty log.
+        if newest_lines.is_empty() {
+            self.last_node_of(name).await?;
         }
-        Ok((found, silent))
+        Ok((newest_lines, silent))
     }
 
     /// Returns this node and the other live members.
@@ -73,7 +74,7 @@ impl NodeHandle {
     }
 
     /// Returns the node that runs or last ran an agent without a route; this node by default.
-    async fn holder(&self, name: &Name) -> Result<NodeId, AgentCallError> {
+    async fn last_node_of(&self, name: &Name) -> Result<NodeId, AgentCallError> {
         let views = self.view_now().await.map_err(|_| AgentCallError::NodeStopped)?;
         let agent = views.agents.iter().find(|agent| agent.id == *name);
         let agent = agent.ok_or_else(|| AgentCallError::Unknown { name: name.clone() })?;

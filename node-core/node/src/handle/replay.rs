@@ -18,7 +18,9 @@ use covey_types::{Name, Wall, scope::ReplicationScope};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::{ChangeError, Named, NodeHandle, ScopedPrimitives, SettingRequest, SettingsChanged};
+use super::{
+    ChangeError, NodeHandle, ScopedPrimitives, ScopedValueKind, SettingRequest, SettingsChanged,
+};
 use crate::{archive::ArchiveError, base::requests::AskError};
 
 /// Result of a replay. A repeated replay finds the restored items as existing.
@@ -86,23 +88,30 @@ pub enum ReplayError {
 
 /// Outcome for one item.
 enum ReplayOutcome {
-    Made,
-    There,
-    Conflict { there: Option<String>, reason: String },
+    /// The item was restored.
+    Restored,
+    /// The item exists with the same value.
+    Exists,
+    /// The item was not restored. `existing` is its value in the cluster, if any.
+    Conflict { existing: Option<String>, reason: String },
 }
 
 impl ReplayOutcome {
-    fn otherwise(there: Option<String>) -> Self {
-        Self::Conflict { there, reason: "the cluster has another value".to_owned() }
+    fn value_conflict(existing: Option<String>) -> Self {
+        Self::Conflict { existing, reason: "the cluster has another value".to_owned() }
     }
 
-    fn compare(archived: &str, there: Option<String>) -> Self {
-        if there.as_deref() == Some(archived) { Self::There } else { Self::otherwise(there) }
+    fn compare(archived: &str, existing: Option<String>) -> Self {
+        if existing.as_deref() == Some(archived) {
+            Self::Exists
+        } else {
+            Self::value_conflict(existing)
+        }
     }
 }
 
 impl Replayed {
-    fn note(
+    fn record(
         &mut self,
         kind: ArchivedKind,
         name: &Name,
@@ -111,13 +120,13 @@ impl Replayed {
     ) {
         let item = || ReplayedItem { kind, name: name.clone() };
         match outcome {
-            ReplayOutcome::Made => self.restored.push(item()),
-            ReplayOutcome::There => self.existing.push(item()),
-            ReplayOutcome::Conflict { there, reason } => self.conflicts.push(ReplayConflict {
+            ReplayOutcome::Restored => self.restored.push(item()),
+            ReplayOutcome::Exists => self.existing.push(item()),
+            ReplayOutcome::Conflict { existing, reason } => self.conflicts.push(ReplayConflict {
                 kind,
                 name: name.clone(),
                 archived: archived.map(str::to_owned),
-                existing: there,
+                existing,
                 reason,
             }),
         }
@@ -143,11 +152,11 @@ impl NodeHandle {
         let counters = group.counters.iter().chain(&archive.state.counters);
         for (number, counter) in counters.enumerate() {
             let outcome = replay.counter(number, counter).await?;
-            replayed.note(ArchivedKind::Counter, &counter.name, Some(&counter.value), outcome);
+            replayed.record(ArchivedKind::Counter, &counter.name, Some(&counter.value), outcome);
         }
         for variable in group.variables.iter().chain(&archive.state.variables) {
             let outcome = replay.variable(variable).await?;
-            replayed.note(
+            replayed.record(
                 ArchivedKind::Variable,
                 &variable.name,
                 variable.value.as_deref(),
@@ -156,7 +165,7 @@ impl NodeHandle {
         }
         for decision in &group.decisions {
             let outcome = replay.decision(decision).await?;
-            replayed.note(
+            replayed.record(
                 ArchivedKind::Decision,
                 &decision.question,
                 Some(&decision.value),
@@ -172,45 +181,45 @@ impl NodeHandle {
         archived: &[SettingChange],
         replayed: &mut Replayed,
     ) -> Result<(), ReplayError> {
-        let mine = |target: SettingTarget| {
+        let applies_here = |target: SettingTarget| {
             target == SettingTarget::Cluster || target == SettingTarget::Node(self.id())
         };
         let group = self.primitives().open_group().await?;
-        let look = |state: &ClusterState| state.settings().clone();
-        let (there, _) = group.read_linearizable(PROPOSE_TIMEOUT, look).await?;
-        let mut wanted = Vec::new();
-        for change in archived.iter().filter(|change| mine(change.target)) {
+        let read_settings = |state: &ClusterState| state.settings().clone();
+        let (current, _) = group.read_linearizable(PROPOSE_TIMEOUT, read_settings).await?;
+        let mut missing_changes = Vec::new();
+        for change in archived.iter().filter(|change| applies_here(change.target)) {
             let value = change.value.as_deref().unwrap_or_default();
-            match there.value(change.target, &change.key) {
-                Some(held) => {
-                    replayed.note(
+            match current.value(change.target, &change.key) {
+                Some(entry) => {
+                    replayed.record(
                         ArchivedKind::Setting,
                         &change.key,
                         Some(value),
-                        ReplayOutcome::compare(value, Some(held.value.clone())),
+                        ReplayOutcome::compare(value, Some(entry.value.clone())),
                     );
                 }
-                None => wanted.push(change.clone()),
+                None => missing_changes.push(change.clone()),
             }
         }
-        let mut expected = there.version();
-        for changes in wanted.chunks(Settings::MAX_CHANGES) {
+        let mut expected_version = current.version();
+        for changes in missing_changes.chunks(Settings::MAX_CHANGES) {
             let command = settings::SettingsCommand::Change {
                 changes: changes.to_vec(),
-                expected: Some(expected),
+                expected: Some(expected_version),
             };
             let request = SettingRequest { command, key: None, queue: false };
             if let SettingsChanged::Committed { version, .. } =
                 self.change_settings(request).await?
             {
-                expected = version;
+                expected_version = version;
             }
             for change in changes {
-                replayed.note(
+                replayed.record(
                     ArchivedKind::Setting,
                     &change.key,
                     change.value.as_deref(),
-                    ReplayOutcome::Made,
+                    ReplayOutcome::Restored,
                 );
             }
         }
@@ -221,6 +230,7 @@ impl NodeHandle {
 /// Replay of the coordination state of one archive.
 struct Replay {
     primitives: ScopedPrimitives,
+    /// Id of the archive.
     archive: Wall,
 }
 
@@ -233,22 +243,25 @@ impl Replay {
         let CounterView { name, scope, value, .. } = counter;
         let Ok(by) = value.parse() else {
             let reason = "it is greater than one change can make it".to_owned();
-            return Ok(ReplayOutcome::Conflict { there: None, reason });
+            return Ok(ReplayOutcome::Conflict { existing: None, reason });
         };
-        if let Some(outcome) = self.find_scope_conflict(Named::Counter, name, *scope).await? {
+        if let Some(outcome) =
+            self.find_scope_conflict(ScopedValueKind::Counter, name, *scope).await?
+        {
             return Ok(outcome);
         }
         if *scope == ReplicationScope::Global {
-            if let Some(there) = self.primitives.crdt_counter(name.clone()).await? {
-                return Ok(ReplayOutcome::compare(value, Some(there.value)));
+            if let Some(existing) = self.primitives.crdt_counter(name.clone()).await? {
+                return Ok(ReplayOutcome::compare(value, Some(existing.value)));
             }
             let command = CrdtCommand::Count { counter: name.clone(), by };
             self.primitives.change(command).await?;
-            return Ok(ReplayOutcome::Made);
+            return Ok(ReplayOutcome::Restored);
         }
-        let (there, _) = self.primitives.consensus.counter(name, Freshness::Linearizable).await?;
-        if there.version > 0 {
-            return Ok(ReplayOutcome::compare(value, Some(there.value.to_string())));
+        let (existing, _) =
+            self.primitives.consensus.counter(name, Freshness::Linearizable).await?;
+        if existing.version > 0 {
+            return Ok(ReplayOutcome::compare(value, Some(existing.value.to_string())));
         }
         // The key prevents a second addition if the replay is repeated after a lost response.
         let key = IdempotencyKey::new(&format!("archive-{}-{number}", self.archive.0));
@@ -256,26 +269,31 @@ impl Replay {
             .consensus
             .propose(CoordinationCommand::Add { counter: name.clone(), by }, key)
             .await?;
-        let (made, _) = self.primitives.consensus.counter(name, Freshness::Linearizable).await?;
-        if made.version == 0 {
+        let (restored_counter, _) =
+            self.primitives.consensus.counter(name, Freshness::Linearizable).await?;
+        if restored_counter.version == 0 {
             let reason = "it was replayed before, and removed since".to_owned();
-            return Ok(ReplayOutcome::Conflict { there: None, reason });
+            return Ok(ReplayOutcome::Conflict { existing: None, reason });
         }
-        Ok(ReplayOutcome::Made)
+        Ok(ReplayOutcome::Restored)
     }
 
     async fn variable(&self, variable: &VariableView) -> Result<ReplayOutcome, ReplayError> {
         let VariableView { name, scope, value, terms, strategy, .. } = variable;
         let Some(value) = value.clone() else {
             let reason = "several writes stood beside each other".to_owned();
-            return Ok(ReplayOutcome::Conflict { there: None, reason });
+            return Ok(ReplayOutcome::Conflict { existing: None, reason });
         };
-        if let Some(outcome) = self.find_scope_conflict(Named::Variable, name, *scope).await? {
+        if let Some(outcome) =
+            self.find_scope_conflict(ScopedValueKind::Variable, name, *scope).await?
+        {
             return Ok(outcome);
         }
         if *scope == ReplicationScope::Global {
             let strategy = strategy.unwrap_or_default();
-            return self.merged(name, value, MergeTerms { terms: terms.clone(), strategy }).await;
+            return self
+                .global_variable(name, value, MergeTerms { terms: terms.clone(), strategy })
+                .await;
         }
         let variable = name.clone();
         let text = value.clone();
@@ -285,32 +303,32 @@ impl Replay {
             CoordinationCommand::Register { variable, value: text, terms: terms.clone() }
         };
         match self.primitives.consensus.propose(command, None).await {
-            Ok(_) => Ok(ReplayOutcome::Made),
+            Ok(_) => Ok(ReplayOutcome::Restored),
             Err(ProposeError::Refused(ApplyError::Coordination(
                 CoordinationError::VersionConflict { .. },
             ))) => {
-                let (there, _) =
+                let (existing, _) =
                     self.primitives.consensus.variable(name, Freshness::Linearizable).await?;
-                Ok(ReplayOutcome::compare(&value, there.map(|there| there.last.value)))
+                Ok(ReplayOutcome::compare(&value, existing.map(|existing| existing.last.value)))
             }
-            Err(error) => refused(error),
+            Err(error) => conflict_or_error(error),
         }
     }
 
-    async fn merged(
+    async fn global_variable(
         &self,
         name: &Name,
         value: String,
         merge: MergeTerms,
     ) -> Result<ReplayOutcome, ReplayError> {
         let variable = name.clone();
-        let reach = CrdtScope::Global;
-        if let Some(there) = self.primitives.crdt_variable(variable.clone(), reach).await? {
-            return Ok(ReplayOutcome::compare(&value, there.value));
+        let scope = CrdtScope::Global;
+        if let Some(existing) = self.primitives.crdt_variable(variable.clone(), scope).await? {
+            return Ok(ReplayOutcome::compare(&value, existing.value));
         }
         let command = VariableCommand::Register { value, merge };
-        self.primitives.change(CrdtCommand::Variable { variable, reach, command }).await?;
-        Ok(ReplayOutcome::Made)
+        self.primitives.change(CrdtCommand::Variable { variable, reach: scope, command }).await?;
+        Ok(ReplayOutcome::Restored)
     }
 
     async fn decision(&self, decision: &DecisionView) -> Result<ReplayOutcome, ReplayError> {
@@ -318,37 +336,37 @@ impl Replay {
         let command =
             CoordinationCommand::Decide { question: question.clone(), value: value.clone() };
         match self.primitives.consensus.propose(command, None).await {
-            Ok(CoordinationResponse::Decided { first: true, .. }) => Ok(ReplayOutcome::Made),
+            Ok(CoordinationResponse::Decided { first: true, .. }) => Ok(ReplayOutcome::Restored),
             Ok(_) => {
-                let (there, _) =
+                let (existing, _) =
                     self.primitives.consensus.decision(question, Freshness::Linearizable).await?;
-                Ok(ReplayOutcome::compare(value, there.map(|there| there.value)))
+                Ok(ReplayOutcome::compare(value, existing.map(|existing| existing.value)))
             }
-            Err(error) => refused(error),
+            Err(error) => conflict_or_error(error),
         }
     }
 
     /// Returns a conflict if the name exists in another scope.
     async fn find_scope_conflict(
         &self,
-        named: Named,
+        kind: ScopedValueKind,
         name: &Name,
         scope: ReplicationScope,
     ) -> Result<Option<ReplayOutcome>, ReplayError> {
-        let scopes = self.primitives.scopes(named, name.clone()).await?;
-        let other = scopes.into_iter().find(|there| *there != scope);
-        Ok(other.map(|there| ReplayOutcome::Conflict {
-            there: None,
-            reason: format!("the name is there in scope {there}"),
+        let scopes = self.primitives.scopes(kind, name.clone()).await?;
+        let conflicting_scope = scopes.into_iter().find(|other_scope| *other_scope != scope);
+        Ok(conflicting_scope.map(|other_scope| ReplayOutcome::Conflict {
+            existing: None,
+            reason: format!("the name is there in scope {other_scope}"),
         }))
     }
 }
 
 /// Converts the refusal of one item into a conflict, so that the replay continues.
-fn refused(error: ProposeError) -> Result<ReplayOutcome, ReplayError> {
+fn conflict_or_error(error: ProposeError) -> Result<ReplayOutcome, ReplayError> {
     match error {
         ProposeError::Refused(_) | ProposeError::TooLarge { .. } => {
-            Ok(ReplayOutcome::Conflict { there: None, reason: error.to_string() })
+            Ok(ReplayOutcome::Conflict { existing: None, reason: error.to_string() })
         }
         ProposeError::NoQuorum { .. }
         | ProposeError::NoLeader

@@ -57,10 +57,10 @@ impl SessionClient {
         command: SessionCommand,
         key: Option<IdempotencyKey>,
     ) -> Result<SessionResponse, ProposeError> {
-        let granted =
+        let response =
             self.consensus.open_group().await?.propose(command, key, PROPOSE_TIMEOUT).await?;
-        if let ApplyResponse::Sessions(done) = granted {
-            Ok(done)
+        if let ApplyResponse::Sessions(session_response) = response {
+            Ok(session_response)
         } else {
             Err(ProposeError::Unknown)
         }
@@ -81,20 +81,22 @@ impl SessionClient {
         wait: Duration,
     ) -> Result<Option<SessionView>, ProposeError> {
         let group = self.consensus.open_group().await?;
-        let began = Instant::now();
+        let started_at = Instant::now();
         let is_over = |sessions: &Sessions| sessions.get(id).map(|session| session.end.is_some());
         let mut revision = group.revision();
         loop {
             // Marked before the check, so that no change between check and wait is missed.
             revision.mark_unchanged();
-            let (over, at) = group.read_local(|state| is_over(state.sessions()));
-            let wait = match over {
+            let (has_ended, local_revision) = group.read_local(|state| is_over(state.sessions()));
+            let wait = match has_ended {
                 Some(true) => Duration::ZERO,
                 Some(false) => wait,
-                None if at < id => wait.max(Self::FOLLOW_TIMEOUT),
+                // A session's id is the revision that started it, which this node may not have
+                // applied yet.
+                None if local_revision < id => wait.max(Self::FOLLOW_TIMEOUT),
                 None => return Ok(None),
             };
-            let deadline = began + wait;
+            let deadline = started_at + wait;
             if Instant::now() >= deadline
                 || !matches!(timeout_at(deadline, revision.changed()).await, Ok(Ok(())))
             {
@@ -118,8 +120,8 @@ impl SessionClient {
         let group = self.group()?;
         let clock = group.raft_clock();
         let rows = |sessions: &Sessions| {
-            let all = sessions.iter_running().chain(sessions.iter_over());
-            all.map(|session| session.row(clock)).collect()
+            let all_sessions = sessions.iter_running().chain(sessions.iter_ended());
+            all_sessions.map(|session| session.row(clock)).collect()
         };
         Ok(group.read_local(|state| rows(state.sessions())).0)
     }
@@ -151,15 +153,16 @@ impl SessionClient {
     /// # Errors
     ///
     /// See [`AskError`].
-    pub async fn unknown(&self, names: Vec<Name>) -> Result<Option<Name>, AskError> {
-        let absent: Vec<Name> =
+    pub async fn find_unknown_agent(&self, names: Vec<Name>) -> Result<Option<Name>, AskError> {
+        let unrouted_names: Vec<Name> =
             names.into_iter().filter(|name| self.agent_instance(name).is_none()).collect();
-        if absent.is_empty() {
+        if unrouted_names.is_empty() {
             return Ok(None);
         }
-        let unknown =
-            |node: &covey_core::Node| absent.into_iter().find(|name| node.explain(name).is_none());
-        self.messages.requests.read(unknown).await
+        let find_unknown = |node: &covey_core::Node| {
+            unrouted_names.into_iter().find(|name| node.explain(name).is_none())
+        };
+        self.messages.requests.read(find_unknown).await
     }
 
     /// Returns the prices that agents state in their metadata, as the option `prices` of a protocol.
@@ -170,8 +173,8 @@ impl SessionClient {
     pub(crate) async fn token_prices(&self, names: Vec<Name>) -> Result<String, AskError> {
         let prices = |node: &covey_core::Node| {
             let price = |name: Name| {
-                let stated = node.spec(&name)?.metadata.get(PRICE_FIELD)?.0.first()?;
-                Some(format!("{name}={stated}"))
+                let stated_price = node.spec(&name)?.metadata.get(PRICE_FIELD)?.0.first()?;
+                Some(format!("{name}={stated_price}"))
             };
             names.into_iter().filter_map(price).collect::<Vec<_>>().join(", ")
         };

@@ -45,7 +45,7 @@ pub enum ChangeError {
     Propose(#[from] ProposeError),
     /// This node could not queue the change.
     #[error(transparent)]
-    Here(#[from] LocalSettingsError),
+    Local(#[from] LocalSettingsError),
 }
 
 impl NodeHandle {
@@ -71,18 +71,19 @@ impl NodeHandle {
         if let SettingsCommand::Change { changes, .. } = &command {
             Settings::check(changes)?;
         }
-        // A change that may be queued does not overtake queued changes.
+        // While changes are queued, a further change with `queue` goes behind them, so that the
+        // order is kept.
         if queue && !self.settings.view().pending.is_empty() {
             return Ok(SettingsChanged::Queued {
                 pending: self.settings.queue(command, key).await?,
             });
         }
-        let proposed = match self.primitives().open_group().await {
+        let result = match self.primitives().open_group().await {
             Ok(group) => group.propose(command.clone(), key.clone(), PROPOSE_TIMEOUT).await,
             Err(error) => Err(error),
         };
-        let done = match proposed {
-            Ok(ApplyResponse::Settings(done)) => done,
+        let response = match result {
+            Ok(ApplyResponse::Settings(response)) => response,
             Ok(_) => return Err(ProposeError::Unknown.into()),
             Err(ProposeError::NoQuorum { .. } | ProposeError::NoLeader) if queue => {
                 return Ok(SettingsChanged::Queued {
@@ -91,9 +92,15 @@ impl NodeHandle {
             }
             Err(error) => return Err(error.into()),
         };
-        let mut here = self.settings.version();
+        let mut local_version = self.settings.version();
         // The change is committed and will be applied here, even after the timeout.
-        drop(timeout(PROPOSE_TIMEOUT, here.wait_for(|at| *at >= done.version)).await);
-        Ok(SettingsChanged::Committed { version: done.version, changed: done.changed })
+        drop(
+            timeout(
+                PROPOSE_TIMEOUT,
+                local_version.wait_for(|applied_version| *applied_version >= response.version),
+            )
+            .await,
+        );
+        Ok(SettingsChanged::Committed { version: response.version, changed: response.changed })
     }
 }

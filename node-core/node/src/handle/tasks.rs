@@ -50,7 +50,7 @@ impl TaskClient {
     pub async fn submit(&self, tasks: Vec<NewTask>) -> Result<Vec<u64>, ProposeError> {
         let ids = self.propose(TaskCommand::Submit(tasks)).await?.ids();
         // The tasks are accepted even if this node does not apply them in time.
-        let _behind = self.follow(&ids).await;
+        let _result = self.wait_until_known(&ids).await;
         Ok(ids)
     }
 
@@ -61,17 +61,19 @@ impl TaskClient {
     ///
     /// See [`ProposeError`].
     pub async fn cancel(&self, tasks: Vec<u64>) -> Result<Vec<u64>, ProposeError> {
-        let own = TaskCommand::Withdraw { tasks: tasks.clone(), session: None };
-        match self.propose(own).await {
+        // `Withdraw` covers only the tasks that this node submitted. `Cancel` covers all, but needs
+        // a higher role.
+        let withdraw = TaskCommand::Withdraw { tasks: tasks.clone(), session: None };
+        match self.propose(withdraw).await {
             Err(
-                theirs @ ProposeError::Refused(ApplyError::Tasks(TaskError::NotSubmitter {
+                not_submitter @ ProposeError::Refused(ApplyError::Tasks(TaskError::NotSubmitter {
                     ..
                 })),
             ) => match self.propose(TaskCommand::Cancel(tasks)).await {
-                Err(ProposeError::Forbidden) => Err(theirs),
-                cancelled => Ok(cancelled?.ids()),
+                Err(ProposeError::Forbidden) => Err(not_submitter),
+                result => Ok(result?.ids()),
             },
-            cancelled => Ok(cancelled?.ids()),
+            result => Ok(result?.ids()),
         }
     }
 
@@ -96,7 +98,7 @@ impl TaskClient {
     /// # Errors
     ///
     /// See [`ProposeError`].
-    pub async fn choose(
+    pub async fn set_strategy(
         &self,
         queue: Option<Queue>,
         strategy: Option<StrategyKind>,
@@ -111,8 +113,8 @@ impl TaskClient {
     /// [`TaskError::UnknownTask`], [`TaskError::Evicted`], and errors of [`ProposeError`] if this node
     /// cannot read linearizably.
     pub async fn task(&self, id: u64) -> Result<TaskView, ProposeError> {
-        self.follow(&[id]).await?;
-        self.read_tasks(|tasks, clock| tasks.view(id, clock))?.map_err(refused)
+        self.wait_until_known(&[id]).await?;
+        self.read_tasks(|tasks, clock| tasks.view(id, clock))?.map_err(to_propose_error)
     }
 
     /// Lists tasks from the local state, newest first.
@@ -131,19 +133,21 @@ impl TaskClient {
     /// See [`Self::task`], except [`TaskError::Evicted`].
     pub async fn wait(&self, ids: Vec<u64>, wait: Duration) -> Result<TasksWaited, ProposeError> {
         let deadline = Instant::now() + wait;
-        self.follow(&ids).await?;
+        self.wait_until_known(&ids).await?;
         let group = self.consensus.open_group().await?;
         let mut revision = group.revision();
         loop {
             // Marked before the check, so that no change between check and wait is missed.
             revision.mark_unchanged();
-            let over = |state: &ClusterState| {
-                let there = |id: &u64| state.tasks().get(*id);
-                ids.iter().all(|id| there(id).is_none_or(|task| task.is_over()))
+            let all_ended = |state: &ClusterState| {
+                let find_task = |id: &u64| state.tasks().get(*id);
+                ids.iter().all(|id| find_task(id).is_none_or(|task| task.is_over()))
             };
-            let over = group.read_tasks(over);
-            if over || !matches!(timeout_at(deadline, revision.changed()).await, Ok(Ok(()))) {
-                return self.read_tasks(|tasks, clock| tasks.views(&ids, clock))?.map_err(refused);
+            let is_over = group.read_tasks(all_ended);
+            if is_over || !matches!(timeout_at(deadline, revision.changed()).await, Ok(Ok(()))) {
+                return self
+                    .read_tasks(|tasks, clock| tasks.views(&ids, clock))?
+                    .map_err(to_propose_error);
             }
             sleep_until(deadline.min(Instant::now() + MIN_CHECK_INTERVAL)).await;
         }
@@ -176,11 +180,11 @@ impl TaskClient {
         let candidates = candidates.get(&queue).cloned().unwrap_or_default();
         let limits = self.limits().of(&queue);
         self.read_tasks(|tasks, clock| {
-            let by = |kind: Option<StrategyKind>| {
+            let simulate = |kind: Option<StrategyKind>| {
                 let kind = kind.unwrap_or_else(|| tasks.strategy(&queue));
                 tasks.preview(clock, &candidates, kind, limits, burst)
             };
-            strategies.into_iter().map(by).collect()
+            strategies.into_iter().map(simulate).collect()
         })
     }
 
@@ -190,26 +194,31 @@ impl TaskClient {
 
     async fn propose(&self, command: TaskCommand) -> Result<TaskResponse, ProposeError> {
         let group = self.consensus.open_group().await?;
-        let granted = group.propose(command, None, PROPOSE_TIMEOUT).await?;
+        let response = group.propose(command, None, PROPOSE_TIMEOUT).await?;
         // Any other response belongs to a different proposal; impossible without a shared key.
-        if let ApplyResponse::Tasks(done) = granted { Ok(done) } else { Err(ProposeError::Unknown) }
+        if let ApplyResponse::Tasks(task_response) = response {
+            Ok(task_response)
+        } else {
+            Err(ProposeError::Unknown)
+        }
     }
 
-    pub(super) async fn follow(&self, ids: &[u64]) -> Result<(), ProposeError> {
+    /// Waits until the local state knows the tasks `ids`, if any node has accepted them.
+    pub(super) async fn wait_until_known(&self, ids: &[u64]) -> Result<(), ProposeError> {
         let group = self.consensus.open_group().await?;
         group.follow_tasks(ids).await
     }
 
     pub(super) fn read_tasks<T>(
         &self,
-        look: impl FnOnce(&Tasks, u64) -> T,
+        read: impl FnOnce(&Tasks, u64) -> T,
     ) -> Result<T, ProposeError> {
         let group = self.consensus.group().ok_or(ProposeError::NoLeader)?;
         let clock = group.task_clock();
-        Ok(group.read_tasks(|state| look(state.tasks(), clock)))
+        Ok(group.read_tasks(|state| read(state.tasks(), clock)))
     }
 }
 
-fn refused(reason: TaskError) -> ProposeError {
+fn to_propose_error(reason: TaskError) -> ProposeError {
     ProposeError::Refused(reason.into())
 }

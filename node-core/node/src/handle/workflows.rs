@@ -39,17 +39,19 @@ impl TaskClient {
     ///
     /// See [`ProposeError`].
     pub async fn cancel_workflow(&self, name: Name) -> Result<(), ProposeError> {
-        let own = WorkflowCommand::Withdraw { name: name.clone() };
-        match self.change_workflow(own, None).await {
+        // `Withdraw` covers only a workflow that this node started. `Cancel` covers all, but needs
+        // an operator.
+        let withdraw = WorkflowCommand::Withdraw { name: name.clone() };
+        match self.change_workflow(withdraw, None).await {
             Err(
-                theirs @ ProposeError::Refused(ApplyError::Workflows(WorkflowError::NotStarter {
-                    ..
-                })),
+                not_starter @ ProposeError::Refused(ApplyError::Workflows(
+                    WorkflowError::NotStarter { .. },
+                )),
             ) => match self.change_workflow(WorkflowCommand::Cancel { name }, None).await {
-                Err(ProposeError::Forbidden) => Err(theirs),
-                cancelled => cancelled,
+                Err(ProposeError::Forbidden) => Err(not_starter),
+                result => result,
             },
-            cancelled => cancelled,
+            result => result,
         }
     }
 

@@ -22,14 +22,14 @@ pub(crate) fn start(base: &Base) {
 
 /// Runs until the node or the consensus task ends.
 async fn follow(consensus: ConsensusHandle, inputs: mpsc::Sender<Input>) {
-    let mut opened = consensus.subscribe();
+    let mut group_changes = consensus.subscribe();
     loop {
-        opened.mark_unchanged();
+        group_changes.mark_unchanged();
         let group = consensus.group();
         tokio::select! {
             () = forward(group, &inputs) => {}
             () = inputs.closed() => return,
-            changed = opened.changed() => if changed.is_err() { return },
+            changed = group_changes.changed() => if changed.is_err() { return },
         }
     }
 }
@@ -37,25 +37,25 @@ async fn follow(consensus: ConsensusHandle, inputs: mpsc::Sender<Input>) {
 /// Forwards the changes of one Raft group until the group closes.
 async fn forward(group: Option<Arc<RaftGroup>>, inputs: &mpsc::Sender<Input>) {
     let Some(group) = group else { return std::future::pending().await };
-    let mut last = group.subscribe_changes();
-    let mut reported = 0;
+    let mut head = group.subscribe_changes();
+    let mut forwarded_seq = 0;
     loop {
-        let seen = *last.borrow_and_update();
-        let events = group.changes_after(reported);
+        let seen_head = *head.borrow_and_update();
+        let events = group.changes_after(forwarded_seq);
         if let Some(newest) = events.last() {
-            reported = newest.seq;
+            forwarded_seq = newest.seq;
             let events = events.into_iter().map(Arc::new).collect();
             if inputs.send(Input::Committed(events)).await.is_err() {
                 return;
             }
         }
-        if last.wait_for(|now| *now > seen).await.is_err() {
-            // The group is closed; `opened` announces the next one.
+        if head.wait_for(|current_head| *current_head > seen_head).await.is_err() {
+            // The group is closed; `follow` continues with the next one.
             return std::future::pending().await;
         }
         tokio::select! {
             () = sleep(BATCH_DELAY) => {}
-            _many = last.wait_for(|now| *now >= seen + BATCH_SIZE) => {}
+            _batch_full = head.wait_for(|current_head| *current_head >= seen_head + BATCH_SIZE) => {}
         }
     }
 }

@@ -37,7 +37,7 @@ pub(crate) fn examine(facts: &DoctorFacts<'_>) -> DoctorReport {
         settings::settings(facts),
         settings::sources(facts),
     ];
-    let worst = |verdict: &Verdict| *verdict != Verdict::Unknown;
-    let verdict = checks.iter().map(|check| check.verdict).filter(worst).max();
+    let is_conclusive = |verdict: &Verdict| *verdict != Verdict::Unknown;
+    let verdict = checks.iter().map(|check| check.verdict).filter(is_conclusive).max();
     DoctorReport { verdict: verdict.unwrap_or(Verdict::Ok), checks, sources: facts.sources() }
 }

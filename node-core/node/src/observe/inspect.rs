@@ -23,7 +23,7 @@ use crate::{
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct LinksQuery;
 
-/// Query for the newest lines of a node's log, oldest first; for operators alone.
+/// Query for the newest lines of a node's log, oldest first; for operators only.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct NodeLogQuery {
     /// Maximum number of lines.
@@ -38,8 +38,8 @@ pub(crate) struct MethodsQuery {
     pub(crate) agent: Name,
 }
 
-/// Query for the state of an agent, which is `None` if the agent exports none in time; for operators
-/// alone.
+/// Query for the state of an agent; for operators only. The response is `None` if the agent exports
+/// no state in time.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct StateQuery {
     pub(crate) agent: Name,
@@ -91,11 +91,12 @@ pub(crate) fn start(base: &Base, rpc: &NodeRpc) {
     });
 }
 
-/// Returns `true` for an operator, and for this node, whose commands have checked the role.
+/// Returns `true` if `member` is an operator, or is this node, where the command has checked the
+/// role already.
 async fn may_inspect(requests: RequestQueue, member: NodeId) -> bool {
     let is_permitted = move |node: &Node| {
         member == node.id()
-            || node.members().any(|(other, role, _)| other == member && role >= Role::Operator)
+            || node.members().any(|(id, role, _)| id == member && role >= Role::Operator)
     };
     requests.read(is_permitted).await.unwrap_or(false)
 }
@@ -194,6 +195,7 @@ fn mask(value: &mut Value) {
 
 /// Returns the calls of each method of an agent on this node.
 fn methods(host: &Host, name: &Name) -> Vec<MethodProfile> {
+    // `quantile` takes parts per 10,000.
     let micros = |latency: &Histogram, parts| latency.quantile(parts).map(|ns| ns / 1_000);
     let profile = |measure: MethodMeasure| MethodProfile {
         method: measure.method.to_string(),
@@ -207,7 +209,8 @@ fn methods(host: &Host, name: &Name) -> Vec<MethodProfile> {
 
 /// Returns the state of an agent on this node; `None` if the agent exports none, or not in time.
 async fn state(host: &Host, name: &Name) -> Option<AgentStateText> {
-    /// Short enough for a waiting person. An agent responds after the message in progress.
+    /// Short, because a person waits for the response. An agent responds only after the message in
+    /// progress.
     const TIMEOUT: Duration = Duration::from_secs(1);
     let state = timeout(TIMEOUT, host.state(name)).await.ok()??.ok()?;
     Some(AgentStateText::new(&state))
@@ -240,9 +243,9 @@ mod tests {
     #[test]
     fn state_is_shown_without_secrets() {
         let state = br#"{"users":[{"name":"ada","apiKey":"k-1"}],"Password":"x"}"#;
-        let shown = AgentStateText::new(&state.to_vec().into());
+        let state_text = AgentStateText::new(&state.to_vec().into());
 
-        let text = shown.text.unwrap();
+        let text = state_text.text.unwrap();
         assert!(text.contains("ada"), "{text}");
         assert!(!text.contains("k-1") && !text.contains("\"x\""), "{text}");
     }
@@ -250,8 +253,8 @@ mod tests {
     #[test]
     fn large_state_shows_only_its_size() {
         let state = vec![b' '; AgentStateText::MAX_STATE + 1];
-        let shown = AgentStateText::new(&state.into());
+        let state_text = AgentStateText::new(&state.into());
 
-        assert_eq!(shown, AgentStateText { size: (1 << 20) + 1, text: None });
+        assert_eq!(state_text, AgentStateText { size: (1 << 20) + 1, text: None });
     }
 }

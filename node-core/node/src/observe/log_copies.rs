@@ -37,8 +37,8 @@ struct LogCopier {
     rpc: NodeRpc,
     membership: watch::Receiver<Option<(ClusterId, MembershipSnapshot)>>,
     /// Live members that can store replicas.
-    others: BTreeSet<NodeId>,
-    /// Sequence number and count of the last copied line per agent.
+    candidates: BTreeSet<NodeId>,
+    /// Sequence number and repeat count (`times`) of the last copied line, per agent.
     copied: BTreeMap<Name, (u64, u32)>,
 }
 
@@ -60,9 +60,9 @@ async fn run(base: Base, rpc: NodeRpc) {
             copier.copy();
         }
         let names = |node: &Node| node.agents().into_iter().map(|agent| agent.id).collect();
-        let Ok(known) = requests.read::<BTreeSet<Name>>(names).await else { return };
+        let Ok(agents) = requests.read::<BTreeSet<Name>>(names).await else { return };
         let Ok(now) = requests.read(Node::trusted_time).await else { return };
-        copier.forget(known, now).await;
+        copier.delete_orphaned_logs(agents, now).await;
     }
 }
 
@@ -72,21 +72,22 @@ impl LogCopier {
             host: base.host.clone(),
             rpc,
             membership: base.consensus.membership(),
-            others: BTreeSet::new(),
+            candidates: BTreeSet::new(),
             copied: BTreeMap::new(),
         }
     }
 
     /// Sends the new lines of each agent to the member that stores its replica.
     fn copy(&mut self) {
-        let others = self.able_members();
-        if others != self.others {
-            // A member that newly stores an agent's log first gets the lines in memory.
-            let is_same = |name: &Name| target(name, &others) == target(name, &self.others);
+        let candidates = self.eligible_members();
+        if candidates != self.candidates {
+            // If the target of an agent changes, its position is dropped, so that the new target
+            // first gets all lines that are in memory.
+            let is_same = |name: &Name| target(name, &candidates) == target(name, &self.candidates);
             self.copied.retain(|name, _| is_same(name));
-            self.others = others;
+            self.candidates = candidates;
         }
-        if self.others.is_empty() {
+        if self.candidates.is_empty() {
             return;
         }
         let agents = self.host.logs().agents();
@@ -95,7 +96,7 @@ impl LogCopier {
             let last = self.copied.get(&name).copied().unwrap_or_default();
             let lines = self.host.logs().after(&name, last);
             let Some(last) = lines.last().map(|line| (line.seq, line.times)) else { continue };
-            let to = target(&name, &self.others);
+            let to = target(&name, &self.candidates);
             if to.is_some_and(|to| self.rpc.copy_logs(to, &name, lines, max_len)) {
                 self.copied.insert(name, last);
             }
@@ -103,25 +104,25 @@ impl LogCopier {
     }
 
     /// Returns the other live members, without observers.
-    fn able_members(&self) -> BTreeSet<NodeId> {
+    fn eligible_members(&self) -> BTreeSet<NodeId> {
         let membership = self.membership.borrow();
         let Some((_, MembershipSnapshot { members, alive, .. })) = &*membership else {
             return BTreeSet::new();
         };
-        let is_able =
+        let is_eligible =
             |node: &&NodeId| members.get(*node).is_some_and(|role| *role > Role::Observer);
-        alive.iter().filter(is_able).copied().collect()
+        alive.iter().filter(is_eligible).copied().collect()
     }
 
-    /// Deletes logs of agents outside `known`, a day after their last line.
-    async fn forget(&mut self, known: BTreeSet<Name>, now: covey_types::Wall) {
-        self.copied.retain(|name, _| known.contains(name));
+    /// Deletes logs of agents outside `agents`, a day after their last line.
+    async fn delete_orphaned_logs(&mut self, agents: BTreeSet<Name>, now: covey_types::Wall) {
+        self.copied.retain(|name, _| agents.contains(name));
         let host = self.host.clone();
-        let _runtime_ends = spawn_blocking(move || host.logs().forget(&known, now)).await;
+        let _join_result = spawn_blocking(move || host.logs().forget(&agents, now)).await;
     }
 }
 
 /// Returns the member that stores the replica of an agent's log.
-fn target(name: &Name, others: &BTreeSet<NodeId>) -> Option<NodeId> {
-    steward(name.as_str(), others.iter().copied())
+fn target(name: &Name, candidates: &BTreeSet<NodeId>) -> Option<NodeId> {
+    steward(name.as_str(), candidates.iter().copied())
 }

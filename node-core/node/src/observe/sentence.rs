@@ -131,7 +131,7 @@ fn duration(ms: u64) -> String {
 }
 
 /// Formats a number with a regular noun: `1 agent`, `2 agents`.
-fn counted(count: impl Into<u64>, noun: &str) -> String {
+fn count_noun(count: impl Into<u64>, noun: &str) -> String {
     match count.into() {
         1 => format!("1 {noun}"),
         count => format!("{count} {noun}s"),

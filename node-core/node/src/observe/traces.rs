@@ -1,4 +1,4 @@
-//! Traces: the way of a request through services, agents and tasks, on any nodes.
+//! Traces: the path of a request through services, agents and tasks, across nodes.
 //!
 //! A trace begins at the gateway, or with a message that states a trace context. The context
 //! travels with each message that follows. Each step is a span, measured by the node that sends the
@@ -9,8 +9,8 @@
 //!
 //! # Invariants
 //!
-//! - **Y1 Bounded.** Spans in memory, and spans that wait for the collector, have a maximum number;
-//!   the oldest trace makes room as a whole.
+//! - **Y1 Bounded.** The spans in memory, and the spans that wait for the collector, are limited in
+//!   number. At the limit of the memory, the oldest trace is evicted as a whole.
 //!
 //! # Not here
 //!
@@ -33,9 +33,9 @@ use crate::{base::Base, rpc::NodeRpc, settings::NodeSettings};
 pub(crate) fn start(base: &Base, rpc: &NodeRpc, settings: NodeSettings) -> Traces {
     let traces = Traces::new();
     queries::register(rpc, &traces);
-    let exported = traces.clone();
+    let export_traces = traces.clone();
     base.supervise("trace export", move |base| {
-        collector::export(exported.clone(), settings.changes(), base.requests, base.inputs)
+        collector::export(export_traces.clone(), settings.changes(), base.requests, base.inputs)
     });
     traces
 }

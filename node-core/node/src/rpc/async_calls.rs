@@ -17,9 +17,9 @@ use tokio::{
 use super::{AgentCallError, CallReply};
 
 /// Maximum number of pending calls and stored results per node.
-pub const MAX_LATER: usize = 10_000;
+pub const MAX_ASYNC_CALLS: usize = 10_000;
 /// Maximum total size of stored results, in bytes.
-const MAX_KEPT_LEN: usize = 64 << 20;
+const MAX_STORED_LEN: usize = 64 << 20;
 /// Retention of a result.
 pub const RESULT_TTL: Duration = Duration::from_mins(10);
 
@@ -59,8 +59,9 @@ pub(crate) struct AsyncCalls(Arc<Mutex<AsyncState>>);
 #[derive(Debug, Default)]
 struct AsyncState {
     calls: HashMap<AsyncHandle, watch::Receiver<AsyncResult>>,
-    /// Completed calls in order of completion, with the sizes of their results.
-    ended: VecDeque<(AsyncHandle, Instant, usize)>,
+    /// Completed calls in order of completion: handle, time of completion, and size of the result.
+    completed: VecDeque<(AsyncHandle, Instant, usize)>,
+    /// Total size of the stored results, in bytes.
     len: usize,
 }
 
@@ -68,12 +69,12 @@ impl AsyncCalls {
     /// Registers a call and returns the slot for its result; `None` if too many calls are pending.
     pub(crate) fn begin(&self, handle: AsyncHandle) -> Option<ResultSlot> {
         let mut state = self.0.lock();
-        state.forget();
-        if state.calls.len() >= MAX_LATER {
+        state.evict();
+        if state.calls.len() >= MAX_ASYNC_CALLS {
             return None;
         }
-        let (sender, ending) = watch::channel(None);
-        state.calls.insert(handle, ending);
+        let (sender, receiver) = watch::channel(None);
+        state.calls.insert(handle, receiver);
         Some(ResultSlot { calls: self.clone(), handle, result: sender })
     }
 
@@ -83,13 +84,13 @@ impl AsyncCalls {
         handle: AsyncHandle,
         wait: Duration,
     ) -> Option<AsyncResult> {
-        let mut ending = {
+        let mut receiver = {
             let mut state = self.0.lock();
-            state.forget();
+            state.evict();
             state.calls.get(&handle)?.clone()
         };
-        match timeout(wait, ending.wait_for(Option::is_some)).await {
-            Ok(Ok(ended)) => Some(ended.clone()),
+        match timeout(wait, receiver.wait_for(Option::is_some)).await {
+            Ok(Ok(result)) => Some(result.clone()),
             // The node is stopping, so the call never ends.
             Ok(Err(_)) => None,
             Err(_) => Some(None),
@@ -110,7 +111,7 @@ impl ResultSlot {
     pub(crate) fn store(self, result: Result<CallReply, AgentCallError>) {
         let len = result.as_ref().map_or_else(AgentCallError::size, |reply| reply.value.len());
         let mut state = self.calls.0.lock();
-        state.ended.push_back((self.handle, Instant::now(), len));
+        state.completed.push_back((self.handle, Instant::now(), len));
         state.len += len;
         drop(state);
         self.result.send_replace(Some(result));
@@ -119,13 +120,13 @@ impl ResultSlot {
 
 impl AsyncState {
     /// Removes expired results, and the oldest ones beyond the limits.
-    fn forget(&mut self) {
-        while let Some((_, at, _)) = self.ended.front()
-            && (self.calls.len() >= MAX_LATER
-                || self.len > MAX_KEPT_LEN
+    fn evict(&mut self) {
+        while let Some((_, at, _)) = self.completed.front()
+            && (self.calls.len() >= MAX_ASYNC_CALLS
+                || self.len > MAX_STORED_LEN
                 || at.elapsed() > RESULT_TTL)
         {
-            if let Some((handle, _, len)) = self.ended.pop_front() {
+            if let Some((handle, _, len)) = self.completed.pop_front() {
                 self.calls.remove(&handle);
                 self.len -= len;
             }
@@ -139,29 +140,29 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn response_is_awaited_and_retained_for_a_while() {
-        let later = AsyncCalls::default();
-        let ends = later.begin(handle(1)).unwrap();
+        let calls = AsyncCalls::default();
+        let slot = calls.begin(handle(1)).unwrap();
 
-        assert_eq!(later.wait_for_result(handle(1), Duration::from_secs(1)).await, Some(None));
-        ends.store(Err(AgentCallError::NotJson));
+        assert_eq!(calls.wait_for_result(handle(1), Duration::from_secs(1)).await, Some(None));
+        slot.store(Err(AgentCallError::NotJson));
         for _ in 0..2 {
-            let ended = later.wait_for_result(handle(1), Duration::ZERO).await;
-            assert_eq!(ended, Some(Some(Err(AgentCallError::NotJson))));
+            let result = calls.wait_for_result(handle(1), Duration::ZERO).await;
+            assert_eq!(result, Some(Some(Err(AgentCallError::NotJson))));
         }
         tokio::time::advance(RESULT_TTL + Duration::from_secs(1)).await;
-        assert_eq!(later.wait_for_result(handle(1), Duration::ZERO).await, None);
+        assert_eq!(calls.wait_for_result(handle(1), Duration::ZERO).await, None);
     }
 
     #[tokio::test]
     async fn pending_calls_are_bounded_and_responses_are_evicted() {
-        let later = AsyncCalls::default();
-        let mut ends: Vec<_> =
-            (0..MAX_LATER).map(|number| later.begin(handle(number)).unwrap()).collect();
+        let calls = AsyncCalls::default();
+        let mut slots: Vec<_> =
+            (0..MAX_ASYNC_CALLS).map(|number| calls.begin(handle(number)).unwrap()).collect();
 
-        assert!(later.begin(handle(MAX_LATER)).is_none());
-        ends.remove(0).store(Err(AgentCallError::NotJson));
-        assert!(later.begin(handle(MAX_LATER)).is_some());
-        assert_eq!(later.wait_for_result(handle(0), Duration::ZERO).await, None);
+        assert!(calls.begin(handle(MAX_ASYNC_CALLS)).is_none());
+        slots.remove(0).store(Err(AgentCallError::NotJson));
+        assert!(calls.begin(handle(MAX_ASYNC_CALLS)).is_some());
+        assert_eq!(calls.wait_for_result(handle(0), Duration::ZERO).await, None);
     }
 
     #[test]

@@ -14,8 +14,8 @@ pub struct RpcCall {
     pub method: Arc<str>,
     /// Parameters as JSON.
     pub params: Bytes,
-    /// Timeout of the caller, fail-overs included; with `handling`, until the agent begins the
-    /// call.
+    /// Timeout of the caller, fail-overs included. If `handling` is set, it covers only the time
+    /// until the agent begins the call.
     pub timeout: Duration,
     /// Timeout for the agent from the moment it begins the call. Requires a `key`, under which the
     /// call continues even without a waiting caller.
@@ -34,8 +34,8 @@ pub struct RpcCall {
     pub signed: bool,
     /// Trace context, which is passed to the agent.
     pub trace: Option<TraceContext>,
-    /// Latest instance that may get the call: if a later one runs, the agent counts as stopped. `None`:
-    /// any instance.
+    /// Epoch of the latest instance that may get the call; `None` for any instance. If a later
+    /// instance runs, the agent counts as stopped.
     pub latest: Option<Epoch>,
 }
 

@@ -98,7 +98,7 @@ impl AgentCallError {
     }
 }
 
-/// Classifies the result of a call for the guard.
+/// Classifies the result of a call for the guard: success, failure of the agent, or neither.
 pub(super) fn outcome<T>(result: &Result<T, AgentCallError>) -> Outcome {
     let Err(error) = result else {
         return Outcome { result: guard::CallResult::Succeeded, ran: true };
@@ -112,7 +112,8 @@ pub(super) fn outcome<T>(result: &Result<T, AgentCallError>) -> Outcome {
         | AgentCallError::Unreachable { .. }
         | AgentCallError::Crashed { .. }
         | AgentCallError::TimedOut { .. } => guard::CallResult::Failed,
-        // The agent's node was lost, and the agent is about to fail over.
+        // These errors do not count against the agent. After `Lost`, for example, the agent's node
+        // is gone, and the agent is about to fail over.
         AgentCallError::Lost { .. }
         | AgentCallError::Unknown { .. }
         | AgentCallError::Stopped { .. }
@@ -124,7 +125,7 @@ pub(super) fn outcome<T>(result: &Result<T, AgentCallError>) -> Outcome {
         | AgentCallError::NotJson
         | AgentCallError::KeyReused { .. }
         | AgentCallError::BadKey
-        | AgentCallError::NodeStopped => guard::CallResult::Nothing,
+        | AgentCallError::NodeStopped => guard::CallResult::Inconclusive,
     };
     Outcome { result, ran }
 }
@@ -132,7 +133,7 @@ pub(super) fn outcome<T>(result: &Result<T, AgentCallError>) -> Outcome {
 /// Failure reported by the called node; part of a frame.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum RpcFault {
-    /// The instance does not run there; the call was not executed.
+    /// The instance does not run on the called node; the call was not executed.
     NotHere,
     /// Too many calls are pending; the call was not executed.
     Busy,
@@ -155,7 +156,7 @@ pub(crate) enum RpcFault {
         #[serde(with = "as_bytes")]
         data: Bytes,
     },
-    /// Another call already used the key; the call was not executed.
+    /// A different call already used the idempotency key; the call was not executed.
     KeyReused,
 }
 

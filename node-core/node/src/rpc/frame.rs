@@ -43,7 +43,7 @@ pub(super) enum FrameHead<'a> {
         name: &'a str,
         /// Maximum number of lines.
         lines: u32,
-        /// Selects lines of all that the node has stored; `None` for the lines in memory.
+        /// Filter over all lines that the node has stored; `None` requests the lines in memory.
         stored: Option<LogFilter>,
     },
     /// Response to `Logs`; the body holds the lines.
@@ -64,16 +64,16 @@ pub(super) enum FrameHead<'a> {
         /// `false` for a notification.
         answered: bool,
         priority: TaskPriority,
-        /// Timeout for the agent from the beginning of the call, in milliseconds; `left_ms` then
-        /// limits only the wait for the beginning.
+        /// Timeout for the agent, counted from the moment it begins the call, in milliseconds. With
+        /// this timeout, `left_ms` limits only the wait until the agent begins.
         handling_ms: Option<u32>,
         /// `true` if the response has to be signed.
         signed: bool,
         trace: Option<TraceContext>,
     },
-    /// Request to the node itself, held by the body; answered like a call.
+    /// Query to the node itself; the body holds the query. The response is a `Value` or a `Fault`.
     Ask { id: u64 },
-    /// Copies of new log lines of an agent on the sender, held by the body.
+    /// Copies of new log lines of an agent that runs on the sender; the body holds the lines.
     LogCopies { name: &'a str },
 }
 
@@ -141,13 +141,14 @@ mod tests {
 
     #[test]
     fn any_bytes_decode_or_are_refused() {
-        let whole = encode(&FrameHead::Fault { id: 1, fault: RpcFault::Busy }, b"").unwrap();
-        for cut in 0..whole.len() {
-            assert!(decode(&whole.slice(..cut)).is_err(), "{cut}");
+        let frame = encode(&FrameHead::Fault { id: 1, fault: RpcFault::Busy }, b"").unwrap();
+        for len in 0..frame.len() {
+            assert!(decode(&frame.slice(..len)).is_err(), "{len}");
         }
         for first in 0..=255 {
             for second in 0..=255 {
                 let bytes = Bytes::copy_from_slice(&[VERSION, first, second, 0xff, 0xff]);
+                // Any result is fine: the test checks only that decoding does not panic.
                 drop(decode(&bytes));
             }
         }

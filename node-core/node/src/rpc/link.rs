@@ -27,7 +27,7 @@ pub const MAX_AWAITED_CALLS: usize = 16_384;
 
 /// Response of a peer.
 #[derive(Debug)]
-pub(super) enum PeerAnswerFrame {
+pub(super) enum PeerResponse {
     /// Result of a call, with the requested signature.
     Value(Bytes, Option<NodeSignature>),
     /// Failure of the call.
@@ -39,9 +39,12 @@ pub(super) enum PeerAnswerFrame {
 /// Pending requests and message counts of one peer.
 #[derive(Debug, Default)]
 pub(super) struct PeerLink {
-    next: AtomicU64,
-    pending: Mutex<HashMap<u64, oneshot::Sender<PeerAnswerFrame>>>,
-    served: AtomicUsize,
+    /// Id of the next request to the peer.
+    next_id: AtomicU64,
+    pending: Mutex<HashMap<u64, oneshot::Sender<PeerResponse>>>,
+    /// Number of the peer's calls in progress on this node.
+    served_calls: AtomicUsize,
+    /// Total size of the parameters of these calls, in bytes.
     served_len: AtomicUsize,
     /// Set if the role of the peer allows calls.
     pub(super) may_call: AtomicBool,
@@ -54,22 +57,22 @@ pub(super) struct PeerLink {
 impl PeerLink {
     /// Opens a request; `None` if too many are pending.
     pub(super) fn open(self: &Arc<Self>) -> Option<PendingCall> {
-        let (sender, answer) = oneshot::channel();
-        let mut awaited = self.pending.lock();
-        if awaited.len() >= MAX_AWAITED_CALLS {
+        let (sender, response) = oneshot::channel();
+        let mut pending = self.pending.lock();
+        if pending.len() >= MAX_AWAITED_CALLS {
             return None;
         }
-        let id = self.next.fetch_add(1, Ordering::Relaxed);
-        awaited.insert(id, sender);
-        drop(awaited);
-        Some(PendingCall { link: Arc::clone(self), id, answer })
+        let id = self.next_id.fetch_add(1, Ordering::Relaxed);
+        pending.insert(id, sender);
+        drop(pending);
+        Some(PendingCall { link: Arc::clone(self), id, response })
     }
 
-    /// Delivers a response to its request; dropped if no caller waits.
-    pub(super) fn answer(&self, id: u64, answer: PeerAnswerFrame) {
-        let waiting = self.pending.lock().remove(&id);
-        if let Some(waiting) = waiting {
-            drop(waiting.send(answer));
+    /// Delivers a response to its request. The response is dropped if no caller waits for it.
+    pub(super) fn complete(&self, id: u64, response: PeerResponse) {
+        let sender = self.pending.lock().remove(&id);
+        if let Some(sender) = sender {
+            drop(sender.send(response));
         }
     }
 
@@ -78,12 +81,14 @@ impl PeerLink {
         self.pending.lock().clear();
     }
 
-    /// Admits a call of the peer; `None` if too many are in progress.
+    /// Admits a call of the peer whose parameters have `len` bytes; `None` if the peer has reached
+    /// `MAX_SERVED_CALLS` or `MAX_SERVED_LEN`.
     pub(super) fn admit(self: &Arc<Self>, len: usize) -> Option<AdmittedCall> {
-        let admitted = AdmittedCall { link: Arc::clone(self), len };
-        let calls = self.served.fetch_add(1, Ordering::Relaxed);
+        // Created first, so that its drop undoes the two additions if the call is refused.
+        let permit = AdmittedCall { link: Arc::clone(self), len };
+        let calls = self.served_calls.fetch_add(1, Ordering::Relaxed);
         let bytes = self.served_len.fetch_add(len, Ordering::Relaxed);
-        (calls < MAX_SERVED_CALLS && bytes < MAX_SERVED_LEN).then_some(admitted)
+        (calls < MAX_SERVED_CALLS && bytes < MAX_SERVED_LEN).then_some(permit)
     }
 }
 
@@ -94,7 +99,7 @@ pub(super) struct PendingCall {
     /// Request id, repeated in the response.
     pub(super) id: u64,
     /// Closed without a response if the connection is lost.
-    pub(super) answer: oneshot::Receiver<PeerAnswerFrame>,
+    pub(super) response: oneshot::Receiver<PeerResponse>,
 }
 
 impl Drop for PendingCall {
@@ -112,7 +117,7 @@ pub(super) struct AdmittedCall {
 
 impl Drop for AdmittedCall {
     fn drop(&mut self) {
-        self.link.served.fetch_sub(1, Ordering::Relaxed);
+        self.link.served_calls.fetch_sub(1, Ordering::Relaxed);
         self.link.served_len.fetch_sub(self.len, Ordering::Relaxed);
     }
 }

@@ -12,21 +12,21 @@ use tokio::{sync::Semaphore, task::spawn_blocking, time::Instant};
 use super::{
     AgentCallError, Agents, FrameTransport, MAX_BODY_LEN, MAX_LOG_LINES, Rpc, RpcFault,
     frame::{self, FrameHead},
-    link::PeerAnswerFrame,
+    link::PeerResponse,
     machine::FailedAttempt,
-    serve::ANSWER_TIMEOUT,
+    serve::RESPONSE_SEND_TIMEOUT,
 };
 
 /// Maximum size of a log line without its text, in bytes: three integers of up to ten bytes, the
 /// stream, and the node.
 const LOG_LINE_OVERHEAD: usize = 64;
-/// Concurrent reads of stored logs: each takes some MiB of memory and a thread, and any member may
-/// send thousands of requests.
-static READS: Semaphore = Semaphore::const_new(4);
+/// Limit on concurrent reads of stored logs. Each read takes a thread and some MiB of memory, and
+/// any member may send thousands of requests.
+static READ_PERMITS: Semaphore = Semaphore::const_new(4);
 
 impl<A: Agents, W: FrameTransport> Rpc<A, W> {
-    /// Returns the newest log lines of an agent that `node` has, oldest first: those in memory, or
-    /// with a filter the selected lines of all that the node has stored.
+    /// Returns the newest log lines of an agent that `node` has, oldest first. Without the filter
+    /// `stored`, these are the lines in memory; with it, the matching lines of all that are stored.
     pub(crate) async fn logs(
         &self,
         node: NodeId,
@@ -41,22 +41,22 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         let deadline = Instant::now() + timeout;
         let head = |id| FrameHead::Logs { id, name: name.as_str(), lines, stored: stored.cloned() };
         match self.request(node, name, head, &[], deadline).await {
-            Ok(PeerAnswerFrame::Lines(lines)) => {
-                let from = |line: LogLine| LogLine { node: line.node.or(Some(node)), ..line };
-                Ok(lines.into_iter().map(from).collect())
+            Ok(PeerResponse::Lines(lines)) => {
+                let with_node = |line: LogLine| LogLine { node: line.node.or(Some(node)), ..line };
+                Ok(lines.into_iter().map(with_node).collect())
             }
-            Ok(PeerAnswerFrame::Fault(fault)) => Err(fault
+            Ok(PeerResponse::Fault(fault)) => Err(fault
                 .into_error(name, node)
                 .unwrap_or_else(|| AgentCallError::Unknown { name: name.clone() })),
-            Ok(PeerAnswerFrame::Value(..)) => Err(AgentCallError::Lost { node }),
-            Err(FailedAttempt::Over(error)) => Err(error),
-            Err(FailedAttempt::Untaken(_)) => {
+            Ok(PeerResponse::Value(..)) => Err(AgentCallError::Lost { node }),
+            Err(FailedAttempt::Permanent(error)) => Err(error),
+            Err(FailedAttempt::Undelivered(_)) => {
                 Err(AgentCallError::Unreachable { name: name.clone(), node: Some(node) })
             }
         }
     }
 
-    /// Sends the newest of `lines`, `max_len` bytes at most, to a node that stores replicas.
+    /// Sends the newest of `lines`, `max_len` bytes at most, to a node that stores copies of logs.
     /// Returns `false` if the node is not connected, or its queue is full.
     pub(crate) fn copy_logs(
         &self,
@@ -65,12 +65,13 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         lines: Vec<LogLine>,
         max_len: usize,
     ) -> bool {
-        let body = wire::to_bytes(&newest(lines, max_len)).ok();
+        let body = wire::to_bytes(&newest_lines(lines, max_len)).ok();
         let head = FrameHead::LogCopies { name: name.as_str() };
         let frame = body.and_then(|body| frame::encode(&head, &body));
         frame.is_some_and(|frame| self.send(to, frame).is_ok())
     }
 
+    /// Responds to the request `id` of the peer `from` for the log lines of an agent.
     pub(super) fn serve_logs(
         &self,
         from: NodeId,
@@ -80,16 +81,16 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         stored: Option<LogFilter>,
     ) {
         let link = self.link(from);
-        let Some(admitted) = link.admit(0) else { return self.refuse(from, id, RpcFault::Busy) };
+        let Some(permit) = link.admit(0) else { return self.refuse(from, id, RpcFault::Busy) };
         let rpc = self.clone();
         self.spawn(async move {
-            let lines = newest(rpc.read_logs(name, lines, stored).await, MAX_BODY_LEN);
+            let lines = newest_lines(rpc.read_logs(name, lines, stored).await, MAX_BODY_LEN);
             let body = wire::to_bytes(&lines).ok();
             let frame = body.and_then(|body| frame::encode(&FrameHead::Lines { id }, &body));
             if let Some(frame) = frame {
-                rpc.answer(from, frame, Instant::now() + ANSWER_TIMEOUT).await;
+                rpc.send_response(from, frame, Instant::now() + RESPONSE_SEND_TIMEOUT).await;
             }
-            drop(admitted);
+            drop(permit);
         });
     }
 
@@ -97,23 +98,23 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     async fn read_logs(&self, name: Name, lines: u32, stored: Option<LogFilter>) -> Vec<LogLine> {
         let agents = self.shared.agents.clone();
         let lines = usize::try_from(lines.min(MAX_LOG_LINES)).unwrap_or_default();
-        let _turn = if stored.is_some() { READS.acquire().await.ok() } else { None };
+        let _permit = if stored.is_some() { READ_PERMITS.acquire().await.ok() } else { None };
         let read = spawn_blocking(move || agents.logs(&name, lines, stored.as_ref()));
         // Fails only while the runtime ends.
         read.await.unwrap_or_default()
     }
 }
 
-/// Returns the newest lines that fit into `room` bytes, oldest first.
-fn newest(mut lines: Vec<LogLine>, mut room: usize) -> Vec<LogLine> {
-    let kept = lines
+/// Returns the newest lines that fit into `max_len` bytes, oldest first.
+fn newest_lines(mut lines: Vec<LogLine>, mut max_len: usize) -> Vec<LogLine> {
+    let count = lines
         .iter()
         .rev()
         .take_while(|line| {
-            room = room.saturating_sub(line.text.len() + LOG_LINE_OVERHEAD);
-            room > 0
+            max_len = max_len.saturating_sub(line.text.len() + LOG_LINE_OVERHEAD);
+            max_len > 0
         })
         .count();
-    lines.drain(..lines.len() - kept);
+    lines.drain(..lines.len() - count);
     lines
 }

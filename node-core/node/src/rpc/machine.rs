@@ -27,14 +27,14 @@ use super::{
     AgentCallError, AgentMessage, Agents, CallReply, FrameTransport, MAX_BODY_LEN, PreviousAttempt,
     RouteError, RouteRequest, Routes, RpcCall, UnsentReason, error,
     frame::{self, FrameHead},
-    link::{PeerAnswerFrame, PeerLink},
+    link::{PeerLink, PeerResponse},
     queries::QueryHandler,
     serve::CallLimits,
     window::KeyWindow,
 };
 use crate::{base::handlers::Handlers, guard::Guard};
 
-/// Agent messages of one node; cheap to clone.
+/// RPC layer of one node, which sends and serves the messages of agents; cheap to clone.
 #[derive(Debug)]
 pub(crate) struct Rpc<A, W> {
     pub(super) shared: Arc<RpcShared<A, W>>,
@@ -67,26 +67,26 @@ pub(super) struct RpcShared<A, W> {
     pub(super) window: KeyWindow,
 }
 
-/// Messages sent to and received from each peer since the node started.
+/// Numbers of messages `(sent, received)` for each peer since the node started.
 pub(crate) type MessageCounts = BTreeMap<NodeId, (u64, u64)>;
 
 /// Extra time for the transfer of a response, beyond the agent's timeout.
 const TRANSFER_MARGIN: Duration = Duration::from_secs(1);
 
 /// Response, with the signature of its node if requested.
-type Signed = (Bytes, Option<NodeSignature>);
+type SignedValue = (Bytes, Option<NodeSignature>);
 
 /// Failure of one attempt of a call.
 pub(super) enum FailedAttempt {
-    /// No agent received the call.
-    Untaken(PreviousAttempt),
+    /// No agent received the call, so it may be retried on another route.
+    Undelivered(PreviousAttempt),
     /// The call has failed permanently.
-    Over(AgentCallError),
+    Permanent(AgentCallError),
 }
 
 impl<A: Agents, W: FrameTransport> Rpc<A, W> {
-    /// Creates the agent messages of node `id`. Outgoing calls pass `guard`, and
-    /// calls of peers run on the current runtime.
+    /// Creates the RPC layer of node `id`. Outgoing calls pass `guard`, and calls of peers run on
+    /// the current runtime.
     pub(crate) fn new(
         id: NodeId,
         identity: SigningKey,
@@ -118,11 +118,11 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     ///
     /// Dropping the future does not prevent the execution of the call.
     pub(crate) async fn call(&self, call: RpcCall) -> Result<CallReply, AgentCallError> {
-        // Local agents may answer without suspending; yields now and then for the sake of other
-        // tasks.
+        // A call to a local agent may complete without suspending. Yields now and then, so that a
+        // loop of such calls does not starve other tasks.
         consume_budget().await;
-        let started = Instant::now();
-        let deadline = started + call.timeout;
+        let start = Instant::now();
+        let deadline = start + call.timeout;
         if call.params.len() > MAX_BODY_LEN {
             return Err(AgentCallError::TooBig);
         }
@@ -135,19 +135,19 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         if !self.shared.may_call.load(Ordering::Relaxed) {
             return Err(AgentCallError::Refused);
         }
-        let (permit, turn) = self
+        let (permit, breaker_change) = self
             .shared
             .guard
-            .enter(call.actor.as_ref(), &call.name, &call.method, started, deadline)
+            .enter(call.actor.as_ref(), &call.name, &call.method, start, deadline)
             .await
             .map_err(Box::new)?;
-        self.publish_breaker_change(&call.name, turn);
+        self.publish_breaker_change(&call.name, breaker_change);
         let result = self.execute(&call, deadline).await;
-        let ended = Instant::now();
-        let turn = permit.finish(error::outcome(&result), ended);
-        self.publish_breaker_change(&call.name, turn);
+        let end = Instant::now();
+        let breaker_change = permit.finish(error::outcome(&result), end);
+        self.publish_breaker_change(&call.name, breaker_change);
         let ((value, seal), Route { node, epoch, .. }) = result?;
-        Ok(CallReply { value, node, epoch, took: ended.duration_since(started), seal })
+        Ok(CallReply { value, node, epoch, took: end.duration_since(start), seal })
     }
 
     /// Executes a call that passed the guard. Returns the response and the route.
@@ -155,7 +155,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         &self,
         call: &RpcCall,
         deadline: Instant,
-    ) -> Result<(Signed, Route), AgentCallError> {
+    ) -> Result<(SignedValue, Route), AgentCallError> {
         let mut route = match self.shared.routes.get(&call.name) {
             Some(route) => route,
             None => self.request_route(&call.name, PreviousAttempt::Nothing, deadline).await?,
@@ -166,16 +166,16 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
             }
             match self.attempt(route, call, deadline).await {
                 Ok(value) => return Ok((value, route)),
-                Err(FailedAttempt::Over(error)) => return Err(error),
-                Err(FailedAttempt::Untaken(after)) => {
-                    route = self.request_route(&call.name, after, deadline).await?;
+                Err(FailedAttempt::Permanent(error)) => return Err(error),
+                Err(FailedAttempt::Undelivered(previous)) => {
+                    route = self.request_route(&call.name, previous, deadline).await?;
                 }
             }
         }
     }
 
-    /// Publishes a state change of the circuit breaker for an agent to all peers. Unreachable nodes
-    /// rely on their own failures.
+    /// Publishes a state change of the circuit breaker for an agent to all peers. A peer that
+    /// misses the change opens its breaker by the failures of its own calls.
     fn publish_breaker_change(&self, name: &Name, turn: Option<BreakerChange>) {
         let Some(turn) = turn else { return };
         tracing::info!(agent = %name, ?turn, "breaker turned");
@@ -208,14 +208,14 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     /// Closes the circuit breaker of `name`, or all of them, here and on reachable nodes. Returns
     /// the names whose breaker was not closed here.
     pub(crate) fn reset_breakers(&self, name: Option<&Name>) -> Vec<Name> {
-        let closed = self.shared.guard.reset(name);
+        let closed_names = self.shared.guard.reset(name);
         // The breaker of `name` may be open only on other nodes.
-        let named = name.filter(|name| !closed.contains(name));
-        for name in closed.iter().chain(named) {
+        let remote_only = name.filter(|name| !closed_names.contains(name));
+        for name in closed_names.iter().chain(remote_only) {
             self.shared.guard.queue_reset_event(name);
             self.broadcast_breaker_change(name, BreakerChange::Closed);
         }
-        closed
+        closed_names
     }
 
     /// Returns the other members admitted to the fabric.
@@ -238,47 +238,49 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     pub(super) async fn send_query(
         &self,
         node: NodeId,
-        asked: &[u8],
+        query: &[u8],
         timeout: Duration,
     ) -> Option<Bytes> {
         let link = self.link(node);
-        let mut awaited = link.open()?;
-        let frame = frame::encode(&FrameHead::Ask { id: awaited.id }, asked)?;
+        let mut pending = link.open()?;
+        let frame = frame::encode(&FrameHead::Ask { id: pending.id }, query)?;
         self.shared.transport.send(node, frame).ok()?;
         link.sent.fetch_add(1, Ordering::Relaxed);
-        match timeout_at(Instant::now() + timeout, &mut awaited.answer).await {
-            Ok(Ok(PeerAnswerFrame::Value(value, _))) => Some(value),
-            Ok(Ok(PeerAnswerFrame::Fault(_) | PeerAnswerFrame::Lines(_)) | Err(_)) | Err(_) => None,
+        match timeout_at(Instant::now() + timeout, &mut pending.response).await {
+            Ok(Ok(PeerResponse::Value(value, _))) => Some(value),
+            Ok(Ok(PeerResponse::Fault(_) | PeerResponse::Lines(_)) | Err(_)) | Err(_) => None,
         }
     }
 
+    /// Makes one attempt to deliver `call` on `route`, to a local agent or to a peer.
     async fn attempt(
         &self,
         route: Route,
         call: &RpcCall,
         deadline: Instant,
-    ) -> Result<Signed, FailedAttempt> {
+    ) -> Result<SignedValue, FailedAttempt> {
         let Route { node, epoch, token: _ } = route;
         let name = &call.name;
         let limits = CallLimits { until: deadline, handling: call.handling };
         let result = if node == self.shared.id {
             self.deliver_message(name, epoch, call.into(), limits).await.map(|value| (value, None))
         } else {
-            let head = |id| head(call, id, epoch, left_ms(deadline));
-            // The agent's node reports in time if the agent did not begin or complete the call.
-            let answered =
+            let head = |id| call_head(call, id, epoch, left_ms(deadline));
+            // With a handling timeout, the agent's node enforces both timeouts and reports a fault.
+            // This node therefore waits for their sum, plus the transfer of the response.
+            let response_deadline =
                 call.handling.map_or(deadline, |handling| deadline + handling + TRANSFER_MARGIN);
-            match self.request(node, name, head, &call.params, answered).await? {
-                PeerAnswerFrame::Value(value, seal) => Ok((value, seal)),
-                PeerAnswerFrame::Fault(fault) => Err(fault),
-                PeerAnswerFrame::Lines(_) => {
-                    return Err(FailedAttempt::Over(AgentCallError::Lost { node }));
+            match self.request(node, name, head, &call.params, response_deadline).await? {
+                PeerResponse::Value(value, seal) => Ok((value, seal)),
+                PeerResponse::Fault(fault) => Err(fault),
+                PeerResponse::Lines(_) => {
+                    return Err(FailedAttempt::Permanent(AgentCallError::Lost { node }));
                 }
             }
         };
         result.map_err(|fault| match fault.into_error(name, node) {
-            Some(error) => FailedAttempt::Over(error),
-            None => FailedAttempt::Untaken(PreviousAttempt::NotHere(route)),
+            Some(error) => FailedAttempt::Permanent(error),
+            None => FailedAttempt::Undelivered(PreviousAttempt::NotHere(route)),
         })
     }
 
@@ -290,52 +292,53 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         head: impl FnOnce(u64) -> FrameHead<'a>,
         body: &[u8],
         deadline: Instant,
-    ) -> Result<PeerAnswerFrame, FailedAttempt> {
-        let busy = || FailedAttempt::Over(AgentCallError::Busy { name: name.clone() });
+    ) -> Result<PeerResponse, FailedAttempt> {
+        let busy = || FailedAttempt::Permanent(AgentCallError::Busy { name: name.clone() });
         let link = self.link(node);
-        let mut awaited = link.open().ok_or_else(busy)?;
-        let frame = frame::encode(&head(awaited.id), body).ok_or_else(busy)?;
-        self.shared.transport.send(node, frame).map_err(|unsent| match unsent {
+        let mut pending = link.open().ok_or_else(busy)?;
+        let frame = frame::encode(&head(pending.id), body).ok_or_else(busy)?;
+        self.shared.transport.send(node, frame).map_err(|reason| match reason {
             UnsentReason::Busy => busy(),
             UnsentReason::NotConnected => {
                 let route = self.shared.routes.get(name).filter(|route| route.node == node);
-                FailedAttempt::Untaken(
+                FailedAttempt::Undelivered(
                     route.map_or(PreviousAttempt::Nothing, PreviousAttempt::NotConnected),
                 )
             }
         })?;
         link.sent.fetch_add(1, Ordering::Relaxed);
-        match timeout_at(deadline, &mut awaited.answer).await {
-            Ok(Ok(answer)) => Ok(answer),
-            Ok(Err(_)) => Err(FailedAttempt::Over(AgentCallError::Lost { node })),
+        match timeout_at(deadline, &mut pending.response).await {
+            Ok(Ok(response)) => Ok(response),
+            Ok(Err(_)) => Err(FailedAttempt::Permanent(AgentCallError::Lost { node })),
             Err(_) => {
-                Err(FailedAttempt::Over(AgentCallError::TimedOut { name: name.clone(), node }))
+                Err(FailedAttempt::Permanent(AgentCallError::TimedOut { name: name.clone(), node }))
             }
         }
     }
 
-    /// Requests a route other than that of the previous attempt, until `deadline`.
+    /// Requests a route other than that of the `previous` attempt, and waits for it until
+    /// `deadline`.
     pub(crate) async fn request_route(
         &self,
         name: &Name,
-        after: PreviousAttempt,
+        previous: PreviousAttempt,
         deadline: Instant,
     ) -> Result<Route, AgentCallError> {
-        let (reply, answer) = oneshot::channel();
-        let request = RouteRequest { name: name.clone(), after, reply };
-        let asked = async {
+        let (reply, receiver) = oneshot::channel();
+        let request = RouteRequest { name: name.clone(), after: previous, reply };
+        let exchange = async {
             self.shared.route_requests.send(request).await.ok()?;
-            answer.await.ok()
+            receiver.await.ok()
         };
         let name = || name.clone();
-        match timeout_at(deadline, asked).await {
+        match timeout_at(deadline, exchange).await {
             Ok(Some(Ok(route))) => Ok(route),
             Ok(Some(Err(RouteError::Unknown))) => Err(AgentCallError::Unknown { name: name() }),
             Ok(Some(Err(RouteError::Stopped))) => Err(AgentCallError::Stopped { name: name() }),
             Ok(Some(Err(RouteError::Busy))) => Err(AgentCallError::Busy { name: name() }),
             Ok(None) => Err(AgentCallError::NodeStopped),
             Err(_) => {
-                let node = match after {
+                let node = match previous {
                     PreviousAttempt::Nothing => None,
                     PreviousAttempt::NotHere(route) | PreviousAttempt::NotConnected(route) => {
                         Some(route.node)
@@ -368,9 +371,9 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
 
     /// Sets or removes the route to `name`; a route to another node closes the circuit breaker.
     pub(crate) fn set_route(&self, name: &Name, route: Option<Route>) {
-        let before = self.shared.routes.get(name).map(|route| route.node);
+        let previous_node = self.shared.routes.get(name).map(|route| route.node);
         self.shared.routes.set(name.clone(), route);
-        let change = self.shared.guard.on_route(name, before, route.map(|route| route.node));
+        let change = self.shared.guard.on_route(name, previous_node, route.map(|route| route.node));
         self.publish_breaker_change(name, change);
     }
 
@@ -401,11 +404,12 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     /// Returns the message counts per peer since the node started.
     pub(crate) fn counts(&self) -> MessageCounts {
         let links = self.shared.links.read();
-        let count = |count: &AtomicU64| count.load(Ordering::Relaxed);
-        let of = |link: &PeerLink| (count(&link.sent), count(&link.received));
-        links.iter().map(|(peer, link)| (*peer, of(link))).collect()
+        let load = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
+        let link_counts = |link: &PeerLink| (load(&link.sent), load(&link.received));
+        links.iter().map(|(peer, link)| (*peer, link_counts(link))).collect()
     }
 
+    /// Returns the link to `peer`, and creates it on first use.
     pub(super) fn link(&self, peer: NodeId) -> Arc<PeerLink> {
         let links = self.shared.links.read();
         if let Some(link) = links.get(&peer) {
@@ -421,7 +425,8 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     }
 }
 
-fn head(call: &RpcCall, id: u64, epoch: Epoch, left_ms: u32) -> FrameHead<'_> {
+/// Returns the frame head for `call`: the shorter `Call` if that suffices, otherwise `Keyed`.
+fn call_head(call: &RpcCall, id: u64, epoch: Epoch, left_ms: u32) -> FrameHead<'_> {
     let name = call.name.as_str();
     let method = &*call.method;
     let is_plain = call.key.is_none() && call.trace.is_none() && call.answered;
@@ -460,6 +465,6 @@ impl From<&RpcCall> for AgentMessage {
 /// Returns the milliseconds until `deadline`, rounded up, so that the called node gives up after
 /// the caller and not before.
 fn left_ms(deadline: Instant) -> u32 {
-    let left = deadline.duration_since(Instant::now());
-    u32::try_from(left.as_millis().saturating_add(1)).unwrap_or(u32::MAX)
+    let remaining = deadline.duration_since(Instant::now());
+    u32::try_from(remaining.as_millis().saturating_add(1)).unwrap_or(u32::MAX)
 }

@@ -1,4 +1,4 @@
-//! Interfaces through which agent messages use the rest of the node.
+//! Interfaces through which the RPC layer uses the rest of the node.
 
 use std::sync::Arc;
 
@@ -24,13 +24,13 @@ pub(crate) struct AgentMessage {
     pub(crate) params: Bytes,
     /// Idempotency key.
     pub(crate) key: Option<Arc<str>>,
-    /// `false` for a notification, which completes once the agent's mailbox has accepted the
-    /// message.
+    /// `true` if the caller expects a response; `false` for a notification, which completes once
+    /// the agent's mailbox has accepted the message.
     pub(crate) answered: bool,
     /// Priority in the agent's mailbox.
     pub(crate) priority: TaskPriority,
-    /// Set once the agent begins the message. If present, the deadline limits only the wait for
-    /// that moment.
+    /// Channel that is set to `true` once the agent begins to handle the message. If it is present,
+    /// the deadline limits only the wait until then.
     pub(crate) begun: Option<watch::Sender<bool>>,
     pub(crate) trace: Option<TraceContext>,
 }
@@ -45,15 +45,18 @@ pub(crate) trait Agents: Clone + Send + Sync + 'static {
         deadline: Instant,
     ) -> impl Future<Output = Result<Bytes, RpcFault>> + Send;
 
-    /// Returns the newest `lines` log lines of an agent, oldest first: those in memory, or with a
-    /// filter the selected lines of all that this node has stored. Blocks while it reads the disk.
+    /// Returns the newest `lines` log lines of an agent, oldest first; blocks while it reads the
+    /// disk.
+    ///
+    /// Without the filter `stored`, these are the lines in memory; with it, the matching lines of
+    /// all that this node has stored.
     fn logs(&self, name: &Name, lines: usize, stored: Option<&LogFilter>) -> Vec<LogLine>;
 
     /// Stores replicated log lines that an agent wrote on the node `from`.
     fn store_log_copies(&self, from: NodeId, name: &Name, lines: Vec<LogLine>);
 }
 
-/// Frames to other nodes, batched and ordered per peer.
+/// Transport of frames to other nodes, batched and ordered per peer.
 pub(crate) trait FrameTransport: Clone + Send + Sync + 'static {
     /// Queues a frame for sending.
     fn send(&self, to: NodeId, frame: Bytes) -> Result<(), UnsentReason>;
@@ -75,14 +78,15 @@ pub(crate) enum UnsentReason {
 #[derive(Debug)]
 pub(crate) struct RouteRequest {
     pub(crate) name: Name,
+    /// Failed attempt whose route the caller does not want again.
     pub(crate) after: PreviousAttempt,
     pub(crate) reply: oneshot::Sender<Result<Route, RouteError>>,
 }
 
 impl RouteRequest {
     /// Answers the request, unless the caller gave up.
-    pub(crate) fn answer(self, answer: Result<Route, RouteError>) {
-        if self.reply.send(answer).is_err() {
+    pub(crate) fn answer(self, result: Result<Route, RouteError>) {
+        if self.reply.send(result).is_err() {
             tracing::trace!(agent = %self.name, "caller gave up");
         }
     }

@@ -19,7 +19,7 @@ use serde::{Serialize, de::DeserializeOwned};
 use super::{Agents, FrameTransport, Rpc};
 use crate::base::handlers;
 
-/// Request to a member itself. It changes nothing there, and any member may send it.
+/// Read-only request to a member itself, not to one of its agents. Any member may send it.
 pub(crate) trait PeerQuery: Serialize + DeserializeOwned + Sync {
     /// Name by which the other member finds the handler.
     const NAME: &'static str;
@@ -38,7 +38,7 @@ pub(crate) struct RoundTrip {
     /// Wall clock when the query was sent, in microseconds.
     pub(crate) sent_us: u64,
     /// Time until the response arrived.
-    pub(crate) took: Duration,
+    pub(crate) elapsed: Duration,
 }
 
 /// Decodes a query of a member, and returns the future of the encoded response.
@@ -46,18 +46,18 @@ pub(super) type QueryHandler =
     dyn Fn(NodeId, &[u8]) -> Option<BoxFuture<'static, Option<Vec<u8>>>> + Send + Sync;
 
 impl<A: Agents, W: FrameTransport> Rpc<A, W> {
-    /// Answers the queries of the type `Q`. The handler also gets the member that asks, and returns
-    /// `None` to refuse.
+    /// Registers the handler for queries of the type `Q`. The handler also gets the id of the
+    /// querying member, and returns `None` to refuse.
     pub(crate) fn register<Q, F>(&self, handler: impl Fn(NodeId, Q) -> F + Send + Sync + 'static)
     where
         Q: PeerQuery,
         F: Future<Output = Option<Q::Response>> + Send + 'static,
     {
-        let decoding = move |from, fields: &[u8]| {
+        let encoded_handler = move |from, fields: &[u8]| {
             let response = handler(from, wire::from_bytes(fields).ok()?);
             Some(async move { wire::to_bytes(&response.await?).ok() }.boxed())
         };
-        self.shared.queries.insert(Q::NAME, Arc::new(decoding));
+        self.shared.queries.insert(Q::NAME, Arc::new(encoded_handler));
     }
 
     /// Asks a member, which may be this node; `None` if it is unreachable, refuses, or times out.
@@ -66,10 +66,10 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         if node == self.shared.id {
             return wire::from_bytes(&self.answer_query(node, &request).await?).ok();
         }
-        let sent = Instant::now();
+        let start = Instant::now();
         let sent_us = clock::wall_micros();
         let response = self.send_query(node, &request, Q::TIMEOUT).await?;
-        let round_trip = RoundTrip { sent_us, took: sent.elapsed() };
+        let round_trip = RoundTrip { sent_us, elapsed: start.elapsed() };
         let mut response = wire::from_bytes(&response).ok()?;
         Q::correct_times(&mut response, round_trip);
         Some(response)

@@ -16,7 +16,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 use super::{
     AgentMessage, Agents, FrameTransport, MAX_BODY_LEN, Rpc, RpcFault, UnsentReason,
     frame::{self, FrameHead},
-    link::{AdmittedCall, PeerAnswerFrame, PeerLink},
+    link::{AdmittedCall, PeerLink, PeerResponse},
     window::{KeyAdmission, KeyedExecution, KeyedProgress},
 };
 
@@ -26,7 +26,7 @@ struct IncomingCall {
     id: u64,
     to: (Name, Epoch),
     message: AgentMessage,
-    /// The caller asks for a signed response.
+    /// `true` if the caller requests a signed response.
     signed: bool,
     /// Time until the caller's deadline.
     left_ms: u32,
@@ -40,29 +40,30 @@ struct ServedCall {
     id: u64,
     to: (Name, Epoch),
     message: AgentMessage,
-    within: CallLimits,
+    limits: CallLimits,
     signed: bool,
-    _admitted: AdmittedCall,
+    _permit: AdmittedCall,
 }
 
 /// Timeouts of a call.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct CallLimits {
-    /// Deadline for the response; with `handling`, for the beginning.
+    /// Deadline for the response. If `handling` is set, the deadline for the agent to begin the
+    /// call.
     pub(super) until: Instant,
-    /// Timeout for the agent from the beginning of the call.
+    /// Timeout for the agent, counted from the moment it begins the call.
     pub(super) handling: Option<Duration>,
 }
 
-/// Minimum time for an agent to begin a call with a key. Such a call always continues to its end,
-/// so that a repetition can join it.
+/// Minimum time for an agent to begin a call with an idempotency key. Such a call always runs to
+/// its end, so that a retry with the same key can wait for its result.
 const KEYED_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// Pause before another attempt on a full link: roughly the time in which a full queue drains.
-const FULL_PAUSE: Duration = Duration::from_millis(2);
+const FULL_LINK_PAUSE: Duration = Duration::from_millis(2);
 
-/// Minimum time for sending a response.
-pub(super) const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
+/// Minimum time for which the sending of a response is retried on a full link.
+pub(super) const RESPONSE_SEND_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     /// Handles frames of a peer in order. Never blocks, and tolerates any content.
@@ -84,7 +85,8 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     ) -> Result<(), Box<dyn std::error::Error>> {
         match frame::decode(frame)? {
             (FrameHead::Call { id, name, epoch, method, left_ms }, params) => {
-                let message = message(method, None, &params, true, TaskPriority::default(), None);
+                let message =
+                    new_message(method, None, &params, true, TaskPriority::default(), None);
                 let to = (name.parse()?, epoch);
                 let call = IncomingCall {
                     from,
@@ -113,30 +115,31 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
                 },
                 params,
             ) => {
-                let message = message(method, key, &params, answered, priority, trace);
+                let message = new_message(method, key, &params, answered, priority, trace);
                 let to = (name.parse()?, epoch);
                 let call = IncomingCall { from, id, to, message, signed, left_ms, handling_ms };
                 self.serve_call(link, call);
             }
             (FrameHead::Value { id, seal }, value) => {
-                link.answer(id, PeerAnswerFrame::Value(value, seal));
+                link.complete(id, PeerResponse::Value(value, seal));
             }
-            (FrameHead::Fault { id, fault }, _) => link.answer(id, PeerAnswerFrame::Fault(fault)),
+            (FrameHead::Fault { id, fault }, _) => link.complete(id, PeerResponse::Fault(fault)),
             (FrameHead::Logs { id, name, lines, stored }, _) => {
                 self.serve_logs(from, id, name.parse()?, lines, stored);
             }
             (FrameHead::LogCopies { name }, body) => {
                 // Replicated log lines do not count as messages of agents.
                 link.received.fetch_sub(1, Ordering::Relaxed);
-                // An observer runs no agents.
+                // A peer that may not call is an observer, which runs no agents and so has no logs.
                 if link.may_call.load(Ordering::Relaxed) {
                     let lines = wire::from_bytes(&body)?;
                     self.shared.agents.store_log_copies(from, &name.parse()?, lines);
                 }
             }
-            (FrameHead::Ask { id }, asked) => self.serve_query(from, id, &asked),
+            (FrameHead::Ask { id }, query) => self.serve_query(from, id, &query),
             (FrameHead::Turn { name, turn }, _) => {
-                // A node without the right to call cannot judge agents.
+                // A peer that may not call has seen no failures, so its breaker changes are
+                // ignored.
                 if link.may_call.load(Ordering::Relaxed) {
                     self.shared
                         .guard
@@ -144,7 +147,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
                 }
             }
             (FrameHead::Lines { id }, body) => {
-                link.answer(id, PeerAnswerFrame::Lines(wire::from_bytes(&body)?));
+                link.complete(id, PeerResponse::Lines(wire::from_bytes(&body)?));
             }
         }
         Ok(())
@@ -154,12 +157,12 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         let IncomingCall { from, id, to, message, signed, left_ms, handling_ms } = call;
         let fault = if !link.may_call.load(Ordering::Relaxed) {
             RpcFault::Refused
-        } else if let Some(_admitted) = link.admit(message.params.len()) {
+        } else if let Some(_permit) = link.admit(message.params.len()) {
             let until = Instant::now() + Duration::from_millis(left_ms.into());
             let handling = handling_ms.map(|ms| Duration::from_millis(ms.into()));
             let limits = CallLimits { until, handling };
-            let served = ServedCall { from, id, to, message, within: limits, signed, _admitted };
-            self.begin(self.clone().serve(served));
+            let served_call = ServedCall { from, id, to, message, limits, signed, _permit };
+            self.poll_or_spawn(self.clone().serve(served_call));
             return;
         } else {
             RpcFault::Busy
@@ -169,32 +172,39 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
 
     /// Polls the work once, and spawns a task for the rest, so that immediate responses need no
     /// task.
-    fn begin(&self, work: impl Future<Output = ()> + Send + 'static) {
+    fn poll_or_spawn(&self, work: impl Future<Output = ()> + Send + 'static) {
         let mut work = Box::pin(work);
-        let mut nobody = Context::from_waker(Waker::noop());
-        if work.as_mut().poll(&mut nobody).is_pending() {
+        let mut context = Context::from_waker(Waker::noop());
+        if work.as_mut().poll(&mut context).is_pending() {
             self.spawn(work);
         }
     }
 
-    async fn serve(self, served: ServedCall) {
-        let ServedCall { from, id, to: (name, epoch), message, within, signed, _admitted } = served;
+    /// Delivers an admitted call to its agent, and sends the response to the caller.
+    async fn serve(self, call: ServedCall) {
+        let ServedCall { from, id, to: (name, epoch), message, limits, signed, _permit } = call;
+        // The signature covers the idempotency key, so only a call with a key gets one.
         let key = message.key.clone().filter(|_| signed);
-        let result = self.deliver_message(&name, epoch, message, within).await;
+        let result = self.deliver_message(&name, epoch, message, limits).await;
         let result = result.and_then(|value| {
             if value.len() > MAX_BODY_LEN { Err(RpcFault::TooBig) } else { Ok(value) }
         });
         let frame = match &result {
             Ok(value) => {
-                let answer =
+                let attestation =
                     key.as_ref().map(|key| Attestation { key, agent: &name, epoch, value });
-                let seal = answer.map(|answer| answer.sign(&self.shared.identity));
+                let seal = attestation.map(|attestation| attestation.sign(&self.shared.identity));
                 frame::encode(&FrameHead::Value { id, seal }, value)
             }
             Err(fault) => frame::encode(&FrameHead::Fault { id, fault: fault.clone() }, &[]),
         };
         if let Some(frame) = frame {
-            self.answer(from, frame, within.until.max(Instant::now() + ANSWER_TIMEOUT)).await;
+            self.send_response(
+                from,
+                frame,
+                limits.until.max(Instant::now() + RESPONSE_SEND_TIMEOUT),
+            )
+            .await;
         }
     }
 
@@ -208,24 +218,30 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         limits: CallLimits,
     ) -> Result<Bytes, RpcFault> {
         let Some(key) = message.key.clone() else {
-            let answer = self.shared.agents.call((name, epoch), message, limits.until);
-            return timeout_at(limits.until, answer).await.unwrap_or(Err(RpcFault::TimedOut));
+            let response = self.shared.agents.call((name, epoch), message, limits.until);
+            return timeout_at(limits.until, response).await.unwrap_or(Err(RpcFault::TimedOut));
         };
-        let ending = match self.shared.window.enter(name, &key, &message) {
+        let progress = match self.shared.window.enter(name, &key, &message) {
             KeyAdmission::Reused => return Err(RpcFault::KeyReused),
-            KeyAdmission::Again(ending) => ending,
-            KeyAdmission::First(turn, ending) => {
-                self.begin(self.clone().execute_keyed(turn, name.clone(), epoch, message, limits));
-                ending
+            KeyAdmission::Retry(progress) => progress,
+            KeyAdmission::First(execution, progress) => {
+                self.poll_or_spawn(self.clone().execute_keyed(
+                    execution,
+                    name.clone(),
+                    epoch,
+                    message,
+                    limits,
+                ));
+                progress
             }
         };
-        wait_for_result(ending, limits).await
+        wait_for_result(progress, limits).await
     }
 
     /// Executes the first call under a key, even after its caller has given up.
     async fn execute_keyed(
         self,
-        turn: KeyedExecution,
+        execution: KeyedExecution,
         name: Name,
         epoch: Epoch,
         message: AgentMessage,
@@ -235,8 +251,8 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
             Some(_) => limits.until,
             None => limits.until.max(Instant::now() + KEYED_TIMEOUT),
         };
-        let message = AgentMessage { begun: Some(turn.begun.clone()), ..message };
-        turn.finish(self.shared.agents.call((&name, epoch), message, until).await);
+        let message = AgentMessage { begun: Some(execution.begun.clone()), ..message };
+        execution.finish(self.shared.agents.call((&name, epoch), message, until).await);
     }
 
     /// Rejects a request. On a full link the rejection may be lost; the peer's deadline then ends
@@ -248,36 +264,36 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         }
     }
 
-    fn serve_query(&self, from: NodeId, id: u64, asked: &Bytes) {
+    fn serve_query(&self, from: NodeId, id: u64, query: &Bytes) {
         let link = self.link(from);
-        let Some(admitted) = link.admit(asked.len()) else {
+        let Some(permit) = link.admit(query.len()) else {
             return self.refuse(from, id, RpcFault::Busy);
         };
-        let asked = Bytes::copy_from_slice(asked);
+        let query = Bytes::copy_from_slice(query);
         let rpc = self.clone();
         self.spawn(async move {
-            let answer = rpc.answer_query(from, &asked).await;
-            let answer = answer.filter(|answer| answer.len() <= MAX_BODY_LEN);
-            let frame = match &answer {
-                Some(answer) => frame::encode(&FrameHead::Value { id, seal: None }, answer),
+            let response = rpc.answer_query(from, &query).await;
+            let response = response.filter(|response| response.len() <= MAX_BODY_LEN);
+            let frame = match &response {
+                Some(response) => frame::encode(&FrameHead::Value { id, seal: None }, response),
                 None => frame::encode(&FrameHead::Fault { id, fault: RpcFault::NotHere }, &[]),
             };
             if let Some(frame) = frame {
-                rpc.answer(from, frame, Instant::now() + ANSWER_TIMEOUT).await;
+                rpc.send_response(from, frame, Instant::now() + RESPONSE_SEND_TIMEOUT).await;
             }
-            drop(admitted);
+            drop(permit);
         });
     }
 
     /// Sends a response; retries on a full link until `until`.
-    pub(super) async fn answer(&self, to: NodeId, frame: Bytes, until: Instant) {
+    pub(super) async fn send_response(&self, to: NodeId, frame: Bytes, until: Instant) {
         loop {
             match self.send(to, frame.clone()) {
                 Ok(()) => {
                     self.link(to).sent.fetch_add(1, Ordering::Relaxed);
                     return;
                 }
-                Err(UnsentReason::Busy) if Instant::now() < until => sleep(FULL_PAUSE).await,
+                Err(UnsentReason::Busy) if Instant::now() < until => sleep(FULL_LINK_PAUSE).await,
                 Err(unsent) => {
                     tracing::debug!(peer = ?to, ?unsent, "answer not sent");
                     return;
@@ -287,7 +303,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     }
 }
 
-fn message(
+fn new_message(
     method: &str,
     key: Option<&str>,
     params: &[u8],
@@ -308,13 +324,14 @@ fn message(
 }
 
 /// Waits for the result of a call with a key, within the timeouts.
-async fn wait_for_result(ending: KeyedProgress, limits: CallLimits) -> Result<Bytes, RpcFault> {
-    let KeyedProgress { mut begun, mut result } = ending;
+async fn wait_for_result(progress: KeyedProgress, limits: CallLimits) -> Result<Bytes, RpcFault> {
+    let KeyedProgress { mut begun, mut result } = progress;
     let until = match limits.handling {
         None => limits.until,
         Some(handling) => {
-            // `keep` bounds the wait for the beginning.
-            let _stops = begun.wait_for(|begun| *begun).await.is_err();
+            // This wait needs no timeout: `execute_keyed` ends at the deadline if the agent has not
+            // begun, and dropping its `KeyedExecution` sets `begun`.
+            let _is_closed = begun.wait_for(|begun| *begun).await.is_err();
             Instant::now() + handling
         }
     };

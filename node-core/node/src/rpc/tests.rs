@@ -61,7 +61,7 @@ async fn call_is_answered_by_the_node_that_runs_the_agent() {
     assert_eq!((&reply.value[..], reply.node), (&b"{}"[..], B));
     assert_eq!(pair.a.rpc.counts()[&B], (1, 1));
     assert_eq!(pair.b.rpc.counts()[&A], (1, 1));
-    assert!(pair.a.seeks.try_recv().is_err());
+    assert!(pair.a.route_requests.try_recv().is_err());
 }
 
 #[tokio::test]
@@ -82,13 +82,13 @@ async fn call_to_an_older_instance_follows_the_new_route() {
     pair.a.agents.run("echo", 2);
     pair.a.rpc.routes().set(name("echo"), Some(route(B, 1)));
     let rpc = pair.a.rpc.clone();
-    let waiting = tokio::spawn(async move { rpc.call(call("echo", "echo")).await });
+    let pending_call = tokio::spawn(async move { rpc.call(call("echo", "echo")).await });
 
-    let seek = pair.a.seeks.recv().await.unwrap();
-    assert_eq!(seek.after, PreviousAttempt::NotHere(route(B, 1)));
-    seek.reply.send(Ok(route(A, 2))).unwrap();
+    let request = pair.a.route_requests.recv().await.unwrap();
+    assert_eq!(request.after, PreviousAttempt::NotHere(route(B, 1)));
+    request.reply.send(Ok(route(A, 2))).unwrap();
 
-    assert_eq!(waiting.await.unwrap().unwrap().node, A);
+    assert_eq!(pending_call.await.unwrap().unwrap().node, A);
 }
 
 #[tokio::test]
@@ -109,11 +109,11 @@ async fn call_for_one_instance_does_not_reach_the_next() {
 async fn unknown_name_is_reported_as_unknown() {
     let mut pair = Pair::new();
     let rpc = pair.a.rpc.clone();
-    let waiting = tokio::spawn(async move { rpc.call(call("nobody", "echo")).await });
+    let pending_call = tokio::spawn(async move { rpc.call(call("nobody", "echo")).await });
 
-    pair.a.seeks.recv().await.unwrap().reply.send(Err(RouteError::Unknown)).unwrap();
+    pair.a.route_requests.recv().await.unwrap().reply.send(Err(RouteError::Unknown)).unwrap();
 
-    assert_eq!(waiting.await.unwrap(), Err(AgentCallError::Unknown { name: name("nobody") }));
+    assert_eq!(pending_call.await.unwrap(), Err(AgentCallError::Unknown { name: name("nobody") }));
 }
 
 #[tokio::test(start_paused = true)]
@@ -144,30 +144,30 @@ async fn lost_connection_ends_the_calls_that_wait() {
     pair.b.agents.run("echo", 1);
     pair.a.rpc.routes().set(name("echo"), Some(route(B, 1)));
     let rpc = pair.a.rpc.clone();
-    let waiting = tokio::spawn(async move { rpc.call(call("echo", "never")).await });
+    let pending_call = tokio::spawn(async move { rpc.call(call("echo", "never")).await });
     while pair.a.rpc.counts()[&B].0 == 0 {
         tokio::task::yield_now().await;
     }
 
     pair.a.rpc.disconnected(B);
 
-    assert_eq!(waiting.await.unwrap(), Err(AgentCallError::Lost { node: B }));
+    assert_eq!(pending_call.await.unwrap(), Err(AgentCallError::Lost { node: B }));
 }
 
 #[tokio::test]
 async fn call_to_a_node_that_is_not_connected_waits_for_a_better_route() {
     let mut pair = Pair::new();
     pair.a.agents.run("echo", 2);
-    let gone = NodeId([3; 32]);
-    pair.a.rpc.routes().set(name("echo"), Some(route(gone, 1)));
+    let disconnected_node = NodeId([3; 32]);
+    pair.a.rpc.routes().set(name("echo"), Some(route(disconnected_node, 1)));
     let rpc = pair.a.rpc.clone();
-    let waiting = tokio::spawn(async move { rpc.call(call("echo", "echo")).await });
+    let pending_call = tokio::spawn(async move { rpc.call(call("echo", "echo")).await });
 
-    let seek = pair.a.seeks.recv().await.unwrap();
-    assert_eq!(seek.after, PreviousAttempt::NotConnected(route(gone, 1)));
-    seek.reply.send(Ok(route(A, 2))).unwrap();
+    let request = pair.a.route_requests.recv().await.unwrap();
+    assert_eq!(request.after, PreviousAttempt::NotConnected(route(disconnected_node, 1)));
+    request.reply.send(Ok(route(A, 2))).unwrap();
 
-    assert!(waiting.await.unwrap().is_ok());
+    assert!(pending_call.await.unwrap().is_ok());
 }
 
 #[tokio::test]
@@ -239,8 +239,8 @@ async fn logs_come_from_the_node_that_has_them() {
     let pair = Pair::new();
     pair.b.agents.run("echo", 1);
 
-    let within = Duration::from_secs(60);
-    let lines = pair.a.rpc.logs(B, &name("echo"), 2, None, within).await.unwrap();
+    let timeout = Duration::from_secs(60);
+    let lines = pair.a.rpc.logs(B, &name("echo"), 2, None, timeout).await.unwrap();
 
     let lines: Vec<_> = lines.iter().map(|line| (line.text.as_str(), line.node)).collect();
     assert_eq!(lines, [("one", Some(B)), ("two", Some(B))]);
@@ -250,7 +250,8 @@ async fn logs_come_from_the_node_that_has_them() {
 async fn log_replicas_are_stored_for_their_sender_unless_it_runs_no_agents() {
     let pair = Pair::new();
     let agent = name("echo");
-    let copy = |room| pair.a.rpc.copy_logs(B, &agent, pair.a.agents.logs(&agent, 2, None), room);
+    let copy =
+        |max_len| pair.a.rpc.copy_logs(B, &agent, pair.a.agents.logs(&agent, 2, None), max_len);
 
     assert!(copy(100));
     assert!(copy(1_000));
@@ -285,10 +286,10 @@ async fn breaker_that_opens_stops_calls_on_the_other_node_too() {
     for _ in 0..Values::default().breaker_failures {
         assert!(matches!(fail(&pair.a).await, AgentCallError::Agent { .. }));
     }
-    let refused = [fail(&pair.a).await, fail(&pair.b).await];
+    let errors = [fail(&pair.a).await, fail(&pair.b).await];
 
-    for refused in refused {
-        let AgentCallError::Guarded(reason) = refused else { panic!("{refused}") };
+    for error in errors {
+        let AgentCallError::Guarded(reason) = error else { panic!("{error}") };
         assert!(matches!(*reason, GuardError::Breaker { by: A, .. }), "{reason}");
     }
     assert_eq!(pair.a.rpc.reset_breakers(None), [name("bad")]);
@@ -304,8 +305,8 @@ async fn breaker_closes_after_a_failover_and_not_after_a_restart() {
     pair.b.agents.run("echo", 1);
     rpc.set_route(&echo, Some(route(B, 1)));
     for _ in 0..Values::default().breaker_failures {
-        let brief = RpcCall { timeout: Duration::from_millis(200), ..call("echo", "never") };
-        rpc.call(brief).await.unwrap_err();
+        let short_call = RpcCall { timeout: Duration::from_millis(200), ..call("echo", "never") };
+        rpc.call(short_call).await.unwrap_err();
     }
     let call_at = async |side: &Side, route: Route| {
         side.agents.run("echo", route.epoch.0);
@@ -314,11 +315,11 @@ async fn breaker_closes_after_a_failover_and_not_after_a_restart() {
         rpc.call(call("echo", "echo")).await.map(|reply| reply.node)
     };
 
-    let restarted = call_at(&pair.b, route(B, 2)).await;
-    let moved = call_at(&pair.a, route(A, 3)).await;
+    let after_restart = call_at(&pair.b, route(B, 2)).await;
+    let after_failover = call_at(&pair.a, route(A, 3)).await;
 
-    assert!(matches!(restarted, Err(AgentCallError::Guarded(_))), "{restarted:?}");
-    assert_eq!(moved, Ok(A));
+    assert!(matches!(after_restart, Err(AgentCallError::Guarded(_))), "{after_restart:?}");
+    assert_eq!(after_failover, Ok(A));
 }
 
 #[tokio::test(start_paused = true)]
@@ -337,86 +338,89 @@ async fn caller_errors_do_not_open_the_breaker() {
 /// after its caller timed out.
 #[tokio::test(start_paused = true)]
 async fn call_with_an_idempotency_key_runs_once() {
-    for there in [A, B] {
+    for agent_node in [A, B] {
         let pair = Pair::new();
-        let side = if there == A { &pair.a } else { &pair.b };
+        let side = if agent_node == A { &pair.a } else { &pair.b };
         side.agents.run("echo", 1);
-        pair.a.rpc.routes().set(name("echo"), Some(route(there, 1)));
+        pair.a.rpc.routes().set(name("echo"), Some(route(agent_node, 1)));
         let rpc = &pair.a.rpc;
-        let short = Duration::from_secs(1);
+        let short_timeout = Duration::from_secs(1);
         let keyed = |timeout| RpcCall { timeout, ..keyed("later", "one") };
 
-        let gave_up = rpc.call(keyed(short)).await.unwrap_err();
-        let (first, again) = tokio::join!(
+        let timeout_error = rpc.call(keyed(short_timeout)).await.unwrap_err();
+        let (first, retry) = tokio::join!(
             rpc.call(keyed(Duration::from_secs(5))),
             rpc.call(keyed(Duration::from_secs(5)))
         );
-        let late = rpc.call(keyed(short)).await;
+        let late_retry = rpc.call(keyed(short_timeout)).await;
 
-        assert_eq!(gave_up, AgentCallError::TimedOut { name: name("echo"), node: there });
-        for reply in [first, again, late] {
+        assert_eq!(
+            timeout_error,
+            AgentCallError::TimedOut { name: name("echo"), node: agent_node }
+        );
+        for reply in [first, retry, late_retry] {
             assert_eq!(&reply.unwrap().value[..], b"{}");
         }
-        assert_eq!(side.agents.taken.lock().unwrap().len(), 1);
+        assert_eq!(side.agents.delivered.lock().unwrap().len(), 1);
     }
 }
 
 /// The agent begins after eight seconds and answers three seconds later.
 #[tokio::test(start_paused = true)]
 async fn call_timeout_can_start_when_the_agent_begins() {
-    for there in [A, B] {
+    for agent_node in [A, B] {
         let pair = Pair::new();
-        let side = if there == A { &pair.a } else { &pair.b };
+        let side = if agent_node == A { &pair.a } else { &pair.b };
         side.agents.run("echo", 1);
-        pair.a.rpc.routes().set(name("echo"), Some(route(there, 1)));
-        let within = async |key, timeout, handling| {
+        pair.a.rpc.routes().set(name("echo"), Some(route(agent_node, 1)));
+        let call_with_timeouts = async |key, timeout, handling| {
             let timeout = Duration::from_secs(timeout);
             let handling = Duration::from_secs(handling);
             let call = RpcCall { timeout, handling: Some(handling), ..keyed("waits", key) };
             pair.a.rpc.call(call).await
         };
 
-        assert_eq!(&within("one", 10, 4).await.unwrap().value[..], b"{}");
-        let late = AgentCallError::TimedOut { name: name("echo"), node: there };
-        assert_eq!(within("two", 10, 2).await, Err(late));
-        assert_eq!(&within("two", 10, 2).await.unwrap().value[..], b"{}", "it went on");
-        let not_begun = within("three", 5, 4).await.unwrap_err();
-        assert!(!not_begun.may_have_run(), "{not_begun}");
-        assert_eq!(side.agents.taken.lock().unwrap().len(), 3);
+        assert_eq!(&call_with_timeouts("one", 10, 4).await.unwrap().value[..], b"{}");
+        let timeout_error = AgentCallError::TimedOut { name: name("echo"), node: agent_node };
+        assert_eq!(call_with_timeouts("two", 10, 2).await, Err(timeout_error));
+        assert_eq!(&call_with_timeouts("two", 10, 2).await.unwrap().value[..], b"{}", "it went on");
+        let busy_error = call_with_timeouts("three", 5, 4).await.unwrap_err();
+        assert!(!busy_error.may_have_run(), "{busy_error}");
+        assert_eq!(side.agents.delivered.lock().unwrap().len(), 3);
     }
 }
 
 #[tokio::test]
-async fn key_of_another_call_is_refused() {
+async fn reused_or_oversized_idempotency_key_is_refused() {
     let pair = Pair::new();
     pair.b.agents.run("echo", 1);
     pair.a.rpc.routes().set(name("echo"), Some(route(B, 1)));
     pair.a.rpc.call(keyed("echo", "one")).await.unwrap();
 
-    let other = pair.a.rpc.call(keyed("fail", "one")).await.unwrap_err();
-    let bad = pair.a.rpc.call(keyed("echo", &"k".repeat(65))).await.unwrap_err();
+    let reused_key = pair.a.rpc.call(keyed("fail", "one")).await.unwrap_err();
+    let bad_key = pair.a.rpc.call(keyed("echo", &"k".repeat(65))).await.unwrap_err();
 
-    assert_eq!(other, AgentCallError::KeyReused { name: name("echo") });
-    assert_eq!(bad, AgentCallError::BadKey);
-    assert!(!other.may_have_run() && !bad.may_have_run());
+    assert_eq!(reused_key, AgentCallError::KeyReused { name: name("echo") });
+    assert_eq!(bad_key, AgentCallError::BadKey);
+    assert!(!reused_key.may_have_run() && !bad_key.may_have_run());
 }
 
-/// A notice completes once it is in the agent's mailbox. Delivery errors are reported as for a
-/// call.
+/// A notification completes once it is in the agent's mailbox. Delivery errors are reported as for
+/// a call.
 #[tokio::test]
-async fn notice_gets_no_response_and_its_loss_is_reported() {
+async fn notification_gets_no_response_but_reports_delivery_errors() {
     let mut pair = Pair::new();
     pair.b.agents.run("echo", 1);
     pair.a.rpc.routes().set(name("echo"), Some(route(B, 1)));
-    let notice = |agent| RpcCall { answered: false, ..call(agent, "never") };
+    let notification = |agent| RpcCall { answered: false, ..call(agent, "never") };
 
-    let reply = pair.a.rpc.call(notice("echo")).await.unwrap();
+    let reply = pair.a.rpc.call(notification("echo")).await.unwrap();
     let rpc = pair.a.rpc.clone();
-    let unknown = tokio::spawn(async move { rpc.call(notice("nobody")).await });
-    pair.a.seeks.recv().await.unwrap().reply.send(Err(RouteError::Unknown)).unwrap();
+    let unknown_call = tokio::spawn(async move { rpc.call(notification("nobody")).await });
+    pair.a.route_requests.recv().await.unwrap().reply.send(Err(RouteError::Unknown)).unwrap();
 
     assert_eq!((&reply.value[..], reply.node), (&b""[..], B));
-    assert_eq!(unknown.await.unwrap(), Err(AgentCallError::Unknown { name: name("nobody") }));
+    assert_eq!(unknown_call.await.unwrap(), Err(AgentCallError::Unknown { name: name("nobody") }));
 }
 
 /// The order also holds for slow calls, and for calls with keys.
@@ -434,12 +438,12 @@ async fn messages_of_one_caller_are_delivered_in_order() {
     };
 
     // Starts the calls in order, without yielding to other tasks in between.
-    let sent = (0..2_000).map(|number| unconstrained(rpc.call(message(number))));
-    let waited = tokio::time::timeout(Duration::from_millis(100), join_all(sent)).await;
+    let calls = (0..2_000).map(|number| unconstrained(rpc.call(message(number))));
+    let result = tokio::time::timeout(Duration::from_millis(100), join_all(calls)).await;
 
-    assert!(waited.is_err(), "some are never answered");
-    let taken = pair.b.agents.taken.lock().unwrap();
-    let numbers: Vec<usize> = taken
+    assert!(result.is_err(), "some are never answered");
+    let delivered = pair.b.agents.delivered.lock().unwrap();
+    let numbers: Vec<usize> = delivered
         .iter()
         .map(|message| std::str::from_utf8(&message.params).unwrap().parse().unwrap())
         .collect();
@@ -457,17 +461,19 @@ async fn response_is_signed_by_the_node_that_runs_the_agent() {
 
     let agent = name("echo");
     let key = SigningKey::from_bytes(&B.0).verifying_key();
-    let answer = Attestation { key: "one", agent: &agent, epoch: Epoch(1), value: &reply.value };
-    assert!(answer.is_signed_by(NodeId(key.to_bytes()), &reply.seal.unwrap()));
+    let attestation =
+        Attestation { key: "one", agent: &agent, epoch: Epoch(1), value: &reply.value };
+    assert!(attestation.is_signed_by(NodeId(key.to_bytes()), &reply.seal.unwrap()));
 }
 
 fn keyed(method: &str, key: &str) -> RpcCall {
     RpcCall { key: Some(key.into()), ..call("echo", method) }
 }
 
-struct NoGroup;
+/// Source of quota tokens that never grants any, as on a node without a Raft group.
+struct NoTokenSource;
 
-impl TokenSource for NoGroup {
+impl TokenSource for NoTokenSource {
     fn request_tokens(&self, _: QuotaRequest, _: Duration) -> BoxFuture<'_, Option<TokenGrant>> {
         Box::pin(async { None })
     }
@@ -478,12 +484,12 @@ impl TokenSource for NoGroup {
 }
 
 struct Side {
-    rpc: Rpc<Doubles, Cable>,
-    agents: Doubles,
-    seeks: mpsc::Receiver<RouteRequest>,
+    rpc: Rpc<FakeAgents, Cable>,
+    agents: FakeAgents,
+    route_requests: mpsc::Receiver<RouteRequest>,
 }
 
-/// Two nodes and the cable between them.
+/// Two nodes, connected by a `Cable` in each direction.
 struct Pair {
     a: Side,
     b: Side,
@@ -494,14 +500,14 @@ impl Pair {
         let cables = [Cable::default(), Cable::default()];
         let [a, b] = [(A, B, &cables[0]), (B, A, &cables[1])].map(|(id, peer, cable)| {
             let (sender, route_requests) = mpsc::channel(16);
-            let agents = Doubles::default();
-            let guard = Guard::new(id, Rules::from(&Values::default()), Arc::new(NoGroup));
+            let agents = FakeAgents::default();
+            let guard = Guard::new(id, Rules::from(&Values::default()), Arc::new(NoTokenSource));
             let identity = SigningKey::from_bytes(&id.0);
             let parts = (agents.clone(), cable.clone());
             let rpc = Rpc::new(id, identity, parts.0, parts.1, Arc::default(), sender, guard);
             rpc.set_callers(&BTreeSet::from([A, B]));
             cable.0.set((id, peer, OnceLock::new())).ok().unwrap();
-            Side { rpc, agents, seeks: route_requests }
+            Side { rpc, agents, route_requests }
         });
         for (cable, end) in [(&cables[0], &b), (&cables[1], &a)] {
             cable.0.get().unwrap().2.set(end.rpc.clone()).ok().unwrap();
@@ -511,18 +517,19 @@ impl Pair {
 }
 
 /// Local node, remote node, and the remote RPC layer.
-type End = (NodeId, NodeId, OnceLock<Rpc<Doubles, Cable>>);
+type CableEnd = (NodeId, NodeId, OnceLock<Rpc<FakeAgents, Cable>>);
 
+/// Transport that delivers frames to the peer's RPC layer synchronously.
 #[derive(Clone, Default)]
-struct Cable(Arc<OnceLock<End>>);
+struct Cable(Arc<OnceLock<CableEnd>>);
 
 impl FrameTransport for Cable {
     fn send(&self, to: NodeId, frame: Bytes) -> Result<(), UnsentReason> {
-        let (me, peer, end) = self.0.get().unwrap();
+        let (own_id, peer, peer_rpc) = self.0.get().unwrap();
         if to != *peer {
             return Err(UnsentReason::NotConnected);
         }
-        end.get().unwrap().deliver(*me, vec![frame]);
+        peer_rpc.get().unwrap().deliver(*own_id, vec![frame]);
         Ok(())
     }
 }
@@ -530,33 +537,33 @@ impl FrameTransport for Cable {
 type CopiedLines = (NodeId, Name, Vec<u64>);
 
 #[derive(Clone, Default)]
-struct Doubles {
-    runs: Arc<Mutex<HashMap<Name, Epoch>>>,
+struct FakeAgents {
+    instances: Arc<Mutex<HashMap<Name, Epoch>>>,
     /// Messages delivered to agents.
-    taken: Arc<Mutex<Vec<AgentMessage>>>,
+    delivered: Arc<Mutex<Vec<AgentMessage>>>,
     /// Numbers of replicated log lines, with their node and agent.
     copies: Arc<Mutex<Vec<CopiedLines>>>,
 }
 
-impl Doubles {
+impl FakeAgents {
     fn run(&self, agent: &str, epoch: u64) {
-        self.runs.lock().unwrap().insert(name(agent), Epoch(epoch));
+        self.instances.lock().unwrap().insert(name(agent), Epoch(epoch));
     }
 }
 
-impl Agents for Doubles {
+impl Agents for FakeAgents {
     async fn call(
         &self,
         (name, epoch): (&Name, Epoch),
         message: AgentMessage,
         deadline: tokio::time::Instant,
     ) -> Result<Bytes, RpcFault> {
-        let runs = self.runs.lock().unwrap().get(name) == Some(&epoch);
-        if runs {
-            self.taken.lock().unwrap().push(message.clone());
+        let is_running = self.instances.lock().unwrap().get(name) == Some(&epoch);
+        if is_running {
+            self.delivered.lock().unwrap().push(message.clone());
         }
         match &*message.method {
-            _ if !runs => Err(RpcFault::NotHere),
+            _ if !is_running => Err(RpcFault::NotHere),
             _ if !message.answered => Ok(Bytes::new()),
             "echo" => Ok(message.params),
             "later" => {
@@ -564,9 +571,9 @@ impl Agents for Doubles {
                 Ok(message.params)
             }
             "waits" => {
-                let begins = tokio::time::Instant::now() + Duration::from_secs(8);
-                tokio::time::sleep_until(begins.min(deadline)).await;
-                if deadline < begins {
+                let begin_time = tokio::time::Instant::now() + Duration::from_secs(8);
+                tokio::time::sleep_until(begin_time.min(deadline)).await;
+                if deadline < begin_time {
                     return Err(RpcFault::Busy);
                 }
                 message.begun.unwrap().send_replace(true);

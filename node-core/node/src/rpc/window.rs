@@ -1,5 +1,5 @@
-//! Deduplication of calls with an idempotency key: answers of local agents are remembered for a
-//! while.
+//! Deduplication of calls with an idempotency key: the responses of local agents are stored for a
+//! limited time, and returned to retries.
 
 use std::{
     collections::{HashMap, VecDeque},
@@ -16,9 +16,9 @@ use super::{AgentMessage, RpcFault};
 
 /// Maximum number of stored responses: a thousand per second for ten seconds, or one per second for
 /// hours.
-const MAX_KEPT: usize = 10_000;
+const MAX_RESPONSES: usize = 10_000;
 /// Maximum total size of stored responses, in bytes.
-const MAX_KEPT_LEN: usize = 64 << 20;
+const MAX_RESPONSES_LEN: usize = 64 << 20;
 /// Retention of a response: callers retry for some minutes at most.
 const RESPONSE_TTL: Duration = Duration::from_mins(10);
 
@@ -34,13 +34,13 @@ pub(super) struct KeyedProgress {
 /// Agent name and idempotency key.
 type KeyedCallId = (Name, Arc<str>);
 
-/// Idempotency keys in use or remembered.
+/// Idempotency keys of the calls in progress, and of those whose response is stored.
 #[derive(Clone, Debug, Default)]
 pub(super) struct KeyWindow(Arc<Mutex<KeyState>>);
 
 #[derive(Debug, Default)]
 struct KeyState {
-    calls: HashMap<KeyedCallId, Keyed>,
+    calls: HashMap<KeyedCallId, KeyEntry>,
     /// Answered calls, oldest first, with the time and the size of each response.
     answered: VecDeque<(KeyedCallId, Instant, usize)>,
     /// Total size of the responses, in bytes.
@@ -48,8 +48,8 @@ struct KeyState {
 }
 
 #[derive(Debug)]
-struct Keyed {
-    /// Digest of the message, which distinguishes another call under the same key.
+struct KeyEntry {
+    /// Digest of the message, which tells a retry from a different call under the same key.
     digest: blake3::Hash,
     progress: KeyedProgress,
 }
@@ -59,9 +59,9 @@ struct Keyed {
 pub(super) enum KeyAdmission {
     /// First call under the key; the receiver has to execute the call.
     First(KeyedExecution, KeyedProgress),
-    /// Repetition of an earlier call.
-    Again(KeyedProgress),
-    /// Another call already used the key.
+    /// Retry of an earlier call, whose result the caller shares.
+    Retry(KeyedProgress),
+    /// A different call already used the key.
     Reused,
 }
 
@@ -73,7 +73,8 @@ pub(super) struct KeyedExecution {
     result: watch::Sender<Option<Result<Bytes, RpcFault>>>,
     /// Set when the agent begins the call.
     pub(super) begun: watch::Sender<bool>,
-    is_finished: bool,
+    /// `true` once the response is stored in the window.
+    is_stored: bool,
 }
 
 impl KeyWindow {
@@ -85,33 +86,36 @@ impl KeyWindow {
         message: &AgentMessage,
     ) -> KeyAdmission {
         let id = (name.clone(), Arc::clone(key));
-        let asked = digest(message);
+        let message_digest = digest(message);
         let mut state = self.0.lock();
-        state.forget(Instant::now());
-        if let Some(keyed) = state.calls.get(&id) {
-            let again = || KeyAdmission::Again(keyed.progress.clone());
-            return if keyed.digest == asked { again() } else { KeyAdmission::Reused };
+        state.evict(Instant::now());
+        if let Some(entry) = state.calls.get(&id) {
+            let retry = || KeyAdmission::Retry(entry.progress.clone());
+            return if entry.digest == message_digest { retry() } else { KeyAdmission::Reused };
         }
-        let (sender, result) = watch::channel(None);
-        let (begins, begun) = watch::channel(false);
-        let ending = KeyedProgress { begun, result };
-        state.calls.insert(id.clone(), Keyed { digest: asked, progress: ending.clone() });
+        let (result_sender, result) = watch::channel(None);
+        let (begun_sender, begun) = watch::channel(false);
+        let progress = KeyedProgress { begun, result };
+        state
+            .calls
+            .insert(id.clone(), KeyEntry { digest: message_digest, progress: progress.clone() });
         drop(state);
-        let turn = KeyedExecution {
+        let execution = KeyedExecution {
             window: self.clone(),
             id,
-            result: sender,
-            begun: begins,
-            is_finished: false,
+            result: result_sender,
+            begun: begun_sender,
+            is_stored: false,
         };
-        KeyAdmission::First(turn, ending)
+        KeyAdmission::First(execution, progress)
     }
 }
 
 impl KeyedExecution {
-    /// Publishes the result to all waiting callers, and remembers a response of the agent itself.
+    /// Publishes the result to all waiting callers. The result is also stored for retries if the
+    /// agent itself responded.
     pub(super) fn finish(mut self, result: Result<Bytes, RpcFault>) {
-        self.is_finished = match &result {
+        self.is_stored = match &result {
             Ok(_) | Err(RpcFault::Agent { .. } | RpcFault::TooBig) => true,
             // The call was not executed, or its outcome is unknown: a repeated call may try again.
             Err(
@@ -124,7 +128,7 @@ impl KeyedExecution {
                 | RpcFault::KeyReused,
             ) => false,
         };
-        if self.is_finished {
+        if self.is_stored {
             let len = result.as_ref().map_or_else(RpcFault::size, Bytes::len) + self.id.1.len();
             let mut state = self.window.0.lock();
             state.answered.push_back((self.id.clone(), Instant::now(), len));
@@ -139,9 +143,9 @@ impl KeyedExecution {
 
 impl Drop for KeyedExecution {
     fn drop(&mut self) {
-        // Releases callers that still wait for the beginning.
+        // Wakes the callers that still wait for the agent to begin.
         self.begun.send_replace(true);
-        if !self.is_finished && self.result.borrow().is_none() {
+        if !self.is_stored && self.result.borrow().is_none() {
             self.window.0.lock().calls.remove(&self.id);
         }
     }
@@ -149,10 +153,10 @@ impl Drop for KeyedExecution {
 
 impl KeyState {
     /// Removes expired responses, and the oldest ones beyond the limits.
-    fn forget(&mut self, now: Instant) {
+    fn evict(&mut self, now: Instant) {
         while let Some((_, at, _)) = self.answered.front()
-            && (self.answered.len() > MAX_KEPT
-                || self.len > MAX_KEPT_LEN
+            && (self.answered.len() > MAX_RESPONSES
+                || self.len > MAX_RESPONSES_LEN
                 || now.duration_since(*at) > RESPONSE_TTL)
         {
             if let Some((id, _, len)) = self.answered.pop_front() {
@@ -181,58 +185,59 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn old_responses_expire() {
         let window = KeyWindow::default();
-        first(&window, "k").finish(Ok(Bytes::from_static(b"1")));
+        enter_first(&window, "k").finish(Ok(Bytes::from_static(b"1")));
         assert!(matches!(
             window.enter(&name(), &"k".into(), &message("a")),
-            KeyAdmission::Again(_)
+            KeyAdmission::Retry(_)
         ));
 
         tokio::time::advance(RESPONSE_TTL + Duration::from_secs(1)).await;
 
-        drop(first(&window, "k"));
+        drop(enter_first(&window, "k"));
     }
 
     #[tokio::test]
     async fn oldest_responses_are_evicted_above_the_limit() {
         let window = KeyWindow::default();
-        for number in 0..=MAX_KEPT {
-            first(&window, &number.to_string()).finish(Ok(Bytes::new()));
+        for number in 0..=MAX_RESPONSES {
+            enter_first(&window, &number.to_string()).finish(Ok(Bytes::new()));
         }
 
-        drop(first(&window, "0"));
+        drop(enter_first(&window, "0"));
         assert!(matches!(
             window.enter(&name(), &"1".into(), &message("a")),
-            KeyAdmission::Again(_)
+            KeyAdmission::Retry(_)
         ));
-        assert_eq!(window.0.lock().answered.len(), MAX_KEPT);
+        assert_eq!(window.0.lock().answered.len(), MAX_RESPONSES);
     }
 
     #[tokio::test]
     async fn total_size_of_responses_is_bounded() {
         let window = KeyWindow::default();
-        let answer = Bytes::from(vec![b'1'; 1 << 20]);
+        let response = Bytes::from(vec![b'1'; 1 << 20]);
         for number in 0..100 {
-            first(&window, &number.to_string()).finish(Ok(answer.clone()));
+            enter_first(&window, &number.to_string()).finish(Ok(response.clone()));
         }
 
-        drop(first(&window, "0"));
-        assert!(window.0.lock().len <= MAX_KEPT_LEN);
+        drop(enter_first(&window, "0"));
+        assert!(window.0.lock().len <= MAX_RESPONSES_LEN);
     }
 
     #[tokio::test]
     async fn unexecuted_call_may_be_retried() {
         let window = KeyWindow::default();
         for fault in [RpcFault::NotHere, RpcFault::Busy, RpcFault::Crashed, RpcFault::TimedOut] {
-            first(&window, "k").finish(Err(fault));
+            enter_first(&window, "k").finish(Err(fault));
         }
-        drop(first(&window, "k"));
-        first(&window, "k").finish(Ok(Bytes::new()));
+        drop(enter_first(&window, "k"));
+        enter_first(&window, "k").finish(Ok(Bytes::new()));
     }
 
-    fn first(window: &KeyWindow, key: &str) -> KeyedExecution {
+    /// Registers a call under `key`, and panics unless the window treats it as the first one.
+    fn enter_first(window: &KeyWindow, key: &str) -> KeyedExecution {
         match window.enter(&name(), &key.into(), &message("a")) {
-            KeyAdmission::First(turn, _) => turn,
-            other @ (KeyAdmission::Again(_) | KeyAdmission::Reused) => panic!("{other:?}"),
+            KeyAdmission::First(execution, _) => execution,
+            admission @ (KeyAdmission::Retry(_) | KeyAdmission::Reused) => panic!("{admission:?}"),
         }
     }
 

@@ -1,24 +1,27 @@
 //! Gateway: connections to the ports of agents, under one address on every member.
 //!
 //! `http://NAME.localhost:PORT`, at the port of the panel, reaches the first HTTP port of the agent
-//! `NAME` wherever the agent runs. A TCP port is reached at its number: [`TcpListeners`] accept the
-//! connections on all nodes but that of the agent, where the program itself listens, and those of
-//! containers on every node. [`lan`] serves agents to devices without Covey. [`server`] accepts
-//! requests, and [`http`] or [`grpc`] passes them on;
-//! [`connect`](Gateway::connect) opens a connection to the agent's port,
-//! through a tunnel of the fabric if the agent runs on another node. [`models`] selects the agent by the
-//! model that a request names, and [`mcp`] sends requests to MCP servers.
+//! `NAME` wherever the agent runs. A TCP port of an agent is reached at its own number. For
+//! programs, [`TcpListeners`] listen there on every node except the agent's, where the agent itself
+//! listens; for containers, they listen on every node.
+//!
+//! - [`server`] accepts requests, and [`http`] or [`grpc`] forwards them.
+//! - [`connect`](Gateway::connect) opens a connection to the agent's port, through a tunnel of the
+//!   fabric if the agent runs on another node.
+//! - [`lan`] serves agents to devices without Covey.
+//! - [`models`] selects the agent by the model that a request names.
+//! - [`mcp`] sends requests to MCP servers.
 //!
 //! # Invariants
 //!
-//! - **G1 Never twice.** A request that an agent may have received is sent again only if it changes
-//!   nothing (RFC 9110, section 9.2.1) and has no body, or asks a model.
-//! - **G2 Streamed.** No body is collected but that of a request to a model: a slow reader slows its own
-//!   connection down, and no other.
+//! - **G1 Never twice.** A request that an agent may have received is sent again only if it is safe
+//!   (RFC 9110, section 9.2.1) and has no body, or if it is a request to a model.
+//! - **G2 Streamed.** Only the body of a request to a model is buffered. A slow reader slows down
+//!   its own connection, and no other.
 //! - **G3 Apart.** Pages of other sites reach no agent, and no agent's page reaches the control
 //!   interface, which has another origin.
-//! - **G4 Within the machine.** Containers reach agents alone, and the local network only those
-//!   that a person opened to it.
+//! - **G4 Within the machine.** Containers reach only agents. The local network reaches only the
+//!   agents that a person opened to it.
 
 mod audience;
 mod connections;
@@ -94,7 +97,8 @@ struct NewConnection {
 
 /// Time that a client waits for an agent that is moving or restarting.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(30);
-/// Pause between two rounds of attempts: a node that refuses tunnels counts as connected.
+/// Pause between two rounds of attempts. Without it, `connect` would spin on a node that refuses
+/// tunnels, because that node counts as connected and its route is returned at once.
 const RETRY_PAUSE: Duration = Duration::from_millis(20);
 /// Time after which an agent that refused a connection is tried again, although it has not moved.
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
@@ -115,9 +119,9 @@ pub(crate) enum ConnectError {
 enum ConnectFailure {
     /// The agent's node is not connected.
     NotConnected,
-    /// The agent does not run there, or does not accept connections.
+    /// The agent does not run on the node of the route, or does not accept connections.
     NotHere,
-    /// The agent runs there, and has no such port.
+    /// The agent runs on that node, but has no such port.
     NoPort,
 }
 
@@ -137,7 +141,7 @@ pub(crate) fn start(
 }
 
 impl Gateway {
-    /// Returns a gateway that pools and counts its connections apart from those of this one.
+    /// Returns a copy of this gateway with a separate connection pool and separate load counts.
     pub(crate) fn with_own_connections(&self) -> Self {
         Self { connections: Connections::default(), ..self.clone() }
     }
@@ -154,7 +158,7 @@ impl Gateway {
             return Err(AgentCallError::Refused.into());
         }
         loop {
-            let mut last = None;
+            let mut last_failure = None;
             for (instance, route) in self.instances(agent) {
                 let in_flight = self.connections.begin(&instance);
                 let attempt = match self.open(&instance, port, route).await {
@@ -169,17 +173,18 @@ impl Gateway {
                     Err(ConnectFailure::NotConnected) => PreviousAttempt::NotConnected(route),
                     Err(ConnectFailure::NotHere) => PreviousAttempt::NotHere(route),
                 };
-                last = Some((instance, attempt));
+                last_failure = Some((instance, attempt));
             }
-            let (instance, after) = match last {
-                Some(last) => last,
-                None => (self.awaited(agent, deadline).await?, PreviousAttempt::Nothing),
+            let (instance, previous) = match last_failure {
+                Some(last_failure) => last_failure,
+                None => (self.instance_to_await(agent, deadline).await?, PreviousAttempt::Nothing),
             };
             sleep(RETRY_PAUSE).await;
+            // Waits briefly for a new route. The next round reads the routes from the table again.
             let until = deadline.min(Instant::now() + RETRY_INTERVAL);
-            match self.rpc.request_route(&instance, after, until).await {
+            match self.rpc.request_route(&instance, previous, until).await {
                 Err(AgentCallError::Unreachable { .. }) if until < deadline => {}
-                found => drop(found?),
+                result => drop(result?),
             }
         }
     }
@@ -190,22 +195,27 @@ impl Gateway {
         if let Some(route) = routes.get(agent) {
             return vec![(agent.clone(), route)];
         }
-        let mut running = routes.replicas(agent);
-        self.connections.sort(&mut running, self.net.node());
-        running
+        let mut replicas = routes.replicas(agent);
+        self.connections.sort(&mut replicas, self.net.node());
+        replicas
     }
 
     /// Returns the instance to wait for if none runs: the agent, or its first replica.
-    async fn awaited(&self, agent: &Name, deadline: Instant) -> Result<Name, AgentCallError> {
+    async fn instance_to_await(
+        &self,
+        agent: &Name,
+        deadline: Instant,
+    ) -> Result<Name, AgentCallError> {
         let until = deadline.min(Instant::now() + RETRY_INTERVAL);
         match self.rpc.request_route(agent, PreviousAttempt::Nothing, until).await {
             Err(error @ AgentCallError::Unknown { .. }) => {
-                let Ok(first) = Name::new(&format!("{agent}.1")) else { return Err(error) };
-                let known = self.rpc.request_route(&first, PreviousAttempt::Nothing, until).await;
-                if matches!(known, Err(AgentCallError::Unknown { .. })) {
+                let Ok(first_replica) = Name::new(&format!("{agent}.1")) else { return Err(error) };
+                let result =
+                    self.rpc.request_route(&first_replica, PreviousAttempt::Nothing, until).await;
+                if matches!(result, Err(AgentCallError::Unknown { .. })) {
                     Err(error)
                 } else {
-                    Ok(first)
+                    Ok(first_replica)
                 }
             }
             Ok(_) | Err(AgentCallError::Unreachable { .. }) => Ok(agent.clone()),

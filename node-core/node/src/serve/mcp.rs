@@ -1,7 +1,8 @@
 //! MCP servers of the cluster: requests to them, and lists of their tools, resources and prompts.
 //!
-//! Each node follows all servers and keeps their lists, which stay complete while a server starts,
-//! moves or is lost. Messages pass unchanged, except for ids: a node has no model of tools.
+//! Each node follows all servers and caches their lists, which stay complete while a server starts,
+//! moves or is lost. Messages pass unchanged, except for their ids: a node does not interpret
+//! tools.
 
 mod follow;
 mod tools;
@@ -55,15 +56,15 @@ pub struct McpError {
 /// Result of a request, as JSON.
 pub(crate) type McpResult = Result<Box<RawValue>, McpError>;
 
-/// Members of a response; both are absent in a notification.
+/// Members of a JSON-RPC response; both are absent in a notification.
 #[derive(Deserialize)]
-struct McpAnswer {
+struct McpResponseFields {
     result: Option<Box<RawValue>>,
     error: Option<McpError>,
 }
 
-/// Attempts to send a request that changes nothing: servers may be lost one after the other.
-const ATTEMPTS: u32 = 3;
+/// Maximum number of attempts to send a request. Several servers may be lost one after the other.
+const MAX_ATTEMPTS: u32 = 3;
 
 impl McpServers {
     fn new(gateway: Gateway) -> Self {
@@ -75,15 +76,18 @@ impl McpServers {
         self.lists.subscribe()
     }
 
-    /// Sends a request to the server of an agent. `to` gets the notifications about its progress. Waits
-    /// for a server that is moving or restarting. A request that is lost with its server is repeated,
-    /// except for calls of tools that the server may have received: they may change anything.
+    /// Sends a request to the server of an agent, and the server's progress notifications to
+    /// `notifications`.
+    ///
+    /// Waits for a server that is moving or restarting. A request that is lost with its server is
+    /// retried, except for a tool call that the server may have received, which may have side
+    /// effects.
     pub(crate) async fn request(
         &self,
         agent: &Name,
         method: &str,
         params: &Members,
-        to: &mpsc::Sender<String>,
+        notifications: &mpsc::Sender<String>,
     ) -> McpResult {
         let request = object([
             ("jsonrpc", encode("2.0")),
@@ -91,16 +95,16 @@ impl McpServers {
             ("method", encode(method)),
             ("params", encode(params)),
         ]);
-        'attempts: for _ in 0..ATTEMPTS {
+        'attempts: for _ in 0..MAX_ATTEMPTS {
             let Some((mut connection, _)) = self.connect(agent).await? else { continue };
-            // A failure shows at the next message.
-            let _lost = connection.send(request.get()).await;
+            // If sending fails, the following read fails too.
+            let _sent = connection.send(request.get()).await;
             while let Some(message) = connection.next().await {
-                match read_answer(&message) {
+                match parse_response(&message) {
                     Some(Err(_)) if is_undelivered(&message) => continue 'attempts,
-                    Some(answer) => return answer,
-                    // Once the client has gone, this request ends, too.
-                    None => drop(to.send(message).await),
+                    Some(result) => return result,
+                    // A failed send means that the client has gone, which cancels this request too.
+                    None => drop(notifications.send(message).await),
                 }
             }
             if method == "tools/call" {
@@ -111,48 +115,51 @@ impl McpServers {
         Err(McpError::failed(text))
     }
 
-    /// Connects to the server of an agent. Returns its description, too; `None` if the server ended
-    /// meanwhile.
+    /// Connects to the server of an agent, and reads the description that the server sends first.
+    /// Returns `None` if the server ends before that.
     async fn connect(
         &self,
         agent: &Name,
     ) -> Result<Option<(McpConnection, Box<RawValue>)>, McpError> {
-        let connected = self.gateway.connect_mcp(agent).await;
-        let mut connection = connected.map_err(|error| McpError::failed(error.to_string()))?;
+        let result = self.gateway.connect_mcp(agent).await;
+        let mut connection = result.map_err(|error| McpError::failed(error.to_string()))?;
         let Some(message) = connection.next().await else { return Ok(None) };
-        let description = read_answer(&message).unwrap_or_else(|| Err(unusable(&message)))?;
+        let description =
+            parse_response(&message).unwrap_or_else(|| Err(malformed_response(&message)))?;
         Ok(Some((connection, description)))
     }
 }
 
 /// Returns the result in a response; `None` for a notification.
-pub(crate) fn read_answer(message: &str) -> Option<McpResult> {
+pub(crate) fn parse_response(message: &str) -> Option<McpResult> {
     match serde_json::from_str(message) {
-        Ok(McpAnswer { error: Some(error), .. }) => Some(Err(error)),
-        Ok(McpAnswer { result: Some(result), .. }) => Some(Ok(result)),
-        Ok(McpAnswer { result: None, error: None }) => None,
-        Err(_) => Some(Err(unusable(message))),
+        Ok(McpResponseFields { error: Some(error), .. }) => Some(Err(error)),
+        Ok(McpResponseFields { result: Some(result), .. }) => Some(Ok(result)),
+        Ok(McpResponseFields { result: None, error: None }) => None,
+        Err(_) => Some(Err(malformed_response(message))),
     }
 }
 
-/// Returns `true` for the error of a node whose server did not get the request: it has no id.
+/// Returns `true` for the error response by which a node reports that its server did not get the
+/// request. Such a response has the id `null`.
 fn is_undelivered(error: &str) -> bool {
     let members = serde_json::from_str::<Members>(error);
     members.is_ok_and(|members| members.get("id").is_some_and(|id| id.get() == "null"))
 }
 
-fn unusable(message: &str) -> McpError {
+/// Creates the error for a message of a server that is not a valid response.
+fn malformed_response(message: &str) -> McpError {
     McpError::failed(format!("the server gave an answer of {} bytes that is none", message.len()))
 }
 
 impl McpError {
-    /// JSON-RPC 2.0, section 5.1.
+    /// Code for an unknown method (JSON-RPC 2.0, section 5.1).
     pub(crate) const METHOD_NOT_FOUND: i64 = -32_601;
-    /// JSON-RPC 2.0, section 5.1.
+    /// Code for invalid parameters (JSON-RPC 2.0, section 5.1).
     pub(crate) const INVALID_PARAMS: i64 = -32_602;
-    /// JSON-RPC 2.0, section 5.1.
+    /// Code for JSON that is not a request (JSON-RPC 2.0, section 5.1).
     pub(crate) const INVALID_REQUEST: i64 = -32_600;
-    /// JSON-RPC 2.0, section 5.1.
+    /// Code for a message that is not JSON (JSON-RPC 2.0, section 5.1).
     const PARSE_ERROR: i64 = -32_700;
     /// Code of a failed request, from the range that JSON-RPC leaves to the server.
     const FAILED: i64 = -32_000;
@@ -163,11 +170,12 @@ impl McpError {
         Self { code: Self::FAILED, message, data: None }
     }
 
+    /// Creates the error of a request with invalid parameters.
     pub(crate) fn invalid(message: impl Into<String>) -> Self {
         Self { code: Self::INVALID_PARAMS, message: message.into(), data: None }
     }
 
-    /// Creates the error of a message that is no JSON, or no request.
+    /// Creates the error of a message that is not JSON, or not a request.
     pub(crate) fn unreadable(error: &serde_json::Error) -> Self {
         let code = if error.is_data() { Self::INVALID_REQUEST } else { Self::PARSE_ERROR };
         Self { code, message: format!("the message cannot be read: {error}"), data: None }
@@ -193,7 +201,7 @@ impl McpList {
         }
     }
 
-    /// Returns the member of the result with the entries.
+    /// Returns the name of the JSON member that holds the entries in the result.
     pub(crate) fn member(self) -> &'static str {
         match self {
             Self::Tools => "tools",
@@ -203,7 +211,7 @@ impl McpList {
         }
     }
 
-    /// Returns the capability of servers with such a list.
+    /// Returns the capability that a server announces if it has such a list.
     pub(crate) fn capability(self) -> &'static str {
         match self {
             Self::Tools => "tools",

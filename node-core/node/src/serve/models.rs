@@ -27,7 +27,7 @@ use covey_types::{Name, NodeId};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-pub(crate) use answer::ModelAnswer;
+pub(crate) use answer::MeteredBody;
 pub use daily::DailyTokens;
 pub(crate) use error::ModelError;
 pub(crate) use follow::start;
@@ -50,13 +50,14 @@ pub(crate) struct Models {
 
 #[derive(Debug, Default)]
 struct ModelTable {
-    /// Models of the shared servers on this node, with the time of their last response.
+    /// Models of the shared servers on this node, with the time of each server's last response.
     local: BTreeMap<Name, (Vec<ServedModel>, Instant)>,
-    /// Last report of each other member, with the time of its arrival. The models of a computer that is
-    /// down remain known, as a request wakes it.
+    /// Last report of each other member, with the time of its arrival. The report of a computer
+    /// that is down is kept, so that a request for one of its models can wake the computer.
     reports: BTreeMap<NodeId, (ModelReport, Instant)>,
+    /// Requests that programs on this node sent, by server, model and program.
     uses: BTreeMap<ModelUser, ModelUsage>,
-    /// Servers of the latest conversations, the oldest first.
+    /// Hash and server of each recent conversation, the oldest first.
     conversations: VecDeque<(u64, Name)>,
     today: DailyTokens,
     /// Key of this node's entries in `today`.
@@ -65,15 +66,16 @@ struct ModelTable {
     budgets: BTreeMap<Name, u64>,
 }
 
-/// Time for which models are known without a further response: a server that restarts, or whose
-/// agent moves, is back by then, and requests wait for it.
-const MEMORY: Duration = Duration::from_mins(1);
-/// Time after which a member without a report is silent: three reports are lost.
+/// Time for which the models of a server stay listed after its last response. A server that
+/// restarts or moves is back within this time, and requests wait for it.
+const MODEL_TTL: Duration = Duration::from_mins(1);
+/// Time without a report after which a member counts as silent: three missed reports.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(3);
-/// Maximum number of conversations whose server is remembered. It exceeds what people keep open,
+/// Maximum number of conversations whose server is remembered. This is more than people keep open,
 /// and takes 100 KB.
 const MAX_CONVERSATIONS: usize = 1_024;
-/// Maximum number of programs that are counted apart, as each is a part of every report.
+/// Maximum number of entries in `uses`, because every report contains all of them. Further programs
+/// are counted under an empty name.
 const MAX_USERS: usize = 256;
 
 impl Models {
@@ -91,27 +93,28 @@ impl Models {
         }
     }
 
-    /// Returns the known reports of the other members.
+    /// Returns the reports of the other members that are younger than `MODEL_TTL`.
     pub(crate) fn reports(&self) -> Vec<(NodeId, ModelReport)> {
         let table = self.table.lock();
-        let recent = table.reports.iter().filter(|(_, (_, arrived))| arrived.elapsed() < MEMORY);
-        recent.map(|(node, (report, _))| (*node, report.clone())).collect()
+        let recent_reports =
+            table.reports.iter().filter(|(_, (_, arrived_at))| arrived_at.elapsed() < MODEL_TTL);
+        recent_reports.map(|(node, (report, _))| (*node, report.clone())).collect()
     }
 
     /// Looks for servers on this machine that a person may share.
     pub(crate) async fn find(&self, host: &Host) -> Vec<FoundServer> {
-        self.foreign.lock().await.look(&servers::common_ports(host)).await
+        self.foreign.lock().await.probe(&servers::common_ports(host)).await
     }
 
-    /// Takes over what the servers of the agents on this node answered.
+    /// Stores the models that the servers on this node reported, and removes expired servers.
     fn set_local(&self, servers: Vec<ModelServer>) {
         let mut table = self.table.lock();
         let now = Instant::now();
         table.local.extend(servers.into_iter().map(|server| (server.agent, (server.models, now))));
-        table.local.retain(|_, (_, answered)| now - *answered < MEMORY);
+        table.local.retain(|_, (_, responded_at)| now - *responded_at < MODEL_TTL);
     }
 
-    /// Takes over the report of another member.
+    /// Stores the report of another member.
     fn set_report(&self, node: NodeId, report: ModelReport) {
         let mut table = self.table.lock();
         table.today.merge(&report.today);
@@ -126,18 +129,18 @@ impl Models {
     /// Returns `true` if a server has used up its tokens of today.
     pub(crate) fn is_used_up(&self, agent: &Name) -> bool {
         let table = self.table.lock();
-        table.budgets.get(agent).is_some_and(|budget| table.today.of(agent) >= *budget)
+        table.budgets.get(agent).is_some_and(|budget| table.today.used_by(agent) >= *budget)
     }
 
-    /// Returns all models, each with its servers.
+    /// Returns all models by id, each with its creation time in seconds since 1970 and its servers.
     pub(crate) fn list(&self) -> BTreeMap<String, (u64, Vec<Name>)> {
         let table = self.table.lock();
         let mut list = BTreeMap::<String, (u64, Vec<Name>)>::new();
         for (agent, models, _) in table.servers() {
             for ServedModel { id, created } in models {
-                let (known, agents) = list.entry(id.clone()).or_default();
-                *known = (*known).max(*created);
-                // Two nodes know an agent that has moved.
+                let (latest_created, agents) = list.entry(id.clone()).or_default();
+                *latest_created = (*latest_created).max(*created);
+                // An agent that has moved appears in the reports of both nodes.
                 if !agents.contains(agent) {
                     agents.push(agent.clone());
                 }
@@ -151,32 +154,34 @@ impl Models {
         let table = self.table.lock();
         let mut hosts: Vec<ModelHost> = Vec::new();
         for (agent, models, is_silent) in table.servers() {
-            let model = models.iter().find(|model| is_called(&model.id, &query.model));
+            let model = models.iter().find(|model| matches_model_name(&model.id, &query.model));
             let Some(model) = model else { continue };
             match hosts.iter_mut().find(|host| host.agent == *agent) {
                 Some(host) => host.is_silent &= is_silent,
                 None => hosts.push(table.host(agent, &model.id, is_silent)),
             }
         }
-        let known = table.conversations.iter().find(|(key, _)| Some(*key) == query.conversation);
-        choice::sort(&mut hosts, known.map(|(_, agent)| agent));
+        let conversation =
+            table.conversations.iter().find(|(key, _)| Some(*key) == query.conversation);
+        choice::sort(&mut hosts, conversation.map(|(_, agent)| agent));
         hosts.into_iter().map(|host| host.agent).collect()
     }
 
-    /// Returns the silent members whose last report has the model of a request, each with the server; none
-    /// if a member that reports has the model.
+    /// Returns the silent members whose last report has the requested model, each with its server.
+    /// The list is empty if a node that is not silent has the model.
     pub(crate) fn silent_servers(&self, query: &ModelQuery) -> Vec<(NodeId, Name)> {
         let table = self.table.lock();
-        let has_model =
-            |models: &[ServedModel]| models.iter().any(|model| is_called(&model.id, &query.model));
+        let has_model = |models: &[ServedModel]| {
+            models.iter().any(|model| matches_model_name(&model.id, &query.model))
+        };
         if table.servers().any(|(_, models, is_silent)| !is_silent && has_model(models)) {
             return Vec::new();
         }
-        let silent = table.reports.iter().flat_map(|(node, (report, _))| {
+        let candidates = table.reports.iter().flat_map(|(node, (report, _))| {
             let servers = report.servers.iter().filter(|server| has_model(&server.models));
             servers.map(move |server| (*node, server.agent.clone()))
         });
-        silent.collect()
+        candidates.collect()
     }
 
     /// Returns the usage of a server's model by all members.
@@ -184,11 +189,12 @@ impl Models {
         self.table.lock().host(agent, model, false).usage
     }
 
-    /// Remembers the server that answers a request, for the next one of the conversation.
-    pub(crate) fn answers(&self, query: &ModelQuery, agent: &Name) {
+    /// Remembers the server that responded to a request, so that the next request of the
+    /// conversation goes there too.
+    pub(crate) fn remember_server(&self, query: &ModelQuery, agent: &Name) {
         let Some(key) = query.conversation else { return };
         let mut table = self.table.lock();
-        table.conversations.retain(|(known, _)| *known != key);
+        table.conversations.retain(|(stored_key, _)| *stored_key != key);
         table.conversations.push_back((key, agent.clone()));
         if table.conversations.len() > MAX_CONVERSATIONS {
             table.conversations.pop_front();
@@ -211,39 +217,45 @@ impl Models {
 }
 
 impl ModelTable {
-    /// Iterates over all known servers with their models, and whether their nodes are silent.
+    /// Iterates over all known servers as `(agent, models, is_silent)`.
     fn servers(&self) -> impl Iterator<Item = (&Name, &[ServedModel], bool)> {
-        let local = self.local.iter().map(|(agent, (models, _))| (agent, models.as_slice(), false));
-        let recent = self.reports.values().filter(|(_, arrived)| arrived.elapsed() < MEMORY);
-        let remote = recent.flat_map(|(report, arrived)| {
-            let is_silent = arrived.elapsed() > REPORT_TIMEOUT;
-            report.servers.iter().map(move |it| (&it.agent, it.models.as_slice(), is_silent))
+        let local_servers =
+            self.local.iter().map(|(agent, (models, _))| (agent, models.as_slice(), false));
+        let recent_reports =
+            self.reports.values().filter(|(_, arrived_at)| arrived_at.elapsed() < MODEL_TTL);
+        let remote_servers = recent_reports.flat_map(|(report, arrived_at)| {
+            let is_silent = arrived_at.elapsed() > REPORT_TIMEOUT;
+            report
+                .servers
+                .iter()
+                .map(move |server| (&server.agent, server.models.as_slice(), is_silent))
         });
-        local.chain(remote)
+        local_servers.chain(remote_servers)
     }
 
     /// Returns a server with its load, as far as this node knows the requests of all members.
     fn host(&self, agent: &Name, model: &str, is_silent: bool) -> ModelHost {
-        let current =
-            self.reports.values().filter(|(_, arrived)| arrived.elapsed() <= REPORT_TIMEOUT);
-        let remote =
-            current.flat_map(|(report, _)| &report.uses).map(|(user, usage)| (user, usage));
+        let fresh_reports =
+            self.reports.values().filter(|(_, arrived_at)| arrived_at.elapsed() <= REPORT_TIMEOUT);
+        let remote_uses =
+            fresh_reports.flat_map(|(report, _)| &report.uses).map(|(user, usage)| (user, usage));
         let mut in_flight = 0_u32;
-        let mut of_model = ModelUsage::default();
-        for (user, usage) in self.uses.iter().chain(remote).filter(|(user, _)| user.agent == *agent)
+        let mut model_usage = ModelUsage::default();
+        for (user, usage) in
+            self.uses.iter().chain(remote_uses).filter(|(user, _)| user.agent == *agent)
         {
             in_flight = in_flight.saturating_add(usage.in_flight);
-            if is_called(model, &user.model) {
-                of_model.add(usage);
+            if matches_model_name(model, &user.model) {
+                model_usage.add(usage);
             }
         }
-        ModelHost { agent: agent.clone(), is_silent, in_flight, usage: of_model }
+        ModelHost { agent: agent.clone(), is_silent, in_flight, usage: model_usage }
     }
 }
 
-/// Returns `true` if a server knows its model `id` by the name `model`: Ollama does without the tag
-/// `latest`.
-fn is_called(id: &str, model: &str) -> bool {
+/// Returns `true` if the requested name `model` refers to a server's model `id`. Ollama lets
+/// clients omit the tag `:latest`.
+fn matches_model_name(id: &str, model: &str) -> bool {
     id.strip_prefix(model).is_some_and(|rest| matches!(rest, "" | ":latest"))
 }
 
@@ -257,28 +269,29 @@ pub(crate) struct ModelRequest {
 }
 
 impl ModelRequest {
-    /// Closes a connection with the end of the request: the server then stops its work.
-    pub(crate) fn hold(&mut self, connection: Task) {
+    /// Attaches the task of the connection, which is aborted when the request ends. The server then
+    /// stops generating.
+    pub(crate) fn attach_connection(&mut self, connection: Task) {
         self.connection = Some(connection);
     }
 
     /// Counts the tokens and the duration of a response.
-    fn count(&self, input: u64, output: u64, took: Duration) {
-        let output_ms = if output == 0 { 0 } else { took.as_millis() };
-        let answered = ModelUsage {
+    fn record_response(&self, input_tokens: u64, output_tokens: u64, duration: Duration) {
+        let output_ms = if output_tokens == 0 { 0 } else { duration.as_millis() };
+        let response_usage = ModelUsage {
             in_flight: 0,
             requests: 1,
-            input_tokens: input,
-            output_tokens: output,
+            input_tokens,
+            output_tokens,
             output_ms: output_ms.try_into().unwrap_or(u64::MAX),
         };
         let mut table = self.models.table.lock();
         if let Some(usage) = table.uses.get_mut(&self.user) {
-            usage.add(&answered);
+            usage.add(&response_usage);
         }
-        // Without randomness, no node starts.
+        // The fallback is never used: a node without a source of randomness does not start.
         let writer = *table.writer.get_or_insert_with(|| entropy::bytes().unwrap_or_default());
-        table.today.add(&self.user.agent, writer, input.saturating_add(output));
+        table.today.add(&self.user.agent, writer, input_tokens.saturating_add(output_tokens));
     }
 }
 
@@ -324,7 +337,7 @@ mod tests {
         assert_eq!(hosts(), [name("there"), name("here")], "another member uses the first");
         let requests = [(); 2].map(|()| models.begin(&name("there"), "llama", "curl"));
         assert_eq!(hosts(), [name("here"), name("there")]);
-        models.answers(&query("llama"), &name("there"));
+        models.remember_server(&query("llama"), &name("there"));
         assert_eq!(hosts(), [name("there"), name("here")], "its cache has the conversation");
         drop(requests);
         assert!(models.hosts(&query("lla")).is_empty());
@@ -333,7 +346,7 @@ mod tests {
         tokio::time::advance(REPORT_TIMEOUT * 2).await;
         assert_eq!(hosts(), [name("here"), name("there")], "the other node is silent");
         assert_eq!(models.list()["llama"], (7, vec![name("there")]));
-        tokio::time::advance(MEMORY).await;
+        tokio::time::advance(MODEL_TTL).await;
         models.set_local(Vec::new());
         models.set_report(NodeId([3; 32]), ModelReport::default());
         assert!(hosts().is_empty());
@@ -347,7 +360,7 @@ mod tests {
         let agent = Name::new("ollama").unwrap();
         let member = Models::default();
         for models in [&models, &member] {
-            models.begin(&agent, "llama", "curl").count(20, 30, Duration::ZERO);
+            models.begin(&agent, "llama", "curl").record_response(20, 30, Duration::ZERO);
         }
         models.set_budgets(BTreeMap::from([(agent.clone(), 100)]));
 
@@ -362,7 +375,7 @@ mod tests {
         let agent = Name::new("ollama").unwrap();
         for program in 0..=MAX_USERS {
             let request = models.begin(&agent, "llama", &program.to_string());
-            request.count(3, 10, Duration::from_secs(2));
+            request.record_response(3, 10, Duration::from_secs(2));
         }
 
         let uses = models.report().uses;

@@ -1,8 +1,9 @@
 //! Wake on LAN: magic packets wake computers of the cluster (AMD, *Magic Packet Technology*, 1995).
 //!
-//! Every member publishes the addresses of its interfaces as a shared value, which outlives its sleep
-//! and the restarts of all members. Packets pass no router, and only the node that gets the command or
-//! the request sends them: it has to share a network with the computer.
+//! Every member publishes the addresses of its interfaces as a shared value, which outlives its
+//! sleep and the restarts of all members. Magic packets do not cross routers, and only the node
+//! that gets the command or the request sends them. That node therefore has to share a network with
+//! the computer.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -26,10 +27,10 @@ use ts_rs::TS;
 use crate::base::requests::RequestQueue;
 
 /// Minimum time between two wake attempts. Most computers boot faster than that.
-const PAUSE: Duration = Duration::from_mins(1);
-/// UDP port of magic packets. Network cards ignore the port; programs listen at none, as port 9
-/// discards (RFC 863).
-const PORT: u16 = 9;
+const MIN_WAKE_INTERVAL: Duration = Duration::from_mins(1);
+/// UDP port of magic packets. Network cards ignore the port, and a packet to the discard port (RFC
+/// 863) disturbs no program.
+const DISCARD_PORT: u16 = 9;
 /// Maximum number of published addresses: machines with many containers have dozens.
 const MAX_ADDRESSES: usize = 64;
 
@@ -91,7 +92,8 @@ impl WakeTarget {
         Some(Self { node: member, state, addresses })
     }
 
-    /// Returns `true` if a request may wake the member: a person shut down the ones that left.
+    /// Returns `true` if a request may wake the member. A member that has left was shut down by a
+    /// person, and is not woken.
     fn is_asleep(&self) -> bool {
         matches!(self.state, PeerState::Down | PeerState::Sleeping)
     }
@@ -106,7 +108,7 @@ impl WakeOnLan {
     ///
     /// # Errors
     ///
-    /// See [`WakeError`]. Within [`PAUSE`], the error of the last attempt is repeated.
+    /// See [`WakeError`]. Within [`MIN_WAKE_INTERVAL`], the error of the last attempt is repeated.
     pub(crate) async fn wake(&self, target: &WakeTarget) -> Result<(), WakeError> {
         if target.state.is_present() {
             return Err(WakeError::Up);
@@ -114,7 +116,7 @@ impl WakeOnLan {
         if target.addresses.is_empty() {
             return Err(WakeError::UnknownAddress);
         }
-        self.begin(target.node)?;
+        self.record_attempt(target.node)?;
         let outcome = send(&target.addresses).await;
         if outcome.is_err() {
             self.attempts.lock().insert(target.node, (Instant::now(), outcome));
@@ -122,8 +124,8 @@ impl WakeOnLan {
         outcome
     }
 
-    /// Wakes one of these members for a request to the agent that ran there, unless one is being woken.
-    /// Returns `true` if the request may wait for a member.
+    /// Wakes one of the members in `servers` for a request to the agent that ran there, unless one
+    /// is waking already. Returns `true` if a member is waking, so that the request may wait.
     pub(crate) async fn wake_any(&self, servers: Vec<(NodeId, Name)>) -> bool {
         if servers.is_empty() {
             return false;
@@ -131,16 +133,16 @@ impl WakeOnLan {
         if servers.iter().any(|(member, _)| self.is_waking(*member)) {
             return true;
         }
-        let find = move |node: &Node| {
-            let asleep = servers.iter().filter_map(|(member, agent)| {
+        let find_targets = move |node: &Node| {
+            let targets = servers.iter().filter_map(|(member, agent)| {
                 let target = WakeTarget::find(node, *member).filter(WakeTarget::is_asleep)?;
                 // An agent that was removed, stopped or started elsewhere needs no sleeping computer.
                 let agent = node.agent(agent)?;
                 (agent.should_run && agent.node.is_none()).then_some(target)
             });
-            asleep.collect::<Vec<_>>()
+            targets.collect::<Vec<_>>()
         };
-        for target in self.requests.read(find).await.unwrap_or_default() {
+        for target in self.requests.read(find_targets).await.unwrap_or_default() {
             // Another request may have sent the packets meanwhile.
             if matches!(self.wake(&target).await, Ok(()) | Err(WakeError::TooSoon)) {
                 return true;
@@ -151,14 +153,14 @@ impl WakeOnLan {
 
     fn is_waking(&self, member: NodeId) -> bool {
         let last = self.attempts.lock().get(&member).copied();
-        last.is_some_and(|(at, outcome)| outcome.is_ok() && at.elapsed() < PAUSE)
+        last.is_some_and(|(at, outcome)| outcome.is_ok() && at.elapsed() < MIN_WAKE_INTERVAL)
     }
 
     /// Records an attempt, unless the last one is too recent.
-    fn begin(&self, member: NodeId) -> Result<(), WakeError> {
+    fn record_attempt(&self, member: NodeId) -> Result<(), WakeError> {
         let mut attempts = self.attempts.lock();
         if let Some((at, outcome)) = attempts.get(&member).copied()
-            && at.elapsed() < PAUSE
+            && at.elapsed() < MIN_WAKE_INTERVAL
         {
             return outcome.and(Err(WakeError::TooSoon));
         }
@@ -168,8 +170,9 @@ impl WakeOnLan {
 }
 
 impl LanInterface {
-    /// Returns `true` if `ip` belongs to another machine of the network. Bridges for containers have
-    /// the same address on many machines.
+    /// Returns `true` if `ip` belongs to another machine in the network of this interface. The
+    /// interface's own address does not count, because container bridges have the same address on
+    /// many machines.
     fn reaches(&self, ip: Ipv4Addr) -> bool {
         let difference = ip.to_bits() ^ self.address.ip.to_bits();
         difference != 0 && difference & !self.host_mask() == 0
@@ -184,8 +187,8 @@ impl LanInterface {
     }
 }
 
-/// Reports the LAN addresses of this machine to the node. Without any, as shortly before sleep, the last
-/// ones remain.
+/// Reports the LAN addresses of this machine to the node. If there are none, as shortly before a
+/// sleep, the previous addresses stay published.
 pub(crate) async fn report_addresses(inputs: mpsc::Sender<Input>) {
     let interfaces = spawn_blocking(interfaces).await.unwrap_or_default();
     let addresses = addresses_to_publish(&interfaces);
@@ -195,15 +198,18 @@ pub(crate) async fn report_addresses(inputs: mpsc::Sender<Input>) {
     }
 }
 
-/// Selects the addresses of network cards. Bridges and containers have locally administered hardware
-/// addresses, as have virtual machines, which may have no others.
+/// Selects the addresses of physical network cards, or all addresses if there are no such cards.
+///
+/// Bridges and containers have locally administered hardware addresses. So do virtual machines,
+/// which may have no others.
 fn addresses_to_publish(interfaces: &BTreeSet<LanInterface>) -> Vec<LanAddress> {
-    let is_local = |LanAddress { mac: [first, ..], .. }: &LanAddress| first & 0b10 != 0;
+    let is_locally_administered =
+        |LanAddress { mac: [first, ..], .. }: &LanAddress| first & 0b10 != 0;
     let addresses = interfaces.iter().map(|interface| interface.address);
-    let (local, cards): (Vec<_>, Vec<_>) = addresses.partition(is_local);
-    let mut selected = if cards.is_empty() { local } else { cards };
-    selected.truncate(MAX_ADDRESSES);
-    selected
+    let (virtual_cards, cards): (Vec<_>, Vec<_>) = addresses.partition(is_locally_administered);
+    let mut selection = if cards.is_empty() { virtual_cards } else { cards };
+    selection.truncate(MAX_ADDRESSES);
+    selection
 }
 
 /// Lists the interfaces of this machine with a hardware address and an IPv4 address.
@@ -217,10 +223,10 @@ fn interfaces() -> BTreeSet<LanInterface> {
     };
     let interfaces = networks.values().flat_map(|network| {
         let mac = network.mac_address();
-        network.ip_networks().iter().filter_map(move |found| match found.addr {
+        network.ip_networks().iter().filter_map(move |ip_network| match ip_network.addr {
             IpAddr::V4(ip) if !mac.is_unspecified() && !ip.is_loopback() => {
                 let address = LanAddress { mac: mac.0, ip };
-                Some(LanInterface { address, prefix: found.prefix })
+                Some(LanInterface { address, prefix: ip_network.prefix })
             }
             IpAddr::V4(_) | IpAddr::V6(_) => None,
         })
@@ -253,12 +259,13 @@ async fn broadcast(interface: &LanInterface, addresses: &[LanAddress]) -> io::Re
     socket.set_broadcast(true)?;
     for address in addresses {
         let packet = magic_packet(address.mac);
-        socket.send_to(&packet, (interface.broadcast_address(), PORT)).await?;
+        socket.send_to(&packet, (interface.broadcast_address(), DISCARD_PORT)).await?;
     }
     Ok(())
 }
 
-/// Returns the packet that wakes a network card: six bytes of ones, and its address sixteen times.
+/// Returns the packet that wakes a network card: six bytes of `0xff`, and its address sixteen
+/// times.
 fn magic_packet(mac: [u8; 6]) -> Vec<u8> {
     [[0xff; 6]].into_iter().chain([mac; 16]).flatten().collect()
 }
@@ -309,16 +316,16 @@ mod tests {
         let node = NodeId([1; 32]);
         let other = NodeId([2; 32]);
 
-        assert_eq!((wake.begin(node), wake.begin(other)), (Ok(()), Ok(())));
-        assert_eq!(wake.begin(node), Err(WakeError::TooSoon));
+        assert_eq!((wake.record_attempt(node), wake.record_attempt(other)), (Ok(()), Ok(())));
+        assert_eq!(wake.record_attempt(node), Err(WakeError::TooSoon));
         assert!(wake.is_waking(node));
-        tokio::time::advance(PAUSE).await;
+        tokio::time::advance(MIN_WAKE_INTERVAL).await;
         assert!(!wake.is_waking(node));
-        assert_eq!(wake.begin(node), Ok(()));
+        assert_eq!(wake.record_attempt(node), Ok(()));
     }
 
     #[test]
-    fn request_wakes_only_computers_that_nobody_shut_down() {
+    fn request_wakes_no_computer_that_was_shut_down() {
         let is_asleep =
             |state| WakeTarget { node: NodeId([1; 32]), state, addresses: Vec::new() }.is_asleep();
 

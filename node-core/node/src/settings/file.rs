@@ -40,8 +40,8 @@ impl SettingsFile {
             }
             Err(error) => return Err(error),
         };
-        let kept = match wire::decode(&bytes) {
-            Ok(kept) => kept,
+        let stored = match wire::decode(&bytes) {
+            Ok(stored) => stored,
             Err(error) => {
                 let quarantine_path = path.with_extension("damaged");
                 tracing::warn!(%error, ?quarantine_path, "what was known of settings is set aside");
@@ -49,7 +49,7 @@ impl SettingsFile {
                 StoredSettings::default()
             }
         };
-        Ok((Self(path), kept))
+        Ok((Self(path), stored))
     }
 
     /// Replaces the content of the file, and returns once it is synced to disk.
@@ -57,11 +57,11 @@ impl SettingsFile {
     /// # Errors
     ///
     /// I/O errors; the file is unchanged.
-    pub(super) async fn save(&self, kept: &StoredSettings) -> io::Result<()> {
+    pub(super) async fn save(&self, stored: &StoredSettings) -> io::Result<()> {
         let path = self.0.clone();
-        let bytes = wire::encode(kept);
-        let written =
+        let bytes = wire::encode(stored);
+        let result =
             tokio::task::spawn_blocking(move || volume::replace_private(&path, &bytes)).await;
-        written.map_err(io::Error::other)?
+        result.map_err(io::Error::other)?
     }
 }

@@ -29,9 +29,9 @@ use crate::{
 /// Starts the task that applies the settings.
 pub(crate) fn start(base: &Base, settings: NodeSettings, guard: Guard, content: Content) {
     base.supervise("settings", move |base| {
-        let Base { id: me, consensus, host, inputs, requests, .. } = base;
+        let Base { id: own_id, consensus, host, inputs, requests, .. } = base;
         let targets = SettingsTargets {
-            me,
+            own_id,
             consensus,
             host,
             guard: guard.clone(),
@@ -46,7 +46,7 @@ pub(crate) fn start(base: &Base, settings: NodeSettings, guard: Guard, content: 
 /// Components that settings apply to.
 #[derive(Debug)]
 struct SettingsTargets {
-    me: NodeId,
+    own_id: NodeId,
     consensus: ConsensusHandle,
     host: Host,
     guard: Guard,
@@ -64,9 +64,9 @@ struct SettingsFollower {
     values: watch::Receiver<Arc<Values>>,
     /// Last observed settings version.
     version: Option<u64>,
-    /// Number of the last applied rate-limit reset; `None` before the first look at a Raft group,
-    /// whose earlier resets do not affect this node.
-    reset: Option<u64>,
+    /// Number of the last applied rate-limit reset; `None` until the first read of a Raft group.
+    /// Resets from before that read are not applied.
+    last_reset: Option<u64>,
     /// Last reported fault of the Raft store.
     raft_fault: watch::Receiver<Option<RaftStoreFault>>,
 }
@@ -75,53 +75,56 @@ impl SettingsFollower {
     /// Interval between proposals of a pending change.
     const RETRY_INTERVAL: Duration = Duration::from_millis(500);
     /// Timeout of a proposal.
-    const TRY_TIMEOUT: Duration = Duration::from_secs(2);
+    const PROPOSAL_TIMEOUT: Duration = Duration::from_secs(2);
 
-    fn new(settings: NodeSettings, reach: SettingsTargets) -> Self {
+    fn new(settings: NodeSettings, targets: SettingsTargets) -> Self {
         let values = settings.changes();
-        let fault = reach.consensus.fault();
-        Self { settings, targets: reach, values, version: None, reset: None, raft_fault: fault }
+        let raft_fault = targets.consensus.fault();
+        Self { settings, targets, values, version: None, last_reset: None, raft_fault }
     }
 
     /// Runs until the node stops.
     async fn run(mut self) {
-        let mut opened = self.targets.consensus.subscribe();
+        let mut group_changes = self.targets.consensus.subscribe();
         let mut changes: Option<watch::Receiver<u64>> = None;
         let mut group: Option<Arc<RaftGroup>> = None;
         if !self.apply().await {
             return;
         }
         loop {
-            let current = self.targets.consensus.group();
-            if current.as_ref().map(Arc::as_ptr) != group.as_ref().map(Arc::as_ptr) {
-                group = current;
+            let current_group = self.targets.consensus.group();
+            if current_group.as_ref().map(Arc::as_ptr) != group.as_ref().map(Arc::as_ptr) {
+                group = current_group;
                 changes = group.as_ref().map(|group| group.follow(StatePart::Settings));
-                (self.version, self.reset) = (None, None);
+                (self.version, self.last_reset) = (None, None);
             }
-            let newer = group.as_ref().is_some_and(|group| self.read_settings(group));
+            let has_new_version = group.as_ref().is_some_and(|group| self.read_settings(group));
             if self.values.has_changed().unwrap_or(false) && !self.apply().await {
                 return;
             }
-            if newer {
+            if has_new_version {
                 self.settings.mark_current();
             }
             self.record_changes().await;
             self.record_quarantine().await;
-            let waits = self.propose(group.as_deref()).await;
-            let Self { settings, targets: reach, raft_fault: fault, .. } = &mut self;
-            let stopped = reach.inputs.closed();
-            let again =
-                async { if waits { sleep(Self::RETRY_INTERVAL).await } else { pending().await } };
+            let has_pending = self.propose(group.as_deref()).await;
+            let Self { settings, targets, raft_fault, .. } = &mut self;
+            let node_stop = targets.inputs.closed();
+            let retry = async {
+                if has_pending { sleep(Self::RETRY_INTERVAL).await } else { pending().await }
+            };
             tokio::select! {
-                () = stopped => return,
-                changed = opened.changed() => if changed.is_err() { return },
-                changed = fault.changed() => {
-                    fault.mark_changed();
-                    if changed.is_err() { return }
+                () = node_stop => return,
+                result = group_changes.changed() => if result.is_err() { return },
+                result = raft_fault.changed() => {
+                    // Keeps the change unseen, so that `record_quarantine` notices it in the next
+                    // round.
+                    raft_fault.mark_changed();
+                    if result.is_err() { return }
                 }
                 () = wait_for_entry(&mut changes) => {}
                 () = settings.changed() => {}
-                () = again => {}
+                () = retry => {}
             }
         }
     }
@@ -129,24 +132,25 @@ impl SettingsFollower {
     /// Reads the replicated settings; returns `true` for a new version.
     fn read_settings(&mut self, group: &RaftGroup) -> bool {
         let (version, _) = group.read_local(|state| state.settings().version());
-        let newer = self.version.replace(version) != Some(version);
-        if newer {
+        let is_new = self.version.replace(version) != Some(version);
+        if is_new {
             let (settings, _) = group.read_local(|state| state.settings().clone());
             self.settings.adopt(group.cluster(), settings);
         }
         self.reset_rates(group);
-        newer
+        is_new
     }
 
+    /// Applies the rate-limit resets that were committed since the last call.
     fn reset_rates(&mut self, group: &RaftGroup) {
-        let (last, _) = group.read_local(|state| state.quotas().last_reset());
-        let known = *self.reset.get_or_insert(last);
-        if known < last {
-            let later =
-                |state: &ClusterState| state.quotas().resets_after(known).cloned().collect();
-            let (resets, _): (Vec<_>, _) = group.read_local(later);
-            self.targets.guard.reset_rates(&resets, last);
-            self.reset = Some(last);
+        let (latest, _) = group.read_local(|state| state.quotas().last_reset());
+        let applied = *self.last_reset.get_or_insert(latest);
+        if applied < latest {
+            let read_resets =
+                |state: &ClusterState| state.quotas().resets_after(applied).cloned().collect();
+            let (resets, _): (Vec<_>, _) = group.read_local(read_resets);
+            self.targets.guard.reset_rates(&resets, latest);
+            self.last_reset = Some(latest);
         }
     }
 
@@ -172,7 +176,7 @@ impl SettingsFollower {
         if count > 0 && self.record_events(events).await {
             self.settings.discard_recorded(count);
         }
-        report(self.settings.save().await);
+        warn_if_unsaved(self.settings.save().await);
     }
 
     /// Records the quarantine of a Raft store as an event.
@@ -189,24 +193,24 @@ impl SettingsFollower {
 
     async fn record_events(&self, events: Vec<EventKind>) -> bool {
         let command = Command::NoteSettings { events };
-        let request = |reply| DriverRequest::Command { actor: self.targets.me, command, reply };
+        let request = |reply| DriverRequest::Command { actor: self.targets.own_id, command, reply };
         matches!(self.targets.requests.request(request).await, Ok(Ok(_)))
     }
 
     /// Proposes pending changes in order; returns `true` if some remain.
     async fn propose(&self, group: Option<&RaftGroup>) -> bool {
-        while let Some(waiting) = self.settings.next_pending() {
-            if waiting.expires <= clock::wall() {
-                let reason = if waiting.handed_on {
+        while let Some(change) = self.settings.next_pending() {
+            if change.expires <= clock::wall() {
+                let reason = if change.handed_on {
                     "no answer came in time: it may have been made"
                 } else {
                     "no majority was there in time"
                 };
-                report(self.settings.drop_pending(&waiting.id, reason).await);
+                warn_if_unsaved(self.settings.drop_pending(&change.id, reason).await);
                 continue;
             }
             let Some(group) = group else { return true };
-            if !self.attempt(group, waiting).await {
+            if !self.propose_change(group, change).await {
                 return true;
             }
         }
@@ -214,22 +218,22 @@ impl SettingsFollower {
     }
 
     /// Proposes a pending change; returns `false` if the change must be tried again.
-    async fn attempt(&self, group: &RaftGroup, waiting: PendingChange) -> bool {
-        let key = waiting.proposal_key();
-        let PendingChange { id, command, handed_on, .. } = waiting;
-        let result = group.propose(command, key, Self::TRY_TIMEOUT).await;
+    async fn propose_change(&self, group: &RaftGroup, change: PendingChange) -> bool {
+        let key = change.proposal_key();
+        let PendingChange { id, command, handed_on, .. } = change;
+        let result = group.propose(command, key, Self::PROPOSAL_TIMEOUT).await;
         match result {
-            Ok(_) => report(self.settings.confirm_pending(&id).await),
+            Ok(_) => warn_if_unsaved(self.settings.confirm_pending(&id).await),
             Err(
                 error @ (ProposeError::Refused(_)
                 | ProposeError::Forbidden
                 | ProposeError::TooLarge { .. }),
             ) => {
-                report(self.settings.drop_pending(&id, &error.to_string()).await);
+                warn_if_unsaved(self.settings.drop_pending(&id, &error.to_string()).await);
             }
             Err(ProposeError::Unknown) => {
                 if !handed_on {
-                    report(self.settings.mark_forwarded(&id).await);
+                    warn_if_unsaved(self.settings.mark_forwarded(&id).await);
                 }
                 return false;
             }
@@ -243,7 +247,7 @@ impl SettingsFollower {
     }
 }
 
-/// Waits for the next entry; forever without a Raft group.
+/// Waits for the next log entry that changes the settings; waits forever without a Raft group.
 async fn wait_for_entry(index: &mut Option<watch::Receiver<u64>>) {
     if let Some(receiver) = index
         && receiver.changed().await.is_ok()
@@ -254,7 +258,7 @@ async fn wait_for_entry(index: &mut Option<watch::Receiver<u64>>) {
     pending::<()>().await;
 }
 
-fn report<T>(result: std::io::Result<T>) {
+fn warn_if_unsaved<T>(result: std::io::Result<T>) {
     if let Err(error) = result {
         tracing::warn!(%error, "what is known of settings is not on disk");
     }

@@ -50,7 +50,7 @@ struct NodeSettingsState {
     runtime: BTreeMap<Name, HeldSetting>,
     /// Changes on this node that are not yet recorded as events.
     unrecorded: Vec<EventKind>,
-    /// `true` if `kept` differs from the state on disk.
+    /// `true` if `stored` differs from the state on disk.
     dirty: bool,
 }
 
@@ -72,24 +72,21 @@ pub enum LocalSettingsError {
 }
 
 impl NodeSettings {
-    /// Creates the settings of the node `me`; `stated` holds the values from the settings file and
-    /// the command line.
+    /// Creates the settings of the node `me` from its settings file. `configured` holds the values
+    /// from the configuration file and the command line.
     pub(crate) fn new(
         me: NodeId,
-        stated: BTreeMap<Name, String>,
-        (file, kept): (SettingsFile, StoredSettings),
+        configured: BTreeMap<Name, String>,
+        file: SettingsFile,
+        stored: StoredSettings,
     ) -> Self {
-        let version = watch::Sender::new(kept.replicated.version());
-        let unreported = facts(&kept.replicated, kept.published, me);
-        let state = NodeSettingsState {
-            stored: kept,
-            runtime: BTreeMap::new(),
-            unrecorded: unreported,
-            dirty: false,
-        };
+        let version = watch::Sender::new(stored.replicated.version());
+        let unrecorded = own_change_events(&stored.replicated, stored.published, me);
+        let state =
+            NodeSettingsState { stored, runtime: BTreeMap::new(), unrecorded, dirty: false };
         let settings = Self(Arc::new(NodeSettingsInner {
             me,
-            configured: stated,
+            configured,
             file,
             saving: tokio::sync::Mutex::default(),
             state: Mutex::new(state),
@@ -121,7 +118,7 @@ impl NodeSettings {
     /// Returns the settings for display.
     #[must_use]
     pub fn view(&self) -> SettingsView {
-        self.with(|sources, pending| SettingsView {
+        self.with_sources(|sources, pending| SettingsView {
             version: sources.cluster.version(),
             settings: SettingView::all(sources),
             unknown: UnknownSettingView::all(sources.cluster),
@@ -129,12 +126,12 @@ impl NodeSettings {
         })
     }
 
-    /// Returns the kept versions after `version`, oldest first.
+    /// Returns the retained versions after the version `after`, oldest first.
     #[must_use]
     pub fn versions(&self, after: u64) -> Vec<SettingsVersionView> {
-        self.with(|sources, _| {
-            let later = sources.cluster.versions().filter(|there| there.mark.version > after);
-            later.map(SettingsVersionView::from).collect()
+        self.with_sources(|sources, _| {
+            let versions = sources.cluster.versions().filter(|entry| entry.mark.version > after);
+            versions.map(SettingsVersionView::from).collect()
         })
     }
 
@@ -144,13 +141,13 @@ impl NodeSettings {
     ///
     /// [`SettingsError::UnknownVersion`].
     pub fn diff(&self, from: u64, to: u64) -> Result<Vec<SettingEdit>, SettingsError> {
-        self.with(|sources, _| sources.cluster.diff(from, to))
+        self.with_sources(|sources, _| sources.cluster.diff(from, to))
     }
 
     /// Returns `true` if any layer sets the log level.
     pub(super) fn sets_log_level(&self) -> bool {
         let level = setting("log.level");
-        self.with(|sources, _| {
+        self.with_sources(|sources, _| {
             level.is_some_and(|level| sources.resolve(level).layer != SettingLayer::Default)
         })
     }
@@ -164,15 +161,15 @@ impl NodeSettings {
         &self,
         changes: Vec<(Name, Option<String>)>,
     ) -> Result<(), SettingsError> {
-        let checked: Result<Vec<_>, SettingsError> =
-            changes.into_iter().map(|(key, value)| checked_here(key, value)).collect();
+        let valid_changes: Result<Vec<_>, SettingsError> =
+            changes.into_iter().map(|(key, value)| validate_local_change(key, value)).collect();
         let me = self.0.me;
         let mut state = self.0.state.lock();
-        for (key, value) in checked? {
+        for (key, value) in valid_changes? {
             let origin = ChangeOrigin { version: 0, by: me, at: clock::wall() };
-            let held = value.clone().map(|value| HeldSetting { value, mark: origin });
-            let old = match held {
-                Some(held) => state.runtime.insert(key.clone(), held),
+            let new_setting = value.clone().map(|value| HeldSetting { value, mark: origin });
+            let old = match new_setting {
+                Some(new_setting) => state.runtime.insert(key.clone(), new_setting),
                 None => state.runtime.remove(&key),
             };
             let layer = SettingLayer::Runtime;
@@ -210,20 +207,21 @@ impl NodeSettings {
     ) -> Result<PendingView, LocalSettingsError> {
         let change = PendingChange::new(command, key, clock::wall())?;
         let id = change.id.clone();
-        let saved = self.change(|state| pending::enqueue(&mut state.stored.pending, change)).await;
-        let queued = match saved {
-            Ok(queued) => queued?,
+        let result =
+            self.change_and_save(|state| pending::enqueue(&mut state.stored.pending, change)).await;
+        let view = match result {
+            Ok(view) => view?,
             Err(error) => {
-                self.0.state.lock().stored.pending.retain(|waiting| waiting.id != id);
+                self.0.state.lock().stored.pending.retain(|entry| entry.id != id);
                 return Err(error.into());
             }
         };
-        if queued.id == id {
-            let change = queued.change.clone();
+        if view.id == id {
+            let change = view.change.clone();
             self.0.state.lock().unrecorded.push(EventKind::SettingsQueued { change });
         }
         self.0.changed.notify_one();
-        Ok(queued)
+        Ok(view)
     }
 
     /// Cancels a pending change; returns `false` for an unknown id.
@@ -232,9 +230,9 @@ impl NodeSettings {
     ///
     /// I/O errors.
     pub async fn withdraw(&self, id: &str) -> io::Result<bool> {
-        let waited = self.drop_pending(id, "it was withdrawn").await;
+        let result = self.drop_pending(id, "it was withdrawn").await;
         self.0.changed.notify_one();
-        waited
+        result
     }
 
     /// Returns the oldest pending change.
@@ -244,15 +242,14 @@ impl NodeSettings {
 
     /// Removes a committed change from the queue.
     pub(super) async fn confirm_pending(&self, id: &str) -> io::Result<()> {
-        self.change(|state| state.stored.pending.retain(|waiting| waiting.id != id)).await
+        self.change_and_save(|state| state.stored.pending.retain(|entry| entry.id != id)).await
     }
 
     /// Marks a pending change as forwarded without a response.
     pub(super) async fn mark_forwarded(&self, id: &str) -> io::Result<()> {
-        self.change(|state| {
-            if let Some(waiting) = state.stored.pending.iter_mut().find(|waiting| waiting.id == id)
-            {
-                waiting.handed_on = true;
+        self.change_and_save(|state| {
+            if let Some(entry) = state.stored.pending.iter_mut().find(|entry| entry.id == id) {
+                entry.handed_on = true;
             }
         })
         .await
@@ -260,47 +257,48 @@ impl NodeSettings {
 
     /// Drops a pending change with a reason; returns `false` for an unknown id.
     pub(super) async fn drop_pending(&self, id: &str, reason: &str) -> io::Result<bool> {
-        self.change(|state| {
-            let before = state.stored.pending.len();
-            for waiting in state.stored.pending.extract_if(.., |waiting| waiting.id == id) {
-                let change = pending::describe(&waiting.command);
+        self.change_and_save(|state| {
+            let previous_len = state.stored.pending.len();
+            for entry in state.stored.pending.extract_if(.., |entry| entry.id == id) {
+                let change = pending::describe(&entry.command);
                 let reason = reason.to_owned();
                 state.unrecorded.push(EventKind::SettingsDropped { change, reason });
             }
-            state.stored.pending.len() < before
+            state.stored.pending.len() < previous_len
         })
         .await
     }
 
     /// Adopts replicated settings, and queues events for the changes made on this node. An older
-    /// version is ignored, since the log is still being replayed.
+    /// version is ignored: it appears while the log is being replayed after a restart.
     pub(super) fn adopt(&self, cluster: covey_types::ClusterId, settings: Settings) {
         let mut state = self.0.state.lock();
-        let NodeSettingsState { stored: kept, unrecorded: unreported, dirty, .. } = &mut *state;
-        let another = kept.cluster != Some(cluster);
-        if another {
-            let mut pending = std::mem::take(&mut kept.pending);
-            if kept.cluster.is_some() {
-                unreported.extend(pending.drain(..).map(|waiting| EventKind::SettingsDropped {
-                    change: pending::describe(&waiting.command),
+        let NodeSettingsState { stored, unrecorded, dirty, .. } = &mut *state;
+        let is_other_cluster = stored.cluster != Some(cluster);
+        if is_other_cluster {
+            let mut pending = std::mem::take(&mut stored.pending);
+            if stored.cluster.is_some() {
+                unrecorded.extend(pending.drain(..).map(|entry| EventKind::SettingsDropped {
+                    change: pending::describe(&entry.command),
                     reason: "this node is in another cluster".to_owned(),
                 }));
             }
-            *kept = StoredSettings { cluster: Some(cluster), pending, ..StoredSettings::default() };
+            *stored =
+                StoredSettings { cluster: Some(cluster), pending, ..StoredSettings::default() };
             *dirty = true;
         }
-        if settings.version() > kept.replicated.version() {
-            unreported.extend(facts(&settings, kept.replicated.version(), self.0.me));
-            kept.replicated = settings;
+        if settings.version() > stored.replicated.version() {
+            unrecorded.extend(own_change_events(&settings, stored.replicated.version(), self.0.me));
+            stored.replicated = settings;
             *dirty = true;
-        } else if !another {
+        } else if !is_other_cluster {
             return;
         }
         drop(state);
         self.resolve();
     }
 
-    /// Publishes the applied version, after its values were distributed.
+    /// Publishes the applied version. Call it after the values were applied to all components.
     pub(super) fn mark_current(&self) {
         let version = self.0.state.lock().stored.replicated.version();
         self.0.version.send_replace(version);
@@ -311,7 +309,7 @@ impl NodeSettings {
         self.0.state.lock().unrecorded.clone()
     }
 
-    /// Removes the first `count` changes, which are recorded.
+    /// Removes the first `count` changes from the queue, once they are recorded as events.
     pub(super) fn discard_recorded(&self, count: usize) {
         let mut state = self.0.state.lock();
         state.unrecorded.drain(..count);
@@ -328,11 +326,11 @@ impl NodeSettings {
 
     /// Saves the state if it has changed.
     pub(super) async fn save(&self) -> io::Result<()> {
-        if self.0.state.lock().dirty { self.change(|_| ()).await } else { Ok(()) }
+        if self.0.state.lock().dirty { self.change_and_save(|_| ()).await } else { Ok(()) }
     }
 
     /// Changes the persistent state, and returns once it is on disk.
-    async fn change<T>(
+    async fn change_and_save<T>(
         &self,
         change: impl FnOnce(&mut NodeSettingsState) -> T + Send,
     ) -> io::Result<T>
@@ -340,21 +338,22 @@ impl NodeSettings {
         T: Send,
     {
         let _saving = self.0.saving.lock().await;
-        let (result, kept) = {
+        let (result, stored) = {
             let mut state = self.0.state.lock();
             let result = change(&mut state);
             state.dirty = false;
             (result, state.stored.clone())
         };
-        let saved = self.0.file.save(&kept).await;
-        if saved.is_err() {
+        let save_result = self.0.file.save(&stored).await;
+        if save_result.is_err() {
             self.0.state.lock().dirty = true;
         }
-        saved.map(|()| result)
+        save_result.map(|()| result)
     }
 
+    /// Resolves the layers of settings, and publishes the values if they have changed.
     fn resolve(&self) {
-        let values = self.with(|sources, _| sources.values());
+        let values = self.with_sources(|sources, _| sources.values());
         self.0.values.send_if_modified(|current| {
             let differs = **current != values;
             if differs {
@@ -364,7 +363,7 @@ impl NodeSettings {
         });
     }
 
-    fn with<T>(&self, look: impl FnOnce(SettingSources<'_>, &[PendingChange]) -> T) -> T {
+    fn with_sources<T>(&self, read: impl FnOnce(SettingSources<'_>, &[PendingChange]) -> T) -> T {
         let state = self.0.state.lock();
         let sources = SettingSources {
             me: self.0.me,
@@ -372,15 +371,17 @@ impl NodeSettings {
             cluster: &state.stored.replicated,
             runtime: &state.runtime,
         };
-        look(sources, &state.stored.pending)
+        read(sources, &state.stored.pending)
     }
 }
 
-/// Returns the changes made on `me` after `version`.
-fn facts(replicated: &Settings, version: u64, me: NodeId) -> Vec<EventKind> {
-    let fresh = replicated.versions().filter(|there| there.mark.version > version);
-    let own = fresh.filter(|there| there.mark.by == me);
-    own.flat_map(|there| there.edits.iter().map(|edit| fact(edit, there.mark.version))).collect()
+/// Returns the events for the changes made on the node `me` after `version`.
+fn own_change_events(replicated: &Settings, version: u64, me: NodeId) -> Vec<EventKind> {
+    let new_versions = replicated.versions().filter(|entry| entry.mark.version > version);
+    let own_versions = new_versions.filter(|entry| entry.mark.by == me);
+    own_versions
+        .flat_map(|entry| entry.edits.iter().map(|edit| fact(edit, entry.mark.version)))
+        .collect()
 }
 
 fn fact(edit: &SettingEdit, version: u64) -> EventKind {
@@ -393,7 +394,11 @@ fn fact(edit: &SettingEdit, version: u64) -> EventKind {
     EventKind::SettingChanged { key, layer, node, old, new, version: Some(version) }
 }
 
-fn checked_here(key: Name, value: Option<String>) -> Result<(Name, Option<String>), SettingsError> {
+/// Checks that a setting may be changed on a single node, and normalizes its value.
+fn validate_local_change(
+    key: Name,
+    value: Option<String>,
+) -> Result<(Name, Option<String>), SettingsError> {
     let Some(setting) = setting(key.as_str()) else { return Err(SettingsError::Unknown { key }) };
     if setting.scope == SettingScope::Cluster {
         return Err(SettingsError::ClusterOnly { key });

@@ -28,8 +28,8 @@ pub struct PendingChange {
 }
 
 impl PendingChange {
-    /// Maximum age of a pending change. It covers a restart of the other nodes, but a forgotten
-    /// change does not surprise a user later.
+    /// Maximum age of a pending change: long enough for a restart of the other nodes, and short
+    /// enough that a forgotten change does not surprise a user later.
     pub const MAX_AGE: Duration = Duration::from_mins(10);
     /// Maximum number of pending changes.
     pub const CAPACITY: usize = 100;
@@ -63,12 +63,12 @@ pub(super) fn enqueue(
     change: PendingChange,
 ) -> Result<PendingView, LocalSettingsError> {
     if let Some(key) = &change.key
-        && let Some(queued) = queue.iter().find(|queued| queued.key.as_ref() == Some(key))
+        && let Some(entry) = queue.iter().find(|entry| entry.key.as_ref() == Some(key))
     {
-        if queued.command != change.command {
+        if entry.command != change.command {
             return Err(LocalSettingsError::KeyReused { key: key.clone() });
         }
-        return Ok(queued.into());
+        return Ok(entry.into());
     }
     let capacity = PendingChange::CAPACITY;
     if queue.len() >= capacity {
@@ -83,21 +83,21 @@ pub(super) fn enqueue(
 pub(super) fn describe(command: &SettingsCommand) -> String {
     match command {
         SettingsCommand::Change { changes, .. } => {
-            let words: Vec<_> = changes.iter().map(change_words).collect();
-            words.join(", ")
+            let descriptions: Vec<_> = changes.iter().map(describe_change).collect();
+            descriptions.join(", ")
         }
         SettingsCommand::RollBack { to, .. } => format!("roll back to version {to}"),
         SettingsCommand::Reset { .. } => "reset everything".to_owned(),
     }
 }
 
-fn change_words(SettingChange { key, target, value }: &SettingChange) -> String {
-    let whom = match target {
+fn describe_change(SettingChange { key, target, value }: &SettingChange) -> String {
+    let target_suffix = match target {
         SettingTarget::Cluster => String::new(),
         SettingTarget::Node(node) => format!(" for {}", node.short()),
     };
     match value {
-        Some(value) => format!("{key}={}{whom}", public_value(key, value.clone())),
-        None => format!("{key} unset{whom}"),
+        Some(value) => format!("{key}={}{target_suffix}", public_value(key, value.clone())),
+        None => format!("{key} unset{target_suffix}"),
     }
 }

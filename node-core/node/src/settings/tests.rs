@@ -1,4 +1,4 @@
-//! Settings on whole single nodes: every change takes effect, and none is lost.
+//! Tests of settings on a complete single node: every change takes effect, and none is lost.
 
 mod effects;
 mod guards;
@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// Timeout of every wait. Most steps take milliseconds, but the machine may be busy.
-const PATIENCE: Duration = Duration::from_secs(30);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A lone node and its data folder.
 struct TestNode {
@@ -32,11 +32,11 @@ impl TestNode {
         Self::start_with(|_| {}).await
     }
 
-    async fn start_with(set: impl FnOnce(&mut StartOptions)) -> Self {
-        Self::start_in(tempfile::tempdir().unwrap(), set).await
+    async fn start_with(configure: impl FnOnce(&mut StartOptions)) -> Self {
+        Self::start_in(tempfile::tempdir().unwrap(), configure).await
     }
 
-    async fn start_in(folder: TempDir, set: impl FnOnce(&mut StartOptions)) -> Self {
+    async fn start_in(folder: TempDir, configure: impl FnOnce(&mut StartOptions)) -> Self {
         let mut options = StartOptions {
             data_dir: folder.path().join("node"),
             listen: vec![Ipv4Addr::LOCALHOST.into()],
@@ -44,7 +44,7 @@ impl TestNode {
             same_machine: None,
             ..StartOptions::default()
         };
-        set(&mut options);
+        configure(&mut options);
         let node = crate::start(options).await.unwrap();
         let control = Control::new(node.clone());
         Self { folder, node, control }
@@ -57,7 +57,7 @@ impl TestNode {
         Self::start_in(folder, |_| {}).await
     }
 
-    async fn ask(&self, command: &str, arguments: Value) -> Result<Value, ApiError> {
+    async fn call(&self, command: &str, arguments: Value) -> Result<Value, ApiError> {
         self.control.call(command, arguments).await
     }
 
@@ -65,7 +65,7 @@ impl TestNode {
     async fn change(&self, changes: Value) -> Value {
         let change = json!({ "changes": changes });
         eventually("the group agrees", async || {
-            self.ask("setting.change", change.clone()).await.ok()
+            self.call("setting.change", change.clone()).await.ok()
         })
         .await
     }
@@ -75,12 +75,12 @@ impl TestNode {
     }
 
     async fn setting(&self, key: &str) -> Value {
-        let list = self.ask("setting.list", json!({})).await.unwrap();
+        let list = self.call("setting.list", json!({})).await.unwrap();
         let settings = list["settings"].as_array().unwrap();
-        settings.iter().find(|there| there["key"] == key).unwrap().clone()
+        settings.iter().find(|setting| setting["key"] == key).unwrap().clone()
     }
 
-    /// The events about settings, the oldest first.
+    /// Returns the events about settings, the oldest first.
     async fn events(&self) -> Vec<EventKind> {
         let kinds = ["setting_changed", "settings_queued", "settings_dropped"];
         let kinds = kinds.map(str::to_owned).into();
@@ -91,14 +91,14 @@ impl TestNode {
 }
 
 /// Polls until there is a result, or panics after a timeout.
-async fn eventually<T>(what: &str, ask: impl AsyncFn() -> Option<T>) -> T {
-    let found = timeout(PATIENCE, async {
+async fn eventually<T>(description: &str, poll: impl AsyncFn() -> Option<T>) -> T {
+    let result = timeout(WAIT_TIMEOUT, async {
         loop {
-            if let Some(found) = ask().await {
-                return found;
+            if let Some(result) = poll().await {
+                return result;
             }
             sleep(Duration::from_millis(20)).await;
         }
     });
-    found.await.unwrap_or_else(|_| panic!("not in time: {what}"))
+    result.await.unwrap_or_else(|_| panic!("not in time: {description}"))
 }

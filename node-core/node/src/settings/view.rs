@@ -32,8 +32,8 @@ pub struct PendingView {
 }
 
 impl From<&PendingChange> for PendingView {
-    fn from(waiting: &PendingChange) -> Self {
-        let PendingChange { id, command, requested, expires, .. } = waiting;
+    fn from(change: &PendingChange) -> Self {
+        let PendingChange { id, command, requested, expires, .. } = change;
         Self {
             id: id.clone(),
             change: pending::describe(command),

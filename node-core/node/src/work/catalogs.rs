@@ -15,11 +15,12 @@ use crate::base::{
     tunnel::{self, TunnelRequest},
 };
 
-/// Timeout for the response of a member, which it has in memory: some round trips on a slow
-/// network.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
+/// Timeout for the response of a member. The member has its catalog in memory, so this covers only
+/// some round trips on a slow network.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Request for the snapshots of an agent. Each follows as `Some`, and then `None`.
+/// Request for the snapshots of an agent. The response is one `Some` per snapshot, followed by
+/// `None`.
 #[derive(Debug, Serialize, Deserialize)]
 struct CatalogRequest {
     agent: Name,
@@ -34,7 +35,7 @@ pub(crate) fn start(base: &Base) {
     let host = base.host.clone();
     let requests = base.requests.clone();
     base.tunnels.register(move |from, CatalogRequest { agent }, tunnel| {
-        // The other side may have closed the tunnel.
+        // Errors are dropped, because the other side may close the tunnel at any time.
         serve(host.clone(), requests.clone(), from, agent, tunnel).map(drop)
     });
 }
@@ -51,9 +52,9 @@ pub(crate) async fn snapshots_on(
     agent: &Name,
 ) -> io::Result<Vec<DataSnapshot>> {
     if node == net.node() {
-        return Ok(stored(host, agent));
+        return Ok(local_snapshots(host, agent));
     }
-    let ask = async {
+    let exchange = async {
         let mut tunnel = tunnel::open(net, node, &CatalogRequest { agent: agent.clone() }).await?;
         let mut snapshots = Vec::new();
         while let Some(snapshot) = tunnel::read(&mut tunnel).await? {
@@ -61,7 +62,7 @@ pub(crate) async fn snapshots_on(
         }
         Ok(snapshots)
     };
-    timeout(ANSWER_TIMEOUT, ask).await?
+    timeout(RESPONSE_TIMEOUT, exchange).await?
 }
 
 /// Sends the snapshots of an agent to the member `from`, if that member may have the agent's data.
@@ -72,7 +73,7 @@ async fn serve(
     agent: Name,
     mut tunnel: Tunnel,
 ) -> io::Result<()> {
-    let snapshots = stored(&host, &agent);
+    let snapshots = local_snapshots(&host, &agent);
     if requests.read(move |node| node.may_read_data(&agent, from)).await.unwrap_or(false) {
         for snapshot in &snapshots {
             tunnel::write(&mut tunnel, &Some(snapshot)).await?;
@@ -81,6 +82,6 @@ async fn serve(
     tunnel::write(&mut tunnel, &None::<DataSnapshot>).await
 }
 
-fn stored(host: &Host, agent: &Name) -> Vec<DataSnapshot> {
+fn local_snapshots(host: &Host, agent: &Name) -> Vec<DataSnapshot> {
     host.catalog(agent).snapshots.clone()
 }

@@ -1,4 +1,4 @@
-//! Files of people as the data of agents.
+//! Import of a user's files as the data of an agent.
 
 use std::io;
 
@@ -8,7 +8,7 @@ use covey_types::{ContentId, Name, agent::SnapshotCause};
 
 use crate::base::requests::RequestQueue;
 
-/// Reason why files did not become the data of an agent, whose data is as before.
+/// Reason why files did not become the data of an agent. The agent's data is unchanged.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum PutError {
     /// The agent has not stopped, or its present state is in no reachable snapshot.
@@ -19,8 +19,10 @@ pub(crate) enum PutError {
     Io(#[from] io::Error),
 }
 
-/// Makes files in the store of this node the newest snapshot of a stopped agent, as a child of its
-/// present state. On return, a start of the agent by this node uses them.
+/// Makes `content`, which is in the store of this node, the newest snapshot of a stopped agent, as
+/// a child of its present state.
+///
+/// Once this function has returned, a start of the agent by this node uses the new snapshot.
 pub(crate) async fn put(
     host: &Host,
     requests: &RequestQueue,
@@ -32,12 +34,13 @@ pub(crate) async fn put(
     let base = requests.read(move |node: &Node| node.data_base(&agent)).await;
     let base = base.map_err(io::Error::other)??;
     host.put_data(name, base, content, cause).await?;
-    // The report of the host and a following command reach the node through different queues.
+    // Waits until the node has seen the new catalog. The host's report and a following command
+    // reach the node through different queues, so the command could overtake the report.
     let revision = host.catalog(name).revision;
     loop {
         let agent = name.clone();
-        let known = requests.read(move |node: &Node| node.catalog_revision(&agent)).await;
-        if known.map_err(io::Error::other)? >= revision {
+        let node_revision = requests.read(move |node: &Node| node.catalog_revision(&agent)).await;
+        if node_revision.map_err(io::Error::other)? >= revision {
             return Ok(());
         }
     }

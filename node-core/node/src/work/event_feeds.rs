@@ -56,17 +56,17 @@ impl EventFeeds {
 
 impl EventFeed {
     /// Method of the notifications.
-    const MESSAGE: &str = "event.message";
+    const METHOD: &str = "event.message";
     /// Maximum number of events per read.
-    const BATCH: u32 = 100;
+    const BATCH_SIZE: u32 = 100;
     /// Timeout of one attempt, and the pause after it while the mailbox is full.
-    const RETRY: Duration = Duration::from_millis(200);
+    const RETRY_INTERVAL: Duration = Duration::from_millis(200);
 
     async fn run(self, position: FollowPosition) {
         let AgentIdentity { name, epoch, .. } = &self.agent;
         tokio::select! {
             () = self.host.ended(name, *epoch) => {}
-            followed = self.follow(position) => if let Err(error) = followed {
+            result = self.follow(position) => if let Err(error) = result {
                 tracing::warn!(agent = %name, %error, "agent receives no more events");
             },
         }
@@ -78,15 +78,15 @@ impl EventFeed {
         loop {
             // Marked before the read, so that the wait misses no event.
             commits.mark_unchanged();
-            let followed = self.store.follow_events(&position, Self::BATCH).await?;
-            for event in &followed.events {
+            let page = self.store.follow_events(&position, Self::BATCH_SIZE).await?;
+            for event in &page.events {
                 let event = serde_json::to_value(event).unwrap_or_default();
                 if is_selected(&self.kinds, &event) {
                     self.deliver(event.to_string().into()).await?;
                 }
             }
-            position = followed.position;
-            if !followed.more && commits.changed().await.is_err() {
+            position = page.position;
+            if !page.more && commits.changed().await.is_err() {
                 return Ok(());
             }
         }
@@ -96,10 +96,13 @@ impl EventFeed {
     async fn deliver(&self, event: Bytes) -> Result<(), LocalCallError> {
         let AgentIdentity { name, epoch, .. } = &self.agent;
         loop {
-            let call = LocalCall::new(Self::MESSAGE, event.clone(), Instant::now() + Self::RETRY);
+            let call =
+                LocalCall::new(Self::METHOD, event.clone(), Instant::now() + Self::RETRY_INTERVAL);
             let call = LocalCall { answered: false, ..call };
             match self.host.call(name, *epoch, call).await {
-                Err(LocalCallError::Busy | LocalCallError::TimedOut) => sleep(Self::RETRY).await,
+                Err(LocalCallError::Busy | LocalCallError::TimedOut) => {
+                    sleep(Self::RETRY_INTERVAL).await
+                }
                 // The instance is about to end, and the feed with it.
                 Err(
                     LocalCallError::Unknown
@@ -113,21 +116,21 @@ impl EventFeed {
     }
 }
 
-/// Returns `true` if an event, as JSON, is of one of these kinds: a kind of Covey, or a prefix of an
-/// application's type.
+/// Returns `true` if an event, as JSON, matches one of `kinds`. Each of these is the name of a
+/// built-in kind or, if it contains a dot, a prefix of an application's event type.
 fn is_selected(kinds: &[String], event: &Value) -> bool {
-    let text = |place| event.pointer(place).and_then(Value::as_str);
+    let text = |pointer| event.pointer(pointer).and_then(Value::as_str);
     let kind = text("/fact/kind");
-    let of_application = text("/fact/type");
-    let begins = |prefix: &str| {
-        let rest = of_application.and_then(|name| name.strip_prefix(prefix));
+    let application_type = text("/fact/type");
+    let has_type_prefix = |prefix: &str| {
+        let rest = application_type.and_then(|name| name.strip_prefix(prefix));
         rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
     };
-    let selects = |wanted: &String| {
-        let prefix = wanted.strip_suffix('.').unwrap_or(wanted);
-        kind == Some(wanted.as_str()) || wanted.contains('.') && begins(prefix)
+    let matches_event = |selector: &String| {
+        let prefix = selector.strip_suffix('.').unwrap_or(selector);
+        kind == Some(selector.as_str()) || selector.contains('.') && has_type_prefix(prefix)
     };
-    kinds.is_empty() || kinds.iter().any(selects)
+    kinds.is_empty() || kinds.iter().any(matches_event)
 }
 
 #[cfg(test)]
@@ -140,11 +143,11 @@ mod tests {
     fn events_are_selected_by_kind_or_type_prefix() {
         let order = json!({ "fact": { "kind": "reported", "type": "shop.order.paid" } });
         let started = json!({ "fact": { "kind": "agent_started", "name": "shop.order" } });
-        let is = |kind: &str, event| is_selected(&[kind.to_owned()], event);
+        let matches_kind = |kind: &str, event| is_selected(&[kind.to_owned()], event);
 
-        assert!(["shop.", "shop.order", "reported"].iter().all(|kind| is(kind, &order)));
-        assert!(!["shop.ord", "agent_started"].iter().any(|kind| is(kind, &order)));
-        assert!(is("agent_started", &started) && !is("shop.", &started));
+        assert!(["shop.", "shop.order", "reported"].iter().all(|kind| matches_kind(kind, &order)));
+        assert!(!["shop.ord", "agent_started"].iter().any(|kind| matches_kind(kind, &order)));
+        assert!(matches_kind("agent_started", &started) && !matches_kind("shop.", &started));
         assert!(is_selected(&[], &order) && is_selected(&[], &started));
     }
 }

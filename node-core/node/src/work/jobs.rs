@@ -6,13 +6,15 @@
 //!
 //! # Invariants
 //!
-//! - **J1 Reconciled.** A node runs the jobs that the cluster state assigns to it, and no others: a
-//!   job that is cancelled, or that another node has got, is ended.
-//! - **J2 Nothing left.** A job has ended once all processes of its group have, and its files are
-//!   deleted.
-//! - **J3 At most once.** The program of a job with one attempt begins at most once: a marker is on the
-//!   disk before it begins and until its end is, and no job begins while the log is replayed.
-//! - **J4 Leased.** The run of a schedule that may start again elsewhere ends with its lease.
+//! - **J1 Reconciled.** A node runs the jobs that the cluster state assigns to it, and no others.
+//!   It ends a job that is cancelled, or reassigned to another node.
+//! - **J2 Nothing left.** A job counts as ended only once all processes of its group have exited,
+//!   and its files are deleted.
+//! - **J3 At most once.** The program of a job with one attempt begins at most once. A marker is on
+//!   disk from before the program begins until its end is committed, and no job begins while the
+//!   log is replayed.
+//! - **J4 Leased.** A scheduled run that may start again on another node is ended when its lease
+//!   expires.
 
 mod execution;
 mod inputs;
@@ -31,25 +33,32 @@ use covey_types::Name;
 use self::{execution::JobExecution, inputs::keep_inputs, runner::JobRunner};
 use crate::{base::Base, content::Content};
 
-/// Starts to run the jobs of this node below `folder`, `cpus` of each class at a time, and serves
-/// their output to other members.
+/// Starts the runner for the jobs of this node, and serves their output to other members.
+///
+/// Jobs get their folders below `folder`. At most `cpus` jobs of each class run at a time.
 ///
 /// # Errors
 ///
 /// The folder is unusable; nothing was started.
 pub(crate) fn start(base: &Base, content: Content, folder: PathBuf, cpus: u16) -> io::Result<Jobs> {
     let jobs = Jobs::new(base, content);
-    let execution =
+    let (execution, interrupted) =
         JobExecution::open(folder, jobs.clone(), base.host.clone(), base.requests.clone(), cpus)?;
-    let served = jobs.clone();
-    base.tunnels.register(move |_, request, tunnel| served.clone().serve(request, tunnel));
+    let server = jobs.clone();
+    base.tunnels.register(move |_, request, tunnel| server.clone().serve(request, tunnel));
     base.supervise_with("job inputs", jobs.clone(), |base, jobs| {
         keep_inputs(jobs, base.consensus, base.inputs)
     });
     let stewardship = base.stewardship(StatePart::Tasks);
-    let runner =
-        JobRunner::new(Name::of_node(base.id), execution, stewardship, base.consensus.clone());
-    // A new runner would not know which programs have begun (J3).
+    let runner = JobRunner::new(
+        Name::of_node(base.id),
+        execution,
+        interrupted,
+        stewardship,
+        base.consensus.clone(),
+    );
+    // The runner is never restarted, because a new one would not know which programs have begun
+    // (J3).
     base.supervisor.spawn(base.supervisor.critical("job runner", runner.run()));
     Ok(jobs)
 }

@@ -79,7 +79,7 @@ impl Messages {
         self.rpc.agents()
     }
 
-    /// Returns the deliveries of events to agents on this node.
+    /// Returns the event feeds of the agents on this node.
     pub(crate) fn event_feeds(&self) -> &EventFeeds {
         &self.event_feeds
     }
@@ -110,14 +110,14 @@ impl Messages {
         mut call: RpcCall,
         name: impl FnOnce(&RpcCall) -> String + Send,
     ) -> Result<CallReply, AgentCallError> {
-        let span = call.trace.and_then(OpenSpan::below).map(|span| {
+        let span = call.trace.and_then(OpenSpan::child_of).map(|span| {
             call.trace = Some(span.context);
             (span, name(&call), call.name.clone())
         });
         let result = self.rpc.call(call).await;
         if let Some((span, name, agent)) = span {
-            let known = || self.rpc.routes().get(&agent).map_or(self.me, |route| route.node);
-            let node = result.as_ref().map_or_else(|_| known(), |reply| reply.node);
+            let routed_node = || self.rpc.routes().get(&agent).map_or(self.me, |route| route.node);
+            let node = result.as_ref().map_or_else(|_| routed_node(), |reply| reply.node);
             let error = result.as_ref().err().map(ToString::to_string);
             self.traces.end(span, name, agent, node, error);
         }
@@ -138,9 +138,9 @@ impl Messages {
     /// [`SendMessageError::Busy`], also if no random handle can be generated.
     pub fn submit(&self, call: RpcCall) -> Result<AsyncHandle, SendMessageError> {
         let handle = AsyncHandle(entropy::bytes().map_err(|_| SendMessageError::Busy)?);
-        let ends = self.async_calls.begin(handle).ok_or(SendMessageError::Busy)?;
+        let result_slot = self.async_calls.begin(handle).ok_or(SendMessageError::Busy)?;
         let messages = self.clone();
-        self.tasks.spawn(async move { ends.store(messages.call(call).await) });
+        self.tasks.spawn(async move { result_slot.store(messages.call(call).await) });
         Ok(handle)
     }
 
@@ -159,14 +159,17 @@ impl Messages {
     /// # Errors
     ///
     /// See [`SendMessageError`].
-    pub async fn capable(&self, capabilities: Vec<String>) -> Result<Vec<Name>, SendMessageError> {
+    pub async fn agents_with_capabilities(
+        &self,
+        capabilities: Vec<String>,
+    ) -> Result<Vec<Name>, SendMessageError> {
         let terms = vec![NameTerm::Capabilities { all: capabilities }];
         let mut query = NameQuery { terms, after: None, limit: Some(NameQuery::MAX_LIMIT) };
         let mut names = Vec::new();
         loop {
-            let asked = query.clone();
+            let page_query = query.clone();
             let page =
-                self.requests.read(move |node| node.registry().index().search(&asked)).await?;
+                self.requests.read(move |node| node.registry().index().search(&page_query)).await?;
             let page = page.map_err(NameError::from)?;
             names.extend(page.names.into_iter().map(|name| name.id));
             if names.len() > Self::MAX_TARGETS {
@@ -206,13 +209,13 @@ impl Messages {
         &self,
         queues: Vec<Queue>,
     ) -> Result<BTreeMap<Queue, Vec<TaskCandidate>>, AskError> {
-        let is_eligible = |node: &Node| {
-            let of = |queue: Queue| {
-                let eligible = node.task_candidates(&queue);
-                (queue, eligible)
+        let read_candidates = |node: &Node| {
+            let with_candidates = |queue: Queue| {
+                let candidates = node.task_candidates(&queue);
+                (queue, candidates)
             };
-            queues.into_iter().map(of).collect()
+            queues.into_iter().map(with_candidates).collect()
         };
-        self.requests.read(is_eligible).await
+        self.requests.read(read_candidates).await
     }
 }

@@ -15,6 +15,6 @@ pub(crate) fn start(base: &Base, jobs: Jobs) {
     base.supervise_with("power", jobs, logind::follow);
 }
 
-/// Does nothing: a node notices a sleep of this system at the resume.
+/// Does nothing: on this system, a node notices a sleep only after it has resumed.
 #[cfg(not(target_os = "linux"))]
 pub(crate) fn start(_: &Base, _: Jobs) {}

@@ -1,7 +1,7 @@
 //! Steward of schedules: computes planned times, and proposes each one when it is due.
 //!
-//! The replicated state machine is `covey_state::schedules`. [`Calendar::due`] decides from a
-//! schedule and the time alone, so a successor of the steward continues with the next planned time.
+//! The replicated state machine is `covey_state::schedules`. [`Calendar::due`] depends only on the
+//! schedule and the current time, so a new steward continues with the next planned time.
 
 mod calendar;
 mod follow;

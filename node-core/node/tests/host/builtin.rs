@@ -30,9 +30,9 @@ async fn counter_counts() {
     assert_eq!(world.call("counter", "add", r#"{"by": 5}"#).await.unwrap(), "5");
     assert_eq!(world.call("counter", "add", r#"{"by": -7}"#).await.unwrap(), "-2");
     assert_eq!(world.call("counter", "get", "").await.unwrap(), "-2");
-    let most = format!(r#"{{"by": {}}}"#, i64::MIN);
-    assert_eq!(code(world.call("counter", "add", &most).await), -32_602);
-    assert_eq!(code(world.call("counter", "add", "[]").await), -32_602);
+    let overflowing = format!(r#"{{"by": {}}}"#, i64::MIN);
+    assert_eq!(error_code(world.call("counter", "add", &overflowing).await), -32_602);
+    assert_eq!(error_code(world.call("counter", "add", "[]").await), -32_602);
 }
 
 #[tokio::test]
@@ -40,7 +40,7 @@ async fn ticker_counts_seconds_by_itself() {
     let mut world = World::new();
     world.run(&builtin("ticker", Builtin::Ticker)).await;
 
-    let deadline = Instant::now() + crate::support::PATIENCE;
+    let deadline = Instant::now() + crate::support::WAIT_TIMEOUT;
     while world.call("ticker", "get", "").await.unwrap() == "0" {
         assert!(Instant::now() < deadline);
         tokio::time::sleep(Duration::from_millis(10)).await;
@@ -51,21 +51,22 @@ async fn ticker_counts_seconds_by_itself() {
 async fn undeliverable_calls_report_the_reason() {
     let mut world = World::new();
     world.run(&builtin("echo", Builtin::Echo)).await;
-    let at = |epoch| {
+    let call_epoch = |epoch| {
         let world = &world;
         async move { world.host.call(&name("echo"), Epoch(epoch), ping()).await }
     };
 
-    assert_eq!(at(0).await, Err(LocalCallError::StaleEpoch));
-    assert_eq!(at(2).await, Err(LocalCallError::StaleEpoch));
+    assert_eq!(call_epoch(0).await, Err(LocalCallError::StaleEpoch));
+    assert_eq!(call_epoch(2).await, Err(LocalCallError::StaleEpoch));
     assert_eq!(world.call("nobody", "echo", "").await, Err(LocalCallError::Unknown));
-    assert_eq!(code(world.call("echo", "nonsense", "").await), -32_601);
+    assert_eq!(error_code(world.call("echo", "nonsense", "").await), -32_601);
     assert_eq!(world.call("echo", "echo", "{not json").await, Err(LocalCallError::NotJson));
-    let long = LocalCall { params: Bytes::from(vec![b'1'; LocalCall::MAX_SIZE + 1]), ..ping() };
-    let refused = world.host.call(&name("echo"), Epoch(1), long).await;
+    let oversized =
+        LocalCall { params: Bytes::from(vec![b'1'; LocalCall::MAX_SIZE + 1]), ..ping() };
+    let result = world.host.call(&name("echo"), Epoch(1), oversized).await;
     let size = LocalCall::MAX_SIZE + 1;
     let max = LocalCall::MAX_SIZE;
-    assert_eq!(refused, Err(LocalCallError::TooBig { size, max }));
+    assert_eq!(result, Err(LocalCallError::TooBig { size, max }));
 }
 
 #[tokio::test]
@@ -95,7 +96,7 @@ async fn later_instance_starts_beside_an_earlier_one_and_never_the_reverse() {
     assert!(matches!(exit.reason, ExitReason::NotStarted { .. }));
     world.stop("counter", Duration::ZERO);
     assert!(matches!(world.event().await, HostEvent::Exited { epoch: Epoch(1), .. }));
-    let get = request("get", "", crate::support::PATIENCE);
+    let get = request("get", "", crate::support::WAIT_TIMEOUT);
     assert!(world.host.call(&name("counter"), Epoch(3), get).await.is_ok());
 }
 
@@ -123,9 +124,9 @@ async fn message_timeout_also_ends_a_builtin_agent() {
     spec.limits.handle_ms = 20;
     world.run(&spec).await;
 
-    let answer = world.call("echo", "sleep", r#"{"ms": 1000}"#).await;
+    let result = world.call("echo", "sleep", r#"{"ms": 1000}"#).await;
 
-    assert_eq!(answer, Err(LocalCallError::Crashed));
+    assert_eq!(result, Err(LocalCallError::Crashed));
     assert_eq!(world.exit().await.reason, ExitReason::OverTime { limit_ms: 20 });
 }
 
@@ -146,7 +147,7 @@ async fn ten_thousand_agents_start_answer_and_stop() {
         assert_eq!(world.call(&agent, "add", r#"{"by": 1}"#).await.unwrap(), "1");
     }
 
-    // The events are not read meanwhile.
+    // `stop_all` has to finish although no events are read meanwhile.
     world.host.stop_all(Instant::now() + Duration::from_secs(30)).await;
     assert_eq!(world.host.count(), 0);
     for _ in 0..10_000 {
@@ -181,12 +182,12 @@ async fn calls_of_each_caller_are_handled_in_order() {
 }
 
 fn ping() -> LocalCall {
-    request("echo", "", crate::support::PATIENCE)
+    request("echo", "", crate::support::WAIT_TIMEOUT)
 }
 
-fn code(answer: crate::support::Answer) -> i64 {
-    match answer {
+fn error_code(result: crate::support::CallResult) -> i64 {
+    match result {
         Err(LocalCallError::Agent { code, .. }) => code,
-        answer => panic!("{answer:?}"),
+        result => panic!("{result:?}"),
     }
 }

@@ -1,4 +1,4 @@
-//! Data folders: the next instance continues with the stated snapshot, and no file is lost on the way.
+//! Data folders: the next instance continues with the given snapshot, and no file is lost.
 
 use std::{fs, path::PathBuf, sync::Arc};
 
@@ -12,7 +12,7 @@ use covey_types::{
     },
 };
 
-use crate::support::{PATIENCE, World, config, eventually, name, program};
+use crate::support::{WAIT_TIMEOUT, World, config, eventually, name, program};
 
 /// Adds a line to a file, and counts the lines.
 const SCRIPT: &str =
@@ -20,64 +20,65 @@ const SCRIPT: &str =
 
 #[tokio::test]
 async fn agent_continues_with_the_stated_snapshot() {
-    let (_stored, content) = store(1 << 30);
-    let [mut one, mut two] = [1, 2].map(|node| computer(node, &content));
+    let (_store_folder, content) = store(1 << 30);
+    let [mut host_a, mut host_b] = [1, 2].map(|node| computer(node, &content));
 
-    let first = run(&mut one, 1, &empty(), 1).await;
-    let second = run(&mut two, 2, &first, 2).await;
-    let third = run(&mut one, 3, &second, 3).await;
-    // The folder on the disk descends from the snapshot.
-    let fourth = run(&mut one, 4, &first, 4).await;
+    let first = run_instance(&mut host_a, 1, &empty_start(), 1).await;
+    let second = run_instance(&mut host_b, 2, &first, 2).await;
+    let third = run_instance(&mut host_a, 3, &second, 3).await;
+    // The folder on the disk descends from the snapshot `first`, so the instance keeps the folder.
+    let fourth = run_instance(&mut host_a, 4, &first, 4).await;
 
     assert!(fourth.version().descends_from(&third.version()));
-    assert_eq!(catalog(&one).tips().count(), 1);
+    assert_eq!(catalog(&host_a).tips().count(), 1);
 }
 
 #[tokio::test]
 async fn folder_is_snapshotted_before_it_is_replaced_or_retired() {
-    let (_stored, content) = store(1 << 30);
-    let [mut one, mut two] = [1, 2].map(|node| computer(node, &content));
-    let first = run(&mut one, 1, &empty(), 1).await;
-    let second = run(&mut two, 2, &first, 2).await;
-    let [on_one, on_two] = [&one, &two].map(|world| files(world).join("by hand"));
-    fs::write(&on_one, "kept").unwrap();
-    fs::write(&on_two, "kept").unwrap();
+    let (_store_folder, content) = store(1 << 30);
+    let [mut host_a, mut host_b] = [1, 2].map(|node| computer(node, &content));
+    let first = run_instance(&mut host_a, 1, &empty_start(), 1).await;
+    let second = run_instance(&mut host_b, 2, &first, 2).await;
+    let [file_on_a, file_on_b] =
+        [&host_a, &host_b].map(|world| files_folder(world).join("by hand"));
+    fs::write(&file_on_a, "kept").unwrap();
+    fs::write(&file_on_b, "kept").unwrap();
 
-    run(&mut one, 3, &second, 3).await;
-    two.host.operate_on_data(name("notes"), DataOperation::Retire(second.version())).await;
+    run_instance(&mut host_a, 3, &second, 3).await;
+    host_b.host.operate_on_data(name("notes"), DataOperation::Retire(second.version())).await;
 
-    let counts: Vec<u64> = catalog(&one).tips().map(|tip| tip.files.count).collect();
-    assert_eq!((counts, on_one.exists(), on_two.exists()), (vec![2, 1], false, true));
+    let counts: Vec<u64> = catalog(&host_a).tips().map(|tip| tip.files.count).collect();
+    assert_eq!((counts, file_on_a.exists(), file_on_b.exists()), (vec![2, 1], false, true));
 }
 
 #[tokio::test]
 async fn folder_without_a_snapshot_is_not_replaced() {
-    let (_stored, content) = store(1 << 20);
-    let [mut one, mut two] = [1, 2].map(|node| computer(node, &content));
-    let first = run(&mut one, 1, &empty(), 1).await;
-    let second = run(&mut two, 2, &first, 2).await;
-    let video = files(&one).join("video");
+    let (_store_folder, content) = store(1 << 20);
+    let [mut host_a, mut host_b] = [1, 2].map(|node| computer(node, &content));
+    let first = run_instance(&mut host_a, 1, &empty_start(), 1).await;
+    let second = run_instance(&mut host_b, 2, &first, 2).await;
+    let video = files_folder(&host_a).join("video");
     fs::write(&video, (0..300_000_u64).flat_map(u64::to_be_bytes).collect::<Vec<u8>>()).unwrap();
 
-    one.host.start_agent(Arc::new(spec()), Epoch(3));
-    one.host.restore_agent(&name("notes"), Epoch(3), Some(AgentState::from(&second)));
+    host_a.host.start_agent(Arc::new(spec()), Epoch(3));
+    host_a.host.restore_agent(&name("notes"), Epoch(3), Some(AgentState::from(&second)));
 
-    let reason = ended(&mut one).await;
+    let reason = wait_for_exit(&mut host_a).await;
     assert!(matches!(reason, ExitReason::CannotRun { .. }) && video.exists(), "{reason:?}");
 }
 
 #[tokio::test]
 async fn folder_gets_new_snapshots_after_the_loss_of_the_store() {
-    let [(_lost, before), (_new, content)] = [1 << 30; 2].map(store);
-    let mut world = computer(1, &before);
-    let first = run(&mut world, 1, &empty(), 1).await;
+    let [(_lost_folder, lost_content), (_new_folder, content)] = [1 << 30; 2].map(store);
+    let mut world = computer(1, &lost_content);
+    let first = run_instance(&mut world, 1, &empty_start(), 1).await;
     let node = NodeId([1; 32]);
     let data_dir = world.folder.path().join("data");
     let config = config(world.folder.path().join("restarted/agents"));
     (world.host, world.events) = Host::start(HostConfig { content, node, data_dir, ..config });
     assert!(catalog(&world).snapshots.is_empty());
 
-    let second = run(&mut world, 2, &empty(), 2).await;
+    let second = run_instance(&mut world, 2, &empty_start(), 2).await;
 
     assert!(second.version().descends_from(&first.version()));
 }
@@ -88,7 +89,8 @@ fn store(quota: u64) -> (tempfile::TempDir, ContentStore) {
     (folder, content)
 }
 
-/// Host with a separate disk, which has received all snapshots.
+/// Creates a host with its own disk. All hosts share `content`, as if each had received all
+/// snapshots.
 fn computer(node: u8, content: &ContentStore) -> World {
     let folder = tempfile::tempdir().unwrap();
     let node = NodeId([node; 32]);
@@ -100,19 +102,19 @@ fn computer(node: u8, content: &ContentStore) -> World {
 }
 
 /// Runs an instance until it has counted `lines`, and returns the start of its successor.
-async fn run(world: &mut World, epoch: u64, start: &DataStart, lines: u32) -> DataStart {
+async fn run_instance(world: &mut World, epoch: u64, start: &DataStart, lines: u32) -> DataStart {
     let agent = name("notes");
     let epoch = Epoch(epoch);
     world.host.start_agent(Arc::new(spec()), epoch);
     world.host.restore_agent(&agent, epoch, Some(AgentState::from(start)));
-    let counted = format!("{lines} notes");
-    eventually("the lines are counted", || world.log("notes").contains(&counted)).await;
-    world.host.stop_agent(&agent, epoch, PATIENCE);
-    ended(world).await;
+    let expected_line = format!("{lines} notes");
+    eventually("the lines are counted", || world.log("notes").contains(&expected_line)).await;
+    world.host.stop_agent(&agent, epoch, WAIT_TIMEOUT);
+    wait_for_exit(world).await;
     catalog(world).successor_start().unwrap()
 }
 
-async fn ended(world: &mut World) -> ExitReason {
+async fn wait_for_exit(world: &mut World) -> ExitReason {
     loop {
         if let HostEvent::Exited { exit, .. } = world.event().await {
             return exit.reason;
@@ -124,11 +126,11 @@ fn catalog(world: &World) -> Arc<Catalog> {
     world.host.catalog(&name("notes"))
 }
 
-fn files(world: &World) -> PathBuf {
+fn files_folder(world: &World) -> PathBuf {
     world.folder.path().join("data/notes/files")
 }
 
-fn empty() -> DataStart {
+fn empty_start() -> DataStart {
     DataStart { set: DataSetId(1), snapshot: None, sources: Vec::new(), predecessor: None }
 }
 

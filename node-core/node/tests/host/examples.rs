@@ -3,7 +3,7 @@
 use covey_state::economics::auction::commitment;
 use covey_types::agent::{AgentSpec, ExitReason};
 
-use crate::support::{PATIENCE, World};
+use crate::support::{WAIT_TIMEOUT, World};
 
 #[tokio::test]
 async fn python_example_greets_counts_and_crashes() {
@@ -13,12 +13,12 @@ async fn python_example_greets_counts_and_crashes() {
     spec.handoff.state = false;
     world.run(&spec).await;
 
-    assert_eq!(world.ask("greeter", "greet", r#"{"name": "Ada"}"#).await, "Hello, Ada!");
-    assert_eq!(world.ask("greeter", "count", r#"{"text": "a rose is a rose"}"#).await, 5);
-    let top = world.ask("greeter", "top", r#"{"limit": 1}"#).await;
+    assert_eq!(world.call_json("greeter", "greet", r#"{"name": "Ada"}"#).await, "Hello, Ada!");
+    assert_eq!(world.call_json("greeter", "count", r#"{"text": "a rose is a rose"}"#).await, 5);
+    let top = world.call_json("greeter", "top", r#"{"limit": 1}"#).await;
     assert_eq!(top, serde_json::json!([["a", 2]]));
     assert!(world.call("greeter", "greet", "{}").await.is_err());
-    let _crashed = world.call("greeter", "crash", "").await;
+    let _result = world.call("greeter", "crash", "").await;
 
     let exit = world.exit().await;
     assert_eq!(exit.reason, ExitReason::Exited { code: 1 });
@@ -30,16 +30,13 @@ async fn shell_example_answers_and_stops_gracefully() {
     let mut world = World::new();
     world.run(&example("shell")).await;
 
-    let time = world.ask("clock", "time", r#"{"id": 99}"#).await;
+    let time = world.call_json("clock", "time", r#"{"id": 99}"#).await;
     assert!(time.as_str().unwrap().ends_with('Z'), "{time}");
-    assert!(world.ask("clock", "uptime", "").await.is_string());
-    assert_eq!(world.ask("clock", "asked", "").await, 3);
-    let refused = world.call("clock", "oops", "").await.unwrap_err();
-    assert_eq!(
-        refused.to_string(),
-        "the agent answered with error -32601: there is no method oops"
-    );
-    world.stop("clock", PATIENCE);
+    assert!(world.call_json("clock", "uptime", "").await.is_string());
+    assert_eq!(world.call_json("clock", "asked", "").await, 3);
+    let error = world.call("clock", "oops", "").await.unwrap_err();
+    assert_eq!(error.to_string(), "the agent answered with error -32601: there is no method oops");
+    world.stop("clock", WAIT_TIMEOUT);
 
     assert_eq!(world.exit().await.tail.last().unwrap(), "goodbye after 4 questions");
 }
@@ -48,45 +45,50 @@ async fn shell_example_answers_and_stops_gracefully() {
 async fn bidding_example_bids_what_it_can_pay_and_opens_what_it_committed() {
     let mut world = World::new();
     world.run(&example("bidder")).await;
-    let ask = |kind: &str, asks: u64, balance: u64| {
+    let solicitation = |kind: &str, min_bid: u64, balance: u64| {
         serde_json::json!({
-            "auction": { "auction": 7, "kind": kind, "lot": "a vase", "min_bid": asks },
+            "auction": { "auction": 7, "kind": kind, "lot": "a vase", "min_bid": min_bid },
             "you": { "account": "agent/collector", "balance": balance },
         })
         .to_string()
     };
-    let unvalued = world.ask("collector", "auction.bid", &ask("dutch", 0, 500)).await;
-    world.ask("collector", "value", r#"{"lot": "a vase", "credits": 70}"#).await;
+    let without_value =
+        world.call_json("collector", "auction.bid", &solicitation("dutch", 0, 500)).await;
+    world.call_json("collector", "value", r#"{"lot": "a vase", "credits": 70}"#).await;
 
-    let bid = world.ask("collector", "auction.bid", &ask("english", 70, 500)).await;
-    let expensive = world.ask("collector", "auction.bid", &ask("english", 71, 500)).await;
-    let poor = world.ask("collector", "auction.bid", &ask("dutch", 0, 12)).await;
-    let sealed = world.ask("collector", "auction.bid", &ask("vickrey", 0, 500)).await;
-    let opened = world.ask("collector", "auction.open", &ask("vickrey", 0, 500)).await;
+    let bid = world.call_json("collector", "auction.bid", &solicitation("english", 70, 500)).await;
+    let above_value =
+        world.call_json("collector", "auction.bid", &solicitation("english", 71, 500)).await;
+    let low_balance =
+        world.call_json("collector", "auction.bid", &solicitation("dutch", 0, 12)).await;
+    let sealed_bid =
+        world.call_json("collector", "auction.bid", &solicitation("vickrey", 0, 500)).await;
+    let opened_bid =
+        world.call_json("collector", "auction.open", &solicitation("vickrey", 0, 500)).await;
 
-    assert_eq!(unvalued, serde_json::json!({ "pass": true }), "it makes no value up");
+    assert_eq!(without_value, serde_json::json!({ "pass": true }), "it makes no value up");
     assert_eq!(bid, serde_json::json!({ "bid": 70 }));
-    assert_eq!(expensive, serde_json::json!({ "pass": true }));
-    assert_eq!(poor, serde_json::json!({ "accept": 12 }));
-    assert_eq!(opened["amount"], 70);
-    let nonce = covey_types::ids::unhex(opened["nonce"].as_str().unwrap()).unwrap();
+    assert_eq!(above_value, serde_json::json!({ "pass": true }));
+    assert_eq!(low_balance, serde_json::json!({ "accept": 12 }));
+    assert_eq!(opened_bid["amount"], 70);
+    let nonce = covey_types::ids::unhex(opened_bid["nonce"].as_str().unwrap()).unwrap();
     let account = "agent/collector".parse().unwrap();
     let amount = covey_types::Credits::new(70);
     let output = commitment(7, &account, amount.unwrap(), &nonce);
-    assert_eq!(sealed, serde_json::json!({ "commit": covey_types::ids::hex(&output) }));
+    assert_eq!(sealed_bid, serde_json::json!({ "commit": covey_types::ids::hex(&output) }));
 }
 
-/// These two need a person and a language model.
+/// These two examples are only parsed, since running them needs a person and a language model.
 #[test]
 fn examples_for_people_and_models_have_valid_specifications() {
-    let names = ["person", "model"].map(|which| example(which).name.to_string());
+    let names = ["person", "model"].map(|example_name| example(example_name).name.to_string());
     assert_eq!(names, ["people", "model"]);
 }
 
-/// The specification of an example, its files read as the command line reads them.
-pub(crate) fn example(which: &str) -> AgentSpec {
+/// Returns the specification of an example, with its files read as the command line reads them.
+pub(crate) fn example(example_name: &str) -> AgentSpec {
     let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../../examples/agents");
-    let folder = folder.join(which);
+    let folder = folder.join(example_name);
     let text = std::fs::read_to_string(folder.join("agent.json")).unwrap();
     let mut spec: serde_json::Value = serde_json::from_str(&text).unwrap();
     for file in spec["runtime"]["files"].as_array_mut().unwrap() {

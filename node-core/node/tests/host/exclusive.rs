@@ -8,7 +8,7 @@ use covey_types::{Epoch, agent::ExitReason};
 
 use crate::support::{World, name, python};
 
-/// Longer than a program takes to start here.
+/// Duration of a lease; longer than a program takes to start.
 const LEASE: Duration = Duration::from_secs(4);
 
 #[tokio::test]
@@ -18,14 +18,14 @@ async fn program_is_killed_at_the_end_of_its_lease() {
     world.host.extend_lease(&agent, clock::uptime() + LEASE).await;
     world.host.start_exclusive(Arc::new(python("keeper")), Epoch(1), 7);
     assert_eq!(world.event().await, HostEvent::Started { name: agent.clone(), epoch: Epoch(1) });
-    let end = clock::uptime() + LEASE;
-    world.host.extend_lease(&agent, end).await;
+    let lease_end = clock::uptime() + LEASE;
+    world.host.extend_lease(&agent, lease_end).await;
 
     let exit = world.exit().await;
 
     assert_eq!(exit.reason, ExitReason::Killed { signal: 9 });
-    let late = clock::uptime().checked_sub(end).expect("it ended before its lease did");
-    assert!(late < Duration::from_millis(500), "{late:?}");
+    let delay = clock::uptime().checked_sub(lease_end).expect("it ended before its lease did");
+    assert!(delay < Duration::from_millis(500), "{delay:?}");
 }
 
 #[tokio::test]

@@ -23,24 +23,28 @@ async fn api_gets_its_key_and_the_client_sees_none() {
     let mut world = World::new();
     let api = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let list = r#"{"object":"list","data":[]}"#;
-    let spec = hosted(&api);
-    let (asked, ()) = tokio::join!(answer(&api, "\r\n\r\n", ("200 OK", list)), world.run(&spec));
-    assert!(asked.starts_with("GET /v1/models HTTP/1.1\r\n"), "{asked}");
-    assert!(asked.contains("authorization: Bearer correct horse\r\n"), "{asked}");
+    let spec = hosted_spec(&api);
+    let (request, ()) =
+        tokio::join!(serve_one(&api, "\r\n\r\n", ("200 OK", list)), world.run(&spec));
+    assert!(request.starts_with("GET /v1/models HTTP/1.1\r\n"), "{request}");
+    assert!(request.contains("authorization: Bearer correct horse\r\n"), "{request}");
     assert_eq!(world.host.models_of_api(&name("hosted"), Epoch(1)).unwrap(), list);
 
-    let (asked, answered) = chat(&world, &api, ("200 OK", "hello")).await;
-    assert!(asked.starts_with("POST /v1/chat/completions HTTP/1.1\r\n"), "{asked}");
-    assert!(asked.contains("authorization: Bearer correct horse\r\n"), "{asked}");
-    assert!(asked.contains("user-agent: test\r\n"), "{asked}");
-    assert!(!asked.contains("other") && !asked.contains("cookie"), "{asked}");
-    assert!(answered.starts_with("HTTP/1.1 200 OK\r\n") && answered.ends_with("hello"));
+    let (request, response) = chat(&world, &api, ("200 OK", "hello")).await;
+    assert!(request.starts_with("POST /v1/chat/completions HTTP/1.1\r\n"), "{request}");
+    assert!(request.contains("authorization: Bearer correct horse\r\n"), "{request}");
+    assert!(request.contains("user-agent: test\r\n"), "{request}");
+    assert!(!request.contains("other") && !request.contains("cookie"), "{request}");
+    assert!(response.starts_with("HTTP/1.1 200 OK\r\n") && response.ends_with("hello"));
 
-    let (_, refused) = chat(&world, &api, REFUSAL).await;
-    assert!(refused.contains("covey secret set API_TOKEN"), "{refused}");
-    assert!(!refused.contains(KEY), "{refused}");
-    let (_, busy) = chat(&world, &api, ("429 Too Many Requests", "later")).await;
-    assert!(busy.contains("\r\nretry-after: 1\r\n") && busy.ends_with("later"), "{busy}");
+    let (_, refusal) = chat(&world, &api, REFUSAL).await;
+    assert!(refusal.contains("covey secret set API_TOKEN"), "{refusal}");
+    assert!(!refusal.contains(KEY), "{refusal}");
+    let (_, busy_response) = chat(&world, &api, ("429 Too Many Requests", "later")).await;
+    assert!(
+        busy_response.contains("\r\nretry-after: 1\r\n") && busy_response.ends_with("later"),
+        "{busy_response}"
+    );
     assert!(!world.log("hosted").join("\n").contains(KEY));
 }
 
@@ -48,15 +52,15 @@ async fn api_gets_its_key_and_the_client_sees_none() {
 async fn refused_key_ends_the_agent_with_the_remedy() {
     let mut world = World::new();
     let api = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    world.host.start_agent(Arc::new(hosted(&api)), Epoch(1));
+    world.host.start_agent(Arc::new(hosted_spec(&api)), Epoch(1));
 
-    let (_, exit) = tokio::join!(answer(&api, "\r\n\r\n", REFUSAL), world.exit());
+    let (_, exit) = tokio::join!(serve_one(&api, "\r\n\r\n", REFUSAL), world.exit());
 
     let ExitReason::CannotRun { error } = exit.reason else { panic!("{exit:?}") };
     assert!(error.ends_with("set a valid one with `covey secret set API_TOKEN`"), "{error}");
 }
 
-fn hosted(api: &TcpListener) -> AgentSpec {
+fn hosted_spec(api: &TcpListener) -> AgentSpec {
     let url = Some(format!("http://{}/v1/", api.local_addr().unwrap()));
     let secrets = vec![SecretName::new("API_TOKEN").unwrap()];
     AgentSpec { secrets, ..AgentSpec::new(name("hosted"), Runtime::Endpoint { port: 0, url }) }
@@ -69,22 +73,22 @@ async fn chat(world: &World, api: &TcpListener, reply: (&str, &str)) -> (String,
     let request = "POST /v1/chat/completions HTTP/1.1\r\nhost: localhost\r\nuser-agent: test\r\n\
                    authorization: Bearer other\r\ncookie: a=b\r\ncontent-length: 2\r\n\r\n{}";
     client.write_all(request.as_bytes()).await.unwrap();
-    let mut answered = String::new();
-    let (asked, read) =
-        tokio::join!(answer(api, "{}", reply), client.read_to_string(&mut answered));
-    read.unwrap();
-    (asked, answered)
+    let mut response = String::new();
+    let (api_request, read_result) =
+        tokio::join!(serve_one(api, "{}", reply), client.read_to_string(&mut response));
+    read_result.unwrap();
+    (api_request, response)
 }
 
 /// Answers the next request, which ends with `end`, and returns the request.
-async fn answer(api: &TcpListener, end: &str, (status, body): (&str, &str)) -> String {
+async fn serve_one(api: &TcpListener, end: &str, (status, body): (&str, &str)) -> String {
     let (mut client, _) = api.accept().await.unwrap();
     let mut request = Vec::new();
     while !request.ends_with(end.as_bytes()) {
         assert_ne!(client.read_buf(&mut request).await.unwrap(), 0);
     }
     let length = body.len();
-    let answer = format!("HTTP/1.1 {status}\r\ncontent-length: {length}\r\n\r\n{body}");
-    client.write_all(answer.as_bytes()).await.unwrap();
+    let response = format!("HTTP/1.1 {status}\r\ncontent-length: {length}\r\n\r\n{body}");
+    client.write_all(response.as_bytes()).await.unwrap();
     String::from_utf8(request).unwrap()
 }

@@ -13,7 +13,7 @@ async fn agent_over_its_memory_limit_is_killed() {
     world.run(&spec).await;
 
     // The agent may be killed before it responds.
-    let _either = world.call("eater", "eat", r#"{"mib": 150}"#).await;
+    let _result = world.call("eater", "eat", r#"{"mib": 150}"#).await;
 
     let reason = world.exit().await.reason;
     let ExitReason::OverMemory { used_mib, limit_mib: 100 } = reason else { panic!("{reason:?}") };
@@ -42,11 +42,11 @@ async fn agent_over_its_timeout_is_killed() {
     let mut spec = python("slow");
     spec.limits.handle_ms = 300;
     world.run(&spec).await;
-    let pid = world.ask("slow", "pid", "").await.as_u64().unwrap();
+    let pid = world.call_json("slow", "pid", "").await.as_u64().unwrap();
 
-    let answer = world.call("slow", "hang", "").await;
+    let result = world.call("slow", "hang", "").await;
 
-    assert_eq!(answer, Err(LocalCallError::Crashed));
+    assert_eq!(result, Err(LocalCallError::Crashed));
     assert_eq!(world.exit().await.reason, ExitReason::OverTime { limit_ms: 300 });
     assert!(!is_running(pid));
 }
@@ -61,7 +61,7 @@ async fn queueing_does_not_count_towards_the_timeout() {
     world.run(&spec).await;
 
     let calls = (0..10).map(|_| world.call("steady", "work", ""));
-    let answers = futures::future::join_all(calls).await;
+    let results = futures::future::join_all(calls).await;
 
-    assert!(answers.iter().all(Result::is_ok), "{answers:?}");
+    assert!(results.iter().all(Result::is_ok), "{results:?}");
 }

@@ -12,7 +12,7 @@ use tokio::{
 
 use crate::{
     examples::example,
-    support::{PATIENCE, World, eventually, name, program},
+    support::{WAIT_TIMEOUT, World, eventually, name, program},
 };
 
 type Client = BufReader<DuplexStream>;
@@ -22,19 +22,19 @@ async fn tools_are_methods_of_the_agent() {
     let mut world = World::new();
     world.run(&example("mcp")).await;
 
-    let rolled = world.ask("dice", "roll", r#"{"dice": 3, "sides": 6}"#).await;
-    let mistake = world.call("dice", "roll", "{}").await.unwrap_err();
+    let rolls = world.call_json("dice", "roll", r#"{"dice": 3, "sides": 6}"#).await;
+    let error = world.call("dice", "roll", "{}").await.unwrap_err();
 
-    assert_eq!(rolled.as_str().unwrap().split(' ').count(), 3, "{rolled}");
-    assert!(mistake.to_string().contains("this tool cannot be called so"), "{mistake}");
-    world.stop("dice", PATIENCE);
+    assert_eq!(rolls.as_str().unwrap().split(' ').count(), 3, "{rolls}");
+    assert!(error.to_string().contains("this tool cannot be called so"), "{error}");
+    world.stop("dice", WAIT_TIMEOUT);
     world.exit().await;
 }
 
 #[tokio::test]
 async fn clients_with_the_same_ids_get_their_own_answers() {
     let mut world = World::new();
-    world.run(&server()).await;
+    world.run(&server_spec()).await;
     let mut clients = [connect(&world).await, connect(&world).await];
 
     for (client, text) in clients.iter_mut().zip(["a", "b"]) {
@@ -43,31 +43,31 @@ async fn clients_with_the_same_ids_get_their_own_answers() {
 
     for (client, text) in clients.iter_mut().zip(["a", "b"]) {
         let progress = json!({ "progressToken": "t", "progress": 1 });
-        assert_eq!(next(client).await["params"], progress);
-        let answer = next(client).await;
-        assert_eq!((&answer["id"], &answer["result"]), (&json!(7), &json!({ "echo": text })));
+        assert_eq!(read_message(client).await["params"], progress);
+        let response = read_message(client).await;
+        assert_eq!((&response["id"], &response["result"]), (&json!(7), &json!({ "echo": text })));
     }
     assert!(world.log("tools").contains(&"opened".to_owned()), "{:?}", world.log("tools"));
 }
 
 #[tokio::test]
-async fn client_that_leaves_cancels_its_request_alone() {
+async fn client_that_leaves_cancels_only_its_own_request() {
     let mut world = World::new();
-    world.run(&server()).await;
-    let mut one = connect(&world).await;
-    let mut other = connect(&world).await;
-    request(&mut one, "wait", "one").await;
-    request(&mut other, "wait", "other").await;
-    let has = |line: &str| world.log("tools").iter().any(|logged| logged == line);
-    eventually("both wait", || has("waits for one") && has("waits for other")).await;
+    world.run(&server_spec()).await;
+    let mut leaving_client = connect(&world).await;
+    let mut staying_client = connect(&world).await;
+    request(&mut leaving_client, "wait", "one").await;
+    request(&mut staying_client, "wait", "other").await;
+    let has_logged = |line: &str| world.log("tools").iter().any(|entry| entry == line);
+    eventually("both wait", || has_logged("waits for one") && has_logged("waits for other")).await;
 
-    drop(one);
+    drop(leaving_client);
 
-    eventually("the request is cancelled", || has("cancelled one")).await;
-    assert!(!has("cancelled other"));
+    eventually("the request is cancelled", || has_logged("cancelled one")).await;
+    assert!(!has_logged("cancelled other"));
 }
 
-fn server() -> AgentSpec {
+fn server_spec() -> AgentSpec {
     let files = [("server.py", include_str!("mcp.py"))];
     let mut spec = program("tools", &["python3", "server.py"], &files);
     if let Runtime::Program(program) = &mut spec.runtime {
@@ -79,7 +79,10 @@ fn server() -> AgentSpec {
 /// Connects a client, and reads the description of the server.
 async fn connect(world: &World) -> Client {
     let mut client = BufReader::new(world.host.connect_mcp(&name("tools"), Epoch(1)).unwrap());
-    assert_eq!(next(&mut client).await["result"], json!({ "capabilities": { "tools": {} } }));
+    assert_eq!(
+        read_message(&mut client).await["result"],
+        json!({ "capabilities": { "tools": {} } })
+    );
     client
 }
 
@@ -89,8 +92,8 @@ async fn request(client: &mut Client, tool: &str, text: &str) {
     client.write_all(format!("{request}\n").as_bytes()).await.unwrap();
 }
 
-async fn next(client: &mut Client) -> Value {
+async fn read_message(client: &mut Client) -> Value {
     let mut line = String::new();
-    timeout(PATIENCE, client.read_line(&mut line)).await.unwrap().unwrap();
+    timeout(WAIT_TIMEOUT, client.read_line(&mut line)).await.unwrap().unwrap();
     serde_json::from_str(&line).unwrap()
 }

@@ -12,7 +12,8 @@ use futures::future::join_all;
 use tokio::{sync::watch, task::JoinSet, time::Instant};
 
 use crate::support::{
-    PATIENCE, World, call, clean, eventually, is_running, name, program, python, request,
+    WAIT_TIMEOUT, World, call, eventually, is_clean_stop, is_running, name, program, python,
+    request,
 };
 
 #[tokio::test]
@@ -20,8 +21,14 @@ async fn python_agent_answers() {
     let mut world = World::new();
     world.run(&python("greeter")).await;
 
-    assert_eq!(world.ask("greeter", "echo", "{\n\"a\":\r\n1}").await, serde_json::json!({"a": 1}));
-    assert_eq!(world.ask("greeter", "complain", r#"{"text": "x"}"#).await, serde_json::Value::Null);
+    assert_eq!(
+        world.call_json("greeter", "echo", "{\n\"a\":\r\n1}").await,
+        serde_json::json!({"a": 1})
+    );
+    assert_eq!(
+        world.call_json("greeter", "complain", r#"{"text": "x"}"#).await,
+        serde_json::Value::Null
+    );
     let error = world.call("greeter", "nonsense", "").await.unwrap_err();
     let LocalCallError::Agent { code, message, data } = error else { panic!("{error:?}") };
     assert_eq!((code, message.as_str()), (-32_601, "no such method"));
@@ -37,49 +44,50 @@ async fn program_finds_its_stored_files() {
 
     world.run(&spec).await;
 
-    assert_eq!(world.ask("greeter", "echo", "[1]").await, serde_json::json!([1]));
+    assert_eq!(world.call_json("greeter", "echo", "[1]").await, serde_json::json!([1]));
 }
 
-/// A notice has no id and gets no response. The idempotency key is a separate field.
+/// A notification has no id and gets no response. The idempotency key is a separate field.
 #[tokio::test]
-async fn notice_and_key_reach_the_program() {
+async fn notification_and_idempotency_key_reach_the_program() {
     let mut world = World::new();
     world.run(&python("greeter")).await;
-    let call = |method: &str, params: &str| request(method, params, PATIENCE);
-    let notice = LocalCall { answered: false, ..call("keep", r#"{"n":1}"#) };
-    let keyed = LocalCall { key: Some("k\"1".into()), ..call("keep", r#"{"n":2}"#) };
+    let call = |method: &str, params: &str| request(method, params, WAIT_TIMEOUT);
+    let notification = LocalCall { answered: false, ..call("keep", r#"{"n":1}"#) };
+    let keyed_call = LocalCall { key: Some("k\"1".into()), ..call("keep", r#"{"n":2}"#) };
 
-    let result = world.host.call(&name("greeter"), Epoch(1), notice).await.unwrap();
-    world.host.call(&name("greeter"), Epoch(1), keyed).await.unwrap();
+    let result = world.host.call(&name("greeter"), Epoch(1), notification).await.unwrap();
+    world.host.call(&name("greeter"), Epoch(1), keyed_call).await.unwrap();
 
     assert!(result.is_empty());
-    let kept = world.ask("greeter", "kept", "").await;
-    assert_eq!(kept, serde_json::json!([[{"n": 1}, null, false], [{"n": 2}, "k\"1", true]]));
+    let received = world.call_json("greeter", "kept", "").await;
+    assert_eq!(received, serde_json::json!([[{"n": 1}, null, false], [{"n": 2}, "k\"1", true]]));
 }
 
-/// Notices occupy mailbox slots until they are written. One more is refused.
+/// Notifications occupy mailbox slots until they are written to the program. A notification to a
+/// full mailbox is refused.
 #[tokio::test]
-async fn notices_of_an_agent_that_does_not_read_are_bounded() {
+async fn notifications_to_an_agent_that_does_not_read_are_bounded() {
     let mut world = World::new();
     let mut spec = python("greeter");
     spec.limits.mailbox = 4;
     world.run(&spec).await;
     let params = format!("[{:?}]", "x".repeat(1 << 19));
-    let notice = || LocalCall { answered: false, ..request("echo", &params, PATIENCE) };
-    let hang = LocalCall { answered: false, ..request("hang", "", PATIENCE) };
+    let notification = || LocalCall { answered: false, ..request("echo", &params, WAIT_TIMEOUT) };
+    let hang = LocalCall { answered: false, ..request("hang", "", WAIT_TIMEOUT) };
     world.host.call(&name("greeter"), Epoch(1), hang).await.unwrap();
 
     // Messages in the pipe and in the current write have left the mailbox.
-    let mut refused = None;
+    let mut error = None;
     for _ in 0..16 {
-        refused = world.host.call(&name("greeter"), Epoch(1), notice()).await.err();
-        if refused.is_some() {
+        error = world.host.call(&name("greeter"), Epoch(1), notification()).await.err();
+        if error.is_some() {
             break;
         }
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
 
-    assert_eq!(refused, Some(LocalCallError::Busy));
+    assert_eq!(error, Some(LocalCallError::Busy));
 }
 
 #[tokio::test]
@@ -90,17 +98,17 @@ async fn agent_gets_its_own_variables_and_none_of_the_node() {
     env.extend([("COLOUR", "red"), ("COVEY_EPOCH", "9")].map(|(k, v)| (k.into(), v.into())));
     world.run(&spec).await;
 
-    let about = world.ask("space/greeter", "about", "").await;
+    let report = world.call_json("space/greeter", "about", "").await;
 
-    let environment = about["environment"].as_object().unwrap();
+    let environment = report["environment"].as_object().unwrap();
     assert_eq!(environment["COVEY_AGENT"], "space/greeter");
     assert_eq!(environment["COVEY_NODE"], "07".repeat(32));
     assert_eq!(environment["COVEY_EPOCH"], "1");
     assert_eq!(environment["COLOUR"], "red");
     assert!(!environment.contains_key("CARGO_MANIFEST_DIR"));
-    assert_eq!(about["files"], serde_json::json!(["agent.py"]));
+    assert_eq!(report["files"], serde_json::json!(["agent.py"]));
     let folder = world.agents_folder().join("space+greeter/1").canonicalize().unwrap();
-    assert_eq!(about["folder"], folder.to_str().unwrap());
+    assert_eq!(report["folder"], folder.to_str().unwrap());
 }
 
 #[tokio::test]
@@ -108,9 +116,9 @@ async fn crash_reports_its_exit_code_and_output_tail() {
     let mut world = World::new();
     world.run(&python("greeter")).await;
 
-    let answer = world.call("greeter", "crash", "").await;
+    let result = world.call("greeter", "crash", "").await;
 
-    assert_eq!(answer, Err(LocalCallError::Crashed));
+    assert_eq!(result, Err(LocalCallError::Crashed));
     let exit = world.exit().await;
     assert_eq!(exit.reason, ExitReason::Exited { code: 1 });
     assert!(exit.tail.iter().any(|line| line.starts_with("Traceback")), "{:?}", exit.tail);
@@ -123,7 +131,7 @@ async fn crash_reports_its_exit_code_and_output_tail() {
 async fn external_signal_is_reported() {
     let mut world = World::new();
     world.run(&python("greeter")).await;
-    let pid = world.ask("greeter", "pid", "").await.as_i64().unwrap();
+    let pid = world.call_json("greeter", "pid", "").await.as_i64().unwrap();
 
     kill(pid);
 
@@ -135,7 +143,7 @@ async fn external_signal_is_reported() {
 async fn malformed_line_fails_at_most_one_call() {
     let mut world = World::new();
     world.run(&python("greeter")).await;
-    let pid = world.ask("greeter", "pid", "").await;
+    let pid = world.call_json("greeter", "pid", "").await;
     let write_line = async |line: &str| {
         let params = serde_json::json!({ "line": line }).to_string();
         world.call("greeter", "say", &params).await
@@ -144,14 +152,14 @@ async fn malformed_line_fails_at_most_one_call() {
     assert_eq!(write_line("hello, I am no message").await, Ok("null".to_owned()));
     let error = write_line(r#"{"id":"abc","result":1}"#).await.unwrap_err();
     assert!(error.to_string().contains("which is no call's"), "{error}");
-    let long = world.call("greeter", "long", "").await;
-    assert!(matches!(long, Err(LocalCallError::TooBig { .. })), "{long:?}");
+    let result = world.call("greeter", "long", "").await;
+    assert!(matches!(result, Err(LocalCallError::TooBig { .. })), "{result:?}");
 
-    assert_eq!(world.ask("greeter", "pid", "").await, pid);
+    assert_eq!(world.call_json("greeter", "pid", "").await, pid);
     assert!(world.log("greeter").contains(&"hello, I am no message".to_owned()));
 }
 
-/// Such a response is matched with its call once every other call has a response.
+/// A response without a usable id is matched with its call once every other call has a response.
 #[tokio::test]
 async fn answer_without_a_usable_id_fails_its_call_while_others_are_answered() {
     let mut world = World::new();
@@ -163,13 +171,13 @@ async fn answer_without_a_usable_id_fails_its_call_while_others_are_answered() {
     spec.limits.concurrency = 3;
     world.run(&spec).await;
 
-    let answers = join_all((0..3).map(|_| world.call("parser", "parse", ""))).await;
+    let results = join_all((0..3).map(|_| world.call("parser", "parse", ""))).await;
 
-    let [Ok(first), Err(LocalCallError::Agent { message, .. }), Ok(third)] = &answers[..] else {
-        panic!("{answers:?}")
+    let [Ok(first), Err(LocalCallError::Agent { message, .. }), Ok(third)] = &results[..] else {
+        panic!("{results:?}")
     };
     assert_eq!((first.as_str(), message.as_str(), third.as_str()), ("1", "garbled", "3"));
-    assert_eq!(world.ask("parser", "parse", "").await, 4);
+    assert_eq!(world.call_json("parser", "parse", "").await, 4);
 }
 
 #[tokio::test]
@@ -178,7 +186,7 @@ async fn unrunnable_program_is_reported_with_the_remedy() {
     let broken = [("run", "#!/no/such/interpreter\n")];
     // A shell would run the first line.
     let script = [("f.py", "exit 7\nimport sys\n")];
-    for (command, files, says) in [
+    for (command, files, expected_text) in [
         (&["no-such-program"][..], &[][..], "; install it there, or send it along (`--file`)"),
         (&["/no/such/program"], &[], "/no/such/program: there is no such file"),
         (&["/etc/passwd"], &[], "`chmod +x` it"),
@@ -192,7 +200,7 @@ async fn unrunnable_program_is_reported_with_the_remedy() {
         let reason = world.exit().await.reason;
 
         let ExitReason::CannotRun { error } = reason else { panic!("{command:?}: {reason:?}") };
-        assert!(error.contains(says), "{command:?}: {error}");
+        assert!(error.contains(expected_text), "{command:?}: {error}");
     }
 }
 
@@ -268,7 +276,7 @@ async fn file_of_the_agent_can_be_its_program() {
                   echo '{\"id\":1,\"result\":\"from a file\"}'\nread line\n";
     world.run(&program("script", &["./bin/run"], &[("bin/run", script)])).await;
 
-    assert_eq!(world.ask("script", "any", "").await, "from a file");
+    assert_eq!(world.call_json("script", "any", "").await, "from a file");
 }
 
 #[tokio::test]
@@ -276,10 +284,10 @@ async fn stop_lets_the_agent_shut_down_gracefully() {
     let mut world = World::new();
     world.run(&python("greeter")).await;
 
-    world.stop("greeter", PATIENCE);
+    world.stop("greeter", WAIT_TIMEOUT);
 
     let exit = world.exit().await;
-    assert!(clean(&exit.reason));
+    assert!(is_clean_stop(&exit.reason));
     assert_eq!(exit.tail, ["goodbye"]);
     assert!(world.log("greeter").contains(&"ended: stopped".to_owned()));
 }
@@ -291,7 +299,7 @@ async fn stop_kills_an_unresponsive_program_after_the_grace_period() {
     let Runtime::Program(Program { env, .. }) = &mut spec.runtime else { panic!() };
     env.insert("STUBBORN".into(), "1".into());
     world.run(&spec).await;
-    let pid = world.ask("greeter", "pid", "").await.as_u64().unwrap();
+    let pid = world.call_json("greeter", "pid", "").await.as_u64().unwrap();
 
     world.stop("greeter", Duration::from_millis(50));
     assert_eq!(world.call("greeter", "echo", "").await, Err(LocalCallError::Stopping));
@@ -310,10 +318,10 @@ async fn stop_waits_for_a_server_whose_shell_has_ended() {
     world.run(&script("wrapped", "sh server.sh; :", &[("server.sh", SERVER)])).await;
     eventually("the server runs", || world.log("wrapped").contains(&"ready".to_owned())).await;
 
-    world.stop("wrapped", PATIENCE);
+    world.stop("wrapped", WAIT_TIMEOUT);
 
     let exit = world.exit().await;
-    assert!(clean(&exit.reason) && exit.tail.contains(&"saved".to_owned()), "{exit:?}");
+    assert!(is_clean_stop(&exit.reason) && exit.tail.contains(&"saved".to_owned()), "{exit:?}");
 }
 
 #[tokio::test]
@@ -378,15 +386,15 @@ async fn program_that_waits_for_a_port_can_be_stopped() {
     let mut world = World::new();
     let [first, second] = stubborn_servers(["first", "second"]);
     world.run(&first).await;
-    world.stop("first", PATIENCE);
+    world.stop("first", WAIT_TIMEOUT);
     world.host.start_agent(Arc::new(second), Epoch(1));
 
-    world.stop("second", PATIENCE);
+    world.stop("second", WAIT_TIMEOUT);
 
     let event = world.event().await;
-    let HostEvent::Exited { name: ended, exit, .. } = event else { panic!("{event:?}") };
-    assert_eq!(ended, name("second"));
-    assert!(clean(&exit.reason));
+    let HostEvent::Exited { name: exited_agent, exit, .. } = event else { panic!("{event:?}") };
+    assert_eq!(exited_agent, name("second"));
+    assert!(is_clean_stop(&exit.reason));
 }
 
 #[tokio::test]
@@ -409,7 +417,7 @@ async fn stop_all_ends_everything_by_its_deadline() {
 async fn grandchildren_die_with_the_agent() {
     let mut world = World::new();
     world.run(&python("parent")).await;
-    let grandchild = world.ask("parent", "spawn", "").await.as_u64().unwrap();
+    let grandchild = world.call_json("parent", "spawn", "").await.as_u64().unwrap();
     assert!(is_running(grandchild));
 
     let _crashed = world.call("parent", "exit", r#"{"code": 0}"#).await;
@@ -418,7 +426,7 @@ async fn grandchildren_die_with_the_agent() {
     eventually("the grandchild is dead", || !is_running(grandchild)).await;
 }
 
-/// The parent of a daemon has ended.
+/// A daemon runs in its own session, outside the process group of the agent.
 #[cfg(target_os = "linux")]
 #[tokio::test]
 async fn daemons_die_with_the_agent() {
@@ -429,7 +437,7 @@ async fn daemons_die_with_the_agent() {
     *stdio = Stdio::Log;
     world.run(&spec).await;
 
-    world.stop("server", PATIENCE);
+    world.stop("server", WAIT_TIMEOUT);
 
     let exit = world.exit().await;
     let daemon = exit.tail[0].parse().unwrap();
@@ -454,10 +462,10 @@ async fn calls_reach_the_agent_in_order() {
         call.await.unwrap();
     }
 
-    let sorted =
+    let is_sorted =
         |lines: &[String]| lines.windows(2).all(|pair| number(&pair[0]) < number(&pair[1]));
     eventually("every line is read", || world.log("greeter").len() == 501).await;
-    assert!(sorted(&world.log("greeter")[1..]));
+    assert!(is_sorted(&world.log("greeter")[1..]));
 }
 
 #[tokio::test]
@@ -475,8 +483,8 @@ async fn answers_of_a_concurrent_program_may_come_in_any_order() {
     }
 
     let mut order = Vec::new();
-    while let Some(answer) = calls.join_next().await {
-        order.push(answer.unwrap().unwrap());
+    while let Some(result) = calls.join_next().await {
+        order.push(result.unwrap().unwrap());
     }
 
     assert_eq!(order, ["0", "300", "600"]);
@@ -492,16 +500,16 @@ async fn busy_agent_refuses_and_delays_no_other() {
 
     for _ in 0..3 {
         let hang = request("hang", "", Duration::from_millis(1));
-        let answer = world.host.call(&name("slow"), Epoch(1), hang).await;
-        assert_eq!(answer, Err(LocalCallError::TimedOut));
+        let result = world.host.call(&name("slow"), Epoch(1), hang).await;
+        assert_eq!(result, Err(LocalCallError::TimedOut));
     }
 
     assert_eq!(world.call("slow", "echo", "").await, Err(LocalCallError::Busy));
-    assert_eq!(world.ask("quick", "echo", "1").await, 1);
+    assert_eq!(world.call_json("quick", "echo", "1").await, 1);
 }
 
-/// The other calls were not begun, and can go to the next instance. The program crashes, or is
-/// killed at its timeout.
+/// The program crashes, or is killed at its timeout, while it handles one call. The other calls
+/// were not begun, and can go to the next instance.
 #[tokio::test]
 async fn only_the_message_that_ended_the_agent_is_charged_for_it() {
     let limit_ms = 300;
@@ -521,16 +529,16 @@ async fn only_the_message_that_ended_the_agent_is_charged_for_it() {
         let (fatal, others) = tokio::join!(fatal, others);
 
         assert_eq!(fatal, Err(LocalCallError::Crashed));
-        assert!(others.iter().all(|other| *other == Err(LocalCallError::Stopping)), "{others:?}");
+        assert!(others.iter().all(|result| *result == Err(LocalCallError::Stopping)), "{others:?}");
         let exit = world.exit().await;
         assert_eq!((exit.reason, exit.handling), (reason, true));
     }
 }
 
-/// At the deadline, a call that the agent has not begun is withdrawn. One that it has begun is
-/// awaited.
+/// At the deadline, a call that the agent has not begun is withdrawn, but a call that it has begun
+/// is awaited.
 #[tokio::test]
-async fn deadline_may_apply_to_the_start_only() {
+async fn deadline_can_limit_only_the_wait_for_the_agent_to_begin() {
     let mut world = World::new();
     world.run(&python("greeter")).await;
     let agent = name("greeter");
@@ -545,23 +553,23 @@ async fn deadline_may_apply_to_the_start_only() {
     let (first, second) = tokio::join!(first, call("keep", "2"));
 
     assert_eq!((&first.unwrap()[..], second), (&b"600"[..], Err(LocalCallError::Busy)));
-    assert_eq!(world.ask("greeter", "kept", "").await, serde_json::json!([]));
+    assert_eq!(world.call_json("greeter", "kept", "").await, serde_json::json!([]));
 }
 
 #[tokio::test]
 async fn everything_written_is_in_the_log() {
     let mut world = World::new();
     world.run(&python("greeter")).await;
-    world.ask("greeter", "complain", r#"{"text": "on stderr"}"#).await;
-    world.ask("greeter", "log", r#"{"text": "one\ntwo"}"#).await;
-    world.ask("greeter", "ask", "").await;
+    world.call_json("greeter", "complain", r#"{"text": "on stderr"}"#).await;
+    world.call_json("greeter", "log", r#"{"text": "one\ntwo"}"#).await;
+    world.call_json("greeter", "ask", "").await;
     let long = "x".repeat(10_000);
-    world.ask("greeter", "complain", &format!(r#"{{"text": "{long}"}}"#)).await;
+    world.call_json("greeter", "complain", &format!(r#"{{"text": "{long}"}}"#)).await;
 
-    let has =
+    let has_logged =
         |world: &World, text: &str| world.log("greeter").iter().any(|line| line.contains(text));
-    eventually("the long line is there", || has(&world, "xxxx")).await;
-    eventually("the refusal came", || has(&world, "\"id\":\"mine\"")).await;
+    eventually("the long line is there", || has_logged(&world, "xxxx")).await;
+    eventually("the refusal came", || has_logged(&world, "\"id\":\"mine\"")).await;
     let lines = world.host.logs().recent(&name("greeter"), 100);
     let stream = |text: &str| lines.iter().find(|line| line.text == text).unwrap().stream;
     assert_eq!(stream("on stderr"), LogStream::Stderr);
@@ -569,15 +577,15 @@ async fn everything_written_is_in_the_log() {
     assert_eq!(lines[0].stream, LogStream::Host);
     assert_eq!(lines.iter().map(|line| line.text.len()).max(), Some(4_096));
     assert!(lines.iter().all(|line| line.at.0 > 0));
-    // Without a line end, as a progress bar.
-    world.ask("greeter", "progress", r#"{"text": "10%\r20%\r"}"#).await;
+    // Output that ends with a carriage return, as that of a progress bar, is logged too.
+    world.call_json("greeter", "progress", r#"{"text": "10%\r20%\r"}"#).await;
     eventually("the progress is shown", || {
         world.log("greeter").last().is_some_and(|line| line == "20%")
     })
     .await;
-    world.stop("greeter", PATIENCE);
+    world.stop("greeter", WAIT_TIMEOUT);
     world.exit().await;
-    assert!(has(&world, "on stderr"), "the log outlives the agent");
+    assert!(has_logged(&world, "on stderr"), "the log outlives the agent");
 }
 
 #[tokio::test]
@@ -585,17 +593,17 @@ async fn node_answers_requests_of_an_agent() {
     let mut world = World::new();
     world.run(&python("greeter")).await;
 
-    world.ask("greeter", "ask_echo", r#"{"times": 3}"#).await;
-    world.ask("greeter", "ask", "").await;
+    world.call_json("greeter", "ask_echo", r#"{"times": 3}"#).await;
+    world.call_json("greeter", "ask", "").await;
 
-    let has =
+    let has_logged =
         |world: &World, text: &str| world.log("greeter").iter().any(|line| line.contains(text));
     for number in 0..3 {
-        let answer = format!(r#""result":["greeter",{{"a": {number}}}],"id":{number}"#);
-        eventually("the answer came", || has(&world, &answer)).await;
+        let response = format!(r#""result":["greeter",{{"a": {number}}}],"id":{number}"#);
+        eventually("the answer came", || has_logged(&world, &response)).await;
     }
-    let unknown = "the node has no method whatever";
-    eventually("what the node does not know is refused", || has(&world, unknown)).await;
+    let refusal = "the node has no method whatever";
+    eventually("what the node does not know is refused", || has_logged(&world, refusal)).await;
 }
 
 #[tokio::test]
@@ -623,14 +631,14 @@ fn script(agent: &str, text: &str, files: &[(&str, &str)]) -> AgentSpec {
 
 /// Servers at the same port, which end only when they are killed.
 fn stubborn_servers(agents: [&str; 2]) -> [AgentSpec; 2] {
-    let free = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+    let free_port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
     // A signal that the shell ignores is also ignored by the program that it executes.
     let server = "trap '' TERM; exec python3 -m http.server $PORT --bind 127.0.0.1";
     agents.map(|agent| {
         let mut spec = program(agent, &["sh", "-c", server], &[]);
         let Runtime::Program(Program { stdio, .. }) = &mut spec.runtime else { panic!() };
         *stdio = Stdio::Log;
-        AgentSpec { ports: vec![Port { number: Some(free), ..Port::default() }], ..spec }
+        AgentSpec { ports: vec![Port { number: Some(free_port), ..Port::default() }], ..spec }
     })
 }
 

@@ -28,8 +28,9 @@ use tokio::{
 };
 
 /// Timeout of every wait, with a margin for a busy machine.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
+pub(crate) const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
+/// Host under test, with its events and its temporary folder.
 pub(crate) struct World {
     pub(crate) host: Host,
     pub(crate) events: mpsc::Receiver<HostEvent>,
@@ -55,7 +56,7 @@ impl World {
     }
 
     pub(crate) async fn event(&mut self) -> HostEvent {
-        timeout(PATIENCE, self.events.recv()).await.unwrap().unwrap()
+        timeout(WAIT_TIMEOUT, self.events.recv()).await.unwrap().unwrap()
     }
 
     pub(crate) async fn exit(&mut self) -> AgentExit {
@@ -69,12 +70,17 @@ impl World {
         }
     }
 
-    pub(crate) async fn call(&self, agent: &str, method: &str, params: &str) -> Answer {
+    pub(crate) async fn call(&self, agent: &str, method: &str, params: &str) -> CallResult {
         call(&self.host, agent, method, params).await
     }
 
     /// Returns the result of a call that must succeed.
-    pub(crate) async fn ask(&self, agent: &str, method: &str, params: &str) -> serde_json::Value {
+    pub(crate) async fn call_json(
+        &self,
+        agent: &str,
+        method: &str,
+        params: &str,
+    ) -> serde_json::Value {
         serde_json::from_str(&self.call(agent, method, params).await.unwrap()).unwrap()
     }
 
@@ -88,18 +94,18 @@ impl World {
 }
 
 impl Drop for World {
-    /// Ends the writer of the logs, which would create the folder again.
+    /// Closes the log writer, which would otherwise recreate the deleted folder.
     fn drop(&mut self) {
         self.host.logs().close();
     }
 }
 
-pub(crate) type Answer = Result<String, LocalCallError>;
+pub(crate) type CallResult = Result<String, LocalCallError>;
 
-pub(crate) async fn call(host: &Host, agent: &str, method: &str, params: &str) -> Answer {
-    let call = request(method, params, PATIENCE);
-    let answer = host.call(&name(agent), Epoch(1), call).await?;
-    Ok(String::from_utf8(answer.to_vec()).unwrap())
+pub(crate) async fn call(host: &Host, agent: &str, method: &str, params: &str) -> CallResult {
+    let call = request(method, params, WAIT_TIMEOUT);
+    let response = host.call(&name(agent), Epoch(1), call).await?;
+    Ok(String::from_utf8(response.to_vec()).unwrap())
 }
 
 pub(crate) fn request(method: &str, params: &str, wait: Duration) -> LocalCall {
@@ -136,17 +142,17 @@ impl NodeApi for Echo {
         params: Bytes,
         _: Option<TraceContext>,
     ) -> BoxFuture<'_, NodeApiResult> {
-        let asked = match method {
+        let result = match method {
             "echo" => {
                 let params = String::from_utf8(params.to_vec()).unwrap();
                 Ok(format!(r#"["{}",{params}]"#, agent.name).into())
             }
             _ => Err(NodeApiError::unknown(method)),
         };
-        Box::pin(async move { asked })
+        Box::pin(async move { result })
     }
 
-    /// Knows one secret.
+    /// Provides only the secret `API_TOKEN`.
     fn secrets(&self, names: Vec<SecretName>) -> BoxFuture<'_, Result<AgentSecrets, String>> {
         let value = |name: SecretName| {
             if name.as_str() == "API_TOKEN" {
@@ -155,15 +161,15 @@ impl NodeApi for Echo {
                 Err(format!("{name} is not known"))
             }
         };
-        let found: Result<AgentSecrets, String> = names.into_iter().map(value).collect();
-        Box::pin(async move { found })
+        let result: Result<AgentSecrets, String> = names.into_iter().map(value).collect();
+        Box::pin(async move { result })
     }
 
     fn newest_data(&self, _: Name) -> BoxFuture<'_, Option<DataStart>> {
         Box::pin(async { None })
     }
 
-    /// Every snapshot is available.
+    /// Pretends that every snapshot is available.
     fn fetch(
         &self,
         _: ContentId,
@@ -188,7 +194,7 @@ pub(crate) fn builtin(agent: &str, builtin: Builtin) -> AgentSpec {
     spec(agent, Runtime::Builtin { agent: builtin })
 }
 
-/// The agent of `agent.py`.
+/// Returns the specification of an agent that runs `agent.py`.
 pub(crate) fn python(agent: &str) -> AgentSpec {
     program(agent, &["python3", "agent.py"], &[("agent.py", include_str!("agent.py"))])
 }
@@ -225,14 +231,14 @@ pub(crate) fn is_running(pid: u64) -> bool {
     !result.trim().is_empty() && !result.starts_with('Z')
 }
 
-pub(crate) async fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
-    let deadline = Instant::now() + PATIENCE;
-    while !holds() {
-        assert!(Instant::now() < deadline, "never: {what}");
+pub(crate) async fn eventually(description: &str, mut condition: impl FnMut() -> bool) {
+    let deadline = Instant::now() + WAIT_TIMEOUT;
+    while !condition() {
+        assert!(Instant::now() < deadline, "never: {description}");
         tokio::time::sleep(Duration::from_millis(5)).await;
     }
 }
 
-pub(crate) fn clean(reason: &ExitReason) -> bool {
+pub(crate) fn is_clean_stop(reason: &ExitReason) -> bool {
     *reason == ExitReason::Stopped
 }

@@ -18,17 +18,17 @@ use covey_types::{
     certificate::Role,
     event::EventKind,
 };
-use support::{Site, call, counter, echo, join, name, until};
+use support::{Site, call, counter, echo, join, name, wait_until};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn lone_node_runs_an_agent_and_answers_for_it() {
     let site = Site::new();
     let node = site.start("a").await;
 
-    let started = node.command(node.id(), echo("hello")).await;
+    let outcome = node.command(node.id(), echo("hello")).await;
     let reply = node.call(call("hello", "echo", r#"{"n":1}"#)).await.unwrap();
 
-    assert_eq!(started, Ok(CommandOutcome::Done));
+    assert_eq!(outcome, Ok(CommandOutcome::Done));
     assert_eq!((&reply.value[..], reply.node), (&br#"{"n":1}"#[..], node.id()));
     node.stop("test").await;
 }
@@ -43,9 +43,9 @@ async fn burst_of_agents_starts_completely() {
     let outcomes = futures::future::join_all(commands).await;
 
     assert!(outcomes.iter().all(|outcome| *outcome == Ok(CommandOutcome::Done)));
-    until(&node, |views| {
-        let running = |agent: &AgentView| agent.phase == Some(AgentPhase::Running);
-        views.agents.iter().filter(|agent| running(agent)).count() == AGENTS
+    wait_until(&node, |views| {
+        let is_running = |agent: &AgentView| agent.phase == Some(AgentPhase::Running);
+        views.agents.iter().filter(|agent| is_running(agent)).count() == AGENTS
     })
     .await;
     node.stop("test").await;
@@ -70,7 +70,7 @@ async fn call_to_a_stopped_agent_reports_it() {
     node.call(call("hello", "echo", "1")).await.unwrap();
 
     node.command(node.id(), Command::StopAgent { name: name("hello") }).await.unwrap();
-    until(&node, |views| views.agents.iter().all(|agent| agent.phase.is_none())).await;
+    wait_until(&node, |views| views.agents.iter().all(|agent| agent.phase.is_none())).await;
 
     let error = node.call(call("hello", "echo", "1")).await.unwrap_err();
     assert_eq!(error, AgentCallError::Stopped { name: name("hello") });
@@ -123,10 +123,10 @@ async fn second_instance_reports_the_holder_of_the_folder() {
     let site = Site::new();
     let node = site.start("a").await;
 
-    let refused = covey_node::start(site.options("a")).await;
+    let result = covey_node::start(site.options("a")).await;
 
     let pid = std::process::id();
-    let Err(StartError::Locked { holder, .. }) = refused else { panic!("{refused:?}") };
+    let Err(StartError::Locked { holder, .. }) = result else { panic!("{result:?}") };
     assert_eq!((holder.pid, holder.remote_machine()), (Some(pid), None));
     node.stop("test").await;
 }
@@ -138,14 +138,14 @@ async fn damaged_identity_keeps_a_node_from_starting() {
     let identity = site.options("a").path("identity");
     std::fs::write(&identity, b"not a key").unwrap();
 
-    let refused = covey_node::start(site.options("a")).await;
+    let result = covey_node::start(site.options("a")).await;
 
-    assert!(matches!(refused, Err(StartError::Identity(_))));
+    assert!(matches!(result, Err(StartError::Identity(_))));
     assert_eq!(std::fs::read(&identity).unwrap(), b"not a key");
 }
 
-/// Follows the advice of the doctor for a copied data folder, and of the error for a damaged
-/// identity.
+/// Discards the identity, as the doctor advises for a copied data folder, and as the error for a
+/// damaged identity does.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn node_without_its_identity_file_gets_a_new_identity() {
     let site = Site::new();
@@ -186,13 +186,13 @@ async fn call_that_waits_ends_when_the_node_stops() {
     node.command(node.id(), echo("hello")).await.unwrap();
     node.call(call("hello", "echo", "1")).await.unwrap();
     let caller = node.clone();
-    let waiting =
+    let pending_call =
         tokio::spawn(async move { caller.call(call("hello", "sleep", r#"{"ms":60000}"#)).await });
     tokio::task::yield_now().await;
 
     node.kill().await;
 
-    let error = waiting.await.unwrap().unwrap_err();
+    let error = pending_call.await.unwrap().unwrap_err();
     assert!(
         matches!(error, AgentCallError::Crashed { .. } | AgentCallError::NodeStopped),
         "{error}"
@@ -207,7 +207,7 @@ async fn two_nodes_meet_pair_and_call_each_other() {
 
     join(&b, &a, Role::Operator).await;
     a.command(a.id(), echo("hello")).await.unwrap();
-    until(&b, |views| !views.agents.is_empty()).await;
+    wait_until(&b, |views| !views.agents.is_empty()).await;
 
     let from_a = a.call(call("hello", "echo", "[1]")).await.unwrap();
     let from_b = b.call(call("hello", "echo", "[2]")).await.unwrap();
@@ -226,7 +226,7 @@ async fn agent_answers_elsewhere_after_its_node_was_killed() {
     let [a, b, c] = &nodes;
     join(b, a, Role::Operator).await;
     join(c, a, Role::Operator).await;
-    until(b, |views| alive(views) == 3).await;
+    wait_until(b, |views| alive_count(views) == 3).await;
     let start = Command::StartAgent {
         spec: Box::new(support::builtin("hello", Builtin::Echo)),
         pin: Some(c.id()),
@@ -234,21 +234,21 @@ async fn agent_answers_elsewhere_after_its_node_was_killed() {
     };
     a.command(a.id(), start).await.unwrap();
     for node in [a, b] {
-        until(node, |views| views.agents.iter().any(|agent| agent.node == Some(c.id()))).await;
+        wait_until(node, |views| views.agents.iter().any(|agent| agent.node == Some(c.id()))).await;
     }
     a.command(a.id(), Command::MoveAgent { name: name("hello"), to: None }).await.unwrap();
-    until(b, |views| views.agents.iter().any(|agent| agent.pin.is_none())).await;
+    wait_until(b, |views| views.agents.iter().any(|agent| agent.pin.is_none())).await;
 
     c.kill().await;
 
     for node in [a, b] {
         // A call would be lost on a connection whose closing is not detected yet.
-        until(node, |views| alive(views) == 2).await;
+        wait_until(node, |views| alive_count(views) == 2).await;
         let reply = node.call(call("hello", "echo", "7")).await.unwrap();
         assert_ne!(reply.node, c.id());
     }
-    let running = |agent: &AgentView| agent.phase == Some(AgentPhase::Running);
-    assert!(a.view_now().await.unwrap().agents.iter().all(running));
+    let is_running = |agent: &AgentView| agent.phase == Some(AgentPhase::Running);
+    assert!(a.view_now().await.unwrap().agents.iter().all(is_running));
     a.stop("test").await;
     b.stop("test").await;
 }
@@ -262,8 +262,10 @@ async fn node_that_leaves_hands_its_agents_over() {
     for n in 0..10 {
         a.command(a.id(), echo(&format!("agent-{n}"))).await.unwrap();
     }
-    until(&a, |views| views.agents.iter().all(|agent| agent.phase == Some(AgentPhase::Running)))
-        .await;
+    wait_until(&a, |views| {
+        views.agents.iter().all(|agent| agent.phase == Some(AgentPhase::Running))
+    })
+    .await;
 
     b.stop("test").await;
 
@@ -271,7 +273,7 @@ async fn node_that_leaves_hands_its_agents_over() {
         let reply = a.call(call(&format!("agent-{n}"), "echo", "1")).await.unwrap();
         assert_eq!(reply.node, a.id());
     }
-    until(&a, |views| views.nodes.iter().any(|node| node.state == NodeState::Left)).await;
+    wait_until(&a, |views| views.nodes.iter().any(|node| node.state == NodeState::Left)).await;
     a.stop("test").await;
 }
 
@@ -282,7 +284,7 @@ async fn members_reconnect_after_a_full_shutdown() {
     let b = site.start("b").await;
     join(&b, &a, Role::Operator).await;
     b.command(b.id(), echo("hello")).await.unwrap();
-    until(&a, |views| views.agents.len() == 1).await;
+    wait_until(&a, |views| views.agents.len() == 1).await;
     a.stop("test").await;
     b.stop("test").await;
 
@@ -290,7 +292,7 @@ async fn members_reconnect_after_a_full_shutdown() {
     let b = site.start("b").await;
 
     for node in [&a, &b] {
-        until(node, |views| alive(views) == 2).await;
+        wait_until(node, |views| alive_count(views) == 2).await;
         node.call(call("hello", "echo", "1")).await.unwrap();
     }
     a.stop("test").await;
@@ -307,12 +309,12 @@ async fn join_key_admits_without_a_person() {
         site.start_with("b", |options| options.join_key = Some(SecretText(key.to_owned()))).await;
 
     for node in [&a, &b] {
-        until(node, |views| alive(views) == 2).await;
+        wait_until(node, |views| alive_count(views) == 2).await;
     }
     a.stop("test").await;
     b.stop("test").await;
 }
 
-fn alive(views: &covey_node::Views) -> usize {
+fn alive_count(views: &covey_node::Views) -> usize {
     views.nodes.iter().filter(|node| node.state == NodeState::Alive).count()
 }

@@ -15,14 +15,14 @@ use tokio::time::timeout;
 use tracing_subscriber::EnvFilter;
 
 /// Timeout of every wait. Most steps take milliseconds, but the machine may be busy.
-const PATIENCE: Duration = Duration::from_secs(30);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The folders of the nodes of one test.
+/// Temporary folder that holds the data folders of the nodes of one test.
 pub(crate) struct Site(TempDir);
 
 impl Site {
     pub(crate) fn new() -> Self {
-        // Another test of this process may have set it.
+        // `try_init` fails if another test of this process has installed the subscriber already.
         let logs = tracing_subscriber::fmt().with_test_writer();
         drop(logs.with_env_filter(EnvFilter::from_default_env()).try_init());
         Self(tempfile::tempdir().unwrap())
@@ -46,44 +46,58 @@ impl Site {
     pub(crate) async fn start_with(
         &self,
         node: &str,
-        set: impl Fn(&mut StartOptions),
+        configure: impl Fn(&mut StartOptions),
     ) -> NodeHandle {
         let mut options = self.options(node);
-        set(&mut options);
+        configure(&mut options);
         covey_node::start(options).await.unwrap()
     }
 }
 
 /// Pairs two nodes: `joiner` sends a request, and `host` compares the codes and accepts.
 pub(crate) async fn join(joiner: &NodeHandle, host: &NodeHandle, role: Role) {
-    until(joiner, |views| views.pairing.nearby.iter().any(|near| near.node == host.id())).await;
+    wait_until(joiner, |views| {
+        views.pairing.nearby.iter().any(|candidate| candidate.node == host.id())
+    })
+    .await;
     joiner.command(joiner.id(), Command::Ask { peer: host.id() }).await.unwrap();
-    let asked = until(host, |views| views.pairing.requests.iter().any(|r| r.node == joiner.id()));
-    let asked = asked.await;
-    let shown = until(joiner, |views| {
-        views.pairing.own_request.as_ref().is_some_and(|ask| ask.phase == OwnRequestPhase::Waiting)
+    let host_views =
+        wait_until(host, |views| views.pairing.requests.iter().any(|r| r.node == joiner.id()));
+    let host_views = host_views.await;
+    let joiner_views = wait_until(joiner, |views| {
+        views
+            .pairing
+            .own_request
+            .as_ref()
+            .is_some_and(|request| request.phase == OwnRequestPhase::Waiting)
     });
-    let shown = shown.await.pairing.own_request.clone().unwrap();
-    let request = asked.pairing.requests.iter().find(|r| r.node == joiner.id()).unwrap();
-    assert_eq!(Some(&request.digits), shown.digits.as_ref());
-    assert_eq!(request.words, shown.words);
+    let own_request = joiner_views.await.pairing.own_request.clone().unwrap();
+    let request = host_views.pairing.requests.iter().find(|r| r.node == joiner.id()).unwrap();
+    assert_eq!(Some(&request.digits), own_request.digits.as_ref());
+    assert_eq!(request.words, own_request.words);
     host.command(host.id(), Command::Accept { node: joiner.id(), role }).await.unwrap();
-    for (node, other) in [(joiner, host), (host, joiner)] {
-        until(node, |views| {
-            views.nodes.iter().any(|seen| seen.id == other.id() && seen.state == NodeState::Alive)
+    for (node, peer) in [(joiner, host), (host, joiner)] {
+        wait_until(node, |views| {
+            views
+                .nodes
+                .iter()
+                .any(|member| member.id == peer.id() && member.state == NodeState::Alive)
         })
         .await;
     }
 }
 
-/// Waits until the views of a node are as wanted.
-pub(crate) async fn until(node: &NodeHandle, wanted: impl Fn(&Views) -> bool) -> Arc<Views> {
+/// Waits until the views of a node satisfy `condition`, and returns them.
+pub(crate) async fn wait_until(
+    node: &NodeHandle,
+    condition: impl Fn(&Views) -> bool,
+) -> Arc<Views> {
     let mut views = node.views();
-    let seen = timeout(PATIENCE, views.wait_for(|views| wanted(views))).await;
-    if let Ok(seen) = seen {
-        return Arc::clone(&seen.unwrap());
+    let result = timeout(WAIT_TIMEOUT, views.wait_for(|views| condition(views))).await;
+    if let Ok(result) = result {
+        return Arc::clone(&result.unwrap());
     }
-    panic!("not within {PATIENCE:?}; {:#?}", node.view_now().await);
+    panic!("not within {WAIT_TIMEOUT:?}; {:#?}", node.view_now().await);
 }
 
 pub(crate) fn builtin(agent: &str, kind: Builtin) -> AgentSpec {

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-/// Checksum, and the contribution of each part of the store.
+/// Checksum of a store: the wrapping sum of the hashes of its entries and metadata values.
 #[derive(Clone, Debug, Default)]
 pub(super) struct StoreChecksum {
     total: u64,
@@ -15,22 +15,22 @@ pub(super) struct StoreChecksum {
 
 impl StoreChecksum {
     /// Records an entry that was written, or removed if `bytes` is `None`.
-    pub(super) fn entry(&mut self, index: u64, bytes: Option<&[u8]>) {
-        let before = match bytes.map(|bytes| hash(&index.to_be_bytes(), bytes)) {
+    pub(super) fn record_entry(&mut self, index: u64, bytes: Option<&[u8]>) {
+        let old_hash = match bytes.map(|bytes| hash(&index.to_be_bytes(), bytes)) {
             Some(hash) => {
                 self.total = self.total.wrapping_add(hash);
                 self.entries.insert(index, hash)
             }
             None => self.entries.remove(&index),
         };
-        self.total = self.total.wrapping_sub(before.unwrap_or(0));
+        self.total = self.total.wrapping_sub(old_hash.unwrap_or(0));
     }
 
-    /// Records a fact that was written.
-    pub(super) fn meta(&mut self, key: &[u8], bytes: &[u8]) {
+    /// Records a metadata value that was written.
+    pub(super) fn record_meta(&mut self, key: &[u8], bytes: &[u8]) {
         let hash = hash(key, bytes);
-        let before = self.meta.insert(key.into(), hash);
-        self.total = self.total.wrapping_add(hash).wrapping_sub(before.unwrap_or(0));
+        let old_hash = self.meta.insert(key.into(), hash);
+        self.total = self.total.wrapping_add(hash).wrapping_sub(old_hash.unwrap_or(0));
     }
 
     /// Checksum of all parts.

@@ -7,8 +7,10 @@ use tokio::sync::Notify;
 
 use super::{LogJob, LogWrite};
 
-/// Durable part of the log. Waiters wake in order, so that equal runs are equal; a `watch` wakes
-/// them at random.
+/// Durable part of the log.
+///
+/// `Notify` wakes the waiters in order, which keeps simulated runs reproducible; a `watch` channel
+/// would wake them in random order.
 #[derive(Debug)]
 pub(super) struct DurableLog {
     end: Mutex<DurableEnd>,
@@ -38,9 +40,9 @@ impl DurableLog {
     }
 
     /// Records a durable batch.
-    pub(super) fn count(&self, batch: &[LogJob]) {
+    pub(super) fn record_batch(&self, batch: &[LogJob]) {
         let mut end = self.end.lock();
-        batch.iter().for_each(|job| end.count(job));
+        batch.iter().for_each(|job| end.record_job(job));
         drop(end);
         self.changed.notify_waiters();
     }
@@ -51,14 +53,17 @@ impl DurableLog {
         self.changed.notify_waiters();
     }
 
-    /// Waits until the durable end satisfies `far`.
-    pub(super) async fn wait_for(&self, far: impl Fn(&DurableEnd) -> bool) -> io::Result<()> {
+    /// Waits until the durable end satisfies `is_reached`.
+    pub(super) async fn wait_for(
+        &self,
+        is_reached: impl Fn(&DurableEnd) -> bool,
+    ) -> io::Result<()> {
         loop {
             let mut changed = pin!(self.changed.notified());
             changed.as_mut().enable();
             {
                 let end = self.end.lock();
-                if far(&end) {
+                if is_reached(&end) {
                     return Ok(());
                 }
                 end.check()?;
@@ -73,7 +78,8 @@ impl DurableEnd {
         self.fault.as_ref().map_or(Ok(()), |reason| Err(io::Error::other(reason.clone())))
     }
 
-    fn count(&mut self, job: &LogJob) {
+    fn record_job(&mut self, job: &LogJob) {
+        // Only appends have no reply channel.
         self.appended += u64::from(job.reply.is_none());
         for write in &job.writes {
             match write {

@@ -1,8 +1,8 @@
-//! Note beside a store: its Raft id, and the least number of its commits.
+//! Header file beside a store: the store's Raft id, and a lower bound of its number of commits.
 //!
-//! Without the note, an emptied store would look new, and a truncated journal like that of a
-//! process that ended earlier. The note follows the commits by some seconds: a crash can lose only
-//! the commits of that time unnoticed.
+//! Without the header, an emptied store would look new, and a truncated journal would look like
+//! that of a process that ended earlier. The header is written some seconds after a commit, so only
+//! the loss of the commits of those seconds can go unnoticed.
 
 use std::{
     fs,
@@ -20,32 +20,32 @@ use tokio::{
 
 use crate::types::RaftId;
 
-/// Delay between a commit and its note, which includes the commits in between.
-const DELAY: Duration = Duration::from_secs(5);
+/// Delay between a commit and the write of the header, which also covers the commits in between.
+const WRITE_DELAY: Duration = Duration::from_secs(5);
 
 /// Expected state of a store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct StoreHeader {
     pub(super) id: RaftId,
-    /// Least number of commits.
+    /// Lower bound of the number of commits.
     pub(super) commits: u64,
 }
 
-/// Note of an open store.
+/// Header file of an open store.
 #[derive(Debug)]
 pub(super) struct OpenStoreHeader {
     path: PathBuf,
     /// Time and content of the next write.
-    next: Option<(Instant, StoreHeader)>,
+    next_write: Option<(Instant, StoreHeader)>,
 }
 
 impl OpenStoreHeader {
-    /// Returns the note of the store in the folder `path`.
+    /// Returns the header file of the store in the folder `path`.
     pub(super) fn for_store(path: &Path) -> Self {
-        Self { path: header_path(path), next: None }
+        Self { path: header_path(path), next_write: None }
     }
 
-    /// Reads the note; `None` if there is no file. Older notes lack the number of commits.
+    /// Reads the header; `None` if there is no file. Older headers lack the number of commits.
     pub(super) fn read(&self) -> io::Result<Option<StoreHeader>> {
         let bytes = match fs::read(&self.path) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
@@ -57,32 +57,32 @@ impl OpenStoreHeader {
         Ok(Some(StoreHeader { id, commits }))
     }
 
-    /// Writes the note, and returns once it is on disk.
-    pub(super) fn write(&self, noted: StoreHeader) -> io::Result<()> {
-        write(&self.path, noted)
+    /// Writes the header, and returns once it is on disk.
+    pub(super) fn write(&self, header: StoreHeader) -> io::Result<()> {
+        write(&self.path, header)
     }
 
-    /// Schedules the note of a durable commit.
-    pub(super) fn committed(&mut self, noted: StoreHeader) {
-        let at = self.next.map_or_else(|| Instant::now() + DELAY, |(at, _)| at);
-        self.next = Some((at, noted));
+    /// Schedules a write of the header after a durable commit.
+    pub(super) fn schedule_write(&mut self, header: StoreHeader) {
+        let at = self.next_write.map_or_else(|| Instant::now() + WRITE_DELAY, |(at, _)| at);
+        self.next_write = Some((at, header));
     }
 
-    /// Waits until the note is due.
-    pub(super) async fn is_due(&self) {
-        match self.next {
+    /// Waits until the scheduled write is due.
+    pub(super) async fn wait_until_due(&self) {
+        match self.next_write {
             Some((at, _)) => sleep_until(at).await,
             None => pending().await,
         }
     }
 
-    /// Writes the note if commits followed the last write. After a failure, the next commit
-    /// schedules the note again: the store itself reports faults of the disk.
-    pub(super) async fn follow(&mut self) {
-        let Some((_, noted)) = self.next.take() else { return };
+    /// Performs the scheduled write, if any. A failure is only logged: the next commit schedules
+    /// another write, and the store itself reports faults of the disk.
+    pub(super) async fn flush(&mut self) {
+        let Some((_, header)) = self.next_write.take() else { return };
         let path = self.path.clone();
-        let written = spawn_blocking(move || write(&path, noted)).await;
-        if let Err(error) = written.map_err(io::Error::other).flatten() {
+        let result = spawn_blocking(move || write(&path, header)).await;
+        if let Err(error) = result.map_err(io::Error::other).flatten() {
             tracing::debug!(%error, "it is not noted how far the group's store is");
         }
     }
@@ -92,7 +92,7 @@ fn write(path: &Path, StoreHeader { id, commits }: StoreHeader) -> io::Result<()
     volume::replace(path, [id, commits].map(u64::to_be_bytes).as_flattened())
 }
 
-/// Path of a store's note.
+/// Path of a store's header file.
 pub(super) fn header_path(path: &Path) -> PathBuf {
     path.with_extension("number")
 }

@@ -11,19 +11,19 @@ use std::{
     path::Path,
 };
 
-/// First bytes of the entries in a journal of fjall 3.
+/// Tags that open the records in a journal of fjall 3.
 const START: u8 = 1;
 const ITEM: u8 = 2;
 const END: u8 = 3;
 const CLEAR: u8 = 4;
-/// Last of the value types: values and two kinds of tombstones.
+/// Highest value type that fjall writes; the lower ones are the value and the plain tombstone.
 const WEAK_TOMBSTONE: u8 = 2;
-/// Mark of an uncompressed value.
-const NONE: u8 = 0;
+/// Compression type of an uncompressed value.
+const NO_COMPRESSION: u8 = 0;
 /// End of each commit, after a checksum of eight bytes.
 const TRAILER: &[u8; 4] = b"FJL\x03";
-const CHECKSUM: usize = 8;
-/// Bytes per read beyond the readable part: most of a journal is a hole.
+const CHECKSUM_LEN: usize = 8;
+/// Bytes per read when scanning past the readable part. Most of a journal is a sparse hole.
 const CHUNK_SIZE: usize = 64 * 1024;
 
 /// Returns `true` if a journal in `folder` contains commits beyond its readable part.
@@ -40,9 +40,9 @@ pub(super) fn is_damaged(folder: &Path) -> io::Result<bool> {
             if journal.get_ref().metadata()?.len() == 0 {
                 return Ok(true);
             }
-            let Some(end) = end(&mut journal)? else { return Ok(true) };
+            let Some(end) = readable_end(&mut journal)? else { return Ok(true) };
             journal.seek(SeekFrom::Start(end))?;
-            if has_more(&mut journal)? {
+            if has_later_commit(&mut journal)? {
                 return Ok(true);
             }
         }
@@ -51,11 +51,11 @@ pub(super) fn is_damaged(folder: &Path) -> io::Result<bool> {
 }
 
 /// Returns the end of the last readable commit; `None` if the commit numbers do not grow.
-fn end(journal: &mut BufReader<File>) -> io::Result<Option<u64>> {
+fn readable_end(journal: &mut BufReader<File>) -> io::Result<Option<u64>> {
     let mut last = None;
     let mut end = 0;
     loop {
-        match commit(journal) {
+        match read_commit(journal) {
             Ok(Some(number)) if last.is_none_or(|last| number > last) => {
                 (last, end) = (Some(number), journal.stream_position()?);
             }
@@ -69,63 +69,71 @@ fn end(journal: &mut BufReader<File>) -> io::Result<Option<u64>> {
 
 /// Returns the number of the next commit; `None` if the bytes are no commit. fjall verifies the
 /// checksum.
-fn commit(journal: &mut impl Read) -> io::Result<Option<u64>> {
-    let [START] = bytes(journal)? else { return Ok(None) };
-    let items = u32::from_le_bytes(bytes(journal)?);
-    let number = u64::from_le_bytes(bytes(journal)?);
+fn read_commit(journal: &mut impl Read) -> io::Result<Option<u64>> {
+    let [START] = read_array(journal)? else { return Ok(None) };
+    let items = u32::from_le_bytes(read_array(journal)?);
+    let number = u64::from_le_bytes(read_array(journal)?);
     for _ in 0..items {
-        match bytes(journal)? {
+        match read_array(journal)? {
             [ITEM] => {
-                let [kind, compression] = bytes(journal)?;
-                // The keyspace.
-                let [..] = bytes::<8>(journal)?;
-                let key = u16::from_le_bytes(bytes(journal)?);
-                let whole = u32::from_le_bytes(bytes(journal)?);
-                let value = u32::from_le_bytes(bytes(journal)?);
-                if kind > WEAK_TOMBSTONE || compression != NONE || value != whole {
+                let [kind, compression] = read_array(journal)?;
+                // Skips the id of the keyspace.
+                let [..] = read_array::<8>(journal)?;
+                let key_len = u16::from_le_bytes(read_array(journal)?);
+                let uncompressed_len = u32::from_le_bytes(read_array(journal)?);
+                let stored_len = u32::from_le_bytes(read_array(journal)?);
+                if kind > WEAK_TOMBSTONE
+                    || compression != NO_COMPRESSION
+                    || stored_len != uncompressed_len
+                {
                     return Ok(None);
                 }
-                let length = u64::from(key) + u64::from(value);
+                let length = u64::from(key_len) + u64::from(stored_len);
                 if io::copy(&mut journal.take(length), &mut io::sink())? < length {
                     return Ok(None);
                 }
             }
             [CLEAR] => {
-                let [..] = bytes::<8>(journal)?;
+                let [..] = read_array::<8>(journal)?;
             }
             [_] => return Ok(None),
         }
     }
-    let [END] = bytes(journal)? else { return Ok(None) };
-    let [..] = bytes::<CHECKSUM>(journal)?;
-    Ok((bytes(journal)? == *TRAILER).then_some(number))
+    let [END] = read_array(journal)? else { return Ok(None) };
+    let [..] = read_array::<CHECKSUM_LEN>(journal)?;
+    Ok((read_array(journal)? == *TRAILER).then_some(number))
 }
 
-fn bytes<const N: usize>(journal: &mut impl Read) -> io::Result<[u8; N]> {
+fn read_array<const N: usize>(journal: &mut impl Read) -> io::Result<[u8; N]> {
     let mut bytes = [0; N];
     journal.read_exact(&mut bytes)?;
     Ok(bytes)
 }
 
-/// Returns `true` if the end of a commit and the start of another follow.
-fn has_more(journal: &mut impl Read) -> io::Result<bool> {
+/// Returns `true` if the rest of the journal contains the end of a commit that is directly followed
+/// by the start of another.
+fn has_later_commit(journal: &mut impl Read) -> io::Result<bool> {
     let mut rest = Vec::new();
     let mut chunk = vec![0; CHUNK_SIZE];
     let zeros = vec![0; CHUNK_SIZE];
     loop {
-        let read = journal.take(CHUNK_SIZE as u64).read(&mut chunk)?;
-        let Some(found) = chunk.get(..read).filter(|found| !found.is_empty()) else { break };
-        if Some(found) != zeros.get(..read) {
-            rest.extend_from_slice(found);
+        let read_len = journal.take(CHUNK_SIZE as u64).read(&mut chunk)?;
+        let Some(bytes_read) = chunk.get(..read_len).filter(|bytes_read| !bytes_read.is_empty())
+        else {
+            break;
+        };
+        // Chunks of zeros shrink to a single zero, so that the sparse hole is not kept in memory.
+        if Some(bytes_read) != zeros.get(..read_len) {
+            rest.extend_from_slice(bytes_read);
         } else if rest.last().is_some_and(|last| *last != 0) {
             rest.push(0);
         }
     }
-    let length = 1 + CHECKSUM + TRAILER.len() + 1;
-    Ok(rest.windows(length).any(|there| {
-        let end = there.first();
-        let trailer = there.get(1 + CHECKSUM..length - 1);
-        let next = there.last();
+    let length = 1 + CHECKSUM_LEN + TRAILER.len() + 1;
+    Ok(rest.windows(length).any(|window| {
+        let end = window.first();
+        let trailer = window.get(1 + CHECKSUM_LEN..length - 1);
+        let next = window.last();
         end == Some(&END) && trailer == Some(TRAILER) && next == Some(&START)
     }))
 }

@@ -8,22 +8,22 @@ use parking_lot::{Mutex, MutexGuard};
 use super::{LogDisk, LogWrite};
 use crate::types::LogId;
 
-/// Limit of the purge, and the purge that waits for a snapshot.
+/// Tracks how far the log may be purged, and holds a purge that waits for a snapshot.
 #[derive(Debug)]
 pub(super) struct LogPurge(Mutex<Purge>);
 
 #[derive(Debug)]
 struct Purge {
     /// Last entry that the snapshot on disk covers.
-    covered: u64,
-    /// Waiting purge, and the entry that the snapshot must cover first.
+    snapshot_index: u64,
+    /// Deferred purge: the index that a snapshot must cover first, and the writes of the purge.
     pending: Option<(u64, Vec<LogWrite>)>,
 }
 
 impl LogPurge {
     pub(super) fn new(snapshot: Option<LogId>) -> Self {
-        let covered = snapshot.map_or(0, |id| id.index);
-        Self(Mutex::new(Purge { covered, pending: None }))
+        let snapshot_index = snapshot.map_or(0, |id| id.index);
+        Self(Mutex::new(Purge { snapshot_index, pending: None }))
     }
 
     fn lock(&self) -> MutexGuard<'_, Purge> {
@@ -32,12 +32,12 @@ impl LogPurge {
 }
 
 impl LogDisk {
-    /// Purges the entries up to `upto` by `writes`: at once if the snapshot on disk covers them,
-    /// and otherwise after the snapshot that does.
+    /// Commits `writes`, which purge the entries up to `upto`: at once if the snapshot on disk
+    /// covers these entries, and otherwise after such a snapshot has been written.
     pub(crate) async fn purge(&self, upto: u64, writes: Vec<LogWrite>) -> std::io::Result<()> {
         {
             let mut purge = self.purge.lock();
-            if upto > purge.covered {
+            if upto > purge.snapshot_index {
                 purge.pending = Some((upto, writes));
                 return Ok(());
             }
@@ -53,13 +53,13 @@ impl LogDisk {
         snapshot: LogWrite,
     ) -> std::io::Result<()> {
         self.write_durable(vec![snapshot]).await?;
-        let waited = {
+        let deferred_purge = {
             let mut purge = self.purge.lock();
-            purge.covered = purge.covered.max(upto);
-            let covered = purge.covered;
-            purge.pending.take_if(|(upto, _)| *upto <= covered)
+            purge.snapshot_index = purge.snapshot_index.max(upto);
+            let snapshot_index = purge.snapshot_index;
+            purge.pending.take_if(|(upto, _)| *upto <= snapshot_index)
         };
-        let Some((_, writes)) = waited else { return Ok(()) };
+        let Some((_, writes)) = deferred_purge else { return Ok(()) };
         self.write_durable(writes).await
     }
 }

@@ -9,32 +9,32 @@ use std::{
 use covey_os::clock;
 
 /// Separates the name of a store from the time of its quarantine.
-const MARK: &str = "-damaged-";
+const QUARANTINE_INFIX: &str = "-damaged-";
 /// Quarantined stores of one group that are kept for inspection.
 const MAX_QUARANTINED: usize = 2;
 
 /// Renames the store in the folder `path`, so that an empty one can replace it; returns the new
 /// path. Deletes the oldest quarantined stores.
 ///
-/// The note of the store stays until the empty one is created: without the note, a store that lost
-/// its latest commits would open as an intact one if the renaming failed.
+/// The header file stays until the empty store is created. If the header were removed first and the
+/// rename then failed, a store that lost its latest commits would open as intact.
 pub(crate) fn quarantine_store(path: &Path) -> io::Result<PathBuf> {
     let folder = path.parent().unwrap_or(Path::new("."));
     let name = path.file_name().unwrap_or_default().to_string_lossy();
-    let prefix = format!("{name}{MARK}");
+    let prefix = format!("{name}{QUARANTINE_INFIX}");
     // A constant number of digits keeps the names in order of time.
     let quarantine_path = folder.join(format!("{prefix}{:016}", clock::wall().0));
     fs::rename(path, &quarantine_path)?;
-    let mut before = Vec::new();
+    let mut quarantined_paths = Vec::new();
     for entry in fs::read_dir(folder)? {
         let entry = entry?;
         if entry.file_name().to_string_lossy().starts_with(&prefix) {
-            before.push(entry.path());
+            quarantined_paths.push(entry.path());
         }
     }
-    before.sort();
-    for oldest in before.iter().rev().skip(MAX_QUARANTINED) {
-        fs::remove_dir_all(oldest)?;
+    quarantined_paths.sort();
+    for old_path in quarantined_paths.iter().rev().skip(MAX_QUARANTINED) {
+        fs::remove_dir_all(old_path)?;
     }
     #[cfg(unix)]
     File::open(folder)?.sync_all()?;
@@ -46,7 +46,7 @@ mod tests {
     use super::{super::header::header_path, *};
 
     #[test]
-    fn store_that_cannot_be_moved_keeps_its_note() {
+    fn store_that_cannot_be_moved_keeps_its_header_file() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("group");
         fs::write(header_path(&path), [0; 16]).unwrap();

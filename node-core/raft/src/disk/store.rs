@@ -17,7 +17,7 @@ use fjall::{Database, Keyspace, KeyspaceCreateOptions, PersistMode};
 use serde::de::DeserializeOwned;
 
 use super::{
-    LoadedLog, LogDisk, LogJob, LogWrite, Medium,
+    CommitTarget, LoadedLog, LogDisk, LogJob, LogWrite,
     checksum::StoreChecksum,
     header::{OpenStoreHeader, StoreHeader, header_path},
     journal,
@@ -32,16 +32,16 @@ use crate::{
 const FORMATS: RangeInclusive<u32> = 16..=16;
 /// Memory for unsorted data and for cached blocks. It can be small, because the content is read
 /// only once, when the store opens.
-const MEMTABLE: u64 = 4 * 1024 * 1024;
-const CACHE: u64 = 1024 * 1024;
-/// Minimum that fjall allows.
-const JOURNALS: u64 = 64 * 1024 * 1024;
+const MEMTABLE_BYTES: u64 = 4 * 1024 * 1024;
+const CACHE_BYTES: u64 = 1024 * 1024;
+/// Size limit of all journals; the minimum that fjall allows.
+const MAX_JOURNAL_BYTES: u64 = 64 * 1024 * 1024;
 /// Attempts to open a store that this process is still closing, and the pause between them.
 const OPEN_ATTEMPTS: usize = 50;
-const PAUSE: Duration = Duration::from_millis(20);
+const OPEN_RETRY_PAUSE: Duration = Duration::from_millis(20);
 
-/// Size in bytes above which the facts of a commit count as large.
-const LARGE: usize = 256 * 1024;
+/// Size in bytes above which the metadata of a commit, in practice a snapshot, counts as large.
+const LARGE_COMMIT_BYTES: usize = 256 * 1024;
 
 /// Store of a Raft group.
 pub(super) struct RaftStore {
@@ -50,9 +50,9 @@ pub(super) struct RaftStore {
     sum: StoreChecksum,
     /// Number of commits since the store was created.
     commits: u64,
-    note: OpenStoreHeader,
-    /// End of the time in which a slow commit is expected again.
-    distrusted_until: Instant,
+    header_file: OpenStoreHeader,
+    /// Until this time, commits run on a blocking thread, because the disk has recently stalled.
+    slow_disk_until: Instant,
 }
 
 /// Keyspaces of fjall; clones share them.
@@ -72,23 +72,24 @@ async fn open_as(
     path: &Path,
     formats: RangeInclusive<u32>,
 ) -> Result<(RaftStore, LoadedLog), ConsensusError> {
-    let mut tries = 0;
+    let mut attempts = 0;
     loop {
         let folder = path.to_owned();
         let formats = formats.clone();
-        let opened = tokio::task::spawn_blocking(move || RaftStore::open(&folder, &formats)).await;
-        let opened = opened.map_err(|error| match error.try_into_panic() {
-            Ok(_) => ConsensusError::Senseless { path: path.to_owned() },
+        let result = tokio::task::spawn_blocking(move || RaftStore::open(&folder, &formats)).await;
+        // fjall may panic on a corrupt store.
+        let result = result.map_err(|error| match error.try_into_panic() {
+            Ok(_) => ConsensusError::ReadPanicked { path: path.to_owned() },
             Err(error) => ConsensusError::Thread(error.into()),
         })?;
-        match opened {
+        match result {
             Err(ConsensusError::Disk { source: fjall::Error::Locked, .. })
-                if tries < OPEN_ATTEMPTS =>
+                if attempts < OPEN_ATTEMPTS =>
             {
-                tries += 1;
-                tokio::time::sleep(PAUSE).await;
+                attempts += 1;
+                tokio::time::sleep(OPEN_RETRY_PAUSE).await;
             }
-            opened => return opened,
+            result => return result,
         }
     }
 }
@@ -99,76 +100,85 @@ impl RaftStore {
         path: &Path,
         formats: &RangeInclusive<u32>,
     ) -> Result<(Self, LoadedLog), ConsensusError> {
-        let (store, loaded, found) = Self::open_unchanged(path, formats)?;
-        if found == *formats.end() {
+        let (store, loaded, stored_format) = Self::open_unchanged(path, formats)?;
+        if stored_format == *formats.end() {
             return Ok((store, loaded));
         }
         drop(store);
-        keep_copy(path, &copy_of(path, found)).map_err(fjall::Error::Io).map_err(disk(path))?;
+        back_up(path, &backup_path(path, stored_format))
+            .map_err(fjall::Error::Io)
+            .map_err(disk_error(path))?;
         let (mut store, loaded, _) = Self::open_unchanged(path, formats)?;
-        store.set_format(*formats.end()).map_err(disk(path))?;
+        store.set_format(*formats.end()).map_err(disk_error(path))?;
         Ok((store, loaded))
     }
 
+    /// Opens and reads the store without upgrading its format; returns that format as well.
     fn open_unchanged(
         path: &Path,
         formats: &RangeInclusive<u32>,
     ) -> Result<(Self, LoadedLog, u32), ConsensusError> {
         // Checked first: opening the store discards its unreadable part.
-        let torn = journal::is_damaged(path).map_err(fjall::Error::Io).map_err(disk(path))?;
-        if torn {
+        let is_torn =
+            journal::is_damaged(path).map_err(fjall::Error::Io).map_err(disk_error(path))?;
+        if is_torn {
             return Err(ConsensusError::Torn { path: path.to_owned() });
         }
         // A store that was quarantined, or removed by a user, is created again.
         if !path.exists() && header_path(path).exists() {
-            fs::remove_file(header_path(path)).map_err(fjall::Error::Io).map_err(disk(path))?;
+            fs::remove_file(header_path(path))
+                .map_err(fjall::Error::Io)
+                .map_err(disk_error(path))?;
         }
-        let tables = RaftTables::open(path).map_err(disk(path))?;
+        let tables = RaftTables::open(path).map_err(disk_error(path))?;
         let sum = StoreChecksum::default();
-        let note = OpenStoreHeader::for_store(path);
-        let wary_until = Instant::now();
-        let mut store = Self { tables, id: 0, sum, commits: 0, note, distrusted_until: wary_until };
-        let found = store.format(path, formats)?;
+        let header_file = OpenStoreHeader::for_store(path);
+        let slow_disk_until = Instant::now();
+        let mut store = Self { tables, id: 0, sum, commits: 0, header_file, slow_disk_until };
+        let stored_format = store.read_format(path, formats)?;
         let loaded = store.load(path)?;
-        Ok((store, loaded, found))
+        Ok((store, loaded, stored_format))
     }
 
     fn load(&mut self, path: &Path) -> Result<LoadedLog, ConsensusError> {
         let mut entries = BTreeMap::new();
         for row in self.tables.log.iter() {
-            let bytes = row.value().map_err(disk(path))?;
+            let bytes = row.value().map_err(disk_error(path))?;
             let entry: LogEntry = decode(path, "an entry", &bytes)?;
-            self.sum.entry(entry.log_id.index, Some(&bytes));
+            self.sum.record_entry(entry.log_id.index, Some(&bytes));
             entries.insert(entry.log_id.index, entry);
         }
-        let whole = entries.keys().zip(entries.keys().skip(1)).all(|(one, next)| one + 1 == *next);
-        if !whole {
+        let is_contiguous =
+            entries.keys().zip(entries.keys().skip(1)).all(|(index, next)| index + 1 == *next);
+        if !is_contiguous {
             return Err(ConsensusError::Gap { path: path.to_owned() });
         }
-        let noted = self.read_header(path)?;
+        let header = self.read_header(path)?;
         self.verify_checksum(path)?;
-        if self.commits < noted.commits {
+        if self.commits < header.commits {
             return Err(ConsensusError::CutOff { path: path.to_owned() });
         }
         Ok(LoadedLog {
-            id: noted.id,
-            vote: self.meta(path, "the vote", LogDisk::VOTE)?,
-            purged: self.meta(path, "the start of the log", LogDisk::PURGED)?,
+            id: header.id,
+            vote: self.read_meta(path, "the vote", LogDisk::VOTE)?,
+            purged: self.read_meta(path, "the start of the log", LogDisk::PURGED)?,
             entries,
-            snapshot: self.meta(path, "the snapshot", LogDisk::SNAPSHOT)?,
+            snapshot: self.read_meta(path, "the snapshot", LogDisk::SNAPSHOT)?,
         })
     }
 
     /// Compares the checksum of the content with the stored one, and reads the number of commits.
     fn verify_checksum(&mut self, path: &Path) -> Result<(), ConsensusError> {
         for row in self.tables.meta.iter() {
-            let (key, bytes) = row.into_inner().map_err(disk(path))?;
+            let (key, bytes) = row.into_inner().map_err(disk_error(path))?;
             if *key != *LogDisk::SUM.as_bytes() {
-                self.sum.meta(&key, &bytes);
+                self.sum.record_meta(&key, &bytes);
             }
         }
-        let Some(bytes) = self.tables.meta.get(LogDisk::SUM).map_err(disk(path))? else {
-            return self.write_meta(LogDisk::SUM, &self.tally()).map_err(disk(path));
+        let Some(bytes) = self.tables.meta.get(LogDisk::SUM).map_err(disk_error(path))? else {
+            return self
+                .write_meta(LogDisk::SUM, &self.checksum_and_commits())
+                .map_err(disk_error(path));
         };
         // Older stores have only a checksum.
         let (sum, commits) = wire::take::<u64>(&bytes).map_err(|source| {
@@ -178,53 +188,59 @@ impl RaftStore {
         if sum == self.sum.total() {
             Ok(())
         } else {
-            Err(ConsensusError::Mixed { path: path.to_owned() })
+            Err(ConsensusError::ChecksumMismatch { path: path.to_owned() })
         }
     }
 
     /// Checksum of the content, and number of commits.
-    fn tally(&self) -> (u64, u64) {
+    fn checksum_and_commits(&self) -> (u64, u64) {
         (self.sum.total(), self.commits)
     }
 
-    /// Returns the Raft id, drawn at random for a new store, and the least number of commits.
+    /// Returns the Raft id, which is drawn at random for a new store, and the lower bound of the
+    /// number of commits. Writes the header file if it is missing or belongs to another store.
     fn read_header(&mut self, path: &Path) -> Result<StoreHeader, ConsensusError> {
-        let on_disk = |error| disk(path)(fjall::Error::Io(error));
-        let noted = self.note.read().map_err(on_disk)?;
-        self.id = match self.meta(path, "the number", LogDisk::ID)? {
+        let to_disk_error = |error| disk_error(path)(fjall::Error::Io(error));
+        let header = self.header_file.read().map_err(to_disk_error)?;
+        self.id = match self.read_meta(path, "the number", LogDisk::ID)? {
             Some(id) => id,
-            None if noted.is_some() => {
+            None if header.is_some() => {
                 return Err(ConsensusError::Emptied { path: path.to_owned() });
             }
             None => {
                 let id = u64::from_be_bytes(entropy::bytes()?);
-                self.write_meta(LogDisk::ID, &id).map_err(disk(path))?;
+                self.write_meta(LogDisk::ID, &id).map_err(disk_error(path))?;
                 id
             }
         };
-        match noted {
-            Some(noted) if noted.id == self.id => Ok(noted),
+        match header {
+            Some(header) if header.id == self.id => Ok(header),
             Some(_) | None => {
-                let noted = StoreHeader { id: self.id, commits: 0 };
-                self.note.write(noted).map_err(on_disk)?;
-                Ok(noted)
+                let header = StoreHeader { id: self.id, commits: 0 };
+                self.header_file.write(header).map_err(to_disk_error)?;
+                Ok(header)
             }
         }
     }
 
-    /// Returns the format of the store, if readable; a new store gets the last format.
-    fn format(&self, path: &Path, formats: &RangeInclusive<u32>) -> Result<u32, ConsensusError> {
-        let known = *formats.end();
-        match self.meta(path, "the format", LogDisk::FORMAT)? {
-            Some(found) if formats.contains(&found) => Ok(found),
-            None if self.tables.meta.is_empty().map_err(disk(path))? => {
-                self.write_meta(LogDisk::FORMAT, &known).map_err(disk(path))?;
-                Ok(known)
+    /// Returns the format of the store, or fails if this version cannot read it. A new store gets
+    /// the latest format.
+    fn read_format(
+        &self,
+        path: &Path,
+        formats: &RangeInclusive<u32>,
+    ) -> Result<u32, ConsensusError> {
+        let latest_format = *formats.end();
+        match self.read_meta(path, "the format", LogDisk::FORMAT)? {
+            Some(stored_format) if formats.contains(&stored_format) => Ok(stored_format),
+            None if self.tables.meta.is_empty().map_err(disk_error(path))? => {
+                self.write_meta(LogDisk::FORMAT, &latest_format).map_err(disk_error(path))?;
+                Ok(latest_format)
             }
-            found => {
+            stored_format => {
                 let path = path.to_owned();
-                let found = found.unwrap_or(1);
-                Err(ConsensusError::Format { path, found, known })
+                let stored_format = stored_format.unwrap_or(1);
+                Err(ConsensusError::Format { path, found: stored_format, known: latest_format })
             }
         }
     }
@@ -233,17 +249,18 @@ impl RaftStore {
     fn set_format(&mut self, format: u32) -> fjall::Result<()> {
         let bytes = wire::to_bytes(&format).map_err(io::Error::other)?;
         let writes = vec![LogWrite::Meta(LogDisk::FORMAT, bytes)];
-        let changes = self.changes(&[LogJob { writes, leads: false, reply: None }])?;
+        let changes =
+            self.merge_writes(&[LogJob { writes, is_from_leader: false, reply: None }])?;
         self.tables.commit(changes)
     }
 
-    fn meta<T: DeserializeOwned>(
+    fn read_meta<T: DeserializeOwned>(
         &self,
         path: &Path,
         what: &'static str,
         key: &str,
     ) -> Result<Option<T>, ConsensusError> {
-        let bytes = self.tables.meta.get(key).map_err(disk(path))?;
+        let bytes = self.tables.meta.get(key).map_err(disk_error(path))?;
         bytes.map(|bytes| decode(path, what, &bytes)).transpose()
     }
 
@@ -253,34 +270,38 @@ impl RaftStore {
         self.tables.database.persist(PersistMode::SyncAll)
     }
 
-    /// Merges the writes of a commit into one change per key: a batch of fjall has no order.
-    fn changes(&mut self, batch: &[LogJob]) -> fjall::Result<StoreChanges> {
+    /// Merges the writes of a commit into one change per key, because a batch of fjall has no
+    /// order. Updates the checksum and the number of commits as well.
+    fn merge_writes(&mut self, batch: &[LogJob]) -> fjall::Result<StoreChanges> {
         let mut changes = StoreChanges::default();
         for write in batch.iter().flat_map(|job| &job.writes) {
             match write {
                 LogWrite::Entry(index, bytes) => {
                     changes.log.insert(*index, Some(bytes.clone()));
                 }
-                LogWrite::Truncate(from) => self.remove(*from, u64::MAX, &mut changes.log)?,
-                LogWrite::Purge(upto) => self.remove(0, *upto, &mut changes.log)?,
+                LogWrite::Truncate(from) => {
+                    self.remove_entries(*from, u64::MAX, &mut changes.log)?
+                }
+                LogWrite::Purge(upto) => self.remove_entries(0, *upto, &mut changes.log)?,
                 LogWrite::Meta(key, bytes) => {
                     changes.meta.insert(*key, bytes.clone());
                 }
             }
         }
         for (index, bytes) in &changes.log {
-            self.sum.entry(*index, bytes.as_deref());
+            self.sum.record_entry(*index, bytes.as_deref());
         }
         for (key, bytes) in &changes.meta {
-            self.sum.meta(key.as_bytes(), bytes);
+            self.sum.record_meta(key.as_bytes(), bytes);
         }
         self.commits += 1;
-        let tally = wire::to_bytes(&self.tally()).map_err(io::Error::other)?;
-        changes.meta.insert(LogDisk::SUM, tally);
+        let sum_bytes = wire::to_bytes(&self.checksum_and_commits()).map_err(io::Error::other)?;
+        changes.meta.insert(LogDisk::SUM, sum_bytes);
         Ok(changes)
     }
 
-    fn remove(&self, first: u64, last: u64, log: &mut RaftLogTable) -> fjall::Result<()> {
+    /// Marks the entries `first..=last` as removed, both those in `log` and those on disk.
+    fn remove_entries(&self, first: u64, last: u64, log: &mut RaftLogTable) -> fjall::Result<()> {
         for value in log.range_mut(first..=last).map(|(_, value)| value) {
             *value = None;
         }
@@ -297,10 +318,10 @@ impl RaftTables {
     fn open(path: &Path) -> fjall::Result<Self> {
         let database = Database::builder(path)
             .worker_threads(1)
-            .cache_size(CACHE)
-            .max_journaling_size(JOURNALS)
+            .cache_size(CACHE_BYTES)
+            .max_journaling_size(MAX_JOURNAL_BYTES)
             .open()?;
-        let options = || KeyspaceCreateOptions::default().max_memtable_size(MEMTABLE);
+        let options = || KeyspaceCreateOptions::default().max_memtable_size(MEMTABLE_BYTES);
         let log = database.keyspace("log", options)?;
         let meta = database.keyspace("facts", options)?;
         Ok(Self { database, log, meta })
@@ -321,55 +342,56 @@ impl RaftTables {
     }
 }
 
-impl Medium for RaftStore {
+impl CommitTarget for RaftStore {
     /// Commits a short batch of a follower on the current thread, since waking another thread would
     /// take as long. All other batches would block the runtime for too long: those of a leader,
     /// those as large as a snapshot, and any on a disk that recently stalled.
     async fn commit(&mut self, batch: &[LogJob]) -> io::Result<()> {
-        let changes = self.changes(batch).map_err(io::Error::other)?;
-        let large = changes.meta.values().map(Vec::len).sum::<usize>() > LARGE;
-        let begun = Instant::now();
-        let leads = batch.iter().any(|job| job.leads);
-        let done = if leads || large || begun < self.distrusted_until {
+        let changes = self.merge_writes(batch).map_err(io::Error::other)?;
+        let is_large = changes.meta.values().map(Vec::len).sum::<usize>() > LARGE_COMMIT_BYTES;
+        let started_at = Instant::now();
+        let is_from_leader = batch.iter().any(|job| job.is_from_leader);
+        let result = if is_from_leader || is_large || started_at < self.slow_disk_until {
             let tables = self.tables.clone();
-            let done = tokio::task::spawn_blocking(move || tables.commit(changes)).await;
-            done.map_err(io::Error::other)?
+            let result = tokio::task::spawn_blocking(move || tables.commit(changes)).await;
+            result.map_err(io::Error::other)?
         } else {
             self.tables.commit(changes)
         };
-        if !large {
-            self.distrusted_until =
-                self.distrusted_until.max(Instant::now() + distrust_time(begun.elapsed()));
+        if !is_large {
+            self.slow_disk_until =
+                self.slow_disk_until.max(Instant::now() + stall_penalty(started_at.elapsed()));
         }
-        if done.is_ok() {
-            self.note.committed(StoreHeader { id: self.id, commits: self.commits });
+        if result.is_ok() {
+            self.header_file.schedule_write(StoreHeader { id: self.id, commits: self.commits });
         }
-        done.map_err(io::Error::other)
+        result.map_err(io::Error::other)
     }
 
-    async fn is_due(&self) {
-        self.note.is_due().await;
+    async fn wait_for_header_due(&self) {
+        self.header_file.wait_until_due().await;
     }
 
-    async fn note(&mut self) {
-        self.note.follow().await;
+    async fn write_header(&mut self) {
+        self.header_file.flush().await;
     }
 }
 
-/// Time for which a disk is not trusted after a slow commit: the duration of the commit, times its
-/// milliseconds. A disk that stalls for a second again and again thus blocks the runtime for one
-/// second in a thousand.
-fn distrust_time(took: Duration) -> Duration {
-    took.saturating_mul(u32::try_from(took.as_millis()).unwrap_or(u32::MAX))
+/// Returns how long commits stay off the runtime's thread after one that took `commit_time`.
+///
+/// The penalty is `commit_time` multiplied by its number of milliseconds. A disk that stalls for a
+/// second again and again thus blocks the runtime for only one second in a thousand.
+fn stall_penalty(commit_time: Duration) -> Duration {
+    commit_time.saturating_mul(u32::try_from(commit_time.as_millis()).unwrap_or(u32::MAX))
 }
 
 /// Path of the backup of a store in an earlier format, which an earlier version can open.
-fn copy_of(path: &Path, format: u32) -> PathBuf {
+fn backup_path(path: &Path, format: u32) -> PathBuf {
     path.with_extension(format!("format-{format}"))
 }
 
-/// Copies a closed store, completely or not at all, in place of an earlier copy.
-fn keep_copy(path: &Path, copy: &Path) -> io::Result<()> {
+/// Copies a closed store to `copy` atomically, replacing an earlier copy.
+fn back_up(path: &Path, copy: &Path) -> io::Result<()> {
     let partial = copy.with_extension("partial");
     if partial.exists() {
         fs::remove_dir_all(&partial)?;
@@ -395,16 +417,18 @@ fn copy_folder(from: &Path, to: &Path) -> io::Result<()> {
     Ok(())
 }
 
+/// Changes of log entries by index; `None` removes the entry.
 type RaftLogTable = BTreeMap<u64, Option<Vec<u8>>>;
 
-/// Changes of a commit: facts, and entries, of which those without bytes are removed.
+/// Changes of one commit to the log entries and to the metadata.
 #[derive(Default)]
 struct StoreChanges {
     log: RaftLogTable,
     meta: BTreeMap<&'static str, Vec<u8>>,
 }
 
-fn disk(path: &Path) -> impl FnOnce(fjall::Error) -> ConsensusError {
+/// Returns a function that wraps an error of fjall for the store at `path`.
+fn disk_error(path: &Path) -> impl FnOnce(fjall::Error) -> ConsensusError {
     let path: PathBuf = path.to_owned();
     move |source| ConsensusError::Disk { path, source }
 }
@@ -434,28 +458,28 @@ mod tests {
         let vote = Vote::new(3, 7);
         let (mut store, _) = open_as(&path, format..=format).await.unwrap();
         let writes = vec![LogWrite::Meta(LogDisk::VOTE, wire::to_bytes(&vote).unwrap())];
-        store.commit(&[LogJob { writes, leads: false, reply: None }]).await.unwrap();
+        store.commit(&[LogJob { writes, is_from_leader: false, reply: None }]).await.unwrap();
         drop(store);
-        fs::create_dir(copy_of(&path, format)).unwrap();
+        fs::create_dir(backup_path(&path, format)).unwrap();
 
         for _ in 0..2 {
             let (_, loaded) = open_as(&path, format..=format + 1).await.unwrap();
             assert_eq!(loaded.vote, Some(vote));
         }
 
-        let refused = open_as(&path, format..=format).await.err().unwrap().to_string();
+        let message = open_as(&path, format..=format).await.err().unwrap().to_string();
         let reason = format!("has format {}, and this version of Covey reads only", format + 1);
-        assert!(refused.contains(&reason), "{refused}");
-        let (_, copy) = open_as(&copy_of(&path, format), format..=format).await.unwrap();
+        assert!(message.contains(&reason), "{message}");
+        let (_, copy) = open_as(&backup_path(&path, format), format..=format).await.unwrap();
         assert_eq!(copy.vote, Some(vote));
     }
 
     #[test]
-    fn disk_distrust_time_grows_with_the_stall() {
-        let after = |millis| distrust_time(Duration::from_millis(millis));
+    fn stall_penalty_grows_with_the_stall() {
+        let penalty_after = |millis| stall_penalty(Duration::from_millis(millis));
 
-        assert_eq!(distrust_time(Duration::from_micros(900)), Duration::ZERO);
-        assert_eq!(after(10), Duration::from_millis(100));
-        assert_eq!(after(1_000), Duration::from_secs(1_000));
+        assert_eq!(stall_penalty(Duration::from_micros(900)), Duration::ZERO);
+        assert_eq!(penalty_after(10), Duration::from_millis(100));
+        assert_eq!(penalty_after(1_000), Duration::from_secs(1_000));
     }
 }

@@ -1,7 +1,8 @@
 //! Election timer, with a pre-vote (Ongaro, 2014, section 9.6).
 //!
-//! The timer of openraft 0.9 is constant, and serves a single voter only. A voter stands once a
-//! majority has missed the leader as well, so one slow or badly connected node deposes no leader.
+//! The timer of openraft 0.9 has a constant timeout, and is used only while there is a single
+//! voter. Otherwise a voter starts an election only after a majority has confirmed that it misses
+//! the leader too, so that one slow or badly connected node cannot depose a leader.
 
 use std::{
     collections::BTreeSet,
@@ -28,7 +29,7 @@ use crate::{
 pub(crate) struct Eligibility(AtomicBool);
 
 /// Interval of the timer.
-const TICK: Duration = Duration::from_millis(100);
+const TICK_INTERVAL: Duration = Duration::from_millis(100);
 /// Greatest number of doublings of the timeout after elections without a winner.
 const MAX_DOUBLINGS: u32 = 3;
 
@@ -36,11 +37,11 @@ const MAX_DOUBLINGS: u32 = 3;
 pub(super) async fn run(group: Weak<RaftGroup>) {
     let mut failures = 0;
     loop {
-        let due = Instant::now() + TICK;
-        sleep(TICK).await;
+        let due = Instant::now() + TICK_INTERVAL;
+        sleep(TICK_INTERVAL).await;
         let Some(group) = group.upgrade() else { return };
         let timing = group.calls.timing();
-        timing.exclude(due.elapsed());
+        timing.exclude_stall(due.elapsed());
         let metrics = group.raft.metrics().borrow().clone();
         if metrics.running_state.is_err() {
             return;
@@ -49,21 +50,22 @@ pub(super) async fn run(group: Weak<RaftGroup>) {
             failures = 0;
         }
         if metrics.state == ServerState::Leader {
-            timing.end_silence();
+            timing.reset_silence();
         }
         let timeout = group.election_timeout(&metrics) * (1 << failures);
-        let timeout = timeout + spread(timeout, group.id, metrics.current_term);
+        let timeout = timeout + jitter(timeout, group.id, metrics.current_term);
         let is_due = || timing.silence() >= timeout && group.eligibility.0.load(Ordering::Relaxed);
+        // The leader may have sent a message during the pre-vote, so `is_due` is checked again.
         if is_due() && group.wins_pre_vote(&metrics).await && is_due() {
             failures = MAX_DOUBLINGS.min(failures + 1);
-            group.stand().await;
+            group.start_election().await;
         }
     }
 }
 
-/// Returns up to a third of `timeout`, different for each member and term, so that two voters
-/// seldom stand at once (Ongaro and Ousterhout, 2014, section 5.2).
-fn spread(timeout: Duration, id: RaftId, term: u64) -> Duration {
+/// Returns a jitter of up to a third of `timeout`, different for each member and term, so that two
+/// voters seldom start an election at once (Ongaro and Ousterhout, 2014, section 5.2).
+fn jitter(timeout: Duration, id: RaftId, term: u64) -> Duration {
     let hash = blake3::hash([id.to_le_bytes(), term.to_le_bytes()].as_flattened());
     let [share, ..] = *hash.as_bytes();
     timeout / 3 * u32::from(share) / u32::from(u8::MAX)
@@ -78,8 +80,8 @@ impl RaftGroup {
     }
 
     /// Starts an election; returns `false` if Raft has stopped.
-    pub(crate) async fn stand(&self) -> bool {
-        self.calls.timing().end_silence();
+    pub(crate) async fn start_election(&self) -> bool {
+        self.calls.timing().reset_silence();
         self.raft.trigger().elect().await.is_ok()
     }
 
@@ -93,13 +95,13 @@ impl RaftGroup {
             && last >= self.log.last()
     }
 
-    /// Returns the silence after which this node wants a new leader.
+    /// Returns the time without a leader's message after which this node wants a new leader.
     fn election_timeout(&self, metrics: &Metrics) -> Duration {
         let timing = self.calls.timing();
         match leader_of(metrics) {
             Some((id, node)) if self.is_reachable(id, node) => timing.election_timeout(),
             Some(_) => Timing::MIN_ELECTION_TIMEOUT,
-            // A request for votes, and the first heartbeat of the winner.
+            // Without a leader, allows time for a round of votes and the winner's first heartbeat.
             None => Self::VOTE_TIMEOUT + 2 * timing.delay(),
         }
     }
@@ -111,26 +113,26 @@ impl RaftGroup {
             return false;
         }
         let last = self.log.last();
-        let ask = |id: RaftId| {
+        let request_pre_vote = |id: RaftId| {
             let node = members.get_node(&id)?.node();
-            let asked = self.calls.request(
+            let call = self.calls.request(
                 node,
                 Some(id),
                 RaftRequest::PreVote { last },
                 Self::VOTE_TIMEOUT,
             );
-            Some(async move { (id, asked.await) })
+            Some(async move { (id, call.await) })
         };
-        let mut answers: FuturesUnordered<_> =
-            members.voter_ids().filter(|id| *id != self.id).filter_map(ask).collect();
-        let mut granted = BTreeSet::from([self.id]);
-        while let Some((id, answer)) = answers.next().await {
-            if matches!(answer, Ok(RaftResponse::PreVote { is_granted: true })) {
-                granted.insert(id);
+        let mut responses: FuturesUnordered<_> =
+            members.voter_ids().filter(|id| *id != self.id).filter_map(request_pre_vote).collect();
+        let mut supporters = BTreeSet::from([self.id]);
+        while let Some((id, response)) = responses.next().await {
+            if matches!(response, Ok(RaftResponse::PreVote { is_granted: true })) {
+                supporters.insert(id);
             }
-            let agrees =
-                |set: &BTreeSet<RaftId>| 2 * set.intersection(&granted).count() > set.len();
-            if members.get_joint_config().iter().all(agrees) {
+            let has_majority =
+                |set: &BTreeSet<RaftId>| 2 * set.intersection(&supporters).count() > set.len();
+            if members.get_joint_config().iter().all(has_majority) {
                 return true;
             }
         }

@@ -1,9 +1,10 @@
 //! Jobs and schedules on the survivor of two nodes, without a majority.
 //!
-//! After the loss of the voter was seen, the other member creates an [`Overlay`] over its latest
-//! state. Proposals and reads of tasks and schedules go there, so stewards and the runner of jobs
-//! continue unchanged. Once a majority is back, the member enters the overlay into the log and
-//! deletes it. Votes never change, and all other proposals fail as before.
+//! When the other member has seen the loss of the voter, it creates an [`Overlay`] over its latest
+//! state. Proposals and reads of tasks and schedules go to the overlay, so stewards and the job
+//! runner continue unchanged. Once a majority is back, the member submits the overlay's changes to
+//! the log, and deletes the overlay. The voters never change, and all other proposals fail as
+//! before.
 
 mod journal;
 
@@ -32,7 +33,7 @@ use tokio::{
 };
 
 use self::journal::Journal;
-use super::{PROPOSE_TIMEOUT, RaftGroup, batch::size_of};
+use super::{PROPOSE_TIMEOUT, RaftGroup, batch::checked_size};
 use crate::{
     error::{ConsensusError, ProposeError},
     packet::{RaftRequest, RaftResponse},
@@ -40,18 +41,18 @@ use crate::{
 
 /// Interval between two checks whether the majority is lost, or back.
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
-/// Pause after the disk has refused an overlay.
+/// Pause after a write of the overlay to the disk has failed.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Evidence that the other member of a cluster of two is lost.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum PeerLoss {
-    /// The member is present, may return soon, or this node is the one that is cut off.
+    /// The member is present, or may return soon, or this node is the one that is cut off.
     #[default]
     Unconfirmed,
-    /// The loss was not seen, and the member has had its time to return.
+    /// The loss was not observed, but the member has been absent for longer than a return takes.
     Presumed,
-    /// The loss was seen or announced.
+    /// This node observed the loss, or the member announced it.
     Seen,
 }
 
@@ -87,37 +88,38 @@ impl RunningOverlay {
 }
 
 impl OverlayStore {
-    /// Opens the journal beside the Raft store `store`. It belongs to the cluster, so it outlasts a
-    /// forced recovery and the quarantine of the store.
+    /// Opens the journal beside the Raft store `store`. The journal is named after the cluster, not
+    /// the generation, so it outlasts a forced recovery and the quarantine of the store.
     pub(crate) async fn open(
         store: &Path,
         cluster: ClusterId,
         me: NodeId,
     ) -> Result<Self, ConsensusError> {
         let path = store.with_file_name(format!("{cluster}-{:.8}.overlay", me.to_string()));
-        let opened = blocking({
+        let open_journal = run_blocking({
             let path = path.clone();
             move || Journal::open(&path)
         });
-        let (journal, overlay) =
-            opened.await.map_err(|error| ConsensusError::Disk { path, source: error.into() })?;
+        let (journal, overlay) = open_journal
+            .await
+            .map_err(|error| ConsensusError::Disk { path, source: error.into() })?;
         let current = RwLock::new(overlay.map(RunningOverlay::new));
         Ok(Self { current, journal: Arc::new(journal.into()), ..Self::default() })
     }
 
-    /// Ends all changes of the journal.
+    /// Stops the overlay task and closes the journal, so that no further write reaches the file.
     pub(crate) async fn close(&self) {
         let task = self.task.lock().take();
         if let Some(task) = task {
             task.abort();
-            // The task ended by the abort.
+            // The task was aborted, so its result is only the cancellation.
             drop(task.await);
         }
         self.journal.lock().await.close();
     }
 
-    fn read<T>(&self, look: impl FnOnce(&RunningOverlay) -> T) -> Option<T> {
-        self.current.read().as_ref().map(look)
+    fn read<T>(&self, reader: impl FnOnce(&RunningOverlay) -> T) -> Option<T> {
+        self.current.read().as_ref().map(reader)
     }
 
     /// Stores an entry, and applies it; `None` unless an overlay admits the entry.
@@ -126,33 +128,37 @@ impl OverlayStore {
         journal: &mut Journal,
         mut entry: ProposalEntry,
     ) -> Option<Result<ApplyResponse, ProposeError>> {
-        let admitted = |it: &RunningOverlay| it.overlay.admits(&entry.proposal).then(|| it.clock());
-        entry.clock = self.read(admitted)??;
-        // The entry has no copies.
+        let clock_if_admitted = |running: &RunningOverlay| {
+            running.overlay.admits(&entry.proposal).then(|| running.clock())
+        };
+        entry.clock = self.read(clock_if_admitted)??;
+        // The entry is applied only here and never resubmitted, so it needs no id for
+        // deduplication.
         entry.id = None;
         if let Err(error) = journal.append(&entry) {
             return Some(Err(ProposeError::Stopped { reason: error.to_string() }));
         }
         let outcome = self.current.write().as_mut()?.overlay.apply(entry);
-        if journal.is_long()
-            && let Err(error) = self.read(|it| journal.replace(&it.overlay))?
+        if journal.needs_compaction()
+            && let Err(error) = self.read(|running| journal.replace(&running.overlay))?
         {
             tracing::warn!(%error, "journal of the overlay was not compacted");
         }
         Some(outcome.map_err(Into::into))
     }
 
-    /// Changes a copy of the overlay, which takes effect once it is on the disk.
+    /// Applies `change` to `overlay`, writes the result to the journal, and only then makes it the
+    /// current overlay.
     fn replace<T>(
         &self,
         journal: &mut Journal,
         mut overlay: Overlay,
         change: impl FnOnce(&mut Overlay) -> T,
     ) -> io::Result<T> {
-        let changed = change(&mut overlay);
+        let result = change(&mut overlay);
         journal.replace(&overlay)?;
         *self.current.write() = Some(RunningOverlay::new(overlay));
-        Ok(changed)
+        Ok(result)
     }
 }
 
@@ -165,10 +171,10 @@ impl RaftGroup {
     }
 
     /// Reads tasks and schedules like [`Self::read_local`], with those of the overlay.
-    pub fn read_tasks<T>(&self, look: impl FnOnce(&ClusterState) -> T) -> T {
+    pub fn read_tasks<T>(&self, reader: impl FnOnce(&ClusterState) -> T) -> T {
         match &*self.overlay.current.read() {
-            Some(running) => look(running.overlay.state()),
-            None => self.state.read(look),
+            Some(running) => reader(running.overlay.state()),
+            None => self.state.read(reader),
         }
     }
 
@@ -184,43 +190,50 @@ impl RaftGroup {
         self.overlay.read(|running| running.overlay.withholds(job)).unwrap_or(false)
     }
 
-    /// Returns `true` if this node may start runs of a schedule, for which `runs_alone_on` states
-    /// whether a node starts them without a majority. The voter of two needs evidence that the other
-    /// member does not start them, and has entered all that it started.
+    /// Returns `true` if this node may start runs of a schedule. `runs_alone_on` states whether the
+    /// schedule runs on a given node without a majority.
+    ///
+    /// In a cluster of two, the voter needs evidence that the other member starts no runs, and has
+    /// entered all runs that it started into the log.
     pub async fn may_start_runs(&self, runs_alone_on: impl Fn(NodeId) -> bool) -> bool {
         let membership = self.membership.borrow().clone();
         let is_alone = membership.peer_loss != PeerLoss::Unconfirmed;
         if self.has_overlay() {
             return is_alone && runs_alone_on(self.me);
         }
-        let is_able = |peer: &NodeId| membership.members.get(peer) != Some(&Role::Observer);
-        let peer = membership.only_peer(self.me).filter(is_able);
+        let can_run_jobs = |peer: &NodeId| membership.members.get(peer) != Some(&Role::Observer);
+        let peer = membership.only_peer(self.me).filter(can_run_jobs);
         let Some(peer) = peer.filter(|peer| runs_alone_on(*peer) && !is_alone) else { return true };
         let response = self.calls.request(peer, None, RaftRequest::HasOverlay, PROPOSE_TIMEOUT);
         matches!(response.await, Ok(RaftResponse::HasOverlay(false)))
     }
 
-    /// Returns `true` if the run of a schedule was assigned to this node at some moment during the
-    /// call, and so renews its lease.
+    /// Returns `true` if the scheduled run `job` was assigned to this node at some moment during
+    /// the call. A `true` result renews the run's lease.
     pub async fn confirms_run(&self, job: u64, queue: &Queue) -> bool {
-        let is_here =
+        let is_assigned_here =
             |state: &ClusterState| state.tasks().get(job).is_some_and(|job| job.runs_on(self.me));
         let runs_alone = queue.alone_rule() == Some(AloneRule::Run);
-        let overlay = self.overlay.read(|running| is_here(running.overlay.state()));
-        // A later restart of the router gives the absent member no reason to take the run over.
+        let overlay_verdict =
+            self.overlay.read(|running| is_assigned_here(running.overlay.state()));
+        // Once the other member's loss was evident, this node keeps the run until that member
+        // returns, even if the evidence lapses, for example because the router restarts.
         let stays_alone = runs_alone
             && self.overlay.was_alone.load(Ordering::Relaxed)
             && self.membership.borrow().alive.is_empty();
         if !stays_alone && !self.may_start_runs(|_| runs_alone).await {
             return false;
         }
-        match overlay {
-            Some(is_here) => is_here,
-            None => matches!(self.read_linearizable(PROPOSE_TIMEOUT, is_here).await, Ok((true, _))),
+        match overlay_verdict {
+            Some(is_assigned_here) => is_assigned_here,
+            None => matches!(
+                self.read_linearizable(PROPOSE_TIMEOUT, is_assigned_here).await,
+                Ok((true, _))
+            ),
         }
     }
 
-    /// Applies an entry to the overlay; `None` if the entry is one for the log.
+    /// Applies an entry to the overlay; `None` if the entry must go to the Raft log instead.
     pub(super) async fn apply_to_overlay(
         &self,
         entry: &ProposalEntry,
@@ -230,7 +243,7 @@ impl RaftGroup {
         if !is_work || entry.key.is_some() || !self.has_overlay() {
             return None;
         }
-        if let Err(error) = size_of(entry) {
+        if let Err(error) = checked_size(entry) {
             return Some(Err(error));
         }
         let Ok(mut journal) = timeout(limit, self.lock_journal()).await else {
@@ -239,18 +252,19 @@ impl RaftGroup {
         let store = Arc::clone(&self.overlay);
         let state = self.state.clone();
         let entry = entry.clone();
-        let applied = spawn_blocking(move || {
+        let task = spawn_blocking(move || {
             let outcome = store.apply(&mut journal, entry)?;
             state.notify_overlay();
             Some(outcome)
         });
-        applied.await.unwrap_or(Some(Err(ProposeError::Unknown)))
+        task.await.unwrap_or(Some(Err(ProposeError::Unknown)))
     }
 
     /// Starts the task that creates and enters overlays, until the group is closed.
-    pub(super) fn follow_majority(self: &Arc<Self>) {
-        let follow = self.calls.tasks.critical("Raft overlay", follow(Arc::downgrade(self)));
-        *self.overlay.task.lock() = Some(Task::spawn(follow));
+    pub(super) fn start_overlay_task(self: &Arc<Self>) {
+        let task =
+            self.calls.tasks.critical("Raft overlay", run_overlay_task(Arc::downgrade(self)));
+        *self.overlay.task.lock() = Some(Task::spawn(task));
     }
 
     async fn lock_journal(&self) -> LockedJournal {
@@ -259,12 +273,12 @@ impl RaftGroup {
 
     /// Creates an overlay after the loss of the voter, and enters it after the return.
     async fn reconcile_overlay(&self) -> io::Result<()> {
-        let (loss, is_absent) = {
+        let (loss, is_peer_absent) = {
             let membership = self.membership.borrow();
             (membership.peer_loss, membership.alive.is_empty())
         };
-        if loss != PeerLoss::Unconfirmed || !is_absent {
-            self.overlay.was_alone.store(is_absent, Ordering::Relaxed);
+        if loss != PeerLoss::Unconfirmed || !is_peer_absent {
+            self.overlay.was_alone.store(is_peer_absent, Ordering::Relaxed);
         }
         if self.has_overlay() {
             if self.read_linearizable(PROPOSE_TIMEOUT, |_| ()).await.is_ok() {
@@ -274,7 +288,7 @@ impl RaftGroup {
             let store = Arc::clone(&self.overlay);
             let mut journal = self.lock_journal().await;
             let overlay = Overlay::new(self.me, self.latest_state().0);
-            blocking(move || store.replace(&mut journal, overlay, |_| ())).await?;
+            run_blocking(move || store.replace(&mut journal, overlay, |_| ())).await?;
             self.state.notify_overlay();
             tracing::info!("jobs and schedules continue without a majority");
         }
@@ -286,11 +300,11 @@ impl RaftGroup {
         let store = Arc::clone(&self.overlay);
         let mut journal = self.lock_journal().await;
         let Some(overlay) = store.read(|running| running.overlay.clone()) else { return Ok(()) };
-        let sealed = blocking(move || {
+        let sealing = run_blocking(move || {
             let proposals = store.replace(&mut journal, overlay, Overlay::seal)?;
             Ok((proposals, journal))
         });
-        let (proposals, journal) = sealed.await?;
+        let (proposals, journal) = sealing.await?;
         for proposal in proposals {
             let entry = ProposalEntry::new(self.me, clock::wall(), proposal);
             match self.submit_to_leader(entry, PROPOSE_TIMEOUT).await {
@@ -305,23 +319,25 @@ impl RaftGroup {
                 }
             }
         }
-        // The state of this node must show all of it before it replaces the overlay.
+        // The local state must include all submitted proposals before reads switch back from the
+        // overlay.
         if self.read_linearizable(PROPOSE_TIMEOUT, |_| ()).await.is_err() {
             return Ok(());
         }
         let store = Arc::clone(&self.overlay);
-        blocking(move || journal.remove().map(|()| *store.current.write() = None)).await?;
+        run_blocking(move || journal.remove().map(|()| *store.current.write() = None)).await?;
         self.state.notify_overlay();
         tracing::info!("jobs and schedules were entered into the log");
         Ok(())
     }
 }
 
-async fn follow(group: Weak<RaftGroup>) {
+/// Reconciles the overlay at intervals, until the group is dropped.
+async fn run_overlay_task(group: Weak<RaftGroup>) {
     while let Some(group) = group.upgrade() {
-        let reconciled = group.reconcile_overlay().await;
+        let result = group.reconcile_overlay().await;
         drop(group);
-        if let Err(error) = reconciled {
+        if let Err(error) = result {
             tracing::warn!(%error, "overlay cannot be written");
             sleep(RETRY_INTERVAL).await;
         }
@@ -329,7 +345,7 @@ async fn follow(group: Weak<RaftGroup>) {
     }
 }
 
-async fn blocking<T: Send + 'static>(
+async fn run_blocking<T: Send + 'static>(
     work: impl FnOnce() -> io::Result<T> + Send + 'static,
 ) -> io::Result<T> {
     spawn_blocking(work).await.map_err(io::Error::other)?

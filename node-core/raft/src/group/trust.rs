@@ -13,18 +13,19 @@ use tokio::time::Instant;
 use super::{RaftGroup, voters::MembershipSnapshot};
 use crate::error::ProposeError;
 
-/// Time for which a former steward may continue. It learns of its successor with a delay, and has
-/// responses in transit.
-const GRACE: Duration = Duration::from_secs(10);
+/// Time for which the reports of a former steward are still accepted. A steward learns of its
+/// successor with a delay, and may have responses in transit.
+const GRACE_PERIOD: Duration = Duration::from_secs(10);
 
-/// Recent memberships with their end: each determines the stewards of its time.
+/// Recent memberships, each with the time at which it was last current. A membership determines the
+/// stewards of its time.
 #[derive(Debug, Default)]
 pub(crate) struct StewardHistory(Mutex<Vec<(MembershipSnapshot, Instant)>>);
 
 impl StewardHistory {
-    /// Returns `true` if `node` is the steward for every key, or was recently, as the node `me`
-    /// sees it.
-    fn admit(
+    /// Returns `true` if `node` is, or recently was, the steward for every key, as the node `me`
+    /// sees it. Records `membership` as the current one.
+    fn is_recent_steward(
         &self,
         me: NodeId,
         membership: &MembershipSnapshot,
@@ -32,11 +33,13 @@ impl StewardHistory {
         keys: &BTreeSet<String>,
     ) -> bool {
         let now = Instant::now();
-        let mut seen = self.0.lock();
-        seen.retain(|(before, until)| before != membership && now.duration_since(*until) < GRACE);
-        seen.push((membership.clone(), now));
+        let mut history = self.0.lock();
+        history.retain(|(old_membership, last_current_at)| {
+            old_membership != membership && now.duration_since(*last_current_at) < GRACE_PERIOD
+        });
+        history.push((membership.clone(), now));
         let is_steward = |key: &String| {
-            seen.iter().any(|(membership, _)| membership.steward(me, key) == Some(node))
+            history.iter().any(|(membership, _)| membership.steward(me, key) == Some(node))
         };
         keys.iter().all(is_steward)
     }
@@ -48,54 +51,63 @@ impl RaftGroup {
     pub(crate) async fn check_reporter(&self, entry: &ProposalEntry) -> Result<(), ProposeError> {
         let keys = self.state.read(|state| entry.proposal.steward_keys(entry.actor, state));
         let is_steward = keys.is_empty()
-            || self.stewards.admit(self.me, &self.membership.borrow(), entry.actor, &keys);
+            || self.stewards.is_recent_steward(
+                self.me,
+                &self.membership.borrow(),
+                entry.actor,
+                &keys,
+            );
         if !is_steward {
             return Err(ProposeError::Forbidden);
         }
-        let asserted = match entry.proposal.assertion() {
+        let assertion_holds = match entry.proposal.assertion() {
             Some(assertion) => self.calls.confirms(assertion).await,
             None => true,
         };
-        if asserted && self.verifies_hosts(entry) && self.verifies_answers(entry) {
+        if assertion_holds && self.are_hosts_valid(entry) && self.are_responses_valid(entry) {
             return Ok(());
         }
-        // This node may learn of the fact in a moment. A steward checks again; other members submit
-        // the request again.
+        // This node's data may only be lagging. `NoLeader` makes an ordinary member retry the
+        // request. A steward gets `Forbidden`, and checks its work again by itself.
         Err(if keys.is_empty() { ProposeError::NoLeader } else { ProposeError::Forbidden })
     }
 
     /// Returns `true` if the agents run on the nodes that the request names, as far as this node
     /// knows.
-    fn verifies_hosts(&self, entry: &ProposalEntry) -> bool {
-        entry.proposal.hosts(entry.actor).iter().all(|(agent, node)| self.runs(agent, *node))
+    fn are_hosts_valid(&self, entry: &ProposalEntry) -> bool {
+        entry
+            .proposal
+            .hosts(entry.actor)
+            .iter()
+            .all(|(agent, node)| self.is_hosted_on(agent, *node))
     }
 
-    fn runs(&self, agent: &Name, node: NodeId) -> bool {
-        self.calls.host_of(agent).is_some_and(|(there, _)| there == node)
+    fn is_hosted_on(&self, agent: &Name, node: NodeId) -> bool {
+        self.calls.host_of(agent).is_some_and(|(host, _)| host == node)
     }
 
     /// Returns `true` if the forwarded responses come from the nodes that ran the agents.
-    fn verifies_answers(&self, entry: &ProposalEntry) -> bool {
-        let Proposal::Sessions(sessions::SessionCommand::Hear { session, round, heard }) =
+    fn are_responses_valid(&self, entry: &ProposalEntry) -> bool {
+        let Proposal::Sessions(sessions::SessionCommand::Hear { session, round, heard: responses }) =
             &entry.proposal
         else {
             return true;
         };
-        let known = |state: &ClusterState| {
+        let session_details = |state: &ClusterState| {
             let session = state.sessions().get(*session)?;
             Some((session.call_key(round), session.places.clone()))
         };
         // The cluster state rejects responses to an unknown session.
-        let Some((key, places)) = self.state.read(known) else { return true };
-        heard.iter().all(|heard| {
-            let ParticipantAnswer::Word { node, epoch, .. } = heard.answer else { return true };
+        let Some((key, participants)) = self.state.read(session_details) else { return true };
+        responses.iter().all(|response| {
+            let ParticipantAnswer::Word { node, epoch, .. } = response.answer else { return true };
             // A participant may have stopped or moved since its response.
             let instance = Some(AgentInstance { node, epoch });
             let took_part = |participant: &Participant| {
-                participant.agent == heard.agent && participant.seat == instance
+                participant.agent == response.agent && participant.seat == instance
             };
-            (self.runs(&heard.agent, node) || places.iter().any(took_part))
-                && heard.is_attested(entry.actor, &key)
+            (self.is_hosted_on(&response.agent, node) || participants.iter().any(took_part))
+                && response.is_attested(entry.actor, &key)
         })
     }
 }

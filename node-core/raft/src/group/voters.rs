@@ -19,10 +19,10 @@ use tokio::{
     time::{Instant, MissedTickBehavior},
 };
 
-use super::{RaftGroup, copies::matched, leader_of, overlay::PeerLoss};
+use super::{RaftGroup, copies::matched_index, leader_of, overlay::PeerLoss};
 use crate::{
     packet::{RaftRequest, RaftResponse},
-    state::AppliedEnd,
+    state::LogEnd,
     types::{Metrics, RaftId, RaftNode},
 };
 
@@ -33,8 +33,10 @@ pub struct MembershipSnapshot {
     pub members: BTreeMap<NodeId, Role>,
     /// Live members, without this node.
     pub alive: BTreeSet<NodeId>,
-    /// Members that are portable computers; they vote only for lack of fixed ones.
+    /// Members that are portable computers. They become voters only if there are too few fixed
+    /// ones.
     pub portable: BTreeSet<NodeId>,
+    /// Set if this node founded the cluster.
     pub founder: bool,
     /// Progress of this node's anti-entropy.
     pub progress: PeerProgress,
@@ -66,9 +68,9 @@ impl MembershipSnapshot {
 
     /// Returns the live members without observers, as the node `me` sees them.
     pub fn able_members(&self, me: NodeId) -> impl Iterator<Item = NodeId> {
-        let up = move |node: &NodeId| *node == me || self.alive.contains(node);
+        let is_up = move |node: &NodeId| *node == me || self.alive.contains(node);
         let eligible =
-            self.members.iter().filter(move |(node, role)| up(node) && **role != Role::Observer);
+            self.members.iter().filter(move |(node, role)| is_up(node) && **role != Role::Observer);
         eligible.map(|(node, _)| *node)
     }
 }
@@ -76,13 +78,13 @@ impl MembershipSnapshot {
 /// Progress of the comparison of shared data with the other members.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum PeerProgress {
-    /// Complete, or the time for it has passed.
+    /// The comparison is complete, or has timed out.
     #[default]
     Compared,
-    /// Pending since the start: a node that is the only voter may have been replaced while it was
-    /// away.
+    /// The comparison is pending since the start. A node that was the only voter may have been
+    /// replaced while it was down.
     Starting,
-    /// Pending since the node resumed from sleep.
+    /// The comparison is pending since the node resumed from sleep.
     Waking,
 }
 
@@ -96,7 +98,8 @@ pub struct VoterThresholds {
 }
 
 impl Default for VoterThresholds {
-    /// Half a minute, longer than a restart, and a minute.
+    /// Returns a probation of half a minute, which is longer than a restart takes, and an absence
+    /// of one minute.
     fn default() -> Self {
         Self { probation: Duration::from_secs(30), absence: Duration::from_secs(60) }
     }
@@ -108,9 +111,9 @@ pub(crate) struct VoterReconciler {
     group: Weak<RaftGroup>,
     thresholds: watch::Receiver<VoterThresholds>,
     /// Start of each member's uptime with a complete log.
-    healthy: BTreeMap<RaftId, Instant>,
+    healthy_since: BTreeMap<RaftId, Instant>,
     /// Start of each member's absence.
-    missing: BTreeMap<RaftId, Instant>,
+    missing_since: BTreeMap<RaftId, Instant>,
     /// Revision at the last check of the leases.
     checked_revision: u64,
     /// Set once the queued requests of this node's earlier process are withdrawn.
@@ -119,8 +122,10 @@ pub(crate) struct VoterReconciler {
     reported_ids: BTreeMap<NodeId, RaftId>,
     /// Last known leader.
     leader: Option<RaftId>,
-    /// Time of the next request to nodes outside the Raft group, and to all nodes.
-    query_at: (Instant, Instant),
+    /// Earliest time at which nodes outside the Raft group are asked for their Raft id again.
+    next_query_at: Instant,
+    /// Earliest time at which all nodes are asked for their Raft id again.
+    next_full_query_at: Instant,
 }
 
 /// Number of voters for a cluster of `members` nodes: tolerates the loss of one of three and two of
@@ -137,14 +142,15 @@ impl VoterReconciler {
     const INTERVAL: Duration = Duration::from_millis(100);
     /// Intervals at which nodes outside the Raft group, and all nodes, are asked for their Raft id.
     /// A node that lost its store reports a new id.
-    const ASK_INTERVAL: Duration = Duration::from_millis(500);
-    const ASK_ALL_INTERVAL: Duration = Duration::from_secs(5);
-    const ASK_TIMEOUT: Duration = Duration::from_secs(1);
-    /// Entries in transit, which a member with a complete log may lack.
-    pub(crate) const BEHIND: u64 = 100;
+    const QUERY_INTERVAL: Duration = Duration::from_millis(500);
+    const FULL_QUERY_INTERVAL: Duration = Duration::from_secs(5);
+    const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
+    /// Number of entries by which a member may lag, and still count as having a complete log. The
+    /// margin covers the entries in transit.
+    pub(crate) const MAX_LAG: u64 = 100;
     /// Downtime after which a node's queued requests are withdrawn. The delay gives a new leader
     /// time to see every member.
-    const GONE: Duration = Duration::from_secs(2);
+    const WITHDRAW_DELAY: Duration = Duration::from_secs(2);
     /// Timeout of a membership change.
     const CHANGE_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -152,18 +158,19 @@ impl VoterReconciler {
         group: &Arc<RaftGroup>,
         thresholds: watch::Receiver<VoterThresholds>,
     ) -> Self {
-        let (healthy, missing, numbers, leader, looked_at, awake) = Default::default();
-        let ask_at = (Instant::now(), Instant::now());
+        let (healthy_since, missing_since, reported_ids, leader, checked_revision, is_cleaned_up) =
+            Default::default();
         Self {
             group: Arc::downgrade(group),
             thresholds,
-            healthy,
-            missing,
-            checked_revision: looked_at,
-            is_cleaned_up: awake,
-            reported_ids: numbers,
+            healthy_since,
+            missing_since,
+            checked_revision,
+            is_cleaned_up,
+            reported_ids,
             leader,
-            query_at: ask_at,
+            next_query_at: Instant::now(),
+            next_full_query_at: Instant::now(),
         }
     }
 
@@ -187,42 +194,46 @@ impl VoterReconciler {
             let leader = leader_of(metrics).map(|(_, node)| node);
             tracing::info!(?leader, term = metrics.current_term, "leader of the group changed");
         }
-        let alone = metrics.membership_config.membership().voter_ids().count() == 1;
-        let knows = match group.membership.borrow().progress {
+        let is_only_voter = metrics.membership_config.membership().voter_ids().count() == 1;
+        let is_membership_current = match group.membership.borrow().progress {
             PeerProgress::Compared => true,
-            PeerProgress::Starting => !alone,
+            PeerProgress::Starting => !is_only_voter,
             PeerProgress::Waking => false,
         };
         let has_majority = group.quorum(metrics).is_reached();
-        group.allow_elections(metrics, knows && has_majority);
-        // Voters with a full disk are up, and acknowledge nothing.
+        group.allow_elections(metrics, is_membership_current && has_majority);
+        // Being reachable is not enough: voters with a full disk are up, but acknowledge nothing.
         let accepts_proposals = group.check_quorum(metrics).is_ok();
-        group.state.note_leader(accepts_proposals && metrics.current_leader.is_some());
+        group.state.record_leader(accepts_proposals && metrics.current_leader.is_some());
         if !accepts_proposals {
-            // A leader without a majority keeps its term, and its outage counts no more than others.
+            // A leader without a majority keeps its term, so its clock would keep running. The
+            // restart excludes the outage from the Raft clock, like any other time without a
+            // leader.
             group.clock.restart();
         }
         Self::purge_log(group, metrics).await;
-        self.watch_leases(group);
+        self.track_leases(group);
         self.withdraw_stale_requests(group, metrics).await;
         if metrics.membership_config.membership().voter_ids().next().is_none() {
-            self.found(group).await;
+            self.found_group(group).await;
         } else if metrics.state == ServerState::Leader {
             Self::expire(group).await;
             self.update_uptimes(group, metrics);
             self.withdraw_lost_requests(group, metrics).await;
-            if let Some(change) = self.change(group, metrics).await {
+            if let Some(change) = self.next_change(group, metrics).await {
                 tracing::info!(?change, "changing the members of the group");
-                let changed = group.raft.change_membership(change, true);
-                match tokio::time::timeout(group.stretch(Self::CHANGE_TIMEOUT), changed).await {
+                let membership_change = group.raft.change_membership(change, true);
+                match tokio::time::timeout(group.stretch(Self::CHANGE_TIMEOUT), membership_change)
+                    .await
+                {
                     Ok(Ok(_)) => {}
                     Ok(Err(error)) => tracing::debug!(%error, "members not changed"),
                     Err(_) => tracing::debug!("members not changed in time"),
                 }
             }
         } else {
-            self.healthy.clear();
-            self.missing.clear();
+            self.healthy_since.clear();
+            self.missing_since.clear();
             self.probe_voters(group, metrics).await;
         }
     }
@@ -230,49 +241,51 @@ impl VoterReconciler {
     /// Asks the reachable voters for their Raft ids. A voter with an emptied disk has a new id, and
     /// does not count towards a majority. The leader detects such voters by itself.
     async fn probe_voters(&mut self, group: &RaftGroup, metrics: &Metrics) {
-        let doubtful = metrics.current_leader.is_none() || group.calls.any_replaced();
-        let all = self.query_at.1 <= Instant::now();
-        if !(all || doubtful && self.is_query_due()) {
+        let is_in_doubt = metrics.current_leader.is_none() || group.calls.any_replaced();
+        let is_full_query_due = self.next_full_query_at <= Instant::now();
+        if !(is_full_query_due || is_in_doubt && self.is_query_due()) {
             return;
         }
-        self.query_at.1 = Instant::now() + Self::ASK_ALL_INTERVAL;
+        self.next_full_query_at = Instant::now() + Self::FULL_QUERY_INTERVAL;
         let members = metrics.membership_config.membership();
         let voters = members.voter_ids().filter_map(|id| Some((id, members.get_node(&id)?.node())));
         let alive = group.membership.borrow().alive.clone();
-        let asked = voters.filter(|(_, node)| alive.contains(node)).map(|(id, node)| {
-            group.calls.request(node, Some(id), RaftRequest::Who, Self::ASK_TIMEOUT)
+        let requests = voters.filter(|(_, node)| alive.contains(node)).map(|(id, node)| {
+            group.calls.request(node, Some(id), RaftRequest::Who, Self::REQUEST_TIMEOUT)
         });
-        // `Calls` records the responses.
-        drop(futures::future::join_all(asked).await);
+        // The results are not needed here: `RaftCalls` records which members were replaced.
+        drop(futures::future::join_all(requests).await);
     }
 
     /// Purges the start of a log that is too long, up to the snapshot; if that frees no entries,
     /// requests the next snapshot.
     async fn purge_log(group: &RaftGroup, metrics: &Metrics) {
-        if group.log.bytes() <= RaftGroup::LOG_BYTES {
+        if group.log.bytes() <= RaftGroup::MAX_LOG_BYTES {
             return;
         }
         let trigger = group.raft.trigger();
-        let asked = match metrics.snapshot {
-            Some(at) if metrics.purged < Some(at) => trigger.purge_log(at.index).await,
+        let result = match metrics.snapshot {
+            Some(snapshot_id) if metrics.purged < Some(snapshot_id) => {
+                trigger.purge_log(snapshot_id.index).await
+            }
             Some(_) | None => trigger.snapshot().await,
         };
-        if let Err(error) = asked {
+        if let Err(error) = result {
             tracing::debug!(%error, "the log was not shortened");
         }
     }
 
     /// Founds the Raft group, if this node founded the cluster and no other member has a group.
-    async fn found(&mut self, group: &RaftGroup) {
+    async fn found_group(&mut self, group: &RaftGroup) {
         let membership = group.membership.borrow().clone();
-        let others: Vec<NodeId> =
+        let peers: Vec<NodeId> =
             membership.members.keys().copied().filter(|node| *node != group.me).collect();
-        let all_up = others.iter().all(|node| membership.alive.contains(node));
+        let all_up = peers.iter().all(|node| membership.alive.contains(node));
         if !membership.founder || !all_up || !self.is_query_due() {
             return;
         }
-        for node in others {
-            match group.calls.request(node, None, RaftRequest::Who, Self::ASK_TIMEOUT).await {
+        for node in peers {
+            match group.calls.request(node, None, RaftRequest::Who, Self::REQUEST_TIMEOUT).await {
                 Ok(RaftResponse::Who { founded: false, .. }) => {}
                 Ok(_) | Err(_) => return,
             }
@@ -284,51 +297,54 @@ impl VoterReconciler {
         }
     }
 
+    /// Returns `true` if a query is due, and schedules the next one in that case.
     fn is_query_due(&mut self) -> bool {
         let now = Instant::now();
-        let due = self.query_at.0 <= now;
-        if due {
-            self.query_at.0 = now + Self::ASK_INTERVAL;
+        let is_due = self.next_query_at <= now;
+        if is_due {
+            self.next_query_at = now + Self::QUERY_INTERVAL;
         }
-        due
+        is_due
     }
 
     /// Records the start of each member's uptime with a complete log, or of its absence.
     fn update_uptimes(&mut self, group: &RaftGroup, metrics: &Metrics) {
         let now = Instant::now();
         let membership = group.membership.borrow();
-        let last = metrics.last_log_index.unwrap_or(0);
-        let mut there = BTreeSet::new();
+        let last_index = metrics.last_log_index.unwrap_or(0);
+        let mut member_ids = BTreeSet::new();
         let leavers = std::mem::take(&mut *group.leavers());
-        self.healthy.retain(|id, _| !leavers.contains(id));
+        self.healthy_since.retain(|id, _| !leavers.contains(id));
         for (id, peer) in metrics.membership_config.membership().nodes() {
-            there.insert(*id);
-            let up = *id == group.id || membership.alive.contains(&peer.node());
-            if up {
-                self.missing.remove(id);
+            member_ids.insert(*id);
+            let is_up = *id == group.id || membership.alive.contains(&peer.node());
+            if is_up {
+                self.missing_since.remove(id);
             } else {
-                self.missing.entry(*id).or_insert(now);
+                self.missing_since.entry(*id).or_insert(now);
             }
-            if *id == group.id || up && matched(metrics, *id) + Self::BEHIND >= last {
-                self.healthy.entry(*id).or_insert(now);
+            if *id == group.id || is_up && matched_index(metrics, *id) + Self::MAX_LAG >= last_index
+            {
+                self.healthy_since.entry(*id).or_insert(now);
             } else {
-                self.healthy.remove(id);
+                self.healthy_since.remove(id);
             }
         }
-        self.healthy.retain(|id, _| there.contains(id));
-        self.missing.retain(|id, _| there.contains(id));
+        self.healthy_since.retain(|id, _| member_ids.contains(id));
+        self.missing_since.retain(|id, _| member_ids.contains(id));
     }
 
     /// Returns the next membership change, if one is due.
-    async fn change(
+    async fn next_change(
         &mut self,
         group: &RaftGroup,
         metrics: &Metrics,
     ) -> Option<ChangeMembers<RaftId, RaftNode>> {
         let members = metrics.membership_config.membership();
-        // A former leader completed only half of a change of voters.
-        if let [_, .., wanted] = members.get_joint_config().as_slice() {
-            return Some(ChangeMembers::ReplaceAllVoters(wanted.clone()));
+        // A joint configuration remains if a former leader completed only the first step of a
+        // change of voters. Completes that change.
+        if let [_, .., new_voters] = members.get_joint_config().as_slice() {
+            return Some(ChangeMembers::ReplaceAllVoters(new_voters.clone()));
         }
         let membership = group.membership.borrow().clone();
         let voters: BTreeSet<RaftId> = members.voter_ids().collect();
@@ -340,66 +356,73 @@ impl VoterReconciler {
             return Some(ChangeMembers::AddNodes(BTreeMap::from([newcomer])));
         }
         // The node left the cluster, or lost its store and has a new Raft id.
-        let gone = |id: &RaftId| {
+        let is_gone = |id: &RaftId| {
             nodes.get(id).is_none_or(|node| {
-                let renumbered = self.reported_ids.get(node).is_some_and(|number| number != id);
-                !membership.members.contains_key(node) || renumbered
+                let has_new_id =
+                    self.reported_ids.get(node).is_some_and(|reported_id| reported_id != id);
+                !membership.members.contains_key(node) || has_new_id
             })
         };
-        let strangers: BTreeSet<RaftId> =
-            nodes.keys().filter(|id| gone(id) && !voters.contains(id)).copied().collect();
-        if !strangers.is_empty() {
-            return Some(ChangeMembers::RemoveNodes(strangers));
+        let gone_learners: BTreeSet<RaftId> =
+            nodes.keys().filter(|id| is_gone(id) && !voters.contains(id)).copied().collect();
+        if !gone_learners.is_empty() {
+            return Some(ChangeMembers::RemoveNodes(gone_learners));
         }
         let now = Instant::now();
         let VoterThresholds { probation, absence } = *self.thresholds.borrow();
-        let since = |times: &BTreeMap<RaftId, Instant>, id: &RaftId, span| {
-            times.get(id).is_some_and(|at| now.duration_since(*at) >= span)
+        let has_lasted = |times: &BTreeMap<RaftId, Instant>, id: &RaftId, threshold| {
+            times.get(id).is_some_and(|at| now.duration_since(*at) >= threshold)
         };
         let mut spares: Vec<RaftId> = nodes
             .keys()
-            .filter(|id| !voters.contains(id) && since(&self.healthy, id, probation))
+            .filter(|id| !voters.contains(id) && has_lasted(&self.healthy_since, id, probation))
             .copied()
             .collect();
         let is_portable =
             |id: &RaftId| nodes.get(id).is_some_and(|node| membership.portable.contains(node));
         // Fixed computers first, then the longest uptime.
-        spares.sort_by_key(|id| (is_portable(id), self.healthy.get(id).copied()));
-        let lost = voters.iter().find(|id| gone(id) || since(&self.missing, id, absence)).copied();
-        let wanted = voters_for(membership.members.len());
-        let mut chosen = voters.clone();
-        match (lost, spares.first()) {
-            (Some(lost), Some(spare)) => {
-                chosen.remove(&lost);
-                chosen.insert(*spare);
+        spares.sort_by_key(|id| (is_portable(id), self.healthy_since.get(id).copied()));
+        let lost_voter = voters
+            .iter()
+            .find(|id| is_gone(id) || has_lasted(&self.missing_since, id, absence))
+            .copied();
+        let target_count = voters_for(membership.members.len());
+        let mut next_voters = voters.clone();
+        match (lost_voter, spares.first()) {
+            (Some(lost_voter), Some(spare)) => {
+                next_voters.remove(&lost_voter);
+                next_voters.insert(*spare);
             }
             // A voter that left the cluster is removed without a replacement.
-            (Some(lost), None) if gone(&lost) && voters.len() > 1 => {
-                chosen.remove(&lost);
+            (Some(lost_voter), None) if is_gone(&lost_voter) && voters.len() > 1 => {
+                next_voters.remove(&lost_voter);
             }
-            // Only three of four members vote, because an even number of voters tolerates no
-            // additional failure.
-            (None, Some(_)) if voters.len() < wanted && voters.len() + spares.len() >= wanted => {
-                chosen.extend(spares.iter().take(wanted - voters.len()));
+            // Voters are added only if that reaches the target count, because an even number of
+            // voters tolerates no additional failure.
+            (None, Some(_))
+                if voters.len() < target_count && voters.len() + spares.len() >= target_count =>
+            {
+                next_voters.extend(spares.iter().take(target_count - voters.len()));
             }
-            (None, _) if voters.len() > wanted => {
-                let last = voters.iter().rev().find(|id| **id != group.id)?;
-                chosen.remove(last);
+            (None, _) if voters.len() > target_count => {
+                let surplus_voter = voters.iter().rev().find(|id| **id != group.id)?;
+                next_voters.remove(surplus_voter);
             }
-            // A portable computer passes its vote to a fixed one, and the leader its lead with it.
+            // A portable voter is replaced by a fixed spare. If that voter is this leader, it hands
+            // over its leadership as well.
             (None, Some(spare)) if !is_portable(spare) => {
                 match voters.iter().find(|id| is_portable(id)) {
                     Some(id) if *id == group.id => group.leave(Self::CHANGE_TIMEOUT).await,
                     Some(id) => {
-                        chosen.remove(id);
-                        chosen.insert(*spare);
+                        next_voters.remove(id);
+                        next_voters.insert(*spare);
                     }
                     None => {}
                 }
             }
             _ => {}
         }
-        (chosen != voters).then_some(ChangeMembers::ReplaceAllVoters(chosen))
+        (next_voters != voters).then_some(ChangeMembers::ReplaceAllVoters(next_voters))
     }
 
     /// Finds a live node outside the Raft group, which becomes a learner.
@@ -409,15 +432,18 @@ impl VoterReconciler {
         nodes: &BTreeMap<RaftId, NodeId>,
     ) -> Option<(RaftId, RaftNode)> {
         let now = Instant::now();
-        let all = self.query_at.1 <= now;
-        if all {
-            self.query_at.1 = now + Self::ASK_ALL_INTERVAL;
+        let is_full_query_due = self.next_full_query_at <= now;
+        if is_full_query_due {
+            self.next_full_query_at = now + Self::FULL_QUERY_INTERVAL;
         }
-        let known: BTreeSet<NodeId> = nodes.values().copied().collect();
+        let group_nodes: BTreeSet<NodeId> = nodes.values().copied().collect();
         let alive = group.membership.borrow().alive.clone();
-        for node in alive.into_iter().filter(|node| all || !known.contains(node)) {
-            let answer = group.calls.request(node, None, RaftRequest::Who, Self::ASK_TIMEOUT).await;
-            let Ok(RaftResponse::Who { id, .. }) = answer else { continue };
+        for node in
+            alive.into_iter().filter(|node| is_full_query_due || !group_nodes.contains(node))
+        {
+            let response =
+                group.calls.request(node, None, RaftRequest::Who, Self::REQUEST_TIMEOUT).await;
+            let Ok(RaftResponse::Who { id, .. }) = response else { continue };
             self.reported_ids.insert(node, id);
             if !nodes.contains_key(&id) {
                 return Some((id, RaftNode::from(node)));
@@ -426,89 +452,103 @@ impl VoterReconciler {
         None
     }
 
-    /// Records the start of each lease by the monotonic clock of this node. A new leader continues
-    /// from its observations as a follower, which are later than those of the old leader, never
-    /// earlier.
-    fn watch_leases(&mut self, group: &RaftGroup) {
+    /// Records when this node first sees each lease or renewal, by its monotonic clock.
+    ///
+    /// A new leader continues from the times that it recorded as a follower. These are never
+    /// earlier than those of the old leader, so no lease expires too early.
+    fn track_leases(&mut self, group: &RaftGroup) {
         let revision = *group.revision().borrow();
         if revision == self.checked_revision {
             return;
         }
         self.checked_revision = revision;
         let now = Instant::now();
-        let (running, _) =
+        let (active_leases, _) =
             group.read_local(|state| state.coordination().leases().collect::<BTreeMap<_, _>>());
         let mut leases = group.leases();
-        leases.retain(|lease, _| running.contains_key(lease));
-        for (lease, span) in running {
-            leases.entry(lease).or_insert((now, span));
+        leases.retain(|lease, _| active_leases.contains_key(lease));
+        for (lease, duration) in active_leases {
+            leases.entry(lease).or_insert((now, duration));
         }
     }
 
     /// Withdraws the queued requests of this node's earlier process, once the Raft group has a
     /// leader.
     async fn withdraw_stale_requests(&mut self, group: &RaftGroup, metrics: &Metrics) {
-        let AppliedEnd { index, revision: before } = group.initial_end;
+        let LogEnd { index, revision: startup_revision } = group.initial_end;
         if self.is_cleaned_up || metrics.current_leader.is_none() || group.applied() < index {
             return;
         }
-        let waits = |holder: &LeaseHolder, since| holder.node == group.me && since <= before;
-        self.is_cleaned_up = !waiting(group, waits).contains(&group.me)
-            || withdraw_requests_of(group, group.me, before).await;
+        let is_stale =
+            |holder: &LeaseHolder, since| holder.node == group.me && since <= startup_revision;
+        self.is_cleaned_up = !nodes_with_requests(group, is_stale).contains(&group.me)
+            || withdraw_requests_of(group, group.me, startup_revision).await;
     }
 
     /// Withdraws the queued requests of nodes that are gone.
     async fn withdraw_lost_requests(&self, group: &RaftGroup, metrics: &Metrics) {
         let now = Instant::now();
-        let away =
-            |id| self.missing.get(id).is_some_and(|since| now.duration_since(*since) >= Self::GONE);
+        let is_gone = |id| {
+            self.missing_since
+                .get(id)
+                .is_some_and(|since| now.duration_since(*since) >= Self::WITHDRAW_DELAY)
+        };
         let members = metrics.membership_config.membership().nodes();
-        let there = members.filter(|(id, _)| !away(*id)).map(|(_, peer)| peer.node());
-        let there: BTreeSet<NodeId> = there.chain([group.me]).collect();
-        let before = *group.revision().borrow();
-        for node in waiting(group, |holder, _| !there.contains(&holder.node)) {
-            withdraw_requests_of(group, node, before).await;
+        let present_nodes = members.filter(|(id, _)| !is_gone(*id)).map(|(_, peer)| peer.node());
+        let present_nodes: BTreeSet<NodeId> = present_nodes.chain([group.me]).collect();
+        let revision = *group.revision().borrow();
+        for node in nodes_with_requests(group, |holder, _| !present_nodes.contains(&holder.node)) {
+            withdraw_requests_of(group, node, revision).await;
         }
     }
 
     /// Proposes the end of each expired lease.
     async fn expire(group: &RaftGroup) {
         let now = Instant::now();
-        let ended = |(_, (since, span)): &(&ActiveLease, &(Instant, Duration))| {
-            now.duration_since(*since) >= *span
+        let is_expired = |(_, (since, duration)): &(&ActiveLease, &(Instant, Duration))| {
+            now.duration_since(*since) >= *duration
         };
-        let over: Vec<ActiveLease> =
-            group.leases().iter().filter(ended).map(|(lease, _)| lease.clone()).collect();
+        let expired_leases: Vec<ActiveLease> =
+            group.leases().iter().filter(is_expired).map(|(lease, _)| lease.clone()).collect();
         // A lost node may have had a thousand exclusive agents, so one commit ends all their
         // leases.
-        let ends = over.into_iter().map(|ActiveLease { lock, token, renewed }| async move {
-            let command = CoordinationCommand::Expire { lock, token, renewed };
-            if let Err(error) = group.propose(command, None, Self::ASK_TIMEOUT).await {
-                tracing::debug!(%error, "the end of a lease was not said");
-            }
-        });
-        drop(futures::future::join_all(ends).await);
+        let proposals =
+            expired_leases.into_iter().map(|ActiveLease { lock, token, renewed }| async move {
+                let command = CoordinationCommand::Expire { lock, token, renewed };
+                if let Err(error) = group.propose(command, None, Self::REQUEST_TIMEOUT).await {
+                    tracing::debug!(%error, "the end of a lease was not said");
+                }
+            });
+        drop(futures::future::join_all(proposals).await);
     }
 }
 
-/// Nodes with queued requests that `which` selects.
-fn waiting(group: &RaftGroup, which: impl Fn(&LeaseHolder, u64) -> bool) -> BTreeSet<NodeId> {
-    let look = |state: &ClusterState| {
-        let waiting =
-            state.coordination().waiting().filter(|(holder, since)| which(holder, *since));
-        waiting.map(|(holder, _)| holder.node).collect()
+/// Returns the nodes with a queued request that `filter` accepts. `filter` gets the holder and the
+/// revision of the request.
+fn nodes_with_requests(
+    group: &RaftGroup,
+    filter: impl Fn(&LeaseHolder, u64) -> bool,
+) -> BTreeSet<NodeId> {
+    let reader = |state: &ClusterState| {
+        let requests =
+            state.coordination().waiting().filter(|(holder, since)| filter(holder, *since));
+        requests.map(|(holder, _)| holder.node).collect()
     };
-    group.read_local(look).0
+    group.read_local(reader).0
 }
 
 /// Proposes to withdraw the requests that a node queued up to the revision `before`; returns `true`
 /// if applied.
 async fn withdraw_requests_of(group: &RaftGroup, node: NodeId, before: u64) -> bool {
-    let departed = group
-        .propose(CoordinationCommand::Depart { node, before }, None, VoterReconciler::ASK_TIMEOUT)
+    let result = group
+        .propose(
+            CoordinationCommand::Depart { node, before },
+            None,
+            VoterReconciler::REQUEST_TIMEOUT,
+        )
         .await;
-    if let Err(error) = &departed {
+    if let Err(error) = &result {
         tracing::debug!(%error, ?node, "the end of a wait was not said");
     }
-    departed.is_ok()
+    result.is_ok()
 }

@@ -71,9 +71,10 @@ impl Primitives {
     ///
     /// # Errors
     ///
-    /// See [`ProposeError`]; after a timeout a refusal that names the holder.
-    pub async fn acquire(&self, asked: Acquire) -> Result<u64, ProposeError> {
-        let Acquire { lock, session, permits, lease, wait, key } = asked;
+    /// See [`ProposeError`]. If no lease is free by the timeout, the error is a refusal that names
+    /// the current holder.
+    pub async fn acquire(&self, request: Acquire) -> Result<u64, ProposeError> {
+        let Acquire { lock, session, permits, lease, wait, key } = request;
         let deadline = Instant::now() + wait;
         let holder = self.holder(session);
         let command = |wait| CoordinationCommand::Acquire {
@@ -83,35 +84,38 @@ impl Primitives {
             lease,
             wait,
         };
-        let done = self.propose_with_timeout(command(!wait.is_zero()), key.clone(), wait).await?;
-        if let CoordinationResponse::Held { token } = done {
+        let response =
+            self.propose_with_timeout(command(!wait.is_zero()), key.clone(), wait).await?;
+        if let CoordinationResponse::Held { token } = response {
             return Ok(token);
         }
-        let CoordinationResponse::Waits { asked, .. } = done else {
+        let CoordinationResponse::Waits { asked: queued_revision, .. } = response else {
             return Err(ProposeError::Unknown);
         };
         let withdraw_request = |gone| CoordinationCommand::Withdraw {
             lock: lock.clone(),
             holder: holder.clone(),
-            asked,
+            asked: queued_revision,
             gone,
         };
-        let leaving = WithdrawOnDrop::new(self, withdraw_request(true));
-        let sits = |state: &Coordination| token_of(state.lock_state(&lock), &holder);
-        if let Some((token, _)) = self.until(deadline, asked, sits).await? {
-            leaving.disarm();
+        let guard = WithdrawOnDrop::new(self, withdraw_request(true));
+        let granted_token = |state: &Coordination| token_of(state.lock_state(&lock), &holder);
+        if let Some((token, _)) = self.wait_until(deadline, queued_revision, granted_token).await? {
+            guard.disarm();
             return Ok(token);
         }
         // Without a committed withdrawal the lease may still be granted.
-        let Ok(left) = self.propose(withdraw_request(false), None).await else {
+        let Ok(withdrawal) = self.propose(withdraw_request(false), None).await else {
             return Err(ProposeError::Unknown);
         };
-        leaving.disarm();
-        if let CoordinationResponse::Held { token } = left {
+        guard.disarm();
+        if let CoordinationResponse::Held { token } = withdrawal {
             return Ok(token);
         }
-        let done = self.propose(command(false), key).await?;
-        if let CoordinationResponse::Held { token } = done {
+        // The wait has timed out. A last attempt without waiting either gets the lease, or fails
+        // with the name of the holder.
+        let response = self.propose(command(false), key).await?;
+        if let CoordinationResponse::Held { token } = response {
             Ok(token)
         } else {
             Err(ProposeError::Unknown)
@@ -126,8 +130,8 @@ impl Primitives {
     ///
     /// See [`ProposeError`]; [`ProposeError::Unknown`] if the outcome of the generation is no
     /// longer retained.
-    pub async fn arrive(&self, asked: Arrive) -> Result<(u64, BarrierOutcome), ProposeError> {
-        let Arrive { barrier, session, parties, wait, key } = asked;
+    pub async fn arrive(&self, request: Arrive) -> Result<(u64, BarrierOutcome), ProposeError> {
+        let Arrive { barrier, session, parties, wait, key } = request;
         let deadline = Instant::now() + wait;
         let party = self.holder(session);
         let command =
@@ -142,25 +146,25 @@ impl Primitives {
             party: party.clone(),
             cause,
         };
-        let leaving = WithdrawOnDrop::new(self, leave(BarrierBreak::Left));
-        let ended = |state: &Coordination| {
+        let guard = WithdrawOnDrop::new(self, leave(BarrierBreak::Left));
+        let final_outcome = |state: &Coordination| {
             let barrier = state.barrier(&barrier)?;
-            let over = barrier.generation != generation;
-            over.then(|| barrier.outcome(generation).cloned())
+            let is_over = barrier.generation != generation;
+            is_over.then(|| barrier.outcome(generation).cloned())
         };
-        if let Some((outcome, _)) = self.until(deadline, generation, &ended).await? {
-            leaving.disarm();
+        if let Some((outcome, _)) = self.wait_until(deadline, generation, &final_outcome).await? {
+            guard.disarm();
             return outcome.map(|outcome| (generation, outcome)).ok_or(ProposeError::Unknown);
         }
         self.propose(leave(BarrierBreak::TimedOut), None).await?;
-        leaving.disarm();
+        guard.disarm();
         // The barrier broke by this timeout, or opened right before.
-        let (outcome, _) = self.read(Freshness::Linearizable, ended).await?;
+        let (outcome, _) = self.read(Freshness::Linearizable, final_outcome).await?;
         outcome.flatten().map(|outcome| (generation, outcome)).ok_or(ProposeError::Unknown)
     }
 
-    /// Waits until the lease of `lock` has another token than `known`; returns the leases and the
-    /// log index. After `wait` the current state is returned.
+    /// Waits until the lease of `lock` has a token other than `known_token`; returns the leases and
+    /// the log index. After `wait`, returns the current state.
     ///
     /// # Errors
     ///
@@ -168,23 +172,26 @@ impl Primitives {
     pub async fn watch_lock(
         &self,
         lock: &LockKey,
-        known: Option<u64>,
+        known_token: Option<u64>,
         wait: Duration,
     ) -> Result<(Option<LockState>, u64), ProposeError> {
-        let changed = |state: &Coordination| {
+        let changed_state = |state: &Coordination| {
             let lock_state = state.lock_state(lock);
             let token = lock_state
                 .and_then(|lock_state| lock_state.leases.first())
                 .map(|lease| lease.token);
-            (token != known).then(|| lock_state.cloned())
+            (token != known_token).then(|| lock_state.cloned())
         };
-        match self.until(Instant::now() + wait, known.unwrap_or(0), changed).await? {
-            Some(changed) => Ok(changed),
+        match self
+            .wait_until(Instant::now() + wait, known_token.unwrap_or(0), changed_state)
+            .await?
+        {
+            Some(result) => Ok(result),
             None => self.lock_state(lock, Freshness::Stale).await,
         }
     }
 
-    /// Waits for writes of a variable after version `known`, zero for none; returns `None` after
+    /// Waits for writes of a variable after version `known_version`, zero for none; returns `None` after
     /// `wait`. Without the variable, waits until it is created again.
     ///
     /// # Errors
@@ -193,47 +200,50 @@ impl Primitives {
     pub async fn watch_variable(
         &self,
         variable: &Name,
-        known: u64,
+        known_version: u64,
         wait: Duration,
     ) -> Result<Option<VariableWrites>, ProposeError> {
-        let written = |state: &Coordination| {
-            let (writes, whole) = state.variable(variable)?.writes_since(known);
+        let new_writes = |state: &Coordination| {
+            let (writes, is_complete) = state.variable(variable)?.writes_since(known_version);
             let writes: Vec<VariableWrite> = writes.into_iter().cloned().collect();
-            (!writes.is_empty()).then_some((writes, whole))
+            (!writes.is_empty()).then_some((writes, is_complete))
         };
-        let found = self.until(Instant::now() + wait, known, written).await?;
-        Ok(found.map(|((writes, whole), index)| VariableWrites {
+        let result = self.wait_until(Instant::now() + wait, known_version, new_writes).await?;
+        Ok(result.map(|((writes, is_complete), index)| VariableWrites {
             writes,
-            is_complete: whole,
+            is_complete,
             index,
         }))
     }
 
-    /// Evaluates `look` after applied entries until it returns a value; adds the log index. States
-    /// before the revision `since`, which the caller has seen, are skipped: this node may lag.
-    async fn until<T>(
+    /// Evaluates `probe` after each applied entry until it returns a value, and returns that value
+    /// with its revision; `None` at the deadline.
+    ///
+    /// States before the revision `since` are skipped: the caller has seen that revision, but this
+    /// node may lag behind it.
+    async fn wait_until<T>(
         &self,
         deadline: Instant,
         since: u64,
-        look: impl Fn(&Coordination) -> Option<T>,
+        probe: impl Fn(&Coordination) -> Option<T>,
     ) -> Result<Option<(T, u64)>, ProposeError> {
         let group = self.open_group().await?;
         let mut revision = group.revision();
         let check = || {
-            let (found, at) = group.read_local(|state| look(state.coordination()));
-            found.filter(|_| at >= since).map(|found| (found, at))
+            let (value, read_revision) = group.read_local(|state| probe(state.coordination()));
+            value.filter(|_| read_revision >= since).map(|value| (value, read_revision))
         };
         loop {
             // Marked before the check, so that no change between check and wait is missed.
             revision.mark_unchanged();
-            if let Some(found) = check() {
-                return Ok(Some(found));
+            if let Some(value) = check() {
+                return Ok(Some(value));
             }
             if !matches!(timeout_at(deadline, revision.changed()).await, Ok(Ok(()))) {
                 return Ok(None);
             }
-            if let Some(found) = check() {
-                return Ok(Some(found));
+            if let Some(value) = check() {
+                return Ok(Some(value));
             }
             tokio::time::sleep_until(deadline.min(Instant::now() + MIN_CHECK_INTERVAL)).await;
         }
@@ -242,17 +252,18 @@ impl Primitives {
 
 /// Withdraws a waiting request when its future is dropped.
 struct WithdrawOnDrop<'a> {
-    node: &'a Primitives,
+    primitives: &'a Primitives,
     command: Option<CoordinationCommand>,
 }
 
 impl<'a> WithdrawOnDrop<'a> {
-    /// Timeout for retries of the withdrawal: other requests wait in the queue behind this one.
+    /// Time for which the withdrawal is retried. The time is long, because other requests are stuck
+    /// in the queue behind this one.
     const WITHDRAW_TIMEOUT: Duration = Duration::from_mins(1);
-    const PAUSE: Duration = Duration::from_millis(500);
+    const RETRY_PAUSE: Duration = Duration::from_millis(500);
 
-    fn new(node: &'a Primitives, command: CoordinationCommand) -> Self {
-        Self { node, command: Some(command) }
+    fn new(primitives: &'a Primitives, command: CoordinationCommand) -> Self {
+        Self { primitives, command: Some(command) }
     }
 
     /// Disarms the withdrawal.
@@ -264,15 +275,15 @@ impl<'a> WithdrawOnDrop<'a> {
 impl Drop for WithdrawOnDrop<'_> {
     fn drop(&mut self) {
         if let Some(command) = self.command.take() {
-            let node = self.node.clone();
-            self.node.consensus.tasks.spawn(async move {
+            let primitives = self.primitives.clone();
+            self.primitives.consensus.tasks.spawn(async move {
                 let deadline = Instant::now() + Self::WITHDRAW_TIMEOUT;
-                while let Err(error) = node.propose(command.clone(), None).await {
+                while let Err(error) = primitives.propose(command.clone(), None).await {
                     tracing::debug!(%error, "one that waits no more could not say so");
                     if matches!(error, ProposeError::Refused(_)) || Instant::now() > deadline {
                         break;
                     }
-                    tokio::time::sleep(Self::PAUSE).await;
+                    tokio::time::sleep(Self::RETRY_PAUSE).await;
                 }
             });
         }

@@ -19,34 +19,36 @@ use crate::{
 /// process.
 #[tokio::test(start_paused = true)]
 async fn response_to_an_earlier_process_is_dropped() {
-    let line = Arc::new(Line::default());
-    let transport = || Arc::clone(&line) as Arc<dyn RaftTransport>;
+    let recorder = Arc::new(SilentTransport::default());
+    let transport = || Arc::clone(&recorder) as Arc<dyn RaftTransport>;
     let processes = [(); 2].map(|()| RaftCalls::new(transport(), CLUSTER).unwrap());
     let timeout = Duration::from_secs(1);
-    let early = processes[0].request(id(1), None, RaftRequest::Index, timeout).await;
-    assert!(matches!(early, Err(RaftCallError::TimedOut)), "{early:?}");
+    let first_result = processes[0].request(id(1), None, RaftRequest::Index, timeout).await;
+    assert!(matches!(first_result, Err(RaftCallError::TimedOut)), "{first_result:?}");
 
-    let late = async {
+    let deliver_late_response = async {
         tokio::task::yield_now().await;
-        let asked = line.asked.lock().unwrap()[0];
-        processes[1].answered(asked, RaftResponse::Index(Ok(7)));
+        let request_id = recorder.request_ids.lock().unwrap()[0];
+        processes[1].on_response(request_id, RaftResponse::Index(Ok(7)));
     };
-    let (answer, ()) =
-        tokio::join!(processes[1].request(id(1), None, RaftRequest::Index, timeout), late);
+    let (second_result, ()) = tokio::join!(
+        processes[1].request(id(1), None, RaftRequest::Index, timeout),
+        deliver_late_response
+    );
 
-    assert!(matches!(answer, Err(RaftCallError::TimedOut)), "{answer:?}");
+    assert!(matches!(second_result, Err(RaftCallError::TimedOut)), "{second_result:?}");
 }
 
-/// Ids of the requests that were sent. None gets a response.
+/// Transport that records the ids of the requests, and never responds.
 #[derive(Debug, Default)]
-struct Line {
-    asked: Mutex<Vec<u64>>,
+struct SilentTransport {
+    request_ids: Mutex<Vec<u64>>,
 }
 
-impl RaftTransport for Line {
+impl RaftTransport for SilentTransport {
     fn send(&self, _: NodeId, message: Bytes) -> bool {
         if let Some(RaftPacket::Ask { id, .. }) = RaftPacket::decode(&message) {
-            self.asked.lock().unwrap().push(id);
+            self.request_ids.lock().unwrap().push(id);
         }
         true
     }

@@ -9,32 +9,33 @@ use super::{Site, holder, id, name};
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn all_nodes_report_the_same_changes_across_failover_and_restart() {
     let mut site = Site::new();
-    site.three().await;
+    site.start_three().await;
     let leader = site.leader().unwrap();
-    let other = (leader + 1) % 3;
+    let follower = (leader + 1) % 3;
     for number in 0..5 {
         site.execute(leader, write(number)).await.unwrap();
     }
 
     site.isolate(leader);
-    site.until("the others lead themselves", |site| {
-        site.view(other).is_some_and(|view| view.leader.is_some_and(|led| led != id(leader)))
+    site.wait_until("the others lead themselves", |site| {
+        site.view(follower)
+            .is_some_and(|view| view.leader.is_some_and(|new_leader| new_leader != id(leader)))
     })
     .await;
     for number in 5..10 {
-        site.execute(other, write(number)).await.unwrap();
+        site.execute(follower, write(number)).await.unwrap();
     }
-    site.join(leader);
-    site.execute(other, CoordinationCommand::Discard { counter: name("none") }).await.unwrap();
-    site.until("all have it", |site| (0..3).all(|node| change_events(site, node).len() == 10))
+    site.reconnect(leader);
+    site.execute(follower, CoordinationCommand::Discard { counter: name("none") }).await.unwrap();
+    site.wait_until("all have it", |site| (0..3).all(|node| change_events(site, node).len() == 10))
         .await;
-    site.stop(other).await;
-    site.start(other, 3).await;
-    site.until("it has it again", |site| change_events(site, other).len() == 10).await;
+    site.stop(follower).await;
+    site.start(follower, 3).await;
+    site.wait_until("it has it again", |site| change_events(site, follower).len() == 10).await;
 
-    let by_all: Vec<_> = (0..3).map(|node| change_events(&site, node)).collect();
-    assert!(by_all.iter().all(|events| *events == by_all[0]));
-    let versions = by_all[0].iter().map(|event| {
+    let events_by_node: Vec<_> = (0..3).map(|node| change_events(&site, node)).collect();
+    assert!(events_by_node.iter().all(|events| *events == events_by_node[0]));
+    let versions = events_by_node[0].iter().map(|event| {
         let EventKind::VariableChanged { old_version, version, .. } = event.fact else {
             panic!("{event:?}")
         };
@@ -42,9 +43,9 @@ async fn all_nodes_report_the_same_changes_across_failover_and_restart() {
     });
     let versions: Vec<_> = versions.collect();
     assert!(versions.windows(2).all(|pair| pair[0].1 == pair[1].0), "{versions:?}");
-    let actors: Vec<_> = by_all[0].iter().map(|event| event.actor).collect();
+    let actors: Vec<_> = events_by_node[0].iter().map(|event| event.actor).collect();
     assert_eq!(actors[..5], [Some(holder(leader).node); 5]);
-    assert_eq!(actors[5..], [Some(holder(other).node); 5]);
+    assert_eq!(actors[5..], [Some(holder(follower).node); 5]);
 }
 
 fn write(number: u32) -> CoordinationCommand {

@@ -1,37 +1,37 @@
 //! Graceful leave of nodes.
 
-use super::{CoordinationResponse, PATIENCE, Site, id};
+use super::{CoordinationResponse, Site, TEST_TIMEOUT, id};
 
 /// The leader leaves. Another node leads before it is gone, and has all entries.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn leaving_leader_transfers_leadership_first() {
     let mut site = Site::new();
-    site.three().await;
+    site.start_three().await;
     let leader = site.leader().unwrap();
-    let other = (leader + 1) % 3;
+    let follower = (leader + 1) % 3;
     assert_eq!(site.add(leader, 5).await, Ok(CoordinationResponse::Counted { value: 5 }));
 
-    site.group(leader).leave(PATIENCE).await;
+    site.group(leader).leave(TEST_TIMEOUT).await;
 
-    let follows = site.view(leader).unwrap().leader;
-    assert!(follows.is_some_and(|next| next != id(leader)), "{follows:?}");
+    let new_leader = site.view(leader).unwrap().leader;
+    assert!(new_leader.is_some_and(|next| next != id(leader)), "{new_leader:?}");
     site.stop(leader).await;
-    assert_eq!(site.add(other, 1).await, Ok(CoordinationResponse::Counted { value: 6 }));
+    assert_eq!(site.add(follower, 1).await, Ok(CoordinationResponse::Counted { value: 6 }));
 }
 
 /// The voter of two nodes leaves. The other continues alone, with all entries.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn voter_of_a_two_node_group_may_leave() {
     let mut site = Site::new();
-    site.two().await;
+    site.start_two().await;
     assert_eq!(site.add(1, 5).await, Ok(CoordinationResponse::Counted { value: 5 }));
 
-    site.group(0).leave(PATIENCE).await;
+    site.group(0).leave(TEST_TIMEOUT).await;
     site.stop(0).await;
 
     assert_eq!(site.add(1, 1).await, Ok(CoordinationResponse::Counted { value: 6 }));
     site.start(0, 2).await;
-    site.until("the first learns what was written", |site| site.count(0) == 6).await;
+    site.wait_until("the first learns what was written", |site| site.counter_value(0) == 6).await;
     assert_eq!(site.voters(1), [id(1)]);
 }
 
@@ -39,13 +39,13 @@ async fn voter_of_a_two_node_group_may_leave() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn spare_replaces_a_leaving_voter() {
     let mut site = Site::new();
-    site.four().await;
+    site.start_four().await;
     let leader = site.leader().unwrap();
     let leaver = (leader + 1) % 3;
 
-    site.group(leaver).leave(PATIENCE).await;
+    site.group(leaver).leave(TEST_TIMEOUT).await;
 
-    site.until("the spare votes", |site| {
+    site.wait_until("the spare votes", |site| {
         let voters = site.voters(leader);
         voters.contains(&id(3)) && !voters.contains(&id(leaver))
     })
@@ -56,13 +56,13 @@ async fn spare_replaces_a_leaving_voter() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn last_of_three_commits_alone_after_the_others_left() {
     let mut site = Site::new();
-    site.three().await;
+    site.start_three().await;
     let leader = site.leader().unwrap();
     let first = (leader + 1) % 3;
     let last = (leader + 2) % 3;
 
     for leaver in [first, leader] {
-        site.group(leaver).leave(PATIENCE).await;
+        site.group(leaver).leave(TEST_TIMEOUT).await;
         site.stop(leaver).await;
     }
 
@@ -74,12 +74,12 @@ async fn last_of_three_commits_alone_after_the_others_left() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn leaving_voter_also_removes_a_dead_voter() {
     let mut site = Site::new();
-    site.three().await;
+    site.start_three().await;
     let leader = site.leader().unwrap();
     site.stop((leader + 1) % 3).await;
     let leaver = (leader + 2) % 3;
 
-    site.group(leaver).leave(PATIENCE).await;
+    site.group(leaver).leave(TEST_TIMEOUT).await;
     site.stop(leaver).await;
 
     assert_eq!(site.add(leader, 1).await, Ok(CoordinationResponse::Counted { value: 1 }));
@@ -89,11 +89,11 @@ async fn leaving_voter_also_removes_a_dead_voter() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn voter_without_a_majority_leaves_at_once() {
     let mut site = Site::new();
-    site.three().await;
+    site.start_three().await;
     site.stop(1).await;
     site.stop(2).await;
 
-    let left = tokio::time::timeout(PATIENCE, site.group(0).leave(PATIENCE * 10)).await;
+    let result = tokio::time::timeout(TEST_TIMEOUT, site.group(0).leave(TEST_TIMEOUT * 10)).await;
 
-    assert_eq!(left, Ok(()), "it waited for a majority");
+    assert_eq!(result, Ok(()), "it waited for a majority");
 }

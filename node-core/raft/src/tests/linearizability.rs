@@ -13,23 +13,23 @@ use super::sim::{Planted, World};
 
 /// Number of seeds. Each takes seconds.
 const SEEDS: u64 = 20;
-/// Number of seeds with shells and agents; `COVEY_HOLDERS` overrides it.
-const HOLDERS: u64 = 2;
+/// Number of seeds for the runs with shells and agents; `COVEY_HOLDERS` overrides it.
+const HOLDER_SEEDS: u64 = 2;
 /// Number of threads that run seeds: the CPUs of the smallest supported machine.
 const THREADS: usize = 2;
 
 #[test]
 fn history_is_linearizable_and_durable() {
     let reports = Mutex::new(Vec::new());
-    let failure = first_failure(chosen(SEEDS), |seed| {
+    let failure = first_failure(seed_range(SEEDS), |seed| {
         let report = World::run(seed, None)?;
         reports.lock().unwrap().push(report);
         Ok(())
     });
 
-    if let Some((seed, why)) = failure {
+    if let Some((seed, reason)) = failure {
         panic!(
-            "seed {seed}: {why}\nreplay: COVEY_SEED={seed} cargo test -p covey-raft --lib \
+            "seed {seed}: {reason}\nreplay: COVEY_SEED={seed} cargo test -p covey-raft --lib \
              what_is_agreed"
         );
     }
@@ -43,11 +43,11 @@ fn history_is_linearizable_and_durable() {
 /// stay reachable. No acknowledged entry is lost, and another node leads.
 #[test]
 fn write_failures_lose_no_acknowledged_entry() {
-    let failure = first_failure(chosen(SEEDS), |seed| World::run_on_bad_disks(seed).map(drop));
+    let failure = first_failure(seed_range(SEEDS), |seed| World::run_on_bad_disks(seed).map(drop));
 
-    if let Some((seed, why)) = failure {
+    if let Some((seed, reason)) = failure {
         panic!(
-            "seed {seed}: {why}\nreplay: COVEY_SEED={seed} cargo test -p covey-raft --lib \
+            "seed {seed}: {reason}\nreplay: COVEY_SEED={seed} cargo test -p covey-raft --lib \
              disks_that_take_no_writes"
         );
     }
@@ -57,12 +57,12 @@ fn write_failures_lose_no_acknowledged_entry() {
 #[test]
 fn locks_of_shells_and_agents_are_linearizable() {
     let seeds = std::env::var("COVEY_HOLDERS").ok();
-    let seeds = seeds.map_or(HOLDERS, |text| text.parse().expect("COVEY_HOLDERS is a number"));
-    let failure = first_failure(chosen(seeds), |seed| World::run_holders(seed, None).map(drop));
+    let seeds = seeds.map_or(HOLDER_SEEDS, |text| text.parse().expect("COVEY_HOLDERS is a number"));
+    let failure = first_failure(seed_range(seeds), |seed| World::run_holders(seed, None).map(drop));
 
-    if let Some((seed, why)) = failure {
+    if let Some((seed, reason)) = failure {
         panic!(
-            "seed {seed}: {why}\nreplay: COVEY_SEED={seed} cargo test -p covey-raft --lib \
+            "seed {seed}: {reason}\nreplay: COVEY_SEED={seed} cargo test -p covey-raft --lib \
              locks_of_shells"
         );
     }
@@ -98,13 +98,13 @@ fn log_is_purged_only_after_the_received_snapshot_is_written() {
 
 #[test]
 fn slow_machines_on_a_slow_network_keep_one_leader() {
-    assert_eq!(first_failure(chosen(2), World::run_slowly), None);
+    assert_eq!(first_failure(seed_range(2), World::run_slowly), None);
 }
 
-/// Simulated time. The failure detector would take seven seconds.
+/// The limit is in simulated time. The failure detector alone would take seven seconds.
 #[test]
 fn fast_network_replaces_a_frozen_leader_within_seconds() {
-    let failure = first_failure(chosen(4), |seed| match World::fail_over(seed)? {
+    let failure = first_failure(seed_range(4), |seed| match World::fail_over(seed)? {
         ..3_000_000 => Ok(()),
         micros => Err(format!("{micros} µs")),
     });
@@ -120,36 +120,36 @@ fn equal_seeds_give_equal_runs() {
 }
 
 #[test]
-fn disk_that_acknowledges_early_is_found() {
-    assert_found(Planted::EarlyAcknowledgement);
+fn disk_that_acknowledges_early_is_detected() {
+    assert_detected(Planted::EarlyAcknowledgement);
 }
 
 #[test]
-fn leader_that_answers_reads_alone_is_found() {
-    assert_found(Planted::StaleLeader);
+fn leader_that_answers_reads_alone_is_detected() {
+    assert_detected(Planted::StaleLeader);
 }
 
 #[test]
-fn leader_that_commits_alone_is_found() {
-    assert_found(Planted::LeaderAlone);
+fn leader_that_commits_alone_is_detected() {
+    assert_detected(Planted::LeaderAlone);
 }
 
 /// Regression: commands without a session counted as one holder.
 #[test]
 fn shells_that_share_a_session_are_detected() {
-    let why = World::run_holders(0, Some(Planted::OneSession)).unwrap_err();
-    assert!(!why.starts_with("not in time"), "{why}");
+    let reason = World::run_holders(0, Some(Planted::OneSession)).unwrap_err();
+    assert!(!reason.starts_with("not in time"), "{reason}");
 }
 
 /// Asserts that a safety rule, not a liveness timeout, finds the bug within a hundred seeds.
-fn assert_found(bug: Planted) {
+fn assert_detected(bug: Planted) {
     let failure = first_failure(0..100, |seed| match World::run(seed, Some(bug)) {
-        Err(why) if !why.starts_with("not in time") => Err(why),
+        Err(reason) if !reason.starts_with("not in time") => Err(reason),
         Ok(_) | Err(_) => Ok(()),
     });
-    let (seed, why) = failure.unwrap_or_else(|| panic!("{bug:?} was not found"));
-    let why: String = why.chars().take(300).collect();
-    println!("{bug:?} is found by seed {seed}: {why}");
+    let (seed, reason) = failure.unwrap_or_else(|| panic!("{bug:?} was not found"));
+    let reason: String = reason.chars().take(300).collect();
+    println!("{bug:?} is found by seed {seed}: {reason}");
 }
 
 /// Returns the lowest seed that fails, and the reason.
@@ -167,8 +167,8 @@ fn first_failure(
                     if seed >= seeds.end {
                         break;
                     }
-                    if let Err(why) = outcome(seed, &test) {
-                        failures.lock().unwrap().push((seed, why));
+                    if let Err(reason) = run_seed(seed, &test) {
+                        failures.lock().unwrap().push((seed, reason));
                     }
                 }
             });
@@ -177,8 +177,9 @@ fn first_failure(
     failures.into_inner().unwrap().into_iter().min()
 }
 
-/// The seeds in `COVEY_SEED`, one or a range such as `1000..9000`, or the first `count`.
-fn chosen(count: u64) -> Range<u64> {
+/// Returns the seeds in `COVEY_SEED`, one or a range such as `1000..9000`, or else the first
+/// `count`.
+fn seed_range(count: u64) -> Range<u64> {
     let Ok(text) = std::env::var("COVEY_SEED") else { return 0..count };
     let number = |text: &str| text.parse::<u64>().expect("a number or a range");
     match text.split_once("..") {
@@ -187,7 +188,8 @@ fn chosen(count: u64) -> Range<u64> {
     }
 }
 
-fn outcome(seed: u64, test: impl Fn(u64) -> Result<(), String>) -> Result<(), String> {
+/// Runs one seed, and turns a panic into an error.
+fn run_seed(seed: u64, test: impl Fn(u64) -> Result<(), String>) -> Result<(), String> {
     catch_unwind(AssertUnwindSafe(|| test(seed))).unwrap_or_else(|panic| {
         let text = panic.downcast_ref::<String>().cloned();
         let text = text.or_else(|| panic.downcast_ref::<&str>().map(|s| (*s).to_owned()));

@@ -19,7 +19,7 @@ use super::{CLUSTER, id};
 use crate::{
     RaftTransport,
     calls::RaftCalls,
-    disk::{LoadedLog, LogDisk, LogJob, Medium},
+    disk::{CommitTarget, LoadedLog, LogDisk, LogJob},
     network::{RECENT_ACK_WINDOW, RaftLinks, RaftPeer},
     packet::{RaftPacket, RaftResponse},
     types::{LogEntry, LogId, RaftNode, Types, Vote},
@@ -29,7 +29,7 @@ use crate::{
 /// still requires its response.
 #[tokio::test(start_paused = true)]
 async fn follower_that_answered_recently_receives_the_commit_index() {
-    let (line, mut link) = link().await;
+    let (transport, mut link) = new_link().await;
     let option = RPCOption::new(Duration::from_secs(1));
 
     for (request, wait) in [
@@ -39,19 +39,19 @@ async fn follower_that_answered_recently_receives_the_commit_index() {
         (append(2, true, 1), RECENT_ACK_WINDOW),
         (append(2, false, 2), Duration::ZERO),
     ] {
-        let answer = link.append_entries(request, option.clone()).await.unwrap();
-        assert_eq!(answer, AppendEntriesResponse::Success);
+        let response = link.append_entries(request, option.clone()).await.unwrap();
+        assert_eq!(response, AppendEntriesResponse::Success);
         tokio::time::advance(wait).await;
     }
 
-    assert_eq!(*line.sent.lock().unwrap(), ["ask", "tell", "ask", "ask", "ask"]);
+    assert_eq!(*transport.message_kinds.lock().unwrap(), ["ask", "tell", "ask", "ask", "ask"]);
 }
 
 /// Each of consecutive appends carries the commit index of the one before. After the last, the
 /// index is sent separately.
 #[tokio::test(start_paused = true)]
 async fn consecutive_appends_carry_the_commit_index() {
-    let (line, mut link) = link().await;
+    let (transport, mut link) = new_link().await;
     let option = RPCOption::new(Duration::from_secs(1));
 
     for index in 1..=5 {
@@ -62,27 +62,28 @@ async fn consecutive_appends_carry_the_commit_index() {
     }
     tokio::time::sleep(RECENT_ACK_WINDOW).await;
 
-    let sent = line.sent.lock().unwrap().join(" ");
-    assert_eq!(sent, "ask tell ask ask ask ask tell");
+    let message_kinds = transport.message_kinds.lock().unwrap().join(" ");
+    assert_eq!(message_kinds, "ask tell ask ask ask ask tell");
 }
 
-async fn link() -> (Arc<Line>, RaftPeer) {
-    let line = Arc::new(Line::default());
-    let calls = RaftCalls::new(Arc::clone(&line) as Arc<dyn RaftTransport>, CLUSTER).unwrap();
-    let calls = line.calls.get_or_init(|| Arc::new(calls));
+async fn new_link() -> (Arc<AckingTransport>, RaftPeer) {
+    let transport = Arc::new(AckingTransport::default());
+    let calls = RaftCalls::new(Arc::clone(&transport) as Arc<dyn RaftTransport>, CLUSTER).unwrap();
+    let calls = transport.calls.get_or_init(|| Arc::new(calls));
     let entries = BTreeMap::new();
     let snapshot = None;
     let loaded = LoadedLog { id: 7, vote: None, purged: Some(log_id(9)), entries, snapshot };
-    let (disk, serve) = LogDisk::serve(Nothing, &loaded);
+    let (disk, serve) = LogDisk::serve(NullStore, &loaded);
     drop(tokio::spawn(serve));
     let mut links = RaftLinks { calls: Arc::clone(calls), disk };
     let link = links.new_client(1, &RaftNode::from(id(1))).await;
-    (line, link)
+    (transport, link)
 }
 
-/// Returns a request that appends one entry, or is empty.
-fn append(index: u64, entry: bool, commit: u64) -> AppendEntriesRequest<Types> {
-    let entry = entry.then(|| LogEntry { log_id: log_id(index), payload: EntryPayload::Blank });
+/// Returns an append request with the entry `index` if `has_entry` is set, and an empty request
+/// otherwise.
+fn append(index: u64, has_entry: bool, commit: u64) -> AppendEntriesRequest<Types> {
+    let entry = has_entry.then(|| LogEntry { log_id: log_id(index), payload: EntryPayload::Blank });
     AppendEntriesRequest {
         vote: Vote::new_committed(1, 7),
         prev_log_id: Some(log_id(index - u64::from(entry.is_some()))),
@@ -91,32 +92,33 @@ fn append(index: u64, entry: bool, commit: u64) -> AppendEntriesRequest<Types> {
     }
 }
 
-/// Sent messages; the recipient acknowledges each.
+/// Transport that records the kind of each message, and acknowledges each request at once.
 #[derive(Debug, Default)]
-struct Line {
+struct AckingTransport {
     calls: OnceLock<Arc<RaftCalls>>,
-    sent: Mutex<Vec<&'static str>>,
+    message_kinds: Mutex<Vec<&'static str>>,
 }
 
-impl RaftTransport for Line {
+impl RaftTransport for AckingTransport {
     fn send(&self, _: NodeId, message: Bytes) -> bool {
         let kind = match RaftPacket::decode(&message).unwrap() {
             RaftPacket::Ask { id, .. } => {
-                let acknowledged = RaftResponse::Append(Ok(AppendEntriesResponse::Success));
-                self.calls.get().unwrap().answered(id, acknowledged);
+                let response = RaftResponse::Append(Ok(AppendEntriesResponse::Success));
+                self.calls.get().unwrap().on_response(id, response);
                 "ask"
             }
             RaftPacket::Tell { .. } => "tell",
             RaftPacket::Answer { .. } => "answer",
         };
-        self.sent.lock().unwrap().push(kind);
+        self.message_kinds.lock().unwrap().push(kind);
         true
     }
 }
 
-struct Nothing;
+/// Commit target that discards all writes.
+struct NullStore;
 
-impl Medium for Nothing {
+impl CommitTarget for NullStore {
     async fn commit(&mut self, _: &[LogJob]) -> io::Result<()> {
         Ok(())
     }

@@ -14,30 +14,30 @@ const NEXT: RaftGroupId = RaftGroupId { number: 77, ..CLUSTER };
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn learner_recovers_everything_and_the_old_voter_follows() {
     let mut site = Site::new();
-    site.two().await;
+    site.start_two().await;
     for round in 1..=20 {
         assert_eq!(site.add(0, 1).await, Ok(CoordinationResponse::Counted { value: round }));
     }
     site.stop(0).await;
     assert_eq!(site.add(1, 1).await, Err(ProposeError::NoQuorum { have: 0, need: 1 }));
 
-    let recovery = site.group(1).recovery().await.unwrap();
-    assert_eq!((recovery.lost, recovery.revision), (vec![id(0)], 20));
-    let kept = site.group(1).recover(&site.path_in(NEXT, 1)).await.unwrap();
+    let preview = site.group(1).recovery().await.unwrap();
+    assert_eq!((preview.lost, preview.revision), (vec![id(0)], 20));
+    let revision = site.group(1).recover(&site.path_in(NEXT, 1)).await.unwrap();
     site.stop(1).await;
     site.start_in(NEXT, 1, 2).await;
 
-    assert_eq!(kept, 20);
+    assert_eq!(revision, 20);
     assert_eq!(site.add(1, 1).await, Ok(CoordinationResponse::Counted { value: 21 }));
     // The old voter returns, unaware of the recovery. The other node ignores it.
     site.start(0, 2).await;
-    site.until("the old voter has what it had", |site| site.count(0) == 20).await;
+    site.wait_until("the old voter has what it had", |site| site.counter_value(0) == 20).await;
     assert_eq!(site.add(1, 1).await, Ok(CoordinationResponse::Counted { value: 22 }));
-    assert_eq!(site.count(0), 20);
+    assert_eq!(site.counter_value(0), 20);
     // The old voter has learned of the recovery, and is refilled by the new group.
     site.stop(0).await;
     site.start_in(NEXT, 0, 2).await;
-    site.until("the old voter follows", |site| site.count(0) == 22).await;
+    site.wait_until("the old voter follows", |site| site.counter_value(0) == 22).await;
     assert_eq!(site.voters(1), [id(1)]);
     assert_eq!(site.add(0, 1).await, Ok(CoordinationResponse::Counted { value: 23 }));
 }
@@ -46,11 +46,11 @@ async fn learner_recovers_everything_and_the_old_voter_follows() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn group_with_a_quorum_refuses_forced_recovery() {
     let mut site = Site::new();
-    site.two().await;
+    site.start_two().await;
 
-    let refused = site.group(1).recover(&site.path_in(NEXT, 1)).await;
+    let result = site.group(1).recover(&site.path_in(NEXT, 1)).await;
 
-    assert!(matches!(refused, Err(RecoveryError::Agrees)), "{refused:?}");
+    assert!(matches!(result, Err(RecoveryError::HasQuorum)), "{result:?}");
     assert!(!site.path_in(NEXT, 1).exists());
 }
 
@@ -58,19 +58,23 @@ async fn group_with_a_quorum_refuses_forced_recovery() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn member_with_a_shorter_log_refuses_forced_recovery() {
     let mut site = Site::new();
-    site.four().await;
+    site.start_four().await;
     site.isolate(3);
     assert_eq!(site.add(0, 1).await, Ok(CoordinationResponse::Counted { value: 1 }));
-    site.until("all voters have it", |site| (0..3).all(|node| site.count(node) == 1)).await;
+    site.wait_until("all voters have it", |site| (0..3).all(|node| site.counter_value(node) == 1))
+        .await;
     site.stop(0).await;
     site.stop(1).await;
-    site.join(3);
+    site.reconnect(3);
 
-    let less = site.group(3).recovery().await;
-    let more = site.group(2).recovery().await;
+    let shorter_log_result = site.group(3).recovery().await;
+    let longer_log_result = site.group(2).recovery().await;
 
-    assert!(matches!(less, Err(RecoveryError::Elsewhere { node }) if node == id(2)), "{less:?}");
-    assert_eq!(more.unwrap().lost, [id(0), id(1)]);
+    assert!(
+        matches!(shorter_log_result, Err(RecoveryError::Elsewhere { node }) if node == id(2)),
+        "{shorter_log_result:?}"
+    );
+    assert_eq!(longer_log_result.unwrap().lost, [id(0), id(1)]);
 }
 
 /// A write that the single voter acknowledges is also on the learner's disk. A stalled learner is
@@ -78,7 +82,7 @@ async fn member_with_a_shorter_log_refuses_forced_recovery() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn voter_waits_for_the_learner() {
     let mut site = Site::new();
-    site.two().await;
+    site.start_two().await;
     for round in 1..=10 {
         assert_eq!(site.add(0, 1).await, Ok(CoordinationResponse::Counted { value: round }));
         let (_, index) = site.group(1).log.last();
@@ -86,10 +90,10 @@ async fn voter_waits_for_the_learner() {
     }
 
     site.mute(1);
-    let begun = Instant::now();
+    let started_at = Instant::now();
     for round in 11..=20 {
         assert_eq!(site.add(0, 1).await, Ok(CoordinationResponse::Counted { value: round }));
     }
 
-    assert!(begun.elapsed() < Duration::from_secs(5), "{:?}", begun.elapsed());
+    assert!(started_at.elapsed() < Duration::from_secs(5), "{:?}", started_at.elapsed());
 }

@@ -1,6 +1,6 @@
 //! States that a member passes through after a start (G8).
 
-use super::{PATIENCE, Site};
+use super::{Site, TEST_TIMEOUT};
 
 const ENTRIES: i64 = 100;
 
@@ -9,14 +9,14 @@ const ENTRIES: i64 = 100;
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn member_that_starts_last_after_a_power_cut_reports_its_replay() {
     let mut site = Site::new();
-    site.three().await;
+    site.start_three().await;
     write_history(&site, 2).await;
     for node in 0..3 {
         site.stop(node).await;
     }
     site.start(0, 3).await;
     site.start(1, 3).await;
-    site.until("two have a leader", |site| site.count(0) >= ENTRIES).await;
+    site.wait_until("two have a leader", |site| site.counter_value(0) >= ENTRIES).await;
 
     site.start(2, 3).await;
 
@@ -26,10 +26,10 @@ async fn member_that_starts_last_after_a_power_cut_reports_its_replay() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn member_that_refills_its_store_reports_its_replay() {
     let mut site = Site::new();
-    site.two().await;
+    site.start_two().await;
     write_history(&site, 1).await;
     site.stop(1).await;
-    site.lose(1);
+    site.delete_store(1);
 
     site.start(1, 2).await;
 
@@ -37,18 +37,22 @@ async fn member_that_refills_its_store_reports_its_replay() {
 }
 
 async fn write_history(site: &Site, node: usize) {
-    while site.count(node) < ENTRIES {
-        // A busy machine may leave an outcome open.
+    while site.counter_value(node) < ENTRIES {
+        // On a busy machine, the outcome may be unknown; the loop checks the counter instead.
         drop(site.add(node, 1).await);
     }
 }
 
-/// Follows the states of a member until its replay ends. Only the last may count as current.
+/// Waits until the replay of a member ends, and asserts that the member has all entries by then.
 async fn watch_replay(site: &Site, node: usize) {
     let mut applied = site.group(node).state.applied();
     while site.group(node).is_replaying() {
-        println!("replayed {} of {ENTRIES}", site.count(node));
-        tokio::time::timeout(PATIENCE * 4, applied.changed()).await.unwrap().unwrap();
+        println!("replayed {} of {ENTRIES}", site.counter_value(node));
+        tokio::time::timeout(TEST_TIMEOUT * 4, applied.changed()).await.unwrap().unwrap();
     }
-    assert!(site.count(node) >= ENTRIES, "{} entries count as current", site.count(node));
+    assert!(
+        site.counter_value(node) >= ENTRIES,
+        "{} entries count as current",
+        site.counter_value(node)
+    );
 }

@@ -1,4 +1,5 @@
-//! Whole groups in one thread, on simulated time, network and disk, decided by one seed.
+//! Deterministic simulation: whole Raft groups in one thread, with simulated time, network and
+//! disk, all determined by one seed.
 //!
 //! Each machine has a separate runtime, whose time the [`World`] advances. A power cut drops the
 //! runtime with all its tasks, and a freeze stops running it. All code between network and disk is
@@ -11,9 +12,9 @@
 //!
 //! Three things do not depend on the seed: the ids of requests and proposals, the wall clock, and
 //! the order in which openraft polls two ready futures while it waits for an unreachable member.
-//! The first two have no effect. `linearizability.rs` runs seeds twice.
+//! The first two have no effect. `linearizability.rs` runs some seeds twice, and compares the runs.
 //!
-//! # Not as in the product
+//! # Difference from the product
 //!
 //! [`detector`] decides which members are up, instead of heartbeats.
 

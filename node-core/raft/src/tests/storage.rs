@@ -50,68 +50,69 @@ async fn partly_written_store_holds_a_prefix_of_the_writes() {
     let path = folder.path().join("group");
     let (disk, loaded) = LogDisk::open(&path).await.unwrap();
     let id = loaded.id;
-    let mut held = Held::default();
-    let mut length = written(&journal(&path));
+    let mut content = StoreContent::default();
+    let mut length = used_len(&journal(&path));
 
     for step in 0..16 {
-        let before = held.clone();
-        let writes = job(step);
-        held.apply_writes(&writes);
+        let old_content = content.clone();
+        let writes = step_writes(step);
+        content.apply_writes(&writes);
         disk.write_durable(writes).await.unwrap();
-        let end = written(&journal(&path));
+        let end = used_len(&journal(&path));
         assert!(end > length, "step {step} wrote nothing, or truncated the journal");
         for cut in (length..end).step_by(80).chain([end - 1]) {
-            let opened = open_copy(&path, Some(cut)).await;
-            assert_eq!((opened.0, &opened.1), (id, &before), "step {step}, cut at {cut}");
+            let copy = open_copy(&path, Some(cut)).await;
+            assert_eq!((copy.0, &copy.1), (id, &old_content), "step {step}, cut at {cut}");
         }
-        let opened = open_copy(&path, Some(end)).await;
-        assert_eq!((opened.0, &opened.1), (id, &held), "step {step}, acknowledged");
+        let copy = open_copy(&path, Some(end)).await;
+        assert_eq!((copy.0, &copy.1), (id, &content), "step {step}, acknowledged");
         length = end;
     }
 }
 
-/// A journal truncated at a commit boundary looks like an earlier state. Only the record beside it
+/// A journal truncated at a commit boundary looks like an earlier state. Only the header file
 /// reveals the loss.
 #[tokio::test]
-async fn store_that_lost_whole_commits_of_some_seconds_ago_is_damaged() {
+async fn loss_of_whole_commits_is_detected_by_the_header_file() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("group");
     let (disk, _) = LogDisk::open(&path).await.unwrap();
-    disk.write_durable(job(0)).await.unwrap();
-    let before = written(&journal(&path));
-    disk.write_durable(job(1)).await.unwrap();
+    disk.write_durable(step_writes(0)).await.unwrap();
+    let first_commit_end = used_len(&journal(&path));
+    disk.write_durable(step_writes(1)).await.unwrap();
     tokio::time::pause();
     tokio::time::sleep(Duration::from_secs(6)).await;
     disk.close().await;
 
     let file = fs::OpenOptions::new().write(true).open(journal(&path)).unwrap();
     let length = file.metadata().unwrap().len();
-    file.set_len(before as u64).unwrap();
+    file.set_len(first_commit_end as u64).unwrap();
     file.set_len(length).unwrap();
 
-    let refused = LogDisk::open(&path).await;
-    assert!(matches!(refused, Err(ConsensusError::CutOff { .. })), "{refused:?}");
+    let result = LogDisk::open(&path).await;
+    assert!(matches!(result, Err(ConsensusError::CutOff { .. })), "{result:?}");
 }
 
-/// The same between writes, while fjall flushes the journal into tables.
+/// The process dies between two writes, while fjall flushes the journal into tables. The store
+/// opens with all writes.
 #[tokio::test]
 async fn store_whose_process_was_killed_between_writes_holds_all_of_them() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("group");
     let (disk, _) = LogDisk::open(&path).await.unwrap();
-    let mut held = Held::default();
+    let mut content = StoreContent::default();
 
     for step in 0..40 {
-        let mut writes = job(step);
+        let mut writes = step_writes(step);
         // Size of a snapshot, so that several tables are written.
         let ballast = vec![u8::try_from(step).unwrap(); 300_000];
         writes.push(LogWrite::Meta("ballast", ballast));
-        held.apply_writes(&writes);
+        content.apply_writes(&writes);
         disk.write_durable(writes).await.unwrap();
-        assert_eq!(open_copy(&path, None).await.1, held, "step {step}");
+        assert_eq!(open_copy(&path, None).await.1, content, "step {step}");
     }
 
-    assert!(tables(&path) > 0, "no table was written");
+    assert!(table_count(&path) > 0, "no table was written");
 }
 
 /// Entries that a received snapshot covers are purged together with the write of the snapshot, not
@@ -126,13 +127,13 @@ async fn log_is_purged_once_a_snapshot_has_it() {
     let upto = LogId::new(openraft::CommittedLeaderId::new(1, loaded.id), 39);
 
     log.purge(upto).await.unwrap();
-    let before = open_copy(&path, None).await.1;
+    let content_before_snapshot = open_copy(&path, None).await.1;
     let meta = SnapshotMeta { last_log_id: Some(upto), ..SnapshotMeta::default() };
     let bytes = wire::to_bytes(&ClusterState::default()).unwrap();
     state.install_snapshot(&meta, Box::new(Cursor::new(bytes))).await.unwrap();
     disk.close().await;
 
-    assert_eq!(before, Held::default());
+    assert_eq!(content_before_snapshot, StoreContent::default());
     let (_, loaded) = LogDisk::open(&path).await.unwrap();
     assert_eq!(loaded.purged, Some(upto));
     assert!(loaded.snapshot.is_some());
@@ -145,8 +146,8 @@ async fn restarted_leader_does_not_resume_leading() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("group");
     let (disk, loaded) = LogDisk::open(&path).await.unwrap();
-    let led = wire::to_bytes(&Vote::new_committed(3, loaded.id)).unwrap();
-    disk.write_durable(vec![LogWrite::Meta(LogDisk::VOTE, led)]).await.unwrap();
+    let leader_vote = wire::to_bytes(&Vote::new_committed(3, loaded.id)).unwrap();
+    disk.write_durable(vec![LogWrite::Meta(LogDisk::VOTE, leader_vote)]).await.unwrap();
     disk.close().await;
 
     let (disk, mut loaded) = LogDisk::open(&path).await.unwrap();
@@ -161,17 +162,17 @@ async fn store_of_another_format_is_refused_and_left_unchanged() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("group");
     let (disk, _) = LogDisk::open(&path).await.unwrap();
-    let newer = wire::to_bytes(&77_u32).unwrap();
-    disk.write_durable(vec![LogWrite::Meta(LogDisk::FORMAT, newer)]).await.unwrap();
+    let newer_format = wire::to_bytes(&77_u32).unwrap();
+    disk.write_durable(vec![LogWrite::Meta(LogDisk::FORMAT, newer_format)]).await.unwrap();
     disk.close().await;
-    let before = written(&journal(&path));
+    let journal_len = used_len(&journal(&path));
 
     for _ in 0..2 {
-        let refused = LogDisk::open(&path).await;
-        assert!(matches!(refused, Err(ConsensusError::Format { found: 77, .. })), "{refused:?}");
+        let result = LogDisk::open(&path).await;
+        assert!(matches!(result, Err(ConsensusError::Format { found: 77, .. })), "{result:?}");
     }
 
-    assert_eq!(written(&journal(&path)), before);
+    assert_eq!(used_len(&journal(&path)), journal_len);
 }
 
 /// A closed store can be reopened at once.
@@ -180,22 +181,22 @@ async fn closed_store_rejects_writes_and_reopens() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("group");
     let (disk, loaded) = LogDisk::open(&path).await.unwrap();
-    let other = disk.clone();
+    let second_handle = disk.clone();
     disk.close().await;
 
-    assert!(other.write_durable(job(0)).await.is_err());
+    assert!(second_handle.write_durable(step_writes(0)).await.is_err());
     assert_eq!(LogDisk::open(&path).await.unwrap().1.id, loaded.id);
 }
 
 /// Expected content of a store.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(super) struct Held {
+pub(super) struct StoreContent {
     entries: BTreeMap<u64, LogEntry>,
     vote: Option<Vote>,
     purged: Option<LogId>,
 }
 
-impl Held {
+impl StoreContent {
     fn apply_writes(&mut self, writes: &[LogWrite]) {
         for write in writes {
             match write {
@@ -216,14 +217,15 @@ impl Held {
     }
 }
 
-impl From<LoadedLog> for Held {
+impl From<LoadedLog> for StoreContent {
     fn from(loaded: LoadedLog) -> Self {
         Self { entries: loaded.entries, vote: loaded.vote, purged: loaded.purged }
     }
 }
 
-/// Writes of a group: votes, runs of entries, a rewritten end of the log, and a removed start.
-pub(super) fn job(step: u64) -> Vec<LogWrite> {
+/// Returns the writes of a step. The steps cycle through a vote, a run of entries, a rewritten end
+/// of the log, and a purge.
+pub(super) fn step_writes(step: u64) -> Vec<LogWrite> {
     let log_id = |index| LogId::new(openraft::CommittedLeaderId::new(step, 1), index);
     let entry = |index| {
         let entry = LogEntry { log_id: log_id(index), payload: EntryPayload::Blank };
@@ -242,19 +244,20 @@ pub(super) fn job(step: u64) -> Vec<LogWrite> {
     }
 }
 
-/// The journal of a store that has one.
+/// Returns the path of a store's journal.
 pub(super) fn journal(path: &Path) -> PathBuf {
-    let mut all = files(path).into_iter().filter(|file| file.extension() == Some("jnl".as_ref()));
-    all.next().unwrap()
+    let mut journals =
+        files(path).into_iter().filter(|file| file.extension() == Some("jnl".as_ref()));
+    journals.next().unwrap()
 }
 
-/// The tables of a store.
-pub(super) fn tables(path: &Path) -> usize {
+/// Returns the number of a store's table files.
+pub(super) fn table_count(path: &Path) -> usize {
     files(path).iter().filter(|file| file.parent().unwrap().ends_with("tables")).count()
 }
 
 /// Returns the used length of a journal, which is preallocated.
-fn written(journal: &Path) -> usize {
+fn used_len(journal: &Path) -> usize {
     contents(journal).len()
 }
 
@@ -277,7 +280,7 @@ pub(super) fn files(folder: &Path) -> Vec<PathBuf> {
 }
 
 /// Opens a copy of the store, with the journal cut at `end`.
-async fn open_copy(path: &Path, end: Option<usize>) -> (RaftId, Held) {
+async fn open_copy(path: &Path, end: Option<usize>) -> (RaftId, StoreContent) {
     let folder = tempfile::tempdir().unwrap();
     let copy = folder.path().join("group");
     for file in files(path) {
@@ -290,7 +293,7 @@ async fn open_copy(path: &Path, end: Option<usize>) -> (RaftId, Held) {
             let copy = fs::OpenOptions::new().write(true).open(to).unwrap();
             copy.set_len(file.metadata().unwrap().len()).unwrap();
         } else if let Err(error) = fs::copy(&file, &to) {
-            // A table that was merged into another meanwhile.
+            // fjall has merged this table into another one since the files were listed.
             assert_eq!(error.kind(), std::io::ErrorKind::NotFound, "{error}");
         }
     }

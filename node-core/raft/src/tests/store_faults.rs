@@ -22,25 +22,25 @@ use crate::{
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn voters_that_lost_their_disks_count_for_no_majority() {
     let mut site = Site::new();
-    site.three().await;
+    site.start_three().await;
     assert_eq!(site.add(0, 1).await, Ok(CoordinationResponse::Counted { value: 1 }));
-    site.until("all have it", |site| (0..3).all(|node| site.count(node) == 1)).await;
+    site.wait_until("all have it", |site| (0..3).all(|node| site.counter_value(node) == 1)).await;
     for node in [1, 2] {
         site.stop(node).await;
-        site.lose(node);
+        site.delete_store(node);
     }
     for node in [1, 2] {
         site.start(node, 3).await;
     }
 
-    site.until("it sees itself alone", |site| {
+    site.wait_until("it sees itself alone", |site| {
         let view = site.view(0).unwrap();
         (view.voters_reachable, view.voters_needed) == (1, 2)
     })
     .await;
 
     assert_eq!(site.add(0, 1).await, Err(ProposeError::NoQuorum { have: 1, need: 2 }));
-    assert_eq!(site.count(0), 1);
+    assert_eq!(site.counter_value(0), 1);
     assert_eq!(site.group(0).recovery().await.unwrap().lost, [id(1), id(2)]);
 }
 
@@ -53,29 +53,29 @@ async fn damaged_store_of_a_lone_node_is_quarantined_on_request() {
     node.close().await;
     corrupt(&folder.path().join(CLUSTER.to_string()));
 
-    // Its founder is gone.
+    // The founder of the cluster is gone, so this node may not found a group.
     let node = start(&folder);
     update_membership(&node, CLUSTER, 1, false);
 
     let mut fault = node.fault();
-    let damaged =
+    let is_damaged =
         |fault: &Option<RaftStoreFault>| matches!(fault, Some(RaftStoreFault::Damaged { .. }));
-    fault.wait_for(damaged).await.unwrap();
+    fault.wait_for(is_damaged).await.unwrap();
     assert!(node.group().is_none());
-    let begun = node.quarantine_store().await.unwrap();
-    assert!(begun.quarantined.join("keyspaces").exists(), "{begun:?}");
-    let next = RaftGroupId { number: begun.generation, ..CLUSTER };
+    let new_generation = node.quarantine_store().await.unwrap();
+    assert!(new_generation.quarantined.join("keyspaces").exists(), "{new_generation:?}");
+    let next = RaftGroupId { number: new_generation.generation, ..CLUSTER };
     update_membership(&node, next, 1, false);
     fault.wait_for(Option::is_none).await.unwrap();
     assert_eq!(add(&node).await, 1);
-    assert_eq!(node.group().unwrap().of(), next);
+    assert_eq!(node.group().unwrap().group_id(), next);
     assert!(matches!(node.quarantine_store().await, Err(QuarantineError::Whole)));
     node.close().await;
     let node = start(&folder);
     update_membership(&node, next, 1, false);
-    until_open(&node).await;
-    let counted = || node.group().unwrap().read_local(|state| hits(state.coordination())).0;
-    while counted() != 1 {
+    wait_until_open(&node).await;
+    let counter_value = || node.group().unwrap().read_local(|state| hits(state.coordination())).0;
+    while counter_value() != 1 {
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
     node.close().await;
@@ -87,74 +87,74 @@ async fn damaged_store_of_a_lone_node_is_quarantined_on_request() {
 async fn damaged_store_of_a_member_is_quarantined_automatically() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join(CLUSTER.to_string());
-    let mut numbers = std::collections::BTreeSet::new();
+    let mut raft_ids = std::collections::BTreeSet::new();
 
     for _ in 0..4 {
         let node = open(&folder, 2);
-        until_open(&node).await;
-        numbers.insert(node.group().unwrap().id);
+        wait_until_open(&node).await;
+        raft_ids.insert(node.group().unwrap().id);
         node.close().await;
         corrupt(&path);
     }
 
-    assert_eq!(numbers.len(), 4);
-    let aside = fs::read_dir(folder.path()).unwrap().filter(|entry| {
+    assert_eq!(raft_ids.len(), 4);
+    let quarantined_stores = fs::read_dir(folder.path()).unwrap().filter(|entry| {
         entry.as_ref().unwrap().file_name().to_string_lossy().contains("-damaged-")
     });
-    assert_eq!(aside.count(), 2);
+    assert_eq!(quarantined_stores.count(), 2);
 }
 
 /// A node restarts while its lost store is refilled. The refill completes nevertheless, and the
 /// node votes under its latest id.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn restart_while_a_store_is_filled_changes_nothing() {
+async fn refill_of_a_store_completes_despite_restarts() {
     let mut site = Site::new();
-    site.three().await;
+    site.start_three().await;
     for value in 1..=100 {
         assert_eq!(site.add(0, 1).await, Ok(CoordinationResponse::Counted { value }));
     }
-    let lost = (site.leader().unwrap() + 1) % 3;
-    site.stop(lost).await;
-    site.lose(lost);
+    let wiped_node = (site.leader().unwrap() + 1) % 3;
+    site.stop(wiped_node).await;
+    site.delete_store(wiped_node);
 
     for _ in 0..3 {
-        site.start(lost, 3).await;
+        site.start(wiped_node, 3).await;
         tokio::time::sleep(Duration::from_millis(100)).await;
-        site.stop(lost).await;
+        site.stop(wiped_node).await;
     }
-    site.start(lost, 3).await;
+    site.start(wiped_node, 3).await;
 
-    site.until("it has everything", |site| site.count(lost) == 100).await;
-    site.until("it votes", |site| {
-        let view = site.view(lost).unwrap();
+    site.wait_until("it has everything", |site| site.counter_value(wiped_node) == 100).await;
+    site.wait_until("it votes", |site| {
+        let view = site.view(wiped_node).unwrap();
         view.role == RaftRole::Voter && view.members.len() == 3
     })
     .await;
-    assert_eq!(site.add(lost, 1).await, Ok(CoordinationResponse::Counted { value: 101 }));
+    assert_eq!(site.add(wiped_node, 1).await, Ok(CoordinationResponse::Counted { value: 101 }));
 }
 
-/// The store is checked repeatedly, and reported once.
+/// The node retries the store at intervals, but reports the fault only once.
 #[tokio::test]
 async fn store_of_a_later_format_is_not_quarantined() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join(CLUSTER.to_string());
     let (disk, _) = LogDisk::open(&path).await.unwrap();
-    let later = wire::to_bytes(&99_u32).unwrap();
-    disk.write_durable(vec![LogWrite::Meta(LogDisk::FORMAT, later)]).await.unwrap();
+    let later_format = wire::to_bytes(&99_u32).unwrap();
+    disk.write_durable(vec![LogWrite::Meta(LogDisk::FORMAT, later_format)]).await.unwrap();
     disk.close().await;
 
     let node = open(&folder, 2);
 
     let mut fault = node.fault();
-    let unusable = |fault: &Option<RaftStoreFault>| match fault {
+    let is_unusable = |fault: &Option<RaftStoreFault>| match fault {
         Some(RaftStoreFault::Unusable { reason, .. }) => {
             reason.contains("start the Covey that wrote it")
         }
         _ => false,
     };
-    fault.wait_for(unusable).await.unwrap();
-    let again = tokio::time::timeout(Duration::from_millis(2_500), fault.changed()).await;
-    assert!(again.is_err(), "{:?}", node.fault().borrow());
+    fault.wait_for(is_unusable).await.unwrap();
+    let second_report = tokio::time::timeout(Duration::from_millis(2_500), fault.changed()).await;
+    assert!(second_report.is_err(), "{:?}", node.fault().borrow());
     assert!(path.exists() && node.group().is_none());
 }
 
@@ -166,15 +166,16 @@ async fn requests_wait_while_the_group_is_being_opened() {
 
     let (group, ()) = tokio::join!(node.open_group(), open);
 
-    assert_eq!(group.unwrap().of(), CLUSTER);
+    assert_eq!(group.unwrap().group_id(), CLUSTER);
     node.close().await;
     assert_eq!(node.open_group().await.unwrap_err(), ProposeError::NoLeader);
 }
 
+/// Transport that reaches no other node.
 #[derive(Debug)]
-struct Nobody;
+struct NoPeers;
 
-impl RaftTransport for Nobody {
+impl RaftTransport for NoPeers {
     fn send(&self, _: NodeId, _: Bytes) -> bool {
         false
     }
@@ -187,19 +188,19 @@ fn open(folder: &TempDir, members: usize) -> ConsensusHandle {
 }
 
 fn start(folder: &TempDir) -> ConsensusHandle {
-    ConsensusHandle::start(folder.path().to_owned(), id(0), Arc::new(Nobody))
+    ConsensusHandle::start(folder.path().to_owned(), id(0), Arc::new(NoPeers))
 }
 
-fn update_membership(node: &ConsensusHandle, of: RaftGroupId, members: usize, founder: bool) {
+fn update_membership(node: &ConsensusHandle, group_id: RaftGroupId, members: usize, founder: bool) {
     let members = (0..members).map(|node| (id(node), Role::Admin)).collect();
-    let generation = of.number;
+    let generation = group_id.number;
     node.update_membership(
-        of.cluster,
+        group_id.cluster,
         MembershipSnapshot { members, founder, generation, ..Default::default() },
     );
 }
 
-async fn until_open(node: &ConsensusHandle) {
+async fn wait_until_open(node: &ConsensusHandle) {
     let mut opened = node.subscribe();
     while node.group().is_none() {
         opened.changed().await.unwrap();
@@ -208,9 +209,10 @@ async fn until_open(node: &ConsensusHandle) {
 
 async fn add(node: &ConsensusHandle) -> i64 {
     let command = CoordinationCommand::Add { counter: name("hits"), by: 1 };
-    let granted = node.open_group().await.unwrap().propose(command, None, super::PATIENCE).await;
+    let response =
+        node.open_group().await.unwrap().propose(command, None, super::TEST_TIMEOUT).await;
     assert_eq!(
-        granted,
+        response,
         Ok(ApplyResponse::Coordination(CoordinationResponse::Counted { value: 1 }))
     );
     node.group().unwrap().read_local(|state| hits(state.coordination())).0
@@ -220,7 +222,7 @@ async fn add(node: &ConsensusHandle) -> i64 {
 fn corrupt(path: &Path) {
     let journal = journal(path);
     let mut bytes = contents(&journal);
-    let middle = bytes.windows(4).position(|there| there == b"FJL\x03").unwrap();
+    let middle = bytes.windows(4).position(|window| window == b"FJL\x03").unwrap();
     bytes[middle - 1] ^= 1;
     fs::write(journal, bytes).unwrap();
 }

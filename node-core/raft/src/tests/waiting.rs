@@ -17,18 +17,19 @@ use super::{ProposeError, Site, door_lock, holder, id, name};
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn barrier_breaks_when_the_node_of_a_party_dies() {
     let mut site = Site::new();
-    site.three().await;
+    site.start_three().await;
     let leader = site.leader().unwrap();
-    let dead = (leader + 1) % 3;
-    let other = (leader + 2) % 3;
-    let generation = arrive(&site, dead).await;
-    assert_eq!(arrive(&site, other).await, generation);
+    let dead_node = (leader + 1) % 3;
+    let survivor = (leader + 2) % 3;
+    let generation = arrive(&site, dead_node).await;
+    assert_eq!(arrive(&site, survivor).await, generation);
 
-    site.stop(dead).await;
+    site.stop(dead_node).await;
 
-    site.until("it is broken", |site| barrier_outcome(site, other, generation).is_some()).await;
-    let broken = BarrierOutcome::Broken { by: holder(dead), cause: BarrierBreak::NodeLost };
-    assert_eq!(barrier_outcome(&site, other, generation), Some(broken));
+    site.wait_until("it is broken", |site| barrier_outcome(site, survivor, generation).is_some())
+        .await;
+    let outcome = BarrierOutcome::Broken { by: holder(dead_node), cause: BarrierBreak::NodeLost };
+    assert_eq!(barrier_outcome(&site, survivor, generation), Some(outcome));
 }
 
 /// A new process inherits no waits from its predecessor.
@@ -53,28 +54,28 @@ async fn restart_cancels_the_waits_of_a_node() {
     site.stop(0).await;
     site.start(0, 1).await;
 
-    site.until("the barrier is broken", |site| barrier_outcome(site, 0, generation).is_some())
+    site.wait_until("the barrier is broken", |site| barrier_outcome(site, 0, generation).is_some())
         .await;
-    let waits = |state: &ClusterState| state.coordination().waiting().count();
-    site.until("nobody waits", |site| site.group(0).read_local(waits).0 == 0).await;
-    let held = |state: &ClusterState| state.coordination().lock_state(&door_lock()).is_some();
-    assert!(site.group(0).read_local(held).0, "what is held ends with its lease");
+    let waiter_count = |state: &ClusterState| state.coordination().waiting().count();
+    site.wait_until("nobody waits", |site| site.group(0).read_local(waiter_count).0 == 0).await;
+    let is_held = |state: &ClusterState| state.coordination().lock_state(&door_lock()).is_some();
+    assert!(site.group(0).read_local(is_held).0, "what is held ends with its lease");
 }
 
 /// Only the leader may declare that a lease has expired, or that another node is gone.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn member_may_not_end_the_waits_and_leases_of_others() {
     let mut site = Site::new();
-    site.three().await;
-    let other = (site.leader().unwrap() + 1) % 3;
-    let victim = (other + 1) % 3;
+    site.start_three().await;
+    let follower = (site.leader().unwrap() + 1) % 3;
+    let victim = (follower + 1) % 3;
 
     let expire = CoordinationCommand::Expire { lock: door_lock(), token: 1, renewed: 1 };
     let depart = |node| CoordinationCommand::Depart { node: id(node), before: u64::MAX };
 
-    assert_eq!(site.execute(other, expire).await, Err(ProposeError::Forbidden));
-    assert_eq!(site.execute(other, depart(victim)).await, Err(ProposeError::Forbidden));
-    assert_eq!(site.execute(other, depart(other)).await, Ok(CoordinationResponse::Free));
+    assert_eq!(site.execute(follower, expire).await, Err(ProposeError::Forbidden));
+    assert_eq!(site.execute(follower, depart(victim)).await, Err(ProposeError::Forbidden));
+    assert_eq!(site.execute(follower, depart(follower)).await, Ok(CoordinationResponse::Free));
 }
 
 async fn arrive(site: &Site, node: usize) -> u64 {
@@ -87,11 +88,11 @@ async fn arrive(site: &Site, node: usize) -> u64 {
 }
 
 fn barrier_outcome(site: &Site, node: usize, generation: u64) -> Option<BarrierOutcome> {
-    let look = |state: &ClusterState| {
+    let reader = |state: &ClusterState| {
         state
             .coordination()
             .barrier(&name("gate"))
-            .and_then(|there| there.outcome(generation).cloned())
+            .and_then(|barrier| barrier.outcome(generation).cloned())
     };
-    site.group(node).read_local(look).0
+    site.group(node).read_local(reader).0
 }

@@ -39,60 +39,67 @@ impl Tasks {
     ) -> Result<TaskResponse, TaskError> {
         match command {
             TaskCommand::Submit(tasks) => self.submit(context, tasks, bills),
-            TaskCommand::Assign { choices, most } => {
-                let begun = choices.into_iter().filter(|choice| self.assign(context, choice, most));
-                Ok(TaskResponse::Moved(count(begun.count())))
+            TaskCommand::Assign { choices, most: max_in_flight } => {
+                let started_attempts = choices
+                    .into_iter()
+                    .filter(|choice| self.assign(context, choice, max_in_flight));
+                Ok(TaskResponse::Moved(saturating_u32(started_attempts.count())))
             }
-            TaskCommand::Settle(ends) => {
+            TaskCommand::Settle(settlements) => {
                 let settle = |end| self.apply_settlement(context.clock, end, bills);
-                let ended = ends.into_iter().filter_map(settle);
-                Ok(TaskResponse::Moved(count(ended.count())))
+                let ended_attempts = settlements.into_iter().filter_map(settle);
+                Ok(TaskResponse::Moved(saturating_u32(ended_attempts.count())))
             }
             TaskCommand::Cancel(ids) => self.cancel(context.clock, ids, bills),
             TaskCommand::Withdraw { tasks, session } => {
-                let own = |task: &Task| {
+                let is_own_task = |task: &Task| {
                     task.by == context.by
-                        && session
-                            .as_ref()
-                            .is_none_or(|of| task.wanted.session.as_ref() == Some(of))
+                        && session.as_ref().is_none_or(|session_name| {
+                            task.wanted.session.as_ref() == Some(session_name)
+                        })
                 };
-                match tasks.iter().find(|id| self.get(**id).is_some_and(|task| !own(task))) {
+                match tasks.iter().find(|id| self.get(**id).is_some_and(|task| !is_own_task(task)))
+                {
                     Some(task) => Err(TaskError::NotSubmitter { task: *task }),
                     None => self.cancel(context.clock, tasks, bills),
                 }
             }
             TaskCommand::Expire(ids) => {
-                let expired = ids.into_iter().filter(|id| self.expire(context.clock, *id, bills));
-                Ok(TaskResponse::Moved(count(expired.count())))
+                let expired_ids =
+                    ids.into_iter().filter(|id| self.expire(context.clock, *id, bills));
+                Ok(TaskResponse::Moved(saturating_u32(expired_ids.count())))
             }
-            TaskCommand::Choose { queue, strategy } => self.choose(queue, strategy),
-            TaskCommand::Enter(entered) => {
-                self.enter(context, entered);
+            TaskCommand::Choose { queue, strategy } => self.set_strategy(queue, strategy),
+            TaskCommand::Enter(overlay_tasks) => {
+                self.enter(context, overlay_tasks);
                 Ok(TaskResponse::Moved(0))
             }
         }
     }
 
-    fn choose(
+    /// Sets the strategy of a queue, or the default strategy if `queue` is `None`.
+    fn set_strategy(
         &mut self,
         queue: Option<Queue>,
         strategy: Option<StrategyKind>,
     ) -> Result<TaskResponse, TaskError> {
-        let next = match &queue {
+        let new_strategy = match &queue {
             Some(_) => strategy.unwrap_or(self.strategy),
             None => strategy.unwrap_or_default(),
         };
-        if next != StrategyKind::Auction {
+        if new_strategy != StrategyKind::Auction {
             self.check_unpaid(queue.as_ref())?;
         }
         match (queue, strategy) {
-            (None, _) => self.strategy = next,
+            (None, _) => self.strategy = new_strategy,
             (Some(queue), None) => {
                 self.chosen.remove(&queue);
             }
             (Some(queue), Some(strategy)) => {
-                if self.chosen.len() >= Self::MAX_CHOSEN && !self.chosen.contains_key(&queue) {
-                    return Err(TaskError::TooManyQueues { capacity: Self::MAX_CHOSEN });
+                if self.chosen.len() >= Self::MAX_QUEUE_STRATEGIES
+                    && !self.chosen.contains_key(&queue)
+                {
+                    return Err(TaskError::TooManyQueues { capacity: Self::MAX_QUEUE_STRATEGIES });
                 }
                 self.chosen.insert(queue, strategy);
             }
@@ -100,16 +107,18 @@ impl Tasks {
         Ok(TaskResponse::Chosen)
     }
 
-    /// Returns [`TaskError::PaysByAuction`] if open tasks of the queue pay; `None` checks all queues
-    /// that follow the default strategy.
+    /// Returns [`TaskError::PaysByAuction`] if the queue has open tasks that pay. With `None`,
+    /// checks all queues that follow the default strategy.
     fn check_unpaid(&self, queue: Option<&Queue>) -> Result<(), TaskError> {
-        let meant = |other: &Queue| match queue {
-            Some(queue) => queue == other,
-            None => !self.chosen.contains_key(other),
+        let is_affected = |open_queue: &Queue| match queue {
+            Some(queue) => queue == open_queue,
+            None => !self.chosen.contains_key(open_queue),
         };
-        for (queue, line) in self.lines().filter(|(queue, _)| meant(queue)) {
-            let pays = |id: &u64| self.get(*id).is_some_and(|task| task.wanted.pay.is_some());
-            let tasks = count(line.waiting().chain(line.running()).filter(pays).count());
+        for (queue, open_tasks) in self.open_queues().filter(|(queue, _)| is_affected(queue)) {
+            let is_paid = |id: &u64| self.get(*id).is_some_and(|task| task.wanted.pay.is_some());
+            let tasks = saturating_u32(
+                open_tasks.waiting().chain(open_tasks.running()).filter(is_paid).count(),
+            );
             if tasks > 0 {
                 return Err(TaskError::PaysByAuction { queue: queue.clone(), tasks });
             }
@@ -152,9 +161,9 @@ impl Tasks {
 
     /// Checks the fields of a task.
     pub(crate) fn check_one(&self, task: &NewTask) -> Result<(), TaskError> {
-        let fits = [
+        let field_checks = [
             ("capabilities", task.queue.is_job() == task.payload.job().is_some()),
-            ("method", (1..=NewTask::MAX_METHOD).contains(&task.payload.method().len())),
+            ("method", (1..=NewTask::MAX_METHOD_LEN).contains(&task.payload.method().len())),
             ("params", task.payload.params_size() <= Self::MAX_TEXT),
             ("timeout_ms", (1..=NewTask::MAX_TIMEOUT_MS).contains(&task.timeout_ms)),
             ("attempts", (1..=NewTask::MAX_ATTEMPTS).contains(&task.attempts)),
@@ -162,7 +171,7 @@ impl Tasks {
             ("pay", task.pay.as_ref().is_none_or(|pay| !pay.max.is_zero())),
             ("ttl_ms", task.ttl_ms.is_none_or(|ms| (1..=NewTask::MAX_TTL_MS).contains(&ms))),
         ];
-        if let Some((field, _)) = fits.iter().find(|(_, fits)| !fits) {
+        if let Some((field, _)) = field_checks.iter().find(|(_, is_valid)| !is_valid) {
             return Err(TaskError::InvalidField { field: (*field).to_owned() });
         }
         let strategy = self.strategy(&task.queue);
@@ -172,18 +181,23 @@ impl Tasks {
         Ok(())
     }
 
-    fn accept(&mut self, context: ApplyContext, wanted: NewTask, bills: &mut Vec<TaskBill>) -> u64 {
+    fn accept(
+        &mut self,
+        context: ApplyContext,
+        new_task: NewTask,
+        bills: &mut Vec<TaskBill>,
+    ) -> u64 {
         let id = self.next_id();
         self.last = id;
-        bills.extend(wanted.pay.clone().map(|pay| TaskBill::Hold { task: id, pay }));
-        let span = |ms: u64| ms.saturating_mul(1_000_000);
-        let expires = wanted.ttl_ms.map(|ms| context.clock.saturating_add(span(ms)));
+        bills.extend(new_task.pay.clone().map(|pay| TaskBill::Hold { task: id, pay }));
+        let to_nanos = |ms: u64| ms.saturating_mul(1_000_000);
+        let expires = new_task.ttl_ms.map(|ms| context.clock.saturating_add(to_nanos(ms)));
         if let Some(expires) = expires {
             self.expiries.insert((expires, id));
         }
         let state = TaskState::Queued { not_before: 0, last: None };
         let task = Task {
-            wanted,
+            wanted: new_task,
             by: context.by,
             at: context.at,
             accepted: context.clock,
@@ -204,29 +218,38 @@ impl Tasks {
     }
 
     /// Starts the attempt; returns `false` if the assignment is inadmissible.
-    fn assign(&mut self, context: ApplyContext, choice: &TaskAssignment, most: u32) -> bool {
+    fn assign(
+        &mut self,
+        context: ApplyContext,
+        choice: &TaskAssignment,
+        max_in_flight: u32,
+    ) -> bool {
         let TaskAssignment { task: id, attempt, agent, price } = choice;
         let Some(task) = self.tasks.get(id) else { return false };
-        let ready = matches!(task.state, TaskState::Queued { not_before, .. } if not_before <= context.clock);
-        let next = task.attempt.checked_add(1) == Some(*attempt);
-        let in_time = task.expires.is_none_or(|expires| context.clock < expires);
-        let fair = match (&task.wanted.pay, price) {
+        let is_ready = matches!(task.state, TaskState::Queued { not_before, .. } if not_before <= context.clock);
+        let is_next_attempt = task.attempt.checked_add(1) == Some(*attempt);
+        let is_unexpired = task.expires.is_none_or(|expires| context.clock < expires);
+        let is_price_valid = match (&task.wanted.pay, price) {
             (Some(pay), Some(price)) => price.amount <= pay.max,
             (None, None) => true,
             (Some(_), None) | (None, Some(_)) => false,
         };
-        let is_full = !task.wanted.queue.is_job() && self.record(agent).in_flight >= most;
+        let is_full = !task.wanted.queue.is_job() && self.record(agent).in_flight >= max_in_flight;
         let holder = task.lease_holder(context.clock);
         let is_held = holder.is_some();
-        let continues = holder == Some(agent);
-        if !(ready && next && in_time && fair) || is_full || is_held && !continues {
+        let is_lease_holder = holder == Some(agent);
+        if !(is_ready && is_next_attempt && is_unexpired && is_price_valid)
+            || is_full
+            || is_held && !is_lease_holder
+        {
             return false;
         }
         self.remove_from_queue(*id, context.clock);
         if let Some(task) = self.tasks.get_mut(id) {
             (task.attempt, task.held_until) = (*attempt, 0);
-            // The node has returned within its lease, so no attempt was lost.
-            task.failures = task.failures.saturating_sub(continues.into());
+            // The holder of the lease has returned in time, so its previous attempt no longer
+            // counts as failed.
+            task.failures = task.failures.saturating_sub(is_lease_holder.into());
             task.prices.extend(price.map(|price| (*attempt, price)));
         }
         self.record_mut(agent).record_assignment(context.clock);
@@ -234,6 +257,8 @@ impl Tasks {
         true
     }
 
+    /// Applies the reported end of an attempt; returns `None` if the report is outdated or a
+    /// duplicate.
     fn apply_settlement(
         &mut self,
         clock: u64,
@@ -242,26 +267,26 @@ impl Tasks {
     ) -> Option<()> {
         let task = self.tasks.get(&id).filter(|task| !task.is_over())?;
         let since = match &task.state {
-            TaskState::Running { agent: at, since } if *at == agent => Some(*since),
+            TaskState::Running { agent: assignee, since } if *assignee == agent => Some(*since),
             TaskState::Running { .. } | TaskState::Queued { .. } | TaskState::Over { .. } => None,
         };
         let since = since.filter(|_| task.attempt == attempt);
-        let current = since.is_some();
-        let late = matches!(end, AttemptEnd::Late { .. });
-        let misfit = matches!(end, AttemptEnd::Misfit { .. });
-        let unable = matches!(end, AttemptEnd::Unable { .. });
+        let is_current_attempt = since.is_some();
+        let is_late = matches!(end, AttemptEnd::Late { .. });
+        let is_schema_mismatch = matches!(end, AttemptEnd::Misfit { .. });
+        let is_unable = matches!(end, AttemptEnd::Unable { .. });
         match end {
-            // Accepts the result of an abandoned attempt too: the task was done.
+            // The result of an abandoned attempt is accepted too, because the work was done.
             AttemptEnd::Done { value, took_us } if (1..=task.attempt).contains(&attempt) => {
                 if value.size() > Self::MAX_TEXT {
-                    return current
+                    return is_current_attempt
                         .then(|| self.fail(id, TaskFailure::ResultTooLong, agent, clock, bills));
                 }
                 self.record_success(&agent, since, clock, took_us);
                 self.pay(id, attempt, bills);
                 self.end(id, TaskEnd::Done { value: Some(value) }, Some(agent), clock, bills);
             }
-            AttemptEnd::Failed { reason } if current => {
+            AttemptEnd::Failed { reason } if is_current_attempt => {
                 self.fail(
                     id,
                     TaskFailure::Rejected { reason: shorten(reason) },
@@ -270,37 +295,39 @@ impl Tasks {
                     bills,
                 );
             }
-            AttemptEnd::TooLong if current => {
+            AttemptEnd::TooLong if is_current_attempt => {
                 self.fail(id, TaskFailure::ResultTooLong, agent, clock, bills);
             }
             AttemptEnd::Lost { reason }
             | AttemptEnd::Late { reason }
             | AttemptEnd::Misfit { reason }
-                if current =>
+                if is_current_attempt =>
             {
                 if let Some(task) = self.tasks.get_mut(&id) {
-                    task.misfits += u32::from(misfit);
-                    if late && task.wanted.queue.is_leased() {
+                    task.misfits += u32::from(is_schema_mismatch);
+                    if is_late && task.wanted.queue.is_leased() {
                         task.held_until = clock.saturating_add(Task::RUN_HOLD);
                     }
-                    let prefers = if late { Preference::Same } else { Preference::Other };
-                    task.prefers = Some(prefers(agent.clone()));
+                    let preference = if is_late { Preference::Same } else { Preference::Other };
+                    task.prefers = Some(preference(agent.clone()));
                 }
                 self.retry_or_fail(id, reason, agent, clock, bills);
             }
-            AttemptEnd::Untaken { reason } | AttemptEnd::Unable { reason } if current => {
+            AttemptEnd::Untaken { reason } | AttemptEnd::Unable { reason }
+                if is_current_attempt =>
+            {
                 let not_before = clock.saturating_add(Self::BACK_OFF);
                 self.remove_from_queue(id, clock);
                 if let Some(task) = self.tasks.get_mut(&id) {
                     task.prices.remove(&attempt);
-                    task.unable.extend(unable.then(|| agent.clone()));
+                    task.unable.extend(is_unable.then(|| agent.clone()));
                     // An agent that may still handle an earlier attempt stays preferred.
-                    if unable || !matches!(task.prefers, Some(Preference::Same(_))) {
+                    if is_unable || !matches!(task.prefers, Some(Preference::Same(_))) {
                         task.prefers = Some(Preference::Other(agent));
                     }
                 }
-                let last = Some(shorten(reason));
-                self.add_to_queue(id, TaskState::Queued { not_before, last });
+                let last_reason = Some(shorten(reason));
+                self.add_to_queue(id, TaskState::Queued { not_before, last: last_reason });
             }
             AttemptEnd::Done { .. }
             | AttemptEnd::TooLong
@@ -320,18 +347,18 @@ impl Tasks {
         record.record_latency(clock, took_us);
         record.done += 1;
         if let Some(since) = since {
-            record.pace.done(since, clock);
+            record.pace.record_completion(since, clock);
         }
     }
 
     /// Pays the agreed price of the successful attempt.
     fn pay(&mut self, id: u64, attempt: u32, bills: &mut Vec<TaskBill>) {
         let Some(task) = self.tasks.get_mut(&id) else { return };
-        task.prices.retain(|other, _| *other == attempt);
+        task.prices.retain(|priced_attempt, _| *priced_attempt == attempt);
         let price = task.prices.get(&attempt);
         let bill = price.map(|price| TaskBill::Pay { task: id, price: *price });
-        let unpaid = task.wanted.pay.as_ref().map(|_| TaskBill::Return { task: id });
-        bills.extend(bill.or(unpaid));
+        let refund = task.wanted.pay.as_ref().map(|_| TaskBill::Return { task: id });
+        bills.extend(bill.or(refund));
     }
 
     fn fail(
@@ -342,12 +369,12 @@ impl Tasks {
         clock: u64,
         bills: &mut Vec<TaskBill>,
     ) {
-        self.failed(id, &agent, clock);
+        self.record_failure(id, &agent, clock);
         self.end(id, TaskEnd::Failed(failure), Some(agent), clock, bills);
     }
 
     /// Records a failed attempt.
-    fn failed(&mut self, id: u64, agent: &Name, clock: u64) {
+    fn record_failure(&mut self, id: u64, agent: &Name, clock: u64) {
         let state = self.tasks.get(&id).map(|task| &task.state);
         let since = match state {
             Some(TaskState::Running { since, .. }) => *since,
@@ -355,7 +382,7 @@ impl Tasks {
         };
         let record = self.record_mut(agent);
         record.failed += 1;
-        record.pace.failed(since, clock, Self::BACK_OFF);
+        record.pace.record_failure(since, clock, Self::BACK_OFF);
     }
 
     /// Schedules another attempt, or fails the task if none is left.
@@ -369,19 +396,19 @@ impl Tasks {
     ) {
         let Some(task) = self.tasks.get_mut(&id) else { return };
         task.failures += 1;
-        let late = matches!(task.prefers, Some(Preference::Same(_)));
+        let is_late = matches!(task.prefers, Some(Preference::Same(_)));
         let failures = task.failures;
-        let most = task.wanted.attempts;
-        if failures >= most {
+        let max_attempts = task.wanted.attempts;
+        if failures >= max_attempts {
             let failure = TaskFailure::OutOfAttempts { failures, last: shorten(reason) };
             self.fail(id, failure, agent, clock, bills);
             return;
         }
-        self.failed(id, &agent, clock);
+        self.record_failure(id, &agent, clock);
         self.remove_from_queue(id, clock);
-        let first = if late { Self::LATE_BACK_OFF } else { Self::BACK_OFF };
-        let doubled = first.saturating_mul(1 << (failures - 1).min(32));
-        let not_before = clock.saturating_add(doubled.min(Self::MAX_BACK_OFF));
+        let base_back_off = if is_late { Self::LATE_BACK_OFF } else { Self::BACK_OFF };
+        let back_off = base_back_off.saturating_mul(1 << (failures - 1).min(32));
+        let not_before = clock.saturating_add(back_off.min(Self::MAX_BACK_OFF));
         self.add_to_queue(id, TaskState::Queued { not_before, last: Some(shorten(reason)) });
     }
 
@@ -397,24 +424,25 @@ impl Tasks {
         if let Some(task) = ids.iter().find(|id| !self.was_accepted(**id)) {
             return Err(TaskError::UnknownTask { task: *task });
         }
-        let open = |id: &u64| self.get(*id).is_some_and(|task| !task.is_over());
-        let open: Vec<u64> = ids.into_iter().filter(open).collect();
-        for id in &open {
+        let is_open = |id: &u64| self.get(*id).is_some_and(|task| !task.is_over());
+        let open_ids: Vec<u64> = ids.into_iter().filter(is_open).collect();
+        for id in &open_ids {
             let agent = self.agent_of(*id);
             self.end(*id, TaskEnd::Cancelled, agent, clock, bills);
         }
-        Ok(TaskResponse::Cancelled(open))
+        Ok(TaskResponse::Cancelled(open_ids))
     }
 
     /// Expires the task if its deadline has passed; returns `true` if so.
     fn expire(&mut self, clock: u64, id: u64, bills: &mut Vec<TaskBill>) -> bool {
-        let open = self.tasks.get(&id).filter(|task| !task.is_over());
-        let due = open.and_then(|task| task.expires).is_some_and(|expires| expires <= clock);
-        if due {
+        let open_task = self.tasks.get(&id).filter(|task| !task.is_over());
+        let is_due =
+            open_task.and_then(|task| task.expires).is_some_and(|expires| expires <= clock);
+        if is_due {
             let agent = self.agent_of(id);
             self.end(id, TaskEnd::Expired, agent, clock, bills);
         }
-        due
+        is_due
     }
 
     fn agent_of(&self, id: u64) -> Option<Name> {
@@ -426,6 +454,6 @@ impl Tasks {
     }
 }
 
-fn count(number: usize) -> u32 {
+fn saturating_u32(number: usize) -> u32 {
     u32::try_from(number).unwrap_or(u32::MAX)
 }

@@ -41,8 +41,8 @@ pub enum TaskCommand {
         /// New strategy; `None` restores the default.
         strategy: Option<StrategyKind>,
     },
-    /// Enters tasks that the proposing node accepted or ran without a majority; a repetition has no
-    /// effect.
+    /// Enters into the log the tasks that the proposing node accepted or ran in its overlay,
+    /// without a majority. A repetition has no effect.
     Enter(OverlayTasks),
 }
 
@@ -67,7 +67,7 @@ impl TaskCommand {
             Self::Cancel(tasks) | Self::Withdraw { tasks, .. } | Self::Expire(tasks) => {
                 tasks.clone()
             }
-            Self::Enter(entered) => entered.tasks.keys().copied().collect(),
+            Self::Enter(overlay_tasks) => overlay_tasks.tasks.keys().copied().collect(),
             Self::Submit(_) | Self::Assign { .. } | Self::Choose { .. } => Vec::new(),
         }
     }
@@ -130,8 +130,8 @@ pub enum AttemptEnd {
 }
 
 impl AttemptEnd {
-    /// Replaces a result above [`Tasks::MAX_TEXT`] by a failure, and shortens a long reason, as the
-    /// state machine does: neither belongs into the log.
+    /// Replaces a result above [`Tasks::MAX_TEXT`] by a failure, and shortens a long reason. The
+    /// state machine would do the same, so the oversized text need not go into the log.
     #[must_use]
     pub fn bounded(self) -> Self {
         match self {
@@ -148,10 +148,10 @@ impl AttemptEnd {
 }
 
 /// Maximum length of a reason, in bytes: a few lines.
-const MAX_REASON: usize = 512;
+const MAX_REASON_LEN: usize = 512;
 
 pub(super) fn shorten(mut reason: String) -> String {
-    reason.truncate(reason.floor_char_boundary(MAX_REASON));
+    reason.truncate(reason.floor_char_boundary(MAX_REASON_LEN));
     reason
 }
 
@@ -173,23 +173,23 @@ impl TaskResponse {
     /// Returns the response to a submission with these task ids.
     #[must_use]
     pub fn submitted(ids: &[u64]) -> Self {
-        let mut runs: Vec<(u64, u32)> = Vec::new();
+        let mut id_ranges: Vec<(u64, u32)> = Vec::new();
         for id in ids {
-            match runs.last_mut() {
+            match id_ranges.last_mut() {
                 Some((first, count)) if first.saturating_add(u64::from(*count)) == *id => {
                     *count += 1;
                 }
-                Some(_) | None => runs.push((*id, 1)),
+                Some(_) | None => id_ranges.push((*id, 1)),
             }
         }
-        Self::Submitted(runs)
+        Self::Submitted(id_ranges)
     }
 
     /// Returns the ids of submitted or cancelled tasks.
     #[must_use]
     pub fn ids(&self) -> Vec<u64> {
         match self {
-            Self::Submitted(runs) => runs
+            Self::Submitted(id_ranges) => id_ranges
                 .iter()
                 .flat_map(|(first, count)| *first..first.saturating_add(u64::from(*count)))
                 .collect(),

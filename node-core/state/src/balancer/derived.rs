@@ -1,4 +1,5 @@
-//! Tasks that other parts of the cluster state submit in the log, and their outcomes.
+//! Tasks that other parts of the cluster state (such as schedules and workflows) submit, and their
+//! outcomes.
 
 use std::time::Duration;
 
@@ -26,12 +27,13 @@ impl Tasks {
 }
 
 impl Task {
-    /// Returns the end of the program of a completed job.
+    /// Returns the exit of the program of a completed job.
     pub(crate) fn exit(&self) -> Option<JobExit> {
         self.job_result().map(|result| result.exit)
     }
 
-    /// Returns the reason why an ended task failed; `None` for a completed task.
+    /// Returns the reason why an ended task failed, which includes a job with an unsuccessful exit;
+    /// `None` if the task succeeded or is still open.
     pub(crate) fn failure(&self) -> Option<Excerpt> {
         let TaskState::Over { ending, .. } = &self.state else { return None };
         match ending {

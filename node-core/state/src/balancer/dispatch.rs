@@ -24,14 +24,14 @@ pub struct TaskCandidate {
     pub agent: Name,
     pub node: NodeId,
     /// Number of capabilities beyond those of the queue.
-    pub extra: u32,
+    pub extra_capabilities: u32,
     /// Load of the node; `None` if unknown.
     pub node_load: Option<NodeLoad>,
     /// Price of the node for one second of an agent's work; `None` if the node accepts no work by
     /// auction.
     pub ask: Option<Ask>,
     /// Number of messages that the agent handles concurrently; `None`: any number.
-    pub places: Option<u32>,
+    pub concurrency: Option<u32>,
 }
 
 /// Request of the steward to an agent.
@@ -65,8 +65,8 @@ pub struct DispatchRound {
     pub choices: Vec<TaskAssignment>,
     /// Expired tasks to propose.
     pub expired: Vec<u64>,
-    /// Raft clock of the next round at the latest.
-    pub again: Option<u64>,
+    /// Raft clock at which the next round is due at the latest.
+    pub next_round_at: Option<u64>,
     /// Reasons why tasks of a queue get no agent.
     pub stuck: BTreeMap<Queue, NoCandidate>,
 }
@@ -74,23 +74,28 @@ pub struct DispatchRound {
 /// Dispatcher for the queues of one steward.
 #[derive(Debug)]
 pub struct Dispatcher {
-    chance: RandomSource,
+    random: RandomSource,
     pools: BTreeMap<Queue, Pool>,
-    /// Attempts with a running request, or with an unreported end.
-    carried: BTreeMap<u64, u32>,
+    /// Attempt numbers by task id, for attempts with a running request or an unreported end.
+    attempts_in_progress: BTreeMap<u64, u32>,
 }
 
 impl Dispatcher {
-    /// Maximum number of assignments in one round: they fit into one log entry.
+    /// Maximum number of assignments in one round, so that they fit into one log entry.
     pub const MAX_CHOICES: usize = 256;
 
     /// Creates a dispatcher without state.
     #[must_use]
     pub fn new(seed: u64) -> Self {
-        Self { chance: RandomSource::new(seed), pools: BTreeMap::new(), carried: BTreeMap::new() }
+        Self {
+            random: RandomSource::new(seed),
+            pools: BTreeMap::new(),
+            attempts_in_progress: BTreeMap::new(),
+        }
     }
 
-    /// Returns the actions due at `clock`, for the queues in `candidates`: these belong to this node.
+    /// Returns the actions due at `clock`. `candidates` lists the queues whose steward this node
+    /// is, each with its capable agents.
     pub fn round(
         &mut self,
         tasks: &Tasks,
@@ -101,15 +106,19 @@ impl Dispatcher {
         let mut round = DispatchRound::default();
         self.drop_ended(tasks, &mut round);
         self.pools.retain(|queue, _| candidates.contains_key(queue));
-        let mine =
-            |id: &u64| tasks.get(*id).is_some_and(|t| candidates.contains_key(&t.wanted.queue));
-        round.expired = tasks.expired(clock).filter(mine).take(Tasks::MAX_SUBMISSION).collect();
-        round.again = tasks.expiries().find(|(_, id)| mine(id)).map(|(at, _)| at);
+        let is_in_own_queue = |id: &u64| {
+            tasks.get(*id).is_some_and(|task| candidates.contains_key(&task.wanted.queue))
+        };
+        round.expired =
+            tasks.expired(clock).filter(is_in_own_queue).take(Tasks::MAX_SUBMISSION).collect();
+        round.next_round_at =
+            tasks.expiries().find(|(_, id)| is_in_own_queue(id)).map(|(at, _)| at);
         for (queue, agents) in candidates {
-            let there = agents.iter().map(|candidates| (&candidates.agent, candidates)).collect();
+            let candidates_by_name =
+                agents.iter().map(|candidate| (&candidate.agent, candidate)).collect();
             self.start_assigned(tasks, queue, &mut round);
-            self.refresh(tasks, clock, queue, &there, limits);
-            self.choose(tasks, clock, queue, &there, &mut round);
+            self.refresh_pool(tasks, clock, queue, &candidates_by_name, limits);
+            self.assign_waiting(tasks, clock, queue, &candidates_by_name, &mut round);
         }
         round
     }
@@ -117,7 +126,7 @@ impl Dispatcher {
     /// Returns the number of attempts with a running request, or with an unreported end.
     #[must_use]
     pub fn active_attempts(&self) -> usize {
-        self.carried.len()
+        self.attempts_in_progress.len()
     }
 
     /// Returns the agents of a queue, in the state of the last round.
@@ -128,87 +137,99 @@ impl Dispatcher {
 
     /// Drops attempts that are over.
     fn drop_ended(&mut self, tasks: &Tasks, round: &mut DispatchRound) {
-        self.carried.retain(|id, attempt| {
-            let stays = tasks.get(*id).is_some_and(|task| {
+        self.attempts_in_progress.retain(|id, attempt| {
+            let is_running = tasks.get(*id).is_some_and(|task| {
                 matches!(task.state, TaskState::Running { .. }) && task.attempt == *attempt
             });
-            if !stays {
+            if !is_running {
                 round.dropped.push(*id);
             }
-            stays
+            is_running
         });
     }
 
-    /// Starts requests for committed assignments of any steward; nodes take their jobs themselves.
+    /// Starts the requests for committed assignments, whichever steward made them. Queues of jobs
+    /// are skipped, because each node picks up its own jobs.
     fn start_assigned(&mut self, tasks: &Tasks, queue: &Queue, round: &mut DispatchRound) {
-        let Some(line) = tasks.line(queue).filter(|_| !queue.is_job()) else { return };
-        for id in line.running() {
+        let Some(open_tasks) = tasks.open_tasks_of(queue).filter(|_| !queue.is_job()) else {
+            return;
+        };
+        for id in open_tasks.running() {
             let Some(task) = tasks.get(id) else { continue };
             let TaskState::Running { agent, .. } = &task.state else { continue };
-            if self.carried.contains_key(&id) {
+            if self.attempts_in_progress.contains_key(&id) {
                 continue;
             }
-            self.carried.insert(id, task.attempt);
+            self.attempts_in_progress.insert(id, task.attempt);
             round.calls.extend(task_call(id, task, agent));
         }
     }
 
-    fn refresh(
+    /// Brings the pool of a queue up to date with its candidates, strategy and limits.
+    fn refresh_pool(
         &mut self,
         tasks: &Tasks,
         clock: u64,
         queue: &Queue,
-        there: &BTreeMap<&Name, &TaskCandidate>,
+        candidates_by_name: &BTreeMap<&Name, &TaskCandidate>,
         limits: LoadLimits,
     ) {
         let kind = tasks.strategy(queue);
-        let limits = limits.of(queue);
+        let limits = limits.for_queue(queue);
         let pool = self.pools.entry(queue.clone()).or_insert_with(|| Pool::new(kind, limits));
         pool.set_rules(kind, limits);
-        pool.retain(|name| there.contains_key(name));
-        let others = tasks.jobs_of_other_classes(queue);
-        for candidates in there.values() {
-            let worker = worker(tasks, clock, candidates).beside(others.get(&candidates.agent));
-            pool.set(&candidates.agent, worker);
+        pool.retain(|name| candidates_by_name.contains_key(name));
+        let other_class_jobs = tasks.jobs_of_other_classes(queue);
+        for candidate in candidates_by_name.values() {
+            let worker = worker(tasks, clock, candidate)
+                .with_extra_room(other_class_jobs.get(&candidate.agent));
+            pool.set(&candidate.agent, worker);
         }
     }
 
-    fn choose(
+    /// Selects agents for the waiting tasks of a queue, the most urgent first.
+    fn assign_waiting(
         &mut self,
         tasks: &Tasks,
         clock: u64,
         queue: &Queue,
-        there: &BTreeMap<&Name, &TaskCandidate>,
+        candidates_by_name: &BTreeMap<&Name, &TaskCandidate>,
         round: &mut DispatchRound,
     ) {
-        let Some(line) = tasks.line(queue) else { return };
+        let Some(open_tasks) = tasks.open_tasks_of(queue) else { return };
         let Some(pool) = self.pools.get_mut(queue) else { return };
-        for id in line.waiting() {
+        for id in open_tasks.waiting() {
             if round.choices.len() >= Self::MAX_CHOICES {
                 return;
             }
             let Some(task) = tasks.get(id) else { continue };
             let TaskState::Queued { not_before, .. } = task.state else { continue };
-            let is_held = task.lease_holder(clock).is_some_and(|agent| !there.contains_key(agent));
+            let is_held = task
+                .lease_holder(clock)
+                .is_some_and(|agent| !candidates_by_name.contains_key(agent));
             let not_before = if is_held { not_before.max(task.held_until) } else { not_before };
             if not_before > clock {
-                // The holder may return at any moment.
+                // The node that holds the task's lease may return at any moment, so the queue is
+                // reported as lacking an agent.
                 if is_held {
                     round.stuck.entry(queue.clone()).or_insert(NoCandidate::NoSuitableAgent);
                 }
-                round.again = Some(round.again.map_or(not_before, |at| at.min(not_before)));
+                round.next_round_at =
+                    Some(round.next_round_at.map_or(not_before, |at| at.min(not_before)));
                 continue;
             }
-            match choice(pool, &mut self.chance, task) {
+            match select_agent(pool, &mut self.random, task) {
                 Ok((agent, amount)) => {
                     let attempt = task.attempt.saturating_add(1);
-                    let node = there.get(&agent).map(|candidates| candidates.node);
+                    let node = candidates_by_name.get(&agent).map(|candidate| candidate.node);
                     let price = node.zip(amount).map(|(to, amount)| Price { to, amount });
                     round.choices.push(TaskAssignment { task: id, attempt, agent, price });
                 }
-                // Later tasks may pay more, or accept the agent that this task rejects.
+                // This error is specific to the task: a later task may pay more, or have no
+                // preference. Selection therefore continues.
                 Err(error)
-                    if task.prefers.is_some() || matches!(error, NoCandidate::TooDear { .. }) =>
+                    if task.prefers.is_some()
+                        || matches!(error, NoCandidate::TooExpensive { .. }) =>
                 {
                     round.stuck.entry(queue.clone()).or_insert(error);
                 }
@@ -222,23 +243,23 @@ impl Dispatcher {
 }
 
 /// Selects an agent, and the price if the task pays.
-pub(super) fn choice(
+pub(super) fn select_agent(
     pool: &mut Pool,
     random: &mut RandomSource,
     task: &Task,
 ) -> Result<(Name, Option<Credits>), NoCandidate> {
-    let last = match &task.prefers {
-        Some(Preference::Same(agent)) => match pool.give(agent) {
-            Some(given) => return given.map(|agent| (agent, task.last_price())),
+    let agent_to_avoid = match &task.prefers {
+        Some(Preference::Same(agent)) => match pool.assign_to(agent) {
+            Some(result) => return result.map(|agent| (agent, task.last_price())),
             None => None,
         },
         Some(Preference::Other(agent)) => Some(agent),
         None => None,
     };
-    pool.without(&task.unable, last, |pool| any(pool, random, task))
+    pool.choose_excluding(&task.unable, agent_to_avoid, |pool| select_any_agent(pool, random, task))
 }
 
-fn any(
+fn select_any_agent(
     pool: &mut Pool,
     random: &mut RandomSource,
     task: &Task,
@@ -251,20 +272,21 @@ fn any(
 
 /// Combines the statistics of the log with the report of the agent's node.
 #[must_use]
-pub fn worker(tasks: &Tasks, clock: u64, candidates: &TaskCandidate) -> AgentWorker {
-    /// Amount of extra work that is queued at an agent, in microseconds. A fast agent then need not
-    /// wait for the Raft group after each task, and no task waits long behind others.
+pub fn worker(tasks: &Tasks, clock: u64, candidate: &TaskCandidate) -> AgentWorker {
+    /// Amount of extra work that is queued at an agent, in microseconds. The backlog keeps a fast
+    /// agent busy while the Raft group commits, and is short enough that no task waits long behind
+    /// others.
     const EXTRA_TASK_HORIZON_US: u64 = 250_000;
-    let record = tasks.record(&candidates.agent);
-    let soon = record.pace.tasks_within(EXTRA_TASK_HORIZON_US);
+    let record = tasks.record(&candidate.agent);
+    let backlog = record.pace.tasks_within(EXTRA_TASK_HORIZON_US);
     AgentWorker {
         in_flight: record.in_flight,
         latency_us: record.latency.map(|latency| latency.value(clock)),
         pace_us: record.interval_us(clock),
-        extra: candidates.extra,
-        node_load: candidates.node_load,
-        bid: candidates.ask.map(|ask| Bid { node: candidates.node, ask }),
-        room: candidates.places.map(|places| places.saturating_add(soon)),
+        extra_capabilities: candidate.extra_capabilities,
+        node_load: candidate.node_load,
+        bid: candidate.ask.map(|ask| Bid { node: candidate.node, ask }),
+        room: candidate.concurrency.map(|concurrency| concurrency.saturating_add(backlog)),
     }
 }
 

@@ -1,4 +1,5 @@
-//! Tasks of an [overlay](crate::cluster_state::Overlay): withheld there, and entered into the log.
+//! Tasks of an [overlay](crate::cluster_state::Overlay): how the overlay withholds tasks, and how
+//! its tasks are later entered into the Raft log.
 
 use std::collections::BTreeMap;
 
@@ -10,18 +11,19 @@ use super::{ApplyContext, Task, TaskEnd, TaskFailure, TaskState, Tasks};
 /// Tasks in the state that they have in an overlay.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OverlayTasks {
-    /// Highest id that the overlay took from the log.
+    /// Highest task id in the Raft log when the overlay was created.
     pub base: u64,
-    /// Highest id of a task that the overlay accepted, or 0. The log continues behind it.
+    /// Highest id of a task that the overlay accepted, or 0. The log assigns further ids above this
+    /// one.
     pub last: u64,
     /// Clock of the overlay in nanoseconds, to which the times of the tasks refer.
     pub clock: u64,
-    /// Tasks by id; batches follow in the order of their ids.
+    /// Tasks by id. If the tasks need several proposals, these are ordered by id.
     pub tasks: BTreeMap<u64, Task>,
 }
 
 impl OverlayTasks {
-    /// Returns `true` if a task was cancelled, which takes the role of an operator.
+    /// Returns `true` if a task was cancelled. Entering such a task requires the operator role.
     #[must_use]
     pub fn cancels(&self) -> bool {
         let is_cancelled =
@@ -49,17 +51,18 @@ impl Tasks {
     /// tasks than this during a partition, unless it runs several maps of the maximum size.
     const OVERLAY_GAP: u64 = 100_000;
 
-    /// Skips the ids that the other node may assign meanwhile, and returns the last of them.
+    /// Skips the ids that the other node may assign meanwhile, and returns the last skipped id,
+    /// which is a multiple of 1,000.
     pub(crate) fn skip_ids(&mut self) -> u64 {
         self.last = (self.last + Self::OVERLAY_GAP) / 1_000 * 1_000;
         self.last
     }
 
-    /// Keeps an open task from any further attempt.
+    /// Prevents any further attempt of an open task.
     pub(crate) fn withhold(&mut self, id: u64, clock: u64) {
-        let last = Some("it waits for the other computer".to_owned());
+        let reason = Some("it waits for the other computer".to_owned());
         self.remove_from_queue(id, clock);
-        self.add_to_queue(id, TaskState::Queued { not_before: u64::MAX, last });
+        self.add_to_queue(id, TaskState::Queued { not_before: u64::MAX, last: reason });
     }
 
     /// Cancels an unpaid task that has had no result yet.
@@ -69,17 +72,20 @@ impl Tasks {
         }
     }
 
-    pub(super) fn enter(&mut self, context: ApplyContext, entered: OverlayTasks) {
-        let OverlayTasks { base, last, clock, tasks } = entered;
-        // A bound keeps the ids that follow from overflowing.
+    /// Merges the tasks of an overlay into the state. A task that the log has already is updated,
+    /// and a new one is inserted. Paid tasks are skipped.
+    pub(super) fn enter(&mut self, context: ApplyContext, overlay_tasks: OverlayTasks) {
+        let OverlayTasks { base, last, clock, tasks } = overlay_tasks;
+        // The upper bound prevents an overflow of later ids.
         self.last = self.last.max(last.min(u64::MAX / 2));
         for (id, task) in tasks.into_iter().filter(|(_, task)| task.wanted.pay.is_none()) {
-            let known = self.entered.get(&context.by).copied().unwrap_or(0).max(base);
-            if self.get(id).is_some_and(|there| there.is_same_submission(&task)) {
+            let last_entered_id = self.entered.get(&context.by).copied().unwrap_or(0).max(base);
+            if self.get(id).is_some_and(|existing| existing.is_same_submission(&task)) {
                 self.update_entered(context, id, task);
-            } else if known < id && id <= self.last {
+            } else if last_entered_id < id && id <= self.last {
                 self.entered.insert(context.by, id);
-                // The other node has assigned the id, too.
+                // The other node has given the same id to a different task, so this task gets a new
+                // id.
                 if self.tasks.contains_key(&id) {
                     self.last += 1;
                     self.insert_entered(context, self.last, renumbered(task, clock), clock);
@@ -99,22 +105,23 @@ impl Tasks {
         let state = TaskState::Queued { not_before: 0, last: None };
         let prefers = None;
         let held_until = 0;
-        let queued =
+        let queued_task =
             Task { accepted, expires, prefers, held_until, state: state.clone(), ..task.clone() };
-        self.bytes.0 += queued.size();
-        self.tasks.insert(id, queued);
+        self.bytes.0 += queued_task.size();
+        self.tasks.insert(id, queued_task);
         self.add_to_queue(id, state);
         self.update_entered(context, id, task);
     }
 
-    /// Gives an open task the end or the attempt that it has in the overlay.
-    fn update_entered(&mut self, context: ApplyContext, id: u64, entered: Task) {
+    /// Applies the outcome or the running attempt that a task has in the overlay to the open task
+    /// in the log.
+    fn update_entered(&mut self, context: ApplyContext, id: u64, overlay_task: Task) {
         let is_open = |task: &&mut Task| !task.is_over() && task.wanted.pay.is_none();
         let Some(task) = self.tasks.get_mut(&id).filter(is_open) else { return };
-        let is_taken_over = entered.runs_on(context.by) && !task.runs_on(context.by);
-        task.attempt = task.attempt.max(entered.attempt);
-        if let TaskState::Over { ending, agent, at } = entered.state {
-            let at = task.accepted.saturating_add(at.saturating_sub(entered.accepted));
+        let is_taken_over = overlay_task.runs_on(context.by) && !task.runs_on(context.by);
+        task.attempt = task.attempt.max(overlay_task.attempt);
+        if let TaskState::Over { ending, agent, at } = overlay_task.state {
+            let at = task.accepted.saturating_add(at.saturating_sub(overlay_task.accepted));
             self.end(id, ending, agent, at, &mut Vec::new());
         } else if is_taken_over {
             task.held_until = 0;
@@ -126,7 +133,8 @@ impl Tasks {
     }
 }
 
-/// Returns a task for entry under another id. Its node ends a running job, whose id is gone.
+/// Prepares a task for entry under a new id. A running job is marked as failed, because its node
+/// ends a job whose id no longer exists.
 fn renumbered(task: Task, at: u64) -> Task {
     let TaskState::Running { agent, .. } = &task.state else { return task };
     let ending = TaskEnd::Failed(TaskFailure::Renumbered);

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 /// Moving average of latencies that weighs recent values more, and follows a higher value at once.
 ///
-/// After the peak EWMA of Finagle's balancer (Twitter, `PeakEwma.scala`): a single slow response
+/// Follows the peak EWMA of Finagle's balancer (Twitter, `PeakEwma.scala`): a single slow response
 /// makes the agent unattractive at once, and the penalty decays with time. The weight of the old
 /// value is `τ / (τ + t)` instead of `exp(-t / τ)`, so all machines compute the same number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -19,24 +19,25 @@ impl PeakEwma {
     /// Half-life of the old value, in nanoseconds: 10 s, as in Finagle.
     const TAU: u64 = 10_000_000_000;
 
-    /// Starts with the latency `us` in microseconds, observed at `at` nanoseconds of the Raft
+    /// Starts with the latency `latency_us` in microseconds, observed at `at` nanoseconds of the Raft
     /// clock.
     #[must_use]
-    pub fn new(at: u64, us: u64) -> Self {
-        Self { us: us.max(1), at }
+    pub fn new(at: u64, latency_us: u64) -> Self {
+        Self { us: latency_us.max(1), at }
     }
 
     /// Adds an observed latency.
-    pub fn observe(&mut self, at: u64, us: u64) {
-        let us = us.max(1);
-        if us >= self.us {
-            self.us = us;
+    pub fn observe(&mut self, at: u64, latency_us: u64) {
+        let latency_us = latency_us.max(1);
+        if latency_us >= self.us {
+            self.us = latency_us;
         } else {
-            let was = self.value(at);
-            let rest = u128::from(us) * u128::from(at.saturating_sub(self.at));
-            let whole = u128::from(Self::TAU) + u128::from(at.saturating_sub(self.at));
-            let part = u64::try_from(rest / whole).unwrap_or(u64::MAX);
-            self.us = was.saturating_add(part).max(us);
+            // Weighted mean: the old value has the weight τ / (τ + t), the new one t / (τ + t).
+            let decayed_old = self.value(at);
+            let numerator = u128::from(latency_us) * u128::from(at.saturating_sub(self.at));
+            let denominator = u128::from(Self::TAU) + u128::from(at.saturating_sub(self.at));
+            let weighted_new = u64::try_from(numerator / denominator).unwrap_or(u64::MAX);
+            self.us = decayed_old.saturating_add(weighted_new).max(latency_us);
         }
         self.at = self.at.max(at);
     }
@@ -45,8 +46,9 @@ impl PeakEwma {
     /// towards zero, so a formerly slow agent is tried again.
     #[must_use]
     pub fn value(&self, at: u64) -> u64 {
-        let passed = u128::from(at.saturating_sub(self.at));
-        let left = u128::from(self.us) * u128::from(Self::TAU) / (u128::from(Self::TAU) + passed);
-        u64::try_from(left).unwrap_or(u64::MAX).max(1)
+        let elapsed = u128::from(at.saturating_sub(self.at));
+        let decayed_us =
+            u128::from(self.us) * u128::from(Self::TAU) / (u128::from(Self::TAU) + elapsed);
+        u64::try_from(decayed_us).unwrap_or(u64::MAX).max(1)
     }
 }

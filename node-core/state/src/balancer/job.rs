@@ -151,8 +151,8 @@ impl Tasks {
     /// Returns at most `limit` jobs with ids below `before` at `clock`, the newest first.
     #[must_use]
     pub fn jobs(&self, before: Option<u64>, limit: usize, clock: u64) -> Vec<JobView> {
-        let older = self.tasks.range(..before.unwrap_or(u64::MAX)).rev();
-        older.filter_map(|(id, task)| JobView::new(*id, task, clock)).take(limit).collect()
+        let older_tasks = self.tasks.range(..before.unwrap_or(u64::MAX)).rev();
+        older_tasks.filter_map(|(id, task)| JobView::new(*id, task, clock)).take(limit).collect()
     }
 
     /// Returns a job at `clock`; `None` if it is unknown or was evicted.
@@ -161,22 +161,24 @@ impl Tasks {
         JobView::new(id, self.get(id)?, clock)
     }
 
-    /// Returns the level of jobs that the program of the job `parent` submits.
+    /// Returns the nesting level of the jobs that the program of the job `parent` submits.
     #[must_use]
     pub fn level_within(&self, parent: u64) -> usize {
         1 + self.get(parent).map_or(0, |job| job.wanted.queue.job_level())
     }
 
-    /// Returns for each node the number of running jobs that take no place from the jobs of `queue`, since
-    /// they have another class.
+    /// Counts for each node the running jobs of other classes than that of `queue`. These jobs
+    /// occupy none of the slots for the jobs of `queue`.
     pub(super) fn jobs_of_other_classes(&self, queue: &Queue) -> BTreeMap<&Name, u32> {
         let mut counts = BTreeMap::new();
         if !queue.is_job() {
             return counts;
         }
         let class = queue.job_class();
-        let others = self.lines().filter(|(other, _)| other.is_job() && other.job_class() != class);
-        for id in others.flat_map(|(_, jobs)| jobs.running()) {
+        let other_queues = self
+            .open_queues()
+            .filter(|(other_queue, _)| other_queue.is_job() && other_queue.job_class() != class);
+        for id in other_queues.flat_map(|(_, jobs)| jobs.running()) {
             if let Some(TaskState::Running { agent, .. }) = self.get(id).map(|job| &job.state) {
                 *counts.entry(agent).or_default() += 1;
             }
@@ -187,19 +189,20 @@ impl Tasks {
     /// Returns the files that the open jobs of the submitter `node` need, each once.
     #[must_use]
     pub fn job_inputs(&self, node: NodeId) -> Vec<ContentId> {
-        let own =
-            self.lines().filter(|(queue, _)| queue.job().is_some_and(|job| job.is_from(node)));
-        let open = own.flat_map(|(_, jobs)| jobs.waiting().chain(jobs.running()));
-        let jobs = open.filter_map(|id| self.get(id));
+        let own_queues = self
+            .open_queues()
+            .filter(|(queue, _)| queue.job().is_some_and(|job| job.is_from(node)));
+        let open_ids = own_queues.flat_map(|(_, jobs)| jobs.waiting().chain(jobs.running()));
+        let jobs = open_ids.filter_map(|id| self.get(id));
         let files: BTreeSet<ContentId> = jobs.flat_map(|job| job.wanted.job_inputs()).collect();
         files.into_iter().collect()
     }
 
-    /// Returns for each job of a submission under `name` an equal job that has succeeded under this
-    /// name before, and whose result is still there.
+    /// Returns for each of `jobs` the id of an equal job that has succeeded under the submission
+    /// name `name`, and whose result is still retained.
     #[must_use]
     pub fn successful_jobs(&self, name: &Name, jobs: &[NewTask]) -> Vec<Option<u64>> {
-        let mut successful = BTreeMap::new();
+        let mut ids_by_spec = BTreeMap::new();
         for (id, task) in &self.tasks {
             if task.wanted.session.as_ref() == Some(name)
                 && let Some(spec) = task.wanted.payload.job()
@@ -207,10 +210,10 @@ impl Tasks {
                 && result.exit.is_success()
                 && (result.fetched.is_some() || spec.fetch.is_empty())
             {
-                successful.insert(spec, *id);
+                ids_by_spec.insert(spec, *id);
             }
         }
-        jobs.iter().map(|job| successful.get(job.payload.job()?).copied()).collect()
+        jobs.iter().map(|job| ids_by_spec.get(job.payload.job()?).copied()).collect()
     }
 }
 
@@ -227,112 +230,139 @@ mod tests {
         TaskCommand, TaskError,
     };
 
-    const OWN: NodeId = NodeId([1; 32]);
-    const OTHER: NodeId = NodeId([2; 32]);
+    const OWN_NODE: NodeId = NodeId([1; 32]);
+    const OTHER_NODE: NodeId = NodeId([2; 32]);
 
     #[test]
     fn queue_of_a_job_names_its_constraints() {
         let needs = [("gpu".to_owned(), "yes".to_owned())].into();
         let command = vec!["true".to_owned()];
-        let spec = JobSpec { command, node: Some(OTHER), needs, ..JobSpec::default() };
+        let spec = JobSpec { command, node: Some(OTHER_NODE), needs, ..JobSpec::default() };
 
-        let task = NewTask::job(&spec, OWN).unwrap();
+        let task = NewTask::job(&spec, OWN_NODE).unwrap();
 
         let job = task.queue.job().unwrap();
-        assert!(job.is_from(OWN) && !job.is_from(OTHER));
-        assert!(job.permits(OTHER) && !job.permits(OWN));
+        assert!(job.is_from(OWN_NODE) && !job.is_from(OTHER_NODE));
+        assert!(job.permits(OTHER_NODE) && !job.permits(OWN_NODE));
         assert_eq!(job.labels, spec.needs);
         assert_eq!(task.payload.job(), Some(&spec));
         assert_eq!(Queue::of(&["gpu=yes"]).unwrap().job(), None);
-        let nested = NewTask::job_of_class(&spec, OWN, JobClass::Level(1)).unwrap();
+        let nested = NewTask::job_of_class(&spec, OWN_NODE, JobClass::Level(1)).unwrap();
         assert_eq!((task.queue.job_level(), nested.queue.job_level()), (0, 1));
         let nested = nested.queue.job().unwrap();
-        assert!(nested.is_from(OWN) && !nested.permits(OWN) && nested.labels == spec.needs);
+        assert!(
+            nested.is_from(OWN_NODE) && !nested.permits(OWN_NODE) && nested.labels == spec.needs
+        );
     }
 
     #[test]
     fn job_takes_no_slot_from_the_jobs_that_it_submits() {
         let spec = JobSpec { command: vec!["true".to_owned()], ..JobSpec::default() };
-        let agent = Name::of_node(OWN);
-        let places = Some(1);
-        let node = TaskCandidate { agent, node: OWN, extra: 0, node_load: None, ask: None, places };
-        let context = ApplyContext { clock: 1, by: OWN, at: Wall(1) };
+        let agent = Name::of_node(OWN_NODE);
+        let concurrency = Some(1);
+        let node = TaskCandidate {
+            agent,
+            node: OWN_NODE,
+            extra_capabilities: 0,
+            node_load: None,
+            ask: None,
+            concurrency,
+        };
+        let context = ApplyContext { clock: 1, by: OWN_NODE, at: Wall(1) };
         let mut tasks = Tasks::default();
-        let mut begin_after_two_more = |parent: Option<u64>| -> Vec<u64> {
+        let mut submit_two_and_assign = |parent: Option<u64>| -> Vec<u64> {
             let level = parent.map_or(0, |job| tasks.level_within(job));
-            let job = NewTask::job_of_class(&spec, OWN, JobClass::Level(level)).unwrap();
+            let job = NewTask::job_of_class(&spec, OWN_NODE, JobClass::Level(level)).unwrap();
             let submission = TaskCommand::Submit(vec![job.clone(), job]);
             tasks.apply(context, submission, &mut Vec::new()).unwrap();
-            let queues = tasks.lines().map(|(queue, _)| (queue.clone(), vec![node.clone()]));
+            let queues = tasks.open_queues().map(|(queue, _)| (queue.clone(), vec![node.clone()]));
             let candidates = queues.collect();
             let round = Dispatcher::new(7).round(&tasks, 1, &candidates, LoadLimits::default());
-            let begun = round.choices.iter().map(|choice| choice.task).collect();
+            let started_ids = round.choices.iter().map(|choice| choice.task).collect();
             let assign = TaskCommand::Assign { choices: round.choices, most: 1 };
             tasks.apply(context, assign, &mut Vec::new()).unwrap();
-            begun
+            started_ids
         };
 
-        assert_eq!(begin_after_two_more(None), [1]);
-        assert_eq!(begin_after_two_more(Some(1)), [3]);
-        assert_eq!(begin_after_two_more(Some(3)), [5]);
+        assert_eq!(submit_two_and_assign(None), [1]);
+        assert_eq!(submit_two_and_assign(Some(1)), [3]);
+        assert_eq!(submit_two_and_assign(Some(3)), [5]);
     }
 
     #[test]
     fn run_of_a_schedule_does_not_wait_behind_other_jobs() {
-        let job = NewTask::job(&JobSpec::default(), OWN).unwrap();
+        let job = NewTask::job(&JobSpec::default(), OWN_NODE).unwrap();
         let class = JobClass::Scheduled(AloneRule::Run);
-        let run = NewTask::job_of_class(&JobSpec::default(), OWN, class).unwrap();
-        let agent = Name::of_node(OWN);
-        let places = Some(1);
-        let node = TaskCandidate { agent, node: OWN, extra: 0, node_load: None, ask: None, places };
+        let run = NewTask::job_of_class(&JobSpec::default(), OWN_NODE, class).unwrap();
+        let agent = Name::of_node(OWN_NODE);
+        let concurrency = Some(1);
+        let node = TaskCandidate {
+            agent,
+            node: OWN_NODE,
+            extra_capabilities: 0,
+            node_load: None,
+            ask: None,
+            concurrency,
+        };
         let candidates = [&job, &run].map(|task| (task.queue.clone(), vec![node.clone()])).into();
-        let context = ApplyContext { clock: 1, by: OWN, at: Wall(1) };
+        let context = ApplyContext { clock: 1, by: OWN_NODE, at: Wall(1) };
         let mut tasks = Tasks::default();
 
-        let begun = [vec![job.clone(), job], vec![run]].map(|submitted| {
-            tasks.apply(context, TaskCommand::Submit(submitted), &mut Vec::new()).unwrap();
+        let started_ids = [vec![job.clone(), job], vec![run]].map(|batch| {
+            tasks.apply(context, TaskCommand::Submit(batch), &mut Vec::new()).unwrap();
             let round = Dispatcher::new(7).round(&tasks, 1, &candidates, LoadLimits::default());
-            let begun: Vec<u64> = round.choices.iter().map(|choice| choice.task).collect();
+            let started_ids: Vec<u64> = round.choices.iter().map(|choice| choice.task).collect();
             let assign = TaskCommand::Assign { choices: round.choices, most: 1 };
             tasks.apply(context, assign, &mut Vec::new()).unwrap();
-            begun
+            started_ids
         });
 
-        assert_eq!(begun, [[1], [3]]);
+        assert_eq!(started_ids, [[1], [3]]);
         assert_eq!(tasks.level_within(3), 1);
     }
 
     #[test]
     fn timeout_is_shown_and_does_not_affect_job_identity() {
-        let limited = JobSpec { timeout_ms: Some(5_000), ..JobSpec::default() };
-        let jobs = [&JobSpec::default(), &limited].map(|spec| NewTask::job(spec, OWN).unwrap());
-        let context = ApplyContext { clock: 1, by: OWN, at: Wall(1) };
+        let spec_with_timeout = JobSpec { timeout_ms: Some(5_000), ..JobSpec::default() };
+        let jobs = [&JobSpec::default(), &spec_with_timeout]
+            .map(|spec| NewTask::job(spec, OWN_NODE).unwrap());
+        let context = ApplyContext { clock: 1, by: OWN_NODE, at: Wall(1) };
         let mut tasks = Tasks::default();
 
         tasks.apply(context, TaskCommand::Submit(jobs.to_vec()), &mut Vec::new()).unwrap();
 
         assert_eq!(jobs[0].payload, jobs[1].payload);
-        assert_eq!([1, 2].map(|id| tasks.job(id, 1).unwrap().spec), [JobSpec::default(), limited]);
+        assert_eq!(
+            [1, 2].map(|id| tasks.job(id, 1).unwrap().spec),
+            [JobSpec::default(), spec_with_timeout]
+        );
     }
 
     #[test]
     fn job_without_its_program_is_tried_on_every_node_before_one_gets_it_again() {
         let spec = JobSpec { command: vec!["true".to_owned()], ..JobSpec::default() };
-        let job = NewTask::job(&spec, OWN).unwrap();
+        let job = NewTask::job(&spec, OWN_NODE).unwrap();
         let candidate = |byte| {
             let node = NodeId([byte; 32]);
             let agent = Name::of_node(node);
-            let places = Some(1);
-            TaskCandidate { agent, node, extra: 0, node_load: None, ask: None, places }
+            let concurrency = Some(1);
+            TaskCandidate {
+                agent,
+                node,
+                extra_capabilities: 0,
+                node_load: None,
+                ask: None,
+                concurrency,
+            }
         };
         let candidates = [(job.queue.clone(), [1, 2, 3].map(candidate).to_vec())].into();
         let context = |second: u32| ApplyContext {
             clock: u64::from(second) * 1_000_000_000,
-            by: OWN,
+            by: OWN_NODE,
             at: Wall(1),
         };
         let mut tasks = Tasks::default();
-        let mut tried = BTreeSet::new();
+        let mut tried_agents = BTreeSet::new();
         tasks.apply(context(0), TaskCommand::Submit(vec![job]), &mut Vec::new()).unwrap();
 
         for attempt in 1..=4 {
@@ -347,7 +377,7 @@ mod tests {
             tasks.apply(context, assign, &mut Vec::new()).unwrap();
             tasks.apply(context, TaskCommand::Settle(vec![settlement]), &mut Vec::new()).unwrap();
 
-            assert_eq!(tried.insert(agent), attempt <= 3);
+            assert_eq!(tried_agents.insert(agent), attempt <= 3);
         }
     }
 
@@ -355,25 +385,25 @@ mod tests {
     fn files_are_needed_until_their_jobs_have_ended() {
         let mut tasks = Tasks::default();
         let files = [1, 2].map(|byte| ContentId([byte; 32]));
-        let context = ApplyContext { clock: 1, by: OWN, at: Wall(1) };
+        let context = ApplyContext { clock: 1, by: OWN_NODE, at: Wall(1) };
         let job = |file| {
             let command = vec!["true".to_owned()];
             let spec = JobSpec { command, send: Some(file), ..JobSpec::default() };
-            NewTask::job(&spec, OWN).unwrap()
+            NewTask::job(&spec, OWN_NODE).unwrap()
         };
         let submission = TaskCommand::Submit(files.map(job).to_vec());
         let ids = tasks.apply(context, submission, &mut Vec::new()).unwrap().ids();
-        assert_eq!(tasks.job_inputs(OWN), files);
-        assert!(tasks.job_inputs(OTHER).is_empty());
+        assert_eq!(tasks.job_inputs(OWN_NODE), files);
+        assert!(tasks.job_inputs(OTHER_NODE).is_empty());
 
         tasks.apply(context, TaskCommand::Cancel(vec![ids[0]]), &mut Vec::new()).unwrap();
 
-        assert_eq!(tasks.job_inputs(OWN), files[1..]);
+        assert_eq!(tasks.job_inputs(OWN_NODE), files[1..]);
     }
 
     #[test]
     fn job_in_a_queue_of_agents_is_rejected_and_so_is_the_reverse() {
-        let job = NewTask::job(&JobSpec::default(), OWN).unwrap();
+        let job = NewTask::job(&JobSpec::default(), OWN_NODE).unwrap();
         let call = TaskPayload::Call { method: "run".to_owned(), params: String::new() };
         let for_agents = NewTask { queue: Queue::of(&["work"]).unwrap(), ..job.clone() };
 
@@ -384,12 +414,12 @@ mod tests {
     }
 
     #[test]
-    fn specification_and_result_survive_the_wire() {
+    fn specification_and_result_round_trip_through_the_wire_format() {
         let id = Some(ContentId([3; 32]));
         let spec = JobSpec { command: vec!["true".to_owned()], stdin: id, ..JobSpec::default() };
         let result = JobResult {
             exit: JobExit::Signal(9),
-            node: OWN,
+            node: OWN_NODE,
             took_ms: 1,
             stdout: JobOutput::default(),
             stderr: JobOutput::new(vec![0xff, 0]),

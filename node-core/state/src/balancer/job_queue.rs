@@ -14,7 +14,7 @@ use ts_rs::TS;
 
 use super::{Queue, QueueError, queue::checked_words};
 
-/// Constraints on the node of a job, and the class of its CPU.
+/// Queue of jobs, defined by their class and by the constraints on their node.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct JobQueue {
     class: JobClass,
@@ -25,16 +25,17 @@ pub struct JobQueue {
     pub labels: BTreeMap<String, String>,
 }
 
-/// Class of a job. Each node has a place per CPU for every class.
+/// Class of a job. Each node has one job slot per CPU for every class.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum JobClass {
-    /// Job that was submitted within this number of other jobs.
+    /// Job that is nested in this number of other jobs; 0 for a job that no job submitted.
     Level(usize),
     /// Run of a schedule.
     Scheduled(AloneRule),
 }
 
-/// Rule of a schedule for the computer without a majority, in a cluster of two whose other computer is lost.
+/// Behaviour of a schedule in a cluster of two computers, on the one that remains without a
+/// majority after the other is lost.
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, TS,
 )]
@@ -47,7 +48,8 @@ pub enum AloneRule {
     Wait,
 }
 
-/// First 64 bits of a node id, which no two members share. They keep the text of a queue short.
+/// First 64 bits of a node id, which no two members share. Using a prefix keeps the text of a queue
+/// short.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 struct NodePrefix([u8; 8]);
 
@@ -83,7 +85,7 @@ impl JobQueue {
         self.submitter == node.into()
     }
 
-    /// Returns `true` if the submitter requested no other node than `node`.
+    /// Returns `true` if the job may run on `node`: the submitter requested that node, or none.
     #[must_use]
     pub fn permits(&self, node: NodeId) -> bool {
         self.node.is_none_or(|requested| requested == node.into())
@@ -92,11 +94,12 @@ impl JobQueue {
     /// Returns the approximate size in bytes.
     pub(super) fn size(&self) -> usize {
         /// Size without labels: two prefixes, the class and the lengths.
-        const FIXED: usize = 24;
-        FIXED + self.labels.iter().map(|(name, value)| name.len() + value.len() + 2).sum::<usize>()
+        const FIXED_SIZE: usize = 24;
+        FIXED_SIZE
+            + self.labels.iter().map(|(name, value)| name.len() + value.len() + 2).sum::<usize>()
     }
 
-    /// Returns the words of the text that people read, sorted.
+    /// Returns the sorted words of the queue's text form.
     pub(super) fn words(&self) -> Vec<String> {
         let mut words = vec![Self::WORD.to_owned(), format!("from:{}", hex(&self.submitter.0))];
         words.extend(match self.class {
@@ -137,14 +140,14 @@ impl JobQueue {
 }
 
 impl Queue {
-    /// Number of levels with their own CPUs. Jobs within jobs beyond the last level share its CPUs,
-    /// so that a command that submits itself does not fill the memory.
+    /// Number of nesting levels that have their own job slots. Jobs nested deeper share the slots
+    /// of the last level, so that a command that submits itself does not fill the memory.
     pub const JOB_LEVELS: usize = 8;
     /// Number of job classes: the levels, and the runs of schedules.
     pub const JOB_CLASSES: usize = Self::JOB_LEVELS + 1;
 
     /// Returns the index of the class of these jobs, below [`Self::JOB_CLASSES`]. The runs of
-    /// schedules have their own, so they wait behind no other kind of job.
+    /// schedules have their own class, so they wait behind no other kind of job.
     #[must_use]
     pub fn job_class(&self) -> usize {
         if self.alone_rule().is_some() { Self::JOB_LEVELS } else { self.job_level() }
@@ -166,10 +169,10 @@ impl Queue {
         self.alone_rule().is_some() && self.job().is_some_and(|jobs| jobs.node.is_none())
     }
 
-    /// Returns the number of jobs within which the jobs of this queue were submitted.
+    /// Returns the nesting level of the jobs of this queue.
     ///
-    /// Each node has a place per CPU for every level. A job waits at most for jobs at higher
-    /// levels, so those at the highest level always end, and no two jobs wait for each other.
+    /// Each node has one job slot per CPU for every level. A job waits only for jobs at deeper
+    /// levels, so those at the deepest level always end, and no deadlock arises.
     #[must_use]
     pub fn job_level(&self) -> usize {
         match self.job().map(|jobs| jobs.class) {
@@ -186,7 +189,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn queue_of_jobs_survives_its_text_and_the_wire() {
+    fn queue_of_jobs_round_trips_through_text_and_the_wire_format() {
         let needs = [("gpu".to_owned(), "yes".to_owned())].into();
         let spec = JobSpec { node: Some(NodeId([2; 32])), needs, ..JobSpec::default() };
         for (class, word) in [

@@ -4,11 +4,13 @@ use serde::{Deserialize, Serialize};
 
 /// Mean busy time of an agent per completed task.
 ///
-/// Latency includes the time in the queue of the agent, so latency times tasks in flight would
-/// count that time twice; and an agent that runs four tasks in parallel completes four times as
-/// many as its latency suggests. Busy time runs from the start of a task or the previous end,
-/// whichever is later, to the end of the task. The mean divides two sums, because the first of
-/// several ends in one log entry gets all the time, and the others none.
+/// Latency is unsuitable as a measure of throughput. It includes the time in the agent's queue,
+/// which latency times tasks in flight would count twice. It also hides that an agent may run
+/// several tasks in parallel.
+///
+/// Busy time runs from the start of a task or the previous end, whichever is later, to the end of
+/// the task. The mean is the quotient of two sums, because the first of several ends in one log
+/// entry gets all the time, and the others none.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CompletionInterval {
     /// Busy time in microseconds.
@@ -31,7 +33,7 @@ impl CompletionInterval {
     const IDLE_HALF_LIFE: u64 = 60_000_000_000;
 
     /// Records the completion of a task that started at `since`.
-    pub(super) fn done(&mut self, since: u64, clock: u64) {
+    pub(super) fn record_completion(&mut self, since: u64, clock: u64) {
         self.add_busy_time(since, clock, 0);
         self.done += 1;
         if self.done >= Self::DECAY_SAMPLES {
@@ -40,10 +42,10 @@ impl CompletionInterval {
         }
     }
 
-    /// Records a failed attempt that started at `since`: adds the elapsed time, and `lost`, the
-    /// delay until the next attempt, in nanoseconds.
-    pub(super) fn failed(&mut self, since: u64, clock: u64, lost: u64) {
-        self.add_busy_time(since, clock, lost);
+    /// Records a failed attempt that started at `since`. The busy time grows by the elapsed time
+    /// plus `back_off`, the delay until the next attempt in nanoseconds.
+    pub(super) fn record_failure(&mut self, since: u64, clock: u64, back_off: u64) {
+        self.add_busy_time(since, clock, back_off);
     }
 
     /// Returns the mean time between two ends, in microseconds, after `idle` nanoseconds without a
@@ -54,9 +56,9 @@ impl CompletionInterval {
             return None;
         }
         let mean = u128::from(self.busy_us / u64::from(self.done.max(1)));
-        let forgiven = u128::from(Self::IDLE_HALF_LIFE);
-        let left = mean * forgiven / (forgiven + u128::from(idle));
-        Some(u64::try_from(left).unwrap_or(u64::MAX).max(1))
+        let half_life = u128::from(Self::IDLE_HALF_LIFE);
+        let decayed_mean = mean * half_life / (half_life + u128::from(idle));
+        Some(u64::try_from(decayed_mean).unwrap_or(u64::MAX).max(1))
     }
 
     /// Returns the number of tasks that the agent completes within `span_us` microseconds; 0 before
@@ -70,9 +72,9 @@ impl CompletionInterval {
         u32::try_from(span_us / mean.max(1)).unwrap_or(u32::MAX)
     }
 
-    fn add_busy_time(&mut self, since: u64, clock: u64, lost: u64) {
-        let passed = clock.saturating_sub(since.max(self.ended)).saturating_add(lost);
-        self.busy_us = self.busy_us.saturating_add(passed / 1_000);
+    fn add_busy_time(&mut self, since: u64, clock: u64, back_off: u64) {
+        let elapsed = clock.saturating_sub(since.max(self.ended)).saturating_add(back_off);
+        self.busy_us = self.busy_us.saturating_add(elapsed / 1_000);
         // 0 means unmeasured, so an end at clock 0 is stored as 1.
         self.ended = self.ended.max(clock).max(1);
     }

@@ -32,7 +32,7 @@ pub enum TaskBill {
 }
 
 impl Tasks {
-    /// Returns the holds that `command` would make if applied next.
+    /// Returns the payments for which credits would be held if `command` were applied next.
     ///
     /// # Errors
     ///
@@ -48,7 +48,7 @@ impl Tasks {
 
     /// Iterates over the open tasks that pay, with the held amount.
     pub fn held_credits(&self) -> impl Iterator<Item = (u64, Credits)> {
-        let open = self.tasks.iter().filter(|(_, task)| !task.is_over());
-        open.filter_map(|(id, task)| Some((*id, task.wanted.pay.as_ref()?.max)))
+        let open_tasks = self.tasks.iter().filter(|(_, task)| !task.is_over());
+        open_tasks.filter_map(|(id, task)| Some((*id, task.wanted.pay.as_ref()?.max)))
     }
 }

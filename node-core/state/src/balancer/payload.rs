@@ -44,7 +44,7 @@ pub enum TaskFailure {
         /// Reason of the last attempt.
         last: String,
     },
-    /// The job ran outside the log, and the log has another task with its id.
+    /// The job ran in an overlay, and the Raft log has given its id to another task.
     #[error("the other computer gave its number to another job")]
     Renumbered,
 }

@@ -21,13 +21,13 @@ pub enum NoCandidate {
     /// All capable agents are at their limits: wait, start another agent, or raise the limits.
     #[error("all {agents} agents with the required capabilities are at their limits")]
     AllOverloaded { agents: u32 },
-    /// No capable agent bids: wait until an agent on trial has ended its first task, or let nodes
-    /// accept work by auction.
+    /// No capable agent bids: wait until a new agent has ended its first task, or let nodes accept
+    /// work by auction.
     #[error("none of the {agents} agents with the required capabilities bids")]
     NoBids { agents: u32 },
     /// All asks exceed the maximum price: pay more, or wait until an agent is less busy.
     #[error("the lowest ask is {least} credits, and the maximum price is {most}")]
-    TooDear {
+    TooExpensive {
         least: Credits,
         /// Maximum price of the task.
         most: Credits,
@@ -40,7 +40,7 @@ pub struct Pool {
     kind: StrategyKind,
     strategy: Box<dyn TaskStrategy>,
     limits: LoadLimits,
-    places: Vec<Option<PoolMember>>,
+    members: Vec<Option<PoolMember>>,
     names: BTreeMap<Name, PoolSlot>,
     /// Number of choices so far.
     turn: u64,
@@ -50,7 +50,9 @@ pub struct Pool {
 struct PoolMember {
     name: Name,
     worker: AgentWorker,
+    /// Number of tasks assigned since the agent entered the pool.
     assigned: u64,
+    /// Value of `Pool::turn` at the latest choice of this agent; 0 if never chosen.
     turn: u64,
 }
 
@@ -62,7 +64,7 @@ impl Pool {
             kind,
             strategy: kind.build(),
             limits,
-            places: Vec::new(),
+            members: Vec::new(),
             names: BTreeMap::new(),
             turn: 0,
         }
@@ -82,33 +84,33 @@ impl Pool {
         self.kind = kind;
         self.limits = limits;
         self.strategy = kind.build();
-        (0..self.places.len()).for_each(|place| self.show(PoolSlot(place)));
+        (0..self.members.len()).for_each(|index| self.update_strategy(PoolSlot(index)));
     }
 
     /// Adds or updates an agent.
     pub fn set(&mut self, name: &Name, worker: AgentWorker) {
-        let slot = self.names.get(name).copied().unwrap_or_else(|| self.enter(name));
-        let Some(Some(place)) = self.places.get_mut(slot.0) else { return };
-        let came = place.turn == 0 && place.assigned == 0;
-        if place.worker != worker || came {
-            place.worker = worker;
-            self.show(slot);
+        let slot = self.names.get(name).copied().unwrap_or_else(|| self.insert_member(name));
+        let Some(Some(member)) = self.members.get_mut(slot.0) else { return };
+        let is_new = member.turn == 0 && member.assigned == 0;
+        if member.worker != worker || is_new {
+            member.worker = worker;
+            self.update_strategy(slot);
         }
     }
 
-    /// Removes the agents for which `stays` is false.
-    pub fn retain(&mut self, mut stays: impl FnMut(&Name) -> bool) {
-        let gone: Vec<(Name, PoolSlot)> = self
+    /// Removes the agents for which `should_keep` is false.
+    pub fn retain(&mut self, mut should_keep: impl FnMut(&Name) -> bool) {
+        let removed_members: Vec<(Name, PoolSlot)> = self
             .names
             .iter()
-            .filter(|(name, _)| !stays(name))
+            .filter(|(name, _)| !should_keep(name))
             .map(|(name, slot)| (name.clone(), *slot))
             .collect();
-        for (name, slot) in gone {
+        for (name, slot) in removed_members {
             self.names.remove(&name);
             self.strategy.withdraw(slot);
-            if let Some(place) = self.places.get_mut(slot.0) {
-                *place = None;
+            if let Some(entry) = self.members.get_mut(slot.0) {
+                *entry = None;
             }
         }
     }
@@ -123,121 +125,132 @@ impl Pool {
         self.assign(slot)
     }
 
-    /// Selects the agent for a task with the maximum price `most`, and determines the price.
+    /// Selects the agent for a task with the maximum price `max_price`, and determines the price.
     ///
     /// # Errors
     ///
     /// See [`NoCandidate`].
-    pub fn award(&mut self, most: Credits) -> Result<(Name, Credits), NoCandidate> {
-        match self.strategy.award(most) {
+    pub fn award(&mut self, max_price: Credits) -> Result<(Name, Credits), NoCandidate> {
+        match self.strategy.award(max_price) {
             Award::Won { slot, price } => Ok((self.assign(slot)?, price)),
-            Award::TooDear { least } => Err(NoCandidate::TooDear { least, most }),
-            Award::Nobody => Err(self.no_candidate()),
+            Award::TooExpensive { least } => {
+                Err(NoCandidate::TooExpensive { least, most: max_price })
+            }
+            Award::NoBids => Err(self.no_candidate()),
         }
     }
 
-    /// Assigns another task to `name`, regardless of other agents: `name` may already handle the
-    /// task. `None` if `name` is not in the pool.
+    /// Assigns a task to the agent `name` without consulting the strategy, because that agent may
+    /// still be handling the task. Returns `None` if `name` is not in the pool.
     ///
     /// # Errors
     ///
     /// [`NoCandidate::AllOverloaded`] if `name` is at the limit of tasks in flight.
-    pub fn give(&mut self, name: &Name) -> Option<Result<Name, NoCandidate>> {
+    pub fn assign_to(&mut self, name: &Name) -> Option<Result<Name, NoCandidate>> {
         let slot = self.names.get(name).copied()?;
-        let place = self.places.get(slot.0)?.as_ref()?;
-        let full = place.worker.in_flight >= self.limits.in_flight;
-        Some(if full { Err(NoCandidate::AllOverloaded { agents: 1 }) } else { self.assign(slot) })
+        let member = self.members.get(slot.0)?.as_ref()?;
+        let is_full = member.worker.in_flight >= self.limits.in_flight;
+        Some(if is_full {
+            Err(NoCandidate::AllOverloaded { agents: 1 })
+        } else {
+            self.assign(slot)
+        })
     }
 
-    /// Selects with `choose` among the agents outside `unable`, or among all if none is left. Also
-    /// skips `last`, unless no other agent could take a task now or later.
+    /// Runs `choose` with some agents excluded.
+    ///
+    /// The agents in `unable` are excluded unless no other agent is in the pool. `agent_to_avoid`
+    /// is excluded if another agent could take a task now or later.
     ///
     /// # Errors
     ///
     /// Same as `choose`.
-    pub fn without<T>(
+    pub fn choose_excluding<T>(
         &mut self,
         unable: &BTreeSet<Name>,
-        last: Option<&Name>,
+        agent_to_avoid: Option<&Name>,
         choose: impl FnOnce(&mut Self) -> Result<T, NoCandidate>,
     ) -> Result<T, NoCandidate> {
         let is_any_able = self.names.keys().any(|name| !unable.contains(name));
-        let other = |(name, worker): (&Name, &AgentWorker)| {
-            Some(name) != last
+        let is_alternative = |(name, worker): (&Name, &AgentWorker)| {
+            Some(name) != agent_to_avoid
                 && !(is_any_able && unable.contains(name))
                 && self.limits.has_spare_capacity(worker)
         };
-        let last = last.filter(|_| self.workers().any(other));
-        let names = unable.iter().filter(|_| is_any_able).chain(last);
-        let left_out: Vec<PoolSlot> =
-            names.filter_map(|name| self.names.get(name).copied()).collect();
-        for slot in &left_out {
+        let agent_to_avoid = agent_to_avoid.filter(|_| self.workers().any(is_alternative));
+        let excluded_names = unable.iter().filter(|_| is_any_able).chain(agent_to_avoid);
+        let excluded_slots: Vec<PoolSlot> =
+            excluded_names.filter_map(|name| self.names.get(name).copied()).collect();
+        for slot in &excluded_slots {
             self.strategy.withdraw(*slot);
         }
-        let chosen = choose(self);
-        for slot in left_out {
-            self.show(slot);
+        let result = choose(self);
+        for slot in excluded_slots {
+            self.update_strategy(slot);
         }
-        chosen
+        result
     }
 
     /// Returns the reason why no agent was selected.
     fn no_candidate(&self) -> NoCandidate {
         let agents = u32::try_from(self.names.len()).unwrap_or(u32::MAX);
-        let free = self.workers().any(|(_, worker)| self.limits.admit(worker));
-        let bidders = self.workers().any(|(_, worker)| worker.bid.is_some());
+        let has_free_agent = self.workers().any(|(_, worker)| self.limits.admit(worker));
+        let has_bidders = self.workers().any(|(_, worker)| worker.bid.is_some());
         match (agents, self.kind) {
             (0, _) => NoCandidate::NoSuitableAgent,
-            (_, StrategyKind::Auction) if free || !bidders => NoCandidate::NoBids { agents },
+            (_, StrategyKind::Auction) if has_free_agent || !has_bidders => {
+                NoCandidate::NoBids { agents }
+            }
             _ => NoCandidate::AllOverloaded { agents },
         }
     }
 
     fn assign(&mut self, slot: PoolSlot) -> Result<Name, NoCandidate> {
         self.turn += 1;
-        let place = self.places.get_mut(slot.0).and_then(Option::as_mut);
-        let place = place.ok_or(NoCandidate::NoSuitableAgent)?;
-        place.worker.in_flight += 1;
-        place.assigned += 1;
-        place.turn = self.turn;
-        let name = place.name.clone();
-        self.show(slot);
+        let member = self.members.get_mut(slot.0).and_then(Option::as_mut);
+        let member = member.ok_or(NoCandidate::NoSuitableAgent)?;
+        member.worker.in_flight += 1;
+        member.assigned += 1;
+        member.turn = self.turn;
+        let name = member.name.clone();
+        self.update_strategy(slot);
         Ok(name)
     }
 
     /// Records the end of a task of this agent.
     pub fn on_task_end(&mut self, name: &Name) {
         let Some(slot) = self.names.get(name).copied() else { return };
-        if let Some(Some(place)) = self.places.get_mut(slot.0) {
-            place.worker.in_flight = place.worker.in_flight.saturating_sub(1);
-            self.show(slot);
+        if let Some(Some(member)) = self.members.get_mut(slot.0) {
+            member.worker.in_flight = member.worker.in_flight.saturating_sub(1);
+            self.update_strategy(slot);
         }
     }
 
     /// Iterates over the agents and their data.
     pub fn workers(&self) -> impl Iterator<Item = (&Name, &AgentWorker)> {
-        self.places.iter().flatten().map(|place| (&place.name, &place.worker))
+        self.members.iter().flatten().map(|member| (&member.name, &member.worker))
     }
 
-    fn enter(&mut self, name: &Name) -> PoolSlot {
-        let free = self.places.iter().position(Option::is_none);
-        let slot = PoolSlot(free.unwrap_or(self.places.len()));
-        if slot.0 == self.places.len() {
-            self.places.push(None);
+    fn insert_member(&mut self, name: &Name) -> PoolSlot {
+        let free_index = self.members.iter().position(Option::is_none);
+        let slot = PoolSlot(free_index.unwrap_or(self.members.len()));
+        if slot.0 == self.members.len() {
+            self.members.push(None);
         }
-        if let Some(place) = self.places.get_mut(slot.0) {
+        if let Some(entry) = self.members.get_mut(slot.0) {
             let worker = AgentWorker::default();
-            *place = Some(PoolMember { name: name.clone(), worker, assigned: 0, turn: 0 });
+            *entry = Some(PoolMember { name: name.clone(), worker, assigned: 0, turn: 0 });
         }
         self.names.insert(name.clone(), slot);
         slot
     }
 
-    /// Passes the state of an agent to the strategy.
-    fn show(&mut self, slot: PoolSlot) {
-        let Some(Some(place)) = self.places.get(slot.0) else { return };
-        if self.limits.admit(&place.worker) {
-            let PoolMember { name, worker, assigned, turn } = place;
+    /// Offers an agent to the strategy with its current state, or withdraws the agent if it is at
+    /// its limits.
+    fn update_strategy(&mut self, slot: PoolSlot) {
+        let Some(Some(member)) = self.members.get(slot.0) else { return };
+        if self.limits.admit(&member.worker) {
+            let PoolMember { name, worker, assigned, turn } = member;
             let candidate = CandidateState { name, worker, assigned: *assigned, turn: *turn };
             self.strategy.offer(slot, candidate);
         } else {

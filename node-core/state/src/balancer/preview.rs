@@ -53,18 +53,19 @@ impl Tasks {
         burst: u32,
     ) -> PreviewView {
         let mut pool = Pool::new(strategy, limits);
-        for candidates in candidates {
-            // No task of the burst ends, so fast completion makes no room.
+        for candidate in candidates {
+            // No task of the burst ends, so only the configured limits apply, not the agent's room
+            // for tasks.
             pool.set(
-                &candidates.agent,
-                AgentWorker { room: None, ..worker(self, clock, candidates) },
+                &candidate.agent,
+                AgentWorker { room: None, ..worker(self, clock, candidate) },
             );
         }
         let mut random = RandomSource::new(u64::from(burst));
         let mut counts: BTreeMap<Name, u32> = BTreeMap::new();
-        let mut given = 0;
+        let mut assigned_count = 0;
         let mut stuck = None;
-        while given < burst {
+        while assigned_count < burst {
             match pool.choose(&mut random) {
                 Ok(agent) => *counts.entry(agent).or_default() += 1,
                 Err(error) => {
@@ -72,22 +73,22 @@ impl Tasks {
                     break;
                 }
             }
-            given += 1;
+            assigned_count += 1;
         }
-        let share = |candidates: &TaskCandidate| ShareView {
-            agent: candidates.agent.clone(),
-            node: candidates.node,
-            in_flight: self.record(&candidates.agent).in_flight,
-            tasks: counts.get(&candidates.agent).copied().unwrap_or(0),
+        let share = |candidate: &TaskCandidate| ShareView {
+            agent: candidate.agent.clone(),
+            node: candidate.node,
+            in_flight: self.record(&candidate.agent).in_flight,
+            tasks: counts.get(&candidate.agent).copied().unwrap_or(0),
         };
         let shares: Vec<ShareView> = candidates.iter().map(share).collect();
-        let most = u64::from(counts.values().copied().max().unwrap_or(0));
-        let spread = most * 100 * shares.len() as u64;
-        let spread_percent = spread.checked_div(u64::from(given)).unwrap_or(100);
+        let max_count = u64::from(counts.values().copied().max().unwrap_or(0));
+        let spread = max_count * 100 * shares.len() as u64;
+        let spread_percent = spread.checked_div(u64::from(assigned_count)).unwrap_or(100);
         PreviewView {
             strategy,
             shares,
-            unassigned: burst - given,
+            unassigned: burst - assigned_count,
             stuck,
             spread_percent: u32::try_from(spread_percent).unwrap_or(u32::MAX),
         }

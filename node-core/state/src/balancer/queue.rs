@@ -21,14 +21,18 @@ pub struct Capabilities(String);
 
 /// Error: the capabilities are invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("a task takes 1 to {} capabilities of 1 to {} bytes, without '+'", Queue::MAX, Queue::LEN)]
+#[error(
+    "a task takes 1 to {} capabilities of 1 to {} bytes, without '+'",
+    Queue::MAX_WORDS,
+    Queue::MAX_WORD_LEN
+)]
 pub struct QueueError;
 
 impl Queue {
     /// Maximum number of words of a queue.
-    pub const MAX: usize = 8;
+    pub const MAX_WORDS: usize = 8;
     /// Maximum length of a word, in bytes.
-    pub const LEN: usize = 64;
+    pub const MAX_WORD_LEN: usize = 64;
 
     /// Returns the queue of exactly these words, in any order: capabilities, or the words of a
     /// [`JobQueue`].
@@ -53,7 +57,7 @@ impl Queue {
         }
     }
 
-    /// Returns `true` for a queue of jobs, which nodes run, and no agents.
+    /// Returns `true` for a queue of jobs, which are run by nodes rather than by agents.
     #[must_use]
     pub fn is_job(&self) -> bool {
         self.job().is_some()
@@ -79,10 +83,10 @@ impl Capabilities {
 pub(super) fn checked_words<T: AsRef<str>>(words: &[T]) -> Result<BTreeSet<&str>, QueueError> {
     let words: BTreeSet<&str> = words.iter().map(AsRef::as_ref).collect();
     let is_valid = |word: &&str| {
-        (1..=Queue::LEN).contains(&word.len())
+        (1..=Queue::MAX_WORD_LEN).contains(&word.len())
             && !word.contains(|c: char| c == '+' || c.is_control() || c.is_whitespace())
     };
-    let are_valid = (1..=Queue::MAX).contains(&words.len()) && words.iter().all(is_valid);
+    let are_valid = (1..=Queue::MAX_WORDS).contains(&words.len()) && words.iter().all(is_valid);
     are_valid.then_some(words).ok_or(QueueError)
 }
 
@@ -122,7 +126,7 @@ impl FromStr for Capabilities {
 
 covey_types::serde_text!(Capabilities);
 
-/// Binary encoding of a queue; JSON has the text.
+/// Binary encoding of a queue. JSON uses the text form instead.
 #[derive(Serialize, Deserialize)]
 #[serde(remote = "Queue")]
 enum BinaryQueue {

@@ -27,8 +27,8 @@ impl<R: Ord + Copy> RankedSlots<R> {
         if self.ranks.len() <= slot.0 {
             self.ranks.resize(slot.0 + 1, None);
         }
-        if let Some(place) = self.ranks.get_mut(slot.0) {
-            *place = Some(rank);
+        if let Some(entry) = self.ranks.get_mut(slot.0) {
+            *entry = Some(rank);
             self.order.insert((rank, slot));
         }
     }

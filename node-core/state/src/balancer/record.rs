@@ -8,7 +8,7 @@ use super::{CompletionInterval, PeakEwma};
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TaskRecord {
     pub in_flight: u32,
-    /// Number of assigned tasks since the agent is counted.
+    /// Number of tasks assigned since this record was created.
     pub assigned: u64,
     pub done: u64,
     /// Number of failed attempts.
@@ -43,10 +43,10 @@ impl TaskRecord {
         self.pace.value(idle)
     }
 
-    pub(super) fn record_latency(&mut self, clock: u64, us: u64) {
+    pub(super) fn record_latency(&mut self, clock: u64, latency_us: u64) {
         match &mut self.latency {
-            Some(latency) => latency.observe(clock, us),
-            none => *none = Some(PeakEwma::new(clock, us)),
+            Some(latency) => latency.observe(clock, latency_us),
+            unset => *unset = Some(PeakEwma::new(clock, latency_us)),
         }
     }
 }

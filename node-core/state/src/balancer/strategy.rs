@@ -35,11 +35,11 @@ pub trait TaskStrategy: fmt::Debug + Send {
     /// Returns the agent for the next task; `None` if no agent is available.
     fn choose(&mut self, random: &mut RandomSource) -> Option<PoolSlot>;
 
-    /// Returns the agent and the price of a task with the maximum price `most`. By default no agent
+    /// Returns the agent and the price of a task with the maximum price `max_price`. By default no agent
     /// bids: the Raft log accepts tasks that pay only under the auction strategy.
-    fn award(&mut self, most: Credits) -> Award {
-        let _ = most;
-        Award::Nobody
+    fn award(&mut self, max_price: Credits) -> Award {
+        let _ = max_price;
+        Award::NoBids
     }
 }
 
@@ -49,9 +49,9 @@ pub enum Award {
     /// An agent won.
     Won { slot: PoolSlot, price: Credits },
     /// All asks exceed the maximum price.
-    TooDear { least: Credits },
+    TooExpensive { least: Credits },
     /// No agent bids.
-    Nobody,
+    NoBids,
 }
 
 /// Defines the strategies and their names.
@@ -59,8 +59,8 @@ macro_rules! strategies {
     ($($(#[$mark:meta])? $kind:ident $module:ident $label:literal;)*) => {
         $(mod $module;)*
 
-        /// Selection strategy. The log encodes the position in this list, so a new strategy goes
-        /// last.
+        /// Selection strategy. The Raft log encodes a strategy by its position in this list, so a
+        /// new strategy goes last.
         #[derive(
             Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, TS,
         )]

@@ -43,8 +43,8 @@ pub struct NewTask {
 }
 
 impl NewTask {
-    /// Default timeout of an attempt: two minutes. By default a hanging agent is stopped after one
-    /// minute, so another attempt may start.
+    /// Default timeout of an attempt: two minutes. The host stops a hanging agent after one minute
+    /// by default, so the next attempt does not overlap with the previous one.
     pub const TIMEOUT_MS: u64 = 120_000;
     /// Maximum timeout of an attempt: 30 days, as long as a job may run.
     pub const MAX_TIMEOUT_MS: u64 = 30 * 24 * 60 * 60 * 1_000;
@@ -55,7 +55,7 @@ impl NewTask {
     /// Maximum number of attempts.
     pub const MAX_ATTEMPTS: u32 = 100;
     /// Maximum length of a method, in bytes.
-    pub const MAX_METHOD: usize = 64;
+    pub const MAX_METHOD_LEN: usize = 64;
 
     /// Returns the approximate size in bytes.
     #[must_use]
@@ -68,6 +68,7 @@ impl NewTask {
 /// Accepted task.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Task {
+    /// Task as it was submitted.
     pub wanted: NewTask,
     /// Submitting node.
     pub by: NodeId,
@@ -77,6 +78,7 @@ pub struct Task {
     pub accepted: u64,
     /// Deadline by the Raft clock, in nanoseconds.
     pub expires: Option<u64>,
+    /// Number of the latest attempt; 0 before the first.
     pub attempt: u32,
     /// Number of failed attempts.
     pub failures: u32,
@@ -89,15 +91,16 @@ pub struct Task {
     pub state: TaskState,
     /// Agents that cannot do the open task.
     pub unable: BTreeSet<Name>,
-    /// Raft clock until which a lost node may still run the task under its lease; else 0.
+    /// Raft clock until which a lost node may still run the task under its lease; 0 if there is no
+    /// such lease.
     pub held_until: u64,
 }
 
 /// Constraint on the agent of the next attempt.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Preference {
-    /// Same agent, while it runs: it may still handle the task, which another agent would start
-    /// again.
+    /// Same agent as before, as long as it runs. That agent may still be handling the task, and
+    /// another agent would repeat the work.
     Same(Name),
     /// Another agent, if available.
     Other(Name),
@@ -148,11 +151,11 @@ pub enum TaskEnd {
 pub(super) type Urgency = (Reverse<TaskPriority>, u64, u64);
 
 impl Task {
-    /// Returns `true` if `agent` handles the task, or gets the next attempt while it runs.
+    /// Returns `true` if `agent` handles the task, or is reserved for its next attempt.
     #[must_use]
     pub fn is_at(&self, agent: &Name) -> bool {
         match &self.state {
-            TaskState::Running { agent: at, .. } => at == agent,
+            TaskState::Running { agent: assignee, .. } => assignee == agent,
             TaskState::Queued { .. } => {
                 self.prefers.as_ref() == Some(&Preference::Same(agent.clone()))
             }
@@ -160,8 +163,8 @@ impl Task {
         }
     }
 
-    /// Returns the agent that alone may get the next attempt at `clock`, because its lease may not
-    /// have ended.
+    /// Returns the agent whose lease on the task may still be valid at `clock`. Only that agent may
+    /// get the next attempt.
     pub(super) fn lease_holder(&self, clock: u64) -> Option<&Name> {
         let Some(Preference::Same(agent)) = &self.prefers else { return None };
         (clock < self.held_until).then_some(agent)
@@ -173,9 +176,11 @@ impl Task {
         matches!(self.state, TaskState::Over { .. })
     }
 
-    /// Returns the idempotency key for calls to agents: equal in each attempt, and unique to the
-    /// task. After a response that did not match the schema the key changes, since a key has one
-    /// response.
+    /// Returns the idempotency key for calls to agents, which is unique to the task and the same in
+    /// each attempt.
+    ///
+    /// The key changes after a response that did not match the schema, because the same key would
+    /// return the same response again.
     #[must_use]
     pub fn call_key(&self, id: u64) -> String {
         let key = format!("task/{id}/{}", self.at.0);
@@ -184,7 +189,7 @@ impl Task {
 
     /// Returns the approximate size in bytes.
     pub(crate) fn size(&self) -> usize {
-        let ending = match &self.state {
+        let state_size = match &self.state {
             TaskState::Over { ending: TaskEnd::Done { value }, .. } => {
                 value.as_ref().map_or(0, TaskValue::size)
             }
@@ -192,7 +197,7 @@ impl Task {
             TaskState::Queued { last, .. } => last.as_ref().map_or(0, String::len),
             TaskState::Running { .. } | TaskState::Over { .. } => 0,
         };
-        self.wanted.size() + ending
+        self.wanted.size() + state_size
     }
 
     /// Returns the price of the last attempt that may still succeed, for another attempt with the

@@ -16,7 +16,9 @@ pub struct Tasks {
     /// Id of the last accepted task.
     pub(super) last: u64,
     pub(super) tasks: BTreeMap<u64, Task>,
+    /// Open tasks of each queue.
     pub(super) lines: BTreeMap<Queue, OpenTasks>,
+    /// Deadlines of the open tasks, as Raft clock and task id.
     pub(super) expiries: BTreeSet<(u64, u64)>,
     /// Retained ended tasks of each queue.
     over: BTreeMap<Queue, EndedTasks>,
@@ -25,7 +27,9 @@ pub struct Tasks {
     /// Bytes of open tasks, and of retained ended tasks.
     pub(super) bytes: (usize, usize),
     pub(super) records: BTreeMap<Name, TaskRecord>,
+    /// Default strategy.
     pub(super) strategy: StrategyKind,
+    /// Strategies of the queues that have their own.
     pub(super) chosen: BTreeMap<Queue, StrategyKind>,
     /// Highest id that each node has entered from its overlay.
     pub(super) entered: BTreeMap<NodeId, u64>,
@@ -68,30 +72,33 @@ impl Tasks {
     pub const MAX_OPEN: usize = 20_000;
     /// Maximum size in bytes of all open tasks, which are part of each Raft snapshot.
     pub const MAX_BYTES: usize = 8 << 20;
-    /// Maximum number of retained ended tasks of a queue. Beyond it, the queue evicts its oldest.
+    /// Maximum number of retained ended tasks of a queue. Beyond this number, the queue evicts its
+    /// oldest task.
     pub const MAX_ENDED: usize = 10_000;
     /// Maximum size in bytes of the retained tasks of a queue. Beyond it, the queue evicts its
     /// oldest results.
-    pub const KEPT_BYTES: usize = 8 << 20;
-    /// Number of queues that may reach [`Self::MAX_ENDED`] and [`Self::KEPT_BYTES`] at once; together
-    /// all queues retain no more, since retained tasks are part of each Raft snapshot. Beyond the
-    /// total, the largest queue evicts its oldest: a queue within an equal share of the total loses
-    /// no result to other queues.
+    pub const MAX_RETAINED_BYTES: usize = 8 << 20;
+    /// Number of queues that may reach [`Self::MAX_ENDED`] and [`Self::MAX_RETAINED_BYTES`] at once.
+    ///
+    /// This bounds the total of all queues, since retained tasks are part of each Raft snapshot.
+    /// Beyond the total, the largest queue evicts its oldest entries. A queue that stays within an
+    /// equal share of the total thus loses no result to other queues.
     pub const FULL_QUEUES: usize = 4;
     /// Maximum number of tasks in one submission.
     pub const MAX_SUBMISSION: usize = 1_000;
-    /// Maximum size of a log entry in bytes: a message of the fabric holds sixteen.
+    /// Maximum size of a log entry in bytes. Sixteen such entries fit into one message of the
+    /// fabric.
     pub const MAX_ENTRY: usize = 64 << 10;
     /// Maximum size of the parameters, result or reason of a task, in bytes.
     pub const MAX_TEXT: usize = 32 << 10;
     /// Maximum number of agents with statistics.
     pub const MAX_AGENTS: usize = 10_000;
     /// Maximum number of queues with their own strategy.
-    pub const MAX_CHOSEN: usize = 1_000;
+    pub const MAX_QUEUE_STRATEGIES: usize = 1_000;
     /// Delay before the second attempt, in nanoseconds; doubles with each attempt.
     pub const BACK_OFF: u64 = 100_000_000;
-    /// Delay after an attempt whose agent may still handle the task. It lets the other nodes detect
-    /// the failure of a killed node.
+    /// Delay after an attempt whose agent may still handle the task, in nanoseconds. The delay lets
+    /// the other nodes detect the failure of a killed node.
     pub const LATE_BACK_OFF: u64 = 1_000_000_000;
     /// Maximum delay between two attempts, in nanoseconds.
     pub const MAX_BACK_OFF: u64 = 10_000_000_000;
@@ -120,13 +127,13 @@ impl Tasks {
     }
 
     /// Iterates over the queues with open tasks.
-    pub fn lines(&self) -> impl Iterator<Item = (&Queue, &OpenTasks)> {
+    pub fn open_queues(&self) -> impl Iterator<Item = (&Queue, &OpenTasks)> {
         self.lines.iter()
     }
 
     /// Returns the open tasks of a queue.
     #[must_use]
-    pub fn line(&self, queue: &Queue) -> Option<&OpenTasks> {
+    pub fn open_tasks_of(&self, queue: &Queue) -> Option<&OpenTasks> {
         self.lines.get(queue)
     }
 
@@ -180,10 +187,10 @@ impl Tasks {
         {
             record.record_end(clock);
         }
-        if let Some(line) = self.lines.get_mut(&queue) {
-            line.waiting.remove(&task.urgency(id));
-            line.running.remove(&id);
-            if line.waiting.is_empty() && line.running.is_empty() {
+        if let Some(queue_tasks) = self.lines.get_mut(&queue) {
+            queue_tasks.waiting.remove(&task.urgency(id));
+            queue_tasks.running.remove(&id);
+            if queue_tasks.waiting.is_empty() && queue_tasks.running.is_empty() {
                 self.lines.remove(&queue);
             }
         }
@@ -196,11 +203,11 @@ impl Tasks {
         debug_assert!(!task.is_over(), "W2: task {id} is queued after its end");
         task.state = state;
         self.bytes.0 += task.size();
-        let line = self.lines.entry(task.wanted.queue.clone()).or_default();
+        let queue_tasks = self.lines.entry(task.wanted.queue.clone()).or_default();
         if matches!(task.state, TaskState::Running { .. }) {
-            line.running.insert(id);
+            queue_tasks.running.insert(id);
         } else {
-            line.waiting.insert(task.urgency(id));
+            queue_tasks.waiting.insert(task.urgency(id));
         }
     }
 
@@ -228,7 +235,8 @@ impl Tasks {
             self.expiries.remove(&(expires, id));
         }
         task.state = TaskState::Over { ending, agent, at };
-        // Not needed any more, except for lists of jobs.
+        // An ended call no longer needs its parameters. A job keeps its specification for lists of
+        // jobs.
         if let TaskPayload::Call { params, .. } = &mut task.wanted.payload {
             params.clear();
         }
@@ -237,36 +245,37 @@ impl Tasks {
         let queue = task.wanted.queue.clone();
         let bytes = task.size();
         self.bytes.1 += bytes;
-        let past = self.over.entry(queue.clone()).or_default();
-        past.tasks.push_back(id);
-        past.bytes += bytes;
+        let history = self.over.entry(queue.clone()).or_default();
+        history.tasks.push_back(id);
+        history.bytes += bytes;
         self.remembered += 1;
         self.evict(&queue);
         debug_assert!(self.remembered <= self.tasks.len(), "W5: ended tasks are miscounted");
     }
 
-    /// Evicts old results and tasks after `queue` has grown: first of `queue` up to its own bounds,
-    /// then of the largest queues up to the total. See [`Self::FULL_QUEUES`].
+    /// Evicts old results and tasks after the history of `queue` has grown. First `queue` shrinks
+    /// to its own bounds, then the largest queues shrink until the total fits. See
+    /// [`Self::FULL_QUEUES`].
     fn evict(&mut self, queue: &Queue) {
-        while self.over.get(queue).is_some_and(|past| past.bytes > Self::KEPT_BYTES) {
+        while self.over.get(queue).is_some_and(|history| history.bytes > Self::MAX_RETAINED_BYTES) {
             self.drop_oldest(queue);
         }
-        while self.over.get(queue).is_some_and(|past| past.tasks.len() > Self::MAX_ENDED) {
+        while self.over.get(queue).is_some_and(|history| history.tasks.len() > Self::MAX_ENDED) {
             self.drop_task(queue);
         }
-        while self.bytes.1 > Self::FULL_QUEUES * Self::KEPT_BYTES {
-            let Some(largest) = self.largest(|past| past.bytes) else { return };
+        while self.bytes.1 > Self::FULL_QUEUES * Self::MAX_RETAINED_BYTES {
+            let Some(largest) = self.largest_queue(|history| history.bytes) else { return };
             self.drop_oldest(&largest);
         }
         while self.remembered > Self::FULL_QUEUES * Self::MAX_ENDED {
-            let Some(largest) = self.largest(|past| past.tasks.len()) else { return };
+            let Some(largest) = self.largest_queue(|history| history.tasks.len()) else { return };
             self.drop_task(&largest);
         }
     }
 
     /// Returns the queue with the largest retained history.
-    fn largest(&self, size: impl Fn(&EndedTasks) -> usize) -> Option<Queue> {
-        let largest = self.over.iter().max_by_key(|(_, past)| size(past));
+    fn largest_queue(&self, size: impl Fn(&EndedTasks) -> usize) -> Option<Queue> {
+        let largest = self.over.iter().max_by_key(|(_, history)| size(history));
         largest.map(|(queue, _)| queue.clone())
     }
 
@@ -279,14 +288,14 @@ impl Tasks {
 
     /// Evicts the oldest result of a queue; returns `false` if no result is left.
     fn drop_result(&mut self, queue: &Queue) -> bool {
-        let Some(past) = self.over.get_mut(queue) else { return false };
-        while let Some(id) = past.tasks.get(past.bare) {
-            past.bare += 1;
+        let Some(history) = self.over.get_mut(queue) else { return false };
+        while let Some(id) = history.tasks.get(history.bare) {
+            history.bare += 1;
             let state = self.tasks.get_mut(id).map(|task| &mut task.state);
             if let Some(TaskState::Over { ending: TaskEnd::Done { value }, .. }) = state
                 && let Some(value) = value.take()
             {
-                past.bytes = past.bytes.saturating_sub(value.size());
+                history.bytes = history.bytes.saturating_sub(value.size());
                 self.bytes.1 = self.bytes.1.saturating_sub(value.size());
                 return true;
             }
@@ -296,14 +305,14 @@ impl Tasks {
 
     /// Evicts the oldest task of a queue.
     fn drop_task(&mut self, queue: &Queue) {
-        let Some(past) = self.over.get_mut(queue) else { return };
-        past.bare = past.bare.saturating_sub(1);
-        if let Some(task) = past.tasks.pop_front().and_then(|id| self.tasks.remove(&id)) {
+        let Some(history) = self.over.get_mut(queue) else { return };
+        history.bare = history.bare.saturating_sub(1);
+        if let Some(task) = history.tasks.pop_front().and_then(|id| self.tasks.remove(&id)) {
             self.remembered -= 1;
-            past.bytes = past.bytes.saturating_sub(task.size());
+            history.bytes = history.bytes.saturating_sub(task.size());
             self.bytes.1 = self.bytes.1.saturating_sub(task.size());
         }
-        if past.tasks.is_empty() {
+        if history.tasks.is_empty() {
             self.over.remove(queue);
         }
     }
@@ -312,8 +321,9 @@ impl Tasks {
     /// evicted.
     pub(super) fn record_mut(&mut self, agent: &Name) -> &mut TaskRecord {
         if self.records.len() >= Self::MAX_AGENTS && !self.records.contains_key(agent) {
-            let idle = self.records.iter().filter(|(_, record)| record.in_flight == 0);
-            let oldest = idle.min_by_key(|(_, record)| record.last).map(|(name, _)| name.clone());
+            let idle_agents = self.records.iter().filter(|(_, record)| record.in_flight == 0);
+            let oldest =
+                idle_agents.min_by_key(|(_, record)| record.last).map(|(name, _)| name.clone());
             if let Some(oldest) = oldest {
                 self.records.remove(&oldest);
             }

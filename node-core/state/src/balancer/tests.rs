@@ -22,38 +22,45 @@ use super::{
 const NODE: NodeId = NodeId([1; 32]);
 const SECOND: u64 = 1_000_000_000;
 
-/// A task, accepted alone.
-fn one() -> (Tasks, u64) {
+/// Returns a state with a single accepted task, and the id of that task.
+fn single_task() -> (Tasks, u64) {
     let mut tasks = Tasks::default();
     let id = accept(&mut tasks, vec![new_task("a")])[0];
     (tasks, id)
 }
 
-fn accept(tasks: &mut Tasks, wanted: Vec<NewTask>) -> Vec<u64> {
-    apply(tasks, mark(0), TaskCommand::Submit(wanted)).unwrap().ids()
+fn accept(tasks: &mut Tasks, new_tasks: Vec<NewTask>) -> Vec<u64> {
+    apply(tasks, context_at(0), TaskCommand::Submit(new_tasks)).unwrap().ids()
 }
 
 /// Applies a command that needs no ledger.
 fn apply(
     tasks: &mut Tasks,
-    mark: ApplyContext,
+    context: ApplyContext,
     command: TaskCommand,
 ) -> Result<TaskResponse, TaskError> {
-    tasks.apply(mark, command, &mut Vec::new())
+    tasks.apply(context, command, &mut Vec::new())
 }
 
 /// Returns `true` if the first attempt of a task starts.
-fn assign(tasks: &mut Tasks, clock: u64, id: u64, number: usize) -> bool {
-    assign_attempt(tasks, clock, id, 1, number)
+fn assign(tasks: &mut Tasks, clock: u64, id: u64, agent_number: usize) -> bool {
+    assign_attempt(tasks, clock, id, 1, agent_number)
 }
 
-fn assign_attempt(tasks: &mut Tasks, clock: u64, id: u64, attempt: u32, number: usize) -> bool {
-    let command = TaskCommand::Assign { choices: vec![choice(id, attempt, number)], most: 10 };
-    apply(tasks, mark(clock), command) == Ok(TaskResponse::Moved(1))
+fn assign_attempt(
+    tasks: &mut Tasks,
+    clock: u64,
+    id: u64,
+    attempt: u32,
+    agent_number: usize,
+) -> bool {
+    let command =
+        TaskCommand::Assign { choices: vec![choice(id, attempt, agent_number)], most: 10 };
+    apply(tasks, context_at(clock), command) == Ok(TaskResponse::Moved(1))
 }
 
-fn choice(task: u64, attempt: u32, number: usize) -> TaskAssignment {
-    TaskAssignment { task, attempt, agent: agent(number), price: None }
+fn choice(task: u64, attempt: u32, agent_number: usize) -> TaskAssignment {
+    TaskAssignment { task, attempt, agent: agent(agent_number), price: None }
 }
 
 /// Reports a task as done by the first agent, and returns the number of tasks that end.
@@ -64,9 +71,9 @@ fn done(tasks: &mut Tasks, clock: u64, task: u64, attempt: u32) -> u32 {
 
 fn settle(tasks: &mut Tasks, clock: u64, task: u64, attempt: u32, end: AttemptEnd) -> u32 {
     let settlement = Settlement { task, attempt, agent: agent(1), end };
-    match apply(tasks, mark(clock), TaskCommand::Settle(vec![settlement])) {
+    match apply(tasks, context_at(clock), TaskCommand::Settle(vec![settlement])) {
         Ok(TaskResponse::Moved(count)) => count,
-        other => panic!("{other:?}"),
+        result => panic!("{result:?}"),
     }
 }
 
@@ -86,7 +93,8 @@ fn new_task(capability: &str) -> NewTask {
     }
 }
 
-fn mark(clock: u64) -> ApplyContext {
+/// Returns the context of a command that `NODE` proposes at `clock`.
+fn context_at(clock: u64) -> ApplyContext {
     ApplyContext { clock, by: NodeId([1; 32]), at: Wall(7) }
 }
 

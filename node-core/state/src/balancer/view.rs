@@ -14,7 +14,7 @@ use ts_rs::TS;
 use super::{
     LoadLimits, NoCandidate, Pool, Queue, RandomSource, StrategyKind, Task, TaskCandidate,
     TaskError, TaskState, Tasks,
-    dispatch::{choice, worker},
+    dispatch::{select_agent, worker},
     task::TaskEnd,
 };
 
@@ -147,7 +147,8 @@ pub enum Stuck {
     NoSuitableAgent,
     /// All capable agents are at their limits.
     AllOverloaded,
-    /// No capable agent bids: the nodes accept no work by auction, or the agents are on trial.
+    /// No capable agent bids: the nodes accept no work by auction, or the agents have not ended
+    /// their first task.
     NoBids,
     /// All capable agents ask for more than the maximum price.
     TooExpensive,
@@ -207,7 +208,9 @@ impl TaskView {
     /// Returns the view of a task at `clock`.
     #[must_use]
     pub fn new(id: u64, task: &Task, clock: u64) -> Self {
-        let Task { wanted, by, at, accepted, expires, attempt, failures, state, .. } = task;
+        let Task {
+            wanted: submission, by, at, accepted, expires, attempt, failures, state, ..
+        } = task;
         let mut agent = None;
         let mut end = clock;
         let mut value = None;
@@ -217,12 +220,12 @@ impl TaskView {
                 reason.clone_from(last);
                 TaskPhase::Queued
             }
-            TaskState::Running { agent: has, .. } => {
-                agent = Some(has.clone());
+            TaskState::Running { agent: current_agent, .. } => {
+                agent = Some(current_agent.clone());
                 TaskPhase::Running
             }
-            TaskState::Over { ending, agent: had, at } => {
-                agent.clone_from(had);
+            TaskState::Over { ending, agent: last_agent, at } => {
+                agent.clone_from(last_agent);
                 end = *at;
                 match ending {
                     TaskEnd::Done { value: Some(result) } => {
@@ -242,26 +245,26 @@ impl TaskView {
                 }
             }
         };
-        let open = expires.filter(|_| !task.is_over());
+        let deadline = expires.filter(|_| !task.is_over());
         Self {
             task: id,
-            queue: wanted.queue.to_string(),
-            is_job: wanted.queue.is_job(),
-            method: wanted.payload.method().to_owned(),
-            priority: wanted.priority,
+            queue: submission.queue.to_string(),
+            is_job: submission.queue.is_job(),
+            method: submission.payload.method().to_owned(),
+            priority: submission.priority,
             state: phase,
             agent,
             attempt: *attempt,
             failures: *failures,
-            attempts: wanted.attempts,
+            attempts: submission.attempts,
             by: *by,
-            session: wanted.session.clone(),
+            session: submission.session.clone(),
             at: *at,
-            remaining_ms: open.map(|expires| expires.saturating_sub(clock) / 1_000_000),
+            remaining_ms: deadline.map(|expires| expires.saturating_sub(clock) / 1_000_000),
             elapsed_ms: end.saturating_sub(*accepted) / 1_000_000,
             value,
             reason,
-            pay: wanted.pay.as_ref().map(|pay| pay.max),
+            pay: submission.pay.as_ref().map(|pay| pay.max),
             price: task.price(),
         }
     }
@@ -294,9 +297,10 @@ impl Tasks {
         if let Some(task) = ids.iter().find(|id| !self.was_accepted(**id)) {
             return Err(TaskError::UnknownTask { task: *task });
         }
-        let (known, evicted) = ids.iter().partition::<Vec<u64>, _>(|id| self.get(**id).is_some());
+        let (retained_ids, evicted) =
+            ids.iter().partition::<Vec<u64>, _>(|id| self.get(**id).is_some());
         let view = |id: &u64| Some(TaskView::new(*id, self.get(*id)?, clock));
-        Ok(TasksWaited { tasks: known.iter().filter_map(view).collect(), evicted })
+        Ok(TasksWaited { tasks: retained_ids.iter().filter_map(view).collect(), evicted })
     }
 
     /// Returns the view of one task at `clock`.
@@ -313,25 +317,29 @@ impl Tasks {
     #[must_use]
     pub fn page(&self, filter: &TaskFilter, clock: u64) -> TaskPage {
         let TaskFilter { queue, state, before, limit } = filter;
-        let fits = |task: &Task| {
+        let matches_filter = |task: &Task| {
             queue.as_ref().is_none_or(|queue| task.wanted.queue == *queue)
                 && state.is_none_or(|state| task.phase() == state)
         };
-        let below = ..before.unwrap_or(u64::MAX);
-        let mut found = self.tasks.range(below).rev().filter(|(_, task)| fits(task));
-        let tasks: Vec<TaskView> =
-            found.by_ref().take(*limit).map(|(id, task)| TaskView::new(*id, task, clock)).collect();
-        let more = found.next().is_some();
-        let next = tasks.last().filter(|_| more).map(|task| task.task);
-        TaskPage { tasks, next, open: count(self.open_count()) }
+        let id_range = ..before.unwrap_or(u64::MAX);
+        let mut matching_tasks =
+            self.tasks.range(id_range).rev().filter(|(_, task)| matches_filter(task));
+        let tasks: Vec<TaskView> = matching_tasks
+            .by_ref()
+            .take(*limit)
+            .map(|(id, task)| TaskView::new(*id, task, clock))
+            .collect();
+        let has_more = matching_tasks.next().is_some();
+        let next = tasks.last().filter(|_| has_more).map(|task| task.task);
+        TaskPage { tasks, next, open: saturating_u32(self.open_count()) }
     }
 
     /// Returns the queues with open or recent tasks, or with their own strategy.
     #[must_use]
     pub fn queues(&self) -> Vec<Queue> {
         let mut queues: Vec<Queue> = self.lines.keys().chain(self.chosen.keys()).cloned().collect();
-        let recent = self.tasks.values().rev().take(100);
-        queues.extend(recent.map(|task| task.wanted.queue.clone()));
+        let recent_tasks = self.tasks.values().rev().take(100);
+        queues.extend(recent_tasks.map(|task| task.wanted.queue.clone()));
         queues.sort_unstable();
         queues.dedup();
         queues
@@ -346,25 +354,31 @@ impl Tasks {
         candidates: &BTreeMap<Queue, Vec<TaskCandidate>>,
         limits: LoadLimits,
     ) -> BalancerView {
-        let queue = |(queue, agents): (&Queue, &Vec<TaskCandidate>)| {
-            let line = self.line(queue);
-            let first = line.and_then(|line| self.get(line.waiting().next()?));
-            let mut pool = Pool::new(self.strategy(queue), limits.of(queue));
-            let others = self.jobs_of_other_classes(queue);
-            for candidates in agents {
-                let worker = worker(self, clock, candidates).beside(others.get(&candidates.agent));
-                pool.set(&candidates.agent, worker);
+        let queue_view = |(queue, agents): (&Queue, &Vec<TaskCandidate>)| {
+            let queue_tasks = self.open_tasks_of(queue);
+            let first_task =
+                queue_tasks.and_then(|queue_tasks| self.get(queue_tasks.waiting().next()?));
+            let mut pool = Pool::new(self.strategy(queue), limits.for_queue(queue));
+            let other_class_jobs = self.jobs_of_other_classes(queue);
+            for candidate in agents {
+                let worker = worker(self, clock, candidate)
+                    .with_extra_room(other_class_jobs.get(&candidate.agent));
+                pool.set(&candidate.agent, worker);
             }
-            let stuck =
-                first.and_then(|task| choice(&mut pool, &mut RandomSource::new(0), task).err());
+            let stuck = first_task
+                .and_then(|task| select_agent(&mut pool, &mut RandomSource::new(0), task).err());
             QueueView {
                 queue: queue.to_string(),
                 is_job: queue.is_job(),
                 strategy: self.strategy(queue),
                 own: self.chosen.contains_key(queue),
-                waiting: count(line.map_or(0, |line| line.waiting().len())),
-                running: count(line.map_or(0, |line| line.running().len())),
-                agents: count(agents.len()),
+                waiting: saturating_u32(
+                    queue_tasks.map_or(0, |queue_tasks| queue_tasks.waiting().len()),
+                ),
+                running: saturating_u32(
+                    queue_tasks.map_or(0, |queue_tasks| queue_tasks.running().len()),
+                ),
+                agents: saturating_u32(agents.len()),
                 stuck: stuck.map(Into::into),
             }
         };
@@ -376,7 +390,7 @@ impl Tasks {
         BalancerView {
             strategy: self.strategy,
             max_in_flight: limits.in_flight,
-            queues: candidates.iter().map(queue).collect(),
+            queues: candidates.iter().map(queue_view).collect(),
             agents: self.loads(clock, candidates, limits),
             strategies: strategies.collect(),
         }
@@ -388,24 +402,25 @@ impl Tasks {
         candidates: &BTreeMap<Queue, Vec<TaskCandidate>>,
         limits: LoadLimits,
     ) -> Vec<AgentLoadView> {
-        let there: BTreeMap<&Name, (&TaskCandidate, LoadLimits)> = candidates
+        let candidates_by_name: BTreeMap<&Name, (&TaskCandidate, LoadLimits)> = candidates
             .iter()
             .flat_map(|(queue, agents)| {
-                agents.iter().map(move |candidates| (candidates, limits.of(queue)))
+                agents.iter().map(move |candidate| (candidate, limits.for_queue(queue)))
             })
-            .map(|(candidates, limits)| (&candidates.agent, (candidates, limits)))
+            .map(|(candidate, limits)| (&candidate.agent, (candidate, limits)))
             .collect();
-        let counted = self.records.keys().filter(|name| !there.contains_key(name));
-        let names = there.keys().copied().chain(counted);
+        let former_agents =
+            self.records.keys().filter(|name| !candidates_by_name.contains_key(name));
+        let names = candidates_by_name.keys().copied().chain(former_agents);
         let mut loads: Vec<AgentLoadView> = names
             .map(|name| {
                 let record = self.record(name);
-                let (candidates, limits) = there.get(name).copied().unzip();
-                let worker = candidates.map(|candidates| worker(self, clock, candidates));
+                let (candidate, limits) = candidates_by_name.get(name).copied().unzip();
+                let worker = candidate.map(|candidate| worker(self, clock, candidate));
                 let is_full = |worker| limits.is_some_and(|limits| !limits.admit(&worker));
                 AgentLoadView {
                     agent: name.clone(),
-                    node: candidates.map(|candidates| candidates.node),
+                    node: candidate.map(|candidate| candidate.node),
                     in_flight: record.in_flight,
                     latency_us: record.latency.map(|latency| latency.value(clock)),
                     assigned: record.assigned,
@@ -413,11 +428,12 @@ impl Tasks {
                     failed: record.failed,
                     overloaded: worker.is_some_and(is_full),
                     pace_us: record.interval_us(clock),
-                    ask_thousandths: worker.and_then(|it| Some(it.task_price()?.thousandths())),
+                    ask_thousandths: worker
+                        .and_then(|worker| Some(worker.task_price()?.thousandths())),
                 }
             })
             .collect();
-        loads.sort_by(|one, other| one.agent.cmp(&other.agent));
+        loads.sort_by(|a, b| a.agent.cmp(&b.agent));
         loads
     }
 }
@@ -428,11 +444,11 @@ impl From<NoCandidate> for Stuck {
             NoCandidate::NoSuitableAgent => Self::NoSuitableAgent,
             NoCandidate::AllOverloaded { .. } => Self::AllOverloaded,
             NoCandidate::NoBids { .. } => Self::NoBids,
-            NoCandidate::TooDear { .. } => Self::TooExpensive,
+            NoCandidate::TooExpensive { .. } => Self::TooExpensive,
         }
     }
 }
 
-fn count(number: usize) -> u32 {
+fn saturating_u32(number: usize) -> u32 {
     u32::try_from(number).unwrap_or(u32::MAX)
 }

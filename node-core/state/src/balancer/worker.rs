@@ -20,12 +20,13 @@ pub struct AgentWorker {
     /// end.
     pub pace_us: Option<u64>,
     /// Number of capabilities beyond those of the queue.
-    pub extra: u32,
+    pub extra_capabilities: u32,
     /// Load of the node; `None` if unknown.
     pub node_load: Option<NodeLoad>,
     /// Bid of the node; `None` if the node accepts no work by auction.
     pub bid: Option<Bid>,
-    /// Number of tasks that the agent starts at once or soon; `None`: any number.
+    /// Number of tasks that the agent can have in flight: its concurrency plus a short backlog.
+    /// `None` if unlimited.
     pub room: Option<u32>,
 }
 
@@ -47,10 +48,11 @@ pub struct NodeLoad {
 }
 
 impl AgentWorker {
-    /// Returns the agent with room beside `others`: tasks in flight that take no place.
-    pub(super) fn beside(self, others: Option<&u32>) -> Self {
-        let others = others.copied().unwrap_or(0);
-        Self { room: self.room.map(|room| room.saturating_add(others)), ..self }
+    /// Returns the agent with its room increased by `other_class_jobs`. These jobs count as in
+    /// flight, but occupy no slot of this queue's class.
+    pub(super) fn with_extra_room(self, other_class_jobs: Option<&u32>) -> Self {
+        let other_class_jobs = other_class_jobs.copied().unwrap_or(0);
+        Self { room: self.room.map(|room| room.saturating_add(other_class_jobs)), ..self }
     }
 
     /// Returns the price of one more task: the ask for the time until its completion, after the
@@ -66,11 +68,11 @@ impl AgentWorker {
 impl NodeLoad {
     /// Converts a load to percentages of a machine with these CPUs and this memory in MiB.
     #[must_use]
-    pub fn of(load: MachineLoad, cpus: u16, memory_mib: u32) -> Self {
-        let used = u64::from(load.used_mib) * 100 / u64::from(memory_mib.max(1));
+    pub fn from_machine_load(load: MachineLoad, cpus: u16, memory_mib: u32) -> Self {
+        let used_percent = u64::from(load.used_mib) * 100 / u64::from(memory_mib.max(1));
         Self {
             cpu_percent: (load.cpu_percent / u32::from(cpus.max(1))).min(100),
-            memory_percent: u32::try_from(used.min(100)).unwrap_or(100),
+            memory_percent: u32::try_from(used_percent.min(100)).unwrap_or(100),
         }
     }
 }
@@ -87,9 +89,10 @@ pub struct LoadLimits {
 }
 
 impl LoadLimits {
-    /// Returns the limits for a queue: a node takes as many jobs as it has CPUs.
+    /// Returns the limits for a queue. A queue of jobs has no limit of tasks in flight, because the
+    /// number of CPUs limits the jobs of a node.
     #[must_use]
-    pub fn of(self, queue: &Queue) -> Self {
+    pub fn for_queue(self, queue: &Queue) -> Self {
         let in_flight = if queue.is_job() { u32::MAX } else { self.in_flight };
         Self { in_flight, ..self }
     }
@@ -97,8 +100,8 @@ impl LoadLimits {
     /// Returns `true` if the agent may take another task.
     #[must_use]
     pub fn admit(&self, worker: &AgentWorker) -> bool {
-        let most = worker.room.unwrap_or(u32::MAX).min(self.in_flight);
-        worker.in_flight < most && self.has_spare_capacity(worker)
+        let max_in_flight = worker.room.unwrap_or(u32::MAX).min(self.in_flight);
+        worker.in_flight < max_in_flight && self.has_spare_capacity(worker)
     }
 
     /// Returns `true` if the node of the agent is not too busy for tasks.

@@ -1,9 +1,9 @@
 //! Change log of the cluster state, recorded once for the whole cluster.
 //!
-//! Every node that applies the Raft log derives the same changes with the same numbers, and stores
-//! them as events of one origin, which stands for the Raft group. All nodes therefore record each
-//! change, under one id, regardless of the loss of any node. Raft snapshots contain the latest
-//! changes, for nodes whose disks missed them.
+//! Every node that applies the Raft log derives the same changes with the same numbers. The node
+//! stores them as events of a virtual origin that stands for the Raft group. Each change thus has
+//! one event id on all nodes, and survives the loss of any node. Raft snapshots contain the latest
+//! changes, for nodes that did not apply the entries.
 
 use std::collections::VecDeque;
 
@@ -18,11 +18,13 @@ use serde::{Deserialize, Serialize};
 /// Latest changes, and their total number.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ChangeLog {
+    /// Number of the last change.
     last: u64,
     /// Time of the last change by the clocks of the proposing nodes; decreases only after a clock
     /// that was far ahead.
     wall: Wall,
     kept: VecDeque<LoggedChange>,
+    /// Rate limit of the current minute.
     minute: EventBudget,
 }
 
@@ -56,23 +58,24 @@ impl ChangeLog {
         self.last
     }
 
-    /// Returns the retained changes after number `known`, as events of `origin`.
+    /// Returns the retained changes after number `last_known`, as events of `origin`.
     #[must_use]
-    pub fn after(&self, known: u64, origin: NodeId) -> Vec<EventRecord> {
-        let before = self.last.saturating_sub(self.kept.len() as u64);
-        let skipped = usize::try_from(known.saturating_sub(before)).unwrap_or(usize::MAX);
-        let record = |(seq, reported): (u64, &LoggedChange)| EventRecord {
+    pub fn after(&self, last_known: u64, origin: NodeId) -> Vec<EventRecord> {
+        let last_evicted = self.last.saturating_sub(self.kept.len() as u64);
+        let skip_count =
+            usize::try_from(last_known.saturating_sub(last_evicted)).unwrap_or(usize::MAX);
+        let to_event = |(seq, change): (u64, &LoggedChange)| EventRecord {
             origin,
             seq,
-            stamp: Stamp { wall: reported.wall, counter: reported.counter, node: origin },
-            actor: reported.actor,
-            fact: reported.fact.clone(),
+            stamp: Stamp { wall: change.wall, counter: change.counter, node: origin },
+            actor: change.actor,
+            fact: change.fact.clone(),
         };
-        (before + 1..).zip(&self.kept).skip(skipped).map(record).collect()
+        (last_evicted + 1..).zip(&self.kept).skip(skip_count).map(to_event).collect()
     }
 
-    /// Advances the Raft clock to `clock`: publishes the omitted changes of a minute that has
-    /// ended.
+    /// Advances the Raft clock to `clock`. If a minute of the rate limit has ended, records the
+    /// numbers of its omitted changes.
     pub(super) fn advance(&mut self, clock: u64, at: Wall) {
         for (name, count) in self.minute.advance(clock) {
             self.push(None, at, EventKind::ChangesOmitted { name, count: Some(count) });
@@ -80,7 +83,7 @@ impl ChangeLog {
     }
 
     /// Records changes, up to the rate limit.
-    pub(super) fn note(&mut self, actor: NodeId, at: Wall, events: Vec<EventKind>) {
+    pub(super) fn record(&mut self, actor: NodeId, at: Wall, events: Vec<EventKind>) {
         for kind in events {
             let Some(name) = kind.changed_object() else { continue };
             match self.minute.count(name) {
@@ -99,12 +102,13 @@ impl ChangeLog {
     }
 
     fn push(&mut self, actor: Option<NodeId>, at: Wall, kind: EventKind) {
+        // An earlier proposer's clock was far ahead, so the dates go back to the correct time.
         if at.is_far_behind(self.wall) {
             self.wall = Wall(0);
         }
-        let same = at <= self.wall;
-        let counter = self.kept.back().map_or(0, |reported| reported.counter.saturating_add(1));
-        let counter = if same { counter } else { 0 };
+        let is_same_time = at <= self.wall;
+        let counter = self.kept.back().map_or(0, |change| change.counter.saturating_add(1));
+        let counter = if is_same_time { counter } else { 0 };
         self.wall = self.wall.max(at);
         self.last += 1;
         if self.kept.len() == Self::MAX_CHANGES {
@@ -120,7 +124,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn wrong_clock_dates_no_change_of_a_right_one() {
+    fn clock_far_ahead_does_not_affect_the_dates_of_later_changes() {
         let mut log = ChangeLog::default();
         let today = 1_750_000_000_000;
         for at in [today + 3_600_000, today, today - 5, 9] {

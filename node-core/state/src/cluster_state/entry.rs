@@ -120,7 +120,7 @@ pub enum ApplyResponse {
     Schedules(schedules::ScheduleResponse),
     /// Response of the questions to people.
     Questions(questions::QuestionResponse),
-    /// The workflow has started, or stops.
+    /// The workflow has started, or is being cancelled.
     Workflows,
 }
 
@@ -212,7 +212,8 @@ impl Proposal {
             Self::Tasks(_) => &[StatePart::Tasks, StatePart::Economics],
             Self::Schedules(_) => &[StatePart::Schedules, StatePart::Tasks],
             Self::Questions(_) => &[StatePart::Questions],
-            // Followers of workflows follow the tasks, whose ends change most.
+            // Workflows have no part of their own: their subscribers watch the tasks, whose ends
+            // cause most changes of a workflow.
             Self::Workflows(_) => &[StatePart::Tasks],
         }
     }

@@ -1,5 +1,5 @@
-//! Responses to requests with idempotency keys: each key identifies one request of one caller while
-//! retained.
+//! Responses to requests with idempotency keys. As long as a key is retained, it identifies one
+//! request of one caller.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -55,9 +55,10 @@ struct KeyedResponse {
 impl RequestKey {
     /// Binds `key` to a request of `agent`, or of a user at `node`; each task has its own key.
     ///
-    /// Users are one caller on all nodes, so a user may repeat a request on another node after a
-    /// failure; except requests on behalf of the node, such as those for locks or credits. The
-    /// digest omits fields that the node adds, because they may differ in a repetition.
+    /// Users count as the same caller on all nodes, so a user may repeat a request on another node
+    /// after a failure. Requests on behalf of the node, such as those for locks or credits, are
+    /// bound to `node`. The digest omits fields that the node adds, because they may differ in a
+    /// repetition.
     #[must_use]
     pub fn new(
         key: IdempotencyKey,
@@ -66,7 +67,7 @@ impl RequestKey {
         proposal: &Proposal,
     ) -> Self {
         let mut proposal = proposal.clone();
-        let node = match &mut proposal {
+        let bound_node = match &mut proposal {
             Proposal::Coordination(command) => {
                 if let CoordinationCommand::Acquire { wait, .. } = command {
                     *wait = false;
@@ -109,7 +110,7 @@ impl RequestKey {
             | Proposal::Workflows(_) => None,
         };
         let mut hasher = blake3::Hasher::new_derive_key("covey 1 request of an idempotency key");
-        hasher.update(&wire::encode(&(node, agent, proposal)));
+        hasher.update(&wire::encode(&(bound_node, agent, proposal)));
         let mut digest = [0; 16];
         hasher.finalize_xof().fill(&mut digest);
         Self { key, digest }
@@ -124,7 +125,8 @@ impl KeyedResponses {
     /// snapshot; 160 requests per second exhaust them.
     pub(super) const CAPACITY: usize = 100_000;
 
-    /// Drops expired keys; a key whose response `is_needed` is retained for another period.
+    /// Drops expired keys. A key is retained for another period if `is_needed` returns `true` for
+    /// its response.
     pub(super) fn advance(
         &mut self,
         revision: u64,
@@ -136,8 +138,8 @@ impl KeyedResponses {
             && let Some((_, _, key)) = self.order.pop_front()
         {
             match self.responses.get_mut(&key) {
-                Some(there) if is_needed(&there.granted) => {
-                    there.revision = revision;
+                Some(stored_response) if is_needed(&stored_response.granted) => {
+                    stored_response.revision = revision;
                     self.order.push_back((revision, clock, key));
                 }
                 Some(_) | None => drop(self.responses.remove(&key)),
@@ -148,7 +150,9 @@ impl KeyedResponses {
     /// Returns the response to the same request under the same key; `None` if the key is new.
     pub(super) fn find(&self, key: &RequestKey) -> Result<Option<&ApplyResponse>, KeyError> {
         match self.responses.get(&key.key) {
-            Some(there) if there.digest == key.digest => Ok(Some(&there.granted)),
+            Some(stored_response) if stored_response.digest == key.digest => {
+                Ok(Some(&stored_response.granted))
+            }
             Some(_) => Err(KeyError::Reused { key: key.key.clone() }),
             None => Ok(None),
         }
@@ -156,9 +160,9 @@ impl KeyedResponses {
 
     /// Returns the id of the task submitted under the same key; `None` if the key is new.
     pub(super) fn find_task(&self, key: &RequestKey) -> Result<Option<u64>, KeyError> {
-        let Some(granted) = self.find(key)? else { return Ok(None) };
-        let reused = || KeyError::Reused { key: key.key.clone() };
-        granted.task().ok_or_else(reused).map(Some)
+        let Some(response) = self.find(key)? else { return Ok(None) };
+        let reused_error = || KeyError::Reused { key: key.key.clone() };
+        response.task().ok_or_else(reused_error).map(Some)
     }
 
     /// Returns the number of retained keys.
@@ -167,7 +171,7 @@ impl KeyedResponses {
     }
 
     /// Returns [`KeyError::Full`] if `count` new keys exceed the capacity.
-    pub(super) fn check_room(&self, count: usize) -> Result<(), KeyError> {
+    pub(super) fn check_capacity(&self, count: usize) -> Result<(), KeyError> {
         if self.responses.len() + count > Self::CAPACITY {
             return Err(KeyError::Full { capacity: Self::CAPACITY });
         }
@@ -184,47 +188,50 @@ impl KeyedResponses {
     ) {
         let RequestKey { key, digest } = key;
         let response = KeyedResponse { digest, revision, granted: response };
-        if let Some(former) = self.responses.insert(key.clone(), response) {
-            let is_former = |at: &usize| self.order.get(*at).is_some_and(|(.., of)| *of == key);
-            if let Some(at) = self.places(former.revision).find(is_former) {
-                self.order.remove(at);
+        if let Some(replaced) = self.responses.insert(key.clone(), response) {
+            let is_same_key = |index: &usize| {
+                self.order.get(*index).is_some_and(|(.., stored_key)| *stored_key == key)
+            };
+            if let Some(index) = self.positions(replaced.revision).find(is_same_key) {
+                self.order.remove(index);
             }
         }
         self.order.push_back((revision, clock, key));
     }
 
     /// Adds the new keys of one entry.
-    pub(super) fn extend(&mut self, others: Self) {
-        self.responses.extend(others.responses);
-        self.order.extend(others.order);
+    pub(super) fn extend(&mut self, new_keys: Self) {
+        self.responses.extend(new_keys.responses);
+        self.order.extend(new_keys.order);
     }
 
-    /// Updates the responses of waiting requests that were granted `token`.
-    pub(super) fn grant(&mut self, waited: &[u64], token: u64) {
-        for revision in waited {
-            for at in self.places(*revision) {
-                let key = self.order.get(at).map(|(.., key)| key);
+    /// Changes the stored `Waits` responses of the requests at the revisions `waiting_revisions` to
+    /// `Held` with `token`, after their lease was granted.
+    pub(super) fn grant(&mut self, waiting_revisions: &[u64], token: u64) {
+        for revision in waiting_revisions {
+            for index in self.positions(*revision) {
+                let key = self.order.get(index).map(|(.., key)| key);
                 if let Some(response) = key.and_then(|key| self.responses.get_mut(key))
-                    && let ApplyResponse::Coordination(done @ CoordinationResponse::Waits { .. }) =
+                    && let ApplyResponse::Coordination(outcome @ CoordinationResponse::Waits { .. }) =
                         &mut response.granted
                 {
-                    *done = CoordinationResponse::Held { token };
+                    *outcome = CoordinationResponse::Held { token };
                 }
             }
         }
     }
 
-    /// Returns the positions of the requests of one entry.
-    fn places(&self, revision: u64) -> Range<usize> {
-        let before = self.order.partition_point(|(other, ..)| *other < revision);
-        before..self.order.partition_point(|(other, ..)| *other <= revision)
+    /// Returns the positions in `order` of the requests of the log entry `revision`.
+    fn positions(&self, revision: u64) -> Range<usize> {
+        let start = self.order.partition_point(|(entry_revision, ..)| *entry_revision < revision);
+        start..self.order.partition_point(|(entry_revision, ..)| *entry_revision <= revision)
     }
 }
 
 impl ApplyResponse {
     /// Returns the id of the accepted task.
     pub(super) fn task(&self) -> Option<u64> {
-        if let Self::Tasks(done) = self { done.ids().first().copied() } else { None }
+        if let Self::Tasks(response) = self { response.ids().first().copied() } else { None }
     }
 
     /// Returns the id of the question to people.

@@ -69,33 +69,36 @@ impl ClusterState {
         outcome
     }
 
-    /// Applies a request unless already granted under its key. A rejected request changed nothing,
-    /// and may be repeated under the same key.
+    /// Applies a request, unless the same request has succeeded under its idempotency key before. A
+    /// rejected request changed nothing, and may be repeated under the same key.
     fn apply_keyed(&mut self, mut entry: ProposalEntry) -> ApplyResult {
         let Some(key) = entry.key.take() else { return self.execute(entry) };
-        let granted = match self.keys.find(&key)? {
+        let response = match self.keys.find(&key)? {
             None => {
-                self.keys.check_room(1)?;
+                self.keys.check_capacity(1)?;
                 self.execute(entry)?
             }
-            Some(granted) => {
-                let granted = granted.clone();
+            Some(stored_response) => {
+                let stored_response = stored_response.clone();
                 let Proposal::Coordination(CoordinationCommand::Acquire { lock, .. }) =
                     &entry.proposal
                 else {
-                    return Ok(granted);
+                    return Ok(stored_response);
                 };
-                // A retry renews a granted lease, because the holder measures the lease from the
-                // last response. If the lease is not granted, it is requested again.
-                if let ApplyResponse::Coordination(CoordinationResponse::Held { token }) = granted {
+                // A retry of a successful `Acquire` becomes a renewal, because the holder measures
+                // the lease from the last response. A request that was still waiting is applied
+                // again.
+                if let ApplyResponse::Coordination(CoordinationResponse::Held { token }) =
+                    stored_response
+                {
                     entry.proposal =
                         CoordinationCommand::Renew { lock: lock.clone(), token }.into();
                 }
                 self.execute(entry)?
             }
         };
-        self.keys.insert(self.revision, self.clock, key, granted.clone());
-        Ok(granted)
+        self.keys.insert(self.revision, self.clock, key, response.clone());
+        Ok(response)
     }
 
     /// Returns the number of applied entries, which is the version of the latest change.
@@ -186,22 +189,22 @@ impl ClusterState {
         let actor = entry.actor;
         match entry.proposal {
             Proposal::Coordination(command) => {
-                let before = PreviousState::of(&self.coordination, &command);
+                let previous_state = PreviousState::capture(&self.coordination, &command);
                 let lock = command.lock_key().cloned();
-                let names = lock.as_ref().and_then(LockKey::named_node);
-                let done =
+                let names_owner = lock.as_ref().and_then(LockKey::named_node);
+                let response =
                     self.coordination.apply(self.revision, actor, entry.agent.as_ref(), command)?;
                 let lock_state = lock.and_then(|lock| self.coordination.lock_state(&lock));
                 // The token of a lease is the revision of the grant.
                 if let Some(lease) = lock_state.and_then(|state| state.lease(self.revision)) {
                     self.keys.grant(&lease.waited, lease.token);
                 }
-                if let Some(node) = names {
+                if let Some(node) = names_owner {
                     self.name_leases.end_leases(self.revision, node, &self.coordination);
                 }
-                let changes = before.changes(self.revision, &self.coordination);
-                self.change_log.note(entry.actor, entry.at, changes);
-                Ok(ApplyResponse::Coordination(done))
+                let changes = previous_state.changes(self.revision, &self.coordination);
+                self.change_log.record(entry.actor, entry.at, changes);
+                Ok(ApplyResponse::Coordination(response))
             }
             Proposal::Settings(command) => {
                 let origin = ChangeOrigin { version: self.revision, by: entry.actor, at: entry.at };
@@ -209,18 +212,18 @@ impl ClusterState {
             }
             Proposal::Quota(request) => Ok(ApplyResponse::Quota(self.quotas.grant(&request)?)),
             Proposal::Names(command) => {
-                let done =
+                let response =
                     self.name_leases.apply(self.revision, actor, command, &self.coordination)?;
-                Ok(ApplyResponse::Names(done))
+                Ok(ApplyResponse::Names(response))
             }
             Proposal::Economics(command) => {
                 let number = self.revision;
                 let clock = self.clock;
                 let origin = ProposalOrigin { number, by: entry.actor, at: entry.at, clock };
                 let mut events = Vec::new();
-                let done = self.economics.apply(&origin, command, &mut events)?;
-                self.change_log.note(entry.actor, entry.at, events);
-                Ok(ApplyResponse::Economics(done))
+                let response = self.economics.apply(&origin, command, &mut events)?;
+                self.change_log.record(entry.actor, entry.at, events);
+                Ok(ApplyResponse::Economics(response))
             }
             Proposal::ResetRate(reset) => Ok(ApplyResponse::RateReset(self.quotas.reset(reset)?)),
             Proposal::Sessions(command) => {
@@ -233,9 +236,9 @@ impl ClusterState {
                     clock: self.clock,
                 };
                 let mut events = Vec::new();
-                let done = self.sessions.apply(context, command, &mut events)?;
-                self.change_log.note(actor, at, events);
-                Ok(ApplyResponse::Sessions(done))
+                let response = self.sessions.apply(context, command, &mut events)?;
+                self.change_log.record(actor, at, events);
+                Ok(ApplyResponse::Sessions(response))
             }
             Proposal::Tasks(command) => {
                 let number = self.revision;
@@ -257,8 +260,8 @@ impl ClusterState {
         command: QuestionCommand,
     ) -> ApplyResult {
         let mut events = Vec::new();
-        let done = self.questions.apply(context, command, &mut events)?;
-        self.change_log.note(context.by, context.at, events);
-        Ok(ApplyResponse::Questions(done))
+        let response = self.questions.apply(context, command, &mut events)?;
+        self.change_log.record(context.by, context.at, events);
+        Ok(ApplyResponse::Questions(response))
     }
 }

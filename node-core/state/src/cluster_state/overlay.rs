@@ -1,9 +1,9 @@
 //! Overlay: the copy of the cluster state in which the survivor of two nodes runs jobs and
 //! schedules without a majority.
 //!
-//! The overlay applies proposals with the rules of the log. Once a majority is back,
-//! [`Overlay::seal`] returns the proposals that enter its tasks and runs into the log. The key of a
-//! task is its id, and that of a run its task or its planned time.
+//! The overlay applies proposals by the same rules as the Raft log. Once a majority is back,
+//! [`Overlay::seal`] returns the proposals that enter the overlay's tasks and runs into the log.
+//! Duplicates are detected by the id of a task, and by the task or the planned time of a run.
 //!
 //! # Invariants
 //!
@@ -33,7 +33,8 @@ pub struct Overlay {
     state: ClusterState,
     /// Highest id of a task from the log.
     base: u64,
-    /// Highest skipped id: later tasks were never offered to the log.
+    /// Highest task id that the overlay skipped. Tasks with higher ids were never proposed to the
+    /// log.
     skipped: u64,
     /// Tasks that were open in the log.
     inherited: BTreeSet<u64>,
@@ -49,16 +50,18 @@ impl Overlay {
     /// Creates the overlay of `node` over the latest state that the node knows.
     #[must_use]
     pub fn new(node: NodeId, mut state: ClusterState) -> Self {
-        // The log submits the further steps, once it has the ends of their predecessors.
+        // The overlay does not advance workflows. The log submits their next steps once the ends of
+        // the preceding steps have been entered.
         state.workflows = Workflows::default();
         let base = state.tasks.next_id() - 1;
         let skipped = state.tasks.skip_ids();
         let inherited = open_tasks(&state.tasks);
         let schedules = state.schedules.clone();
         let (withheld, edited) = Default::default();
-        let mut new = Self { node, state, base, skipped, inherited, withheld, schedules, edited };
-        new.withhold_open_tasks();
-        new
+        let mut overlay =
+            Self { node, state, base, skipped, inherited, withheld, schedules, edited };
+        overlay.withhold_open_tasks();
+        overlay
     }
 
     /// Returns the state; only its tasks and schedules are current.
@@ -96,7 +99,7 @@ impl Overlay {
             !is_job || choice.agent == Name::of_node(self.node)
         };
         match command {
-            TaskCommand::Submit(new) => new
+            TaskCommand::Submit(new_tasks) => new_tasks
                 .iter()
                 .all(|task| task.queue.is_job() && task.pay.is_none() && task.key.is_none()),
             TaskCommand::Assign { choices, .. } => choices.iter().all(is_local),
@@ -114,40 +117,45 @@ impl Overlay {
     ///
     /// See [`ClusterState::apply`].
     pub fn apply(&mut self, entry: ProposalEntry) -> ApplyResult {
-        let mut ending = Vec::new();
-        let mut edited = None;
+        let mut ending_tasks = Vec::new();
+        let mut edited_schedule = None;
         if let Proposal::Tasks(command) = &entry.proposal {
-            ending = command.ending_tasks();
+            ending_tasks = command.ending_tasks();
         } else if let Proposal::Schedules(
             ScheduleCommand::Add { name, .. } | ScheduleCommand::Remove { name },
         ) = &entry.proposal
         {
-            edited = Some(name.clone());
+            edited_schedule = Some(name.clone());
         }
         let response = self.state.apply(entry)?;
-        self.edited.extend(edited);
-        for id in ending {
-            self.keep_withheld(id);
+        self.edited.extend(edited_schedule);
+        for id in ending_tasks {
+            self.block_if_withheld(id);
         }
         Ok(response)
     }
 
-    /// Returns the proposals that enter the overlay into the log, in their order. Any of them may be
-    /// applied from here on, so the overlay leaves the open tasks and the next ids to the log.
+    /// Returns the proposals that enter the overlay into the log, in the order of submission.
+    ///
+    /// From now on the log may apply any of them. The overlay therefore withholds its open tasks,
+    /// and skips ids so that its later tasks do not collide with those of the log.
     pub fn seal(&mut self) -> Vec<Proposal> {
         let tasks = &self.state.tasks;
-        let own = tasks.iter().filter(|(id, _)| *id > self.base);
-        let mut proposals = self.batches(own.collect());
-        // The end of an inherited run would start a waiting one that has run here.
+        let new_tasks = tasks.iter().filter(|(id, _)| *id > self.base);
+        let mut proposals = self.batches(new_tasks.collect());
+        // The runs are entered before the inherited tasks. Otherwise the end of an inherited task
+        // would make the log start a waiting run that has already run here.
         proposals.extend(self.schedule_commands().into_iter().map(Proposal::from));
-        let inherited = self.inherited.iter().filter_map(|id| Some((*id, tasks.get(*id)?)));
-        proposals
-            .extend(self.batches(inherited.filter(|(_, task)| self.has_handled(task)).collect()));
-        // These results were evicted here. Without an end in the log, their jobs would run again.
-        let evicted = self.inherited.iter().copied().filter(|id| tasks.get(*id).is_none());
-        let evicted: Vec<u64> = evicted.collect();
+        let inherited_tasks = self.inherited.iter().filter_map(|id| Some((*id, tasks.get(*id)?)));
+        proposals.extend(
+            self.batches(inherited_tasks.filter(|(_, task)| self.has_handled(task)).collect()),
+        );
+        // These inherited tasks have ended here, and were evicted. They are cancelled in the log,
+        // because their jobs would otherwise run again.
+        let evicted_ids = self.inherited.iter().copied().filter(|id| tasks.get(*id).is_none());
+        let evicted_ids: Vec<u64> = evicted_ids.collect();
         let cancel = |ids: &[u64]| Proposal::from(TaskCommand::Cancel(ids.to_vec()));
-        proposals.extend(evicted.chunks(Tasks::MAX_SUBMISSION).map(cancel));
+        proposals.extend(evicted_ids.chunks(Tasks::MAX_SUBMISSION).map(cancel));
         if tasks.next_id() > self.skipped + 1 {
             self.skipped = self.state.tasks.skip_ids();
         }
@@ -196,9 +204,10 @@ impl Overlay {
 
     fn schedule_commands(&self) -> Vec<ScheduleCommand> {
         let schedules = &self.state.schedules;
-        let removed = self.edited.iter().filter(|name| schedules.get(name).is_none());
-        let removed = removed.map(|name| ScheduleCommand::Remove { name: name.clone() });
-        let changed = schedules.iter().filter(|(name, now)| self.schedules.get(name) != Some(now));
+        let removals = self.edited.iter().filter(|name| schedules.get(name).is_none());
+        let removals = removals.map(|name| ScheduleCommand::Remove { name: name.clone() });
+        let changed_schedules =
+            schedules.iter().filter(|(name, current)| self.schedules.get(name) != Some(current));
         let enter = |(name, schedule): (&Name, &Schedule)| {
             let runs = schedule.runs.iter().filter(|run| run.task.is_none_or(|id| id > self.base));
             ScheduleCommand::Enter {
@@ -208,26 +217,26 @@ impl Overlay {
                 runs: runs.cloned().collect(),
             }
         };
-        removed.chain(changed.map(enter)).collect()
+        removals.chain(changed_schedules.map(enter)).collect()
     }
 
     fn withhold_open_tasks(&mut self) {
         for id in open_tasks(&self.state.tasks) {
             if !self.may_repeat(id) {
                 self.withheld.insert(id);
-                self.keep_withheld(id);
+                self.block_if_withheld(id);
             }
         }
     }
 
-    /// Keeps a withheld task from its next attempt; a job that runs continues.
-    fn keep_withheld(&mut self, id: u64) {
-        let waits = |task: &Task| match task.state {
+    /// Blocks the next attempt of a withheld task. A job that is already running continues.
+    fn block_if_withheld(&mut self, id: u64) {
+        let needs_blocking = |task: &Task| match task.state {
             TaskState::Queued { .. } => true,
             TaskState::Running { .. } => !task.wanted.queue.is_job(),
             TaskState::Over { .. } => false,
         };
-        if self.withholds(id) && self.state.tasks.get(id).is_some_and(waits) {
+        if self.withholds(id) && self.state.tasks.get(id).is_some_and(needs_blocking) {
             let clock = self.state.clock();
             self.state.tasks.withhold(id, clock);
         }
@@ -235,21 +244,24 @@ impl Overlay {
 
     /// Returns `true` if a task may run here although the other node may run it, too.
     fn may_repeat(&self, id: u64) -> bool {
-        let Some(Task { wanted, .. }) = self.state.tasks.get(id) else { return false };
-        let is_allowed = match self.state.schedules.of_task(id) {
+        let Some(Task { wanted: submission, .. }) = self.state.tasks.get(id) else { return false };
+        let is_allowed = match self.state.schedules.schedule_of_task(id) {
             Some(schedule) => schedule.plan.runs_alone_on(self.node),
-            None => wanted.queue.is_job() && wanted.queue.alone_rule() != Some(AloneRule::Wait),
+            None => {
+                submission.queue.is_job() && submission.queue.alone_rule() != Some(AloneRule::Wait)
+            }
         };
-        is_allowed && wanted.attempts > 1
+        is_allowed && submission.attempts > 1
     }
 }
 
 impl ClusterState {
-    /// Returns `false` for a task of an overlay that would start a program in the name of another
-    /// node, outside its schedules.
+    /// Returns `true` if `node` may enter this task from its overlay. An open task in the name of
+    /// another node is accepted only if the log knows the task, or a schedule of that node planned
+    /// it.
     pub(super) fn may_enter(&self, node: NodeId, id: u64, task: &Task) -> bool {
         let is_own = task.by == node && task.wanted.queue.job().is_none_or(|job| job.is_from(node));
-        let is_known = self.tasks.get(id).is_some_and(|known| known.is_same_submission(task));
+        let is_known = self.tasks.get(id).is_some_and(|existing| existing.is_same_submission(task));
         let mut schedules = self.schedules.iter().map(|(_, schedule)| schedule);
         is_own
             || is_known
@@ -260,5 +272,8 @@ impl ClusterState {
 }
 
 fn open_tasks(tasks: &Tasks) -> BTreeSet<u64> {
-    tasks.lines().flat_map(|(_, line)| line.waiting().chain(line.running())).collect()
+    tasks
+        .open_queues()
+        .flat_map(|(_, queue_tasks)| queue_tasks.waiting().chain(queue_tasks.running()))
+        .collect()
 }

@@ -2,8 +2,8 @@
 //!
 //! A process that does not learn the outcome of a proposal repeats the proposal, possibly to
 //! another leader, so the log may contain duplicates. Each proposal has a number, and states the
-//! number below which all outcomes are known: only outcomes of proposals in flight are retained,
-//! regardless of the load (Ongaro, 2014, section 6.3).
+//! number below which the process knows all outcomes. Only the outcomes of proposals in flight
+//! therefore need to be retained, regardless of the load (Ongaro, 2014, section 6.3).
 
 use std::collections::BTreeMap;
 
@@ -28,6 +28,7 @@ pub(super) struct AppliedProposals(BTreeMap<u64, ProposerProcess>);
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct ProposerProcess {
+    /// Lowest proposal number that the process still waits for.
     oldest: u64,
     outcomes: BTreeMap<u64, ApplyResult>,
     /// Raft clock at the last proposal.
@@ -40,7 +41,7 @@ impl AppliedProposals {
     const PROCESS_TTL: u64 = 600_000_000_000;
 
     /// Returns the outcome of an applied or abandoned proposal; `None` if the proposal is to be
-    /// applied.
+    /// applied. Also drops the outcomes that are no longer needed.
     pub(super) fn find(&mut self, id: ProposalId, clock: u64) -> Option<ApplyResult> {
         if !self.0.contains_key(&id.process) {
             self.0.retain(|_, process| process.heard.saturating_add(Self::PROCESS_TTL) > clock);

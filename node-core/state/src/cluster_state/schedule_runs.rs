@@ -1,4 +1,4 @@
-//! Tasks of schedules: submitted and recorded in one entry.
+//! Runs of schedules. One log entry both submits the task of a run and records the run.
 
 use crate::{
     balancer::ApplyContext,
@@ -14,15 +14,15 @@ impl ClusterState {
         command: ScheduleCommand,
     ) -> ApplyResult {
         let mut events = Vec::new();
-        let done = self.schedules.apply(context, command, &mut self.tasks, &mut events)?;
-        self.change_log.note(context.by, context.at, events);
-        Ok(ApplyResponse::Schedules(done))
+        let response = self.schedules.apply(context, command, &mut self.tasks, &mut events)?;
+        self.change_log.record(context.by, context.at, events);
+        Ok(ApplyResponse::Schedules(response))
     }
 
     /// Records the ends of scheduled tasks, and starts the runs that waited for them.
     pub(super) fn settle_scheduled_runs(&mut self, context: ApplyContext) {
         let mut events = Vec::new();
         self.schedules.settle(context, &mut self.tasks, &mut events);
-        self.change_log.note(context.by, context.at, events);
+        self.change_log.record(context.by, context.at, events);
     }
 }

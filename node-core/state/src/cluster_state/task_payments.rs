@@ -17,37 +17,38 @@ impl ClusterState {
         origin: &ProposalOrigin,
         mut command: TaskCommand,
     ) -> ApplyResult {
-        if let TaskCommand::Enter(entered) = &mut command {
-            entered.tasks.retain(|id, task| self.may_enter(origin.by, *id, task));
+        if let TaskCommand::Enter(overlay_tasks) = &mut command {
+            overlay_tasks.tasks.retain(|id, task| self.may_enter(origin.by, *id, task));
         }
         let TaskCommand::Submit(tasks) = command else {
             return self.apply_and_pay(origin, command);
         };
-        let mut next = self.tasks.next_id();
-        let mut keys = KeyedResponses::default();
+        let mut next_id = self.tasks.next_id();
+        let mut new_keys = KeyedResponses::default();
         let mut ids = Vec::new();
-        let mut new = Vec::new();
+        let mut new_tasks = Vec::new();
         for mut task in tasks {
             let key = task.key.take();
-            let there = match &key {
-                Some(key) => self.keys.find_task(key)?.or(keys.find_task(key)?),
+            let existing_id = match &key {
+                Some(key) => self.keys.find_task(key)?.or(new_keys.find_task(key)?),
                 None => None,
             };
-            ids.push(there.unwrap_or(next));
-            if there.is_none() {
+            ids.push(existing_id.unwrap_or(next_id));
+            if existing_id.is_none() {
                 if let Some(key) = key {
-                    let granted = ApplyResponse::Tasks(TaskResponse::submitted(&[next]));
-                    keys.insert(origin.number, origin.clock, key, granted);
+                    let response = ApplyResponse::Tasks(TaskResponse::submitted(&[next_id]));
+                    new_keys.insert(origin.number, origin.clock, key, response);
                 }
-                new.push(task);
-                next += 1;
+                new_tasks.push(task);
+                next_id += 1;
             }
         }
-        self.keys.check_room(keys.len())?;
-        if !new.is_empty() || ids.is_empty() {
-            self.apply_and_pay(origin, TaskCommand::Submit(new))?;
+        self.keys.check_capacity(new_keys.len())?;
+        // An empty submission is applied too, so that it fails with the usual error.
+        if !new_tasks.is_empty() || ids.is_empty() {
+            self.apply_and_pay(origin, TaskCommand::Submit(new_tasks))?;
         }
-        self.keys.extend(keys);
+        self.keys.extend(new_keys);
         Ok(ApplyResponse::Tasks(TaskResponse::submitted(&ids)))
     }
 
@@ -56,11 +57,11 @@ impl ClusterState {
         let claims: Vec<(Party, Credits)> =
             self.tasks.claims(&command)?.into_iter().map(|pay| (payer(&pay), pay.max)).collect();
         let ledger = self.economics.ledger_mut();
-        ledger.may_hold_all(origin, &claims).map_err(economics::EconomicsError::from)?;
+        ledger.check_holds(origin, &claims).map_err(economics::EconomicsError::from)?;
         let context = ApplyContext { clock: origin.clock, by: origin.by, at: origin.at };
         let mut bills = Vec::new();
-        let ending = command.ending_tasks();
-        let done = self.tasks.apply(context, command, &mut bills)?;
+        let ending_tasks = command.ending_tasks();
+        let response = self.tasks.apply(context, command, &mut bills)?;
         for bill in bills {
             match bill {
                 TaskBill::Hold { task, pay } => {
@@ -72,11 +73,11 @@ impl ClusterState {
                 TaskBill::Return { task } => ledger.release_task_hold(origin, task),
             }
         }
-        if !ending.is_empty() {
+        if !ending_tasks.is_empty() {
             self.settle_scheduled_runs(context);
-            self.settle_workflows(context, &ending);
+            self.settle_workflows(context, &ending_tasks);
         }
-        Ok(ApplyResponse::Tasks(done))
+        Ok(ApplyResponse::Tasks(response))
     }
 
     /// Checks that the ledger balances, and that the holds for tasks match the payments of these

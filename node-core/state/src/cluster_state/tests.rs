@@ -31,9 +31,9 @@ use crate::{
 fn repeated_request_gets_the_same_response_and_applies_once() {
     let mut log = Log::default();
 
-    let answers = [log.add("one", 5), log.add("one", 5), log.add("two", 5)];
+    let responses = [log.add("one", 5), log.add("one", 5), log.add("two", 5)];
 
-    assert_eq!(answers, [5, 5, 10].map(counted));
+    assert_eq!(responses, [5, 5, 10].map(counter_response));
 }
 
 /// Regression: responses were evicted by count, so a retry after ten thousand other requests was
@@ -44,13 +44,13 @@ fn key_is_kept_for_ten_minutes_regardless_of_other_requests() {
     log.add("invoice", 1).unwrap();
     for number in 0..20_000 {
         let id = ProposalId { process: 7, number, oldest: number };
-        log.value.apply(ProposalEntry { id: Some(id), ..add(0) }).unwrap();
+        log.state.apply(ProposalEntry { id: Some(id), ..add(0) }).unwrap();
     }
 
     log.clock = KeyedResponses::KEY_TTL - 1;
-    assert_eq!(log.add("invoice", 1), counted(1));
+    assert_eq!(log.add("invoice", 1), counter_response(1));
     log.clock = KeyedResponses::KEY_TTL;
-    assert_eq!(log.add("invoice", 1), counted(2));
+    assert_eq!(log.add("invoice", 1), counter_response(2));
 }
 
 #[test]
@@ -59,10 +59,10 @@ fn new_key_is_refused_above_the_key_limit() {
     for number in 0..KeyedResponses::CAPACITY {
         log.add(&number.to_string(), 1).unwrap();
     }
-    let full = KeyError::Full { capacity: KeyedResponses::CAPACITY };
+    let full_error = KeyError::Full { capacity: KeyedResponses::CAPACITY };
 
-    assert_eq!(log.add("late", 1), Err(full.into()));
-    assert_eq!(log.add("0", 1), counted(1), "none is forgotten for it");
+    assert_eq!(log.add("late", 1), Err(full_error.into()));
+    assert_eq!(log.add("0", 1), counter_response(1), "none is forgotten for it");
     log.clock = KeyedResponses::KEY_TTL;
     assert!(log.add("late", 1).is_ok());
 }
@@ -71,36 +71,44 @@ fn new_key_is_refused_above_the_key_limit() {
 #[test]
 fn key_of_another_request_or_caller_is_refused() {
     let mut log = Log::default();
-    let reused = Err(KeyError::Reused { key: IdempotencyKey::new("k").unwrap() }.into());
-    let by = |caller, command: &CoordinationCommand| entry("k", caller, command.clone());
-    let count = CoordinationCommand::Add { counter: name("hits"), by: 1 };
+    let reused_error = Err(KeyError::Reused { key: IdempotencyKey::new("k").unwrap() }.into());
+    let entry_of =
+        |node, agent, command: &CoordinationCommand| entry("k", node, agent, command.clone());
+    let add_hit = CoordinationCommand::Add { counter: name("hits"), by: 1 };
     let planner = name("planner");
 
-    log.value.apply(by((ONE, None), &count)).unwrap();
+    log.state.apply(entry_of(ONE, None, &add_hit)).unwrap();
 
-    let other = CoordinationCommand::Add { counter: name("misses"), by: 1 };
-    assert_eq!(log.value.apply(by((ONE, None), &other)), reused);
-    assert_eq!(log.value.apply(by((ONE, Some(&planner)), &count)), reused);
-    assert_eq!(log.value.apply(by((ONE, None), &acquire("s1"))), reused);
-    assert_eq!(log.value.apply(by((TWO, None), &count)), counted(1), "people ask where they can");
+    let add_miss = CoordinationCommand::Add { counter: name("misses"), by: 1 };
+    assert_eq!(log.state.apply(entry_of(ONE, None, &add_miss)), reused_error);
+    assert_eq!(log.state.apply(entry_of(ONE, Some(&planner), &add_hit)), reused_error);
+    assert_eq!(log.state.apply(entry_of(ONE, None, &acquire("s1"))), reused_error);
+    assert_eq!(
+        log.state.apply(entry_of(TWO, None, &add_hit)),
+        counter_response(1),
+        "people ask where they can"
+    );
 }
 
 #[test]
 fn lease_is_granted_once_under_a_key() {
     let mut log = Log::default();
-    let ask = |log: &mut Log, key: &str, session: &str| {
-        log.value.apply(entry(key, (ONE, None), acquire(session)))
+    let request_lease = |log: &mut Log, key: &str, session: &str| {
+        log.state.apply(entry(key, ONE, None, acquire(session)))
     };
-    assert_eq!(ask(&mut log, "first", "s1"), held(1));
-    let reused = KeyError::Reused { key: IdempotencyKey::new("first").unwrap() };
-    assert_eq!(ask(&mut log, "first", "s2"), Err(reused.into()));
+    assert_eq!(request_lease(&mut log, "first", "s1"), held_response(1));
+    let reused_error = KeyError::Reused { key: IdempotencyKey::new("first").unwrap() };
+    assert_eq!(request_lease(&mut log, "first", "s2"), Err(reused_error.into()));
     for asked in [3, 4] {
-        let waits = CoordinationResponse::Waits { ahead: 0, asked };
-        assert_eq!(ask(&mut log, "second", "s2"), Ok(ApplyResponse::Coordination(waits)));
+        let waiting_response = CoordinationResponse::Waits { ahead: 0, asked };
+        assert_eq!(
+            request_lease(&mut log, "second", "s2"),
+            Ok(ApplyResponse::Coordination(waiting_response))
+        );
     }
 
-    assert_eq!(ask(&mut log, "first", "s1"), held(1), "it still runs");
-    log.value
+    assert_eq!(request_lease(&mut log, "first", "s1"), held_response(1), "it still runs");
+    log.state
         .apply(ProposalEntry::new(
             ONE,
             Wall(7),
@@ -108,17 +116,17 @@ fn lease_is_granted_once_under_a_key() {
         ))
         .unwrap();
 
-    let over = |token| Err(CoordinationError::Fenced { lock: door_lock(), token }.into());
-    assert_eq!(ask(&mut log, "first", "s1"), over(1));
-    assert_eq!(ask(&mut log, "second", "s2"), held(6), "it waited for it");
-    log.value
+    let fenced_error = |token| Err(CoordinationError::Fenced { lock: door_lock(), token }.into());
+    assert_eq!(request_lease(&mut log, "first", "s1"), fenced_error(1));
+    assert_eq!(request_lease(&mut log, "second", "s2"), held_response(6), "it waited for it");
+    log.state
         .apply(ProposalEntry::new(
             ONE,
             Wall(7),
             CoordinationCommand::Release { lock: door_lock(), token: 6 },
         ))
         .unwrap();
-    assert_eq!(ask(&mut log, "second", "s2"), over(6));
+    assert_eq!(request_lease(&mut log, "second", "s2"), fenced_error(6));
 }
 
 #[test]
@@ -129,11 +137,11 @@ fn request_that_was_refused_may_be_made_again_under_its_key() {
         value: "a".into(),
         expected,
     };
-    let late = || entry("k", (ONE, None), write(Some(2)));
-    assert!(log.value.apply(late()).is_err());
-    log.value.apply(ProposalEntry::new(ONE, Wall(7), write(None))).unwrap();
+    let conditional_write = || entry("k", ONE, None, write(Some(2)));
+    assert!(log.state.apply(conditional_write()).is_err());
+    log.state.apply(ProposalEntry::new(ONE, Wall(7), write(None))).unwrap();
 
-    assert!(log.value.apply(late()).is_ok());
+    assert!(log.state.apply(conditional_write()).is_ok());
 }
 
 #[test]
@@ -141,11 +149,11 @@ fn proposal_is_applied_once_and_never_after_it_was_abandoned() {
     let mut log = Log::default();
     let mut propose = |number, oldest| {
         let id = Some(ProposalId { process: 7, number, oldest });
-        log.value.apply(ProposalEntry { id, ..add(1) })
+        log.state.apply(ProposalEntry { id, ..add(1) })
     };
 
-    assert_eq!([propose(1, 0), propose(0, 0), propose(1, 0)], [1, 2, 1].map(counted));
-    assert_eq!(propose(3, 3), counted(3));
+    assert_eq!([propose(1, 0), propose(0, 0), propose(1, 0)], [1, 2, 1].map(counter_response));
+    assert_eq!(propose(3, 3), counter_response(3));
     assert_eq!(
         [propose(1, 0), propose(2, 0)],
         [Err(ApplyError::Abandoned), Err(ApplyError::Abandoned)]
@@ -174,39 +182,39 @@ fn key_belongs_to_an_agent_wherever_it_runs_and_credits_to_their_owner() {
 }
 
 #[test]
-fn value_and_entries_round_trip() {
+fn state_and_entries_round_trip() {
     let mut log = Log::default();
     log.add("one", -1).unwrap();
     let id = ProposalId { process: 7, number: 0, oldest: 0 };
-    let nothing = Vec::new();
-    let refused = ProposalEntry::new(ONE, Wall(7), TaskCommand::Submit(nothing));
-    log.value.apply(ProposalEntry { id: Some(id), ..refused }).unwrap_err();
+    let no_tasks = Vec::new();
+    let rejected_entry = ProposalEntry::new(ONE, Wall(7), TaskCommand::Submit(no_tasks));
+    log.state.apply(ProposalEntry { id: Some(id), ..rejected_entry }).unwrap_err();
 
-    let bytes = wire::to_bytes(&log.value).unwrap();
-    assert_eq!(wire::from_bytes::<ClusterState>(&bytes).unwrap(), log.value);
+    let bytes = wire::to_bytes(&log.state).unwrap();
+    assert_eq!(wire::from_bytes::<ClusterState>(&bytes).unwrap(), log.state);
     let bytes = wire::to_bytes(&add(3)).unwrap();
     assert_eq!(wire::from_bytes::<ProposalEntry>(&bytes).unwrap(), add(3));
 }
 
 impl ClusterState {
-    /// Applies an entry, and checks that it changes only the parts that it declares. Watchers of
-    /// other parts would not be woken.
+    /// Applies an entry, and checks that it changes only the parts that it declares. Subscribers of
+    /// an undeclared part would miss the change.
     pub(crate) fn apply_checked(&mut self, entry: ProposalEntry) -> ApplyResult {
-        let before = self.clone();
+        let previous_state = self.clone();
         let parts = entry.proposal.affected_parts();
         let outcome = self.apply(entry);
         for part in StatePart::ALL {
             let is_same = match part {
-                StatePart::Names => before.name_leases() == self.name_leases(),
+                StatePart::Names => previous_state.name_leases() == self.name_leases(),
                 StatePart::Settings => {
-                    before.settings() == self.settings()
-                        && before.quotas().last_reset() == self.quotas().last_reset()
+                    previous_state.settings() == self.settings()
+                        && previous_state.quotas().last_reset() == self.quotas().last_reset()
                 }
-                StatePart::Economics => before.economics() == self.economics(),
-                StatePart::Sessions => before.sessions() == self.sessions(),
-                StatePart::Tasks => before.tasks() == self.tasks(),
-                StatePart::Schedules => before.schedules() == self.schedules(),
-                StatePart::Questions => before.questions() == self.questions(),
+                StatePart::Economics => previous_state.economics() == self.economics(),
+                StatePart::Sessions => previous_state.sessions() == self.sessions(),
+                StatePart::Tasks => previous_state.tasks() == self.tasks(),
+                StatePart::Schedules => previous_state.schedules() == self.schedules(),
+                StatePart::Questions => previous_state.questions() == self.questions(),
             };
             assert!(is_same || parts.contains(&part), "{part:?} changed, and not only {parts:?}");
         }
@@ -217,17 +225,17 @@ impl ClusterState {
 const ONE: NodeId = NodeId([1; 32]);
 const TWO: NodeId = NodeId([2; 32]);
 
-/// The value after a log.
+/// Cluster state with the Raft clock for the next entry.
 #[derive(Default)]
 struct Log {
-    value: ClusterState,
+    state: ClusterState,
     clock: u64,
 }
 
 impl Log {
     fn add(&mut self, key: &str, by: i64) -> ApplyResult {
         let command = CoordinationCommand::Add { counter: name("hits"), by };
-        self.value.apply(ProposalEntry { clock: self.clock, ..entry(key, (ONE, None), command) })
+        self.state.apply(ProposalEntry { clock: self.clock, ..entry(key, ONE, None, command) })
     }
 }
 
@@ -237,15 +245,13 @@ fn add(by: i64) -> ProposalEntry {
 
 fn entry(
     key: &str,
-    caller: (NodeId, Option<&Name>),
+    node: NodeId,
+    agent: Option<&Name>,
     command: CoordinationCommand,
 ) -> ProposalEntry {
-    let entry = ProposalEntry {
-        agent: caller.1.cloned(),
-        ..ProposalEntry::new(caller.0, Wall(7), command)
-    };
-    let key =
-        RequestKey::new(IdempotencyKey::new(key).unwrap(), caller.0, caller.1, &entry.proposal);
+    let entry =
+        ProposalEntry { agent: agent.cloned(), ..ProposalEntry::new(node, Wall(7), command) };
+    let key = RequestKey::new(IdempotencyKey::new(key).unwrap(), node, agent, &entry.proposal);
     ProposalEntry { key: Some(key), ..entry }
 }
 
@@ -264,11 +270,11 @@ fn name(text: &str) -> Name {
 }
 
 #[expect(clippy::unnecessary_wraps, reason = "an outcome to compare with")]
-fn counted(value: i64) -> ApplyResult {
+fn counter_response(value: i64) -> ApplyResult {
     Ok(ApplyResponse::Coordination(CoordinationResponse::Counted { value }))
 }
 
 #[expect(clippy::unnecessary_wraps, reason = "an outcome to compare with")]
-fn held(token: u64) -> ApplyResult {
+fn held_response(token: u64) -> ApplyResult {
     Ok(ApplyResponse::Coordination(CoordinationResponse::Held { token }))
 }

@@ -1,5 +1,5 @@
-//! Assertions of a request that the log cannot verify: the leader compares them with the data of
-//! its own node.
+//! Assertions of a request that the cluster state cannot verify. The Raft leader checks them
+//! against the data of its own node.
 
 use std::collections::BTreeSet;
 
@@ -22,8 +22,9 @@ pub enum Assertion {
 }
 
 impl Proposal {
-    /// Returns the agents that the request locates on a node, with that node: agents for which
-    /// `actor` acts or pays, and agents whose node is to be paid.
+    /// Returns the pairs of agent and node that the request asserts. An agent for which `actor`
+    /// acts or pays must run on `actor`, and an agent whose node is to be paid must run on that
+    /// node.
     #[must_use]
     pub fn hosts(&self, actor: NodeId) -> BTreeSet<(Name, NodeId)> {
         match self {
@@ -43,10 +44,10 @@ impl Proposal {
                 payers.map(|(agent, _)| (agent.clone(), actor)).collect()
             }
             Self::Tasks(balancer::TaskCommand::Assign { choices, .. }) => {
-                let paid = |choice: &balancer::TaskAssignment| {
+                let payee = |choice: &balancer::TaskAssignment| {
                     choice.price.map(|price| (choice.agent.clone(), price.to))
                 };
-                choices.iter().filter_map(paid).collect()
+                choices.iter().filter_map(payee).collect()
             }
             Self::Questions(questions::QuestionCommand::Ask(plan)) => {
                 plan.agent.iter().map(|agent| (agent.clone(), actor)).collect()
@@ -83,10 +84,10 @@ impl Proposal {
     #[must_use]
     pub fn steward_keys(&self, actor: NodeId, state: &ClusterState) -> BTreeSet<String> {
         // A report on a finished task has no effect.
-        let open = |id| state.tasks().get(id).filter(|task| !task.is_over());
-        let queues = |tasks: &mut dyn Iterator<Item = u64>| {
+        let open_task = |id| state.tasks().get(id).filter(|task| !task.is_over());
+        let queue_keys = |tasks: &mut dyn Iterator<Item = u64>| {
             let queues: BTreeSet<_> =
-                tasks.filter_map(|id| Some(&open(id)?.wanted.queue)).collect();
+                tasks.filter_map(|id| Some(&open_task(id)?.wanted.queue)).collect();
             queues.into_iter().map(|queue| format!("tasks/{queue}")).collect()
         };
         match self {
@@ -94,13 +95,13 @@ impl Proposal {
                 [Session::steward_key(*session)].into()
             }
             Self::Tasks(balancer::TaskCommand::Assign { choices, .. }) => {
-                queues(&mut choices.iter().map(|choice| choice.task))
+                queue_keys(&mut choices.iter().map(|choice| choice.task))
             }
-            Self::Tasks(balancer::TaskCommand::Settle(ends)) => {
+            Self::Tasks(balancer::TaskCommand::Settle(settlements)) => {
                 let node = Name::of_node(actor);
-                let is_own = |task: &Task| task.wanted.queue.is_job() && task.is_at(&node);
-                let others = ends.iter().map(|end| end.task);
-                queues(&mut others.filter(|id| !open(*id).is_some_and(is_own)))
+                let is_own_job = |task: &Task| task.wanted.queue.is_job() && task.is_at(&node);
+                let task_ids = settlements.iter().map(|end| end.task);
+                queue_keys(&mut task_ids.filter(|id| !open_task(*id).is_some_and(is_own_job)))
             }
             Self::Schedules(command) if command.is_planned() => {
                 [Schedules::STEWARD_KEY.to_owned()].into()

@@ -15,11 +15,11 @@ impl ClusterState {
     /// of its workflows need, each once.
     #[must_use]
     pub fn job_inputs(&self, node: NodeId) -> Vec<ContentId> {
-        let of_steps = self.workflows.iter().flat_map(|workflow| workflow.files(node));
+        let step_files = self.workflows.iter().flat_map(|workflow| workflow.files(node));
         let schedules = self.schedules.iter().filter(|(_, schedule)| schedule.owner == node);
-        let of_schedules = schedules.flat_map(|(_, schedule)| schedule.plan.task.job_inputs());
-        let of_jobs = self.tasks.job_inputs(node);
-        let files: BTreeSet<_> = of_steps.chain(of_schedules).chain(of_jobs).collect();
+        let schedule_files = schedules.flat_map(|(_, schedule)| schedule.plan.task.job_inputs());
+        let job_files = self.tasks.job_inputs(node);
+        let files: BTreeSet<_> = step_files.chain(schedule_files).chain(job_files).collect();
         files.into_iter().collect()
     }
 
@@ -28,7 +28,7 @@ impl ClusterState {
     pub fn schedule_inputs(&self) -> Vec<(ContentId, NodeId)> {
         let schedules = self.schedules.iter().map(|(_, schedule)| schedule);
         let inputs = schedules.map(|schedule| (schedule.plan.task.job_inputs(), schedule.owner));
-        inputs.flat_map(|(files, owner)| files.map(move |files| (files, owner))).collect()
+        inputs.flat_map(|(files, owner)| files.map(move |file| (file, owner))).collect()
     }
 
     /// Applies a command of workflows, and submits the tasks that follow.
@@ -39,14 +39,14 @@ impl ClusterState {
     ) -> ApplyResult {
         let mut events = Vec::new();
         self.workflows.apply(context, command, &mut self.tasks, &mut events)?;
-        self.change_log.note(context.by, context.at, events);
+        self.change_log.record(context.by, context.at, events);
         Ok(ApplyResponse::Workflows)
     }
 
-    /// Continues the workflows whose tasks are among `ending` and have ended.
-    pub(super) fn settle_workflows(&mut self, context: ApplyContext, ending: &[u64]) {
+    /// Continues the workflows whose tasks are among `ending_tasks` and have ended.
+    pub(super) fn settle_workflows(&mut self, context: ApplyContext, ending_tasks: &[u64]) {
         let mut events = Vec::new();
-        self.workflows.settle(context, ending, &mut self.tasks, &mut events);
-        self.change_log.note(context.by, context.at, events);
+        self.workflows.settle(context, ending_tasks, &mut self.tasks, &mut events);
+        self.change_log.record(context.by, context.at, events);
     }
 }

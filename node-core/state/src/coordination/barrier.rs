@@ -13,7 +13,7 @@ use covey_types::{
 use serde::{Deserialize, Serialize};
 
 use crate::coordination::{
-    CoordinationError, CoordinationResponse, CoordinationResult, machine::room,
+    CoordinationError, CoordinationResponse, CoordinationResult, machine::check_capacity,
 };
 
 /// State of one barrier.
@@ -44,20 +44,20 @@ impl Barriers {
 
     pub(super) fn arrive(
         &mut self,
-        index: u64,
+        revision: u64,
         barrier: Name,
         party: LeaseHolder,
         parties: u32,
     ) -> CoordinationResult {
-        let most = Barrier::MAX_PARTIES;
-        if !(1..=most).contains(&parties) {
-            return Err(CoordinationError::Parties { barrier, parties: most });
+        let max_parties = Barrier::MAX_PARTIES;
+        if !(1..=max_parties).contains(&parties) {
+            return Err(CoordinationError::Parties { barrier, parties: max_parties });
         }
         if !self.0.contains_key(&barrier) {
             self.ensure_capacity()?;
         }
-        let there = self.0.entry(barrier.clone()).or_default();
-        there.arrive(index, &barrier, party, parties)
+        let barrier_state = self.0.entry(barrier.clone()).or_default();
+        barrier_state.arrive(revision, &barrier, party, parties)
     }
 
     pub(super) fn leave(
@@ -79,14 +79,15 @@ impl Barriers {
         generation: u64,
         by: LeaseHolder,
     ) -> CoordinationResult {
-        let gathers = |existing: &&mut Barrier| existing.generation == generation && generation > 0;
-        let Some(there) = self.0.get_mut(barrier).filter(gathers) else {
+        let is_current_generation =
+            |existing: &&mut Barrier| existing.generation == generation && generation > 0;
+        let Some(barrier_state) = self.0.get_mut(barrier).filter(is_current_generation) else {
             return Err(CoordinationError::GenerationEnded {
                 barrier: barrier.clone(),
                 generation,
             });
         };
-        there.end(BarrierOutcome::Broken { by, cause: BarrierBreak::Interrupted });
+        barrier_state.end(BarrierOutcome::Broken { by, cause: BarrierBreak::Interrupted });
         Ok(CoordinationResponse::Free)
     }
 
@@ -96,12 +97,14 @@ impl Barriers {
 
     /// Evicts the barrier that has been idle for longest if the capacity is reached.
     fn ensure_capacity(&mut self) -> Result<(), CoordinationError> {
-        if let Err(full) = room(self.0.len()) {
-            let idle = self.0.iter().filter(|(_, barrier)| barrier.arrived.is_empty());
-            let last = |barrier: &Barrier| barrier.ended.back().map_or(0, |(ended, _)| *ended);
-            let oldest =
-                idle.min_by_key(|(_, barrier)| last(barrier)).map(|(name, _)| name.clone());
-            self.0.remove(&oldest.ok_or(full)?);
+        if let Err(full_error) = check_capacity(self.0.len()) {
+            let idle_barriers = self.0.iter().filter(|(_, barrier)| barrier.arrived.is_empty());
+            let last_generation =
+                |barrier: &Barrier| barrier.ended.back().map_or(0, |(generation, _)| *generation);
+            let oldest = idle_barriers
+                .min_by_key(|(_, barrier)| last_generation(barrier))
+                .map(|(name, _)| name.clone());
+            self.0.remove(&oldest.ok_or(full_error)?);
         }
         Ok(())
     }
@@ -110,20 +113,21 @@ impl Barriers {
 impl Barrier {
     /// Maximum number of parties.
     pub const MAX_PARTIES: u32 = 10_000;
-    /// Number of past generations kept; waiting parties read the outcome within moments.
+    /// Number of past generations that are retained. Few suffice, because waiting parties read the
+    /// outcome at once.
     pub const MAX_PAST_GENERATIONS: usize = 16;
 
     /// Adds a party; a repeated arrival counts once.
     fn arrive(
         &mut self,
-        index: u64,
+        revision: u64,
         barrier: &Name,
         party: LeaseHolder,
         parties: u32,
     ) -> CoordinationResult {
         if self.arrived.is_empty() {
             self.parties = parties;
-            self.generation = index;
+            self.generation = revision;
         } else if self.parties != parties {
             return Err(CoordinationError::Parties {
                 barrier: barrier.clone(),
@@ -131,13 +135,13 @@ impl Barrier {
             });
         }
         let generation = self.generation;
-        self.arrived.entry(party).or_insert(index);
-        let there = u32::try_from(self.arrived.len()).unwrap_or(u32::MAX);
-        debug_assert!(there <= parties, "L3: a barrier stayed closed with all its parties");
-        if there == parties {
+        self.arrived.entry(party).or_insert(revision);
+        let arrived_count = u32::try_from(self.arrived.len()).unwrap_or(u32::MAX);
+        debug_assert!(arrived_count <= parties, "L3: a barrier stayed closed with all its parties");
+        if arrived_count == parties {
             self.end(BarrierOutcome::Opened);
         }
-        Ok(CoordinationResponse::Arrived { generation, missing: parties - there })
+        Ok(CoordinationResponse::Arrived { generation, missing: parties - arrived_count })
     }
 
     /// Breaks the generation if a waiting party leaves.
@@ -149,8 +153,9 @@ impl Barrier {
 
     /// Breaks the generation if a party of a lost node arrived no later than the revision `before`.
     fn remove_node(&mut self, node: NodeId, before: u64) {
-        let gone = |(party, since): &(&LeaseHolder, &u64)| party.node == node && **since <= before;
-        if let Some((by, _)) = self.arrived.iter().find(gone) {
+        let is_lost_party =
+            |(party, since): &(&LeaseHolder, &u64)| party.node == node && **since <= before;
+        if let Some((by, _)) = self.arrived.iter().find(is_lost_party) {
             let by = by.clone();
             self.end(BarrierOutcome::Broken { by, cause: BarrierBreak::NodeLost });
         }
@@ -159,7 +164,11 @@ impl Barrier {
     /// Returns the outcome of a generation, or `None` if it is current or no longer kept.
     #[must_use]
     pub fn outcome(&self, generation: u64) -> Option<&BarrierOutcome> {
-        self.ended.iter().rev().find(|(ended, _)| *ended == generation).map(|(_, outcome)| outcome)
+        self.ended
+            .iter()
+            .rev()
+            .find(|(past_generation, _)| *past_generation == generation)
+            .map(|(_, outcome)| outcome)
     }
 
     fn end(&mut self, outcome: BarrierOutcome) {

@@ -16,62 +16,68 @@ use crate::coordination::{Coordination, CoordinationCommand};
 pub(crate) enum PreviousState {
     Nothing,
     /// Lock key; for a command that ends a lease, also the holder, the token and the reason.
-    Place(LockKey, Option<(LeaseHolder, u64, ReleaseReason)>),
+    Lock(LockKey, Option<(LeaseHolder, u64, ReleaseReason)>),
     /// Barriers, each with its last completed generation.
     Barriers(Vec<(Name, u64)>),
+    /// Counter, with its value if it exists.
     Counter(Name, Option<i64>),
+    /// Variable, with its value and version if it exists.
     Variable(Name, Option<(Excerpt, u64)>),
+    /// Question, with its answer if it is settled.
     Question(Name, Option<Excerpt>),
 }
 
 impl PreviousState {
-    pub(crate) fn of(state: &Coordination, command: &CoordinationCommand) -> Self {
-        let ends = |lock: &LockKey, token: u64, how: ReleaseReason| {
-            let held = state.lock_state(lock).and_then(|lock_state| lock_state.lease(token));
-            let gone = held.map(|lease| (lease.holder.clone(), token, how));
-            Self::Place(lock.clone(), gone)
+    /// Captures the state that `command` may change.
+    pub(crate) fn capture(state: &Coordination, command: &CoordinationCommand) -> Self {
+        let capture_lease = |lock: &LockKey, token: u64, reason: ReleaseReason| {
+            let current_lease =
+                state.lock_state(lock).and_then(|lock_state| lock_state.lease(token));
+            let ending_lease = current_lease.map(|lease| (lease.holder.clone(), token, reason));
+            Self::Lock(lock.clone(), ending_lease)
         };
         match command {
-            CoordinationCommand::Acquire { lock, .. } => Self::Place(lock.clone(), None),
+            CoordinationCommand::Acquire { lock, .. } => Self::Lock(lock.clone(), None),
             CoordinationCommand::Release { lock, token } => {
-                ends(lock, *token, ReleaseReason::Released)
+                capture_lease(lock, *token, ReleaseReason::Released)
             }
             CoordinationCommand::Revoke { lock, token } => {
-                ends(lock, *token, ReleaseReason::Revoked)
+                capture_lease(lock, *token, ReleaseReason::Revoked)
             }
             CoordinationCommand::Expire { lock, token, .. } => {
-                ends(lock, *token, ReleaseReason::Expired)
+                capture_lease(lock, *token, ReleaseReason::Expired)
             }
             CoordinationCommand::Arrive { barrier, .. }
             | CoordinationCommand::Leave { barrier, .. }
             | CoordinationCommand::Break { barrier, .. } => {
-                Self::Barriers(vec![(barrier.clone(), ended(state, barrier))])
+                Self::Barriers(vec![(barrier.clone(), last_ended_generation(state, barrier))])
             }
             CoordinationCommand::Depart { node, .. } => {
-                let concerned = state
-                    .barriers()
-                    .filter(|(_, there)| there.arrived.keys().any(|party| party.node == *node));
-                let named = concerned.map(|(name, _)| (name.clone(), ended(state, name)));
-                Self::Barriers(named.collect())
+                let affected_barriers = state.barriers().filter(|(_, barrier_state)| {
+                    barrier_state.arrived.keys().any(|party| party.node == *node)
+                });
+                let generations = affected_barriers
+                    .map(|(name, _)| (name.clone(), last_ended_generation(state, name)));
+                Self::Barriers(generations.collect())
             }
             CoordinationCommand::Add { counter, .. } | CoordinationCommand::Discard { counter } => {
-                Self::Counter(counter.clone(), value(state, counter))
+                Self::Counter(counter.clone(), counter_value(state, counter))
             }
             CoordinationCommand::Register { variable, .. }
             | CoordinationCommand::Write { variable, .. }
             | CoordinationCommand::Erase { variable, .. } => {
-                Self::Variable(variable.clone(), written(state, variable))
+                Self::Variable(variable.clone(), variable_state(state, variable))
             }
             CoordinationCommand::Decide { question, .. }
             | CoordinationCommand::Reopen { question } => {
                 Self::Question(question.clone(), answer(state, question))
             }
-            CoordinationCommand::Fenced { command, .. } => Self::of(state, command),
+            CoordinationCommand::Fenced { command, .. } => Self::capture(state, command),
             CoordinationCommand::Withdraw { lock, holder, asked, .. } => {
-                let mut holds =
+                let mut leases =
                     state.lock_state(lock).into_iter().flat_map(|lock_state| &lock_state.leases);
-                match holds.find(|lease| lease.was_granted_for(holder, *asked)) {
-                    Some(lease) => ends(lock, lease.token, ReleaseReason::Released),
+                match leases.find(|lease| lease.was_granted_for(holder, *asked)) {
+                    Some(lease) => capture_lease(lock, lease.token, ReleaseReason::Released),
                     None => Self::Nothing,
                 }
             }
@@ -79,33 +85,39 @@ impl PreviousState {
         }
     }
 
-    /// Returns the events caused by the command at the revision `index`.
-    pub(crate) fn changes(self, index: u64, state: &Coordination) -> Vec<EventKind> {
+    /// Returns the events caused by the command at the revision `revision`.
+    pub(crate) fn changes(self, revision: u64, state: &Coordination) -> Vec<EventKind> {
         match self {
             Self::Nothing => Vec::new(),
-            Self::Place(lock, gone) => places(index, state, lock, gone),
-            Self::Barriers(before) => before
+            Self::Lock(lock, ending_lease) => lease_events(revision, state, lock, ending_lease),
+            Self::Barriers(previous) => previous
                 .into_iter()
-                .filter_map(|(barrier, last)| barrier_ended(state, barrier, last))
+                .filter_map(|(barrier, last)| barrier_event(state, barrier, last))
                 .collect(),
-            Self::Counter(counter, before) => match (before, value(state, &counter)) {
+            Self::Counter(counter, previous) => match (previous, counter_value(state, &counter)) {
                 (None, Some(_)) => vec![EventKind::CounterCreated { counter }],
                 (Some(value), None) => {
                     vec![EventKind::CounterRemoved { counter, value: value.to_string() }]
                 }
                 (None, None) | (Some(_), Some(_)) => Vec::new(),
             },
-            Self::Variable(variable, before) => {
-                let now = written(state, &variable);
-                if before == now {
+            Self::Variable(variable, previous) => {
+                let current = variable_state(state, &variable);
+                if previous == current {
                     return Vec::new();
                 }
                 let (old, old_version) =
-                    before.map_or((None, 0), |(old, version)| (Some(old), version));
-                let new = now.map(|(new, _)| new);
-                vec![EventKind::VariableChanged { variable, old, new, old_version, version: index }]
+                    previous.map_or((None, 0), |(old, version)| (Some(old), version));
+                let new = current.map(|(new, _)| new);
+                vec![EventKind::VariableChanged {
+                    variable,
+                    old,
+                    new,
+                    old_version,
+                    version: revision,
+                }]
             }
-            Self::Question(question, before) => match (before, answer(state, &question)) {
+            Self::Question(question, previous) => match (previous, answer(state, &question)) {
                 (None, Some(answer)) => vec![EventKind::QuestionSettled { question, answer }],
                 (Some(answer), None) => vec![EventKind::QuestionReopened { question, answer }],
                 (None, None) | (Some(_), Some(_)) => Vec::new(),
@@ -114,46 +126,60 @@ impl PreviousState {
     }
 }
 
-fn places(
-    index: u64,
+/// Returns the events for the end of `ending_lease`, if that lease has ended, and for a lease granted at
+/// the revision `revision`.
+fn lease_events(
+    revision: u64,
     state: &Coordination,
     lock: LockKey,
-    gone: Option<(LeaseHolder, u64, ReleaseReason)>,
+    ending_lease: Option<(LeaseHolder, u64, ReleaseReason)>,
 ) -> Vec<EventKind> {
-    let held = |token| state.lock_state(&lock).and_then(|lock_state| lock_state.lease(token));
-    let left = gone.filter(|(_, token, _)| held(*token).is_none());
+    let find_lease = |token| state.lock_state(&lock).and_then(|lock_state| lock_state.lease(token));
+    let ended_lease = ending_lease.filter(|(_, token, _)| find_lease(*token).is_none());
     // The fencing token is the revision of the grant.
-    let taken = held(index).map(|lease| lease.holder.clone());
-    let left = left.map(|(holder, token, how)| EventKind::LeaseEnded {
+    let new_holder = find_lease(revision).map(|lease| lease.holder.clone());
+    let ended_event = ended_lease.map(|(holder, token, how)| EventKind::LeaseEnded {
         lock: lock.clone(),
         holder,
         token,
         how,
     });
-    let taken = taken.map(|holder| EventKind::LeaseGranted { lock, holder, token: index });
-    left.into_iter().chain(taken).collect()
+    let granted_event =
+        new_holder.map(|holder| EventKind::LeaseGranted { lock, holder, token: revision });
+    ended_event.into_iter().chain(granted_event).collect()
 }
 
-fn barrier_ended(state: &Coordination, barrier: Name, before: u64) -> Option<EventKind> {
-    let there = state.barrier(&barrier)?;
-    let (generation, outcome) = there.ended.back().filter(|(ended, _)| *ended != before)?.clone();
-    Some(EventKind::BarrierEnded { barrier, generation, parties: there.parties, outcome })
+fn barrier_event(
+    state: &Coordination,
+    barrier: Name,
+    previous_generation: u64,
+) -> Option<EventKind> {
+    let barrier_state = state.barrier(&barrier)?;
+    let (generation, outcome) = barrier_state
+        .ended
+        .back()
+        .filter(|(ended_generation, _)| *ended_generation != previous_generation)?
+        .clone();
+    Some(EventKind::BarrierEnded { barrier, generation, parties: barrier_state.parties, outcome })
 }
 
 /// Returns the last completed generation of a barrier, or 0.
-fn ended(state: &Coordination, barrier: &Name) -> u64 {
-    state.barrier(barrier).and_then(|there| there.ended.back()).map_or(0, |(ended, _)| *ended)
+fn last_ended_generation(state: &Coordination, barrier: &Name) -> u64 {
+    state
+        .barrier(barrier)
+        .and_then(|barrier_state| barrier_state.ended.back())
+        .map_or(0, |(generation, _)| *generation)
 }
 
-fn value(state: &Coordination, counter: &Name) -> Option<i64> {
-    state.known_counter(counter).map(|counter| counter.value)
+fn counter_value(state: &Coordination, counter: &Name) -> Option<i64> {
+    state.existing_counter(counter).map(|counter| counter.value)
 }
 
-fn written(state: &Coordination, variable: &Name) -> Option<(Excerpt, u64)> {
-    let last = &state.variable(variable)?.last;
-    Some((Excerpt::of(&last.value), last.version))
+fn variable_state(state: &Coordination, variable: &Name) -> Option<(Excerpt, u64)> {
+    let last_write = &state.variable(variable)?.last;
+    Some((Excerpt::of(&last_write.value), last_write.version))
 }
 
 fn answer(state: &Coordination, question: &Name) -> Option<Excerpt> {
-    state.decision(question).map(|settled| Excerpt::of(&settled.value))
+    state.decision(question).map(|decision| Excerpt::of(&decision.value))
 }

@@ -215,8 +215,8 @@ impl CoordinationCommand {
     /// Returns `true` if `member` may propose the command. Expiry is reserved for the Raft leader.
     #[must_use]
     pub fn is_allowed_for(&self, member: NodeId) -> bool {
-        let names = self.lock_key().and_then(LockKey::named_node);
-        if names.is_some_and(|node| node != member) {
+        let names_owner = self.lock_key().and_then(LockKey::named_node);
+        if names_owner.is_some_and(|node| node != member) {
             return false;
         }
         match self {
@@ -228,7 +228,8 @@ impl CoordinationCommand {
             Self::Expire { .. } => false,
             Self::Depart { node, .. } => *node == member,
             Self::Fenced { command, .. } => command.is_allowed_for(member),
-            // The node could not stop using the lease before the next holder obtains it.
+            // A node's own lease cannot be revoked, because the node could not stop using the lease
+            // before the next holder obtains it.
             Self::Revoke { lock, .. } => !lock.kind.is_node_only(),
             Self::Renew { .. }
             | Self::Release { .. }

@@ -10,7 +10,8 @@ use covey_types::{
 use serde::{Deserialize, Serialize};
 
 use crate::coordination::{
-    CoordinationError, CoordinationResponse, CoordinationResult, Lease, LockState, machine::room,
+    CoordinationError, CoordinationResponse, CoordinationResult, Lease, LockState,
+    machine::check_capacity,
 };
 
 /// All held locks, with their leases and queues.
@@ -46,14 +47,14 @@ impl LeaseTable {
 
     pub(super) fn acquire(
         &mut self,
-        index: u64,
+        revision: u64,
         lock: LockKey,
         holder: LeaseHolder,
         lease: Duration,
         permits: u32,
         wait: bool,
     ) -> CoordinationResult {
-        let (min, max) = LockState::LEASE;
+        let (min, max) = LockState::LEASE_BOUNDS;
         if !(min..=max).contains(&lease) {
             return Err(CoordinationError::LeaseDuration {
                 min_ms: min.saturating_millis(),
@@ -68,64 +69,76 @@ impl LeaseTable {
             if lock_state.permits != permits {
                 return Err(CoordinationError::Permits { permits: lock_state.permits, lock });
             }
-            return lock_state.acquire(index, &lock, holder, lease, wait);
+            return lock_state.acquire(revision, &lock, holder, lease, wait);
         }
-        room(self.0.len())?;
+        check_capacity(self.0.len())?;
         let lock_state = self.0.entry(lock.clone()).or_insert_with(|| LockState::new(permits));
-        lock_state.acquire(index, &lock, holder, lease, wait)
+        lock_state.acquire(revision, &lock, holder, lease, wait)
     }
 
-    pub(super) fn renew(&mut self, index: u64, lock: &LockKey, token: u64) -> CoordinationResult {
+    pub(super) fn renew(
+        &mut self,
+        revision: u64,
+        lock: &LockKey,
+        token: u64,
+    ) -> CoordinationResult {
         self.lease(lock, token)?;
         if let Some(lease) = self.0.get_mut(lock).and_then(|lock_state| lock_state.lease_mut(token))
         {
-            lease.renewed = index;
+            lease.renewed = revision;
             lease.waited.clear();
         }
         Ok(CoordinationResponse::Held { token })
     }
 
-    pub(super) fn release(&mut self, index: u64, lock: &LockKey, token: u64) -> CoordinationResult {
+    pub(super) fn release(
+        &mut self,
+        revision: u64,
+        lock: &LockKey,
+        token: u64,
+    ) -> CoordinationResult {
         self.lease(lock, token)?;
-        self.end_lease(index, lock, token);
+        self.end_lease(revision, lock, token);
         Ok(CoordinationResponse::Free)
     }
 
     /// Ends a lease, unless it was renewed after the revision `renewed`.
     pub(super) fn expire(
         &mut self,
-        index: u64,
+        revision: u64,
         lock: &LockKey,
         token: u64,
         renewed: u64,
     ) -> CoordinationResult {
         if self.lease(lock, token)?.renewed == renewed {
-            self.end_lease(index, lock, token);
+            self.end_lease(revision, lock, token);
         }
         Ok(CoordinationResponse::Free)
     }
 
-    /// Removes the request `asked` from the queue. A lease that the holder has obtained meanwhile
-    /// is kept, or released if `gone`.
+    /// Removes the request that `holder` queued at `request_revision`.
+    ///
+    /// The holder may have obtained the lease meanwhile, and then keeps it. If `client_gone` is
+    /// set, the lease is released instead, unless it was renewed or another request shares it.
     pub(super) fn withdraw_request(
         &mut self,
         index: u64,
         lock: &LockKey,
-        who: &LeaseHolder,
-        asked: u64,
-        gone: bool,
+        holder: &LeaseHolder,
+        request_revision: u64,
+        client_gone: bool,
     ) -> CoordinationResponse {
         let Some(lock_state) = self.0.get_mut(lock) else { return CoordinationResponse::Free };
-        lock_state.remove_queued(|waiter, since| waiter == who && since == asked);
-        let Some(lease) = lock_state.leases.iter_mut().find(|lease| lease.holder == *who) else {
+        lock_state.remove_queued(|waiter, since| waiter == holder && since == request_revision);
+        let Some(lease) = lock_state.leases.iter_mut().find(|lease| lease.holder == *holder) else {
             return CoordinationResponse::Free;
         };
         let token = lease.token;
-        if !gone {
+        if !client_gone {
             return CoordinationResponse::Held { token };
         }
-        if lease.was_granted_for(who, asked) {
-            lease.waited.retain(|waited| *waited != asked);
+        if lease.was_granted_for(holder, request_revision) {
+            lease.waited.retain(|revision| *revision != request_revision);
             if lease.waited.is_empty() {
                 self.end_lease(index, lock, token);
             }
@@ -133,13 +146,16 @@ impl LeaseTable {
         CoordinationResponse::Free
     }
 
+    /// Removes the requests that `node` queued up to and including the revision `before`.
     pub(super) fn remove_node(&mut self, node: NodeId, before: u64) {
-        let gone = |waiter: &LeaseHolder, asked| waiter.node == node && asked <= before;
-        self.0.values_mut().for_each(|lock_state| lock_state.remove_queued(gone));
+        let is_from_node =
+            |waiter: &LeaseHolder, revision| waiter.node == node && revision <= before;
+        self.0.values_mut().for_each(|lock_state| lock_state.remove_queued(is_from_node));
     }
 
-    /// Returns an error if `caller` is not the holder: every member can read the tokens.
-    pub(super) fn is_holder(
+    /// Checks that `node`, and `agent` if there is one, holds the lease. The token alone proves
+    /// nothing, because every member can read it.
+    pub(super) fn check_holder(
         &self,
         node: NodeId,
         agent: Option<&Name>,

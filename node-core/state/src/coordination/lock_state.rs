@@ -1,8 +1,8 @@
 //! Leases and waiter queue of a lock, election or semaphore.
 //!
 //! Leases follow Gray and Cheriton, *Leases* (1989). Fencing tokens follow Burrows, *The Chubby
-//! lock service* (2006), section 2.4, there called sequencers; elections section 2.1: the lock
-//! holder is the leader, and the token is the term.
+//! lock service* (2006), section 2.4, where they are called sequencers. Elections follow section
+//! 2.1 of that paper: the lock holder is the leader, and the token is the term.
 
 use std::{collections::VecDeque, time::Duration};
 
@@ -31,8 +31,8 @@ pub struct Lease {
     pub lease: Duration,
     /// Revision of the last grant or renewal.
     pub renewed: u64,
-    /// Queued requests that obtained the lease, until a renewal shows that the holder is aware of
-    /// it.
+    /// Revisions of the queued requests that this lease was granted to. The list is cleared by the
+    /// first renewal, which shows that the holder has learned of the grant.
     pub waited: Vec<u64>,
 }
 
@@ -47,16 +47,18 @@ pub struct Waiter {
 }
 
 impl Lease {
-    /// Returns `true` if the queued request `asked` of `holder` obtained this lease.
-    pub(super) fn was_granted_for(&self, holder: &LeaseHolder, asked: u64) -> bool {
-        self.holder == *holder && self.waited.contains(&asked)
+    /// Returns `true` if this lease was granted to the request that `holder` queued at
+    /// `request_revision`.
+    pub(super) fn was_granted_for(&self, holder: &LeaseHolder, request_revision: u64) -> bool {
+        self.holder == *holder && self.waited.contains(&request_revision)
     }
 }
 
 impl LockState {
     /// Minimum and maximum lease duration. A shorter lease would expire during a pause of the Raft
     /// group; with a longer one, a lost machine would block the waiters for most of a day.
-    pub const LEASE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_hours(12));
+    pub const LEASE_BOUNDS: (Duration, Duration) =
+        (Duration::from_secs(1), Duration::from_hours(12));
     /// Maximum number of queued requests for one lock.
     pub const QUEUE_CAPACITY: usize = 1_024;
     /// Maximum number of permits of a semaphore.
@@ -76,13 +78,13 @@ impl LockState {
         lease: Duration,
         wait: bool,
     ) -> CoordinationResult {
-        if let Some(held) = self.leases.iter_mut().find(|lease| lease.holder == holder) {
-            held.lease = lease;
-            held.renewed = index;
-            held.waited.clear();
-            return Ok(CoordinationResponse::Held { token: held.token });
+        if let Some(current_lease) = self.leases.iter_mut().find(|lease| lease.holder == holder) {
+            current_lease.lease = lease;
+            current_lease.renewed = index;
+            current_lease.waited.clear();
+            return Ok(CoordinationResponse::Held { token: current_lease.token });
         }
-        if self.has_room() {
+        if self.has_free_permit() {
             debug_assert!(self.queue.is_empty(), "L2: a request passes the queue");
             self.leases.push(Lease { holder, token: index, lease, renewed: index, waited: vec![] });
             debug_assert!(self.is_within_permits(), "L1: more leases than permits");
@@ -99,8 +101,9 @@ impl LockState {
                 capacity: Self::QUEUE_CAPACITY,
             });
         }
-        let there = self.queue.iter().position(|waiter| waiter.holder == holder);
-        let ahead = there.unwrap_or(self.queue.len());
+        // A holder that is queued already keeps its position, and the request joins that entry.
+        let position = self.queue.iter().position(|waiter| waiter.holder == holder);
+        let ahead = position.unwrap_or(self.queue.len());
         match self.queue.get_mut(ahead) {
             Some(waiter) => waiter.asked.push(index),
             None => self.queue.push_back(Waiter { holder, lease, asked: vec![index] }),
@@ -124,7 +127,7 @@ impl LockState {
     /// Ends a lease and grants the permit to the first waiter.
     pub(super) fn end_lease(&mut self, index: u64, token: u64) {
         self.leases.retain(|lease| lease.token != token);
-        if self.has_room()
+        if self.has_free_permit()
             && let Some(Waiter { holder, lease, asked: waited }) = self.queue.pop_front()
         {
             self.leases.push(Lease { holder, token: index, lease, renewed: index, waited });
@@ -132,19 +135,20 @@ impl LockState {
         debug_assert!(self.is_within_permits(), "L1: more leases than permits");
     }
 
-    /// Removes the queued requests that match `leaves`, called with the holder and the revision.
-    pub(super) fn remove_queued(&mut self, leaves: impl Fn(&LeaseHolder, u64) -> bool) {
+    /// Removes the queued requests for which `should_remove`, called with the holder and the
+    /// revision of the request, returns `true`.
+    pub(super) fn remove_queued(&mut self, should_remove: impl Fn(&LeaseHolder, u64) -> bool) {
         self.queue.retain_mut(|Waiter { holder, asked, .. }| {
-            asked.retain(|asked| !leaves(holder, *asked));
+            asked.retain(|revision| !should_remove(holder, *revision));
             !asked.is_empty()
         });
     }
 
-    fn has_room(&self) -> bool {
-        u32::try_from(self.leases.len()).is_ok_and(|held| held < self.permits)
+    fn has_free_permit(&self) -> bool {
+        u32::try_from(self.leases.len()).is_ok_and(|holders| holders < self.permits)
     }
 
     fn is_within_permits(&self) -> bool {
-        u32::try_from(self.leases.len()).is_ok_and(|held| held <= self.permits)
+        u32::try_from(self.leases.len()).is_ok_and(|holders| holders <= self.permits)
     }
 }

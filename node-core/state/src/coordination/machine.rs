@@ -43,17 +43,17 @@ impl Coordination {
         agent: Option<&Name>,
         command: CoordinationCommand,
     ) -> CoordinationResult {
-        let written = |value| VariableWrite { value, version: index, by: actor };
+        let new_write = |value| VariableWrite { value, version: index, by: actor };
         match command {
             CoordinationCommand::Acquire { lock, holder, permits, lease, wait } => {
                 self.leases.acquire(index, lock, holder, lease, permits, wait)
             }
             CoordinationCommand::Renew { lock, token } => {
-                self.leases.is_holder(actor, agent, &lock, token)?;
+                self.leases.check_holder(actor, agent, &lock, token)?;
                 self.leases.renew(index, &lock, token)
             }
             CoordinationCommand::Release { lock, token } => {
-                self.leases.is_holder(actor, agent, &lock, token)?;
+                self.leases.check_holder(actor, agent, &lock, token)?;
                 self.leases.release(index, &lock, token)
             }
             CoordinationCommand::Revoke { lock, token } => self.leases.release(index, &lock, token),
@@ -84,16 +84,16 @@ impl Coordination {
                 Ok(CoordinationResponse::Erased)
             }
             CoordinationCommand::Register { variable, value, terms } => {
-                self.variables.register(variable, written(value), terms)
+                self.variables.register(variable, new_write(value), terms)
             }
             CoordinationCommand::Write { variable, value, expected } => {
-                self.variables.write(variable, written(value), expected)
+                self.variables.write(variable, new_write(value), expected)
             }
             CoordinationCommand::Erase { variable, expected } => {
                 self.variables.erase(&variable, actor, expected)
             }
             CoordinationCommand::Decide { question, value } => {
-                self.variables.decide(question, written(value))
+                self.variables.decide(question, new_write(value))
             }
             CoordinationCommand::Reopen { question } => Ok(self.variables.reopen(&question)),
             CoordinationCommand::Fenced { lock, token, command } => {
@@ -107,7 +107,7 @@ impl Coordination {
     }
 
     /// Returns all held locks, with their leases and queues.
-    pub fn places(&self) -> impl Iterator<Item = (&LockKey, &LockState)> {
+    pub fn locks(&self) -> impl Iterator<Item = (&LockKey, &LockState)> {
         self.leases.iter()
     }
 
@@ -135,11 +135,11 @@ impl Coordination {
 
     /// Returns all waiters, in queues and at barriers, with the revision of their request.
     pub fn waiting(&self) -> impl Iterator<Item = (&LeaseHolder, u64)> {
-        let lines = self.leases.iter().flat_map(|(_, lock_state)| &lock_state.queue);
-        let there = self.barriers.iter().flat_map(|(_, barrier)| &barrier.arrived);
-        lines
-            .flat_map(|waiter| waiter.asked.iter().map(|asked| (&waiter.holder, *asked)))
-            .chain(there.map(|(party, since)| (party, *since)))
+        let waiters = self.leases.iter().flat_map(|(_, lock_state)| &lock_state.queue);
+        let arrivals = self.barriers.iter().flat_map(|(_, barrier)| &barrier.arrived);
+        waiters
+            .flat_map(|waiter| waiter.asked.iter().map(|revision| (&waiter.holder, *revision)))
+            .chain(arrivals.map(|(party, since)| (party, *since)))
     }
 
     /// Returns all counters.
@@ -148,7 +148,7 @@ impl Coordination {
     }
 
     /// Returns a counter, if it exists.
-    pub(super) fn known_counter(&self, counter: &Name) -> Option<&Counter> {
+    pub(super) fn existing_counter(&self, counter: &Name) -> Option<&Counter> {
         self.counters.get(counter)
     }
 
@@ -185,15 +185,15 @@ impl Coordination {
             return Err(CoordinationError::Overflow { counter });
         };
         if !self.counters.contains_key(&counter) {
-            room(self.counters.len())?;
+            check_capacity(self.counters.len())?;
         }
         self.counters.insert(counter, Counter { value, version: index });
         Ok(CoordinationResponse::Counted { value })
     }
 }
 
-/// Returns an error if a kind with `there` entries has reached its capacity.
-pub(super) fn room(there: usize) -> Result<(), CoordinationError> {
+/// Returns an error if a table with `len` entries cannot take another one.
+pub(super) fn check_capacity(len: usize) -> Result<(), CoordinationError> {
     let capacity = Coordination::CAPACITY;
-    if there < capacity { Ok(()) } else { Err(CoordinationError::Full { capacity }) }
+    if len < capacity { Ok(()) } else { Err(CoordinationError::Full { capacity }) }
 }

@@ -32,13 +32,15 @@ pub enum ValueRule {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct VariableTerms {
     pub rule: ValueRule,
-    /// Nodes whose users may write the variable; empty: all.
+    /// Nodes whose users may write the variable. An empty set admits all nodes.
     pub writers: BTreeSet<NodeId>,
 }
 
 impl ValueRule {
-    /// Maximum number of listed values, and of their bytes in total.
-    pub const ONE_OF: (usize, usize) = (100, 4_096);
+    /// Maximum number of values in a `OneOf` rule.
+    pub const MAX_VALUES: usize = 100;
+    /// Maximum total size of the values in a `OneOf` rule, in bytes.
+    pub const MAX_VALUES_BYTES: usize = 4_096;
 
     /// Returns `true` if `value` satisfies the rule.
     #[must_use]
@@ -61,9 +63,8 @@ impl ValueRule {
             Self::Text | Self::Boolean | Self::Json => true,
             Self::Integer { min, max } => min <= max,
             Self::OneOf { values } => {
-                let (most, bytes) = Self::ONE_OF;
-                (1..=most).contains(&values.len())
-                    && values.iter().map(String::len).sum::<usize>() <= bytes
+                (1..=Self::MAX_VALUES).contains(&values.len())
+                    && values.iter().map(String::len).sum::<usize>() <= Self::MAX_VALUES_BYTES
             }
         }
     }

@@ -35,10 +35,11 @@ impl MergeStrategy {
     /// Returns `true` if the strategy can merge `value`.
     #[must_use]
     pub fn supports(self, value: &str) -> bool {
-        self != Self::Union || elements(value).is_some()
+        self != Self::Union || parse_array(value).is_some()
     }
 
-    /// Merges values, the last written last; `None` if the conflict remains.
+    /// Merges concurrent values, which are ordered from oldest to newest. Returns `None` if the
+    /// strategy leaves the conflict unresolved.
     #[must_use]
     pub fn merge(self, values: &[&str]) -> Option<String> {
         if let [value] = values {
@@ -46,8 +47,12 @@ impl MergeStrategy {
         }
         match self {
             Self::LastWriteWins => values.last().copied().map(str::to_owned),
-            Self::Max => values.iter().max_by_key(|it| rank(it)).copied().map(str::to_owned),
-            Self::Min => values.iter().min_by_key(|it| rank(it)).copied().map(str::to_owned),
+            Self::Max => {
+                values.iter().max_by_key(|text| sort_key(text)).copied().map(str::to_owned)
+            }
+            Self::Min => {
+                values.iter().min_by_key(|text| sort_key(text)).copied().map(str::to_owned)
+            }
             Self::Union => Some(union(values)),
             Self::KeepAll | Self::Consensus => None,
         }
@@ -67,21 +72,23 @@ impl fmt::Display for MergeStrategy {
     }
 }
 
-/// Sort key: numbers before text, text by bytes. `1` and `01` are equal numbers but distinct texts.
-fn rank<'a>(value: &&'a str) -> (bool, Option<i128>, &'a str) {
+/// Returns the sort key of a value: integers come first, by size, then other text, by bytes. The
+/// text breaks ties between equal integers such as `1` and `01`.
+fn sort_key<'a>(value: &&'a str) -> (bool, Option<i128>, &'a str) {
     let number = value.parse().ok();
     (number.is_none(), number, value)
 }
 
-fn elements(value: &str) -> Option<Vec<serde_json::Value>> {
+/// Parses `value` as a JSON array.
+fn parse_array(value: &str) -> Option<Vec<serde_json::Value>> {
     serde_json::from_str(value).ok()
 }
 
-/// Returns the distinct elements of all arrays. A value that is no array, written under earlier
-/// terms, counts as an element.
+/// Returns the distinct elements of all arrays. A value that is not an array counts as one element;
+/// such a value may date from before the variable had this strategy.
 fn union(values: &[&str]) -> String {
-    let own = |value: &&str| elements(value).unwrap_or_else(|| vec![(*value).into()]);
-    let found: BTreeMap<String, serde_json::Value> =
-        values.iter().flat_map(own).map(|element| (element.to_string(), element)).collect();
-    serde_json::Value::Array(found.into_values().collect()).to_string()
+    let elements_of = |value: &&str| parse_array(value).unwrap_or_else(|| vec![(*value).into()]);
+    let by_text: BTreeMap<String, serde_json::Value> =
+        values.iter().flat_map(elements_of).map(|element| (element.to_string(), element)).collect();
+    serde_json::Value::Array(by_text.into_values().collect()).to_string()
 }

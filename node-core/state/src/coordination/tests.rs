@@ -1,4 +1,4 @@
-//! The rules of the primitives, entry by entry.
+//! Tests of the coordination primitives, which apply one log entry at a time.
 
 mod barriers;
 mod locks;
@@ -20,7 +20,7 @@ use super::{
 const LEASE: Duration = Duration::from_secs(10);
 const NODE: NodeId = NodeId([1; 32]);
 
-/// The state after a log, and the index of its last entry.
+/// Coordination state under test, and the index of the last applied entry.
 #[derive(Default)]
 struct Log {
     state: Coordination,
@@ -33,21 +33,31 @@ impl Log {
         self.state.apply(self.index, NODE, None, command)
     }
 
-    fn as_node(&mut self, node: NodeId, command: CoordinationCommand) -> CoordinationResult {
+    fn execute_as_node(
+        &mut self,
+        node: NodeId,
+        command: CoordinationCommand,
+    ) -> CoordinationResult {
         self.index += 1;
         self.state.apply(self.index, node, None, command)
     }
 
-    fn as_agent(&mut self, agent: &str, command: CoordinationCommand) -> CoordinationResult {
+    fn execute_as_agent(
+        &mut self,
+        agent: &str,
+        command: CoordinationCommand,
+    ) -> CoordinationResult {
         self.index += 1;
         self.state.apply(self.index, NODE, Some(&name(agent)), command)
     }
 
-    fn hold(&self) -> &Lease {
+    /// Returns the first lease of the default lock.
+    fn first_lease(&self) -> &Lease {
         &self.state.lock_state(&lock()).unwrap().leases[0]
     }
 
-    fn generation(&mut self, command: CoordinationCommand) -> u64 {
+    /// Executes an arrival, and returns the generation of the barrier.
+    fn expect_generation(&mut self, command: CoordinationCommand) -> u64 {
         match self.execute(command) {
             Ok(CoordinationResponse::Arrived { generation, .. }) => generation,
             other => panic!("{other:?}"),
@@ -58,14 +68,16 @@ impl Log {
         self.state.barrier(&name("gate")).and_then(|barrier| barrier.outcome(generation))
     }
 
-    fn token(&mut self, command: CoordinationCommand) -> u64 {
+    /// Executes a command that must grant a lease, and returns the fencing token.
+    fn expect_token(&mut self, command: CoordinationCommand) -> u64 {
         match self.execute(command) {
             Ok(CoordinationResponse::Held { token }) => token,
             other => panic!("{other:?}"),
         }
     }
 
-    fn version(&mut self, command: CoordinationCommand) -> u64 {
+    /// Executes a write that must succeed, and returns the new version.
+    fn expect_version(&mut self, command: CoordinationCommand) -> u64 {
         match self.execute(command) {
             Ok(CoordinationResponse::Wrote { version }) => version,
             other => panic!("{other:?}"),
@@ -73,16 +85,16 @@ impl Log {
     }
 }
 
-fn acquire(who: &str, wait: bool) -> CoordinationCommand {
-    take(lock(), who, 1, wait)
+fn acquire(session: &str, wait: bool) -> CoordinationCommand {
+    acquire_permit(lock(), session, 1, wait)
 }
 
-fn take(lock: LockKey, who: &str, permits: u32, wait: bool) -> CoordinationCommand {
-    CoordinationCommand::Acquire { lock, holder: holder(who), permits, lease: LEASE, wait }
+fn acquire_permit(lock: LockKey, session: &str, permits: u32, wait: bool) -> CoordinationCommand {
+    CoordinationCommand::Acquire { lock, holder: holder(session), permits, lease: LEASE, wait }
 }
 
-fn arrive(who: &str, parties: u32) -> CoordinationCommand {
-    CoordinationCommand::Arrive { barrier: name("gate"), party: holder(who), parties }
+fn arrive(session: &str, parties: u32) -> CoordinationCommand {
+    CoordinationCommand::Arrive { barrier: name("gate"), party: holder(session), parties }
 }
 
 fn register(value: &str, rule: ValueRule, writers: &[NodeId]) -> CoordinationCommand {
@@ -98,8 +110,8 @@ fn write(value: &str, expected: Option<u64>) -> CoordinationCommand {
     CoordinationCommand::Write { variable: name("mode"), value: value.to_owned(), expected }
 }
 
-fn holder(who: &str) -> LeaseHolder {
-    LeaseHolder::session(NODE, name(who))
+fn holder(session: &str) -> LeaseHolder {
+    LeaseHolder::session(NODE, name(session))
 }
 
 fn name(text: &str) -> Name {

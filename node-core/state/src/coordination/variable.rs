@@ -42,13 +42,13 @@ impl Variable {
         Self { last, before: VecDeque::new(), terms, made, forgotten: 0 }
     }
 
-    pub(super) fn write(&mut self, written: VariableWrite) {
+    pub(super) fn write(&mut self, write: VariableWrite) {
         if self.before.len() == Self::HISTORY
             && let Some(oldest) = self.before.pop_front()
         {
             self.forgotten = oldest.version;
         }
-        self.before.push_back(std::mem::replace(&mut self.last, written));
+        self.before.push_back(std::mem::replace(&mut self.last, write));
     }
 
     /// Returns the writes after `version`, oldest first, and `true` if the list is complete: no
@@ -56,14 +56,15 @@ impl Variable {
     /// meanwhile.
     #[must_use]
     pub fn writes_since(&self, version: u64) -> (Vec<&VariableWrite>, bool) {
-        let all = self.before.iter().chain([&self.last]);
-        let later = all.filter(|written| written.version > version).collect();
-        (later, version >= self.forgotten && (version == 0 || version >= self.made))
+        let writes = self.before.iter().chain([&self.last]);
+        let newer_writes = writes.filter(|write| write.version > version).collect();
+        // Version 0 means that the caller has seen no write, so it cannot have missed a removal.
+        (newer_writes, version >= self.forgotten && (version == 0 || version >= self.made))
     }
 
     /// Returns the size of the current and previous values in bytes.
     #[must_use]
     pub fn bytes(&self) -> usize {
-        self.before.iter().chain([&self.last]).map(|written| written.value.len()).sum()
+        self.before.iter().chain([&self.last]).map(|write| write.value.len()).sum()
     }
 }

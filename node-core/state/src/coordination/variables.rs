@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::coordination::{
     Coordination, CoordinationError, CoordinationResponse, CoordinationResult, Variable,
-    VariableTerms, VariableWrite, machine::room,
+    VariableTerms, VariableWrite, machine::check_capacity,
 };
 
 /// All variables and settled questions.
@@ -31,33 +31,33 @@ impl Variables {
     pub(super) fn register(
         &mut self,
         name: Name,
-        written: VariableWrite,
+        write: VariableWrite,
         terms: VariableTerms,
     ) -> CoordinationResult {
         if !terms.are_valid() {
             return Err(CoordinationError::InvalidTerms);
         }
         self.check_version(&name, Some(0))?;
-        self.create(name, written, terms)
+        self.create(name, write, terms)
     }
 
     pub(super) fn write(
         &mut self,
         name: Name,
-        written: VariableWrite,
+        write: VariableWrite,
         expected: Option<u64>,
     ) -> CoordinationResult {
         self.check_version(&name, expected)?;
-        let Some(there) = self.variables.get(&name) else {
-            return self.create(name, written, VariableTerms::default());
+        let Some(variable) = self.variables.get(&name) else {
+            return self.create(name, write, VariableTerms::default());
         };
-        may_write(&name, &there.terms, &written)?;
-        self.space_for(&written)?;
-        let version = written.version;
-        if let Some(there) = self.variables.get_mut(&name) {
-            let before = there.bytes();
-            there.write(written);
-            self.bytes = self.bytes - before + there.bytes();
+        check_write(&name, &variable.terms, &write)?;
+        self.check_space(&write)?;
+        let version = write.version;
+        if let Some(variable) = self.variables.get_mut(&name) {
+            let old_bytes = variable.bytes();
+            variable.write(write);
+            self.bytes = self.bytes - old_bytes + variable.bytes();
         }
         Ok(CoordinationResponse::Wrote { version })
     }
@@ -69,30 +69,30 @@ impl Variables {
         expected: Option<u64>,
     ) -> CoordinationResult {
         self.check_version(name, expected)?;
-        if self.variables.get(name).is_some_and(|there| !there.terms.admits(by)) {
+        if self.variables.get(name).is_some_and(|variable| !variable.terms.admits(by)) {
             return Err(CoordinationError::NotWriter { variable: name.clone() });
         }
-        if let Some(gone) = self.variables.remove(name) {
-            self.bytes -= gone.bytes();
+        if let Some(variable) = self.variables.remove(name) {
+            self.bytes -= variable.bytes();
         }
         Ok(CoordinationResponse::Erased)
     }
 
-    pub(super) fn decide(&mut self, question: Name, proposed: VariableWrite) -> CoordinationResult {
-        if let Some(settled) = self.decisions.get(&question) {
-            return Ok(CoordinationResponse::Decided { version: settled.version, first: false });
+    pub(super) fn decide(&mut self, question: Name, proposal: VariableWrite) -> CoordinationResult {
+        if let Some(decision) = self.decisions.get(&question) {
+            return Ok(CoordinationResponse::Decided { version: decision.version, first: false });
         }
-        room(self.decisions.len())?;
-        self.space_for(&proposed)?;
-        let version = proposed.version;
-        self.bytes += proposed.value.len();
-        self.decisions.insert(question, proposed);
+        check_capacity(self.decisions.len())?;
+        self.check_space(&proposal)?;
+        let version = proposal.version;
+        self.bytes += proposal.value.len();
+        self.decisions.insert(question, proposal);
         Ok(CoordinationResponse::Decided { version, first: true })
     }
 
     pub(super) fn reopen(&mut self, question: &Name) -> CoordinationResponse {
-        if let Some(gone) = self.decisions.remove(question) {
-            self.bytes -= gone.value.len();
+        if let Some(decision) = self.decisions.remove(question) {
+            self.bytes -= decision.value.len();
         }
         CoordinationResponse::Erased
     }
@@ -100,15 +100,15 @@ impl Variables {
     fn create(
         &mut self,
         name: Name,
-        written: VariableWrite,
+        write: VariableWrite,
         terms: VariableTerms,
     ) -> CoordinationResult {
-        may_write(&name, &terms, &written)?;
-        room(self.variables.len())?;
-        self.space_for(&written)?;
-        let version = written.version;
-        self.bytes += written.value.len();
-        self.variables.insert(name, Variable::new(written, terms));
+        check_write(&name, &terms, &write)?;
+        check_capacity(self.variables.len())?;
+        self.check_space(&write)?;
+        let version = write.version;
+        self.bytes += write.value.len();
+        self.variables.insert(name, Variable::new(write, terms));
         Ok(CoordinationResponse::Wrote { version })
     }
 
@@ -117,7 +117,7 @@ impl Variables {
         variable: &Name,
         expected: Option<u64>,
     ) -> Result<(), CoordinationError> {
-        let version = self.variables.get(variable).map_or(0, |there| there.last.version);
+        let version = self.variables.get(variable).map_or(0, |entry| entry.last.version);
         if expected.is_none_or(|expected| expected == version) {
             Ok(())
         } else {
@@ -125,8 +125,8 @@ impl Variables {
         }
     }
 
-    fn space_for(&self, written: &VariableWrite) -> Result<(), CoordinationError> {
-        let bytes = written.value.len();
+    fn check_space(&self, write: &VariableWrite) -> Result<(), CoordinationError> {
+        let bytes = write.value.len();
         let capacity = Variable::MAX_LEN;
         if bytes > capacity {
             return Err(CoordinationError::TooLarge { bytes, capacity });
@@ -139,15 +139,15 @@ impl Variables {
     }
 }
 
-fn may_write(
+fn check_write(
     variable: &Name,
     terms: &VariableTerms,
-    written: &VariableWrite,
+    write: &VariableWrite,
 ) -> Result<(), CoordinationError> {
-    if !terms.admits(written.by) {
+    if !terms.admits(write.by) {
         return Err(CoordinationError::NotWriter { variable: variable.clone() });
     }
-    if !terms.rule.allows(&written.value) {
+    if !terms.rule.allows(&write.value) {
         return Err(CoordinationError::InvalidValue { variable: variable.clone() });
     }
     Ok(())

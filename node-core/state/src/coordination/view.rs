@@ -77,7 +77,7 @@ pub struct VariableView {
     pub terms: VariableTerms,
     /// Resolution of concurrent writes; `None` in scope `local`, which has none.
     pub strategy: Option<MergeStrategy>,
-    /// Concurrent writes behind the value, newest last; empty without a conflict.
+    /// Concurrent writes from which the value was merged, newest last; empty without a conflict.
     pub conflict: Vec<ConflictView>,
     /// Previous values, newest last, as far as they are kept.
     pub history: Vec<WrittenView>,
@@ -116,7 +116,7 @@ pub struct VariableRow {
     pub by: NodeId,
     /// Resolution of concurrent writes; `None` in scope `local`.
     pub strategy: Option<MergeStrategy>,
-    /// Number of concurrent writes behind the value; more than 1 is a conflict.
+    /// Number of concurrent writes from which the value was merged; more than 1 is a conflict.
     pub writes: u32,
 }
 
@@ -213,16 +213,16 @@ impl VariableView {
 impl WrittenView {
     /// Creates the view of a write.
     #[must_use]
-    pub fn new(written: &VariableWrite) -> Self {
-        Self { value: written.value.clone(), version: written.version, by: written.by }
+    pub fn new(write: &VariableWrite) -> Self {
+        Self { value: write.value.clone(), version: write.version, by: write.by }
     }
 }
 
 impl DecisionView {
     /// Creates the view of a settled question.
     #[must_use]
-    pub fn new(question: &Name, settled: &VariableWrite) -> Self {
-        let VariableWrite { value, version, by } = settled;
+    pub fn new(question: &Name, decision: &VariableWrite) -> Self {
+        let VariableWrite { value, version, by } = decision;
         Self { question: question.clone(), value: value.clone(), version: *version, by: *by }
     }
 }
@@ -230,9 +230,9 @@ impl DecisionView {
 impl VariableRow {
     /// Creates the list row of a variable from its view.
     #[must_use]
-    pub fn of(view: &VariableView) -> Self {
-        let beside = view.conflict.iter().map(|it| it.value.len()).sum();
-        let bytes = view.value.as_ref().map_or(beside, String::len);
+    pub fn from_view(view: &VariableView) -> Self {
+        let conflict_bytes = view.conflict.iter().map(|write| write.value.len()).sum();
+        let bytes = view.value.as_ref().map_or(conflict_bytes, String::len);
         Self {
             name: view.name.clone(),
             scope: view.scope,

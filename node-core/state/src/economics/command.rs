@@ -74,7 +74,7 @@ pub enum EconomicsResponse {
     Auction(auction::AuctionResponse),
 }
 
-/// Error of a command, equal on every node; nothing changed.
+/// Error of a command. Every node computes the same error, and the state is unchanged.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS, thiserror::Error)]
 #[serde(rename_all = "snake_case")]
 pub enum EconomicsError {

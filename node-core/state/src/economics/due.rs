@@ -6,18 +6,18 @@ use crate::economics::{Economics, EconomicsCommand, auction, ledger};
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct DueProposals {
     /// Proposals, each with the key that selects its steward.
-    pub acts: Vec<(String, EconomicsCommand)>,
+    pub proposals: Vec<(String, EconomicsCommand)>,
     /// Raft clock of the next deadline, in nanoseconds.
     pub next: Option<u64>,
 }
 
 impl Economics {
-    /// Returns the phases of auctions and the holds that have ended at `clock`. The search stops at
-    /// the first later deadline.
+    /// Returns the proposals that end the auction phases and holds whose deadline has passed at
+    /// `clock`.
     #[must_use]
     pub fn due(&self, clock: u64) -> DueProposals {
-        let (auctions, next_auction) = ended(self.auctions().schedule(), clock);
-        let (holds, next_hold) = ended(self.ledger().schedule(), clock);
+        let (auctions, next_auction) = expired_numbers(self.auctions().schedule(), clock);
+        let (holds, next_hold) = expired_numbers(self.ledger().schedule(), clock);
         let proceed = |number: u64| {
             let phase = self.auctions().get(number)?.phase;
             let command = auction::AuctionCommand::Proceed { auction: number, phase };
@@ -30,20 +30,22 @@ impl Economics {
         let commands =
             auctions.into_iter().filter_map(proceed).chain(holds.into_iter().map(expire));
         let next = next_auction.into_iter().chain(next_hold).min();
-        DueProposals { acts: commands.collect(), next }
+        DueProposals { proposals: commands.collect(), next }
     }
 }
 
-/// Returns the numbers whose deadline has passed at `clock`, and the next deadline. The search in
-/// `schedule`, deadlines with their numbers from the earliest on, stops there.
-pub(super) fn ended(
+/// Returns the numbers whose deadline has passed at `clock`, and the next deadline.
+///
+/// `schedule` yields pairs of deadline and number, earliest first, and is read only up to the first
+/// deadline after `clock`.
+pub(super) fn expired_numbers(
     schedule: impl Iterator<Item = (u64, u64)>,
     clock: u64,
 ) -> (Vec<u64>, Option<u64>) {
     let mut numbers = Vec::new();
-    for (at, number) in schedule {
-        if at > clock {
-            return (numbers, Some(at));
+    for (deadline, number) in schedule {
+        if deadline > clock {
+            return (numbers, Some(deadline));
         }
         numbers.push(number);
     }

@@ -1,4 +1,4 @@
-//! Accounts and auctions, by single commands and by seeds against a model.
+//! Tests of accounts and auctions: single commands, and random runs against a model.
 #![expect(clippy::arithmetic_side_effects, reason = "a test that overflows fails")]
 
 mod auctions;
@@ -23,7 +23,7 @@ use super::{
         self, AuctionOffer, AuctionOutcome, AuctionPhase, AuctionQualification, AuctionTerms,
         OfferTaken,
     },
-    ledger as books,
+    ledger::{CreditHold, CreditHoldEnd, LedgerCommand, LedgerError, LedgerResponse},
 };
 
 const ADA: NodeId = NodeId([1; 32]);
@@ -34,25 +34,25 @@ const SECOND: u64 = 1_000_000_000;
 /// Regression: every node scanned all open auctions and holds after each change.
 #[test]
 fn search_for_ended_deadlines_stops_at_the_first_later_one() {
-    let mut read = 0;
-    let schedule = (1..=10_000).map(|at| (at, at + 7)).inspect(|_| read += 1);
+    let mut entries_read = 0;
+    let schedule = (1..=10_000).map(|at| (at, at + 7)).inspect(|_| entries_read += 1);
 
-    let found = super::due::ended(schedule, 3);
+    let result = super::due::expired_numbers(schedule, 3);
 
-    assert_eq!((found, read), ((vec![8, 9, 10], Some(4)), 4));
+    assert_eq!((result, entries_read), ((vec![8, 9, 10], Some(4)), 4));
 }
 
-/// State after some commands. The ledger is audited after each.
+/// State under test. The ledger is audited after each command.
 #[derive(Default)]
 struct Log {
-    value: Economics,
+    state: Economics,
     number: u64,
     clock: u64,
     events: Vec<EventKind>,
 }
 
 impl Log {
-    /// Each owner has a thousand credits.
+    /// Creates a state in which each of the three owners has a thousand credits.
     fn funded() -> Self {
         let mut log = Self::default();
         for node in [ADA, BEN, CAL] {
@@ -61,7 +61,7 @@ impl Log {
         log
     }
 
-    fn apply_command(&mut self, by: NodeId) -> ProposalOrigin {
+    fn next_origin(&mut self, by: NodeId) -> ProposalOrigin {
         self.number += 1;
         ProposalOrigin { number: self.number, by, at: Wall(self.number), clock: self.clock }
     }
@@ -71,59 +71,62 @@ impl Log {
         by: NodeId,
         command: impl Into<EconomicsCommand>,
     ) -> super::EconomicsResult {
-        let origin = self.apply_command(by);
-        let before = self.value.clone();
-        let done = self.value.apply(&origin, command.into(), &mut self.events);
-        assert!(done.is_ok() || self.value == before, "a refused act changes nothing");
-        assert_eq!(self.value.ledger().audit().faults, [], "after {done:?}");
+        let origin = self.next_origin(by);
+        let before = self.state.clone();
+        let result = self.state.apply(&origin, command.into(), &mut self.events);
+        assert!(result.is_ok() || self.state == before, "a refused act changes nothing");
+        assert_eq!(self.state.ledger().audit().faults, [], "after {result:?}");
         self.check_schedule();
-        done
+        result
     }
 
     /// Checks that the deadline indexes equal a full scan of auctions and holds.
     fn check_schedule(&self) {
-        let auctions = self.value.auctions();
-        let ledger = self.value.ledger();
-        let end = |(_, hold): (u64, &books::CreditHold)| {
-            if let books::CreditHoldEnd::At { clock, .. } = hold.end { Some(clock) } else { None }
+        let auctions = self.state.auctions();
+        let ledger = self.state.ledger();
+        let deadline_of = |(_, hold): (u64, &CreditHold)| {
+            if let CreditHoldEnd::At { clock, .. } = hold.end { Some(clock) } else { None }
         };
-        let ends = ledger.holds().filter_map(end);
-        let times: Vec<u64> = auctions.open().map(|(_, it)| it.due()).chain(ends).collect();
-        let due = self.value.due(self.clock);
-        assert_eq!(due.acts.len(), times.iter().filter(|at| **at <= self.clock).count());
-        assert_eq!(due.next, times.iter().copied().filter(|at| *at > self.clock).min());
-        let asks =
-            auctions.open().filter(|(_, it)| it.solicits || it.phase == AuctionPhase::Revealing);
-        let asks: Vec<_> = asks.map(|(number, it)| (number, it.phase)).collect();
-        assert!(auctions.soliciting().iter().copied().eq(asks));
+        let hold_deadlines = ledger.holds().filter_map(deadline_of);
+        let deadlines: Vec<u64> =
+            auctions.open().map(|(_, auction)| auction.due()).chain(hold_deadlines).collect();
+        let due = self.state.due(self.clock);
+        assert_eq!(due.proposals.len(), deadlines.iter().filter(|at| **at <= self.clock).count());
+        assert_eq!(due.next, deadlines.iter().copied().filter(|at| *at > self.clock).min());
+        let soliciting = auctions
+            .open()
+            .filter(|(_, auction)| auction.solicits || auction.phase == AuctionPhase::Revealing);
+        let soliciting: Vec<_> =
+            soliciting.map(|(number, auction)| (number, auction.phase)).collect();
+        assert!(auctions.soliciting().iter().copied().eq(soliciting));
     }
 
-    fn books(
+    fn apply_ledger(
         &mut self,
         by: NodeId,
-        command: books::LedgerCommand,
-    ) -> Result<books::LedgerResponse, books::LedgerError> {
+        command: LedgerCommand,
+    ) -> Result<LedgerResponse, LedgerError> {
         match self.apply(by, command) {
-            Ok(super::EconomicsResponse::Ledger(done)) => Ok(done),
-            Err(EconomicsError::Ledger(refused)) => Err(refused),
+            Ok(super::EconomicsResponse::Ledger(response)) => Ok(response),
+            Err(EconomicsError::Ledger(error)) => Err(error),
             other => panic!("{other:?}"),
         }
     }
 
-    fn auction(
+    fn apply_auction(
         &mut self,
         by: NodeId,
         command: auction::AuctionCommand,
     ) -> Result<auction::AuctionResponse, auction::AuctionError> {
         match self.apply(by, command) {
-            Ok(super::EconomicsResponse::Auction(done)) => Ok(done),
-            Err(EconomicsError::Auction(refused)) => Err(refused),
+            Ok(super::EconomicsResponse::Auction(response)) => Ok(response),
+            Err(EconomicsError::Auction(error)) => Err(error),
             other => panic!("{other:?}"),
         }
     }
 
     fn issue(&mut self, to: Account, amount: u64) {
-        self.books(ADA, books::LedgerCommand::Issue { to, amount: credits(amount) }).unwrap();
+        self.apply_ledger(ADA, LedgerCommand::Issue { to, amount: credits(amount) }).unwrap();
     }
 
     fn open(&mut self, kind: &str, options: &[(&str, u64)]) -> u64 {
@@ -132,7 +135,7 @@ impl Log {
 
     fn create(&mut self, by: NodeId, terms: AuctionTerms) -> Result<u64, auction::AuctionError> {
         let command = auction::AuctionCommand::Create { seller: Party::Owner, terms };
-        let auction::AuctionResponse::Opened { auction } = self.auction(by, command)? else {
+        let auction::AuctionResponse::Opened { auction } = self.apply_auction(by, command)? else {
             panic!("it opens");
         };
         Ok(auction)
@@ -155,7 +158,8 @@ impl Log {
         offer: AuctionOffer,
     ) -> Result<OfferTaken, auction::AuctionError> {
         let command = auction::AuctionCommand::Offer { auction, offers: vec![(party, offer)] };
-        let auction::AuctionResponse::Offered(mut results) = self.auction(by, command)? else {
+        let auction::AuctionResponse::Offered(mut results) = self.apply_auction(by, command)?
+        else {
             panic!("an offer is answered as one");
         };
         results.pop().unwrap()
@@ -176,23 +180,25 @@ impl Log {
         phase: AuctionPhase,
     ) -> Result<AuctionPhase, auction::AuctionError> {
         let command = auction::AuctionCommand::Proceed { auction, phase };
-        let auction::AuctionResponse::Proceeded { phase } = self.auction(CAL, command)? else {
+        let auction::AuctionResponse::Proceeded { phase } = self.apply_auction(CAL, command)?
+        else {
             panic!("it goes on");
         };
         Ok(phase)
     }
 
-    /// Advances the clock to the end of the auction's phase.
-    fn pass(&mut self, auction: u64) -> AuctionPhase {
-        let it = self.value.auctions().get(auction).unwrap();
-        let due = it.due();
-        let phase = it.phase;
+    /// Advances the clock to the end of the auction's phase, ends the phase, and returns the next
+    /// one.
+    fn finish_phase(&mut self, auction: u64) -> AuctionPhase {
+        let state = self.state.auctions().get(auction).unwrap();
+        let due = state.due();
+        let phase = state.phase;
         self.clock = self.clock.max(due);
         self.proceed(auction, phase).unwrap()
     }
 
     fn outcome(&self, auction: u64) -> AuctionOutcome {
-        self.value.auctions().get(auction).unwrap().outcome.clone().unwrap()
+        self.state.auctions().get(auction).unwrap().outcome.clone().unwrap()
     }
 
     /// Returns the winner, the bid, and the price.
@@ -202,10 +208,10 @@ impl Log {
     }
 
     fn balance(&self, account: &Account) -> i64 {
-        self.value.ledger().balance(account)
+        self.state.ledger().balance(account)
     }
 
-    fn owner(&self, node: NodeId) -> i64 {
+    fn owner_balance(&self, node: NodeId) -> i64 {
         self.balance(&Account::Owner(node))
     }
 }
@@ -215,7 +221,7 @@ fn terms(kind: &str, options: &[(&str, u64)]) -> AuctionTerms {
         kind: kind.to_owned(),
         lot: "an hour of a GPU".to_owned(),
         duration: Duration::from_secs(10),
-        options: options.iter().map(|(name, some)| ((*name).to_owned(), *some)).collect(),
+        options: options.iter().map(|(name, value)| ((*name).to_owned(), *value)).collect(),
         qualification: AuctionQualification::default(),
         solicits: false,
     }

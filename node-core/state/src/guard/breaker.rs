@@ -29,7 +29,7 @@ pub struct BreakerRule {
 pub struct Breaker {
     me: NodeId,
     state: State,
-    tally: CallWindow,
+    window: CallWindow,
     /// Number of the half-open trial, which identifies its probes.
     trial: u64,
 }
@@ -39,9 +39,11 @@ enum State {
     Closed,
     Open(OpenPeriod),
     /// Half-open: probes decide the next state.
-    Half {
+    HalfOpen {
         opened: OpenPeriod,
+        /// Number of probes in flight.
         probing: u32,
+        /// Number of successful probes.
         passed: u32,
     },
 }
@@ -49,7 +51,7 @@ enum State {
 /// Origin and duration of an open state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct OpenPeriod {
-    /// Node with the failed calls.
+    /// Node whose failed calls opened the breaker.
     pub by: NodeId,
     pub since: Instant,
     /// Time of the first probe.
@@ -71,7 +73,7 @@ pub enum BreakerState {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CallPass {
     /// Regular call.
-    Plain,
+    Regular,
     /// Probe of a half-open breaker.
     Probe { trial: u64 },
 }
@@ -84,7 +86,7 @@ pub enum CallResult {
     /// The agent failed.
     Failed,
     /// No evidence about the agent: the call did not arrive, or was abandoned.
-    Nothing,
+    Inconclusive,
 }
 
 /// State change of a breaker. Nodes publish state changes, so a failure need not be detected by
@@ -116,7 +118,7 @@ impl Breaker {
     /// Creates a closed breaker for the node `me`.
     #[must_use]
     pub fn new(me: NodeId) -> Self {
-        Self { me, state: State::Closed, tally: CallWindow::default(), trial: 0 }
+        Self { me, state: State::Closed, window: CallWindow::default(), trial: 0 }
     }
 
     /// Admits or refuses a call, and returns the state change, if any.
@@ -133,16 +135,16 @@ impl Breaker {
             self.state = State::Closed;
         }
         match &mut self.state {
-            State::Closed => Ok((CallPass::Plain, None)),
+            State::Closed => Ok((CallPass::Regular, None)),
             State::Open(opened) if now < opened.until => Err(*opened),
             State::Open(opened) => {
                 let opened = *opened;
                 self.trial += 1;
-                self.state = State::Half { opened, probing: 1, passed: 0 };
-                let turn = BreakerChange::Probing { lasts_ms: millis(rule.recovery) };
-                Ok((CallPass::Probe { trial: self.trial }, Some(turn)))
+                self.state = State::HalfOpen { opened, probing: 1, passed: 0 };
+                let change = BreakerChange::Probing { lasts_ms: millis(rule.recovery) };
+                Ok((CallPass::Probe { trial: self.trial }, Some(change)))
             }
-            State::Half { opened, probing, .. } => {
+            State::HalfOpen { opened, probing, .. } => {
                 if *probing >= rule.probes {
                     return Err(*opened);
                 }
@@ -159,8 +161,10 @@ impl Breaker {
     /// [`OpenPeriod`] if the breaker is open.
     pub fn recheck(&self, pass: CallPass) -> Result<(), OpenPeriod> {
         match (self.state, pass) {
-            (State::Open(opened) | State::Half { opened, .. }, CallPass::Plain) => Err(opened),
-            (State::Closed | State::Open(_) | State::Half { .. }, _) => Ok(()),
+            (State::Open(opened) | State::HalfOpen { opened, .. }, CallPass::Regular) => {
+                Err(opened)
+            }
+            (State::Closed | State::Open(_) | State::HalfOpen { .. }, _) => Ok(()),
         }
     }
 
@@ -169,11 +173,12 @@ impl Breaker {
         &mut self,
         now: Instant,
         rule: &BreakerRule,
-        (pass, result): (CallPass, CallResult),
+        pass: CallPass,
+        result: CallResult,
     ) -> Option<BreakerChange> {
         match (self.state, pass) {
-            (State::Closed, CallPass::Plain) => self.settle_plain(now, rule, result),
-            (State::Half { opened, probing, passed }, CallPass::Probe { trial })
+            (State::Closed, CallPass::Regular) => self.record_regular_call(now, rule, result),
+            (State::HalfOpen { opened, probing, passed }, CallPass::Probe { trial })
                 if trial == self.trial =>
             {
                 let probing = probing.saturating_sub(1);
@@ -184,36 +189,39 @@ impl Breaker {
                         return Some(BreakerChange::Closed);
                     }
                     CallResult::Succeeded => {
-                        self.state = State::Half { opened, probing, passed: passed + 1 };
+                        self.state = State::HalfOpen { opened, probing, passed: passed + 1 };
                     }
-                    CallResult::Nothing => self.state = State::Half { opened, probing, passed },
+                    CallResult::Inconclusive => {
+                        self.state = State::HalfOpen { opened, probing, passed }
+                    }
                 }
                 None
             }
             // Calls admitted before the last state change are no new evidence.
-            (State::Closed | State::Open(_) | State::Half { .. }, _) => None,
+            (State::Closed | State::Open(_) | State::HalfOpen { .. }, _) => None,
         }
     }
 
-    fn settle_plain(
+    /// Counts the result of a regular call, and opens the breaker if both thresholds are reached.
+    fn record_regular_call(
         &mut self,
         now: Instant,
         rule: &BreakerRule,
         result: CallResult,
     ) -> Option<BreakerChange> {
-        if rule.failures == 0 || result == CallResult::Nothing {
+        if rule.failures == 0 || result == CallResult::Inconclusive {
             return None;
         }
         let failed = result == CallResult::Failed;
-        self.tally.add(now, rule.window, failed);
+        self.window.add(now, rule.window, failed);
         if !failed {
             return None;
         }
-        let (passed, failed) = self.tally.count(now);
-        let all = u64::from(passed) + u64::from(failed);
-        let many = failed >= rule.failures
-            && u64::from(failed) * 100 >= all.saturating_mul(u64::from(rule.percent));
-        many.then(|| self.open(now, rule))
+        let (passed, failed) = self.window.count(now);
+        let total = u64::from(passed) + u64::from(failed);
+        let should_open = failed >= rule.failures
+            && u64::from(failed) * 100 >= total.saturating_mul(u64::from(rule.percent));
+        should_open.then(|| self.open(now, rule))
     }
 
     /// Applies a state change from another node.
@@ -221,29 +229,30 @@ impl Breaker {
         &mut self,
         now: Instant,
         rule: &BreakerRule,
-        heard: RemoteBreakerChange,
+        remote_change: RemoteBreakerChange,
     ) {
         if rule.failures == 0 {
             return;
         }
-        let RemoteBreakerChange { from: by, turn } = heard;
-        let lasts = |ms: u32| Duration::from_millis(ms.into()).min(MAX_RECOVERY);
+        let RemoteBreakerChange { from: by, turn } = remote_change;
+        let recovery_time = |ms: u32| Duration::from_millis(ms.into()).min(MAX_RECOVERY);
         match (turn, self.state) {
             (BreakerChange::Closed, _) => self.close(),
-            (BreakerChange::Opened { lasts_ms }, State::Closed | State::Half { .. }) => {
-                // The node that opened the breaker probes first.
-                let until = now + lasts(lasts_ms).mul_f64(REMOTE_RECOVERY_FACTOR);
+            (BreakerChange::Opened { lasts_ms }, State::Closed | State::HalfOpen { .. }) => {
+                // Wait longer than the node that opened the breaker, so that it probes first.
+                let until = now + recovery_time(lasts_ms).mul_f64(REMOTE_RECOVERY_FACTOR);
                 self.state = State::Open(OpenPeriod { by, since: now, until });
             }
             (
                 BreakerChange::Opened { lasts_ms } | BreakerChange::Probing { lasts_ms },
                 State::Open(OpenPeriod { since, until, .. }),
             ) => {
-                let until = until.max(now + lasts(lasts_ms).mul_f64(REMOTE_RECOVERY_FACTOR));
+                let until =
+                    until.max(now + recovery_time(lasts_ms).mul_f64(REMOTE_RECOVERY_FACTOR));
                 self.state = State::Open(OpenPeriod { by, since, until });
             }
             // Two nodes may probe concurrently before either receives the other's message.
-            (BreakerChange::Probing { .. }, State::Closed | State::Half { .. }) => {}
+            (BreakerChange::Probing { .. }, State::Closed | State::HalfOpen { .. }) => {}
         }
     }
 
@@ -258,7 +267,7 @@ impl Breaker {
         match self.state {
             State::Closed => BreakerState::Closed,
             State::Open(opened) if now < opened.until => BreakerState::Open(opened),
-            State::Open(opened) | State::Half { opened, .. } => BreakerState::HalfOpen(opened),
+            State::Open(opened) | State::HalfOpen { opened, .. } => BreakerState::HalfOpen(opened),
         }
     }
 
@@ -266,15 +275,17 @@ impl Breaker {
     #[must_use]
     pub fn is_idle(&self, now: Instant) -> bool {
         match self.state {
-            State::Closed => self.tally.count(now) == (0, 0),
-            State::Open(opened) | State::Half { opened, .. } => now > opened.until + MAX_RECOVERY,
+            State::Closed => self.window.count(now) == (0, 0),
+            State::Open(opened) | State::HalfOpen { opened, .. } => {
+                now > opened.until + MAX_RECOVERY
+            }
         }
     }
 
     /// Returns the successful and failed calls in the window that ends at `now`.
     #[must_use]
     pub fn counts(&self, now: Instant) -> (u32, u32) {
-        self.tally.count(now)
+        self.window.count(now)
     }
 
     fn open(&mut self, now: Instant, rule: &BreakerRule) -> BreakerChange {
@@ -285,7 +296,8 @@ impl Breaker {
     }
 }
 
-/// Factor on the recovery time at other nodes: the node with the failed calls probes first.
+/// Factor by which other nodes extend the recovery time, so that the node that opened the breaker
+/// probes first.
 const REMOTE_RECOVERY_FACTOR: f64 = 1.5;
 
 /// Maximum time for which another node can keep this breaker open.

@@ -54,12 +54,12 @@ impl Quota {
 impl Bucket {
     /// Takes up to `want` tokens, and returns the number taken.
     pub fn take(&mut self, now: u64, quota: &Quota, want: u32) -> u32 {
-        let taken = want.min(self.available(now, quota));
-        if taken > 0 {
-            let cost = quota.interval().saturating_mul(taken.into());
+        let count = want.min(self.available(now, quota));
+        if count > 0 {
+            let cost = quota.interval().saturating_mul(count.into());
             self.full_at = self.full_at.max(now).saturating_add(cost);
         }
-        taken
+        count
     }
 
     /// Returns unused tokens to the bucket.
@@ -70,16 +70,17 @@ impl Bucket {
     /// Returns the number of available tokens.
     #[must_use]
     pub fn available(&self, now: u64, quota: &Quota) -> u32 {
-        let depth = quota.interval().saturating_mul(quota.burst.into());
-        let room = now.saturating_add(depth).saturating_sub(self.full_at.max(now));
-        u32::try_from(room / quota.interval()).unwrap_or(u32::MAX).min(quota.burst)
+        let burst_nanos = quota.interval().saturating_mul(quota.burst.into());
+        let available_nanos = now.saturating_add(burst_nanos).saturating_sub(self.full_at.max(now));
+        u32::try_from(available_nanos / quota.interval()).unwrap_or(u32::MAX).min(quota.burst)
     }
 
     /// Returns the time until the next token; zero if one is available.
     #[must_use]
     pub fn next(&self, now: u64, quota: &Quota) -> Duration {
-        let depth = quota.interval().saturating_mul(u64::from(quota.burst.max(1)) - 1);
-        Duration::from_nanos(self.full_at.saturating_sub(now.saturating_add(depth)))
+        // One token is available while `full_at` is at most `burst - 1` intervals ahead.
+        let tolerance = quota.interval().saturating_mul(u64::from(quota.burst.max(1)) - 1);
+        Duration::from_nanos(self.full_at.saturating_sub(now.saturating_add(tolerance)))
     }
 
     /// Returns the time until the bucket is full.

@@ -13,12 +13,12 @@ pub struct BulkheadRule {
     pub wait: Duration,
 }
 
-/// Running and queued calls of one agent. `W` notifies a queued call.
+/// Running and queued calls of one agent. `W` is the handle by which the owner wakes a queued call.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Bulkhead<W> {
     running: u32,
-    line: VecDeque<(QueueTicket, W)>,
-    next: u64,
+    queue: VecDeque<(QueueTicket, W)>,
+    next_ticket: u64,
 }
 
 /// Position in the queue.
@@ -43,12 +43,12 @@ pub struct BulkheadFull {
 
 impl<W> Default for Bulkhead<W> {
     fn default() -> Self {
-        Self { running: 0, line: VecDeque::new(), next: 0 }
+        Self { running: 0, queue: VecDeque::new(), next_ticket: 0 }
     }
 }
 
 impl<W> Bulkhead<W> {
-    /// Admits or queues a call; `waiter` creates the notifier of a queued call.
+    /// Admits or queues a call. `waiter` creates the handle that wakes a queued call.
     ///
     /// # Errors
     ///
@@ -66,17 +66,17 @@ impl<W> Bulkhead<W> {
         if queued >= rule.queue {
             return Err(BulkheadFull { running, queued });
         }
-        let ticket = QueueTicket(self.next);
-        self.next += 1;
+        let ticket = QueueTicket(self.next_ticket);
+        self.next_ticket += 1;
         debug_assert!(
-            self.line.back().is_none_or(|(last, _)| last.0 < ticket.0),
+            self.queue.back().is_none_or(|(last, _)| last.0 < ticket.0),
             "Q4: the queue is out of order"
         );
-        self.line.push_back((ticket, waiter()));
+        self.queue.push_back((ticket, waiter()));
         Ok(BulkheadEntry::Waits(ticket))
     }
 
-    /// Ends a running call. [`Self::advance`] returns its successor.
+    /// Ends a running call. The caller then starts the next queued call with [`Self::advance`].
     pub fn leave(&mut self) {
         self.running = self.running.saturating_sub(1);
     }
@@ -86,21 +86,21 @@ impl<W> Bulkhead<W> {
         if self.running >= rule.concurrency {
             return None;
         }
-        let (_, waiter) = self.line.pop_front()?;
+        let (_, waiter) = self.queue.pop_front()?;
         self.running += 1;
         Some(waiter)
     }
 
     /// Removes a call from the queue. Returns `false` if the call has already started.
     pub fn cancel(&mut self, ticket: QueueTicket) -> bool {
-        let before = self.line.len();
-        self.line.retain(|(waiting, _)| *waiting != ticket);
-        self.line.len() < before
+        let old_len = self.queue.len();
+        self.queue.retain(|(queued_ticket, _)| *queued_ticket != ticket);
+        self.queue.len() < old_len
     }
 
     /// Returns the numbers of running and queued calls.
     #[must_use]
     pub fn counts(&self) -> (u32, u32) {
-        (self.running, u32::try_from(self.line.len()).unwrap_or(u32::MAX))
+        (self.running, u32::try_from(self.queue.len()).unwrap_or(u32::MAX))
     }
 }

@@ -9,7 +9,7 @@ use ts_rs::TS;
 #[serde(tag = "guard", rename_all = "snake_case")]
 pub enum GuardError {
     /// The rate limit is exceeded: retry after `retry_ms`.
-    #[error("{}", limited(actor, operation, *retry_ms, *shortage))]
+    #[error("{}", rate_limit_message(actor, operation, *retry_ms, *shortage))]
     Rate {
         actor: String,
         /// Operations that the rule covers.
@@ -22,7 +22,7 @@ pub enum GuardError {
     #[error("the circuit breaker of {name} is open: the next attempt is in {retry_ms} ms")]
     Breaker {
         name: Name,
-        /// Node with the failed calls.
+        /// Node whose failed calls opened the breaker.
         by: NodeId,
         /// Time since the opening, in milliseconds.
         elapsed_ms: u64,
@@ -67,7 +67,7 @@ pub struct RateLimited {
     pub shortage: Shortage,
 }
 
-fn limited(actor: &str, operation: &str, retry_ms: u64, shortage: Shortage) -> String {
+fn rate_limit_message(actor: &str, operation: &str, retry_ms: u64, shortage: Shortage) -> String {
     match shortage {
         Shortage::Rate => {
             format!("the rate limit of {operation} is reached for {actor}; retry in {retry_ms} ms")

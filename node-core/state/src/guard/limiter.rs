@@ -31,11 +31,11 @@ struct GrantedTokens {
     count: u32,
     expires: Instant,
     /// Earliest time of the next request, after the cluster rate was used up.
-    dry_until: Instant,
+    exhausted_until: Instant,
     /// End of the period in which this node's own share applies, for lack of a majority.
-    alone_until: Instant,
+    no_majority_until: Instant,
     /// Start and size of the pending request.
-    drawing: Option<(Instant, u32)>,
+    pending_request: Option<(Instant, u32)>,
     /// Number of calls that wait for the pending request.
     waiting: u32,
     /// Calls admitted since the last request.
@@ -49,15 +49,17 @@ pub enum TokenDecision {
     Passed,
     /// Refused.
     Limited(RateLimited),
-    /// The caller must request a portion, report the result to [`Limiter::on_grant`], and retry.
+    /// The caller must request a batch of tokens from the Raft group, report the result to
+    /// [`Limiter::on_grant`], and retry.
     Draw(TokenDraw),
     /// Another caller's request is pending: retry after its completion.
     Wait,
 }
 
-/// Request for a portion.
+/// Request for a batch of tokens of a cluster rate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TokenDraw {
+    /// Number of tokens requested.
     pub want: u32,
 }
 
@@ -65,7 +67,7 @@ pub struct TokenDraw {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct CallerCounters {
     /// Calls that this node can admit at once.
-    pub left: u32,
+    pub remaining: u32,
     /// Time until the next token.
     pub next: Duration,
     /// Time until the full burst is available, for a node rate.
@@ -75,18 +77,18 @@ pub struct CallerCounters {
     /// Calls refused since the node started.
     pub refused: u64,
     /// `true` while no majority is reachable.
-    pub alone: bool,
+    pub no_majority: bool,
 }
 
 impl Limiter {
-    /// Lifetime of a portion of a cluster rate.
+    /// Time for which granted tokens of a cluster rate stay valid.
     pub const TOKEN_GRANT_TTL: Duration = Duration::from_secs(1);
     /// Minimum interval between requests for an exhausted rate; tokens refilled in between are
     /// granted together.
     const QUOTA_REQUEST_INTERVAL: Duration = Duration::from_millis(50);
     /// Pause before the next request after a failure to reach a majority.
     const NO_MAJORITY_RETRY: Duration = Duration::from_millis(500);
-    /// Timeout of a request without a reported result.
+    /// Time after which a request without a reported result is given up.
     const QUOTA_REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
     /// Maximum number of tracked pairs of rule and caller.
     pub const CAPACITY: usize = 10_000;
@@ -99,21 +101,21 @@ impl Limiter {
         actor: Option<&Name>,
         parties: u32,
     ) -> TokenDecision {
-        if !self.has_room(now, rule, actor) {
+        if !self.can_track(now, rule, actor) {
             let retry = Self::TOKEN_GRANT_TTL;
             return TokenDecision::Limited(RateLimited { retry, shortage: Shortage::Room });
         }
         let count = self.counts.entry(key(rule, actor)).or_default();
-        let take = match rule.scope {
+        let decision = match rule.scope {
             RateScope::Node => count.take_local(now, &rule.quota),
-            RateScope::Cluster(without) => count.take_granted(now, &rule.quota, without, parties),
+            RateScope::Cluster(policy) => count.take_granted(now, &rule.quota, policy, parties),
         };
-        match take {
+        match decision {
             TokenDecision::Passed => count.passed += 1,
             TokenDecision::Limited(_) => count.refused += 1,
             TokenDecision::Draw(_) | TokenDecision::Wait => {}
         }
-        take
+        decision
     }
 
     /// Records the result of a request that began at `since`; `None` reports a missing majority.
@@ -126,24 +128,26 @@ impl Limiter {
         grant: Option<TokenGrant>,
     ) {
         let Some(count) = self.counts.get_mut(&key(rule, actor)) else { return };
-        let held = &mut count.grant;
-        let asked = held.drawing.map_or(1, |(_, want)| want);
-        // Waiting calls retry now, and set the minimum size of the next request.
-        (held.drawing, held.waiting, held.used) = (None, 0, held.waiting / QUOTA_REQUEST_FACTOR);
+        let tokens = &mut count.grant;
+        let requested = tokens.pending_request.map_or(1, |(_, want)| want);
+        // The waiting calls retry now. `used` is seeded so that the next request asks for about as
+        // many tokens as there were waiting calls.
+        (tokens.pending_request, tokens.waiting, tokens.used) =
+            (None, 0, tokens.waiting / QUOTA_REQUEST_FACTOR);
         match grant {
             Some(TokenGrant { count, next }) => {
                 // The grant was issued after `since`, so the expiry is conservative.
-                (held.count, held.expires) = (count, since + Self::TOKEN_GRANT_TTL);
-                held.alone_until = Instant::default();
-                if count < asked {
-                    held.dry_until = now + next.max(Self::QUOTA_REQUEST_INTERVAL);
+                (tokens.count, tokens.expires) = (count, since + Self::TOKEN_GRANT_TTL);
+                tokens.no_majority_until = Instant::default();
+                if count < requested {
+                    tokens.exhausted_until = now + next.max(Self::QUOTA_REQUEST_INTERVAL);
                 }
             }
-            None => held.alone_until = now + Self::NO_MAJORITY_RETRY,
+            None => tokens.no_majority_until = now + Self::NO_MAJORITY_RETRY,
         }
     }
 
-    /// Returns an unused token.
+    /// Gives back the token of a call that was admitted but not made.
     pub fn return_tokens(&mut self, now: Instant, rule: &RateRule, actor: Option<&Name>) {
         let Some(count) = self.counts.get_mut(&key(rule, actor)) else { return };
         count.passed = count.passed.saturating_sub(1);
@@ -158,29 +162,34 @@ impl Limiter {
 
     /// Resets a rate: clears the bucket of this node, and its tokens of a cluster rate.
     pub fn reset(&mut self, reset: &RateReset) {
-        let concerns = |(operation, actor): &(String, Option<Name>)| {
+        let is_affected = |(operation, actor): &(String, Option<Name>)| {
             *operation == reset.operation && (reset.actor.is_none() || *actor == reset.actor)
         };
-        for (_, count) in self.counts.iter_mut().filter(|(key, _)| concerns(key)) {
-            let GrantedTokens { drawing, waiting, alone_until, .. } = count.grant;
+        for (_, count) in self.counts.iter_mut().filter(|(key, _)| is_affected(key)) {
+            let GrantedTokens { pending_request, waiting, no_majority_until, .. } = count.grant;
             count.bucket = Bucket::default();
-            count.grant =
-                GrantedTokens { drawing, waiting, alone_until, ..GrantedTokens::default() };
+            count.grant = GrantedTokens {
+                pending_request,
+                waiting,
+                no_majority_until,
+                ..GrantedTokens::default()
+            };
         }
     }
 
     /// Returns the counters of a rule for each recent caller.
-    pub fn counted<'a>(
+    pub fn counters<'a>(
         &'a self,
         now: Instant,
         rule: &'a RateRule,
     ) -> impl Iterator<Item = (Option<&'a Name>, CallerCounters)> {
-        let of_rule = self.counts.iter().filter(|((operation, _), _)| *operation == rule.operation);
-        of_rule.map(move |((_, actor), count)| (actor.as_ref(), count.counted(now, rule)))
+        let rule_counts =
+            self.counts.iter().filter(|((operation, _), _)| *operation == rule.operation);
+        rule_counts.map(move |((_, actor), count)| (actor.as_ref(), count.counters(now, rule)))
     }
 
     /// Returns `true` if the caller can be tracked; evicts idle callers at the limit.
-    fn has_room(&mut self, now: Instant, rule: &RateRule, actor: Option<&Name>) -> bool {
+    fn can_track(&mut self, now: Instant, rule: &RateRule, actor: Option<&Name>) -> bool {
         if self.counts.len() < Self::CAPACITY || self.counts.contains_key(&key(rule, actor)) {
             return true;
         }
@@ -189,8 +198,8 @@ impl Limiter {
     }
 }
 
-/// Size of a request relative to the use of the last grant. Occasional callers hold few tokens that
-/// other nodes need, and frequent callers soon need few requests.
+/// Size of a request as a multiple of the tokens used since the previous request. Occasional
+/// callers thus hold few tokens that other nodes need, and frequent callers soon need few requests.
 const QUOTA_REQUEST_FACTOR: u32 = 2;
 
 fn key(rule: &RateRule, actor: Option<&Name>) -> (String, Option<Name>) {
@@ -210,66 +219,74 @@ impl RateCount {
         TokenDecision::Limited(RateLimited { retry, shortage: Shortage::Rate })
     }
 
+    /// Takes one of the granted tokens of a cluster rate, or decides how to obtain more.
     fn take_granted(
         &mut self,
         now: Instant,
         quota: &Quota,
-        without: NoMajorityPolicy,
+        policy: NoMajorityPolicy,
         parties: u32,
     ) -> TokenDecision {
-        let held = &mut self.grant;
-        if held.count > 0 && now < held.expires {
-            held.count -= 1;
-            held.used = held.used.saturating_add(1);
+        let tokens = &mut self.grant;
+        if tokens.count > 0 && now < tokens.expires {
+            tokens.count -= 1;
+            tokens.used = tokens.used.saturating_add(1);
             return TokenDecision::Passed;
         }
-        if now < held.alone_until {
-            return match without {
+        if now < tokens.no_majority_until {
+            return match policy {
                 NoMajorityPolicy::Open => self.take_local(now, &quota.share(parties)),
                 NoMajorityPolicy::Closed => {
-                    let retry = held.alone_until.since(now);
+                    let retry = tokens.no_majority_until.since(now);
                     TokenDecision::Limited(RateLimited { retry, shortage: Shortage::Majority })
                 }
             };
         }
-        if now < held.dry_until {
-            let retry = held.dry_until.since(now);
+        if now < tokens.exhausted_until {
+            let retry = tokens.exhausted_until.since(now);
             return TokenDecision::Limited(RateLimited { retry, shortage: Shortage::Rate });
         }
-        if held.drawing.is_some_and(|(since, _)| now.since(since) < Limiter::QUOTA_REQUEST_TIMEOUT)
+        if tokens
+            .pending_request
+            .is_some_and(|(since, _)| now.since(since) < Limiter::QUOTA_REQUEST_TIMEOUT)
         {
-            held.waiting = held.waiting.saturating_add(1);
+            tokens.waiting = tokens.waiting.saturating_add(1);
             return TokenDecision::Wait;
         }
-        if now.since(held.expires) > Limiter::TOKEN_GRANT_TTL {
-            held.used = 0;
+        // After a long pause, the earlier use says nothing about the demand.
+        if now.since(tokens.expires) > Limiter::TOKEN_GRANT_TTL {
+            tokens.used = 0;
         }
-        let want = held.used.saturating_mul(QUOTA_REQUEST_FACTOR).saturating_add(1);
+        let want = tokens.used.saturating_mul(QUOTA_REQUEST_FACTOR).saturating_add(1);
         let want =
             want.min(quota.refilled_within(Limiter::TOKEN_GRANT_TTL).max(1)).min(quota.burst);
-        (held.drawing, held.used) = (Some((now, want)), 0);
+        (tokens.pending_request, tokens.used) = (Some((now, want)), 0);
         TokenDecision::Draw(TokenDraw { want })
     }
 
-    fn counted(&self, now: Instant, rule: &RateRule) -> CallerCounters {
-        let Self { bucket, grant: request, passed, refused } = *self;
-        let alone = now < request.alone_until;
-        let (left, next) = match rule.scope {
+    fn counters(&self, now: Instant, rule: &RateRule) -> CallerCounters {
+        let Self { bucket, grant: tokens, passed, refused } = *self;
+        let no_majority = now < tokens.no_majority_until;
+        let (remaining, next) = match rule.scope {
             RateScope::Node => {
                 (bucket.available(nanos(now), &rule.quota), bucket.next(nanos(now), &rule.quota))
             }
-            RateScope::Cluster(_) if now < request.expires => {
-                (request.count, request.dry_until.since(now))
+            RateScope::Cluster(_) if now < tokens.expires => {
+                (tokens.count, tokens.exhausted_until.since(now))
             }
-            RateScope::Cluster(_) => (0, request.dry_until.since(now)),
+            RateScope::Cluster(_) => (0, tokens.exhausted_until.since(now)),
         };
         let full_in = bucket.full_in(nanos(now));
-        CallerCounters { left, next, full_in, passed, refused, alone }
+        CallerCounters { remaining, next, full_in, passed, refused, no_majority }
     }
 
     fn is_idle(&self, now: Instant) -> bool {
-        let GrantedTokens { expires, dry_until, alone_until, drawing, .. } = self.grant;
-        let rests = expires <= now && dry_until <= now && alone_until <= now && drawing.is_none();
-        self.bucket.is_full(nanos(now)) && rests
+        let GrantedTokens { expires, exhausted_until, no_majority_until, pending_request, .. } =
+            self.grant;
+        let is_grant_idle = expires <= now
+            && exhausted_until <= now
+            && no_majority_until <= now
+            && pending_request.is_none();
+        self.bucket.is_full(nanos(now)) && is_grant_idle
     }
 }

@@ -38,7 +38,7 @@ pub struct RateReset {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct QuotaState {
     /// Number of available tokens.
-    pub left: u32,
+    pub remaining: u32,
     /// Time until the bucket is full.
     pub full_in: Duration,
 }
@@ -82,10 +82,11 @@ pub enum QuotaError {
 }
 
 impl Quotas {
-    /// Maximum number of buckets, one per rate and caller: two megabytes at most.
+    /// Maximum number of buckets, one per rate and caller. The limit bounds their size to two
+    /// megabytes.
     pub const CAPACITY: usize = 10_000;
-    /// Maximum length of a key in bytes: an operation and a name.
-    pub const MAX_KEY: usize = 320;
+    /// Maximum length of a key in bytes, enough for an operation and the name of a caller.
+    pub const MAX_KEY_BYTES: usize = 320;
     /// Number of recent resets kept for nodes that lag behind.
     pub const MAX_RESETS: usize = 100;
 
@@ -96,8 +97,8 @@ impl Quotas {
     /// See [`QuotaError`].
     pub fn grant(&mut self, request: &QuotaRequest) -> Result<TokenGrant, QuotaError> {
         let QuotaRequest { key, quota, want, clock } = request;
-        if key.len() > Self::MAX_KEY {
-            return Err(QuotaError::Long { capacity: Self::MAX_KEY });
+        if key.len() > Self::MAX_KEY_BYTES {
+            return Err(QuotaError::Long { capacity: Self::MAX_KEY_BYTES });
         }
         self.clock = self.clock.max(*clock);
         let now = self.clock;
@@ -122,7 +123,7 @@ impl Quotas {
     #[must_use]
     pub fn state(&self, key: &str, quota: &Quota, clock: u64) -> QuotaState {
         let bucket = self.buckets.get(key).copied().unwrap_or_default();
-        QuotaState { left: bucket.available(clock, quota), full_in: bucket.full_in(clock) }
+        QuotaState { remaining: bucket.available(clock, quota), full_in: bucket.full_in(clock) }
     }
 
     /// Resets a rate, and returns the number of the reset.
@@ -131,14 +132,14 @@ impl Quotas {
     ///
     /// [`QuotaError::Long`].
     pub fn reset(&mut self, reset: RateReset) -> Result<u64, QuotaError> {
-        if reset.operation.len() > Self::MAX_KEY {
-            return Err(QuotaError::Long { capacity: Self::MAX_KEY });
+        if reset.operation.len() > Self::MAX_KEY_BYTES {
+            return Err(QuotaError::Long { capacity: Self::MAX_KEY_BYTES });
         }
         match &reset.actor {
             Some(_) => drop(self.buckets.remove(&reset.key())),
             None => {
-                let start = format!("{} ", reset.operation);
-                self.buckets.retain(|key, _| !key.starts_with(&start));
+                let prefix = format!("{} ", reset.operation);
+                self.buckets.retain(|key, _| !key.starts_with(&prefix));
             }
         }
         self.reset += 1;
@@ -155,10 +156,10 @@ impl Quotas {
         self.reset
     }
 
-    /// Returns the recent resets after number `known`.
-    pub fn resets_after(&self, known: u64) -> impl Iterator<Item = &RateReset> {
-        let before = self.reset.saturating_sub(self.resets.len() as u64);
-        let skipped = usize::try_from(known.saturating_sub(before)).unwrap_or(usize::MAX);
+    /// Returns the recent resets after number `last_seen`.
+    pub fn resets_after(&self, last_seen: u64) -> impl Iterator<Item = &RateReset> {
+        let dropped = self.reset.saturating_sub(self.resets.len() as u64);
+        let skipped = usize::try_from(last_seen.saturating_sub(dropped)).unwrap_or(usize::MAX);
         self.resets.iter().skip(skipped)
     }
 }

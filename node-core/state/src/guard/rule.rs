@@ -63,8 +63,8 @@ impl RateRules {
     pub const NONE: Self = Self(Vec::new());
 
     /// Returns the rules that match an operation.
-    pub fn of(&self, operation: &str) -> impl Iterator<Item = &RateRule> {
-        self.0.iter().filter(move |rule| rule.fits(operation))
+    pub fn matching(&self, operation: &str) -> impl Iterator<Item = &RateRule> {
+        self.0.iter().filter(move |rule| rule.matches(operation))
     }
 
     /// Returns all rules in order.
@@ -80,28 +80,28 @@ impl RateRules {
 }
 
 impl RateRule {
-    fn fits(&self, operation: &str) -> bool {
+    fn matches(&self, operation: &str) -> bool {
         match self.operation.strip_suffix('*') {
-            Some(start) => operation.starts_with(start),
+            Some(prefix) => operation.starts_with(prefix),
             None => self.operation == operation,
         }
     }
 }
 
 /// Supported periods by unit.
-const SPANS: [(&str, Duration); 4] = [
+const PERIODS: [(&str, Duration); 4] = [
     ("s", Duration::from_secs(1)),
     ("m", Duration::from_mins(1)),
     ("h", Duration::from_hours(1)),
     ("d", Duration::from_hours(24)),
 ];
 
-/// Maximum count and burst of a rule: intervals are stored in nanoseconds, and a node handles some
-/// hundred thousand calls per second.
+/// Maximum count and burst of a rule. Intervals are stored in whole nanoseconds, and a node handles
+/// only a few hundred thousand calls per second.
 const MAX_COUNT: u32 = 1_000_000;
 
 /// Maximum length of an operation in bytes.
-const MAX_OPERATION: usize = 128;
+const MAX_OPERATION_BYTES: usize = 128;
 
 /// Parses rules separated by semicolons. A rule consists of an operation, a rate, and options in
 /// any order: `burst` with a number, `cluster`, `open` (`cluster`, with a fallback to equal shares
@@ -113,10 +113,10 @@ impl FromStr for RateRules {
         let rules = text.split(';').filter(|rule| !rule.trim().is_empty());
         let rules: Result<Vec<RateRule>, RuleSyntaxError> = rules.map(str::parse).collect();
         let rules = rules?;
-        let twice = rules.iter().enumerate().any(|(place, rule)| {
-            rules.iter().take(place).any(|before| before.operation == rule.operation)
+        let has_duplicate = rules.iter().enumerate().any(|(index, rule)| {
+            rules.iter().take(index).any(|earlier_rule| earlier_rule.operation == rule.operation)
         });
-        if twice { Err(RuleSyntaxError) } else { Ok(Self(rules)) }
+        if has_duplicate { Err(RuleSyntaxError) } else { Ok(Self(rules)) }
     }
 }
 
@@ -126,18 +126,18 @@ impl FromStr for RateRule {
     fn from_str(text: &str) -> Result<Self, RuleSyntaxError> {
         let mut words = text.split_whitespace();
         let operation = words.next().ok_or(RuleSyntaxError)?.to_owned();
-        if operation.len() > MAX_OPERATION {
+        if operation.len() > MAX_OPERATION_BYTES {
             return Err(RuleSyntaxError);
         }
         let rate = words.next().and_then(|rate| rate.split_once('/')).ok_or(RuleSyntaxError)?;
-        let count = number(rate.0)?;
-        let (_, per) = SPANS.iter().find(|(unit, _)| *unit == rate.1).ok_or(RuleSyntaxError)?;
+        let count = parse_count(rate.0)?;
+        let (_, per) = PERIODS.iter().find(|(unit, _)| *unit == rate.1).ok_or(RuleSyntaxError)?;
         let mut burst = count;
         let mut scope = RateScope::Node;
         let mut share = RateSharing::Each;
         while let Some(word) = words.next() {
             match word {
-                "burst" => burst = number(words.next().ok_or(RuleSyntaxError)?)?,
+                "burst" => burst = parse_count(words.next().ok_or(RuleSyntaxError)?)?,
                 "cluster" if scope == RateScope::Node => {
                     scope = RateScope::Cluster(NoMajorityPolicy::Closed);
                 }
@@ -150,7 +150,7 @@ impl FromStr for RateRule {
     }
 }
 
-fn number(text: &str) -> Result<u32, RuleSyntaxError> {
+fn parse_count(text: &str) -> Result<u32, RuleSyntaxError> {
     let number = text.replace('_', "").parse().map_err(|_| RuleSyntaxError)?;
     if (1..=MAX_COUNT).contains(&number) { Ok(number) } else { Err(RuleSyntaxError) }
 }
@@ -166,7 +166,7 @@ impl fmt::Display for RateRules {
 impl fmt::Display for RateRule {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Quota { count, per, burst } = self.quota;
-        let unit = SPANS.iter().find(|(_, span)| *span == per).map_or("", |(unit, _)| *unit);
+        let unit = PERIODS.iter().find(|(_, span)| *span == per).map_or("", |(unit, _)| *unit);
         write!(f, "{} {count}/{unit}", self.operation)?;
         if burst != count {
             write!(f, " burst {burst}")?;

@@ -1,4 +1,4 @@
-//! Guards as pure values, with the time as an argument.
+//! Tests of the guards as pure values, with the time as an argument.
 
 mod breaker;
 mod bulkhead;

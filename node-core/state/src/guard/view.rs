@@ -13,9 +13,9 @@ pub struct GuardView {
     pub concurrency: u32,
     /// Maximum number of queued calls of an agent.
     pub queue: u32,
-    /// Agents with running, queued, failed or refused calls, by name; the first thousand.
+    /// Agents with running, queued, failed or refused calls, sorted by name; at most 1,000.
     pub gates: Vec<GateView>,
-    /// Rate limits by recent caller; the first thousand.
+    /// Rate limits for each recent caller; at most 1,000.
     pub rates: Vec<RateView>,
 }
 
@@ -45,7 +45,7 @@ pub enum BreakerPhase {
     Closed,
     /// Refuses calls.
     Open {
-        /// Node with the failed calls.
+        /// Node whose failed calls opened the breaker.
         by: NodeId,
         /// Time since the opening, in milliseconds.
         elapsed_ms: u64,
@@ -54,7 +54,7 @@ pub enum BreakerPhase {
     },
     /// Admits probes.
     HalfOpen {
-        /// Node with the failed calls.
+        /// Node whose failed calls opened the breaker.
         by: NodeId,
         /// Time since the opening, in milliseconds.
         elapsed_ms: u64,

@@ -27,8 +27,8 @@ impl CallWindow {
     /// Counts a call that ended at `now`.
     pub(super) fn add(&mut self, now: Instant, window: Duration, failed: bool) {
         let number = self.advance(now, window);
-        let place = usize::try_from(number).unwrap_or(usize::MAX) % SLOTS;
-        let Some(slot) = self.slots.get_mut(place) else { return };
+        let index = usize::try_from(number).unwrap_or(usize::MAX) % SLOTS;
+        let Some(slot) = self.slots.get_mut(index) else { return };
         if slot.number != number {
             *slot = WindowSlot { number, ..WindowSlot::default() };
         }
@@ -39,13 +39,14 @@ impl CallWindow {
     /// Returns the successful and failed calls in the window that ends at `now`.
     pub(super) fn count(&self, now: Instant) -> (u32, u32) {
         let number = now.0.checked_div(self.step).unwrap_or(0);
-        let recent = |slot: &&WindowSlot| number.saturating_sub(slot.number) < SLOTS as u64;
-        self.slots.iter().filter(recent).fold((0, 0), |(passed, failed), slot| {
+        let is_in_window = |slot: &&WindowSlot| number.saturating_sub(slot.number) < SLOTS as u64;
+        self.slots.iter().filter(is_in_window).fold((0, 0), |(passed, failed), slot| {
             (passed.saturating_add(slot.passed), failed.saturating_add(slot.failed))
         })
     }
 
-    /// Returns the step of `now`. A changed window length clears the counter.
+    /// Returns the number of the step that contains `now`. A changed window length clears the
+    /// counter.
     fn advance(&mut self, now: Instant, window: Duration) -> u64 {
         let step = window.saturating_micros() / SLOTS as u64;
         let step = step.max(1);

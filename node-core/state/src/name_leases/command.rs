@@ -42,8 +42,8 @@ pub struct NameClaim {
     pub name: Name,
     /// Agent on the node that uses the name; `None`: the node itself.
     pub holder: Option<Name>,
-    /// Token of an earlier grant that the node has released; ended here if the release has not been
-    /// committed.
+    /// Token of an earlier grant of the name that the node has given up. If the release of that
+    /// grant is not committed yet, this claim ends the grant first.
     pub over: Option<u64>,
     /// Time of the claim, by the hybrid clock of the node.
     pub since: (Wall, u32),
@@ -77,7 +77,8 @@ pub enum NameLeaseResponse {
     },
 }
 
-/// Error of a command or of a single name, the same on every node; nothing changed.
+/// Error of a command or of a single name. Every node computes the same error, and the state is
+/// unchanged.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum NameLeaseError {
     /// Another node holds the name: wait until it is released, or choose another name.

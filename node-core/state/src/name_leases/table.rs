@@ -47,7 +47,7 @@ pub struct NameLease {
 }
 
 impl NameLeases {
-    /// Maximum number of names on all nodes together: each snapshot contains them in full.
+    /// Maximum number of names on all nodes together. Each snapshot contains all of them.
     pub const CAPACITY: usize = 100_000;
     /// Maximum size of all metadata in bytes.
     pub const MAX_BYTES: usize = 64 * 1024 * 1024;
@@ -75,48 +75,49 @@ impl NameLeases {
         }
         match command {
             NameLeaseCommand::Claim { lease, names } => {
-                if !runs(coordination, actor, lease) {
+                if !is_lease_active(coordination, actor, lease) {
                     return Err(NameLeaseError::Lapsed);
                 }
                 let mut refused = Vec::new();
-                for (place, wanted) in (0..).zip(names) {
-                    if let Err(reason) = self.claim(index, actor, lease, wanted) {
-                        refused.push((place, reason));
+                for (position, claim) in (0..).zip(names) {
+                    if let Err(reason) = self.claim(index, actor, lease, claim) {
+                        refused.push((position, reason));
                     }
                 }
-                Ok(NameLeaseResponse::Claimed { index: self.changed(), refused })
+                Ok(NameLeaseResponse::Claimed { index: self.last_change(), refused })
             }
             NameLeaseCommand::Release { names } => {
                 for (name, token) in names {
-                    if self.holds(actor, &name, token).is_ok() {
+                    if self.check_holder(actor, &name, token).is_ok() {
                         self.remove(index, &name);
                     }
                 }
-                Ok(NameLeaseResponse::Released { index: self.changed() })
+                Ok(NameLeaseResponse::Released { index: self.last_change() })
             }
             NameLeaseCommand::SetMetadata { name, token, expected, revision, metadata } => {
-                let held = self.holds(actor, &name, token)?.clone();
+                let name_lease = self.check_holder(actor, &name, token)?.clone();
                 let revision = self.update_metadata(
                     index,
-                    &held,
+                    &name_lease,
                     &name,
                     expected,
                     revision.max(self.revision + 1),
                     metadata,
                 )?;
-                Ok(NameLeaseResponse::MetadataSet { index: self.changed(), revision })
+                Ok(NameLeaseResponse::MetadataSet { index: self.last_change(), revision })
             }
         }
     }
 
     /// Releases the names of `node` whose lease is no longer active.
     pub fn end_leases(&mut self, index: u64, node: NodeId, coordination: &Coordination) {
-        let over = |(_, held): &(&Name, &NameLease)| {
-            held.node == node && !runs(coordination, held.node, held.lease)
+        let is_expired = |(_, name_lease): &(&Name, &NameLease)| {
+            name_lease.node == node
+                && !is_lease_active(coordination, name_lease.node, name_lease.lease)
         };
-        let over: Vec<Name> =
-            self.names.iter().filter(over).map(|(name, _)| name.clone()).collect();
-        for name in over {
+        let expired_names: Vec<Name> =
+            self.names.iter().filter(is_expired).map(|(name, _)| name.clone()).collect();
+        for name in expired_names {
             self.remove(index, &name);
         }
     }
@@ -134,16 +135,16 @@ impl NameLeases {
 
     /// Returns the cluster revision of the last change to a holder or metadata.
     #[must_use]
-    pub fn changed(&self) -> u64 {
+    pub fn last_change(&self) -> u64 {
         self.recent.back().map_or(self.forgotten, |(index, _)| *index)
     }
 
-    /// Returns the names changed after the cluster revision `known`, possibly with repetitions;
+    /// Returns the names changed after the cluster revision `revision`, possibly with repetitions;
     /// `None` if not all changes since then are kept.
-    pub fn changed_after(&self, known: u64) -> Option<impl Iterator<Item = &Name>> {
-        let later = move |(index, _): &&(u64, Name)| *index > known;
-        let names = self.recent.iter().rev().take_while(later).map(|(_, name)| name);
-        (known >= self.forgotten).then_some(names)
+    pub fn changed_after(&self, revision: u64) -> Option<impl Iterator<Item = &Name>> {
+        let is_newer = move |(index, _): &&(u64, Name)| *index > revision;
+        let names = self.recent.iter().rev().take_while(is_newer).map(|(_, name)| name);
+        (revision >= self.forgotten).then_some(names)
     }
 
     fn claim(
@@ -151,89 +152,99 @@ impl NameLeases {
         index: u64,
         node: NodeId,
         lease: u64,
-        wanted: NameClaim,
+        request: NameClaim,
     ) -> Result<(), NameLeaseError> {
-        let NameClaim { name, holder, over, since, revision, metadata } = wanted;
-        if let Some(token) = over
-            && self.holds(node, &name, token).is_ok()
+        let NameClaim { name, holder, over: released_token, since, revision, metadata } = request;
+        if let Some(token) = released_token
+            && self.check_holder(node, &name, token).is_ok()
         {
             self.remove(index, &name);
         }
         let revision = revision.max(self.revision + 1);
-        if let Some(held) = self.names.get(&name) {
-            if held.node != node {
-                return Err(NameLeaseError::Taken { by: held.node });
+        if let Some(name_lease) = self.names.get(&name) {
+            if name_lease.node != node {
+                return Err(NameLeaseError::Taken { by: name_lease.node });
             }
-            if held.claim.holder != holder {
-                return Err(NameLeaseError::HeldFor { holder: held.claim.holder.clone() });
+            if name_lease.claim.holder != holder {
+                return Err(NameLeaseError::HeldFor { holder: name_lease.claim.holder.clone() });
             }
-            let held = self.holds(node, &name, held.token)?.clone();
-            self.update_metadata(index, &held, &name, None, revision, metadata)?;
+            let name_lease = self.check_holder(node, &name, name_lease.token)?.clone();
+            self.update_metadata(index, &name_lease, &name, None, revision, metadata)?;
             return Ok(());
         }
         if self.names.len() >= Self::CAPACITY {
             return Err(NameLeaseError::Full { capacity: Self::CAPACITY });
         }
-        self.ensure_capacity(0, &metadata)?;
+        self.reserve_bytes(0, &metadata)?;
         self.revision = revision;
         let claim =
             NameClaimRecord { epoch: Epoch(0), since, revision, metadata, holder, offer: None };
-        let held = NameLease { node, lease, token: index, claim: Arc::new(claim) };
+        let name_lease = NameLease { node, lease, token: index, claim: Arc::new(claim) };
         debug_assert!(!self.names.contains_key(&name), "X1: a name is granted twice");
-        self.names.insert(name.clone(), held);
-        self.note(index, name);
+        self.names.insert(name.clone(), name_lease);
+        self.record_change(index, name);
         Ok(())
     }
 
-    /// Replaces the metadata of the lease `held` and returns its revision.
+    /// Replaces the metadata of the lease `name_lease` and returns its revision.
     fn update_metadata(
         &mut self,
         index: u64,
-        held: &NameLease,
+        name_lease: &NameLease,
         name: &Name,
         expected: Option<u64>,
         revision: u64,
         metadata: Metadata,
     ) -> Result<u64, NameLeaseError> {
-        let before = &held.claim;
-        if expected.is_some_and(|expected| expected != before.revision) {
-            return Err(NameLeaseError::Conflict { revision: before.revision });
+        let old_claim = &name_lease.claim;
+        if expected.is_some_and(|expected| expected != old_claim.revision) {
+            return Err(NameLeaseError::Conflict { revision: old_claim.revision });
         }
-        if before.metadata == metadata {
-            return Ok(before.revision);
+        if old_claim.metadata == metadata {
+            return Ok(old_claim.revision);
         }
-        self.ensure_capacity(size_of(&before.metadata), &metadata)?;
+        self.reserve_bytes(size_of(&old_claim.metadata), &metadata)?;
         self.revision = revision;
         let claim =
-            Arc::new(NameClaimRecord { revision, metadata, ..NameClaimRecord::clone(before) });
-        self.names.insert(name.clone(), NameLease { claim, ..*held });
-        self.note(index, name.clone());
+            Arc::new(NameClaimRecord { revision, metadata, ..NameClaimRecord::clone(old_claim) });
+        self.names.insert(name.clone(), NameLease { claim, ..*name_lease });
+        self.record_change(index, name.clone());
         Ok(revision)
     }
 
-    fn holds(&self, node: NodeId, name: &Name, token: u64) -> Result<&NameLease, NameLeaseError> {
-        let held = self.names.get(name).filter(|held| held.node == node && held.token == token);
-        held.ok_or_else(|| NameLeaseError::Fenced { name: name.clone(), token })
+    /// Returns the lease of `name` if `node` holds it under `token`, and an error otherwise.
+    fn check_holder(
+        &self,
+        node: NodeId,
+        name: &Name,
+        token: u64,
+    ) -> Result<&NameLease, NameLeaseError> {
+        let name_lease = self
+            .names
+            .get(name)
+            .filter(|name_lease| name_lease.node == node && name_lease.token == token);
+        name_lease.ok_or_else(|| NameLeaseError::Fenced { name: name.clone(), token })
     }
 
     fn remove(&mut self, index: u64, name: &Name) {
-        if let Some(held) = self.names.remove(name) {
+        if let Some(name_lease) = self.names.remove(name) {
             debug_assert!(
-                self.bytes >= size_of(&held.claim.metadata),
+                self.bytes >= size_of(&name_lease.claim.metadata),
                 "X4: metadata was not counted"
             );
-            self.bytes = self.bytes.saturating_sub(size_of(&held.claim.metadata));
-            self.note(index, name.clone());
+            self.bytes = self.bytes.saturating_sub(size_of(&name_lease.claim.metadata));
+            self.record_change(index, name.clone());
         }
     }
 
-    /// Replaces `before` bytes of the total size by the size of `metadata`.
-    fn ensure_capacity(
+    /// Accounts for `metadata` in place of `old_bytes` in the total size, unless that exceeds the
+    /// limit.
+    fn reserve_bytes(
         &mut self,
-        before: usize,
+        old_bytes: usize,
         metadata: &Metadata,
     ) -> Result<(), NameLeaseError> {
-        let bytes = self.bytes.saturating_sub(before) + size_of(metadata);
+        let bytes = self.bytes.saturating_sub(old_bytes) + size_of(metadata);
         if bytes > Self::MAX_BYTES {
             return Err(NameLeaseError::OutOfSpace { capacity: Self::MAX_BYTES });
         }
@@ -241,8 +252,8 @@ impl NameLeases {
         Ok(())
     }
 
-    fn note(&mut self, index: u64, name: Name) {
-        debug_assert!(index >= self.changed(), "changes are recorded out of order");
+    fn record_change(&mut self, index: u64, name: Name) {
+        debug_assert!(index >= self.last_change(), "changes are recorded out of order");
         self.recent.push_back((index, name));
         if self.recent.len() > Self::MAX_RECENT_CHANGES
             && let Some((oldest, _)) = self.recent.pop_front()
@@ -253,7 +264,7 @@ impl NameLeases {
 }
 
 /// Returns `true` if the lease of `node` is active.
-fn runs(coordination: &Coordination, node: NodeId, lease: u64) -> bool {
+fn is_lease_active(coordination: &Coordination, node: NodeId, lease: u64) -> bool {
     coordination
         .lock_state(&LockKey::names(node))
         .is_some_and(|lock_state| lock_state.lease(lease).is_some())

@@ -19,8 +19,8 @@ pub struct NameLeaseView {
 impl NameLeaseView {
     /// Creates the view of a held name.
     #[must_use]
-    pub fn new(name: &Name, held: &NameLease) -> Self {
-        let NameLease { node, token, claim, .. } = held;
+    pub fn new(name: &Name, name_lease: &NameLease) -> Self {
+        let NameLease { node, token, claim, .. } = name_lease;
         let name = name.clone();
         let holder = claim.holder.clone();
         Self { name, node: *node, holder, token: *token }

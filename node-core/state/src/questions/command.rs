@@ -14,7 +14,8 @@ pub enum QuestionCommand {
     /// Answers a question for the user of the proposing node.
     Answer {
         question: u64,
-        /// Role that the question requires: the leader compares it with that of the node.
+        /// Role that the question requires. The leader checks that the proposing node has this
+        /// role.
         role: Role,
         /// Answer as JSON.
         answer: String,
@@ -32,7 +33,7 @@ pub enum QuestionResponse {
     Ended,
 }
 
-/// Error of a command, the same on every node; nothing changed.
+/// Error of a command. Every node computes the same error, and the state is unchanged.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS, thiserror::Error)]
 #[serde(rename_all = "snake_case")]
 pub enum QuestionError {

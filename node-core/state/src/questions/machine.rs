@@ -47,14 +47,14 @@ impl Questions {
         match command {
             QuestionCommand::Ask(plan) => self.ask(context, *plan, events),
             QuestionCommand::Answer { question, role, answer } => {
-                let there = self.find_open(question)?;
-                if !there.plan.is_for(context.by, role) {
+                let open_question = self.find_open(question)?;
+                if !open_question.plan.is_for(context.by, role) {
                     return Err(QuestionError::NotAddressed { question });
                 }
-                if context.clock >= there.deadline {
+                if context.clock >= open_question.deadline {
                     return Err(QuestionError::Late { question });
                 }
-                if !there.plan.accepts(&answer) {
+                if !open_question.plan.accepts(&answer) {
                     return Err(QuestionError::Misfit { question });
                 }
                 self.end(question, QuestionEnd::Answered { by: context.by, answer }, events)
@@ -71,8 +71,8 @@ impl Questions {
     /// Returns an open or ended question.
     #[must_use]
     pub fn get(&self, question: u64) -> Option<&PersonQuestion> {
-        let ended = || self.ended.iter().find(|there| there.id == question);
-        self.open.get(&question).or_else(ended)
+        let find_ended = || self.ended.iter().find(|entry| entry.id == question);
+        self.open.get(&question).or_else(find_ended)
     }
 
     /// Returns the open questions by id.
@@ -100,8 +100,9 @@ impl Questions {
         if self.open.len() >= Self::CAPACITY {
             return Err(QuestionError::Full { capacity: Self::CAPACITY });
         }
-        let is_same_asker = |open: &&PersonQuestion| {
-            open.plan.agent == plan.agent && (plan.agent.is_some() || open.by == context.by)
+        let is_same_asker = |open_question: &&PersonQuestion| {
+            open_question.plan.agent == plan.agent
+                && (plan.agent.is_some() || open_question.by == context.by)
         };
         if self.iter_open().filter(is_same_asker).count() >= Self::MAX_OPEN_PER_ASKER {
             return Err(QuestionError::Full { capacity: Self::MAX_OPEN_PER_ASKER });
@@ -121,10 +122,10 @@ impl Questions {
     }
 
     fn find_open(&self, question: u64) -> Result<&PersonQuestion, QuestionError> {
-        if let Some(open) = self.open.get(&question) {
-            return Ok(open);
+        if let Some(open_question) = self.open.get(&question) {
+            return Ok(open_question);
         }
-        Err(match self.get(question).and_then(|there| there.end.as_ref()) {
+        Err(match self.get(question).and_then(|entry| entry.end.as_ref()) {
             Some(QuestionEnd::Answered { by, .. }) => QuestionError::Answered { question, by: *by },
             Some(QuestionEnd::Expired) => QuestionError::Late { question },
             None => QuestionError::Unknown { question },
@@ -138,15 +139,16 @@ impl Questions {
         end: QuestionEnd,
         events: &mut Vec<EventKind>,
     ) -> Result<QuestionResponse, QuestionError> {
-        let there = self.open.remove(&question).ok_or(QuestionError::Unknown { question })?;
-        debug_assert!(there.end.is_none(), "Q1: question {question} ends twice");
+        let entry = self.open.remove(&question).ok_or(QuestionError::Unknown { question })?;
+        debug_assert!(entry.end.is_none(), "Q1: question {question} ends twice");
         let in_time = end != QuestionEnd::Expired;
-        let there = PersonQuestion { end: Some(end), ..there };
-        // Events reach every disk for a month, and a form may ask for personal data.
-        let is_public = !matches!(there.plan.form, AnswerForm::Fields { .. });
-        let answer = there.answer().filter(|_| is_public).map(Excerpt::of);
+        let entry = PersonQuestion { end: Some(end), ..entry };
+        // Every node stores events for a month, and a form may ask for personal data, so the event
+        // omits the answer to a form.
+        let is_public = !matches!(entry.plan.form, AnswerForm::Fields { .. });
+        let answer = entry.answer().filter(|_| is_public).map(Excerpt::of);
         events.push(EventKind::PersonAnswered { question, answer, in_time });
-        self.ended.push_back(there);
+        self.ended.push_back(entry);
         if self.ended.len() > Self::MAX_ENDED {
             self.ended.pop_front();
         }

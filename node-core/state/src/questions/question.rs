@@ -45,7 +45,7 @@ pub enum AnswerForm {
     },
 }
 
-/// Question with its end.
+/// Question to people, with its deadline and, once it has ended, its outcome.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PersonQuestion {
     pub id: u64,
@@ -75,10 +75,11 @@ pub enum QuestionEnd {
 }
 
 impl AnswerForm {
-    /// Minimum and maximum number of options: each is a button.
-    const OPTIONS: (usize, usize) = (2, 10);
+    /// Minimum and maximum number of options. The panel shows a button for each.
+    const OPTION_COUNT_RANGE: (usize, usize) = (2, 10);
 
-    /// Returns `true` if an answer has this form. Fields are only known to be an object.
+    /// Returns `true` if an answer has this form. An answer to `Fields` only has to be a JSON
+    /// object; it is not validated against the schema here.
     pub(super) fn accepts(&self, answer: &str) -> bool {
         match self {
             Self::Approval => matches!(answer, "true" | "false"),
@@ -100,35 +101,35 @@ impl AnswerForm {
 }
 
 impl QuestionPlan {
-    /// Maximum length of the text in bytes: a notification shows it.
-    pub const MAX_TEXT: usize = 1_024;
+    /// Maximum length of the text in bytes, small enough for a notification.
+    pub const MAX_TEXT_BYTES: usize = 1_024;
     /// Maximum size of the options or the schema, and of an answer, in bytes.
-    pub const MAX_FORM: usize = 4_096;
+    pub const MAX_FORM_BYTES: usize = 4_096;
     /// Minimum and maximum time for an answer in milliseconds; the maximum is 30 days.
     pub const TIMEOUT_RANGE_MS: (u64, u64) = (1_000, 30 * 24 * 60 * 60 * 1_000);
 
     /// Returns `true` if the user of a node with this role may answer.
     #[must_use]
     pub fn is_for(&self, node: NodeId, role: Role) -> bool {
-        role >= self.role && self.node.is_none_or(|only| only == node)
+        role >= self.role && self.node.is_none_or(|addressee| addressee == node)
     }
 
     /// Checks the question.
     pub(super) fn check(&self) -> Result<(), QuestionError> {
-        let (min, max) = AnswerForm::OPTIONS;
-        let (options, different) = match &self.form {
+        let (min, max) = AnswerForm::OPTION_COUNT_RANGE;
+        let (option_count, distinct_count) = match &self.form {
             AnswerForm::Choice { options } => {
                 (options.len(), options.iter().collect::<BTreeSet<_>>().len())
             }
             AnswerForm::Approval | AnswerForm::Fields { .. } => (min, min),
         };
         let default = self.default.as_deref();
-        let problem = if self.text.trim().is_empty() || self.text.len() > Self::MAX_TEXT {
-            format!("its text has 1 to {} bytes", Self::MAX_TEXT)
-        } else if !(min..=max).contains(&options) || different < options {
+        let problem = if self.text.trim().is_empty() || self.text.len() > Self::MAX_TEXT_BYTES {
+            format!("its text has 1 to {} bytes", Self::MAX_TEXT_BYTES)
+        } else if !(min..=max).contains(&option_count) || distinct_count < option_count {
             format!("a choice has {min} to {max} different options")
-        } else if self.form.size() > Self::MAX_FORM {
-            format!("its options or schema have at most {} bytes", Self::MAX_FORM)
+        } else if self.form.size() > Self::MAX_FORM_BYTES {
+            format!("its options or schema have at most {} bytes", Self::MAX_FORM_BYTES)
         } else if !(Self::TIMEOUT_RANGE_MS.0..=Self::TIMEOUT_RANGE_MS.1).contains(&self.timeout_ms)
         {
             format!(
@@ -145,7 +146,7 @@ impl QuestionPlan {
     }
 
     pub(super) fn accepts(&self, answer: &str) -> bool {
-        answer.len() <= Self::MAX_FORM && self.form.accepts(answer)
+        answer.len() <= Self::MAX_FORM_BYTES && self.form.accepts(answer)
     }
 }
 

@@ -1,4 +1,4 @@
-//! The rules of questions to people, entry by entry.
+//! Tests of questions to people, which apply one log entry at a time.
 
 use covey_types::{
     certificate::Role,
@@ -24,65 +24,71 @@ use crate::{
 const ASKER: NodeId = NodeId([1; 32]);
 const KITCHEN: NodeId = NodeId([2; 32]);
 const ATTIC: NodeId = NodeId([3; 32]);
-const MS: u64 = 1_000_000;
+const NANOS_PER_MS: u64 = 1_000_000;
 
-/// Q1, Q2: answers from two nodes and the end by two stewards, at any moment and in any order.
+/// Checks Q1 and Q2: two nodes answer and propose the expiry, at any moment and in any order.
 #[test]
 fn first_answer_before_the_deadline_counts_for_every_seed() {
     let mut answered = 0;
-    let mut late = 0;
+    let mut expired = 0;
     for seed in 0..500 {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
-        let mut draw = |end: u64| rng.next_u64() % end;
+        let mut random_below = |end: u64| rng.next_u64() % end;
         let mut log = Log::default();
         let question = log.ask(plan());
-        let mut first = None;
+        let mut first_end = None;
         for _ in 0..8 {
-            log.clock += draw(400) * MS;
-            let is_late = log.clock >= 1_000 * MS;
-            let by = [KITCHEN, ATTIC][usize::try_from(draw(2)).unwrap()];
-            let answer = ["true", "false"][usize::try_from(draw(2)).unwrap()];
-            let done = if draw(3) > 0 {
-                let done = log.apply(by, QuestionCommand::Expire { question });
-                assert_eq!(done.is_ok(), first.is_none() && is_late, "seed {seed}");
-                done.map(|_| QuestionEnd::Expired)
+            log.clock += random_below(400) * NANOS_PER_MS;
+            let is_late = log.clock >= 1_000 * NANOS_PER_MS;
+            let by = [KITCHEN, ATTIC][usize::try_from(random_below(2)).unwrap()];
+            let answer = ["true", "false"][usize::try_from(random_below(2)).unwrap()];
+            let result = if random_below(3) > 0 {
+                let result = log.apply(by, QuestionCommand::Expire { question });
+                assert_eq!(result.is_ok(), first_end.is_none() && is_late, "seed {seed}");
+                result.map(|_| QuestionEnd::Expired)
             } else {
-                let done = log.answer(by, question, answer);
-                assert_eq!(done.is_ok(), first.is_none() && !is_late, "seed {seed}");
-                done.map(|_| QuestionEnd::Answered { by, answer: answer.to_owned() })
+                let result = log.answer(by, question, answer);
+                assert_eq!(result.is_ok(), first_end.is_none() && !is_late, "seed {seed}");
+                result.map(|_| QuestionEnd::Answered { by, answer: answer.to_owned() })
             };
-            first = first.or(done.ok());
+            first_end = first_end.or(result.ok());
         }
-        assert_eq!(log.question(question).end, first, "seed {seed}");
-        assert_eq!(log.events().len(), 1 + usize::from(first.is_some()), "seed {seed}");
-        answered += u64::from(matches!(first, Some(QuestionEnd::Answered { .. })));
-        late += u64::from(first == Some(QuestionEnd::Expired));
+        assert_eq!(log.question(question).end, first_end, "seed {seed}");
+        assert_eq!(log.events().len(), 1 + usize::from(first_end.is_some()), "seed {seed}");
+        answered += u64::from(matches!(first_end, Some(QuestionEnd::Answered { .. })));
+        expired += u64::from(first_end == Some(QuestionEnd::Expired));
     }
-    assert!(answered > 100 && late > 10, "{answered} answered, {late} expired");
+    assert!(answered > 100 && expired > 10, "{answered} answered, {expired} expired");
 }
 
 #[test]
-fn late_answer_learns_the_winning_answer_or_the_default() {
+fn answer_after_the_end_is_refused_and_the_first_answer_or_default_counts() {
     let mut log = Log::default();
-    let [quick, slow] = [log.ask(plan()), log.ask(plan())];
+    let [answered_id, expired_id] = [log.ask(plan()), log.ask(plan())];
 
-    log.answer(KITCHEN, quick, "true").unwrap();
-    let second = log.answer(ATTIC, quick, "false");
-    log.clock = 1_000 * MS;
-    let late = log.answer(ATTIC, slow, "true");
-    log.apply(ASKER, QuestionCommand::Expire { question: slow }).unwrap();
+    log.answer(KITCHEN, answered_id, "true").unwrap();
+    let second_answer = log.answer(ATTIC, answered_id, "false");
+    log.clock = 1_000 * NANOS_PER_MS;
+    let late_answer = log.answer(ATTIC, expired_id, "true");
+    log.apply(ASKER, QuestionCommand::Expire { question: expired_id }).unwrap();
 
-    assert_eq!(second, Err(QuestionError::Answered { question: quick, by: KITCHEN }.into()));
-    assert_eq!(late, Err(QuestionError::Late { question: slow }.into()));
-    assert_eq!(log.answer(ATTIC, slow, "true"), late);
-    assert_eq!(log.question(quick).answer(), Some("true"));
-    assert_eq!(log.question(slow).answer(), Some("false"), "the default");
-    let end = |question, answer, in_time| EventKind::PersonAnswered {
+    assert_eq!(
+        second_answer,
+        Err(QuestionError::Answered { question: answered_id, by: KITCHEN }.into())
+    );
+    assert_eq!(late_answer, Err(QuestionError::Late { question: expired_id }.into()));
+    assert_eq!(log.answer(ATTIC, expired_id, "true"), late_answer);
+    assert_eq!(log.question(answered_id).answer(), Some("true"));
+    assert_eq!(log.question(expired_id).answer(), Some("false"), "the default");
+    let answered_event = |question, answer, in_time| EventKind::PersonAnswered {
         question,
         answer: Some(Excerpt::of(answer)),
         in_time,
     };
-    assert_eq!(log.events()[2..], [end(quick, "true", true), end(slow, "false", false)]);
+    assert_eq!(
+        log.events()[2..],
+        [answered_event(answered_id, "true", true), answered_event(expired_id, "false", false)]
+    );
 }
 
 #[test]
@@ -96,13 +102,14 @@ fn only_addressed_people_answer_and_only_in_the_requested_form() {
         default: None,
         ..plan()
     });
-    let low = QuestionCommand::Answer { question, role: Role::Worker, answer: "\"red\"".into() };
+    let answer_as_worker =
+        QuestionCommand::Answer { question, role: Role::Worker, answer: "\"red\"".into() };
 
-    let stranger = QuestionError::NotAddressed { question };
-    assert_eq!(log.answer(KITCHEN, question, "\"red\""), Err(stranger.clone().into()));
-    assert_eq!(log.apply(ATTIC, low), Err(stranger.into()));
-    let misfit = QuestionError::Misfit { question };
-    assert_eq!(log.answer(ATTIC, question, "\"green\""), Err(misfit.into()));
+    let not_addressed = QuestionError::NotAddressed { question };
+    assert_eq!(log.answer(KITCHEN, question, "\"red\""), Err(not_addressed.clone().into()));
+    assert_eq!(log.apply(ATTIC, answer_as_worker), Err(not_addressed.into()));
+    let wrong_form = QuestionError::Misfit { question };
+    assert_eq!(log.answer(ATTIC, question, "\"green\""), Err(wrong_form.into()));
     log.answer(ATTIC, question, "\"red\"").unwrap();
 }
 
@@ -110,30 +117,33 @@ fn only_addressed_people_answer_and_only_in_the_requested_form() {
 fn invalid_questions_and_too_many_are_refused() {
     let mut log = Log::default();
     let choice = |options: &[&str]| QuestionPlan {
-        form: AnswerForm::Choice { options: options.iter().map(|it| (*it).to_owned()).collect() },
+        form: AnswerForm::Choice {
+            options: options.iter().map(|option| (*option).to_owned()).collect(),
+        },
         default: None,
         ..plan()
     };
-    for wrong in [
+    for invalid_plan in [
         QuestionPlan { text: " ".to_owned(), ..plan() },
         choice(&["red"]),
         choice(&["red", "blue", "red"]),
         QuestionPlan { timeout_ms: 1, ..plan() },
         QuestionPlan { default: Some("1".to_owned()), ..plan() },
     ] {
-        let refused = log.apply(ASKER, QuestionCommand::Ask(Box::new(wrong)));
-        assert!(matches!(refused, Err(ApplyError::Questions(QuestionError::Invalid { .. }))));
+        let result = log.apply(ASKER, QuestionCommand::Ask(Box::new(invalid_plan)));
+        assert!(matches!(result, Err(ApplyError::Questions(QuestionError::Invalid { .. }))));
     }
-    let by = |agent: usize| QuestionPlan { agent: Name::new(&format!("a{agent}")).ok(), ..plan() };
+    let plan_of =
+        |agent: usize| QuestionPlan { agent: Name::new(&format!("a{agent}")).ok(), ..plan() };
     let agents = Questions::CAPACITY / Questions::MAX_OPEN_PER_ASKER;
     for agent in 0..agents {
         for _ in 0..Questions::MAX_OPEN_PER_ASKER {
-            log.ask(by(agent));
+            log.ask(plan_of(agent));
         }
         let capacity =
             if agent + 1 < agents { Questions::MAX_OPEN_PER_ASKER } else { Questions::CAPACITY };
-        let refused = log.apply(ASKER, QuestionCommand::Ask(Box::new(by(agent))));
-        assert_eq!(refused, Err(QuestionError::Full { capacity }.into()));
+        let result = log.apply(ASKER, QuestionCommand::Ask(Box::new(plan_of(agent))));
+        assert_eq!(result, Err(QuestionError::Full { capacity }.into()));
     }
 
     log.answer(KITCHEN, 1, "true").unwrap();
@@ -146,39 +156,39 @@ fn repeated_question_under_its_key_is_the_same_while_it_is_kept() {
     let mut log = Log::default();
     let first = log.ask_keyed();
     log.answer(KITCHEN, first, "true").unwrap();
-    log.clock += 3 * 600_000 * MS;
+    log.clock += 3 * 600_000 * NANOS_PER_MS;
     log.answer(KITCHEN, first, "true").unwrap_err();
-    log.clock += 3 * 600_000 * MS;
+    log.clock += 3 * 600_000 * NANOS_PER_MS;
 
     assert_eq!(log.ask_keyed(), first);
 
     for _ in 0..=Questions::MAX_ENDED {
-        let other = log.ask(plan());
-        log.answer(KITCHEN, other, "true").unwrap();
+        let question = log.ask(plan());
+        log.answer(KITCHEN, question, "true").unwrap();
     }
-    assert!(log.value.questions().get(first).is_none());
-    assert!(log.value.questions().was_asked(first));
-    let bytes = wire::to_bytes(&log.value).unwrap();
-    assert_eq!(wire::from_bytes::<ClusterState>(&bytes).unwrap(), log.value);
+    assert!(log.state.questions().get(first).is_none());
+    assert!(log.state.questions().was_asked(first));
+    let bytes = wire::to_bytes(&log.state).unwrap();
+    assert_eq!(wire::from_bytes::<ClusterState>(&bytes).unwrap(), log.state);
 }
 
 /// The state after a log.
 #[derive(Default)]
 struct Log {
-    value: ClusterState,
+    state: ClusterState,
     clock: u64,
 }
 
 impl Log {
     fn apply(&mut self, by: NodeId, command: QuestionCommand) -> ApplyResult {
-        self.value.apply_checked(ProposalEntry {
+        self.state.apply_checked(ProposalEntry {
             clock: self.clock,
-            ..ProposalEntry::new(by, Wall(self.clock / MS), command)
+            ..ProposalEntry::new(by, Wall(self.clock / NANOS_PER_MS), command)
         })
     }
 
     fn ask(&mut self, plan: QuestionPlan) -> u64 {
-        id(self.apply(ASKER, QuestionCommand::Ask(Box::new(plan))))
+        question_id(self.apply(ASKER, QuestionCommand::Ask(Box::new(plan))))
     }
 
     fn ask_keyed(&mut self) -> u64 {
@@ -186,7 +196,7 @@ impl Log {
         let entry = ProposalEntry::new(ASKER, Wall(7), command);
         let key = IdempotencyKey::new("deploy").unwrap();
         let key = RequestKey::new(key, ASKER, None, &entry.proposal);
-        id(self.value.apply(ProposalEntry { clock: self.clock, key: Some(key), ..entry }))
+        question_id(self.state.apply(ProposalEntry { clock: self.clock, key: Some(key), ..entry }))
     }
 
     /// Answers with the role that the question requires, as nodes do.
@@ -196,17 +206,17 @@ impl Log {
     }
 
     fn question(&self, question: u64) -> &PersonQuestion {
-        self.value.questions().get(question).unwrap()
+        self.state.questions().get(question).unwrap()
     }
 
     fn events(&self) -> Vec<EventKind> {
-        let events = self.value.change_log().after(0, ASKER).into_iter();
+        let events = self.state.change_log().after(0, ASKER).into_iter();
         events.map(|event| event.fact).collect()
     }
 }
 
-fn id(done: ApplyResult) -> u64 {
-    match done {
+fn question_id(result: ApplyResult) -> u64 {
+    match result {
         Ok(ApplyResponse::Questions(QuestionResponse::Asked { question })) => question,
         other => panic!("a question is asked: {other:?}"),
     }

@@ -74,7 +74,7 @@ impl From<&PersonQuestion> for OpenQuestionView {
 impl From<&PersonQuestion> for QuestionView {
     fn from(question: &PersonQuestion) -> Self {
         let PersonQuestion { id, plan, by, at, end, .. } = question;
-        let value = |answer: &str| serde_json::from_str(answer).ok();
+        let parse = |answer: &str| serde_json::from_str(answer).ok();
         let (state, answered_by) = match end {
             None => (QuestionState::Open, None),
             Some(QuestionEnd::Answered { by, .. }) => (QuestionState::Answered, Some(*by)),
@@ -90,9 +90,9 @@ impl From<&PersonQuestion> for QuestionView {
             deadline: Wall(at.0.saturating_add(plan.timeout_ms)),
             role: plan.role,
             node: plan.node,
-            default: plan.default.as_deref().and_then(value),
+            default: plan.default.as_deref().and_then(parse),
             state,
-            answer: question.answer().and_then(value),
+            answer: question.answer().and_then(parse),
             answered_by,
         }
     }

@@ -18,7 +18,7 @@ pub enum ScheduleCommand {
     },
     /// Removes a schedule; its open task continues.
     Remove { name: Name },
-    /// Submits the task at once, besides the planned times.
+    /// Submits the task at once, in addition to the planned times.
     Start { name: Name },
     /// Submits the task for a planned time.
     Run {
@@ -37,13 +37,14 @@ pub enum ScheduleCommand {
         /// Number of the passed times.
         count: u32,
     },
-    /// Enters the runs that the proposing node decided without a majority, after their tasks; a
-    /// repetition has no effect.
+    /// Records the runs that the proposing node decided in its overlay, without a majority. Their
+    /// tasks must have been entered first. A repetition has no effect.
     Enter {
         name: Name,
-        /// Plan, if the schedule was added there: it replaces another plan under the name.
+        /// Plan of the schedule, if it was added in the overlay. This plan replaces a different
+        /// plan under the same name.
         added: Option<Box<SchedulePlan>>,
-        /// Latest decided time there.
+        /// Latest decided time in the overlay.
         last: Wall,
         runs: Vec<ScheduledRun>,
     },
@@ -58,7 +59,7 @@ pub enum ScheduleCommand {
 }
 
 impl ScheduleCommand {
-    /// Returns `true` if the steward decides on a planned time; users make all other commands.
+    /// Returns `true` for the commands by which the steward decides planned times.
     #[must_use]
     pub const fn is_planned(&self) -> bool {
         matches!(self, Self::Run { .. } | Self::Miss { .. } | Self::Realign { .. })

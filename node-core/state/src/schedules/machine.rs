@@ -45,10 +45,10 @@ impl Schedules {
         tasks: &mut Tasks,
         events: &mut Vec<EventKind>,
     ) -> Result<ScheduleResponse, ScheduleError> {
-        let mut done = ScheduleResponse::Done;
+        let mut response = ScheduleResponse::Done;
         match command {
             ScheduleCommand::Add { name, plan, after } => {
-                self.check(&name, &plan, tasks)?;
+                self.check_new(&name, &plan, tasks)?;
                 let owner = context.by;
                 let runs = Default::default();
                 self.schedules.insert(name, Schedule { plan: *plan, owner, last: after, runs });
@@ -60,7 +60,7 @@ impl Schedules {
                 self.open.retain(|_, schedule| *schedule != name);
             }
             ScheduleCommand::Start { name } => {
-                let schedule = self.find(&name)?;
+                let schedule = self.get_mut(&name)?;
                 if let Some(task) = schedule.open_task() {
                     return Err(ScheduleError::Running { name, task });
                 }
@@ -70,50 +70,53 @@ impl Schedules {
                 let run = ScheduledRun::new(context.at, RunState::Running);
                 schedule.record(ScheduledRun { task: Some(task), ..run });
                 self.open.insert(task, name);
-                done = ScheduleResponse::Started { task };
+                response = ScheduleResponse::Started { task };
             }
             ScheduleCommand::Run { name, after, planned } => {
-                let schedule = self.decide(&name, after, planned)?;
+                let schedule = self.mark_decided(&name, after, planned)?;
                 if schedule.open_task().is_none() {
-                    self.begin(name, planned, context, tasks, events);
+                    self.start_run(name, planned, context, tasks, events);
                 } else {
-                    let is_free = schedule.runs.iter().all(|run| run.state != RunState::Waiting);
-                    let waits = is_free && schedule.plan.overlap == OverlapRule::Wait;
-                    let state = if waits { RunState::Waiting } else { RunState::Skipped };
+                    let none_waiting =
+                        schedule.runs.iter().all(|run| run.state != RunState::Waiting);
+                    let should_wait = none_waiting && schedule.plan.overlap == OverlapRule::Wait;
+                    let state = if should_wait { RunState::Waiting } else { RunState::Skipped };
                     schedule.record(ScheduledRun::new(planned, state));
                 }
             }
             ScheduleCommand::Miss { name, after, planned, count } => {
                 let run = ScheduledRun::new(planned, RunState::Missed);
-                self.decide(&name, after, planned)?.record(ScheduledRun { count, ..run });
+                self.mark_decided(&name, after, planned)?.record(ScheduledRun { count, ..run });
                 events.push(EventKind::ScheduleMissed { schedule: name, planned, count });
             }
             ScheduleCommand::Enter { name, added, last, runs } => {
                 if let Some(plan) = added {
                     self.replace(context, &name, *plan, tasks)?;
                 }
-                let schedule = self.find(&name)?;
+                let schedule = self.get_mut(&name)?;
                 for run in runs {
                     events.extend(schedule.enter(&name, run, tasks, context.clock));
                 }
                 schedule.last = schedule.last.max(last);
-                let running = schedule.runs.iter().filter(|run| run.state == RunState::Running);
-                let running: Vec<u64> = running.filter_map(|run| run.task).collect();
-                self.open.extend(running.into_iter().map(|task| (task, name.clone())));
+                let running_tasks =
+                    schedule.runs.iter().filter(|run| run.state == RunState::Running);
+                let running_tasks: Vec<u64> = running_tasks.filter_map(|run| run.task).collect();
+                self.open.extend(running_tasks.into_iter().map(|task| (task, name.clone())));
                 self.settle(context, tasks, events);
             }
             ScheduleCommand::Realign { name, after, last } => {
-                let schedule = self.find(&name)?;
+                let schedule = self.get_mut(&name)?;
                 if after != schedule.last {
                     return Err(ScheduleError::Decided { name });
                 }
                 schedule.last = last;
-                // Times that are still to come were not missed.
+                // Planned times after the corrected time lie in the future, so they were not
+                // missed.
                 schedule.runs.retain(|run| run.state != RunState::Missed || run.planned <= last);
             }
         }
         self.changes += 1;
-        Ok(done)
+        Ok(response)
     }
 
     /// Records the ends of tasks, and starts the runs that waited for them.
@@ -124,8 +127,8 @@ impl Schedules {
         events: &mut Vec<EventKind>,
     ) {
         let is_over = |task: &u64| tasks.get(*task).is_none_or(Task::is_over);
-        let ended: Vec<u64> = self.open.keys().copied().filter(is_over).collect();
-        for task in ended {
+        let ended_tasks: Vec<u64> = self.open.keys().copied().filter(is_over).collect();
+        for task in ended_tasks {
             let Some(name) = self.open.remove(&task) else { continue };
             let Some(schedule) = self.schedules.get_mut(&name) else { continue };
             let reason = tasks.get(task).and_then(Task::failure);
@@ -145,7 +148,7 @@ impl Schedules {
             if schedule.open_task().is_none()
                 && let Some(planned) = schedule.take_waiting()
             {
-                self.begin(name, planned, context, tasks, events);
+                self.start_run(name, planned, context, tasks, events);
             }
         }
     }
@@ -157,7 +160,7 @@ impl Schedules {
     }
 
     /// Returns the schedule whose run is the open task `task`.
-    pub(crate) fn of_task(&self, task: u64) -> Option<&Schedule> {
+    pub(crate) fn schedule_of_task(&self, task: u64) -> Option<&Schedule> {
         self.get(self.open.get(&task)?)
     }
 
@@ -166,13 +169,13 @@ impl Schedules {
         self.schedules.iter()
     }
 
-    /// Returns the number of changes, which identifies a state.
+    /// Returns the number of changes so far, which serves as the version of the schedules.
     #[must_use]
     pub fn changes(&self) -> u64 {
         self.changes
     }
 
-    /// Adds a schedule in place of one with another plan.
+    /// Adds the schedule, and replaces a schedule of the same name if its plan differs.
     fn replace(
         &mut self,
         context: ApplyContext,
@@ -183,9 +186,9 @@ impl Schedules {
         if self.get(name).is_some_and(|schedule| schedule.plan == plan) {
             return Ok(());
         }
-        let former = self.schedules.remove_entry(name);
-        if let Err(error) = self.check(name, &plan, tasks) {
-            self.schedules.extend(former);
+        let old_entry = self.schedules.remove_entry(name);
+        if let Err(error) = self.check_new(name, &plan, tasks) {
+            self.schedules.extend(old_entry);
             return Err(error);
         }
         self.open.retain(|_, schedule| schedule != name);
@@ -196,7 +199,12 @@ impl Schedules {
     }
 
     /// Checks a new schedule.
-    fn check(&self, name: &Name, plan: &SchedulePlan, tasks: &Tasks) -> Result<(), ScheduleError> {
+    fn check_new(
+        &self,
+        name: &Name,
+        plan: &SchedulePlan,
+        tasks: &Tasks,
+    ) -> Result<(), ScheduleError> {
         if self.schedules.contains_key(name) {
             return Err(ScheduleError::Exists { name: name.clone() });
         }
@@ -211,22 +219,22 @@ impl Schedules {
             let reason = "tasks of schedules have no payment and no key".to_owned();
             return Err(ScheduleError::Rejected { reason });
         }
-        let checked = tasks.check_one(&plan.task);
-        checked.map_err(|error| ScheduleError::Rejected { reason: error.to_string() })
+        let result = tasks.check_one(&plan.task);
+        result.map_err(|error| ScheduleError::Rejected { reason: error.to_string() })
     }
 
-    fn find(&mut self, name: &Name) -> Result<&mut Schedule, ScheduleError> {
+    fn get_mut(&mut self, name: &Name) -> Result<&mut Schedule, ScheduleError> {
         self.schedules.get_mut(name).ok_or_else(|| ScheduleError::Unknown { name: name.clone() })
     }
 
     /// Marks the planned times after `after` and up to `planned` as decided.
-    fn decide(
+    fn mark_decided(
         &mut self,
         name: &Name,
         after: Wall,
         planned: Wall,
     ) -> Result<&mut Schedule, ScheduleError> {
-        let schedule = self.find(name)?;
+        let schedule = self.get_mut(name)?;
         if after != schedule.last || planned <= after {
             return Err(ScheduleError::Decided { name: name.clone() });
         }
@@ -235,7 +243,7 @@ impl Schedules {
     }
 
     /// Submits the task of a planned run; a rejection is recorded as a failed run.
-    fn begin(
+    fn start_run(
         &mut self,
         name: Name,
         planned: Wall,

@@ -107,8 +107,8 @@ impl SchedulePlan {
 }
 
 impl Schedule {
-    /// Maximum number of recorded runs: a month of nightly runs.
-    pub const KEPT_RUNS: usize = 30;
+    /// Maximum number of recorded runs, enough for a month of nightly runs.
+    pub const MAX_RECORDED_RUNS: usize = 30;
 
     /// Returns the open task.
     #[must_use]
@@ -133,12 +133,12 @@ impl Schedule {
         Ok(id)
     }
 
-    /// Records a run. Consecutive times without a run become one entry, so that the latest real
-    /// runs stay.
+    /// Records a run. Consecutive missed or skipped times are merged into one entry, so that they
+    /// do not push real runs out of the history.
     pub(super) fn record(&mut self, run: ScheduledRun) {
-        let is_idle = matches!(run.state, RunState::Missed | RunState::Skipped);
+        let did_not_run = matches!(run.state, RunState::Missed | RunState::Skipped);
         match self.runs.back_mut() {
-            Some(last) if is_idle && last.state == run.state => {
+            Some(last) if did_not_run && last.state == run.state => {
                 last.planned = run.planned;
                 last.count = last.count.saturating_add(run.count);
             }
@@ -147,7 +147,8 @@ impl Schedule {
         self.trim();
     }
 
-    /// Records a run of an overlay unless it is known, and returns its event.
+    /// Records a run that was decided in an overlay, unless it is recorded already. Returns the
+    /// event to publish if the run failed or was missed.
     pub(super) fn enter(
         &mut self,
         name: &Name,
@@ -156,19 +157,22 @@ impl Schedule {
         clock: u64,
     ) -> Option<EventKind> {
         if let Some(task) = run.task {
-            let is_own = |task: &Task| task.wanted.queue == self.plan.task.queue;
-            let is_known = self.runs.iter().any(|known| known.task == run.task);
-            if is_known || !tasks.get(task).is_some_and(is_own) {
+            let belongs_to_schedule = |task: &Task| task.wanted.queue == self.plan.task.queue;
+            let is_known = self.runs.iter().any(|recorded_run| recorded_run.task == run.task);
+            if is_known || !tasks.get(task).is_some_and(belongs_to_schedule) {
                 return None;
             }
-            // If the other node has decided the time too, a run that has not begun gives way.
-            if let Some(at) = self.runs.iter().position(|known| known.planned == run.planned) {
-                let is_unbegun = |task| tasks.get(task).is_some_and(|task| task.attempt == 0);
-                let other = self.runs.get(at).and_then(|known| known.task);
-                if other.is_none_or(is_unbegun) {
-                    self.runs.remove(at);
-                    other.into_iter().for_each(|other| tasks.discard(other, clock));
-                } else if is_unbegun(task) {
+            // Both nodes may have decided the same planned time. The run whose task has not started
+            // is discarded; if both have started, both are kept.
+            if let Some(index) =
+                self.runs.iter().position(|recorded_run| recorded_run.planned == run.planned)
+            {
+                let is_unstarted = |task| tasks.get(task).is_some_and(|task| task.attempt == 0);
+                let rival_task = self.runs.get(index).and_then(|recorded_run| recorded_run.task);
+                if rival_task.is_none_or(is_unstarted) {
+                    self.runs.remove(index);
+                    rival_task.into_iter().for_each(|rival_task| tasks.discard(rival_task, clock));
+                } else if is_unstarted(task) {
                     tasks.discard(task, clock);
                     return None;
                 }
@@ -180,7 +184,7 @@ impl Schedule {
             .back()
             .is_some_and(|last| last.task.is_none() && last.state == run.state)
         {
-            // The overlay has continued this record.
+            // The overlay has added further times to the last record, so its version replaces ours.
             self.runs.pop_back();
         }
         let ScheduledRun { planned, count, task, .. } = run;
@@ -192,16 +196,17 @@ impl Schedule {
             }
             (_, None) => None,
         };
-        let earlier = self.runs.iter().rposition(|known| known.planned <= planned);
-        self.runs.insert(earlier.map_or(0, |at| at + 1), run);
+        let previous_index =
+            self.runs.iter().rposition(|recorded_run| recorded_run.planned <= planned);
+        self.runs.insert(previous_index.map_or(0, |index| index + 1), run);
         self.trim();
         event
     }
 
-    /// Drops the oldest record beyond [`Self::KEPT_RUNS`].
+    /// Drops the oldest record beyond [`Self::MAX_RECORDED_RUNS`].
     fn trim(&mut self) {
-        if self.runs.len() > Self::KEPT_RUNS {
-            // Without the record of the open run, another would start beside it.
+        if self.runs.len() > Self::MAX_RECORDED_RUNS {
+            // The records of running and waiting runs must stay, or a second run would start.
             let is_open =
                 |run: &ScheduledRun| matches!(run.state, RunState::Running | RunState::Waiting);
             let oldest = self.runs.iter().position(|run| !is_open(run));
@@ -211,8 +216,8 @@ impl Schedule {
 
     /// Removes the waiting run, and returns its planned time.
     pub(super) fn take_waiting(&mut self) -> Option<Wall> {
-        let at = self.runs.iter().position(|run| run.state == RunState::Waiting)?;
-        self.runs.remove(at).map(|run| run.planned)
+        let index = self.runs.iter().position(|run| run.state == RunState::Waiting)?;
+        self.runs.remove(index).map(|run| run.planned)
     }
 }
 

@@ -1,4 +1,4 @@
-//! The rules of schedules, entry by entry.
+//! Tests of schedules, which apply one log entry at a time.
 
 use covey_types::{
     ContentId,
@@ -27,20 +27,23 @@ const SCRIPT: ContentId = ContentId([3; 32]);
 
 #[test]
 fn planned_time_is_run_once_for_the_owner() {
-    let mut log = Log::with(OverlapRule::Skip);
-    let decided = || Err(ApplyError::Schedules(ScheduleError::Decided { name: name() }));
+    let mut log = Log::with_schedule(OverlapRule::Skip);
+    let already_decided = || Err(ApplyError::Schedules(ScheduleError::Decided { name: name() }));
 
     log.run(20).unwrap();
 
-    let late = ScheduleCommand::Run { name: name(), after: Wall(10), planned: Wall(30) };
-    assert_eq!([log.run(20), log.run(19), log.apply(late)], [decided(), decided(), decided()]);
-    assert_eq!(log.value.tasks().get(1).map(|task| task.by), Some(OWNER));
-    assert_eq!(log.value.tasks().next_id(), 2);
+    let outdated_run = ScheduleCommand::Run { name: name(), after: Wall(10), planned: Wall(30) };
+    assert_eq!(
+        [log.run(20), log.run(19), log.apply(outdated_run)],
+        [already_decided(), already_decided(), already_decided()]
+    );
+    assert_eq!(log.state.tasks().get(1).map(|task| task.by), Some(OWNER));
+    assert_eq!(log.state.tasks().next_id(), 2);
 }
 
 #[test]
 fn times_missed_under_a_wrong_clock_are_planned_again() {
-    let mut log = Log::with(OverlapRule::Skip);
+    let mut log = Log::with_schedule(OverlapRule::Skip);
     let after = Wall(10);
     let planned = Wall(900);
     log.apply(ScheduleCommand::Miss { name: name(), after, planned, count: 89 }).unwrap();
@@ -55,14 +58,14 @@ fn times_missed_under_a_wrong_clock_are_planned_again() {
 
 #[test]
 fn run_is_skipped_while_the_previous_one_is_open() {
-    let mut log = Log::with(OverlapRule::Skip);
+    let mut log = Log::with_schedule(OverlapRule::Skip);
     for planned in [20, 30, 40] {
         log.run(planned).unwrap();
     }
-    let running = ApplyError::Schedules(ScheduleError::Running { name: name(), task: 1 });
-    assert_eq!(log.apply(ScheduleCommand::Start { name: name() }), Err(running));
+    let error = ApplyError::Schedules(ScheduleError::Running { name: name(), task: 1 });
+    assert_eq!(log.apply(ScheduleCommand::Start { name: name() }), Err(error));
 
-    log.end(1, r#"{"exit":{"code":0}}"#);
+    log.complete_task(1, r#"{"exit":{"code":0}}"#);
     log.run(50).unwrap();
 
     assert_eq!(
@@ -73,11 +76,11 @@ fn run_is_skipped_while_the_previous_one_is_open() {
 
 #[test]
 fn one_run_waits_for_the_end_of_the_previous_one() {
-    let mut log = Log::with(OverlapRule::Wait);
+    let mut log = Log::with_schedule(OverlapRule::Wait);
     for planned in [20, 30, 40] {
         log.run(planned).unwrap();
     }
-    assert_eq!(log.value.tasks().next_id(), 2, "one task");
+    assert_eq!(log.state.tasks().next_id(), 2, "one task");
 
     log.apply(TaskCommand::Cancel(vec![1])).unwrap();
 
@@ -90,14 +93,14 @@ fn one_run_waits_for_the_end_of_the_previous_one() {
 
 #[test]
 fn failed_and_missed_runs_are_events() {
-    let mut log = Log::with(OverlapRule::Skip);
+    let mut log = Log::with_schedule(OverlapRule::Skip);
     log.run(20).unwrap();
-    log.end(1, r#"{"exit":{"code":3}}"#);
+    log.complete_task(1, r#"{"exit":{"code":3}}"#);
     let after = Wall(20);
     let planned = Wall(40);
     log.apply(ScheduleCommand::Miss { name: name(), after, planned, count: 2 }).unwrap();
     log.run(50).unwrap();
-    log.end(2, r#"{"exit":{"signal":9}}"#);
+    log.complete_task(2, r#"{"exit":{"signal":9}}"#);
 
     let failed = |planned, task, reason| EventKind::ScheduleFailed {
         schedule: name(),
@@ -106,7 +109,7 @@ fn failed_and_missed_runs_are_events() {
         reason: Excerpt::of(reason),
     };
     let missed = EventKind::ScheduleMissed { schedule: name(), planned: Wall(40), count: 2 };
-    let events = log.value.change_log().after(0, OWNER).into_iter().map(|event| event.fact);
+    let events = log.state.change_log().after(0, OWNER).into_iter().map(|event| event.fact);
     assert_eq!(
         events.collect::<Vec<_>>(),
         [failed(20, 1, "exit code 3"), missed, failed(50, 2, "signal 9")]
@@ -115,90 +118,93 @@ fn failed_and_missed_runs_are_events() {
 
 #[test]
 fn latest_runs_are_kept_and_round_trip() {
-    let mut log = Log::with(OverlapRule::Skip);
-    let kept = u64::try_from(Schedule::KEPT_RUNS).unwrap();
-    for number in 1..=kept + 5 {
+    let mut log = Log::with_schedule(OverlapRule::Skip);
+    let max_runs = u64::try_from(Schedule::MAX_RECORDED_RUNS).unwrap();
+    for number in 1..=max_runs + 5 {
         log.run(10 + number).unwrap();
-        log.end(number, r#"{"exit":{"code":0}}"#);
+        log.complete_task(number, r#"{"exit":{"code":0}}"#);
     }
 
     let runs = log.runs();
-    assert_eq!((runs.len(), runs[0].0), (Schedule::KEPT_RUNS, 16));
-    let bytes = wire::to_bytes(&log.value).unwrap();
-    assert_eq!(wire::from_bytes::<ClusterState>(&bytes).unwrap(), log.value);
+    assert_eq!((runs.len(), runs[0].0), (Schedule::MAX_RECORDED_RUNS, 16));
+    let bytes = wire::to_bytes(&log.state).unwrap();
+    assert_eq!(wire::from_bytes::<ClusterState>(&bytes).unwrap(), log.state);
 }
 
 #[test]
 fn open_run_is_kept_among_any_number_of_later_ones() {
-    let mut log = Log::with(OverlapRule::Skip);
+    let mut log = Log::with_schedule(OverlapRule::Skip);
     log.run(20).unwrap();
 
-    for _ in 0..Schedule::KEPT_RUNS {
+    for _ in 0..Schedule::MAX_RECORDED_RUNS {
         let after = log.schedule().last;
         let planned = Wall(after.0 + 1);
         log.apply(ScheduleCommand::Miss { name: name(), after, planned, count: 1 }).unwrap();
         log.run(planned.0 + 1).unwrap();
     }
 
-    assert_eq!((log.runs().len(), log.schedule().open_task()), (Schedule::KEPT_RUNS, Some(1)));
+    assert_eq!(
+        (log.runs().len(), log.schedule().open_task()),
+        (Schedule::MAX_RECORDED_RUNS, Some(1))
+    );
 }
 
 #[test]
-fn removed_schedule_leaves_its_task_and_its_name() {
-    let mut log = Log::with(OverlapRule::Skip);
+fn removed_schedule_frees_its_name_and_its_task_runs_on() {
+    let mut log = Log::with_schedule(OverlapRule::Skip);
     log.run(20).unwrap();
-    let exists = ApplyError::Schedules(ScheduleError::Exists { name: name() });
-    assert_eq!(log.apply(add(OverlapRule::Skip)), Err(exists));
+    let error = ApplyError::Schedules(ScheduleError::Exists { name: name() });
+    assert_eq!(log.apply(add(OverlapRule::Skip)), Err(error));
 
     log.apply(ScheduleCommand::Remove { name: name() }).unwrap();
     log.apply(add(OverlapRule::Skip)).unwrap();
-    log.end(1, r#"{"exit":{"code":1}}"#);
+    log.complete_task(1, r#"{"exit":{"code":1}}"#);
 
     assert!(log.runs().is_empty());
-    assert!(log.value.tasks().get(1).unwrap().is_over());
+    assert!(log.state.tasks().get(1).unwrap().is_over());
 }
 
 #[test]
 fn files_of_a_schedule_are_needed_until_it_is_removed() {
-    let mut log = Log::with(OverlapRule::Skip);
-    assert_eq!(log.value.job_inputs(OWNER), [SCRIPT]);
-    assert_eq!(log.value.job_inputs(STEWARD), []);
+    let mut log = Log::with_schedule(OverlapRule::Skip);
+    assert_eq!(log.state.job_inputs(OWNER), [SCRIPT]);
+    assert_eq!(log.state.job_inputs(STEWARD), []);
 
     log.apply(ScheduleCommand::Remove { name: name() }).unwrap();
 
-    assert_eq!(log.value.job_inputs(OWNER), []);
+    assert_eq!(log.state.job_inputs(OWNER), []);
 }
 
 #[test]
 fn run_of_a_lost_node_starts_elsewhere_only_after_its_lease() {
-    let mut log = Log::with(OverlapRule::Skip);
+    let mut log = Log::with_schedule(OverlapRule::Skip);
     log.run(20).unwrap();
-    log.lose(OWNER, 0);
+    log.assign_and_lose(OWNER, 0);
 
-    let begun = [Task::RUN_HOLD - 1, Task::RUN_HOLD].map(|clock| log.dispatch(STEWARD, clock));
+    let dispatched = [Task::RUN_HOLD - 1, Task::RUN_HOLD].map(|clock| log.dispatch(STEWARD, clock));
 
-    assert_eq!(begun, [false, true]);
+    assert_eq!(dispatched, [false, true]);
 }
 
 #[test]
 fn log_rejects_another_node_during_the_lease() {
-    let mut log = Log::with(OverlapRule::Skip);
+    let mut log = Log::with_schedule(OverlapRule::Skip);
     log.run(20).unwrap();
-    log.lose(OWNER, 0);
+    log.assign_and_lose(OWNER, 0);
     let choice = TaskAssignment { task: 1, attempt: 2, agent: Name::of_node(STEWARD), price: None };
 
     log.apply_at(Task::RUN_HOLD - 1, TaskCommand::Assign { choices: vec![choice], most: 1 });
 
-    assert_eq!(log.value.tasks().get(1).unwrap().attempt, 1);
+    assert_eq!(log.state.tasks().get(1).unwrap().attempt, 1);
 }
 
 #[test]
 fn run_outlasts_any_number_of_short_gaps() {
-    let mut log = Log::with(OverlapRule::Skip);
+    let mut log = Log::with_schedule(OverlapRule::Skip);
     log.run(20).unwrap();
 
     for gap in 0..20 {
-        log.lose(OWNER, gap * Task::RUN_HOLD / 2);
+        log.assign_and_lose(OWNER, gap * Task::RUN_HOLD / 2);
     }
 
     assert_eq!(log.runs(), [(20, 1, RunState::Running)]);
@@ -206,41 +212,41 @@ fn run_outlasts_any_number_of_short_gaps() {
 
 #[test]
 fn next_run_waits_for_the_lease_of_a_cancelled_one() {
-    let mut log = Log::with(OverlapRule::Skip);
+    let mut log = Log::with_schedule(OverlapRule::Skip);
     log.run(20).unwrap();
-    log.lose(OWNER, 0);
+    log.assign_and_lose(OWNER, 0);
     log.apply(TaskCommand::Cancel(vec![1])).unwrap();
     log.run(30).unwrap();
 
-    let begun = [Task::RUN_HOLD - 1, Task::RUN_HOLD].map(|clock| log.dispatch(STEWARD, clock));
+    let dispatched = [Task::RUN_HOLD - 1, Task::RUN_HOLD].map(|clock| log.dispatch(STEWARD, clock));
 
-    assert_eq!(begun, [false, true]);
+    assert_eq!(dispatched, [false, true]);
 }
 
 #[test]
 fn run_that_times_out_has_failed() {
-    let mut log = Log::with(OverlapRule::Skip);
+    let mut log = Log::with_schedule(OverlapRule::Skip);
     log.run(20).unwrap();
 
-    log.end(1, r#"{"exit":{"timeout":5000}}"#);
+    log.complete_task(1, r#"{"exit":{"timeout":5000}}"#);
 
     assert_eq!(log.schedule().runs[0].reason, Some(Excerpt::of("timeout of 5s")));
 }
 
-/// The state after a log with one schedule, which was added at 10.
+/// Cluster state with one schedule, which was added at `Wall(10)`.
 struct Log {
-    value: ClusterState,
+    state: ClusterState,
 }
 
 impl Log {
-    fn with(overlap: OverlapRule) -> Self {
-        let mut value = ClusterState::default();
-        value.apply_checked(ProposalEntry::new(OWNER, Wall(10), add(overlap))).unwrap();
-        Self { value }
+    fn with_schedule(overlap: OverlapRule) -> Self {
+        let mut state = ClusterState::default();
+        state.apply_checked(ProposalEntry::new(OWNER, Wall(10), add(overlap))).unwrap();
+        Self { state }
     }
 
     fn apply(&mut self, command: impl Into<Proposal>) -> ApplyResult {
-        self.value.apply_checked(ProposalEntry::new(STEWARD, Wall(60), command))
+        self.state.apply_checked(ProposalEntry::new(STEWARD, Wall(60), command))
     }
 
     fn run(&mut self, planned: u64) -> ApplyResult {
@@ -250,33 +256,40 @@ impl Log {
 
     fn apply_at(&mut self, clock: u64, command: TaskCommand) {
         let entry = ProposalEntry { clock, ..ProposalEntry::new(STEWARD, Wall(60), command) };
-        self.value.apply_checked(entry).unwrap();
+        self.state.apply_checked(entry).unwrap();
     }
 
     /// Runs a round of the steward in which only `node` is up; returns `true` if it gets a task.
     fn dispatch(&mut self, node: NodeId, clock: u64) -> bool {
         let agent = Name::of_node(node);
-        let places = Some(1);
-        let candidate = TaskCandidate { agent, node, extra: 0, node_load: None, ask: None, places };
-        let able = [(self.schedule().plan.task.queue.clone(), vec![candidate])].into();
+        let concurrency = Some(1);
+        let candidate = TaskCandidate {
+            agent,
+            node,
+            extra_capabilities: 0,
+            node_load: None,
+            ask: None,
+            concurrency,
+        };
+        let candidates = [(self.schedule().plan.task.queue.clone(), vec![candidate])].into();
         let round =
-            Dispatcher::new(7).round(self.value.tasks(), clock, &able, LoadLimits::default());
+            Dispatcher::new(7).round(self.state.tasks(), clock, &candidates, LoadLimits::default());
         let has_task = !round.choices.is_empty();
         self.apply_at(clock, TaskCommand::Assign { choices: round.choices, most: 1 });
         has_task
     }
 
-    /// Gives the first task to `node`, which is lost at once.
-    fn lose(&mut self, node: NodeId, clock: u64) {
+    /// Assigns the first task to `node`, and ends the attempt as if the node had been lost.
+    fn assign_and_lose(&mut self, node: NodeId, clock: u64) {
         assert!(self.dispatch(node, clock));
-        let attempt = self.value.tasks().get(1).unwrap().attempt;
+        let attempt = self.state.tasks().get(1).unwrap().attempt;
         let end = AttemptEnd::Late { reason: String::new() };
         let settlement = Settlement { task: 1, attempt, agent: Name::of_node(node), end };
         self.apply_at(clock, TaskCommand::Settle(vec![settlement]));
     }
 
-    /// A node runs the job of a task.
-    fn end(&mut self, task: u64, result: &str) {
+    /// Assigns `task` to a node, and completes its job with `result`.
+    fn complete_task(&mut self, task: u64, result: &str) {
         let choice = TaskAssignment { task, attempt: 1, agent: name(), price: None };
         self.apply(TaskCommand::Assign { choices: vec![choice], most: 1 }).unwrap();
         let end = AttemptEnd::Done { value: TaskValue::of_job(result), took_us: 1 };
@@ -285,9 +298,10 @@ impl Log {
     }
 
     fn schedule(&self) -> &Schedule {
-        self.value.schedules().get(&name()).unwrap()
+        self.state.schedules().get(&name()).unwrap()
     }
 
+    /// Returns the planned time, the count and the state of each recorded run.
     fn runs(&self) -> Vec<(u64, u32, RunState)> {
         let run = |run: &ScheduledRun| (run.planned.0, run.count, run.state);
         self.schedule().runs.iter().map(run).collect()

@@ -50,8 +50,8 @@ pub struct ParticipantResponse {
 }
 
 impl ParticipantResponse {
-    /// Returns `true` if the node of the agent is `reporter`, or signed the response to the call
-    /// under `key`.
+    /// Returns `true` if `reporter` is the agent's own node, or if the agent's node signed the
+    /// response to the call with the idempotency key `key`. A failure needs no signature.
     #[must_use]
     pub fn is_attested(&self, reporter: NodeId, key: &str) -> bool {
         let ParticipantAnswer::Word { epoch, node, word: answer, seal } = &self.answer else {
@@ -60,8 +60,8 @@ impl ParticipantResponse {
         let agent = &self.agent;
         let epoch = *epoch;
         let value = answer.as_bytes();
-        let answer = Attestation { key, agent, epoch, value };
-        *node == reporter || seal.is_some_and(|seal| answer.is_signed_by(*node, &seal))
+        let attestation = Attestation { key, agent, epoch, value };
+        *node == reporter || seal.is_some_and(|seal| attestation.is_signed_by(*node, &seal))
     }
 }
 

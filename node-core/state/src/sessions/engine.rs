@@ -13,13 +13,13 @@ use crate::sessions::{
     protocol::{self, ParticipantTable, RunResult, RunStep},
 };
 
-const MS: u64 = 1_000_000;
+const NANOS_PER_MS: u64 = 1_000_000;
 
-/// Submitted response.
+/// Response of a participant, with the agent instance that gave it.
 pub(super) struct SubmittedAnswer<'a> {
     pub(super) agent: &'a Name,
     pub(super) instance: AgentInstance,
-    pub(super) word: &'a str,
+    pub(super) json: &'a str,
 }
 
 impl Session {
@@ -28,33 +28,33 @@ impl Session {
         mut plan: SessionPlan,
         history: &super::ParticipantHistory,
     ) -> Result<Self, SessionError> {
-        let unknown = || SessionError::UnknownProtocol { protocol: plan.protocol.clone() };
-        let described = protocol::protocol(&plan.protocol).ok_or_else(unknown)?;
-        plan.check(described.places)?;
-        let options = SessionOptions::new(described.options, &plan.options)?;
+        let unknown_protocol = || SessionError::UnknownProtocol { protocol: plan.protocol.clone() };
+        let description = protocol::protocol(&plan.protocol).ok_or_else(unknown_protocol)?;
+        plan.check(description.participant_range)?;
+        let options = SessionOptions::new(description.options, &plan.options)?;
         let agents: Vec<Name> = plan.participants.iter().map(|(name, _)| name.clone()).collect();
         let table = ParticipantTable { agents: &agents, history, domain: &plan.domain };
-        let run = (described.begin)(&options, &table)?;
+        let run = (description.begin)(&options, &table)?;
         plan.options.clone_from(options.texts());
-        plan.quorum_percent = Some(plan.quorum_percent.unwrap_or(described.quorum));
-        let places = plan.participants.iter().map(|(agent, voter)| Participant {
+        plan.quorum_percent = Some(plan.quorum_percent.unwrap_or(description.quorum));
+        let participants = plan.participants.iter().map(|(agent, instance)| Participant {
             agent: agent.clone(),
-            seat: *voter,
+            seat: *instance,
             state: ParticipantState::Idle,
             answered: false,
         });
         let mut session = Self {
             id: context.revision,
-            version: described.version,
+            version: description.version,
             by: context.actor,
             at: context.at,
             began: context.clock,
-            deadline: context.clock.saturating_add(plan.timeout_ms.saturating_mul(MS)),
+            deadline: context.clock.saturating_add(plan.timeout_ms.saturating_mul(NANOS_PER_MS)),
             round: 0,
             phase: String::new(),
             round_deadline: 0,
             answer_by: Wall::default(),
-            places: places.collect(),
+            places: participants.collect(),
             spares: plan.spares.iter().cloned().collect(),
             messages: 0,
             step: context.revision,
@@ -87,9 +87,10 @@ impl Session {
 
     /// Returns the participants with pending responses.
     pub fn pending_participants(&self) -> impl Iterator<Item = &Participant> {
-        let awaited =
-            |place: &&Participant| self.end.is_none() && place.state == ParticipantState::Awaited;
-        self.places.iter().filter(awaited)
+        let is_awaited = |participant: &&Participant| {
+            self.end.is_none() && participant.state == ParticipantState::Awaited
+        };
+        self.places.iter().filter(is_awaited)
     }
 
     /// Returns the number of participants that must respond for a result.
@@ -102,22 +103,22 @@ impl Session {
     /// Returns the number of participants that have answered.
     #[must_use]
     pub fn answered(&self) -> usize {
-        self.places.iter().filter(|place| place.answered).count()
+        self.places.iter().filter(|participant| participant.answered).count()
     }
 
-    /// Returns the number of participants that were asked: of the others, no response can be
-    /// missing.
-    fn asked(&self) -> usize {
-        let is_asked =
-            |place: &&Participant| place.answered || place.state != ParticipantState::Idle;
+    /// Returns the number of participants that have answered, or are asked in this round.
+    fn asked_count(&self) -> usize {
+        let is_asked = |participant: &&Participant| {
+            participant.answered || participant.state != ParticipantState::Idle
+        };
         self.places.iter().filter(is_asked).count()
     }
 
     /// Returns the maximum length of a response in bytes.
     #[must_use]
     pub fn max_answer(&self) -> usize {
-        let described = protocol::protocol(&self.plan.protocol);
-        described.map_or(Self::MAX_WORD, |described| described.max_answer)
+        let description = protocol::protocol(&self.plan.protocol);
+        description.map_or(Self::MAX_ANSWER_BYTES, |description| description.max_answer)
     }
 
     /// Applies a response submitted by the node of the agent.
@@ -140,21 +141,25 @@ impl Session {
         round: u32,
         responses: &[ParticipantResponse],
     ) -> Result<u32, SessionError> {
-        self.check_runs()?;
+        self.check_running()?;
         if round != self.round {
             return Err(SessionError::WrongRound { round, current: self.round });
         }
-        let mut taken = 0;
+        let mut accepted = 0;
         for ParticipantResponse { agent, answer } in responses {
-            taken += u32::from(self.apply_response(context, agent, answer));
+            accepted += u32::from(self.apply_response(context, agent, answer));
         }
         self.advance(context);
-        Ok(taken)
+        Ok(accepted)
     }
 
     /// Ends the round if its deadline has passed: pending participants fail.
-    pub(super) fn time(&mut self, context: SessionContext, round: u32) -> Result<(), SessionError> {
-        self.check_runs()?;
+    pub(super) fn expire_round(
+        &mut self,
+        context: SessionContext,
+        round: u32,
+    ) -> Result<(), SessionError> {
+        self.check_running()?;
         if round != self.round {
             return Err(SessionError::WrongRound { round, current: self.round });
         }
@@ -163,7 +168,7 @@ impl Session {
         }
         self.step = context.revision;
         let silent: Vec<Name> =
-            self.pending_participants().map(|place| place.agent.clone()).collect();
+            self.pending_participants().map(|participant| participant.agent.clone()).collect();
         for agent in silent {
             self.fail(context, &agent, ParticipantFailure::Silent);
         }
@@ -176,12 +181,12 @@ impl Session {
         context: SessionContext,
         reason: String,
     ) -> Result<(), SessionError> {
-        self.check_runs()?;
+        self.check_running()?;
         self.finish(context, SessionEnd::Cancelled { by: context.actor, reason });
         Ok(())
     }
 
-    pub(super) fn check_runs(&self) -> Result<(), SessionError> {
+    pub(super) fn check_running(&self) -> Result<(), SessionError> {
         if self.end.is_none() { Ok(()) } else { Err(SessionError::Ended { session: self.id }) }
     }
 
@@ -198,13 +203,15 @@ impl Session {
                 match self.record_answer(
                     context,
                     self.round,
-                    &SubmittedAnswer { agent, instance, word: answer },
+                    &SubmittedAnswer { agent, instance, json: answer },
                 ) {
                     Ok(()) => true,
                     Err(SessionError::Malformed { problem, .. }) => {
                         self.fail(context, agent, ParticipantFailure::Malformed { problem })
                     }
-                    Err(_refused) => false,
+                    // A duplicate, late or unauthorized response is skipped; it is no failure of
+                    // the participant.
+                    Err(_rejected) => false,
                 }
             }
             ParticipantAnswer::Nothing(failure) => self.fail(context, agent, failure.clone()),
@@ -218,15 +225,16 @@ impl Session {
         round: u32,
         answer: &SubmittedAnswer<'_>,
     ) -> Result<(), SessionError> {
-        self.check_runs()?;
+        self.check_running()?;
         let agent = || answer.agent.clone();
-        let stranger = || SessionError::NotParticipant { agent: agent(), session: self.id };
-        let (index, place) = self.participant(answer.agent).ok_or_else(stranger)?;
-        check_instance(place, answer.instance.node, answer.instance.epoch)?;
+        let not_participant = || SessionError::NotParticipant { agent: agent(), session: self.id };
+        let (index, participant) =
+            self.find_participant(answer.agent).ok_or_else(not_participant)?;
+        check_instance(participant, answer.instance.node, answer.instance.epoch)?;
         if round != self.round {
             return Err(SessionError::WrongRound { round, current: self.round });
         }
-        match place.state {
+        match participant.state {
             ParticipantState::Awaited => {}
             ParticipantState::Idle => return Err(SessionError::NotAsked { agent: agent() }),
             ParticipantState::Answered => {
@@ -240,7 +248,7 @@ impl Session {
             return Err(SessionError::TooLate { agent: agent() });
         }
         let max = self.max_answer();
-        if answer.word.len() > max {
+        if answer.json.len() > max {
             let problem = super::InvalidOption::TooLong { max };
             return Err(SessionError::Malformed { agent: agent(), problem });
         }
@@ -249,57 +257,65 @@ impl Session {
             self.finish(context, SessionEnd::OverBudget { messages });
             return Ok(());
         }
-        let taken = self.run.accept_answer(index, answer.word);
-        taken.map_err(|problem| SessionError::Malformed { agent: agent(), problem })?;
+        let result = self.run.accept_answer(index, answer.json);
+        result.map_err(|problem| SessionError::Malformed { agent: agent(), problem })?;
         self.messages += 1;
         self.step = context.revision;
-        if let Some(place) = self.places.get_mut(index) {
-            place.state = ParticipantState::Answered;
-            place.answered = true;
-            place.seat = Some(answer.instance);
+        if let Some(participant) = self.places.get_mut(index) {
+            participant.state = ParticipantState::Answered;
+            participant.answered = true;
+            participant.seat = Some(answer.instance);
         }
         let instance = answer.instance;
         let submitted_by = context.actor;
-        self.note(
+        self.append_journal(
             context,
             JournalEvent::Said {
                 agent: agent(),
                 seat: instance,
                 submitted_by,
-                word: answer.word.to_owned(),
+                word: answer.json.to_owned(),
             },
         );
         Ok(())
     }
 
-    fn participant(&self, agent: &Name) -> Option<(usize, &Participant)> {
-        self.places.iter().enumerate().find(|(_, place)| place.agent == *agent)
+    fn find_participant(&self, agent: &Name) -> Option<(usize, &Participant)> {
+        self.places.iter().enumerate().find(|(_, participant)| participant.agent == *agent)
     }
 
     /// Records the failure of a pending participant; returns `false` if no response was pending.
     fn fail(&mut self, context: SessionContext, agent: &Name, failure: ParticipantFailure) -> bool {
-        let found = self.places.iter_mut().find(|place| place.agent == *agent);
-        let Some(place) = found.filter(|place| place.state == ParticipantState::Awaited) else {
+        let entry = self.places.iter_mut().find(|participant| participant.agent == *agent);
+        let Some(participant) =
+            entry.filter(|participant| participant.state == ParticipantState::Awaited)
+        else {
             return false;
         };
         if self.end.is_some() {
             return false;
         }
         self.step = context.revision;
-        let answered = place.answered;
+        let has_answered = participant.answered;
         let in_time = context.clock < self.deadline;
-        let by = (self.plan.on_failure == FailurePolicy::Replace && !answered && in_time)
+        let spare = (self.plan.on_failure == FailurePolicy::Replace && !has_answered && in_time)
             .then(|| self.spares.pop_front())
             .flatten();
-        match &by {
-            Some(by) => (place.agent, place.seat) = (by.clone(), None),
-            None => place.state = ParticipantState::Failed,
+        match &spare {
+            Some(spare) => (participant.agent, participant.seat) = (spare.clone(), None),
+            None => participant.state = ParticipantState::Failed,
         }
-        self.note(context, JournalEvent::Failed { agent: agent.clone(), failure: failure.clone() });
-        if let Some(by) = by {
-            self.note(context, JournalEvent::Replaced { agent: agent.clone(), by });
+        self.append_journal(
+            context,
+            JournalEvent::Failed { agent: agent.clone(), failure: failure.clone() },
+        );
+        if let Some(spare) = spare {
+            self.append_journal(
+                context,
+                JournalEvent::Replaced { agent: agent.clone(), by: spare },
+            );
             self.set_round_deadline(context);
-            self.charge(context, 1);
+            self.charge_messages(context, 1);
         } else if self.plan.on_failure == FailurePolicy::Abort {
             self.finish(context, SessionEnd::Aborted { agent: agent.clone(), failure });
         }
@@ -309,10 +325,13 @@ impl Session {
     /// Advances the session as far as possible without further responses.
     fn advance(&mut self, context: SessionContext) {
         while self.end.is_none() {
-            let places = self.places.iter().enumerate();
-            let awaited = places.filter(|(_, place)| place.state == ParticipantState::Awaited);
+            let participants = self.places.iter().enumerate();
+            let awaited = participants
+                .filter(|(_, participant)| participant.state == ParticipantState::Awaited);
             let awaited: Vec<usize> = awaited.map(|(index, _)| index).collect();
-            let quorate = self.answered() >= self.quorum().min(self.asked());
+            // A round may ask fewer participants than the quorum; it then needs all that were
+            // asked.
+            let quorate = self.answered() >= self.quorum().min(self.asked_count());
             if awaited.is_empty() && !quorate {
                 let count = |number: usize| u32::try_from(number).unwrap_or(u32::MAX);
                 let have = count(self.answered());
@@ -342,51 +361,61 @@ impl Session {
         question.phase.clone_into(&mut self.phase);
         self.set_round_deadline(context);
         self.step = context.revision;
-        for (index, place) in self.places.iter_mut().enumerate() {
-            let asked = question.whom.contains(&index);
-            place.state = if asked { ParticipantState::Awaited } else { ParticipantState::Idle };
+        for (index, participant) in self.places.iter_mut().enumerate() {
+            let is_asked = question.recipients.contains(&index);
+            participant.state =
+                if is_asked { ParticipantState::Awaited } else { ParticipantState::Idle };
         }
-        let whom: Vec<Name> =
-            self.pending_participants().map(|place| place.agent.clone()).collect();
-        let sent = u32::try_from(whom.len()).unwrap_or(u32::MAX);
+        let recipient_names: Vec<Name> =
+            self.pending_participants().map(|participant| participant.agent.clone()).collect();
+        let message_count = u32::try_from(recipient_names.len()).unwrap_or(u32::MAX);
         let phase = question.phase.to_owned();
-        if self.charge(context, sent) {
-            self.note(context, JournalEvent::Asked { phase, participants: whom });
+        if self.charge_messages(context, message_count) {
+            self.append_journal(
+                context,
+                JournalEvent::Asked { phase, participants: recipient_names },
+            );
         }
     }
 
     fn set_round_deadline(&mut self, context: SessionContext) {
-        let answer = context.clock.saturating_add(self.plan.answer_timeout_ms.saturating_mul(MS));
-        self.round_deadline = answer.min(self.deadline);
-        let left_ms = self.round_deadline.saturating_sub(context.clock) / MS;
-        self.answer_by = Wall(context.at.0.saturating_add(left_ms));
+        let answer_deadline =
+            context.clock.saturating_add(self.plan.answer_timeout_ms.saturating_mul(NANOS_PER_MS));
+        self.round_deadline = answer_deadline.min(self.deadline);
+        let remaining_ms = self.round_deadline.saturating_sub(context.clock) / NANOS_PER_MS;
+        self.answer_by = Wall(context.at.0.saturating_add(remaining_ms));
     }
 
     /// Counts sent messages. If they exceed the budget, ends the session and returns `false`.
-    fn charge(&mut self, context: SessionContext, sent: u32) -> bool {
-        if self.is_over_budget(sent) {
+    fn charge_messages(&mut self, context: SessionContext, count: u32) -> bool {
+        if self.is_over_budget(count) {
             let messages = self.plan.messages.unwrap_or(u32::MAX);
             self.finish(context, SessionEnd::OverBudget { messages });
             return false;
         }
-        self.messages = self.messages.saturating_add(sent);
+        self.messages = self.messages.saturating_add(count);
         true
     }
 
-    fn is_over_budget(&self, more: u32) -> bool {
-        self.plan.messages.is_some_and(|max| self.messages.saturating_add(more) > max)
+    fn is_over_budget(&self, extra_messages: u32) -> bool {
+        self.plan.messages.is_some_and(|max| self.messages.saturating_add(extra_messages) > max)
     }
 
     fn finish(&mut self, context: SessionContext, end: SessionEnd) {
         self.step = context.revision;
         debug_assert!(self.end.is_none(), "K1: a session ends twice");
         self.end = Some(end);
-        self.note(context, JournalEvent::Ended);
+        self.append_journal(context, JournalEvent::Ended);
     }
 
-    fn note(&mut self, context: SessionContext, what: JournalEvent) {
+    fn append_journal(&mut self, context: SessionContext, event: JournalEvent) {
         let round = self.round;
-        self.journal.push(JournalEntry { at: context.at, clock: context.clock, round, what });
+        self.journal.push(JournalEntry {
+            at: context.at,
+            clock: context.clock,
+            round,
+            what: event,
+        });
     }
 }
 
@@ -398,11 +427,11 @@ fn check_instance(
     epoch: Epoch,
 ) -> Result<(), SessionError> {
     match participant.seat {
-        Some(known) if epoch < known.epoch => {
+        Some(instance) if epoch < instance.epoch => {
             Err(SessionError::StaleInstance { agent: participant.agent.clone() })
         }
-        Some(known) if epoch == known.epoch && node != known.node => {
-            Err(SessionError::WrongNode { agent: participant.agent.clone(), node: known.node })
+        Some(instance) if epoch == instance.epoch && node != instance.node => {
+            Err(SessionError::WrongNode { agent: participant.agent.clone(), node: instance.node })
         }
         Some(_) | None => Ok(()),
     }

@@ -4,7 +4,7 @@ use covey_types::ids::{Name, NodeId};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-/// Error of a session command, the same on every node; nothing changed.
+/// Error of a session command. Every node computes the same error, and the state is unchanged.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS, thiserror::Error)]
 #[serde(rename_all = "snake_case")]
 pub enum SessionError {
@@ -44,7 +44,7 @@ pub enum SessionError {
     /// The subject, the options or the tags are too long.
     #[error("the subject, the options or the tags are too long")]
     TooLong,
-    /// A timeout is out of range, or the limit for a response exceeds that for the session.
+    /// A timeout is out of range, or the timeout for a response exceeds that of the session.
     #[error("timeouts are {min_ms} to {max_ms} ms, and that of an answer is not the longer one")]
     Timeouts {
         /// Minimum duration.
@@ -150,7 +150,7 @@ pub enum InvalidOption {
 }
 
 impl InvalidOption {
-    pub(super) fn form(error: &serde_json::Error) -> Self {
+    pub(super) fn from_json_error(error: &serde_json::Error) -> Self {
         Self::InvalidJson { reason: error.to_string() }
     }
 }

@@ -69,11 +69,11 @@ impl SessionFeedback {
 
 impl ParticipantHistory {
     /// Maximum number of agents; the agent whose last session is oldest is evicted first.
-    pub const AGENTS: usize = 1_000;
+    pub const MAX_AGENTS: usize = 1_000;
 
     /// Returns the record of an agent, or an empty record.
     #[must_use]
-    pub fn of(&self, agent: &Name) -> ParticipantRecord {
+    pub fn record_of(&self, agent: &Name) -> ParticipantRecord {
         self.records.get(agent).cloned().unwrap_or_default()
     }
 
@@ -97,8 +97,9 @@ impl ParticipantHistory {
         self.iter().map(view).collect()
     }
 
-    pub(super) fn record(&mut self, agent: &Name, session: u64) -> &mut ParticipantRecord {
-        if self.records.len() >= Self::AGENTS
+    /// Returns the record of an agent for an update by `session`, and creates it if needed.
+    pub(super) fn record_mut(&mut self, agent: &Name, session: u64) -> &mut ParticipantRecord {
+        if self.records.len() >= Self::MAX_AGENTS
             && !self.records.contains_key(agent)
             && let Some(oldest) =
                 self.records.iter().min_by_key(|(_, record)| record.last).map(|(name, _)| name)
@@ -113,61 +114,64 @@ impl ParticipantHistory {
 }
 
 impl ParticipantRecord {
-    /// Number of ratings that count for performance.
-    pub const FEEDBACK: usize = 5;
-    /// Number of ratings that count in each domain.
-    pub const IN_DOMAIN: usize = 10;
+    /// Number of recent ratings from which the performance is computed.
+    pub const MAX_RATINGS: usize = 5;
+    /// Number of recent ratings that are kept for each domain.
+    pub const MAX_RATINGS_PER_DOMAIN: usize = 10;
     /// Maximum number of domains for one agent.
-    pub const DOMAINS: usize = 16;
+    pub const MAX_DOMAINS: usize = 16;
     /// Default for a share without data, in thousandths.
-    const UNKNOWN: u64 = 500;
+    const DEFAULT_THOUSANDTHS: u64 = 500;
 
     pub(super) fn assess(&mut self, domain: &Name, feedback: SessionFeedback) {
-        push(&mut self.feedback, feedback, Self::FEEDBACK);
-        if self.domains.len() < Self::DOMAINS || self.domains.contains_key(domain) {
-            let known = self.domains.entry(domain.clone()).or_default();
-            push(known, feedback.accuracy, Self::IN_DOMAIN);
+        push_bounded(&mut self.feedback, feedback, Self::MAX_RATINGS);
+        if self.domains.len() < Self::MAX_DOMAINS || self.domains.contains_key(domain) {
+            let ratings = self.domains.entry(domain.clone()).or_default();
+            push_bounded(ratings, feedback.accuracy, Self::MAX_RATINGS_PER_DOMAIN);
         }
     }
 
     /// Returns the share of sessions in which the agent agreed with the result, in thousandths.
     #[must_use]
     pub fn accuracy(&self) -> u64 {
-        share(self.agreed, self.judged)
+        thousandths_of(self.agreed, self.judged)
     }
 
     /// Returns the share of sessions in which the agent answered in time, in thousandths.
     #[must_use]
     pub fn consistency(&self) -> u64 {
-        share(self.answered, self.asked)
+        thousandths_of(self.answered, self.asked)
     }
 
     /// Returns the mean rating of correctness in a domain, in thousandths.
     #[must_use]
     pub fn in_domain(&self, domain: &Name) -> u64 {
-        let known = self.domains.get(domain).map(|known| known.iter().map(|&it| u64::from(it)));
-        known.map_or(Self::UNKNOWN, |known| mean(known, 10))
+        let ratings =
+            self.domains.get(domain).map(|ratings| ratings.iter().map(|&rating| u64::from(rating)));
+        ratings.map_or(Self::DEFAULT_THOUSANDTHS, |ratings| mean(ratings, 10))
     }
 
     /// Returns the mean of the latest ratings of correctness and efficiency, in thousandths.
     #[must_use]
     pub fn performance(&self) -> u64 {
-        let both = |it: &SessionFeedback| u64::from(it.accuracy) + u64::from(it.efficiency);
-        mean(self.feedback.iter().map(both), 5)
+        let sum_of_both =
+            |rating: &SessionFeedback| u64::from(rating.accuracy) + u64::from(rating.efficiency);
+        // The sum of two percentages times 5 is their mean in thousandths.
+        mean(self.feedback.iter().map(sum_of_both), 5)
     }
 }
 
-fn share(part: u64, whole: u64) -> u64 {
-    part.saturating_mul(1_000).checked_div(whole).unwrap_or(ParticipantRecord::UNKNOWN)
+fn thousandths_of(part: u64, whole: u64) -> u64 {
+    part.saturating_mul(1_000).checked_div(whole).unwrap_or(ParticipantRecord::DEFAULT_THOUSANDTHS)
 }
 
 fn mean(values: impl Iterator<Item = u64>, scale: u64) -> u64 {
     let (sum, count) = values.fold((0, 0), |(sum, count), value| (sum + value, count + 1));
-    (sum * scale).checked_div(count).unwrap_or(ParticipantRecord::UNKNOWN)
+    (sum * scale).checked_div(count).unwrap_or(ParticipantRecord::DEFAULT_THOUSANDTHS)
 }
 
-fn push<T>(queue: &mut VecDeque<T>, value: T, most: usize) {
-    if queue.len() == most {
+fn push_bounded<T>(queue: &mut VecDeque<T>, value: T, capacity: usize) {
+    if queue.len() == capacity {
         queue.pop_front();
     }
     queue.push_back(value);

@@ -19,8 +19,9 @@ use crate::sessions::{
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Sessions {
     running: BTreeMap<u64, Session>,
+    /// Recently ended sessions by id.
     over: BTreeMap<u64, Session>,
-    /// Ended sessions in the order of their end, with their size in bytes.
+    /// Id and size in bytes of each session in `over`, in the order in which they ended.
     order: VecDeque<(u64, usize)>,
     kept_bytes: usize,
     history: ParticipantHistory,
@@ -44,10 +45,11 @@ pub struct SessionContext {
 impl Sessions {
     /// Maximum number of ended sessions kept; of older sessions only events remain.
     pub const MAX_ENDED: usize = 1_000;
-    /// Approximate size limit of the kept sessions in bytes: each snapshot contains them.
-    pub const KEPT_BYTES: usize = 8 * 1024 * 1024;
+    /// Approximate limit for the total size of the ended sessions, in bytes. Each snapshot contains
+    /// these sessions.
+    pub const MAX_ENDED_BYTES: usize = 8 * 1024 * 1024;
     /// Maximum length of a cancellation reason in bytes.
-    pub const MAX_REASON: usize = 256;
+    pub const MAX_REASON_BYTES: usize = 256;
 
     /// Applies a command and appends its events to `events`.
     ///
@@ -60,24 +62,24 @@ impl Sessions {
         command: SessionCommand,
         events: &mut Vec<EventKind>,
     ) -> SessionResult {
-        let done = match command {
+        let response = match command {
             SessionCommand::Start(plan) => self.start(context, *plan, events)?,
             SessionCommand::Answer { session, round, agent, epoch, word: answer } => {
                 let instance = AgentInstance { node: context.actor, epoch };
-                let answer = SubmittedAnswer { agent: &agent, instance, word: &answer };
-                self.running(session)?.apply_submission(context, round, &answer)?;
+                let answer = SubmittedAnswer { agent: &agent, instance, json: &answer };
+                self.running_mut(session)?.apply_submission(context, round, &answer)?;
                 SessionResponse::Heard { taken: 1 }
             }
             SessionCommand::Hear { session, round, heard } => SessionResponse::Heard {
-                taken: self.running(session)?.apply_responses(context, round, &heard)?,
+                taken: self.running_mut(session)?.apply_responses(context, round, &heard)?,
             },
             SessionCommand::Time { session, round } => {
-                self.running(session)?.time(context, round)?;
+                self.running_mut(session)?.expire_round(context, round)?;
                 SessionResponse::Timed
             }
             SessionCommand::Cancel { session, mut reason } => {
-                reason.truncate(reason.floor_char_boundary(Self::MAX_REASON));
-                self.running(session)?.cancel(context, reason)?;
+                reason.truncate(reason.floor_char_boundary(Self::MAX_REASON_BYTES));
+                self.running_mut(session)?.cancel(context, reason)?;
                 SessionResponse::Cancelled
             }
             SessionCommand::Assess { session, agent, feedback } => {
@@ -85,8 +87,8 @@ impl Sessions {
             }
         };
         self.step = context.revision;
-        self.file(events);
-        Ok(done)
+        self.archive_ended(events);
+        Ok(response)
     }
 
     /// Returns a running or ended session.
@@ -101,7 +103,7 @@ impl Sessions {
     }
 
     /// Returns the kept ended sessions, highest id first.
-    pub fn iter_over(&self) -> impl Iterator<Item = &Session> {
+    pub fn iter_ended(&self) -> impl Iterator<Item = &Session> {
         self.over.values().rev()
     }
 
@@ -139,7 +141,7 @@ impl Sessions {
         Ok(SessionResponse::Started { session: id })
     }
 
-    fn running(&mut self, session: u64) -> Result<&mut Session, SessionError> {
+    fn running_mut(&mut self, session: u64) -> Result<&mut Session, SessionError> {
         if self.over.contains_key(&session) {
             return Err(SessionError::Ended { session });
         }
@@ -150,37 +152,39 @@ impl Sessions {
         if self.running.contains_key(&session) {
             return Err(SessionError::StillRunning { session });
         }
-        let over = self.over.get_mut(&session).ok_or(SessionError::UnknownSession { session })?;
-        if !over.places.iter().any(|place| place.agent == agent) {
+        let ended_session =
+            self.over.get_mut(&session).ok_or(SessionError::UnknownSession { session })?;
+        if !ended_session.places.iter().any(|participant| participant.agent == agent) {
             return Err(SessionError::NotParticipant { agent, session });
         }
-        if over.assessed.contains_key(&agent) {
+        if ended_session.assessed.contains_key(&agent) {
             return Err(SessionError::AlreadyAssessed { agent, session });
         }
         if !feedback.is_valid() {
             let problem = InvalidOption::OutOfRange { min: 0, max: 100 };
             return Err(SessionError::Option { option: "feedback".to_owned(), problem });
         }
-        self.history.record(&agent, session).assess(&over.plan.domain, feedback);
-        over.assessed.insert(agent, feedback);
+        self.history.record_mut(&agent, session).assess(&ended_session.plan.domain, feedback);
+        ended_session.assessed.insert(agent, feedback);
         Ok(SessionResponse::Assessed)
     }
 
-    /// Moves ended sessions to the history and evicts the oldest.
-    fn file(&mut self, events: &mut Vec<EventKind>) {
+    /// Moves the sessions that have ended from `running` to `over`, and evicts the oldest ones
+    /// beyond the limits.
+    fn archive_ended(&mut self, events: &mut Vec<EventKind>) {
         let ended = self.running.extract_if(.., |_, session| session.end.is_some());
         let ended: Vec<_> = ended.collect();
         for (id, session) in ended {
             self.update_history(&session);
             events.extend(session_event(&session));
-            let weight = session.weight();
-            self.kept_bytes += weight;
-            self.order.push_back((id, weight));
+            let bytes = session.size_estimate();
+            self.kept_bytes += bytes;
+            self.order.push_back((id, bytes));
             self.over.insert(id, session);
         }
-        while self.order.len() > Self::MAX_ENDED || self.kept_bytes > Self::KEPT_BYTES {
-            let Some((oldest, weight)) = self.order.pop_front() else { break };
-            self.kept_bytes -= weight;
+        while self.order.len() > Self::MAX_ENDED || self.kept_bytes > Self::MAX_ENDED_BYTES {
+            let Some((oldest, bytes)) = self.order.pop_front() else { break };
+            self.kept_bytes -= bytes;
             self.over.remove(&oldest);
         }
     }
@@ -188,7 +192,7 @@ impl Sessions {
     /// Updates the records of the participants, unless the session was cancelled or exceeded its
     /// message budget.
     fn update_history(&mut self, session: &Session) {
-        let judged = match &session.end {
+        let has_result = match &session.end {
             Some(SessionEnd::Finished { .. }) => true,
             Some(
                 SessionEnd::NoQuorum { .. } | SessionEnd::Expired | SessionEnd::Aborted { .. },
@@ -198,19 +202,20 @@ impl Sessions {
         for entry in &session.journal {
             // A spare has taken the place of this participant.
             if let super::JournalEvent::Replaced { agent, .. } = &entry.what {
-                self.history.record(agent, session.id).asked += 1;
+                self.history.record_mut(agent, session.id).asked += 1;
             }
         }
-        for (index, place) in session.places.iter().enumerate() {
-            if place.state == super::ParticipantState::Awaited {
+        for (index, participant) in session.places.iter().enumerate() {
+            // The session ended early without this response, which is not held against the agent.
+            if participant.state == super::ParticipantState::Awaited {
                 continue;
             }
-            let record = self.history.record(&place.agent, session.id);
+            let record = self.history.record_mut(&participant.agent, session.id);
             record.asked += 1;
-            record.answered += u64::from(place.answered);
-            if judged && let Some(matching) = session.run.matches_result(index) {
+            record.answered += u64::from(participant.answered);
+            if has_result && let Some(agrees) = session.run.matches_result(index) {
                 record.judged += 1;
-                record.agreed += u64::from(matching);
+                record.agreed += u64::from(agrees);
             }
         }
     }

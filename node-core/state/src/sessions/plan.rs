@@ -81,20 +81,22 @@ impl SessionPriority {
 }
 
 impl SessionPlan {
-    /// Maximum length of the subject in bytes: every participant receives it.
-    pub const MAX_SUBJECT: usize = 1_024;
+    /// Maximum length of the subject in bytes. Every participant receives the subject.
+    pub const MAX_SUBJECT_BYTES: usize = 1_024;
     /// Maximum number of substitutes.
     pub const MAX_SPARES: usize = 10;
-    /// Maximum number of tags, and maximum length of a tag in bytes.
-    pub const MAX_TAGS: (usize, usize) = (8, 32);
+    /// Maximum number of tags.
+    pub const MAX_TAGS: usize = 8;
+    /// Maximum length of a tag in bytes.
+    pub const MAX_TAG_BYTES: usize = 32;
     /// Maximum size of all options in bytes.
-    pub const MAX_OPTIONS: usize = 4_096;
+    pub const MAX_OPTIONS_BYTES: usize = 4_096;
     /// Minimum and maximum of the timeouts in milliseconds.
     pub const TIMEOUT_RANGE_MS: (u64, u64) = (10, 24 * 60 * 60 * 1_000);
     /// Default timeout for a response in milliseconds.
-    pub const ANSWER_MS: u64 = 10_000;
+    pub const DEFAULT_ANSWER_TIMEOUT_MS: u64 = 10_000;
     /// Default timeout for the session in milliseconds.
-    pub const TIME_MS: u64 = 60_000;
+    pub const DEFAULT_TIMEOUT_MS: u64 = 60_000;
     /// Default domain.
     pub const DOMAIN: &str = "general";
 
@@ -112,8 +114,8 @@ impl SessionPlan {
             options: BTreeMap::new(),
             participants: participants.into_iter().map(|name| (name, None)).collect(),
             spares: Vec::new(),
-            answer_timeout_ms: Self::ANSWER_MS,
-            timeout_ms: Self::TIME_MS,
+            answer_timeout_ms: Self::DEFAULT_ANSWER_TIMEOUT_MS,
+            timeout_ms: Self::DEFAULT_TIMEOUT_MS,
             quorum_percent: None,
             on_failure: FailurePolicy::default(),
             messages: None,
@@ -124,8 +126,10 @@ impl SessionPlan {
         }
     }
 
-    /// Returns `true` with a budget of tokens or credits. A lost participant may have used its part up,
-    /// so neither a spare nor its next instance gets the question.
+    /// Returns `true` if the session has a budget of tokens or credits.
+    ///
+    /// A lost participant may have used up its part of the budget, so the question then goes
+    /// neither to a spare nor to the participant's next instance.
     #[must_use]
     pub fn has_budget(&self) -> bool {
         let text = |option: &str| self.options.get(option).map_or("", |text| text.trim());
@@ -138,10 +142,10 @@ impl SessionPlan {
         if have < min {
             return Err(SessionError::TooFewParticipants { have, min });
         }
-        if have > max.min(Session::MAX_PLACES) {
+        if have > max.min(Session::MAX_PARTICIPANTS) {
             return Err(SessionError::TooManyParticipants {
                 have,
-                max: max.min(Session::MAX_PLACES),
+                max: max.min(Session::MAX_PARTICIPANTS),
             });
         }
         if self.spares.len() > Self::MAX_SPARES {
@@ -151,18 +155,19 @@ impl SessionPlan {
             });
         }
         self.check_names()?;
-        let long = self.options.iter().map(|(key, value)| key.len() + value.len()).sum::<usize>()
-            > Self::MAX_OPTIONS
-            || self.subject.len() > Self::MAX_SUBJECT
-            || self.tags.len() > Self::MAX_TAGS.0
-            || self.tags.iter().any(|tag| tag.is_empty() || tag.len() > Self::MAX_TAGS.1);
-        if long {
+        let is_too_long =
+            self.options.iter().map(|(key, value)| key.len() + value.len()).sum::<usize>()
+                > Self::MAX_OPTIONS_BYTES
+                || self.subject.len() > Self::MAX_SUBJECT_BYTES
+                || self.tags.len() > Self::MAX_TAGS
+                || self.tags.iter().any(|tag| tag.is_empty() || tag.len() > Self::MAX_TAG_BYTES);
+        if is_too_long {
             return Err(SessionError::TooLong);
         }
         let (min, max) = Self::TIMEOUT_RANGE_MS;
-        let fits = |span: u64| (min..=max).contains(&span);
-        if !fits(self.answer_timeout_ms)
-            || !fits(self.timeout_ms)
+        let is_in_range = |span: u64| (min..=max).contains(&span);
+        if !is_in_range(self.answer_timeout_ms)
+            || !is_in_range(self.timeout_ms)
             || self.answer_timeout_ms > self.timeout_ms
         {
             return Err(SessionError::Timeouts { min_ms: min, max_ms: max });
@@ -183,7 +188,7 @@ impl SessionPlan {
         let mut names: Vec<&Name> = self.participants.iter().map(|(name, _)| name).collect();
         names.extend(&self.spares);
         names.sort_unstable();
-        match names.array_windows().find(|[one, next]| one == next) {
+        match names.array_windows().find(|[a, b]| a == b) {
             Some([agent, _]) => Err(SessionError::DuplicateParticipant { agent: (*agent).clone() }),
             None => Ok(()),
         }

@@ -42,7 +42,7 @@ pub(super) trait Protocol: Sized {
     /// `true` if participants are notified of the result.
     const NOTIFIES: bool;
     /// Maximum length of a response in bytes.
-    const MAX_ANSWER: usize = Session::MAX_WORD;
+    const MAX_ANSWER: usize = Session::MAX_ANSWER_BYTES;
 
     /// Starts a run.
     ///
@@ -59,22 +59,23 @@ pub(super) trait Protocol: Sized {
     /// # Errors
     ///
     /// [`InvalidOption`] if the response has the wrong format; nothing changes.
-    fn accept_answer(&mut self, place: usize, answer: &str) -> Result<(), InvalidOption>;
+    fn accept_answer(&mut self, index: usize, answer: &str) -> Result<(), InvalidOption>;
 
-    /// Returns the next step, while the participants `awaited` may still answer in this round.
-    /// Never returns [`RunStep::Wait`] if `awaited` is empty. Called again with fewer awaited
-    /// participants if the session continues.
+    /// Returns the next step. `awaited` lists the participants that may still answer in this round.
+    ///
+    /// The result is never [`RunStep::Wait`] if `awaited` is empty. After a `Wait`, the engine
+    /// calls this method again when fewer participants are awaited.
     fn next(&mut self, awaited: &[usize]) -> RunStep;
 
     /// Returns the state of the run, for display.
     fn tally(&self) -> RunTally;
 
     /// Returns a note on a participant for display; may be empty.
-    fn participant_note(&self, place: usize) -> String;
+    fn participant_note(&self, index: usize) -> String;
 
     /// Returns `true` if the response agreed with the result; `None` if the comparison has no
     /// meaning.
-    fn matches_result(&self, place: usize) -> Option<bool>;
+    fn matches_result(&self, index: usize) -> Option<bool>;
 }
 
 /// Participants and their records.
@@ -96,7 +97,7 @@ pub(super) struct Question {
     /// Agent method to call.
     pub(super) method: &'static str,
     /// Indices of the asked participants.
-    pub(super) whom: Vec<usize>,
+    pub(super) recipients: Vec<usize>,
     /// Parameters specific to the protocol: a JSON object.
     pub(super) body: Value,
 }
@@ -123,7 +124,7 @@ pub(super) struct RunResult {
     pub(super) result: Value,
 }
 
-/// State of a run: amounts and a threshold.
+/// Progress of a run for display: labelled amounts, and a threshold.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct RunTally {
     /// Unit of the amounts, for display.
@@ -165,9 +166,9 @@ macro_rules! protocols {
             version: <$machine>::VERSION,
             doc: <$machine>::DOC,
             options: <$machine>::OPTIONS,
-            places: <$machine>::PARTICIPANT_RANGE,
+            participant_range: <$machine>::PARTICIPANT_RANGE,
             quorum: <$machine>::QUORUM,
-            tells: <$machine>::NOTIFIES,
+            notifies: <$machine>::NOTIFIES,
             max_answer: <$machine>::MAX_ANSWER,
             begin: |options, table| <$machine>::begin(options, table).map(Run::$name),
         }),*];
@@ -179,10 +180,10 @@ macro_rules! protocols {
 
             pub(super) fn accept_answer(
                 &mut self,
-                place: usize,
-                word: &str,
+                index: usize,
+                answer: &str,
             ) -> Result<(), InvalidOption> {
-                match self { $(Self::$name(run) => run.accept_answer(place, word),)* }
+                match self { $(Self::$name(run) => run.accept_answer(index, answer),)* }
             }
 
             pub(super) fn next(&mut self, awaited: &[usize]) -> RunStep {
@@ -193,12 +194,12 @@ macro_rules! protocols {
                 match self { $(Self::$name(run) => run.tally(),)* }
             }
 
-            pub(super) fn participant_note(&self, place: usize) -> String {
-                match self { $(Self::$name(run) => run.participant_note(place),)* }
+            pub(super) fn participant_note(&self, index: usize) -> String {
+                match self { $(Self::$name(run) => run.participant_note(index),)* }
             }
 
-            pub(super) fn matches_result(&self, place: usize) -> Option<bool> {
-                match self { $(Self::$name(run) => run.matches_result(place),)* }
+            pub(super) fn matches_result(&self, index: usize) -> Option<bool> {
+                match self { $(Self::$name(run) => run.matches_result(index),)* }
             }
         }
     };
@@ -223,11 +224,11 @@ pub struct ProtocolDescription {
     pub doc: &'static str,
     pub options: &'static [ProtocolOption],
     /// Minimum and maximum number of participants.
-    pub places: (usize, usize),
+    pub participant_range: (usize, usize),
     /// Default percentage of participants that must respond for a result.
     pub quorum: u8,
     /// `true` if participants are notified of the result.
-    pub tells: bool,
+    pub notifies: bool,
     /// Maximum length of a response in bytes.
     pub max_answer: usize,
     /// See [`Protocol::begin`].
@@ -241,8 +242,8 @@ pub fn protocol(name: &str) -> Option<&'static ProtocolDescription> {
 }
 
 /// Parses a response.
-fn read<'a, T: Deserialize<'a>>(answer: &'a str) -> Result<T, InvalidOption> {
-    serde_json::from_str(answer).map_err(|error| InvalidOption::form(&error))
+fn parse_answer<'a, T: Deserialize<'a>>(answer: &'a str) -> Result<T, InvalidOption> {
+    serde_json::from_str(answer).map_err(|error| InvalidOption::from_json_error(&error))
 }
 
 /// Returns the error for an option that has no effect without another option.

@@ -21,7 +21,7 @@ pub enum ProtocolOptionKind {
     /// Choice from a list.
     Choice(&'static [&'static str]),
     /// Whole number.
-    Whole {
+    Integer {
         /// Minimum.
         min: u64,
         /// Maximum.
@@ -42,7 +42,7 @@ pub enum ProtocolOptionKind {
         /// Maximum number.
         max: usize,
         /// Maximum amount.
-        greatest: u64,
+        max_amount: u64,
     },
 }
 
@@ -58,25 +58,25 @@ impl SessionOptions {
     /// [`SessionError::Option`].
     pub fn new(
         schema: &[ProtocolOption],
-        given: &BTreeMap<String, String>,
+        requested: &BTreeMap<String, String>,
     ) -> Result<Self, SessionError> {
-        let refused =
+        let option_error =
             |option: &str, problem| SessionError::Option { option: option.to_owned(), problem };
-        let known = |key: &&String| schema.iter().any(|field| field.name == **key);
-        if let Some(key) = given.keys().find(|key| !known(key)) {
-            return Err(refused(key, InvalidOption::Unknown));
+        let is_known = |key: &&String| schema.iter().any(|field| field.name == **key);
+        if let Some(key) = requested.keys().find(|key| !is_known(key)) {
+            return Err(option_error(key, InvalidOption::Unknown));
         }
-        let mut all = BTreeMap::new();
+        let mut values = BTreeMap::new();
         for field in schema {
-            let text = given.get(field.name).map_or(field.default, |text| text.trim());
+            let text = requested.get(field.name).map_or(field.default, |text| text.trim());
             if !text.is_empty() {
-                field.kind.check(text).map_err(|problem| refused(field.name, problem))?;
-            } else if given.contains_key(field.name) && !field.default.is_empty() {
-                return Err(refused(field.name, InvalidOption::Missing));
+                field.kind.check(text).map_err(|problem| option_error(field.name, problem))?;
+            } else if requested.contains_key(field.name) && !field.default.is_empty() {
+                return Err(option_error(field.name, InvalidOption::Missing));
             }
-            all.insert(field.name.to_owned(), text.to_owned());
+            values.insert(field.name.to_owned(), text.to_owned());
         }
-        Ok(Self(all))
+        Ok(Self(values))
     }
 
     /// Returns all options as text.
@@ -107,7 +107,7 @@ impl SessionOptions {
     #[must_use]
     pub fn amounts(&self, name: &str) -> Vec<(String, u64)> {
         split_list(self.text(name))
-            .filter_map(|part| amount(part).ok())
+            .filter_map(|part| parse_amount(part).ok())
             .map(|(name, amount)| (name.to_owned(), amount))
             .collect()
     }
@@ -121,16 +121,16 @@ impl ProtocolOptionKind {
                 let choices = choices.iter().map(|&choice| choice.to_owned()).collect();
                 Err(InvalidOption::InvalidChoice { choices })
             }
-            Self::Whole { min, max, .. } => check_range(parse_number(text)?, min, max),
+            Self::Integer { min, max, .. } => check_range(parse_number(text)?, min, max),
             Self::Texts { min, max } => {
                 let texts: Vec<_> = split_list(text).collect();
                 check_parts(&texts, min, max)
             }
-            Self::Amounts { min, max, greatest } => {
-                let amounts = split_list(text).map(amount).collect::<Result<Vec<_>, _>>()?;
+            Self::Amounts { min, max, max_amount } => {
+                let amounts = split_list(text).map(parse_amount).collect::<Result<Vec<_>, _>>()?;
                 let names: Vec<_> = amounts.iter().map(|(name, _)| *name).collect();
                 check_parts(&names, min, max)?;
-                amounts.iter().try_for_each(|(_, amount)| check_range(*amount, 1, greatest))
+                amounts.iter().try_for_each(|(_, amount)| check_range(*amount, 1, max_amount))
             }
         }
     }
@@ -141,14 +141,14 @@ fn split_list(text: &str) -> impl Iterator<Item = &str> {
 }
 
 fn parse_number(text: &str) -> Result<u64, InvalidOption> {
-    text.parse().map_err(|_not: std::num::ParseIntError| InvalidOption::NotInteger)
+    text.parse().map_err(|_cause: std::num::ParseIntError| InvalidOption::NotInteger)
 }
 
 fn check_range(number: u64, min: u64, max: u64) -> Result<(), InvalidOption> {
     if (min..=max).contains(&number) { Ok(()) } else { Err(InvalidOption::OutOfRange { min, max }) }
 }
 
-fn amount(part: &str) -> Result<(&str, u64), InvalidOption> {
+fn parse_amount(part: &str) -> Result<(&str, u64), InvalidOption> {
     let (name, amount) = part.split_once('=').ok_or(InvalidOption::NotAmount)?;
     let name = name.trim();
     if name.is_empty() {
@@ -158,18 +158,18 @@ fn amount(part: &str) -> Result<(&str, u64), InvalidOption> {
 }
 
 /// Maximum length of a list item in bytes.
-const MAX_PART: usize = 64;
+const MAX_ITEM_BYTES: usize = 64;
 
 fn check_parts(parts: &[&str], min: usize, max: usize) -> Result<(), InvalidOption> {
     if !(min..=max).contains(&parts.len()) {
         return Err(InvalidOption::ItemCount { min, max });
     }
-    if parts.iter().any(|part| part.len() > MAX_PART) {
-        return Err(InvalidOption::TooLong { max: MAX_PART });
+    if parts.iter().any(|part| part.len() > MAX_ITEM_BYTES) {
+        return Err(InvalidOption::TooLong { max: MAX_ITEM_BYTES });
     }
     let mut sorted = parts.to_vec();
     sorted.sort_unstable();
-    if sorted.array_windows().any(|[one, next]| one == next) {
+    if sorted.array_windows().any(|[a, b]| a == b) {
         return Err(InvalidOption::Duplicate);
     }
     Ok(())

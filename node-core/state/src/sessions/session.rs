@@ -21,6 +21,7 @@ pub struct Session {
     pub id: u64,
     /// Configuration, including default options.
     pub plan: SessionPlan,
+    /// Version of the protocol.
     pub version: u32,
     /// Node that started the session.
     pub by: NodeId,
@@ -38,6 +39,7 @@ pub struct Session {
     pub round_deadline: u64,
     /// Deadline of the round for participants, by the clock of the node that started the round.
     pub answer_by: Wall,
+    /// Participants, in the order of the plan.
     pub places: Vec<Participant>,
     /// Unused substitutes.
     pub spares: VecDeque<Name>,
@@ -172,9 +174,9 @@ pub enum SessionEnd {
 
 impl Session {
     /// Maximum number of participants.
-    pub const MAX_PLACES: usize = 50;
-    /// Maximum length of a response in bytes, unless the protocol has another one.
-    pub const MAX_WORD: usize = 1_024;
+    pub const MAX_PARTICIPANTS: usize = 50;
+    /// Maximum length of a response in bytes, unless the protocol sets its own limit.
+    pub const MAX_ANSWER_BYTES: usize = 1_024;
 
     /// Returns the idempotency key for the calls of a round or another step, unique to the session.
     #[must_use]
@@ -190,15 +192,15 @@ impl Session {
 
     /// Returns the approximate size in bytes.
     #[must_use]
-    pub fn weight(&self) -> usize {
-        let notes = self.journal.iter().map(|note| match &note.what {
-            // The run and the result may hold a copy each.
+    pub fn size_estimate(&self) -> usize {
+        let entry_sizes = self.journal.iter().map(|entry| match &entry.what {
+            // Counted three times, because the run and the result may each hold a copy.
             JournalEvent::Said { word: answer, .. } => 200 + 3 * answer.len(),
             JournalEvent::Asked { participants, .. } => 100 + participants.len() * 40,
             JournalEvent::Failed { .. } | JournalEvent::Replaced { .. } | JournalEvent::Ended => {
                 100
             }
         });
-        2_000 + self.plan.subject.len() + self.places.len() * 300 + notes.sum::<usize>()
+        2_000 + self.plan.subject.len() + self.places.len() * 300 + entry_sizes.sum::<usize>()
     }
 }

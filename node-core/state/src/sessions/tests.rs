@@ -1,4 +1,4 @@
-//! The rules of sessions, entry by entry.
+//! Tests of sessions, which apply one log entry at a time.
 
 mod allocation;
 mod contract_net;
@@ -26,10 +26,10 @@ const STEWARD: NodeId = NodeId([1; 32]);
 const OTHER: NodeId = NodeId([2; 32]);
 const MS: u64 = 1_000_000;
 
-/// Sessions after a log.
+/// State under test, with the published events and the simulated revision and clock.
 #[derive(Clone, Default)]
 struct Log {
-    value: Sessions,
+    state: Sessions,
     events: Vec<EventKind>,
     revision: u64,
     clock: u64,
@@ -40,8 +40,8 @@ impl Log {
         self.revision += 1;
         let revision = self.revision;
         let clock = self.clock;
-        let mark = SessionContext { revision, actor, at: Wall(clock / MS), clock };
-        self.value.apply(mark, command, &mut self.events)
+        let context = SessionContext { revision, actor, at: Wall(clock / MS), clock };
+        self.state.apply(context, command, &mut self.events)
     }
 
     fn start(&mut self, plan: SessionPlan) -> u64 {
@@ -54,10 +54,10 @@ impl Log {
     }
 
     /// Submits responses as the steward, in one entry.
-    fn submit_responses(&mut self, session: u64, words: &[(&str, Value)]) -> SessionResult {
+    fn submit_responses(&mut self, session: u64, answers: &[(&str, Value)]) -> SessionResult {
         let round = self.session(session).round;
         let responses =
-            words.iter().map(|(agent, response)| response_of(agent, response)).collect();
+            answers.iter().map(|(agent, response)| response_of(agent, response)).collect();
         self.apply(STEWARD, SessionCommand::Hear { session, round, heard: responses })
     }
 
@@ -86,16 +86,16 @@ impl Log {
         )
     }
 
-    fn time(&mut self, session: u64) -> SessionResult {
+    fn expire_round(&mut self, session: u64) -> SessionResult {
         let round = self.session(session).round;
         self.apply(STEWARD, SessionCommand::Time { session, round })
     }
 
     fn session(&self, session: u64) -> &Session {
-        self.value.get(session).unwrap()
+        self.state.get(session).unwrap()
     }
 
-    /// Returns whether the protocol settled, and its result.
+    /// Returns the `settled` flag and the result of a finished session.
     fn result(&self, session: u64) -> (bool, Value) {
         match self.session(session).end.clone() {
             Some(SessionEnd::Finished { settled, result, .. }) => {
@@ -120,11 +120,11 @@ fn response_of(agent: &str, response: &Value) -> ParticipantResponse {
     }
 }
 
-/// A plan for participants `a`, `b`, and so on.
+/// Returns a plan for participants named `a`, `b`, and so on.
 fn plan(protocol: &str, participants: usize, options: &[(&str, &str)]) -> SessionPlan {
     let mut plan = SessionPlan::new(protocol, agents(participants).map(name).collect());
-    let own = |(key, value): &(&str, &str)| ((*key).to_owned(), (*value).to_owned());
-    plan.options = options.iter().map(own).collect();
+    let to_owned_pair = |(key, value): &(&str, &str)| ((*key).to_owned(), (*value).to_owned());
+    plan.options = options.iter().map(to_owned_pair).collect();
     plan
 }
 

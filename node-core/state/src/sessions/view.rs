@@ -204,9 +204,10 @@ impl Session {
     /// Creates the list row at the cluster time `clock`.
     #[must_use]
     pub fn row(&self, clock: u64) -> SessionRow {
-        let ended = self.end.as_ref().and_then(|_| self.journal.last()).map(|note| note.clock);
-        let until = ended.unwrap_or(clock);
-        let left = if ended.is_some() { 0 } else { self.deadline.saturating_sub(clock) };
+        let ended_at = self.end.as_ref().and_then(|_| self.journal.last()).map(|entry| entry.clock);
+        let until = ended_at.unwrap_or(clock);
+        let remaining_nanos =
+            if ended_at.is_some() { 0 } else { self.deadline.saturating_sub(clock) };
         SessionRow {
             id: self.id,
             protocol: self.plan.protocol.clone(),
@@ -218,7 +219,7 @@ impl Session {
             by: self.by,
             at: self.at,
             elapsed_ms: until.saturating_sub(self.began) / 1_000_000,
-            remaining_ms: left / 1_000_000,
+            remaining_ms: remaining_nanos / 1_000_000,
             summary: self.result_text(),
             tags: self.plan.tags.clone(),
             quorum: count(self.quorum()),
@@ -228,23 +229,24 @@ impl Session {
     /// Creates the detailed view at the cluster time `clock`.
     #[must_use]
     pub fn view(&self, clock: u64) -> SessionView {
-        let round_left = match self.end {
+        let round_remaining_ms = match self.end {
             Some(_) => 0,
             None => self.round_deadline.saturating_sub(clock) / 1_000_000,
         };
-        let participants = self.places.iter().enumerate().map(|(index, place)| ParticipantView {
-            agent: place.agent.clone(),
-            node: place.seat.map(|voter| voter.node),
-            state: place.state,
-            remark: self.run.participant_note(index),
-            assessed: self.assessed.get(&place.agent).copied(),
-        });
+        let participants =
+            self.places.iter().enumerate().map(|(index, participant)| ParticipantView {
+                agent: participant.agent.clone(),
+                node: participant.seat.map(|instance| instance.node),
+                state: participant.state,
+                remark: self.run.participant_note(index),
+                assessed: self.assessed.get(&participant.agent).copied(),
+            });
         SessionView {
             row: self.row(clock),
             version: self.version,
             options: self.plan.options.clone(),
             round: self.round,
-            round_remaining_ms: round_left,
+            round_remaining_ms,
             on_failure: self.plan.on_failure,
             spares: self.spares.iter().cloned().collect(),
             messages: self.messages,
@@ -254,7 +256,7 @@ impl Session {
             domain: self.plan.domain.clone(),
             participants: participants.collect(),
             tally: self.run.tally(),
-            journal: self.journal.iter().map(|note| self.note_view(note)).collect(),
+            journal: self.journal.iter().map(|entry| self.note_view(entry)).collect(),
             end: self.end.clone(),
             text: self.text_result(),
         }
@@ -265,11 +267,11 @@ impl Session {
         serde_json::from_str(result).ok()
     }
 
-    fn note_view(&self, note: &JournalEntry) -> NoteView {
+    fn note_view(&self, entry: &JournalEntry) -> NoteView {
         let mut view = NoteView {
-            at: note.at,
-            after_us: note.clock.saturating_sub(self.began) / 1_000,
-            round: note.round,
+            at: entry.at,
+            after_us: entry.clock.saturating_sub(self.began) / 1_000,
+            round: entry.round,
             kind: NoteKind::Ended,
             agent: None,
             node: None,
@@ -278,7 +280,7 @@ impl Session {
             text: String::new(),
             participants: Vec::new(),
         };
-        match &note.what {
+        match &entry.what {
             JournalEvent::Asked { phase, participants } => {
                 (view.kind, view.text, view.participants) =
                     (NoteKind::Asked, phase.clone(), participants.clone());
@@ -324,11 +326,11 @@ impl Session {
 }
 
 impl From<&ProtocolDescription> for ProtocolView {
-    fn from(described: &ProtocolDescription) -> Self {
+    fn from(description: &ProtocolDescription) -> Self {
         let option = |field: &super::ProtocolOption| {
             let (kind, choices, unit) = match field.kind {
                 ProtocolOptionKind::Choice(choices) => ("choice", choices, ""),
-                ProtocolOptionKind::Whole { unit, .. } => ("integer", [].as_slice(), unit),
+                ProtocolOptionKind::Integer { unit, .. } => ("integer", [].as_slice(), unit),
                 ProtocolOptionKind::Texts { .. } => ("texts", [].as_slice(), ""),
                 ProtocolOptionKind::Amounts { .. } => ("amounts", [].as_slice(), ""),
             };
@@ -342,13 +344,13 @@ impl From<&ProtocolDescription> for ProtocolView {
             }
         };
         Self {
-            name: described.name.to_owned(),
-            version: described.version,
-            description: described.doc.to_owned(),
-            min_participants: count(described.places.0),
-            max_participants: count(described.places.1),
-            quorum_percent: described.quorum,
-            options: described.options.iter().map(option).collect(),
+            name: description.name.to_owned(),
+            version: description.version,
+            description: description.doc.to_owned(),
+            min_participants: count(description.participant_range.0),
+            max_participants: count(description.participant_range.1),
+            quorum_percent: description.quorum,
+            options: description.options.iter().map(option).collect(),
         }
     }
 }

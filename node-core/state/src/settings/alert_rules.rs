@@ -16,7 +16,7 @@ use crate::settings::{Names, parse_span, write_span};
 pub struct MetricRule {
     pub name: ShortName,
     pub subjects: RuleSubjects,
-    /// Name of the metric, which may be one of a later version.
+    /// Name of the metric, kept as text because only a later version of Covey may know it.
     metric: String,
     /// Raises an alert below the limit instead of above.
     pub below: bool,
@@ -55,7 +55,7 @@ pub enum MetricRuleError {
     UnknownMetric { name: ShortName, metric: String },
 }
 
-// A limit is a finite number.
+// `Eq` is sound because the parser accepts only finite limits, never NaN.
 impl Eq for MetricRule {}
 
 impl MetricRule {
@@ -77,7 +77,7 @@ impl MetricRule {
         Metric::find(&self.metric, self.subject_kind())
     }
 
-    /// Returns the limit that clears an alert, which is `margin` percent off the other one.
+    /// Returns the limit at which an alert clears: `margin` percent on the safe side of `limit`.
     #[must_use]
     pub fn clear_limit(&self, margin: u32) -> f32 {
         let percent = u8::try_from(margin).unwrap_or(u8::MAX);
@@ -97,9 +97,9 @@ impl MetricRule {
     /// Returns `true` if the rule applies to a node with this name.
     #[must_use]
     pub fn covers_node(&self, node: NodeId, name: &str) -> bool {
-        let RuleSubjects::Nodes(wanted) = &self.subjects else { return false };
-        let is_id = || wanted.len() >= Self::MIN_ID_LEN && node.to_string().starts_with(wanted);
-        wanted == "*" || wanted == name || is_id()
+        let RuleSubjects::Nodes(selector) = &self.subjects else { return false };
+        let is_id = || selector.len() >= Self::MIN_ID_LEN && node.to_string().starts_with(selector);
+        selector == "*" || selector == name || is_id()
     }
 }
 
@@ -118,12 +118,13 @@ impl MetricRules {
         self.0.iter().find(|rule| rule.name == name)
     }
 
-    /// Checks the names. Versions of Covey know different ones, so only the node that proposes the
-    /// rules may reject them.
+    /// Checks that the rule names are not reserved, and that the metrics exist. Both sets differ
+    /// between versions of Covey, so only the proposing node runs this check, not the state
+    /// machine.
     pub(super) fn check_names(&self) -> Result<(), MetricRuleError> {
         for rule in &self.0 {
             let name = rule.name;
-            if AlertRule::ALL.iter().any(|other| other.name() == name.as_str()) {
+            if AlertRule::ALL.iter().any(|built_in| built_in.name() == name.as_str()) {
                 return Err(MetricRuleError::Reserved { name });
             }
             if rule.metric().is_none() {
@@ -140,16 +141,16 @@ impl FromStr for MetricRules {
 
     fn from_str(text: &str) -> Result<Self, MetricRuleError> {
         let rules = text.split(['\n', ';']).map(str::trim).filter(|rule| !rule.is_empty());
-        let mut found = Self::NONE;
+        let mut parsed_rules = Self::NONE;
         for rule in rules {
             let syntax = || MetricRuleError::Syntax { rule: rule.to_owned() };
             let rule = parse(rule).ok_or_else(syntax)?;
-            if found.get(rule.name).is_some() {
+            if parsed_rules.get(rule.name).is_some() {
                 return Err(MetricRuleError::Repeated { name: rule.name });
             }
-            found.0.push(rule);
+            parsed_rules.0.push(rule);
         }
-        Ok(found)
+        Ok(parsed_rules)
     }
 }
 

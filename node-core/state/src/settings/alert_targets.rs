@@ -43,8 +43,8 @@ impl AlertTargets {
 }
 
 impl AlertTarget {
-    /// Returns the destination for events and logs: of a URL the host alone, as the path of a webhook
-    /// and the topic of ntfy are credentials.
+    /// Returns the destination for events and logs. A URL is cut down to its host, because the path
+    /// of a webhook and the topic of ntfy are credentials.
     #[must_use]
     pub fn redacted(&self) -> String {
         match self {
@@ -96,10 +96,10 @@ fn without_path(url: &str) -> String {
 /// Returns `true` for a single email address.
 pub(super) fn is_mailbox(text: &str) -> bool {
     let parts = text.split_once('@');
-    let allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"@._+-".contains(&byte);
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"@._+-".contains(&byte);
     parts.is_some_and(|(user, host)| !user.is_empty() && !host.is_empty() && !host.contains('@'))
         && !text.starts_with('-')
-        && text.bytes().all(allowed)
+        && text.bytes().all(is_allowed)
 }
 
 /// Writes the format that [`FromStr`] reads.

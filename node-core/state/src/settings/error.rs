@@ -8,7 +8,7 @@ use ts_rs::TS;
 
 use super::MetricRuleError;
 
-/// Error of a settings command, the same on every node; nothing changed.
+/// Error of a settings command. Every node computes the same error, and the state is unchanged.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS, thiserror::Error)]
 #[serde(rename_all = "snake_case")]
 pub enum SettingsError {
@@ -95,7 +95,7 @@ pub enum SettingProblem {
 }
 
 impl SettingProblem {
-    pub(super) fn outside(min: &impl fmt::Display, max: &impl fmt::Display) -> Self {
+    pub(super) fn out_of_range(min: &impl fmt::Display, max: &impl fmt::Display) -> Self {
         Self::OutOfRange { min: min.to_string(), max: max.to_string() }
     }
 }

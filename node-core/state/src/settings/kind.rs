@@ -160,6 +160,8 @@ impl SettingKind {
     /// See [`SettingProblem`].
     pub fn parse(&self, text: &str) -> Result<SettingValue, SettingProblem> {
         let text = text.trim();
+        // The parse errors below carry no details, so `SettingProblem` loses nothing by dropping
+        // them.
         match self {
             Self::Boolean { .. } => match text {
                 "true" | "on" => Ok(SettingValue::Boolean(true)),
@@ -172,27 +174,27 @@ impl SettingKind {
                 if (min..=max).contains(&&count) {
                     return Ok(SettingValue::Count(count));
                 }
-                Err(SettingProblem::outside(min, max))
+                Err(SettingProblem::out_of_range(min, max))
             }
             Self::Duration { min, max, .. } => {
                 let span = parse_span(text).ok_or(SettingProblem::NotDuration)?;
                 if (min..=max).contains(&&span) {
                     return Ok(SettingValue::Duration(span));
                 }
-                Err(SettingProblem::outside(&write_span(*min), &write_span(*max)))
+                Err(SettingProblem::out_of_range(&write_span(*min), &write_span(*max)))
             }
             Self::Level { .. } => {
                 let level = Level::ALL.into_iter().find(|level| level.word() == text);
                 level.map(SettingValue::Level).ok_or(SettingProblem::NotLogLevel)
             }
             Self::Rates { .. } => {
-                text.parse().map(SettingValue::Rates).map_err(|_not| SettingProblem::NotRates)
+                text.parse().map(SettingValue::Rates).map_err(|_cause| SettingProblem::NotRates)
             }
             Self::Names { .. } => {
-                text.parse().map(SettingValue::Names).map_err(|_not| SettingProblem::NotNames)
+                text.parse().map(SettingValue::Names).map_err(|_cause| SettingProblem::NotNames)
             }
             Self::Server { .. } => {
-                text.parse().map(SettingValue::Server).map_err(|_not| SettingProblem::NotServer)
+                text.parse().map(SettingValue::Server).map_err(|_cause| SettingProblem::NotServer)
             }
             Self::AlertRules { .. } => {
                 text.parse().map(SettingValue::AlertRules).map_err(SettingProblem::from)
@@ -200,11 +202,11 @@ impl SettingKind {
             Self::AlertTargets { .. } => text
                 .parse()
                 .map(SettingValue::AlertTargets)
-                .map_err(|_not| SettingProblem::NotAlertTargets),
+                .map_err(|_cause| SettingProblem::NotAlertTargets),
             Self::MailServer { .. } => text
                 .parse()
                 .map(SettingValue::MailServer)
-                .map_err(|_not| SettingProblem::NotMailServer),
+                .map_err(|_cause| SettingProblem::NotMailServer),
         }
     }
 }

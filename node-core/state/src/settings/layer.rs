@@ -30,7 +30,7 @@ pub struct SettingSources<'a> {
 pub struct Resolved {
     pub value: SettingValue,
     pub layer: SettingLayer,
-    /// Node whose user set the value, and the time; `None` for a file or a default.
+    /// Node whose user set the value, and the time of the change; `None` for a file or a default.
     pub by: Option<(NodeId, Wall)>,
     /// Version of the settings that set the value, if replicated.
     pub version: Option<u64>,
@@ -63,7 +63,7 @@ impl SettingSources<'_> {
     #[must_use]
     pub fn layers(&self, setting: &Setting) -> Vec<Resolved> {
         let key = setting.name();
-        let resolved = |layer: SettingLayer, text: &str, origin: Option<&ChangeOrigin>| {
+        let parse_layer = |layer: SettingLayer, text: &str, origin: Option<&ChangeOrigin>| {
             let value = setting.kind.parse(text).ok()?;
             let is_replicated = matches!(layer, SettingLayer::Cluster | SettingLayer::Node);
             let version = origin.filter(|_| is_replicated).map(|origin| origin.version);
@@ -74,18 +74,22 @@ impl SettingSources<'_> {
                 version,
             })
         };
-        let held = |layer, held: Option<&HeldSetting>| {
-            held.and_then(|held| resolved(layer, &held.value, Some(&held.mark)))
+        let stored_layer = |layer, entry: Option<&HeldSetting>| {
+            entry.and_then(|entry| parse_layer(layer, &entry.value, Some(&entry.mark)))
         };
-        let cluster = held(SettingLayer::Cluster, self.cluster.value(SettingTarget::Cluster, &key));
+        let cluster =
+            stored_layer(SettingLayer::Cluster, self.cluster.value(SettingTarget::Cluster, &key));
         if setting.scope == SettingScope::Cluster {
             return cluster.into_iter().collect();
         }
         [
-            self.file.get(&key).and_then(|text| resolved(SettingLayer::File, text, None)),
+            self.file.get(&key).and_then(|text| parse_layer(SettingLayer::File, text, None)),
             cluster,
-            held(SettingLayer::Node, self.cluster.value(SettingTarget::Node(self.me), &key)),
-            held(SettingLayer::Runtime, self.runtime.get(&key)),
+            stored_layer(
+                SettingLayer::Node,
+                self.cluster.value(SettingTarget::Node(self.me), &key),
+            ),
+            stored_layer(SettingLayer::Runtime, self.runtime.get(&key)),
         ]
         .into_iter()
         .flatten()

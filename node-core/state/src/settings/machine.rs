@@ -21,8 +21,8 @@ pub struct Settings {
     forgotten: u64,
 }
 
-/// Value of each setting and target.
-type Texts = BTreeMap<(SettingTarget, Name), String>;
+/// Text of each value, by target and key.
+type ValueTexts = BTreeMap<(SettingTarget, Name), String>;
 
 impl Settings {
     /// Maximum number of values over all targets.
@@ -31,10 +31,10 @@ impl Settings {
     pub const MAX_CHANGES: usize = 100;
     /// Maximum number of versions in the history; fewer if their edits exceed [`Self::MAX_EDITS`].
     pub const HISTORY: usize = 100;
-    /// Maximum number of edits in the history, without the last version: at most five megabytes,
-    /// with values of maximum length.
+    /// Maximum number of edits in the history; the latest version is kept even if it alone has
+    /// more. With values of maximum length, the edits take five megabytes.
     pub const MAX_EDITS: usize = 4_000;
-    /// Maximum length of a value in bytes: about ten rate limits.
+    /// Maximum length of a value in bytes, enough for about ten rate limits.
     pub const MAX_LEN: usize = 512;
 
     /// Applies a command. `origin` is later than that of every earlier command.
@@ -50,17 +50,19 @@ impl Settings {
         if expected.is_some_and(|expected| expected != version) {
             return Err(SettingsError::VersionConflict { version });
         }
-        let (wanted, how) = match command {
-            SettingsCommand::Change { changes, .. } => (self.with(changes)?, SettingsHow::Changed),
-            SettingsCommand::RollBack { to, .. } => {
-                (self.as_of(to)?, SettingsHow::RolledBack { to })
+        let (new_values, how) = match command {
+            SettingsCommand::Change { changes, .. } => {
+                (self.values_after(changes)?, SettingsHow::Changed)
             }
-            SettingsCommand::Reset { .. } => (Texts::new(), SettingsHow::Reset),
+            SettingsCommand::RollBack { to, .. } => {
+                (self.values_at(to)?, SettingsHow::RolledBack { to })
+            }
+            SettingsCommand::Reset { .. } => (ValueTexts::new(), SettingsHow::Reset),
         };
-        if wanted.len() > Self::CAPACITY {
+        if new_values.len() > Self::CAPACITY {
             return Err(SettingsError::Full { capacity: Self::CAPACITY });
         }
-        Ok(self.commit_version(origin, how, &wanted))
+        Ok(self.commit_version(origin, how, &new_values))
     }
 
     /// Returns the current version, or 0 before the first change.
@@ -76,7 +78,7 @@ impl Settings {
 
     /// Returns all values with their targets.
     pub fn values(&self) -> impl Iterator<Item = (SettingTarget, &Name, &HeldSetting)> {
-        self.values.iter().map(|((target, key), held)| (*target, key, held))
+        self.values.iter().map(|((target, key), entry)| (*target, key, entry))
     }
 
     /// Returns the value of a setting for a target.
@@ -91,11 +93,11 @@ impl Settings {
     ///
     /// [`SettingsError::UnknownVersion`].
     pub fn diff(&self, from: u64, to: u64) -> Result<Vec<SettingEdit>, SettingsError> {
-        Ok(edits(&self.as_of(from)?, &self.as_of(to)?))
+        Ok(diff_values(&self.values_at(from)?, &self.values_at(to)?))
     }
 
-    /// Validates changes as every node does when a command is applied, and also rejects unknown
-    /// keys, metrics and names of alert rules, as only the proposing node does.
+    /// Validates changes on the proposing node. Beyond the checks of [`Self::apply`], this rejects
+    /// unknown keys, unknown metrics and reserved names of alert rules.
     ///
     /// # Errors
     ///
@@ -105,16 +107,16 @@ impl Settings {
         if let Some(SettingChange { key, .. }) = unknown {
             return Err(SettingsError::Unknown { key: key.clone() });
         }
-        Self::default().with(changes.to_vec())?;
+        Self::default().values_after(changes.to_vec())?;
         changes.iter().try_for_each(check_rule_names)
     }
 
-    fn texts(&self) -> Texts {
-        self.values.iter().map(|(at, held)| (at.clone(), held.value.clone())).collect()
+    fn texts(&self) -> ValueTexts {
+        self.values.iter().map(|(slot, entry)| (slot.clone(), entry.value.clone())).collect()
     }
 
     /// Returns the values after `changes`.
-    fn with(&self, changes: Vec<SettingChange>) -> Result<Texts, SettingsError> {
+    fn values_after(&self, changes: Vec<SettingChange>) -> Result<ValueTexts, SettingsError> {
         if changes.is_empty() {
             return Err(SettingsError::NoChanges);
         }
@@ -131,26 +133,32 @@ impl Settings {
                 texts.remove(&(target, key));
                 continue;
             };
-            let value = checked(&key, target, value)?;
+            let value = validate_value(&key, target, value)?;
             texts.insert((target, key), value);
         }
         Ok(texts)
     }
 
     /// Returns the values at `version`.
-    fn as_of(&self, version: u64) -> Result<Texts, SettingsError> {
-        let known = version == self.forgotten
-            || self.versions.iter().any(|there| there.mark.version == version);
-        if !known {
+    fn values_at(&self, version: u64) -> Result<ValueTexts, SettingsError> {
+        let is_known = version == self.forgotten
+            || self.versions.iter().any(|entry| entry.mark.version == version);
+        if !is_known {
             return Err(SettingsError::UnknownVersion { version });
         }
         let mut texts = self.texts();
-        for later in self.versions.iter().rev().take_while(|later| later.mark.version > version) {
-            for SettingEdit { target, key, old, .. } in &later.edits {
-                let at = (*target, key.clone());
+        // Undo the newer versions, from the latest backwards.
+        for newer_version in self
+            .versions
+            .iter()
+            .rev()
+            .take_while(|newer_version| newer_version.mark.version > version)
+        {
+            for SettingEdit { target, key, old, .. } in &newer_version.edits {
+                let slot = (*target, key.clone());
                 match old {
-                    Some(old) => texts.insert(at, old.clone()),
-                    None => texts.remove(&at),
+                    Some(old) => texts.insert(slot, old.clone()),
+                    None => texts.remove(&slot),
                 };
             }
         }
@@ -161,28 +169,29 @@ impl Settings {
         &mut self,
         origin: ChangeOrigin,
         how: SettingsHow,
-        wanted: &Texts,
+        new_values: &ValueTexts,
     ) -> SettingsResponse {
-        let edits = edits(&self.texts(), wanted);
+        let edits = diff_values(&self.texts(), new_values);
         let changed = u32::try_from(edits.len()).unwrap_or(u32::MAX);
         if edits.is_empty() {
             return SettingsResponse { version: self.version(), changed };
         }
         for SettingEdit { target, key, new, .. } in &edits {
-            let at = (*target, key.clone());
+            let slot = (*target, key.clone());
             match new {
                 Some(value) => {
-                    self.values.insert(at, HeldSetting { value: value.clone(), mark: origin })
+                    self.values.insert(slot, HeldSetting { value: value.clone(), mark: origin })
                 }
-                None => self.values.remove(&at),
+                None => self.values.remove(&slot),
             };
         }
         self.versions.push_back(SettingsVersion { mark: origin, how, edits });
-        self.forget();
+        self.prune_history();
         SettingsResponse { version: origin.version, changed }
     }
 
-    fn forget(&mut self) {
+    /// Drops the oldest versions until the history is within its limits.
+    fn prune_history(&mut self) {
         let mut edits: usize = self.versions.iter().map(|version| version.edits.len()).sum();
         while self.versions.len() > 1
             && (self.versions.len() > Self::HISTORY || edits > Self::MAX_EDITS)
@@ -195,12 +204,16 @@ impl Settings {
 }
 
 /// Returns the normalized value if it is valid for the target.
-fn checked(key: &Name, target: SettingTarget, value: String) -> Result<String, SettingsError> {
-    let refused = |value, problem| Err(SettingsError::Invalid { key: key.clone(), value, problem });
+fn validate_value(
+    key: &Name,
+    target: SettingTarget,
+    value: String,
+) -> Result<String, SettingsError> {
+    let invalid = |value, problem| Err(SettingsError::Invalid { key: key.clone(), value, problem });
     if value.len() > Settings::MAX_LEN {
         let end = value.floor_char_boundary(Settings::MAX_LEN);
-        let shown = value.get(..end).unwrap_or_default().to_owned();
-        return refused(shown, SettingProblem::TooLong { max: Settings::MAX_LEN });
+        let excerpt = value.get(..end).unwrap_or_default().to_owned();
+        return invalid(excerpt, SettingProblem::TooLong { max: Settings::MAX_LEN });
     }
     let Some(setting) = setting(key.as_str()) else { return Ok(value) };
     if setting.scope == SettingScope::Cluster && target != SettingTarget::Cluster {
@@ -208,11 +221,11 @@ fn checked(key: &Name, target: SettingTarget, value: String) -> Result<String, S
     }
     match setting.kind.parse(&value) {
         Ok(value) => Ok(value.to_string()),
-        Err(problem) => refused(value, problem),
+        Err(problem) => invalid(value, problem),
     }
 }
 
-/// Checks the names in alert rules; versions may know different ones.
+/// Checks the rule names and metrics if `change` sets alert rules. See `MetricRules::check_names`.
 fn check_rule_names(change: &SettingChange) -> Result<(), SettingsError> {
     let SettingChange { key, value: Some(value), .. } = change else { return Ok(()) };
     let parsed = setting(key.as_str()).and_then(|setting| setting.kind.parse(value).ok());
@@ -225,12 +238,12 @@ fn check_rule_names(change: &SettingChange) -> Result<(), SettingsError> {
 }
 
 /// Returns the differences, ordered by target and key.
-fn edits(old: &Texts, new: &Texts) -> Vec<SettingEdit> {
-    let at: BTreeSet<&(SettingTarget, Name)> = old.keys().chain(new.keys()).collect();
-    let edit = |at: &(SettingTarget, Name)| {
-        let old = old.get(at).cloned();
-        let new = new.get(at).cloned();
-        (old != new).then(|| SettingEdit { target: at.0, key: at.1.clone(), old, new })
+fn diff_values(old: &ValueTexts, new: &ValueTexts) -> Vec<SettingEdit> {
+    let slots: BTreeSet<&(SettingTarget, Name)> = old.keys().chain(new.keys()).collect();
+    let edit = |slot: &(SettingTarget, Name)| {
+        let old = old.get(slot).cloned();
+        let new = new.get(slot).cloned();
+        (old != new).then(|| SettingEdit { target: slot.0, key: slot.1.clone(), old, new })
     };
-    at.into_iter().filter_map(edit).collect()
+    slots.into_iter().filter_map(edit).collect()
 }

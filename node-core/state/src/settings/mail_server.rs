@@ -41,7 +41,7 @@ impl MailServer {
             Some((rest, from)) => (rest, Some(is_mailbox(from).then_some(from)?)),
             None => (rest, None),
         };
-        // Users are often email addresses, so the last `@` ends the login.
+        // User names are often email addresses, so the last `@` ends the login.
         let (login, authority) = match rest.rsplit_once('@') {
             Some((login, authority)) => (Some(login.split_once(':')?), authority),
             None => (None, rest),

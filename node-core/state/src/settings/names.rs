@@ -10,8 +10,8 @@ pub struct Names(Vec<NamePattern>);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum NamePattern {
-    Whole(Name),
-    Beginning(String),
+    Exact(Name),
+    Prefix(String),
 }
 
 /// Parse error of [`Names`].
@@ -27,8 +27,8 @@ impl Names {
     #[must_use]
     pub fn has(&self, name: &Name) -> bool {
         self.0.iter().any(|pattern| match pattern {
-            NamePattern::Whole(whole) => whole == name,
-            NamePattern::Beginning(beginning) => name.as_str().starts_with(beginning),
+            NamePattern::Exact(exact) => exact == name,
+            NamePattern::Prefix(prefix) => name.as_str().starts_with(prefix),
         })
     }
 }
@@ -46,25 +46,25 @@ impl FromStr for NamePattern {
     type Err = NamePatternError;
 
     fn from_str(word: &str) -> Result<Self, NamePatternError> {
-        let Some(beginning) = word.strip_suffix('*') else {
-            return Name::new(word).map(Self::Whole).map_err(|_no_name| NamePatternError);
+        let Some(prefix) = word.strip_suffix('*') else {
+            return Name::new(word).map(Self::Exact).map_err(|_no_name| NamePatternError);
         };
         // A prefix is valid if a suffix can complete it to a name.
-        let is_one = beginning.is_empty() || Name::new(&format!("{beginning}x")).is_ok();
-        is_one.then(|| Self::Beginning(beginning.to_owned())).ok_or(NamePatternError)
+        let is_valid_prefix = prefix.is_empty() || Name::new(&format!("{prefix}x")).is_ok();
+        is_valid_prefix.then(|| Self::Prefix(prefix.to_owned())).ok_or(NamePatternError)
     }
 }
 
 /// Writes the format that [`FromStr`] reads.
 impl fmt::Display for Names {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (place, pattern) in self.0.iter().enumerate() {
-            if place > 0 {
+        for (index, pattern) in self.0.iter().enumerate() {
+            if index > 0 {
                 f.write_str(", ")?;
             }
             match pattern {
-                NamePattern::Whole(name) => name.fmt(f)?,
-                NamePattern::Beginning(beginning) => write!(f, "{beginning}*")?,
+                NamePattern::Exact(name) => name.fmt(f)?,
+                NamePattern::Prefix(prefix) => write!(f, "{prefix}*")?,
             }
         }
         Ok(())

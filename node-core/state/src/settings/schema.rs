@@ -223,7 +223,8 @@ pub fn setting(key: &str) -> Option<&'static Setting> {
     SCHEMA.iter().find(|setting| setting.key == key)
 }
 
-/// Returns the value of a setting as events show it, which every agent can read.
+/// Returns the value of a setting without its credentials. Events show this form, because every
+/// agent can read them.
 #[must_use]
 pub fn public_value(key: &Name, value: String) -> String {
     match setting(key.as_str()).map(|setting| setting.kind.parse(&value)) {
@@ -238,7 +239,7 @@ impl Setting {
     ///
     /// # Panics
     ///
-    /// Panics if the key is no valid name, which a test excludes for the schema.
+    /// Panics if the key is not a valid name. A test checks all keys of the schema.
     #[must_use]
     #[expect(clippy::expect_used, reason = "a test reads every key")]
     pub fn name(&self) -> Name {

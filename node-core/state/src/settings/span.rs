@@ -21,7 +21,7 @@ pub fn parse_span(text: &str) -> Option<Duration> {
 #[must_use]
 pub fn write_span(span: Duration) -> String {
     let ms = span.saturating_millis();
-    let whole = |(_, unit): &&(&str, u64)| ms >= *unit && ms.is_multiple_of(*unit);
-    let (name, unit) = UNITS.iter().find(whole).unwrap_or(&("ms", 1));
+    let divides_evenly = |(_, unit): &&(&str, u64)| ms >= *unit && ms.is_multiple_of(*unit);
+    let (name, unit) = UNITS.iter().find(divides_evenly).unwrap_or(&("ms", 1));
     format!("{}{name}", ms / unit)
 }

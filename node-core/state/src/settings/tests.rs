@@ -1,4 +1,4 @@
-//! Settings in the log, and their effective values on a node.
+//! Tests of the replicated settings, and of their effective values on a node.
 
 mod alerts;
 mod layers;
@@ -17,7 +17,7 @@ use super::{
 pub(super) const A: NodeId = NodeId([1; 32]);
 pub(super) const B: NodeId = NodeId([2; 32]);
 
-/// The settings after a log, and the index of its last entry.
+/// Settings under test, and the index of the last applied entry.
 #[derive(Default)]
 struct Log {
     settings: Settings,
@@ -25,18 +25,18 @@ struct Log {
 }
 
 impl Log {
-    fn add(&mut self, command: SettingsCommand) -> SettingsResult {
+    fn apply(&mut self, command: SettingsCommand) -> SettingsResult {
         self.index += 1;
-        let mark = ChangeOrigin { version: self.index, by: A, at: Wall(self.index * 1_000) };
-        self.settings.apply(mark, command)
+        let origin = ChangeOrigin { version: self.index, by: A, at: Wall(self.index * 1_000) };
+        self.settings.apply(origin, command)
     }
 
     fn set(&mut self, key: &str, value: &str) -> SettingsResult {
-        self.add(changes(vec![change(SettingTarget::Cluster, key, Some(value))]))
+        self.apply(changes(vec![change(SettingTarget::Cluster, key, Some(value))]))
     }
 
     fn text(&self, target: SettingTarget, name: &str) -> Option<&str> {
-        self.settings.value(target, &key(name)).map(|held| held.value.as_str())
+        self.settings.value(target, &key(name)).map(|entry| entry.value.as_str())
     }
 }
 

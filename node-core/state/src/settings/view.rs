@@ -110,8 +110,11 @@ impl SettingView {
     #[must_use]
     pub fn new(setting: &Setting, sources: SettingSources<'_>) -> Self {
         let resolved = sources.resolve(setting);
-        let layers = sources.layers(setting).into_iter().map(|there| {
-            SettingLayerView::new(&there, (there.layer == SettingLayer::Node).then_some(sources.me))
+        let layers = sources.layers(setting).into_iter().map(|layer_value| {
+            SettingLayerView::new(
+                &layer_value,
+                (layer_value.layer == SettingLayer::Node).then_some(sources.me),
+            )
         });
         Self {
             key: setting.key.to_owned(),
@@ -122,7 +125,7 @@ impl SettingView {
             value: resolved.value.to_string(),
             layer: resolved.layer,
             layers: layers.collect(),
-            nodes: nodes(setting, sources.cluster),
+            nodes: node_overrides(setting, sources.cluster),
         }
     }
 
@@ -133,25 +136,25 @@ impl SettingView {
     }
 }
 
-fn nodes(setting: &Setting, replicated: &Settings) -> Vec<SettingLayerView> {
-    let view = |(target, key, held): (SettingTarget, &Name, &super::HeldSetting)| {
+fn node_overrides(setting: &Setting, replicated: &Settings) -> Vec<SettingLayerView> {
+    let view = |(target, key, entry): (SettingTarget, &Name, &super::HeldSetting)| {
         let SettingTarget::Node(node) = target else { return None };
         (key.as_str() == setting.key).then(|| SettingLayerView {
             layer: SettingLayer::Node,
             node: Some(node),
-            value: held.value.clone(),
-            by: Some(held.mark.by),
-            at: Some(held.mark.at),
-            version: Some(held.mark.version),
+            value: entry.value.clone(),
+            by: Some(entry.mark.by),
+            at: Some(entry.mark.at),
+            version: Some(entry.mark.version),
         })
     };
     replicated.values().filter_map(view).collect()
 }
 
 impl SettingLayerView {
-    fn new(existing: &Resolved, node: Option<NodeId>) -> Self {
-        let (by, at) = existing.by.unzip();
-        let Resolved { layer, version, value, .. } = existing;
+    fn new(resolved: &Resolved, node: Option<NodeId>) -> Self {
+        let (by, at) = resolved.by.unzip();
+        let Resolved { layer, version, value, .. } = resolved;
         Self { layer: *layer, node, value: value.to_string(), by, at, version: *version }
     }
 }
@@ -160,9 +163,14 @@ impl UnknownSettingView {
     /// Returns the keys unknown to this version of Covey.
     #[must_use]
     pub fn all(replicated: &Settings) -> Vec<Self> {
-        let strange = replicated.values().filter(|(_, key, _)| setting(key.as_str()).is_none());
-        strange
-            .map(|(target, key, held)| Self { key: key.clone(), target, value: held.value.clone() })
+        let unknown_values =
+            replicated.values().filter(|(_, key, _)| setting(key.as_str()).is_none());
+        unknown_values
+            .map(|(target, key, entry)| Self {
+                key: key.clone(),
+                target,
+                value: entry.value.clone(),
+            })
             .collect()
     }
 }

@@ -33,7 +33,7 @@ pub enum WorkflowError {
     /// A step is invalid.
     #[error("{place}: {reason}")]
     Invalid {
-        /// Such as `step build`; `steps` for all together.
+        /// Location of the error, such as `step build`, or `steps` for the plan as a whole.
         place: String,
         reason: String,
     },

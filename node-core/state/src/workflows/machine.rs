@@ -14,7 +14,7 @@ pub struct Workflows {
     workflows: BTreeMap<Name, Workflow>,
     /// Open tasks, with their workflows.
     open: BTreeMap<u64, Name>,
-    /// Workflows whose next tasks had no room.
+    /// Workflows that could not submit their next tasks because the task table was full.
     stalled: BTreeSet<Name>,
 }
 
@@ -25,7 +25,7 @@ impl Workflows {
     /// Maximum number of running workflows that one node started. It is half of the total, so that
     /// a runaway program leaves room for other nodes.
     pub const OWNER_CAPACITY: usize = Self::CAPACITY / 2;
-    /// Maximum number of ended workflows, without plans and values.
+    /// Maximum number of ended workflows that are kept. They are kept without plans and values.
     pub const MAX_ENDED: usize = 100;
 
     /// Applies a command. Tasks are submitted to `tasks`, and events appended to `events`.
@@ -49,14 +49,14 @@ impl Workflows {
                 if running().count() >= Self::CAPACITY {
                     return Err(WorkflowError::Full { capacity: Self::CAPACITY });
                 }
-                let own = running().filter(|workflow| workflow.owner == context.by);
-                if own.count() >= Self::OWNER_CAPACITY {
+                let of_proposer = running().filter(|workflow| workflow.owner == context.by);
+                if of_proposer.count() >= Self::OWNER_CAPACITY {
                     return Err(WorkflowError::OwnerFull { capacity: Self::OWNER_CAPACITY });
                 }
                 let steps = plan.check(tasks)?;
                 let workflow = Workflow::new(name.clone(), context, *plan, steps);
                 self.workflows.insert(name.clone(), workflow);
-                self.change(&name, context, tasks, events, |_, _| {});
+                self.update(&name, context, tasks, events, |_, _| {});
             }
             WorkflowCommand::Withdraw { name }
                 if self.get(&name).is_some_and(|workflow| workflow.owner != context.by) =>
@@ -74,18 +74,18 @@ impl Workflows {
                 let stop = |workflow: &mut Workflow, tasks: &mut TaskWriter<'_>| {
                     workflow.stop("cancelled", true, tasks);
                 };
-                self.change(&name, context, tasks, events, stop);
+                self.update(&name, context, tasks, events, stop);
             }
         }
         Ok(())
     }
 
-    /// Continues the workflows of which tasks have ended, and those that waited for room. `ending`
+    /// Advances the workflows whose tasks have ended, and retries the stalled ones. `candidates`
     /// contains all tasks that may have ended.
     pub fn settle(
         &mut self,
         context: ApplyContext,
-        ending: &[u64],
+        candidates: &[u64],
         tasks: &mut Tasks,
         events: &mut Vec<EventKind>,
     ) {
@@ -93,17 +93,17 @@ impl Workflows {
             return;
         }
         let stalled = self.stalled.iter().map(|name| (name.clone(), Vec::new()));
-        let mut changed: BTreeMap<Name, Vec<u64>> = stalled.collect();
-        for id in ending.iter().filter(|id| tasks.get(**id).is_none_or(Task::is_over)) {
+        let mut ended_by_workflow: BTreeMap<Name, Vec<u64>> = stalled.collect();
+        for id in candidates.iter().filter(|id| tasks.get(**id).is_none_or(Task::is_over)) {
             if let Some(name) = self.open.remove(id) {
-                changed.entry(name).or_default().push(*id);
+                ended_by_workflow.entry(name).or_default().push(*id);
             }
         }
-        for (name, ended) in changed {
-            let end = |workflow: &mut Workflow, tasks: &mut TaskWriter<'_>| {
-                ended.iter().for_each(|id| workflow.end_task(*id, tasks));
+        for (name, ended_tasks) in ended_by_workflow {
+            let end_tasks = |workflow: &mut Workflow, tasks: &mut TaskWriter<'_>| {
+                ended_tasks.iter().for_each(|id| workflow.end_task(*id, tasks));
             };
-            self.change(&name, context, tasks, events, end);
+            self.update(&name, context, tasks, events, end_tasks);
         }
     }
 
@@ -118,8 +118,9 @@ impl Workflows {
         self.workflows.values()
     }
 
-    /// Changes a running workflow, and does all that follows.
-    fn change(
+    /// Applies `change` to a running workflow, advances the workflow, and records its new tasks and
+    /// its end.
+    fn update(
         &mut self,
         name: &Name,
         context: ApplyContext,
@@ -139,14 +140,14 @@ impl Workflows {
         self.open.extend(tasks.submitted.into_iter().map(|id| (id, name.clone())));
         if workflow.is_over() {
             events.push(end_event(workflow));
-            // Stopped tasks are still there.
-            self.open.retain(|_, of| of != name);
-            self.forget();
+            // Tasks that the workflow cancelled are still listed in `open`.
+            self.open.retain(|_, workflow_name| workflow_name != name);
+            self.evict_ended();
         }
     }
 
     /// Removes the ended workflows beyond [`Self::MAX_ENDED`], the oldest first.
-    fn forget(&mut self) {
+    fn evict_ended(&mut self) {
         let mut ended: Vec<(u64, Name)> = self
             .iter()
             .filter_map(|workflow| Some((workflow.ended?, workflow.name.clone())))

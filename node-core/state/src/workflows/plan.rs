@@ -26,7 +26,7 @@ pub struct StepPlan {
     pub task: NewTask,
     /// Task that removes the effect.
     pub undo: Option<NewTask>,
-    /// Steps that end before this one begins, besides those that it refers to.
+    /// Steps that must end before this one begins, in addition to those that it refers to.
     pub needs: BTreeSet<String>,
     pub condition: Option<StepCondition>,
     /// List as JSON, for each element of which the step runs.
@@ -49,14 +49,14 @@ pub enum StepCondition {
 }
 
 impl WorkflowPlan {
-    /// Maximum number of steps. Repetition is a matter of `each`, and not of more steps.
+    /// Maximum number of steps. Larger workflows repeat a step with `each`.
     pub const MAX_STEPS: usize = 200;
-    /// Maximum size in bytes: an eighth of the largest proposal.
+    /// Maximum size of a plan in bytes, an eighth of the largest proposal.
     pub const MAX_SIZE: usize = 64 << 10;
     /// Maximum number of retries of a step. With their delays, they take an hour.
     pub const MAX_RETRIES: u32 = 60;
-    /// Maximum length of the name of a step, in bytes: a column of a table.
-    const MAX_NAME: usize = 32;
+    /// Maximum length of the name of a step in bytes, so that it fits a table column.
+    const MAX_NAME_BYTES: usize = 32;
 
     /// Returns `true` if a step runs a command on a computer.
     #[must_use]
@@ -64,14 +64,14 @@ impl WorkflowPlan {
         self.steps.values().flat_map(StepPlan::tasks).any(|task| task.queue.is_job())
     }
 
-    /// Checks the plan, and returns its steps before their beginning.
+    /// Checks the plan, and returns the initial state of each step.
     pub(super) fn check(&self, tasks: &Tasks) -> Result<BTreeMap<String, StepRun>, WorkflowError> {
         let invalid = |place: &str, reason| WorkflowError::Invalid { place: place.into(), reason };
         let invalid_step = |name: &str, reason| invalid(&format!("step {name}"), reason);
         let count = self.steps.len();
-        let most = Self::MAX_STEPS;
-        if !(1..=most).contains(&count) {
-            return Err(invalid("steps", format!("a workflow has 1 to {most} steps, not {count}")));
+        let max = Self::MAX_STEPS;
+        if !(1..=max).contains(&count) {
+            return Err(invalid("steps", format!("a workflow has 1 to {max} steps, not {count}")));
         }
         let bytes: usize = self.steps.values().map(StepPlan::size).sum();
         if bytes > Self::MAX_SIZE {
@@ -80,18 +80,19 @@ impl WorkflowPlan {
         }
         let mut needs = BTreeMap::new();
         for (name, step) in &self.steps {
-            let checked = self.check_step(name.as_str(), step, tasks);
-            needs.insert(name.as_str(), checked.map_err(|reason| invalid_step(name, reason))?);
+            let step_needs = self.check_step(name.as_str(), step, tasks);
+            needs.insert(name.as_str(), step_needs.map_err(|reason| invalid_step(name, reason))?);
         }
-        let layers = layers(&needs);
+        let layers = assign_layers(&needs);
         if let Some(name) = needs.keys().find(|name| !layers.contains_key(*name)) {
             let reason = "the step would wait for itself through the steps that it needs";
             return Err(invalid_step(name, reason.to_owned()));
         }
-        let used: BTreeSet<String> = self.steps.values().flat_map(StepPlan::used).collect();
+        let referenced: BTreeSet<String> =
+            self.steps.values().flat_map(StepPlan::referenced_steps).collect();
         let step = |(name, needs): (&str, BTreeSet<String>)| {
             let layer = layers.get(name).copied().unwrap_or_default();
-            (name.to_owned(), StepRun::new(layer, needs, used.contains(name)))
+            (name.to_owned(), StepRun::new(layer, needs, referenced.contains(name)))
         };
         Ok(needs.into_iter().map(step).collect())
     }
@@ -103,11 +104,12 @@ impl WorkflowPlan {
         step: &StepPlan,
         tasks: &Tasks,
     ) -> Result<BTreeSet<String>, String> {
-        let is_name = (1..=Self::MAX_NAME).contains(&name.len()) && name.chars().all(is_name_char);
+        let is_name =
+            (1..=Self::MAX_NAME_BYTES).contains(&name.len()) && name.chars().all(is_name_char);
         if !is_name || name == ITEM {
-            let most = Self::MAX_NAME;
+            let max = Self::MAX_NAME_BYTES;
             return Err(format!(
-                "a name has 1 to {most} letters, digits, '_' or '-', and is not {ITEM:?}"
+                "a name has 1 to {max} letters, digits, '_' or '-', and is not {ITEM:?}"
             ));
         }
         if step.retries > Self::MAX_RETRIES {
@@ -121,34 +123,35 @@ impl WorkflowPlan {
         }
         let mut needs = step.needs.clone();
         needs.extend(step.condition.as_ref().map(|condition| condition.step().to_owned()));
+        // The undo may refer to the result of its own step, which is no dependency.
         let undo = step.undo.iter().flat_map(|undo| find_in_payload(&undo.payload));
-        for reference in step.references().chain(undo.filter(|of| split(of).0 != name)) {
-            let (other, _) = split(&reference);
-            if other == ITEM && step.each.is_some() {
+        for reference in step.references().chain(undo.filter(|text| split(text).0 != name)) {
+            let (dependency, _) = split(&reference);
+            if dependency == ITEM && step.each.is_some() {
                 continue;
             }
-            // Without a dot, the name may be that of a variable in a line for a shell.
-            if reference.contains('.') || self.steps.contains_key(other) {
-                needs.insert(other.to_owned());
+            // Without a dot, the name may be a shell variable, unless a step has that name.
+            if reference.contains('.') || self.steps.contains_key(dependency) {
+                needs.insert(dependency.to_owned());
             }
         }
-        match needs.iter().find(|other| !self.steps.contains_key(*other)) {
+        match needs.iter().find(|dependency| !self.steps.contains_key(*dependency)) {
             Some(missing) => Err(format!("there is no step {missing}")),
             None => Ok(needs),
         }
     }
 
-    /// Returns `true` if a step takes care of the failure of `name`, which thus does not end the
-    /// workflow.
+    /// Returns `true` if another step handles the failure of the step `name`. Such a failure does
+    /// not end the workflow.
     pub(super) fn handles_failure(&self, name: &str) -> bool {
         let mut conditions = self.steps.values().filter_map(|step| step.condition.as_ref());
         conditions.any(|condition| condition.handled_step() == Some(name))
     }
 }
 
-/// Returns the steps with their distance from the first ones. Steps that need each other are
-/// missing.
-fn layers<'n>(needs: &BTreeMap<&'n str, BTreeSet<String>>) -> BTreeMap<&'n str, u32> {
+/// Returns the layer of each step: the length of its longest chain of dependencies. Steps that are
+/// part of a dependency cycle, or depend on one, are left out.
+fn assign_layers<'n>(needs: &BTreeMap<&'n str, BTreeSet<String>>) -> BTreeMap<&'n str, u32> {
     let mut layers: BTreeMap<&'n str, u32> = BTreeMap::new();
     for layer in 0.. {
         let has_layer = |name: &str| layers.contains_key(name);
@@ -169,14 +172,14 @@ impl StepPlan {
         std::iter::once(&self.task).chain(&self.undo)
     }
 
-    /// Returns the references that have a value before the step begins.
+    /// Returns the references in the task and in `each`, which are resolved before the step begins.
     fn references(&self) -> impl Iterator<Item = String> {
         let each = self.each.iter().flat_map(|each| find(each));
         find_in_payload(&self.task.payload).into_iter().chain(each)
     }
 
     /// Returns the steps whose values the step uses.
-    fn used(&self) -> BTreeSet<String> {
+    fn referenced_steps(&self) -> BTreeSet<String> {
         let undo = self.undo.iter().flat_map(|undo| find_in_payload(&undo.payload));
         let condition = self.condition.iter().map(|condition| condition.step().to_owned());
         let references = self.references().chain(undo);
@@ -185,8 +188,8 @@ impl StepPlan {
 
     /// Returns the approximate size in bytes.
     fn size(&self) -> usize {
-        let texts: usize = self.needs.iter().map(String::len).sum();
-        texts
+        let needs_bytes: usize = self.needs.iter().map(String::len).sum();
+        needs_bytes
             + self.condition.as_ref().map_or(0, StepCondition::size)
             + self.tasks().map(NewTask::size).sum::<usize>()
             + self.each.as_ref().map_or(0, String::len)
@@ -211,8 +214,8 @@ impl StepCondition {
         }
     }
 
-    /// Returns the step whose failure the condition handles: it asks for the failure or the exit
-    /// code.
+    /// Returns the step whose failure this condition handles. A condition handles a failure if it
+    /// tests for `failed`, or compares the exit code.
     pub(super) fn handled_step(&self) -> Option<&str> {
         match self {
             Self::Failed(step) => Some(step),
@@ -235,13 +238,13 @@ impl FromStr for StepCondition {
     type Err = StepConditionError;
 
     fn from_str(text: &str) -> Result<Self, StepConditionError> {
-        let both = |(reference, value): (&str, &str)| {
+        let trim_both = |(reference, value): (&str, &str)| {
             (reference.trim().to_owned(), value.trim().to_owned())
         };
-        if let Some((reference, value)) = text.split_once("==").map(both) {
+        if let Some((reference, value)) = text.split_once("==").map(trim_both) {
             return Ok(Self::Equal(reference, value));
         }
-        if let Some((reference, value)) = text.split_once("!=").map(both) {
+        if let Some((reference, value)) = text.split_once("!=").map(trim_both) {
             return Ok(Self::Unequal(reference, value));
         }
         match text.trim().split_once('.') {

@@ -15,7 +15,7 @@ pub(super) fn split(reference: &str) -> (&str, &str) {
     reference.split_once('.').unwrap_or((reference, ""))
 }
 
-/// Returns `true` for names separated by dots. Other text in braces belongs to a shell.
+/// Returns `true` for names separated by dots. Any other text in `${…}` is left for the shell.
 fn is_reference(text: &str) -> bool {
     text.split('.').all(|name| !name.is_empty() && name.chars().all(is_name_char))
 }
@@ -24,38 +24,38 @@ pub(super) fn is_name_char(c: char) -> bool {
     c.is_ascii_alphanumeric() || matches!(c, '_' | '-')
 }
 
-/// Replaces the references in a text. A reference for which `value` returns `None` stays.
+/// Replaces the references in a text. A reference for which `lookup` returns `None` stays.
 pub(super) fn replace<E>(
     text: &str,
-    mut value: impl FnMut(&str) -> Result<Option<String>, E>,
+    mut lookup: impl FnMut(&str) -> Result<Option<String>, E>,
 ) -> Result<String, E> {
-    let mut replaced = String::new();
+    let mut output = String::new();
     let mut rest = text;
     while let Some((before, after)) = rest.split_once("${")
-        && let Some((reference, behind)) = after.split_once('}')
+        && let Some((reference, after_reference)) = after.split_once('}')
     {
-        replaced.push_str(before);
-        let found = if is_reference(reference) { value(reference)? } else { None };
-        if let Some(found) = found {
-            replaced.push_str(&found);
-            rest = behind;
+        output.push_str(before);
+        let replacement = if is_reference(reference) { lookup(reference)? } else { None };
+        if let Some(replacement) = replacement {
+            output.push_str(&replacement);
+            rest = after_reference;
         } else {
-            replaced.push_str("${");
+            output.push_str("${");
             rest = after;
         }
     }
-    replaced.push_str(rest);
-    Ok(replaced)
+    output.push_str(rest);
+    Ok(output)
 }
 
 /// Returns the references in a text.
 pub(super) fn find(text: &str) -> Vec<String> {
-    let mut found = Vec::new();
+    let mut references = Vec::new();
     let Ok(_unchanged) = replace(text, |reference| {
-        found.push(reference.to_owned());
+        references.push(reference.to_owned());
         Ok::<_, Infallible>(None)
     });
-    found
+    references
 }
 
 /// Returns the references in the parameters of a call, or in the texts of a job.
@@ -72,19 +72,19 @@ pub(super) fn find_in_payload(payload: &TaskPayload) -> Vec<String> {
 /// Replaces the references that [`find_in_payload`] finds.
 pub(super) fn fill_payload(
     payload: &mut TaskPayload,
-    find: &impl Fn(&str) -> Result<Option<ExactValue>, String>,
+    lookup: &impl Fn(&str) -> Result<Option<ExactValue>, String>,
 ) -> Result<(), String> {
     match payload {
         TaskPayload::Call { params, .. } if params.is_empty() => {}
         TaskPayload::Call { params, .. } => {
             let template = ExactValue::parse(params).map_err(|error| error.to_string())?;
-            *params = fill(&template, find)?.to_string();
+            *params = fill(&template, lookup)?.to_string();
         }
         TaskPayload::Job(spec) => {
             let JobSpec { command, env, fetch, needs, .. } = &mut **spec;
             let texts = command.iter_mut().chain(env.values_mut()).chain(fetch);
             for text in texts.chain(needs.values_mut()) {
-                *text = fill_text(text, find)?;
+                *text = fill_text(text, lookup)?;
             }
         }
     }
@@ -94,39 +94,41 @@ pub(super) fn fill_payload(
 /// Replaces the references in a text by their values as text.
 fn fill_text(
     text: &str,
-    find: &impl Fn(&str) -> Result<Option<ExactValue>, String>,
+    lookup: &impl Fn(&str) -> Result<Option<ExactValue>, String>,
 ) -> Result<String, String> {
-    replace(text, |reference| Ok(find(reference)?.as_ref().map(ExactValue::to_text)))
+    replace(text, |reference| Ok(lookup(reference)?.as_ref().map(ExactValue::to_text)))
 }
 
 /// Replaces the references in all texts of a JSON value. A text that is a single reference becomes
 /// the value itself.
 pub(super) fn fill(
     value: &ExactValue,
-    find: &impl Fn(&str) -> Result<Option<ExactValue>, String>,
+    lookup: &impl Fn(&str) -> Result<Option<ExactValue>, String>,
 ) -> Result<ExactValue, String> {
     match value {
         ExactValue::Text(text) => {
-            let single = text.strip_prefix("${").and_then(|rest| rest.strip_suffix('}'));
-            let single = single.filter(|reference| is_reference(reference));
-            if let Some(found) = single.map(find).transpose()?.flatten() {
-                return Ok(found);
+            let sole_reference = text.strip_prefix("${").and_then(|rest| rest.strip_suffix('}'));
+            let sole_reference = sole_reference.filter(|reference| is_reference(reference));
+            if let Some(referenced_value) = sole_reference.map(lookup).transpose()?.flatten() {
+                return Ok(referenced_value);
             }
-            fill_text(text, find).map(ExactValue::Text)
+            fill_text(text, lookup).map(ExactValue::Text)
         }
         ExactValue::List(items) => {
-            let filled = items.iter().map(|item| fill(item, find));
+            let filled = items.iter().map(|item| fill(item, lookup));
             filled.collect::<Result<_, String>>().map(ExactValue::List)
         }
         ExactValue::Object(fields) => {
-            let filled = fields.iter().map(|(name, field)| Ok((name.clone(), fill(field, find)?)));
+            let filled =
+                fields.iter().map(|(name, field)| Ok((name.clone(), fill(field, lookup)?)));
             filled.collect::<Result<_, String>>().map(ExactValue::Object)
         }
         ExactValue::Null | ExactValue::Literal(_) => Ok(value.clone()),
     }
 }
 
-/// Replaces the references in a line for a shell by variables, and returns these with their references.
+/// Replaces the references in a shell command line by environment variables. Returns the new line,
+/// and the reference that each variable stands for.
 ///
 /// The shell thus never executes a value. `has_value` returns `true` for the names of
 /// steps, and for [`ITEM`] in a step with a list.
@@ -137,7 +139,7 @@ pub fn shell_line(
 ) -> (String, BTreeMap<String, String>) {
     let mut variables = BTreeMap::new();
     let Ok(line) = replace(line, |reference| {
-        // Without a dot, the name may be that of a variable in the line.
+        // Without a dot, the name may be a shell variable of the line itself.
         if !reference.contains('.') && !has_value(reference) {
             return Ok::<_, Infallible>(None);
         }
@@ -166,8 +168,8 @@ mod tests {
 
         let fill = |value: Value| fill(&exact(value), &find).map(|filled| filled.to_string());
 
-        let typed = json!({ "n": 3, "text": "3: b ${HOME} ${a" }).to_string();
-        assert_eq!(fill(params), Ok(typed));
+        let expected = json!({ "n": 3, "text": "3: b ${HOME} ${a" }).to_string();
+        assert_eq!(fill(params), Ok(expected));
         let text = json!(["3", "a\nb"]).to_string();
         let filled = ["${add.sum}", "${add.of}"].map(|text| fill_text(text, &find).unwrap());
         assert_eq!(json!(filled).to_string(), text);
@@ -180,9 +182,9 @@ mod tests {
 
         let (line, variables) = shell_line(line, |name| name == "list");
 
-        let replaced =
+        let expected =
             r#"for f in *; do echo "${f%.*}" ${f} ${COVEY_VALUE_1} "${COVEY_VALUE_2}"; done"#;
-        assert_eq!(line, replaced);
+        assert_eq!(line, expected);
         let values: Vec<_> = variables.into_values().collect();
         assert_eq!(values, ["${build.stdout}", "${list}"]);
     }

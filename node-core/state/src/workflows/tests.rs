@@ -1,4 +1,4 @@
-//! The rules of workflows: entry by entry, and over random plans and ends of tasks.
+//! Tests of workflows: single log entries, and random plans with random task outcomes.
 
 mod random;
 
@@ -32,19 +32,19 @@ fn results_and_files_reach_the_steps_that_need_them() {
     ]);
     let files = "01".repeat(32);
 
-    log.end(1, &json!({ "exit": { "code": 0 }, "stdout": "a b\nc\n" }));
+    log.complete_task(1, &json!({ "exit": { "code": 0 }, "stdout": "a b\nc\n" }));
     assert_eq!([log.command(2), log.command(3)], ["gzip a b", "gzip c"]);
-    log.end(3, &json!({ "exit": { "code": 0 }, "stdout": "3", "fetched": files }));
-    assert_eq!(log.value.tasks().next_id(), 4, "the join waits for all elements");
-    assert_eq!(log.value.job_inputs(OWNER).len(), 1, "a later step needs the files");
-    log.end(2, &json!({ "exit": { "code": 0 }, "stdout": "2" }));
+    log.complete_task(3, &json!({ "exit": { "code": 0 }, "stdout": "3", "fetched": files }));
+    assert_eq!(log.state.tasks().next_id(), 4, "the join waits for all elements");
+    assert_eq!(log.state.job_inputs(OWNER).len(), 1, "a later step needs the files");
+    log.complete_task(2, &json!({ "exit": { "code": 0 }, "stdout": "2" }));
 
     assert_eq!(log.command(4), "sum 2\n3");
     assert_eq!(json!(log.spec(4).inputs), json!([files]));
-    log.end(4, &json!({ "exit": { "code": 0 } }));
+    log.complete_task(4, &json!({ "exit": { "code": 0 } }));
     assert_eq!(log.phase(), WorkflowPhase::Done);
     assert_eq!(log.events(), [EventKind::WorkflowDone { workflow: name() }]);
-    assert!(log.value.job_inputs(OWNER).is_empty());
+    assert!(log.state.job_inputs(OWNER).is_empty());
 }
 
 #[test]
@@ -57,21 +57,21 @@ fn failure_undoes_the_effects_in_reverse_unless_a_step_handles_it() {
         ("use", StepPlan { needs: ["fix".into()].into(), retries: 1, ..step("use") }),
     ]);
 
-    log.end(1, &json!({ "exit": { "code": 0 }, "stdout": "sda" }));
-    log.end(2, &json!({ "exit": { "code": 1 } }));
+    log.complete_task(1, &json!({ "exit": { "code": 0 }, "stdout": "sda" }));
+    log.complete_task(2, &json!({ "exit": { "code": 1 } }));
     assert_eq!(log.command(3), "fix", "the failure is handled");
-    log.end(3, &json!({ "exit": { "code": 0 } }));
+    log.complete_task(3, &json!({ "exit": { "code": 0 } }));
     for task in [4, 5] {
         assert_eq!(log.command(task), "use");
-        log.end(task, &json!({ "exit": { "code": 2 } }));
+        log.complete_task(task, &json!({ "exit": { "code": 2 } }));
     }
 
     assert_eq!(log.command(6), "u");
-    log.end(6, &json!({ "exit": { "code": 0 } }));
+    log.complete_task(6, &json!({ "exit": { "code": 0 } }));
     assert_eq!(log.command(7), "free sda");
-    let bytes = wire::to_bytes(&log.value).unwrap();
-    assert_eq!(wire::from_bytes::<ClusterState>(&bytes).unwrap(), log.value);
-    log.end(7, &json!({ "exit": { "code": 9 } }));
+    let bytes = wire::to_bytes(&log.state).unwrap();
+    assert_eq!(wire::from_bytes::<ClusterState>(&bytes).unwrap(), log.state);
+    log.complete_task(7, &json!({ "exit": { "code": 9 } }));
     assert_eq!(log.phase(), WorkflowPhase::Failed);
     let reason = Excerpt::of("not undone: disk; step use: exit code 2");
     assert_eq!(log.events(), [EventKind::WorkflowFailed { workflow: name(), reason }]);
@@ -94,14 +94,14 @@ fn completed_step_is_undone_although_its_result_is_too_long() {
     assert_eq!(log.command(2), "undo");
 }
 
-/// All nodes would otherwise build a text of any length while they apply the entry, and again at each
-/// start.
+/// Otherwise every node would build a text of unbounded length when it applies the entry, and again
+/// when it replays the log at each start.
 #[test]
 fn text_that_repeats_a_large_value_is_not_built() {
     let repeated = format!("echo {}", "${list.stdout}".repeat(1_000));
     let mut log = Log::start(vec![("list", step("ls")), ("use", step(&repeated))]);
 
-    log.end(1, &json!({ "exit": { "code": 0 }, "stdout": "x".repeat(8_000) }));
+    log.complete_task(1, &json!({ "exit": { "code": 0 }, "stdout": "x".repeat(8_000) }));
 
     let events = log.events();
     let [EventKind::WorkflowFailed { reason, .. }] = &events[..] else { panic!("{events:?}") };
@@ -110,7 +110,8 @@ fn text_that_repeats_a_large_value_is_not_built() {
 
 #[test]
 fn invalid_plan_is_rejected_with_the_position_of_the_error() {
-    let needs = |other: &str| StepPlan { needs: [other.to_owned()].into(), ..step("true") };
+    let needs =
+        |dependency: &str| StepPlan { needs: [dependency.to_owned()].into(), ..step("true") };
     for (steps, reason) in [
         (vec![], "steps: a workflow has 1 to 200 steps, not 0"),
         (vec![("a", needs("b"))], "step a: there is no step b"),
@@ -129,19 +130,19 @@ fn invalid_plan_is_rejected_with_the_position_of_the_error() {
 }
 
 #[test]
-fn cancelled_workflow_ends_its_tasks_and_leaves_its_name() {
+fn cancelled_workflow_ends_its_tasks_and_frees_its_name() {
     let undo = Some(job("undo"));
     let steps = || vec![("a", StepPlan { undo: undo.clone(), ..step("a") }), ("b", step("b"))];
     let mut log = Log::start(steps());
-    let running = ApplyError::Workflows(WorkflowError::Running { name: name() });
-    assert_eq!(log.apply(start(steps())), Err(running));
+    let error = ApplyError::Workflows(WorkflowError::Running { name: name() });
+    assert_eq!(log.apply(start(steps())), Err(error));
     log.assign(1);
 
     log.apply(WorkflowCommand::Cancel { name: name() }).unwrap();
 
-    assert!([1, 2].iter().all(|task| log.value.tasks().get(*task).unwrap().is_over()));
+    assert!([1, 2].iter().all(|task| log.state.tasks().get(*task).unwrap().is_over()));
     assert_eq!(log.command(3), "undo", "the stopped program may have had its effect");
-    log.end(3, &json!({ "exit": { "code": 0 } }));
+    log.complete_task(3, &json!({ "exit": { "code": 0 } }));
     let states = log.workflow().view(0).steps.into_iter().map(|step| step.state);
     assert_eq!(states.collect::<Vec<_>>(), [StepState::Undone, StepState::Failed]);
     log.apply(start(steps())).unwrap();
@@ -151,10 +152,10 @@ fn cancelled_workflow_ends_its_tasks_and_leaves_its_name() {
 fn workflow_is_withdrawn_by_its_starter_alone() {
     let mut log = Log::start(vec![("a", step("a"))]);
     let withdraw = || WorkflowCommand::Withdraw { name: name() };
-    let other = ProposalEntry::new(NodeId([2; 32]), Wall(7), withdraw());
+    let foreign_entry = ProposalEntry::new(NodeId([2; 32]), Wall(7), withdraw());
 
-    let refused = ApplyError::Workflows(WorkflowError::NotStarter { name: name() });
-    assert_eq!(log.value.apply_checked(other), Err(refused));
+    let error = ApplyError::Workflows(WorkflowError::NotStarter { name: name() });
+    assert_eq!(log.state.apply_checked(foreign_entry), Err(error));
     log.apply(withdraw()).unwrap();
 
     assert_eq!(log.phase(), WorkflowPhase::Failed);
@@ -172,16 +173,16 @@ fn one_node_leaves_room_for_the_workflows_of_others() {
         log.apply(start(number)).unwrap();
     }
 
-    let full = ApplyError::Workflows(WorkflowError::OwnerFull { capacity });
-    assert_eq!(log.apply(start(capacity)), Err(full));
-    let other = ProposalEntry::new(NodeId([2; 32]), Wall(7), start(capacity));
-    assert!(log.value.apply_checked(other).is_ok());
+    let error = ApplyError::Workflows(WorkflowError::OwnerFull { capacity });
+    assert_eq!(log.apply(start(capacity)), Err(error));
+    let foreign_entry = ProposalEntry::new(NodeId([2; 32]), Wall(7), start(capacity));
+    assert!(log.state.apply_checked(foreign_entry).is_ok());
 }
 
-/// The state after a log with one workflow.
+/// Cluster state with one workflow, and the simulated Raft clock.
 #[derive(Default)]
 struct Log {
-    value: ClusterState,
+    state: ClusterState,
     clock: u64,
 }
 
@@ -194,7 +195,7 @@ impl Log {
 
     fn apply(&mut self, command: impl Into<Proposal>) -> ApplyResult {
         let entry = ProposalEntry::new(OWNER, Wall(7), command);
-        self.value.apply_checked(ProposalEntry { clock: self.clock, ..entry })
+        self.state.apply_checked(ProposalEntry { clock: self.clock, ..entry })
     }
 
     fn assign(&mut self, task: u64) {
@@ -204,8 +205,8 @@ impl Log {
         self.apply(TaskCommand::Assign { choices: vec![choice], most: 1 }).unwrap();
     }
 
-    /// A node runs the job of a task.
-    fn end(&mut self, task: u64, result: &Value) {
+    /// Assigns `task` to a node, and completes its job with `result`.
+    fn complete_task(&mut self, task: u64, result: &Value) {
         self.assign(task);
         let end = AttemptEnd::Done { value: TaskValue::of_job(&result.to_string()), took_us: 1 };
         let settlement = Settlement { task, attempt: 1, agent: name(), end };
@@ -213,16 +214,16 @@ impl Log {
     }
 
     fn spec(&self, task: u64) -> &JobSpec {
-        self.value.tasks().get(task).unwrap().wanted.payload.job().unwrap()
+        self.state.tasks().get(task).unwrap().wanted.payload.job().unwrap()
     }
 
-    /// Program and argument of a job.
+    /// Returns the command line of the job of `task`.
     fn command(&self, task: u64) -> String {
         self.spec(task).command.join(" ")
     }
 
     fn workflow(&self) -> &Workflow {
-        self.value.workflows().get(&name()).unwrap()
+        self.state.workflows().get(&name()).unwrap()
     }
 
     fn phase(&self) -> WorkflowPhase {
@@ -230,7 +231,7 @@ impl Log {
     }
 
     fn events(&self) -> Vec<EventKind> {
-        let events = self.value.change_log().after(0, OWNER);
+        let events = self.state.change_log().after(0, OWNER);
         events.into_iter().map(|event| event.fact).collect()
     }
 }
@@ -240,7 +241,7 @@ fn start(steps: Vec<(&str, StepPlan)>) -> WorkflowCommand {
     WorkflowCommand::Start { name: name(), plan: Box::new(WorkflowPlan { steps }) }
 }
 
-/// Step that runs a program with one argument.
+/// Returns a step that runs a program with one argument.
 fn step(command: &str) -> StepPlan {
     let (needs, condition, each, undo) = Default::default();
     StepPlan { task: job(command), undo, needs, condition, each, retries: 0 }

@@ -13,7 +13,7 @@ use serde_json::{Value, value::RawValue};
 #[serde(untagged)]
 pub(super) enum ExactValue {
     Null,
-    /// Number or truth value.
+    /// Number or boolean, as written.
     Literal(Box<RawValue>),
     Text(String),
     List(Vec<Self>),
@@ -25,22 +25,23 @@ impl ExactValue {
     pub(super) fn parse(text: &str) -> serde_json::Result<Self> {
         // Rejects values that are nested too deeply for the recursion below.
         serde_json::from_str::<Value>(text)?;
-        Self::of(text)
+        Self::parse_nested(text)
     }
 
-    fn of(text: &str) -> serde_json::Result<Self> {
+    fn parse_nested(text: &str) -> serde_json::Result<Self> {
         Ok(match text.trim_start().bytes().next() {
             Some(b'n') => Self::Null,
             Some(b'"') => Self::Text(serde_json::from_str(text)?),
             Some(b'[') => {
                 let items: Vec<&RawValue> = serde_json::from_str(text)?;
-                let items = items.into_iter().map(|item| Self::of(item.get()));
+                let items = items.into_iter().map(|item| Self::parse_nested(item.get()));
                 Self::List(items.collect::<serde_json::Result<_>>()?)
             }
             Some(b'{') => {
                 let fields: BTreeMap<String, &RawValue> = serde_json::from_str(text)?;
                 let fields = fields.into_iter();
-                let fields = fields.map(|(name, field)| Ok((name, Self::of(field.get())?)));
+                let fields =
+                    fields.map(|(name, field)| Ok((name, Self::parse_nested(field.get())?)));
                 Self::Object(fields.collect::<serde_json::Result<_>>()?)
             }
             Some(_) | None => Self::Literal(serde_json::from_str(text)?),

@@ -42,7 +42,7 @@ pub struct WorkflowView {
 pub struct StepView {
     pub name: String,
     pub state: StepState,
-    /// Distance from the first steps.
+    /// Length of the longest chain of dependencies before the step.
     pub layer: u32,
     /// Steps that end before this one begins.
     pub needs: Vec<String>,

@@ -22,7 +22,7 @@ use super::{
 };
 use crate::balancer::{ApplyContext, NewTask, TaskPayload, Tasks};
 
-/// Workflow.
+/// Running or ended workflow, with the progress of its steps.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Workflow {
     pub(super) name: Name,
@@ -42,7 +42,7 @@ pub struct Workflow {
     pub(super) steps: BTreeMap<String, StepRun>,
     /// Size of all kept values in bytes.
     pub(super) bytes: usize,
-    /// Raft clock before which no effect is undone: stopped programs may still run.
+    /// Raft clock before which no effect is undone, because stopped programs may still be running.
     pub(super) quiet_at: u64,
 }
 
@@ -82,13 +82,13 @@ pub enum StepState {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct StepRun {
     pub(super) state: StepState,
-    /// Distance from the first steps.
+    /// Length of the longest chain of dependencies before the step.
     pub(super) layer: u32,
     /// Steps that end before this one begins.
     pub(super) needs: BTreeSet<String>,
     /// `true` if other steps, or the undo, use the values.
     pub(super) is_used: bool,
-    /// Place among the ended steps.
+    /// Position of the step in the order in which steps ended, from 1; zero before its end.
     pub(super) order: usize,
     /// Latest failure.
     pub(super) reason: Option<Excerpt>,
@@ -102,7 +102,7 @@ pub(super) struct StepPart {
     pub(super) phase: PartPhase,
     /// Latest task.
     pub(super) task: Option<u64>,
-    /// Number of tasks so far, separately for the undo.
+    /// Number of tasks submitted so far. The count restarts for the undo.
     pub(super) tries: u32,
     /// `true` if a task had its effect, or may have had it.
     pub(super) has_effect: bool,
@@ -132,12 +132,13 @@ pub(super) enum PartPhase {
 #[derive(Debug)]
 pub(super) struct ReferencedValues<'w> {
     workflow: &'w Workflow,
-    /// Part whose task has the texts, with the name of its step; `None` for texts of the whole step.
-    own: Option<(&'w str, &'w StepPart)>,
+    /// Part whose task is being filled in, with the name of its step; `None` for the condition and
+    /// the list of a step.
+    current_part: Option<(&'w str, &'w StepPart)>,
     /// Parsed values by step.
     parsed: RefCell<BTreeMap<String, StepValue>>,
     /// Bytes that further values may take.
-    left: Cell<usize>,
+    remaining_bytes: Cell<usize>,
 }
 
 /// Parsed value of a step.
@@ -173,9 +174,9 @@ impl StepRun {
 }
 
 impl Workflow {
-    /// Maximum size in bytes of all values of a workflow that later steps use. Fifty workflows thus
-    /// take as much of a Raft snapshot as all open tasks.
-    pub const MAX_VALUES: usize = 128 << 10;
+    /// Maximum total size in bytes of the values that later steps of a workflow use. The values of
+    /// fifty workflows thus take as much of a Raft snapshot as all open tasks.
+    pub const MAX_VALUES_BYTES: usize = 128 << 10;
 
     pub(super) fn new(
         name: Name,
@@ -198,7 +199,8 @@ impl Workflow {
         }
     }
 
-    /// Returns the files of the steps until now, which later ones may need, if `node` submits the tasks.
+    /// Returns the files that the steps have produced so far, which later steps may need. Returns
+    /// none unless the workflow is running and `node` owns it.
     pub(crate) fn files(&self, node: NodeId) -> impl Iterator<Item = ContentId> {
         let files = self.steps.values().flat_map(|step| &step.parts).filter_map(|part| part.files);
         files.filter(move |_| self.owner == node && !self.is_over())
@@ -209,7 +211,7 @@ impl Workflow {
         let each = self.plan.steps.get(name).and_then(|step| step.each.as_ref());
         let Some(each) = each else { return Ok(None) };
         let each = ExactValue::parse(each).map_err(|error| error.to_string())?;
-        let values = ReferencedValues::new(self, None, Self::MAX_VALUES);
+        let values = ReferencedValues::new(self, None, Self::MAX_VALUES_BYTES);
         let items = match fill(&each, &|reference: &str| values.find(reference))? {
             ExactValue::List(items) => items.iter().map(ExactValue::to_string).collect(),
             ExactValue::Text(text) => {
@@ -224,22 +226,22 @@ impl Workflow {
         Ok(Some(items))
     }
 
-    /// Returns the next task of a part, with the values that it refers to, and for a job with the
+    /// Builds the next task of a part, with its references replaced by values. A job also gets the
     /// files of the steps that it needs.
     pub(super) fn task(&self, name: &str, part: &StepPart) -> Result<NewTask, String> {
         let (plan, run) = self.plan.steps.get(name).zip(self.steps.get(name)).ok_or("no step")?;
         let is_undo = run.state == StepState::Undoing;
-        let wanted = plan.undo.as_ref().filter(|_| is_undo).unwrap_or(&plan.task);
-        let mut task = NewTask { session: Some(self.name.clone()), ..wanted.clone() };
-        // The parameters of a task cannot be longer.
+        let template = plan.undo.as_ref().filter(|_| is_undo).unwrap_or(&plan.task);
+        let mut task = NewTask { session: Some(self.name.clone()), ..template.clone() };
+        // The values together must fit the size limit for the parameters of a task.
         let values = ReferencedValues::new(self, Some((name, part)), Tasks::MAX_TEXT);
         fill_payload(&mut task.payload, &|reference: &str| values.find(reference))?;
         if let TaskPayload::Job(spec) = &mut task.payload
             && !is_undo
         {
-            let needed = run.needs.iter().filter_map(|need| self.steps.get(need));
+            let dependencies = run.needs.iter().filter_map(|need| self.steps.get(need));
             let files: Vec<ContentId> =
-                needed.flat_map(|step| &step.parts).filter_map(|part| part.files).collect();
+                dependencies.flat_map(|step| &step.parts).filter_map(|part| part.files).collect();
             if !files.is_empty() {
                 spec.inputs = files;
             }
@@ -249,14 +251,19 @@ impl Workflow {
 }
 
 impl<'w> ReferencedValues<'w> {
-    /// Creates the values for texts in the task of the part `own`, or of a whole step. Together they
-    /// take at most `most` bytes.
+    /// Creates the lookup for the task of `current_part`, or for a whole step. All values that the
+    /// lookup returns take at most `max_bytes` together.
     pub(super) fn new(
         workflow: &'w Workflow,
-        own: Option<(&'w str, &'w StepPart)>,
-        most: usize,
+        current_part: Option<(&'w str, &'w StepPart)>,
+        max_bytes: usize,
     ) -> Self {
-        Self { workflow, own, parsed: RefCell::default(), left: Cell::new(most) }
+        Self {
+            workflow,
+            current_part,
+            parsed: RefCell::default(),
+            remaining_bytes: Cell::new(max_bytes),
+        }
     }
 
     /// Returns the value of a reference; `None` if no step has the name.
@@ -267,31 +274,33 @@ impl<'w> ReferencedValues<'w> {
             let Some(value) = self.parse(name) else { return Ok(None) };
             parsed.insert(name.to_owned(), value);
         }
-        let at = |value: Option<&ExactValue>| value?.part(path).cloned();
-        let found = match parsed.get(name) {
-            Some(StepValue::Single(value)) => at(value.as_ref()),
+        let select = |value: Option<&ExactValue>| value?.part(path).cloned();
+        let referenced_value = match parsed.get(name) {
+            Some(StepValue::Single(value)) => select(value.as_ref()),
             Some(StepValue::List(values)) => {
-                let parts = values.iter().map(|value| at(value.as_ref()));
+                let parts = values.iter().map(|value| select(value.as_ref()));
                 parts.collect::<Option<_>>().map(ExactValue::List)
             }
             Some(StepValue::Skipped) | None => Some(ExactValue::Null),
         };
-        let found = found.ok_or_else(|| format!("${{{reference}}} has no value"))?;
-        let left = self.left.get().checked_sub(found.to_text().len());
+        let referenced_value =
+            referenced_value.ok_or_else(|| format!("${{{reference}}} has no value"))?;
+        let remaining_bytes =
+            self.remaining_bytes.get().checked_sub(referenced_value.to_text().len());
         let too_large =
             || format!("${{{reference}}} makes a text too long: pass large values on as files");
-        self.left.set(left.ok_or_else(too_large)?);
-        Ok(Some(found))
+        self.remaining_bytes.set(remaining_bytes.ok_or_else(too_large)?);
+        Ok(Some(referenced_value))
     }
 
     fn parse(&self, name: &str) -> Option<StepValue> {
-        let parsed = |value: Option<&String>| ExactValue::parse(value?).ok();
-        match self.own {
+        let parse_json = |value: Option<&String>| ExactValue::parse(value?).ok();
+        match self.current_part {
             Some((_, part)) if name == ITEM && part.item.is_some() => {
-                return Some(StepValue::Single(parsed(part.item.as_ref())));
+                return Some(StepValue::Single(parse_json(part.item.as_ref())));
             }
             Some((step, part)) if name == step => {
-                return Some(StepValue::Single(parsed(part.value.as_ref())));
+                return Some(StepValue::Single(parse_json(part.value.as_ref())));
             }
             Some(_) | None => {}
         }
@@ -300,7 +309,7 @@ impl<'w> ReferencedValues<'w> {
             return Some(StepValue::Skipped);
         }
         let has_list = self.workflow.plan.steps.get(name).is_some_and(|step| step.each.is_some());
-        let mut values = run.parts.iter().map(|part| parsed(part.value.as_ref()));
+        let mut values = run.parts.iter().map(|part| parse_json(part.value.as_ref()));
         Some(if has_list {
             StepValue::List(values.collect())
         } else {

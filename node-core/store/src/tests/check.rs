@@ -2,7 +2,7 @@
 
 use super::{A, Folder, event, open, query::report, started};
 use crate::{
-    open::writing,
+    open::writer_options,
     sql::{self, ConnectOptions as _},
 };
 
@@ -19,8 +19,8 @@ async fn intact_events_have_no_faults() {
 }
 
 #[tokio::test]
-async fn every_kind_of_damage_is_named() {
-    for (damage, word) in [
+async fn check_reports_every_kind_of_damage() {
+    for (damage, expected_text) in [
         ("DELETE FROM event WHERE seq = 2", "should be there"),
         ("UPDATE event SET fact = '{' WHERE seq = 2", "is not what was written"),
         ("UPDATE event SET fact = '{', sum = NULL WHERE seq = 2", "is no event"),
@@ -39,17 +39,20 @@ async fn every_kind_of_damage_is_named() {
         ];
         store.append(1, events).await;
         store.notifications(1).await;
-        edit_beside(&folder, damage).await;
+        edit_while_open(&folder, damage).await;
 
         let check = store.store.check_events().await.unwrap();
 
-        assert!(check.faults.iter().any(|fault| fault.contains(word)), "{damage}: {check:?}");
+        assert!(
+            check.faults.iter().any(|fault| fault.contains(expected_text)),
+            "{damage}: {check:?}"
+        );
     }
 }
 
 /// Edits the database while the store is open, to simulate bit rot.
-async fn edit_beside(folder: &Folder, sql: &'static str) {
-    let mut connection = writing(&folder.database()).connect().await.unwrap();
+async fn edit_while_open(folder: &Folder, sql: &'static str) {
+    let mut connection = writer_options(&folder.database()).connect().await.unwrap();
     sql::raw_sql(sql).execute(&mut connection).await.unwrap();
     sql::Connection::close(connection).await.unwrap();
 }

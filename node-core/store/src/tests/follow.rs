@@ -13,34 +13,35 @@ async fn follower_gets_each_event_once_while_more_arrive() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
     let mut position = FollowPosition::default();
-    let mut seen = Vec::new();
+    let mut event_ids = Vec::new();
 
     for round in 0..20_u64 {
-        // Events of a late node have earlier stamps than those already followed.
+        // The events of `B` arrive late: their stamps are earlier than those that the follower has
+        // read.
         let events = (1..=7).map(|i| event(A, round * 7 + i, 1_000 + round, started()));
-        let late = (1..=3).map(|i| event(B, round * 3 + i, 1 + round, started()));
-        store.append(round, events.chain(late).collect()).await;
+        let late_events = (1..=3).map(|i| event(B, round * 3 + i, 1 + round, started()));
+        store.append(round, events.chain(late_events).collect()).await;
         store.notifications(1).await;
-        let followed = store.store.follow_events(&position, 8).await.unwrap();
-        assert!(followed.gaps.is_empty());
-        seen.extend(followed.events.iter().map(|event| (event.origin, event.seq)));
+        let page = store.store.follow_events(&position, 8).await.unwrap();
+        assert!(page.gaps.is_empty());
+        event_ids.extend(page.events.iter().map(|event| (event.origin, event.seq)));
         // A follower stores its position as text.
-        position = followed.position.to_string().parse().unwrap();
+        position = page.position.to_string().parse().unwrap();
     }
     loop {
-        let followed = store.store.follow_events(&position, 8).await.unwrap();
-        seen.extend(followed.events.iter().map(|event| (event.origin, event.seq)));
-        position = followed.position;
-        if !followed.more {
+        let page = store.store.follow_events(&position, 8).await.unwrap();
+        event_ids.extend(page.events.iter().map(|event| (event.origin, event.seq)));
+        position = page.position;
+        if !page.more {
             break;
         }
     }
 
-    assert_eq!(seen.len(), 200);
-    assert_eq!(seen.iter().collect::<BTreeSet<_>>().len(), 200);
+    assert_eq!(event_ids.len(), 200);
+    assert_eq!(event_ids.iter().collect::<BTreeSet<_>>().len(), 200);
     for node in [A, B] {
-        let of = seen.iter().filter(|(origin, _)| *origin == node).map(|(_, seq)| *seq);
-        assert!(of.is_sorted(), "{node:?}");
+        let seqs = event_ids.iter().filter(|(origin, _)| *origin == node).map(|(_, seq)| *seq);
+        assert!(seqs.is_sorted(), "{node:?}");
     }
     assert_eq!(position, store.store.event_position(Edge::Newest).await.unwrap());
 }
@@ -55,13 +56,13 @@ async fn dropped_events_are_reported_as_a_gap() {
 
     drop_before(&mut store, 5).await;
 
-    let behind: FollowPosition = [(A, 1)].into_iter().collect();
-    let followed = store.store.follow_events(&behind, 100).await.unwrap();
+    let old_position: FollowPosition = [(A, 1)].into_iter().collect();
+    let page = store.store.follow_events(&old_position, 100).await.unwrap();
     let gaps = [EventGap { origin: A, from: 2, to: 4 }, EventGap { origin: B, from: 1, to: 2 }];
-    assert_eq!(followed.gaps.iter().copied().collect::<BTreeSet<_>>(), gaps.into());
-    assert_eq!(followed.events.iter().map(|event| event.seq).collect::<Vec<_>>(), [5, 6, 7, 8, 9]);
-    let again = store.store.follow_events(&followed.position, 100).await.unwrap();
-    assert_eq!((again.events.len(), again.gaps.len()), (0, 0));
+    assert_eq!(page.gaps.iter().copied().collect::<BTreeSet<_>>(), gaps.into());
+    assert_eq!(page.events.iter().map(|event| event.seq).collect::<Vec<_>>(), [5, 6, 7, 8, 9]);
+    let next_page = store.store.follow_events(&page.position, 100).await.unwrap();
+    assert_eq!((next_page.events.len(), next_page.gaps.len()), (0, 0));
     let oldest = store.store.event_position(Edge::Oldest).await.unwrap();
     assert_eq!((oldest.last(A), oldest.last(B)), (4, 2));
 }
@@ -75,8 +76,8 @@ async fn follower_wakes_when_events_are_written() {
     store.append(1, vec![event(A, 1, 1, started())]).await;
     changes.changed().await.unwrap();
 
-    let followed = store.store.follow_events(&FollowPosition::default(), 9).await.unwrap();
-    assert_eq!(followed.events.len(), 1);
+    let page = store.store.follow_events(&FollowPosition::default(), 9).await.unwrap();
+    assert_eq!(page.events.len(), 1);
 }
 
 #[test]
@@ -88,6 +89,7 @@ fn invalid_position_is_refused() {
     assert_eq!(position.to_string().parse(), Ok(position));
 }
 
+/// Deletes the events that are stamped before `wall`, and waits for the report.
 pub(super) async fn drop_before(store: &mut TestStore, wall: u64) {
     let expiry = Expiry { before: Wall(wall), bytes: u64::MAX, own: (A, u64::MAX) };
     store.store.drop_events(expiry).await;

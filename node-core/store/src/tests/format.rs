@@ -4,37 +4,38 @@ use std::fs;
 
 use tokio::sync::mpsc;
 
-use super::{A, Folder, SeqRange, closed, edit, event, open, started};
+use super::{A, Folder, SeqRange, edit, event, open, started, wait_until_closed};
 use crate::{
     Store, StoreError,
-    open::writing,
+    open::writer_options,
     schema::{FORMAT, STEPS, apply_migrations, copy_of, format},
     sql::{self, ConnectOptions as _, Connection as _},
 };
 
-/// The next format has one more migration. Restoring the backup, without the newer recovery file,
-/// restores the old database.
+/// Simulates a next format with one more migration step. Afterwards the backup opens in the old
+/// format, provided that the recovery file is removed.
 #[tokio::test]
 async fn database_is_migrated_and_backed_up() {
-    let folder = with_an_event().await;
+    let folder = folder_with_one_event().await;
     let path = folder.database();
-    let copy = copy_of(&path, FORMAT);
-    fs::write(&copy, "left by an earlier update").unwrap();
+    let backup = copy_of(&path, FORMAT);
+    fs::write(&backup, "left by an earlier update").unwrap();
     let steps: Vec<_> =
         STEPS.iter().copied().chain(["ALTER TABLE node ADD COLUMN tide INTEGER"]).collect();
 
     for _ in 0..2 {
-        let mut connection = writing(&path).connect().await.unwrap();
+        let mut connection = writer_options(&path).connect().await.unwrap();
         apply_migrations(&mut connection, &path, &steps).await.unwrap();
         assert_eq!(format(&mut connection).await.unwrap(), FORMAT + 1);
-        let tides = "SELECT count(*) FROM event JOIN node ON node.id = origin WHERE tide IS NULL";
-        let events: i64 = sql::query_scalar(tides).fetch_one(&mut connection).await.unwrap();
+        let count_sql =
+            "SELECT count(*) FROM event JOIN node ON node.id = origin WHERE tide IS NULL";
+        let events: i64 = sql::query_scalar(count_sql).fetch_one(&mut connection).await.unwrap();
         assert_eq!(events, 1);
         connection.close().await.unwrap();
     }
 
-    assert_eq!(refused(&folder).await, FORMAT + 1);
-    fs::rename(copy, &path).unwrap();
+    assert_eq!(refused_format(&folder).await, FORMAT + 1);
+    fs::rename(backup, &path).unwrap();
     fs::remove_file(path.with_file_name("recovery")).unwrap();
     let (_store, loaded) = open(&path).await;
     assert_eq!(loaded.event_extents, [(A, SeqRange::up_to(1))].into());
@@ -43,11 +44,11 @@ async fn database_is_migrated_and_backed_up() {
 #[tokio::test]
 async fn database_of_any_other_format_is_refused_and_left_unchanged() {
     for (found, change) in [(99, "PRAGMA user_version = 99"), (3, "PRAGMA user_version = 3")] {
-        let folder = with_an_event().await;
+        let folder = folder_with_one_event().await;
         edit(&folder.database(), change).await;
         let before = fs::read(folder.database()).unwrap();
 
-        assert_eq!(refused(&folder).await, found);
+        assert_eq!(refused_format(&folder).await, found);
 
         assert_eq!(fs::read(folder.database()).unwrap(), before);
     }
@@ -55,7 +56,7 @@ async fn database_of_any_other_format_is_refused_and_left_unchanged() {
 
 #[tokio::test]
 async fn recovery_file_of_another_format_is_refused_and_left_unchanged() {
-    let folder = with_an_event().await;
+    let folder = folder_with_one_event().await;
     let recovery = folder.database().with_file_name("recovery");
     let mut bytes = fs::read(&recovery).unwrap();
     bytes[8] = 99;
@@ -63,24 +64,24 @@ async fn recovery_file_of_another_format_is_refused_and_left_unchanged() {
     bytes[..8].copy_from_slice(&sum.as_bytes()[..8]);
     fs::write(&recovery, &bytes).unwrap();
 
-    assert_eq!(refused(&folder).await, 99);
+    assert_eq!(refused_format(&folder).await, 99);
 
     assert_eq!(fs::read(&recovery).unwrap(), bytes);
 }
 
-async fn with_an_event() -> Folder {
+async fn folder_with_one_event() -> Folder {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
     store.append(1, vec![event(A, 1, 10, started())]).await;
     store.notifications(1).await;
     store.close().await;
-    closed(&folder.database()).await;
+    wait_until_closed(&folder.database()).await;
     folder
 }
 
 /// Returns the format for which a database is refused.
-async fn refused(folder: &Folder) -> i64 {
-    let refused = Store::open(&folder.database(), A, mpsc::channel(1).0).await;
-    let Err(StoreError::Format { found, .. }) = refused else { panic!("{refused:?}") };
+async fn refused_format(folder: &Folder) -> i64 {
+    let result = Store::open(&folder.database(), A, mpsc::channel(1).0).await;
+    let Err(StoreError::Format { found, .. }) = result else { panic!("{result:?}") };
     found
 }

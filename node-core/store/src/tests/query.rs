@@ -8,25 +8,30 @@ use covey_types::{
     event::{AppEvent, EventBody, EventClass, EventId, EventKind, EventRecord, EventType, Repeats},
 };
 
-use super::{A, B, Folder, closed, event, name, open, plan, stamp, started, with_history};
+use super::{
+    A, B, Folder, event, name, open, plan, stamp, started, wait_until_closed, with_history,
+};
 use crate::{EventOrder, Store, StoreEvent, StoreEventQuery};
 
-/// Events of one reporter that have nothing but a kind use a separate insert statement.
+/// Covers both insert statements: the short one for events with a common actor and no optional
+/// columns, and the general one.
 #[tokio::test]
 async fn events_of_any_shape_round_trip() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
     let kind = |seq: u64| {
-        let EventKind::Reported(events) = report("shop.order") else { panic!("it was reported") };
+        let EventKind::Reported(app_event) = report("shop.order") else {
+            panic!("it was reported")
+        };
         let correlation = (seq == 150).then(|| "o-7".to_owned());
-        EventKind::Reported(AppEvent { correlation, ..events })
+        EventKind::Reported(AppEvent { correlation, ..app_event })
     };
-    let events = |seq: u64| {
+    let make_event = |seq: u64| {
         let stamp = stamp(A, seq);
         let actor = (seq > 100).then_some(B);
         Arc::new(EventRecord { origin: A, seq, stamp, actor, fact: kind(seq) })
     };
-    let events: Vec<Arc<EventRecord>> = (1..=300).map(events).collect();
+    let events: Vec<Arc<EventRecord>> = (1..=300).map(make_event).collect();
 
     store.append(1, events.iter().cloned().map(StoreRecord::Event).collect()).await;
     store.notifications(1).await;
@@ -53,36 +58,36 @@ async fn events_of_an_origin_load_in_order_up_to_a_gap() {
 async fn query_filters_combine() {
     let folder = Folder::new();
     let store = with_history(&folder).await;
-    let found = async |query: StoreEventQuery| {
+    let query_times = async |query: StoreEventQuery| {
         let query = StoreEventQuery { limit: 100, ..query };
         let page = store.store.query_events(&query).await.unwrap();
         page.events.iter().map(|event| event.stamp.wall.0).collect::<Vec<_>>()
     };
     let kinds = |kinds: &[&str]| kinds.iter().map(|kind| (*kind).to_owned()).collect();
 
-    assert_eq!(found(StoreEventQuery::default()).await, [50, 40, 30, 20, 10]);
+    assert_eq!(query_times(StoreEventQuery::default()).await, [50, 40, 30, 20, 10]);
     let query = StoreEventQuery { kinds: kinds(&["agent_started"]), ..StoreEventQuery::default() };
-    assert_eq!(found(query).await, [30, 20]);
+    assert_eq!(query_times(query).await, [30, 20]);
     let query = StoreEventQuery {
         kinds: kinds(&["agent_exited", "node_started"]),
         ..StoreEventQuery::default()
     };
-    assert_eq!(found(query).await, [50, 40, 10]);
+    assert_eq!(query_times(query).await, [50, 40, 10]);
     let query = StoreEventQuery { origin: Some(B), ..StoreEventQuery::default() };
-    assert_eq!(found(query).await, [50, 30]);
+    assert_eq!(query_times(query).await, [50, 30]);
     let query = StoreEventQuery { agent: Some(name("greeter")), ..StoreEventQuery::default() };
-    assert_eq!(found(query.clone()).await, [40, 20]);
+    assert_eq!(query_times(query.clone()).await, [40, 20]);
     let query = StoreEventQuery { kinds: kinds(&["agent_exited"]), ..query };
-    assert_eq!(found(query).await, [40]);
+    assert_eq!(query_times(query).await, [40]);
     let query =
         StoreEventQuery { text: Some("NO SUCH file".to_owned()), ..StoreEventQuery::default() };
-    assert_eq!(found(query).await, [40]);
+    assert_eq!(query_times(query).await, [40]);
     let query = StoreEventQuery { text: Some("100%".to_owned()), ..StoreEventQuery::default() };
-    assert!(found(query).await.is_empty());
+    assert!(query_times(query).await.is_empty());
     let since = Some(Wall(20));
     let until = Some(Wall(40));
     assert_eq!(
-        found(StoreEventQuery { since, until, ..StoreEventQuery::default() }).await,
+        query_times(StoreEventQuery { since, until, ..StoreEventQuery::default() }).await,
         [30, 20]
     );
 }
@@ -93,19 +98,19 @@ async fn event_of_several_agents_is_found_by_each() {
     let mut store = with_history(&folder).await;
     let names = vec![name("greeter"), name("greeter.2")];
     let started = EventKind::AgentStarted { name: name("greeter.2") };
-    let both = started.repeated(&Repeats { times: 2, since: Wall(55), names });
-    store.append(2, vec![event(B, 3, 60, both)]).await;
+    let event_of_both = started.repeated(&Repeats { times: 2, since: Wall(55), names });
+    store.append(2, vec![event(B, 3, 60, event_of_both)]).await;
     store.notifications(1).await;
-    let found = async |agent: &str| {
+    let query_times = async |agent: &str| {
         let query =
             StoreEventQuery { agent: Some(name(agent)), limit: 9, ..StoreEventQuery::default() };
         let page = store.store.query_events(&query).await.unwrap();
         page.events.iter().map(|event| event.stamp.wall.0).collect::<Vec<_>>()
     };
 
-    assert_eq!(found("greeter").await, [60, 40, 20]);
-    assert_eq!(found("greeter.2").await, [60]);
-    assert_eq!(found("other").await, [30]);
+    assert_eq!(query_times("greeter").await, [60, 40, 20]);
+    assert_eq!(query_times("greeter.2").await, [60]);
+    assert_eq!(query_times("other").await, [30]);
     assert_eq!(store.store.check_events().await.unwrap().faults, [""; 0]);
 }
 
@@ -113,22 +118,22 @@ async fn event_of_several_agents_is_found_by_each() {
 async fn pages_follow_each_other_while_events_arrive() {
     let folder = Folder::new();
     let mut store = with_history(&folder).await;
-    // Each kind is read along an index of the kind.
+    // With a filter on kinds, each kind is read by a subquery of its own.
     let kinds = ["agent_exited", "agent_started", "node_started"].map(str::to_owned).into();
     let mut query = StoreEventQuery { kinds, limit: 2, ..StoreEventQuery::default() };
-    let mut seen = Vec::new();
+    let mut times = Vec::new();
 
     loop {
         let page = store.store.query_events(&query).await.unwrap();
-        seen.extend(page.events.iter().map(|event| event.stamp.wall.0));
-        store.append(9, vec![event(A, 90 + seen.len() as u64, 999, started())]).await;
+        times.extend(page.events.iter().map(|event| event.stamp.wall.0));
+        store.append(9, vec![event(A, 90 + times.len() as u64, 999, started())]).await;
         store.notifications(1).await;
         let Some(next) = page.next else { break };
         assert_eq!(next.to_string().parse(), Ok(next));
         query.before = Some(next);
     }
 
-    assert_eq!(seen, [50, 40, 30, 20, 10]);
+    assert_eq!(times, [50, 40, 30, 20, 10]);
 }
 
 #[tokio::test]
@@ -136,18 +141,19 @@ async fn events_before_and_after_a_position_are_found_in_either_order() {
     let folder = Folder::new();
     let store = with_history(&folder).await;
     let newest = StoreEventQuery { limit: 3, ..StoreEventQuery::default() };
-    let place = store.store.query_events(&newest).await.unwrap().next;
+    let cursor = store.store.query_events(&newest).await.unwrap().next;
 
     for (order, before, after) in
         [(EventOrder::Newest, [20, 10], [50, 40]), (EventOrder::Oldest, [10, 20], [40, 50])]
     {
         for (query, expected) in [
-            (StoreEventQuery { before: place, ..StoreEventQuery::default() }, before),
-            (StoreEventQuery { after: place, ..StoreEventQuery::default() }, after),
+            (StoreEventQuery { before: cursor, ..StoreEventQuery::default() }, before),
+            (StoreEventQuery { after: cursor, ..StoreEventQuery::default() }, after),
         ] {
             let page =
                 store.store.query_events(&StoreEventQuery { order, limit: 9, ..query }).await;
-            let walls: Vec<_> = page.unwrap().events.iter().map(|it| it.stamp.wall.0).collect();
+            let walls: Vec<_> =
+                page.unwrap().events.iter().map(|event| event.stamp.wall.0).collect();
             assert_eq!(walls, expected, "{order:?}");
         }
     }
@@ -158,7 +164,7 @@ async fn newest_of_a_kind_are_read_along_an_index() {
     let folder = Folder::new();
     let (store, _) = open(&folder.database()).await;
     store.close().await;
-    closed(&folder.database()).await;
+    wait_until_closed(&folder.database()).await;
 
     for order in ["DESC", "ASC"] {
         let sql = format!(
@@ -180,24 +186,24 @@ async fn type_prefix_finds_all_subtypes() {
     let events = (1..).zip(types).map(|(seq, kind)| event(A, seq, seq, report(kind)));
     store.append(1, events.chain([event(A, 6, 6, started())]).collect()).await;
     store.notifications(1).await;
-    let found = async |kind: &str| {
+    let query_seqs = async |kind: &str| {
         let kinds = [kind.to_owned()].into();
         seqs(&store.store, StoreEventQuery { kinds, limit: 10, ..StoreEventQuery::default() }).await
     };
 
-    assert_eq!(found("shop.order").await, [2, 1]);
-    assert_eq!(found("shop.").await, [4, 3, 2, 1]);
-    assert_eq!(found("shop.order.paid").await, [2]);
-    assert_eq!(found("reported").await, [5, 4, 3, 2, 1]);
-    assert_eq!(found("node_started").await, [6]);
-    assert!(found("shop.nothing").await.is_empty());
+    assert_eq!(query_seqs("shop.order").await, [2, 1]);
+    assert_eq!(query_seqs("shop.").await, [4, 3, 2, 1]);
+    assert_eq!(query_seqs("shop.order.paid").await, [2]);
+    assert_eq!(query_seqs("reported").await, [5, 4, 3, 2, 1]);
+    assert_eq!(query_seqs("node_started").await, [6]);
+    assert!(query_seqs("shop.nothing").await.is_empty());
 }
 
 #[tokio::test]
 async fn queries_by_correlation_and_parent_find_their_events() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
-    let belongs = |correlation: &str, parent| {
+    let correlated_event = |correlation: &str, parent| {
         let EventKind::Reported(report) = report("shop.order") else { panic!("not told") };
         EventKind::Reported(AppEvent {
             correlation: Some(correlation.to_owned()),
@@ -207,9 +213,9 @@ async fn queries_by_correlation_and_parent_find_their_events() {
     };
     let first = Some(EventId { origin: A, seq: 1 });
     let events = vec![
-        event(A, 1, 1, belongs("one", None)),
-        event(B, 1, 2, belongs("one", first)),
-        event(A, 2, 3, belongs("two", first)),
+        event(A, 1, 1, correlated_event("one", None)),
+        event(B, 1, 2, correlated_event("one", first)),
+        event(A, 2, 3, correlated_event("two", first)),
     ];
     store.append(1, events).await;
     store.notifications(1).await;
@@ -223,20 +229,20 @@ async fn queries_by_correlation_and_parent_find_their_events() {
 }
 
 #[tokio::test]
-async fn pages_in_both_orders_hold_each_event_of_one_stamp_once() {
+async fn paging_in_either_order_returns_events_with_equal_stamps_once() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
-    // Two nodes, and a clock that gave one of them a stamp twice.
+    // All events of both nodes have the same time and counter.
     let events = (1..=5).flat_map(|seq| [event(A, seq, 7, started()), event(B, seq, 7, started())]);
     store.append(1, events.collect()).await;
     store.notifications(1).await;
 
     for order in [EventOrder::Newest, EventOrder::Oldest] {
         let mut query = StoreEventQuery { order, limit: 3, ..StoreEventQuery::default() };
-        let mut seen = Vec::new();
+        let mut event_ids = Vec::new();
         loop {
             let page = store.store.query_events(&query).await.unwrap();
-            seen.extend(page.events.iter().map(|event| (event.origin, event.seq)));
+            event_ids.extend(page.events.iter().map(|event| (event.origin, event.seq)));
             let Some(next) = page.next else { break };
             match order {
                 EventOrder::Newest => query.before = Some(next),
@@ -248,7 +254,7 @@ async fn pages_in_both_orders_hold_each_event_of_one_stamp_once() {
         if order == EventOrder::Newest {
             expected.reverse();
         }
-        assert_eq!(seen, expected, "{order:?}");
+        assert_eq!(event_ids, expected, "{order:?}");
     }
 }
 
@@ -269,20 +275,21 @@ pub(super) fn report(kind: &str) -> EventKind {
     })
 }
 
-/// The next event of a node records the range that was lost with its disk. Nothing else is missing.
+/// An `EventsLost` event records the range that a node lost with its disk. That range does not
+/// count as a gap.
 #[tokio::test]
 async fn events_continue_after_a_lost_range() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
-    let lost = event(B, 33, 33, EventKind::EventsLost { from: 3, to: 32 });
-    let records = vec![event(B, 1, 1, started()), event(B, 2, 2, started()), lost];
+    let loss_event = event(B, 33, 33, EventKind::EventsLost { from: 3, to: 32 });
+    let records = vec![event(B, 1, 1, started()), event(B, 2, 2, started()), loss_event];
     store.append(1, records).await;
     store.append(2, vec![event(B, 34, 34, started())]).await;
     store.notifications(2).await;
 
-    for (from, found) in [(1, vec![1, 2, 33, 34]), (3, vec![33, 34]), (20, vec![33, 34])] {
+    for (from, expected_seqs) in [(1, vec![1, 2, 33, 34]), (3, vec![33, 34]), (20, vec![33, 34])] {
         let events = store.store.load_events(B, from, 10).await.unwrap();
-        assert_eq!(events.iter().map(|event| event.seq).collect::<Vec<_>>(), found);
+        assert_eq!(events.iter().map(|event| event.seq).collect::<Vec<_>>(), expected_seqs);
     }
     let check = store.store.check_events().await.unwrap();
     assert_eq!((check.events, check.faults), (4, Vec::new()));

@@ -16,7 +16,7 @@ use crate::StoreEvent;
 async fn expired_events_are_deleted_oldest_first() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
-    // The fourth of A was stamped by a clock that was behind.
+    // The fourth event of `A` was stamped by a clock that was behind.
     let events =
         [1, 2, 9, 3, 10].into_iter().zip(1..).map(|(wall, seq)| event(A, seq, wall, started()));
     store.append(1, events.chain([event(B, 1, 20, started())]).collect()).await;
@@ -55,9 +55,9 @@ async fn unreplicated_own_events_are_kept_regardless_of_size() {
     store.append(1, (1..=9).map(|seq| event(A, seq, seq, started())).collect()).await;
     store.notifications(1).await;
 
-    let dropped = shrink(&mut store, Expiry { before: Wall(99), bytes: 0, own: (A, 4) }).await;
+    let first_seqs = shrink(&mut store, Expiry { before: Wall(99), bytes: 0, own: (A, 4) }).await;
 
-    assert_eq!(dropped.last(), Some(&(A, 5)));
+    assert_eq!(first_seqs.last(), Some(&(A, 5)));
     assert_eq!(store.store.event_statistics().await.unwrap().origins[0].first, 5);
 }
 
@@ -67,23 +67,24 @@ async fn events_stay_within_the_size_limit_and_the_file_shrinks() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
     for batch in 0..30_u64 {
-        let events = (1..=1_000).map(|i| event(A, batch * 1_000 + i, batch * 1_000 + i, large()));
+        let events =
+            (1..=1_000).map(|i| event(A, batch * 1_000 + i, batch * 1_000 + i, large_event()));
         store.append(batch, events.collect()).await;
     }
     store.notifications(30).await;
     assert!(store.store.event_statistics().await.unwrap().bytes > 2 * LIMIT);
 
     let expiry = Expiry { before: Wall(0), bytes: LIMIT, own: (A, u64::MAX) };
-    let dropped = shrink(&mut store, expiry).await;
+    let first_seqs = shrink(&mut store, expiry).await;
 
-    let kept = store.store.event_statistics().await.unwrap();
-    assert!(kept.bytes <= LIMIT, "{kept:?}");
-    assert!(kept.bytes >= LIMIT - LIMIT / 10, "{kept:?}");
-    assert_eq!(kept.origins[0].last, 30_000);
-    assert_eq!(Some(&(A, kept.origins[0].first)), dropped.last());
+    let statistics = store.store.event_statistics().await.unwrap();
+    assert!(statistics.bytes <= LIMIT, "{statistics:?}");
+    assert!(statistics.bytes >= LIMIT - LIMIT / 10, "{statistics:?}");
+    assert_eq!(statistics.origins[0].last, 30_000);
+    assert_eq!(Some(&(A, statistics.origins[0].first)), first_seqs.last());
     store.close().await;
-    let file = std::fs::metadata(folder.database()).unwrap().len();
-    assert!(file <= LIMIT + LIMIT / 10, "{file}");
+    let file_size = std::fs::metadata(folder.database()).unwrap().len();
+    assert!(file_size <= LIMIT + LIMIT / 10, "{file_size}");
     let (store, _) = open(&folder.database()).await;
     assert_eq!(store.store.check_events().await.unwrap().faults, Vec::<String>::new());
 }
@@ -97,11 +98,11 @@ async fn growth_is_reported_once_until_retention_has_run() {
     store.notifications(1).await;
 
     for seq in 1..=1_000 {
-        store.append(seq, vec![event(A, seq, seq, large())]).await;
+        store.append(seq, vec![event(A, seq, seq, large_event())]).await;
     }
 
-    let notified = store.notifications(1_001).await;
-    assert_eq!(notified.iter().filter(|notified| **notified == StoreEvent::Grown).count(), 1);
+    let notifications = store.notifications(1_001).await;
+    assert_eq!(notifications.iter().filter(|report| **report == StoreEvent::Grown).count(), 1);
 }
 
 #[tokio::test]
@@ -119,30 +120,31 @@ async fn events_that_are_gone_everywhere_leave_no_gap() {
     assert_eq!(loaded.event_extents, [(B, SeqRange { first: 8, last: 8 })].into());
 }
 
-/// Applies retention until nothing more expires, and returns the reported first numbers.
+/// Applies retention until nothing more expires. Returns the new first sequence numbers of all
+/// `Dropped` reports.
 async fn shrink(store: &mut TestStore, expiry: Expiry) -> Vec<(covey_types::NodeId, u64)> {
-    let mut all = Vec::new();
+    let mut first_seqs = Vec::new();
     loop {
         store.store.drop_events(expiry).await;
-        for notified in store.notifications(1).await {
-            match notified {
+        for notification in store.notifications(1).await {
+            match notification {
                 StoreEvent::Dropped { firsts, more } => {
-                    all.extend(firsts);
+                    first_seqs.extend(firsts);
                     if !more {
-                        return all;
+                        return first_seqs;
                     }
                 }
                 StoreEvent::Grown => {}
                 StoreEvent::Appended { .. }
                 | StoreEvent::Failed { .. }
-                | StoreEvent::Mended
-                | StoreEvent::Overrun => panic!("{notified:?}"),
+                | StoreEvent::Recovered
+                | StoreEvent::Overrun => panic!("{notification:?}"),
             }
         }
     }
 }
 
-fn large() -> EventKind {
+fn large_event() -> EventKind {
     let EventKind::Reported(report) = report("shop.order") else { panic!("not told") };
     let body = serde_json::json!({ "text": "x".repeat(200) });
     EventKind::Reported(AppEvent { body: body.as_object().cloned().unwrap().into(), ..report })

@@ -8,7 +8,8 @@ use base64::{
 };
 use serde::{Deserialize as _, Deserializer, Serialize as _, Serializer, de::Error as _};
 
-/// Some encoders leave bits in the last digit that belong to no byte.
+/// Base64 engine that accepts unused trailing bits in the last digit, which some encoders leave
+/// set.
 const BASE64: GeneralPurpose = GeneralPurpose::new(
     &alphabet::STANDARD,
     GeneralPurposeConfig::new().with_decode_allow_trailing_bits(true),

@@ -17,14 +17,15 @@ use crate::{
     time::Wall,
 };
 
-/// Data of one agent on one node. The host writes it to the disk before it acts on it or reports it.
+/// Catalog of one agent's data on one node. The host persists each change of the catalog before
+/// acting on the change or reporting it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Catalog {
     /// Number of changes of the catalog; orders the reports of the host.
     pub revision: u64,
     /// Snapshots with all of their files on this node, in the order of their arrival.
     pub snapshots: Vec<DataSnapshot>,
-    /// State of the folder; `None` if the node has none.
+    /// State of the data folder; `None` if this node has no folder for the agent.
     pub folder: Option<FolderState>,
     /// Latest holder that this node knows.
     pub holder: Option<Holder>,
@@ -37,7 +38,7 @@ pub struct Catalog {
 /// State of a data folder on the disk.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FolderState {
-    /// This node as the holder: open, or closed.
+    /// Holder record of this node, which states whether the folder is open or closed.
     pub holder: Holder,
     /// Version from which the files descend.
     pub version: Version,
@@ -53,7 +54,7 @@ impl FolderState {
     }
 }
 
-/// Files that were read from a folder, and the circumstances.
+/// Files that were read from a folder for a snapshot, with the time and the cause of the reading.
 #[derive(Clone, Copy, Debug)]
 pub struct Capture {
     pub files: SnapshotFiles,
@@ -63,20 +64,23 @@ pub struct Capture {
     pub pause: Option<Duration>,
     /// `true` if the instance has served a client.
     pub has_served: bool,
-    /// Random number, which becomes the writer of a new line of snapshots.
+    /// Random writer id, used if the snapshot starts a new line of snapshots.
     pub writer: u64,
 }
 
 impl Catalog {
-    /// Number of latest snapshots in the history, and of those around interventions and kills.
-    const RECENT: usize = 4;
-    /// Periods in minutes, each with the number of them whose last snapshot stays, as in restic's
-    /// `forget`. Periods without a snapshot do not count, so time alone deletes nothing. Each number
-    /// includes the running period, and one for the snapshots of a wrong clock.
-    const PERIODS: [(u64, usize); 4] =
+    /// Number of latest snapshots that the history keeps. The same number applies to snapshots
+    /// caused by a kill, a put or a restore.
+    const RECENT_SNAPSHOTS: usize = 4;
+    /// Retention rules as `(period in minutes, count)`: the history keeps the last snapshot of each
+    /// of the latest `count` periods, as in restic's `forget`.
+    ///
+    /// Periods without a snapshot do not count, so the passing of time alone deletes nothing. The
+    /// `+ 2` covers the current period, and one period for snapshots dated by a wrong clock.
+    const RETENTION_PERIODS: [(u64, usize); 4] =
         [(10, 6 + 2), (60, 24 + 2), (24 * 60, 7 + 2), (7 * 24 * 60, 4 + 2)];
 
-    /// Returns the snapshots from which no other one here descends.
+    /// Returns the snapshots that have no descendant in this catalog.
     pub fn tips(&self) -> impl Iterator<Item = &DataSnapshot> {
         self.snapshots.iter().filter(|snapshot| {
             let is_later = |other: &DataSnapshot| {
@@ -98,19 +102,21 @@ impl Catalog {
         self.snapshot(&self.folder.as_ref()?.version)
     }
 
-    /// Returns `true` if an instance with this start continues with the folder as it is.
+    /// Returns `true` if an instance that begins with `start` can use the existing folder
+    /// unchanged.
     #[must_use]
     pub fn has_folder_for(&self, start: &DataStart) -> bool {
         self.folder.as_ref().is_some_and(|folder| folder.version.descends_from(&start.version()))
     }
 
-    /// Returns `true` if files of the folder equal those of its version.
+    /// Returns `true` if `files`, read from the folder, equal the files of the folder's version.
     #[must_use]
     pub fn is_unchanged(&self, files: &SnapshotFiles) -> bool {
         match self.folder_snapshot() {
             Some(snapshot) => snapshot.files.digest == files.digest,
             None => {
-                files.count == 0 && self.folder.as_ref().is_some_and(|it| it.version.is_empty())
+                files.count == 0
+                    && self.folder.as_ref().is_some_and(|folder| folder.version.is_empty())
             }
         }
     }
@@ -120,7 +126,7 @@ impl Catalog {
     #[must_use]
     pub fn successor_start(&self) -> Option<DataStart> {
         let FolderState { holder, version, .. } =
-            self.folder.as_ref().filter(|it| !it.is_open())?;
+            self.folder.as_ref().filter(|folder| !folder.is_open())?;
         Some(DataStart {
             set: version.set,
             snapshot: self.folder_snapshot().cloned(),
@@ -129,7 +135,7 @@ impl Catalog {
         })
     }
 
-    /// Adds a snapshot of another node, all of whose files are here.
+    /// Adds a snapshot taken by another node. All of its files must be stored on this node.
     pub fn add(&mut self, snapshot: DataSnapshot) {
         if self.snapshot(&snapshot.version).is_none() {
             self.snapshots.push(snapshot);
@@ -140,23 +146,30 @@ impl Catalog {
     /// Records a holder, unless a later one is known. The holder of another data set replaces the
     /// known one.
     pub fn record_holder(&mut self, holder: Holder) {
-        let is_own = |folder: &&mut FolderState| {
+        let updates_folder = |folder: &&mut FolderState| {
             holder.state == HolderState::Open
                 && holder.node == folder.holder.node
                 && holder.supersedes(&folder.holder)
         };
-        // An open folder adopts a later statement about itself.
-        if let Some(folder) = self.folder.as_mut().filter(is_own) {
+        // A later `Open` record about this node raises the term and round of the folder's holder.
+        // The folder keeps its own state.
+        if let Some(folder) = self.folder.as_mut().filter(updates_folder) {
             let state = folder.holder.state.clone();
             folder.holder = Holder { state, ..holder };
-            let own = folder.holder.clone();
-            return self.raise_holder(own);
+            let folder_holder = folder.holder.clone();
+            return self.raise_holder(folder_holder);
         }
         self.raise_holder(holder);
     }
 
+    /// Stores `holder` as the latest holder if it supersedes the known one, or belongs to another
+    /// data set.
     fn raise_holder(&mut self, holder: Holder) {
-        if self.holder.as_ref().is_none_or(|it| it.set != holder.set || holder.supersedes(it)) {
+        if self
+            .holder
+            .as_ref()
+            .is_none_or(|current| current.set != holder.set || holder.supersedes(current))
+        {
             self.holder = Some(holder);
         }
     }
@@ -173,9 +186,10 @@ impl Catalog {
     /// Makes `me` the holder, before its program starts. Unless [`Self::has_folder_for`] is `true`,
     /// the folder has been replaced by the files of `start`.
     pub fn open(&mut self, me: NodeId, start: &DataStart) {
-        let holder = self.succeed(me, start, HolderState::Open);
-        let kept = self.folder.take().filter(|it| it.version.descends_from(&start.version()));
-        self.folder = Some(match kept {
+        let holder = self.become_holder(me, start, HolderState::Open);
+        let reusable_folder =
+            self.folder.take().filter(|folder| folder.version.descends_from(&start.version()));
+        self.folder = Some(match reusable_folder {
             Some(folder) => FolderState { holder, ..folder },
             None => FolderState { holder, version: start.version(), is_behind: false },
         });
@@ -187,18 +201,21 @@ impl Catalog {
         let is_unchanged = self.is_unchanged(&capture.files);
         let Some(mut folder) = self.folder.take() else { return };
         if !is_unchanged {
+            // `Crashed` promises that at most one interval of changes followed the previous
+            // snapshot. That does not hold if the latest attempt at a snapshot failed.
             let is_late = folder.is_behind && capture.cause == SnapshotCause::Crashed;
             let cause = if is_late { SnapshotCause::Stopped } else { capture.cause };
             let capture = Capture { cause, ..*capture };
             folder.version =
-                self.extend(&folder.version, parent.as_ref(), &folder.holder, &capture);
+                self.add_child(&folder.version, parent.as_ref(), &folder.holder, &capture);
         }
         folder.is_behind = false;
         if capture.cause != SnapshotCause::Running {
-            // A closed folder that has changed makes a new statement.
+            // A change to a closed folder starts a new round, so that the new holder record
+            // supersedes the old one.
             folder.holder.round += u64::from(!is_unchanged && !folder.is_open());
             folder.holder.state = HolderState::Closed(folder.version.clone());
-            if self.holder.as_ref().is_some_and(|known| folder.holder.supersedes(known)) {
+            if self.holder.as_ref().is_some_and(|current| folder.holder.supersedes(current)) {
                 self.holder = Some(folder.holder.clone());
             }
         }
@@ -206,27 +223,30 @@ impl Catalog {
         self.prune();
     }
 
-    /// Records files of a person as the child of `start`, while no program runs.
+    /// Records files that a user put into the folder as a child snapshot of `start`. No program
+    /// runs meanwhile.
     pub fn put(&mut self, me: NodeId, start: &DataStart, capture: &Capture) {
-        let mut holder = self.succeed(me, start, HolderState::Open);
+        let mut holder = self.become_holder(me, start, HolderState::Open);
         let capture = Capture { has_served: true, ..*capture };
-        let version = self.extend(&start.version(), start.snapshot.as_ref(), &holder, &capture);
+        let version = self.add_child(&start.version(), start.snapshot.as_ref(), &holder, &capture);
         holder.state = HolderState::Closed(version);
         self.raise_holder(holder);
         self.prune();
     }
 
-    /// Deletes snapshots, except the one from which the folder descends. The holder is forgotten with
-    /// the last of the data.
+    /// Deletes the snapshots `ids`, except the one from which the folder descends. If neither a
+    /// snapshot nor a folder remains, the holder is forgotten too.
     pub fn forget(&mut self, ids: &[SnapshotId]) {
         let base = self.folder_snapshot().map(DataSnapshot::id);
-        self.snapshots.retain(|it| !ids.contains(&it.id()) || Some(it.id()) == base);
+        self.snapshots
+            .retain(|snapshot| !ids.contains(&snapshot.id()) || Some(snapshot.id()) == base);
         if self.snapshots.is_empty() && self.folder.is_none() {
             self.holder = None;
         }
     }
 
-    /// Drops all snapshots, whose files are gone. The folder counts as open until it has a new one.
+    /// Drops all snapshots after their files were lost. The folder counts as open until its next
+    /// snapshot.
     pub fn lose_snapshots(&mut self) {
         self.snapshots.clear();
         if let Some(folder) = &mut self.folder {
@@ -234,42 +254,47 @@ impl Catalog {
         }
     }
 
-    /// Returns the oldest snapshot that is history alone, and may give way to a newer one.
+    /// Returns the oldest snapshot that is neither a tip nor the base of the folder, and may thus
+    /// be deleted to make room.
     #[must_use]
     pub fn expendable(&self) -> Option<&DataSnapshot> {
-        let needed = self.needed();
-        self.snapshots.iter().find(|snapshot| !needed.contains(&snapshot.id()))
+        let required_ids = self.required_snapshot_ids();
+        self.snapshots.iter().find(|snapshot| !required_ids.contains(&snapshot.id()))
     }
 
-    /// Makes `me` the successor of the holder for which the start was decided. Another node that became
-    /// known as the holder since then keeps its later term.
-    fn succeed(&mut self, me: NodeId, start: &DataStart, state: HolderState) -> Holder {
+    /// Makes `me` the successor of `start.predecessor`, and returns the new holder record. A node
+    /// that became known as the holder after `start` was decided keeps its later term.
+    fn become_holder(&mut self, me: NodeId, start: &DataStart, state: HolderState) -> Holder {
         let folder = self.folder.as_ref().map(|folder| &folder.holder);
-        let own = self.holder.iter().chain(folder).filter(|holder| holder.node == me);
-        let known = start.predecessor.iter().chain(own).filter(|holder| holder.set == start.set);
-        let latest = known.reduce(|latest, it| if it.supersedes(latest) { it } else { latest });
-        let least = start.snapshot.as_ref().map_or(0, |snapshot| snapshot.term);
+        let own_records = self.holder.iter().chain(folder).filter(|holder| holder.node == me);
+        let candidates =
+            start.predecessor.iter().chain(own_records).filter(|holder| holder.set == start.set);
+        let latest =
+            candidates.reduce(|latest, next| if next.supersedes(latest) { next } else { latest });
+        let min_term = start.snapshot.as_ref().map_or(0, |snapshot| snapshot.term);
         let (term, round) = match latest {
-            Some(known) if known.node == me && known.term >= least.max(1) => {
-                (known.term, known.round + 1)
+            // A node that is still the latest holder keeps its term, and starts a new round.
+            Some(previous) if previous.node == me && previous.term >= min_term.max(1) => {
+                (previous.term, previous.round + 1)
             }
-            Some(known) => (known.term.max(least) + 1, 0),
-            None => (least + 1, 0),
+            Some(previous) => (previous.term.max(min_term) + 1, 0),
+            None => (min_term + 1, 0),
         };
         let holder = Holder { set: start.set, node: me, term, round, state };
         self.raise_holder(holder.clone());
         holder
     }
 
-    /// Adds a child of `base`, and returns its version.
-    fn extend(
+    /// Adds a snapshot that is a child of `base`, and returns its version.
+    fn add_child(
         &mut self,
         base: &Version,
         parent: Option<&DataSnapshot>,
         holder: &Holder,
         capture: &Capture,
     ) -> Version {
-        // A writer that continued after an abandoned snapshot would claim to contain it.
+        // The last writer id is reused only if `base` contains its last change. Otherwise the new
+        // version vector would claim to contain an abandoned snapshot.
         let change = match self.last_change.filter(|last| base.contains(*last)) {
             Some(last) => Change { count: last.count + 1, ..last },
             None => Change { writer: capture.writer, count: 1 },
@@ -284,39 +309,45 @@ impl Catalog {
             node: holder.node,
             taken: capture.taken,
             cause: capture.cause,
-            pause_us: capture.pause.map(|it| it.saturating_micros()),
+            pause_us: capture.pause.map(|pause| pause.saturating_micros()),
             term: holder.term,
-            served: if capture.has_served { Some(change) } else { parent.and_then(|it| it.served) },
+            served: if capture.has_served {
+                Some(change)
+            } else {
+                parent.and_then(|parent| parent.served)
+            },
         });
         version
     }
 
     /// Returns the tips, and the snapshot of the folder.
-    fn needed(&self) -> BTreeSet<SnapshotId> {
+    fn required_snapshot_ids(&self) -> BTreeSet<SnapshotId> {
         self.tips().chain(self.folder_snapshot()).map(DataSnapshot::id).collect()
     }
 
     /// Thins out the history of each data set.
     fn prune(&mut self) {
-        let mut kept = self.needed();
-        let sets: BTreeSet<DataSetId> = self.snapshots.iter().map(|it| it.version.set).collect();
+        let mut retained_ids = self.required_snapshot_ids();
+        let sets: BTreeSet<DataSetId> =
+            self.snapshots.iter().map(|snapshot| snapshot.version.set).collect();
         for set in sets {
-            let newest_first = || self.snapshots.iter().rev().filter(|it| it.version.set == set);
-            kept.extend(newest_first().take(Self::RECENT).map(DataSnapshot::id));
+            let newest_first =
+                || self.snapshots.iter().rev().filter(|snapshot| snapshot.version.set == set);
+            retained_ids.extend(newest_first().take(Self::RECENT_SNAPSHOTS).map(DataSnapshot::id));
             let is_notable = |snapshot: &&DataSnapshot| {
                 use SnapshotCause::{Killed, Put, Restored};
                 matches!(snapshot.cause, Killed | Put | Restored)
             };
-            for snapshot in newest_first().filter(is_notable).take(Self::RECENT) {
-                kept.extend([snapshot.id()].into_iter().chain(snapshot.parent));
+            for snapshot in newest_first().filter(is_notable).take(Self::RECENT_SNAPSHOTS) {
+                retained_ids.extend([snapshot.id()].into_iter().chain(snapshot.parent));
             }
-            for (minutes, count) in Self::PERIODS {
+            for (minutes, count) in Self::RETENTION_PERIODS {
                 let mut periods = BTreeSet::new();
-                let last =
-                    newest_first().filter(|it| periods.insert(it.taken.0 / 60_000 / minutes));
-                kept.extend(last.take(count).map(DataSnapshot::id));
+                let last_of_each_period = newest_first()
+                    .filter(|snapshot| periods.insert(snapshot.taken.0 / 60_000 / minutes));
+                retained_ids.extend(last_of_each_period.take(count).map(DataSnapshot::id));
             }
         }
-        self.snapshots.retain(|snapshot| kept.contains(&snapshot.id()));
+        self.snapshots.retain(|snapshot| retained_ids.contains(&snapshot.id()));
     }
 }

@@ -12,8 +12,8 @@ use crate::agent::{PartitionClass, SpecError, Stdio};
 pub struct Container {
     /// Name of the image, such as `postgres:16`; an engine without the image pulls it.
     pub image: String,
-    /// Arguments in place of those that the image states. `${PORT}` stands for the number of the
-    /// agent's first port in the container, `${PORT_WEB}` for that of its port `web`.
+    /// Arguments that replace the default arguments of the image. `${PORT}` stands for the number
+    /// of the agent's first port in the container, `${PORT_WEB}` for that of its port `web`.
     #[serde(default)]
     pub command: Vec<String>,
     /// Environment variables in addition to those of the image; their values may contain `${PORT}`,
@@ -27,12 +27,12 @@ pub struct Container {
     /// Always `log`: containers accept no messages.
     #[serde(default)]
     pub stdio: Stdio,
-    /// Program in place of the entry point that the image states, with its first arguments; the
-    /// image's own arguments are left out, too. Empty: the entry point of the image.
+    /// Program and first arguments that replace the entry point of the image; the default arguments
+    /// of the image are then dropped, too. If empty, the image's entry point is used.
     #[serde(default)]
     pub entrypoint: Vec<String>,
-    /// Host names that lead the container to the TCP ports of all agents, such as `db` for
-    /// `db:5432`; the names of the agents in `depends_on` do so, too.
+    /// Host names under which the container reaches the TCP ports of all agents, such as `db` for
+    /// `db:5432`. The names of the agents in `depends_on` work in the same way.
     #[serde(default)]
     #[ts(as = "Option<Vec<String>>", optional)]
     pub hosts: Vec<String>,
@@ -57,9 +57,9 @@ impl Container {
             let needs = "a program: a container engine may end a container later than its lease";
             return Err(SpecError::Needs { field: "class exclusive", needs });
         }
-        let allowed = |c: char| c.is_ascii_alphanumeric() || "._-/:@".contains(c);
+        let is_image_char = |c: char| c.is_ascii_alphanumeric() || "._-/:@".contains(c);
         if !self.image.starts_with(|c: char| c.is_ascii_alphanumeric())
-            || !self.image.chars().all(allowed)
+            || !self.image.chars().all(is_image_char)
         {
             let needs = "the name of an image, such as `postgres:16`";
             return Err(SpecError::Needs { field: "runtime.image", needs });
@@ -68,8 +68,8 @@ impl Container {
             let needs = "the value `log`: containers accept no messages";
             return Err(SpecError::Needs { field: "runtime.stdio", needs });
         }
-        let is_host = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
-        if self.hosts.iter().any(|host| host.is_empty() || !host.chars().all(is_host)) {
+        let is_host_char = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
+        if self.hosts.iter().any(|host| host.is_empty() || !host.chars().all(is_host_char)) {
             let needs = "host names of letters, digits, `.`, `_` and `-`";
             return Err(SpecError::Needs { field: "runtime.hosts", needs });
         }
@@ -126,21 +126,22 @@ mod tests {
 
     #[test]
     fn container_needs_an_image_and_accepts_no_messages() {
-        let field = |container: Container| match container.check(PartitionClass::AnyPartition) {
-            Err(SpecError::Needs { field, .. }) => Some(field),
-            _ => None,
-        };
+        let invalid_field =
+            |container: Container| match container.check(PartitionClass::AnyPartition) {
+                Err(SpecError::Needs { field: invalid_field, .. }) => Some(invalid_field),
+                _ => None,
+            };
         let image = "ghcr.io/owner/name@sha256:12ab".to_owned();
 
-        assert_eq!(field(Container { image: image.clone(), ..Container::default() }), None);
-        assert_eq!(field(Container::default()), Some("runtime.image"));
+        assert_eq!(invalid_field(Container { image: image.clone(), ..Container::default() }), None);
+        assert_eq!(invalid_field(Container::default()), Some("runtime.image"));
         let hosts = vec!["db:10.0.0.1".to_owned()];
         let address = Container { image: image.clone(), hosts, ..Container::default() };
-        assert_eq!(field(address), Some("runtime.hosts"));
+        assert_eq!(invalid_field(address), Some("runtime.hosts"));
         let folder = Some("app".to_owned());
         let relative = Container { image: image.clone(), folder, ..Container::default() };
-        assert_eq!(field(relative), Some("runtime.folder"));
+        assert_eq!(invalid_field(relative), Some("runtime.folder"));
         let messages = Container { image, stdio: Stdio::JsonRpc, ..Container::default() };
-        assert_eq!(field(messages), Some("runtime.stdio"));
+        assert_eq!(invalid_field(messages), Some("runtime.stdio"));
     }
 }

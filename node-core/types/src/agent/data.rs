@@ -20,13 +20,13 @@ pub struct DataFolder {
     pub copy_every_s: u64,
     /// Patterns of files that are not copied, relative to the folder, such as `cache/**`.
     pub exclude: Vec<String>,
-    /// Time from the last message of the agent's node until another node takes over, in seconds.
+    /// Delay from the last message of the agent's node until another node takes over, in seconds.
     pub takeover_after_s: u64,
-    /// Maximum age of the changes that a takeover may lose, in seconds; at least three intervals
-    /// count. Older changes on one computer alone are a problem.
+    /// Maximum age of the changes that a takeover may lose, in seconds; raised to three snapshot
+    /// intervals if lower. Older changes that exist on only one computer are reported as a problem.
     pub max_loss_s: u64,
-    /// `true` if the agent continues from any snapshot, without a person, a minute after its node is
-    /// missed.
+    /// `true` if the agent continues from any snapshot a minute after its node goes missing,
+    /// without waiting for a person's decision.
     pub unattended: bool,
 }
 
@@ -35,10 +35,11 @@ impl DataFolder {
     pub const VARIABLE: &str = "COVEY_DATA";
     /// Path of the folder in a container.
     pub const CONTAINER_PATH: &str = "/covey-data";
-    /// Maximum number of patterns: each is compared with each file.
+    /// Maximum number of `exclude` patterns. The number is limited because every pattern is matched
+    /// against every file.
     pub(super) const MAX_PATTERNS: u64 = 64;
 
-    /// Returns the maximum age of the changes that a current snapshot lacks.
+    /// Returns the maximum age of the changes that a snapshot may lack and still count as current.
     #[must_use]
     pub fn max_loss(&self) -> Duration {
         Duration::from_secs(self.max_loss_s.max(self.copy_every_s.saturating_mul(3)))
@@ -48,8 +49,8 @@ impl DataFolder {
     /// tenth of the time, as long as three of them fit into [`Self::max_loss`].
     #[must_use]
     pub fn interval(&self, cost: Duration) -> Duration {
-        let thrifty = cost.saturating_mul(9).min(self.max_loss() / 3);
-        thrifty.max(Duration::from_secs(self.copy_every_s))
+        let cost_based_interval = cost.saturating_mul(9).min(self.max_loss() / 3);
+        cost_based_interval.max(Duration::from_secs(self.copy_every_s))
     }
 }
 
@@ -78,22 +79,25 @@ pub struct DataStart {
 }
 
 impl DataStart {
-    /// Reads the state of an agent; `None` for the state of an agent without a data folder.
+    /// Parses the state of an agent; returns `None` for the state of an agent without a data
+    /// folder.
     #[must_use]
-    pub fn of(state: &AgentState) -> Option<Self> {
+    pub fn from_state(state: &AgentState) -> Option<Self> {
         serde_json::from_slice(&state.0).ok()
     }
 
     /// Returns the version to continue from.
     #[must_use]
     pub fn version(&self) -> Version {
-        self.snapshot.as_ref().map_or_else(|| Version::empty(self.set), |it| it.version.clone())
+        self.snapshot
+            .as_ref()
+            .map_or_else(|| Version::empty(self.set), |snapshot| snapshot.version.clone())
     }
 }
 
 impl From<&DataStart> for AgentState {
     fn from(start: &DataStart) -> Self {
-        // Cannot fail: every part has a form in JSON.
+        // Cannot fail: all fields can be serialized as JSON.
         serde_json::to_vec(start).unwrap_or_default().into()
     }
 }
@@ -115,14 +119,15 @@ pub enum DataOperation {
     Forget(Vec<SnapshotId>),
 }
 
-/// State of the data of one agent on a host, after a change. All of it is on the disk.
+/// Report of a host on the data of one agent, after a change. The reported catalog is already
+/// persisted.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DataReport {
     pub catalog: Arc<Catalog>,
     pub outcome: DataOutcome,
 }
 
-/// Occasion of a [`DataReport`].
+/// Result of the operation that caused a [`DataReport`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DataOutcome {
     /// The folder equals its version: it was restored, snapshotted, or found unchanged.
@@ -144,12 +149,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn start_is_read_from_its_state_and_from_no_other() {
+    fn data_start_is_parsed_only_from_the_state_of_a_data_folder() {
         let set = DataSetId(u64::MAX);
         let start = DataStart { set, snapshot: None, sources: Vec::new(), predecessor: None };
 
-        assert_eq!(DataStart::of(&AgentState::from(&start)), Some(start));
-        assert_eq!(DataStart::of(&AgentState::from(b"{\"count\": 3}".to_vec())), None);
+        assert_eq!(DataStart::from_state(&AgentState::from(&start)), Some(start));
+        assert_eq!(DataStart::from_state(&AgentState::from(b"{\"count\": 3}".to_vec())), None);
     }
 
     #[test]

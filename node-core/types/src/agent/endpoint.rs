@@ -12,23 +12,23 @@ impl AgentSpec {
 
     /// Validates the agent of a server that listens at `port`, or of an API at `url`.
     pub(super) fn check_endpoint(&self, port: u16, url: Option<&str>) -> Result<(), SpecError> {
-        let stated = self.ports.first().filter(|_| self.ports.len() == 1);
+        let only_port = self.ports.first().filter(|_| self.ports.len() == 1);
         let is_api = url.is_some();
+        // Each rule is (condition that must hold, field, requirement for the error message).
         let rules = [
             (
-                is_api || port != 0 && !Port::OF_NODES.contains(&port),
+                is_api || port != 0 && !Port::RESERVED_FOR_NODES.contains(&port),
                 "runtime.port",
                 "the port of a server, outside of 4700 to 4799, the ports of Covey itself",
             ),
             (
-                url.is_none_or(|url| port == 0 && is_address(url)),
+                url.is_none_or(|url| port == 0 && is_keyless_http_url(url)),
                 "runtime.url",
                 "an address like https://api.example.com/v1, without a key, and no `runtime.port`",
             ),
             (
                 is_api
-                    || stated
-                        .is_some_and(|stated| stated.speaks.is_http() && stated.number.is_none()),
+                    || only_port.is_some_and(|port| port.speaks.is_http() && port.number.is_none()),
                 "ports",
                 "one port that speaks HTTP; `runtime.port` is its number",
             ),
@@ -61,11 +61,14 @@ impl AgentSpec {
     }
 }
 
-/// Returns `true` for the address of an HTTP server without a key, which every member could read.
-fn is_address(url: &str) -> bool {
+/// Returns `true` for an HTTP URL without credentials, query or fragment. Every member can read the
+/// URL, so the URL must not contain an API key.
+fn is_keyless_http_url(url: &str) -> bool {
     let rest = ["https://", "http://"].iter().find_map(|scheme| url.strip_prefix(scheme));
-    let is_part = |c: char| c.is_ascii_graphic() && !matches!(c, '@' | '?' | '#');
-    rest.is_some_and(|rest| !rest.starts_with('/') && !rest.is_empty() && rest.chars().all(is_part))
+    let is_allowed_char = |c: char| c.is_ascii_graphic() && !matches!(c, '@' | '?' | '#');
+    rest.is_some_and(|rest| {
+        !rest.starts_with('/') && !rest.is_empty() && rest.chars().all(is_allowed_char)
+    })
 }
 
 #[cfg(test)]
@@ -86,13 +89,13 @@ mod tests {
 
         assert_eq!(models.check(), Ok(()));
         assert!(models.may_overlap() && models.accepts_no_messages());
-        for refused in [
+        for invalid_spec in [
             spec(4_702, PortProtocol::Http, 1),
             spec(5_432, PortProtocol::Tcp, 1),
             spec(11_434, PortProtocol::Openai, 2),
             AgentSpec { placement: Placement::default(), ..models },
         ] {
-            assert!(refused.check().is_err(), "{refused:?}");
+            assert!(invalid_spec.check().is_err(), "{invalid_spec:?}");
         }
     }
 
@@ -108,7 +111,7 @@ mod tests {
         assert_eq!(api.check(), Ok(()));
         assert!(api.serves_models());
         assert_eq!(spec("http://[fd00::7]:8000/v1", &[]).check(), Ok(()));
-        for refused in [
+        for invalid_spec in [
             spec("api.example.com/v1", &[]),
             spec("https:///v1", &[]),
             spec("https://key@api.example.com/v1", &[]),
@@ -116,7 +119,7 @@ mod tests {
             spec("https://api.example.com/v1", &["API_KEY", "OTHER"]),
             AgentSpec { ports: vec![Port::default()], ..api },
         ] {
-            assert!(refused.check().is_err(), "{refused:?}");
+            assert!(invalid_spec.check().is_err(), "{invalid_spec:?}");
         }
     }
 }

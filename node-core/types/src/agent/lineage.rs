@@ -69,9 +69,11 @@ impl Version {
     #[must_use]
     pub fn descends_from(&self, other: &Self) -> bool {
         // Both maps are sorted, so one pass over each suffices.
-        let mut own = self.counts.iter();
+        let mut own_counts = self.counts.iter();
         let is_contained = |(writer, count): (&u64, &u64)| {
-            own.find(|(it, _)| *it >= writer).is_some_and(|(it, own)| it == writer && own >= count)
+            own_counts
+                .find(|(own_writer, _)| *own_writer >= writer)
+                .is_some_and(|(own_writer, own_count)| own_writer == writer && own_count >= count)
         };
         self.set == other.set
             && other.counts.iter().filter(|(_, count)| **count > 0).all(is_contained)
@@ -80,8 +82,9 @@ impl Version {
     /// Returns the number of changes in this version that `other` lacks.
     #[must_use]
     pub fn changes_beyond(&self, other: &Self) -> u64 {
-        let beyond = |(writer, count): (&u64, &u64)| count.saturating_sub(other.count(*writer));
-        self.counts.iter().map(beyond).fold(0, u64::saturating_add)
+        let extra_changes =
+            |(writer, count): (&u64, &u64)| count.saturating_sub(other.count(*writer));
+        self.counts.iter().map(extra_changes).fold(0, u64::saturating_add)
     }
 
     /// Returns `true` if this version contains a change.
@@ -108,7 +111,7 @@ impl Version {
 pub struct SnapshotFiles {
     /// Tree in the content store.
     pub content: ContentId,
-    /// Hash of names and bytes alone; a folder with the same digest has not changed.
+    /// Hash of the file names and contents only; a folder with the same digest has not changed.
     pub digest: ContentId,
     /// Size of all files, in bytes.
     pub size: u64,
@@ -116,7 +119,7 @@ pub struct SnapshotFiles {
     pub count: u64,
 }
 
-/// Occasion of a snapshot.
+/// Reason for which a snapshot was taken.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case")]
 pub enum SnapshotCause {
@@ -145,14 +148,15 @@ pub struct DataSnapshot {
     pub files: SnapshotFiles,
     /// Node that took the snapshot.
     pub node: NodeId,
-    /// Time by the clock of that node; for people, and for the spacing of the history.
+    /// Time by the clock of that node. Used only for display and for thinning out the history.
     pub taken: Wall,
     pub cause: SnapshotCause,
     /// Time for which the program was paused, in microseconds; `None` if none ran.
     pub pause_us: Option<u64>,
     /// Term of the holder that took the snapshot.
     pub term: u64,
-    /// Latest change in this version by a person, or by an instance that had served a client.
+    /// Latest change in this version that was made by a person, or by an instance that had served a
+    /// client.
     pub served: Option<Change>,
 }
 
@@ -166,27 +170,30 @@ impl DataSnapshot {
     /// Returns `true` if an agent continues from this snapshot rather than from `other`.
     ///
     /// A descendant replaces its ancestor. In a conflict, a side that served clients since the fork
-    /// wins over one that did not. Otherwise the successor wins. Further snapshots only strengthen
-    /// a side, so two running instances never both yield.
+    /// wins over one that did not. Otherwise the side with the higher term wins. Further snapshots
+    /// never lower the rank of a side, so two running instances never both yield.
     #[must_use]
     pub fn prevails_over(&self, other: &Self) -> bool {
-        let rank = |own: &Self, competitor: &Self| {
-            let has_changes = own.version.changes_beyond(&competitor.version) > 0;
-            let has_served = own.served.is_some_and(|change| !competitor.version.contains(change));
-            (has_changes, has_served, own.term, own.node, own.change.writer)
+        let rank = |snapshot: &Self, competitor: &Self| {
+            let has_changes = snapshot.version.changes_beyond(&competitor.version) > 0;
+            let has_served =
+                snapshot.served.is_some_and(|change| !competitor.version.contains(change));
+            (has_changes, has_served, snapshot.term, snapshot.node, snapshot.change.writer)
         };
         rank(self, other) > rank(other, self)
     }
 }
 
-/// Node that used a data set last. Every member keeps the latest holder that it knows on its disk.
+/// Record of the node that used a data set last. Every member persists the latest record that it
+/// knows.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Holder {
     pub set: DataSetId,
     pub node: NodeId,
-    /// Number of the holder; a successor has a higher one than every holder that it knows.
+    /// Term of the holder; a successor takes a higher term than every holder that it
+    /// knows.
     pub term: u64,
-    /// Number of the statement within the term; each start of the program raises it.
+    /// Orders the records within a term; each start of the program raises the round.
     pub round: u64,
     pub state: HolderState,
 }
@@ -196,7 +203,8 @@ pub struct Holder {
 pub enum HolderState {
     /// A program may have made changes that are in no snapshot.
     Open,
-    /// The folder equals this version. The holder may open it again without a word to any member.
+    /// The folder equals this version. The holder may open the folder again without notifying any
+    /// member.
     Closed(Version),
     /// The folder equals this version, and another node may continue from it.
     Released(Version),
@@ -206,12 +214,14 @@ pub enum HolderState {
 }
 
 impl Holder {
-    /// Returns `true` if this statement is later than `other`, about the same data set.
+    /// Returns `true` if this record is about the same data set as `other`, and is later.
     #[must_use]
     pub fn supersedes(&self, other: &Self) -> bool {
         self.set == other.set && self.rank() > other.rank()
     }
 
+    /// Returns the sort key of the record: term, node, round, order of the state, and version
+    /// vector.
     fn rank(&self) -> (u64, NodeId, u64, u8, Option<&BTreeMap<u64, u64>>) {
         let (state, version) = match &self.state {
             HolderState::Open => (0, None),

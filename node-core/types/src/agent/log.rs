@@ -50,7 +50,7 @@ pub struct LogPosition {
 pub struct LogFilter {
     /// Text that a line contains, regardless of case; `None` for all lines.
     pub search: Option<String>,
-    /// Position after the lines; `None` for the end of the log.
+    /// Selects only lines before this position; `None` for lines up to the end of the log.
     pub before: Option<LogPosition>,
 }
 
@@ -66,24 +66,25 @@ impl LogLine {
 }
 
 impl LogFilter {
-    /// Merges lines of several sources, and returns the newest `most` of the selected lines, oldest
-    /// first. Of a line that several sources have, the latest count of occurrences is kept.
+    /// Merges lines of several sources, and returns the newest `limit` of the selected lines,
+    /// oldest first. For a line that several sources have, the highest count of occurrences is
+    /// kept.
     #[must_use]
-    pub fn newest(&self, lines: impl IntoIterator<Item = LogLine>, most: usize) -> Vec<LogLine> {
+    pub fn newest(&self, lines: impl IntoIterator<Item = LogLine>, limit: usize) -> Vec<LogLine> {
         let search = self.search.as_ref().map(|text| text.to_lowercase());
         let is_selected = |line: &LogLine| {
             self.before.is_none_or(|before| line.position() < before)
                 && search.as_ref().is_none_or(|text| line.text.to_lowercase().contains(text))
         };
-        let mut found = BTreeMap::<LogPosition, LogLine>::new();
+        let mut lines_by_position = BTreeMap::<LogPosition, LogLine>::new();
         for line in lines.into_iter().filter(is_selected) {
             let position = line.position();
-            if found.get(&position).is_none_or(|known| known.times < line.times) {
-                found.insert(position, line);
+            if lines_by_position.get(&position).is_none_or(|existing| existing.times < line.times) {
+                lines_by_position.insert(position, line);
             }
         }
-        let surplus = found.len().saturating_sub(most);
-        found.into_values().skip(surplus).collect()
+        let surplus = lines_by_position.len().saturating_sub(limit);
+        lines_by_position.into_values().skip(surplus).collect()
     }
 }
 
@@ -103,10 +104,10 @@ mod tests {
         let repeated = LogLine { times: 7, ..line(1, 2, "Refused") };
         let copies = [line(1, 1, "started"), line(1, 2, "Refused"), line(2, 4, "refused again")];
         let lines = || [repeated.clone(), line(1, 3, "accepted")].into_iter().chain(copies.clone());
-        let find = |search: Option<&str>, before, most| {
+        let find = |search: Option<&str>, before, limit| {
             let filter = LogFilter { search: search.map(str::to_owned), before };
-            let found = filter.newest(lines(), most);
-            found.into_iter().map(|line| (line.seq, line.times)).collect::<Vec<_>>()
+            let matches = filter.newest(lines(), limit);
+            matches.into_iter().map(|line| (line.seq, line.times)).collect::<Vec<_>>()
         };
 
         assert_eq!(find(None, None, 3), [(2, 7), (3, 1), (4, 1)]);

@@ -47,19 +47,20 @@ pub enum PlacementStrategy {
     Rendezvous,
     /// Node chosen by a user, without fail-over: the agent waits while the node is down.
     Pinned,
-    /// Node with the most idle CPU time in its latest sample, less the placements since.
+    /// Node with the most idle CPU time in its latest sample, reduced by the placements made since
+    /// that sample.
     LeastLoaded,
     /// Node with the fewest agents relative to its weight; separates replicas first.
     Spread,
     /// Random node, with uniform probability.
     Random,
-    /// Node with the lowest standing ask, raised by placements since the ask was published; nodes
-    /// without an ask are excluded. No credits are paid.
+    /// Node with the lowest ask (its published price), raised by the placements made since the ask
+    /// was published. Nodes without an ask are excluded. No credits are paid.
     Auction,
 }
 
-/// Remote users' programs that a node runs; set by the owner of the node and respected by every
-/// node.
+/// Policy on whose programs a node runs. The owner of the node sets the policy, and every node
+/// respects it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case")]
 pub enum ProgramPolicy {

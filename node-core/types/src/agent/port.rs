@@ -34,11 +34,11 @@ impl Default for Port {
 }
 
 impl Port {
-    /// Number at which nodes serve agents to the local network.
+    /// Port number at which nodes serve agents to the local network.
     pub const LAN: u16 = 4_703;
-    /// Ports of the nodes themselves. A browser that still has the token for the panel there would
-    /// send the token to an agent.
-    pub(super) const OF_NODES: RangeInclusive<u16> = 4_700..=4_799;
+    /// Ports that the nodes themselves use. An agent must not take one: a browser that still has
+    /// the panel's token for that port would send the token to the agent.
+    pub(super) const RESERVED_FOR_NODES: RangeInclusive<u16> = 4_700..=4_799;
     /// Maximum length of a name, in bytes.
     const MAX_NAME_LEN: usize = 32;
 
@@ -48,8 +48,8 @@ impl Port {
         format!("PORT_{}", self.name.to_ascii_uppercase().replace('-', "_"))
     }
 
-    /// Returns the number at which every member accepts connections; `None` for an HTTP port, and for
-    /// a number of the nodes.
+    /// Returns the number at which every member accepts connections; `None` for an HTTP port, and
+    /// for a number that is reserved for the nodes.
     #[must_use]
     pub fn tcp_number(&self) -> Option<u16> {
         self.number.filter(|_| self.speaks == PortProtocol::Tcp && !self.belongs_to_nodes())
@@ -61,9 +61,9 @@ impl Port {
         ports.iter().any(|port| port.reach == PortReach::Lan)
     }
 
-    /// Returns `true` for the number of a node's own port.
+    /// Returns `true` if the port number is reserved for the nodes themselves.
     pub(super) fn belongs_to_nodes(&self) -> bool {
-        self.number.is_some_and(|number| Self::OF_NODES.contains(&number))
+        self.number.is_some_and(|number| Self::RESERVED_FOR_NODES.contains(&number))
     }
 
     /// Returns `true` if the name is valid.
@@ -84,7 +84,7 @@ pub enum PortProtocol {
     Tcp,
     /// Model Context Protocol over HTTP, at the path `/mcp`.
     Mcp,
-    /// API for language models that most of their servers have, over HTTP.
+    /// OpenAI-compatible HTTP API, which most servers of language models offer.
     Openai,
 }
 
@@ -110,8 +110,9 @@ pub enum PortReach {
 
 /// Health check of a port: a connection, or a request to a path.
 ///
-/// An agent is restarted after [`failures`](Self::failures) failed checks in a row. It runs once each
-/// of its ports has passed its check; one that accepts messages, once it has answered `initialize`.
+/// An agent is restarted after [`failures`](Self::failures) failed checks in a row. An agent counts
+/// as running once each of its ports has passed its check. An agent that accepts messages counts as
+/// running once it has answered `initialize`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields, default, rename_all = "snake_case")]
 pub struct HealthCheck {
@@ -142,7 +143,7 @@ mod tests {
     };
 
     #[test]
-    fn only_the_port_behind_the_address_is_open_to_the_lan() {
+    fn only_the_first_http_port_can_be_open_to_the_lan() {
         let port = |name: &str, speaks, reach| Port {
             name: name.to_owned(),
             speaks,
@@ -164,14 +165,14 @@ mod tests {
     }
 
     #[test]
-    fn members_accept_connections_for_an_agent_but_not_at_their_own_ports() {
-        let accepted = |speaks, number| {
+    fn only_tcp_ports_outside_the_reserved_range_have_a_tcp_number() {
+        let tcp_number = |speaks, number| {
             let port = Port { speaks, number: Some(number), ..Port::default() };
             port.tcp_number()
         };
 
-        assert_eq!(accepted(PortProtocol::Tcp, 5_432), Some(5_432));
-        assert_eq!(accepted(PortProtocol::Http, 5_432), None);
-        assert_eq!(accepted(PortProtocol::Tcp, 4_702), None);
+        assert_eq!(tcp_number(PortProtocol::Tcp, 5_432), Some(5_432));
+        assert_eq!(tcp_number(PortProtocol::Http, 5_432), None);
+        assert_eq!(tcp_number(PortProtocol::Tcp, 4_702), None);
     }
 }

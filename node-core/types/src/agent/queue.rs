@@ -11,35 +11,41 @@ pub struct MessageRank(Reverse<TaskPriority>, u64);
 
 /// Queue of messages for an agent, limited to the agent's concurrency.
 ///
-/// A message that the agent has not begun is unhandled: when the agent ends, only messages in
-/// progress count as attempts, and queued messages can go to the next instance.
+/// When the agent ends, only the messages in progress count as attempts. Messages that are still
+/// queued can go to the next instance.
 #[derive(Debug)]
 pub struct MessageQueue<T> {
     concurrency: u32,
-    handled: u32,
-    pushed: u64,
+    in_progress: u32,
+    push_count: u64,
     waiting: BTreeMap<MessageRank, QueuedMessage<T>>,
 }
 
 #[derive(Debug)]
 struct QueuedMessage<T> {
     message: T,
-    answered: bool,
+    expects_response: bool,
 }
 
 impl<T> MessageQueue<T> {
     /// Creates an empty queue with a concurrency limit.
     #[must_use]
     pub fn new(concurrency: u32) -> Self {
-        Self { concurrency, handled: 0, pushed: 0, waiting: BTreeMap::new() }
+        Self { concurrency, in_progress: 0, push_count: 0, waiting: BTreeMap::new() }
     }
 
-    /// Adds a message behind those of equal priority. A message without a response (`answered` is
-    /// `false`) has no visible end, so the concurrency limit does not apply to it.
-    pub fn push(&mut self, priority: TaskPriority, answered: bool, message: T) -> MessageRank {
-        self.pushed += 1;
-        let rank = MessageRank(Reverse(priority), self.pushed);
-        self.waiting.insert(rank, QueuedMessage { message, answered });
+    /// Adds a message behind those of equal priority. The concurrency limit applies only if
+    /// `expects_response` is `true`, because without a response the end of the handling is not
+    /// visible.
+    pub fn push(
+        &mut self,
+        priority: TaskPriority,
+        expects_response: bool,
+        message: T,
+    ) -> MessageRank {
+        self.push_count += 1;
+        let rank = MessageRank(Reverse(priority), self.push_count);
+        self.waiting.insert(rank, QueuedMessage { message, expects_response });
         rank
     }
 
@@ -47,32 +53,33 @@ impl<T> MessageQueue<T> {
     /// reached.
     pub fn begin(&mut self) -> Option<T> {
         let next = self.waiting.first_entry()?;
-        if next.get().answered {
-            if self.handled >= self.concurrency {
+        if next.get().expects_response {
+            if self.in_progress >= self.concurrency {
                 return None;
             }
-            self.handled += 1;
+            self.in_progress += 1;
         }
         Some(next.remove().message)
     }
 
     /// Frees the slot of an answered message.
     pub fn finish(&mut self) {
-        self.handled = self.handled.saturating_sub(1);
+        self.in_progress = self.in_progress.saturating_sub(1);
     }
 
     /// Removes a queued message; returns `None` if the agent has begun the message.
     pub fn withdraw(&mut self, rank: MessageRank) -> Option<T> {
-        self.waiting.remove(&rank).map(|waiting| waiting.message)
+        self.waiting.remove(&rank).map(|entry| entry.message)
     }
 
     /// Removes all queued messages, in order.
     pub fn drain(&mut self) -> impl Iterator<Item = T> + use<T> {
-        std::mem::take(&mut self.waiting).into_values().map(|waiting| waiting.message)
+        std::mem::take(&mut self.waiting).into_values().map(|entry| entry.message)
     }
 }
 
-/// Priority of a waiting task. Later variants are more urgent; the log encodes their position.
+/// Priority of a waiting task. Later variants are more urgent. The Raft log encodes variants by
+/// their position.
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, TS,
 )]
@@ -103,21 +110,21 @@ mod tests {
             queue.push(priority, true, message);
         }
 
-        let mut begun = Vec::new();
+        let mut order = Vec::new();
         while let Some(message) = queue.begin() {
             assert_eq!(queue.begin(), None, "one at a time");
-            begun.push(message);
+            order.push(message);
             queue.finish();
         }
 
-        assert_eq!(begun, ["high", "first", "second", "low"]);
+        assert_eq!(order, ["high", "first", "second", "low"]);
     }
 
     #[test]
-    fn notice_keeps_its_queue_position_and_takes_no_slot() {
+    fn notification_keeps_its_queue_position_and_takes_no_slot() {
         let mut queue = MessageQueue::new(1);
-        for (answered, message) in [(true, 1), (false, 2), (true, 3), (false, 4)] {
-            queue.push(TaskPriority::Normal, answered, message);
+        for (expects_response, message) in [(true, 1), (false, 2), (true, 3), (false, 4)] {
+            queue.push(TaskPriority::Normal, expects_response, message);
         }
 
         assert_eq!([queue.begin(), queue.begin(), queue.begin()], [Some(1), Some(2), None]);
@@ -128,10 +135,11 @@ mod tests {
     #[test]
     fn only_a_message_that_waits_can_be_withdrawn() {
         let mut queue = MessageQueue::new(1);
-        let [begun, waits] = [1, 2].map(|message| queue.push(TaskPriority::Normal, true, message));
+        let [begun_rank, waiting_rank] =
+            [1, 2].map(|message| queue.push(TaskPriority::Normal, true, message));
         queue.begin();
 
-        assert_eq!((queue.withdraw(begun), queue.withdraw(waits)), (None, Some(2)));
+        assert_eq!((queue.withdraw(begun_rank), queue.withdraw(waiting_rank)), (None, Some(2)));
         queue.finish();
         assert_eq!(queue.begin(), None);
     }

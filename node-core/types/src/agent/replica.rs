@@ -2,7 +2,7 @@
 
 use crate::ids::Name;
 
-/// Returns the name of the replicated agent that `name` would belong to.
+/// Returns `NAME` for a name of the form `NAME.N`; `None` for any other name.
 #[must_use]
 pub fn base_of(name: &Name) -> Option<Name> {
     number_of(name)?;

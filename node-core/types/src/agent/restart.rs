@@ -1,4 +1,4 @@
-//! Restart rule of an agent, and its judgement of an exit.
+//! Restart rule of an agent, and the consequence of an exit under that rule.
 
 use std::time::Duration;
 
@@ -60,15 +60,22 @@ impl ExitConsequence {
     /// Maximum delay before a restart.
     pub const MAX_BACKOFF: Duration = Duration::from_secs(30);
 
-    /// Judges an exit at `now`, and adds it to the `ends` within the window if it leads to a
-    /// restart. The times are wall-clock times, since they move with the agent from node to node.
-    pub fn of(ends: &mut Vec<Wall>, now: Wall, rule: &RestartRule, exit: &AgentExit) -> Self {
-        let again = match rule.policy {
+    /// Returns the consequence of an exit at `now`. `exit_times` holds the earlier exits within the
+    /// window; an exit that counts towards the restart limit is added.
+    ///
+    /// The times are wall-clock times, since they move with the agent from node to node.
+    pub fn from_exit(
+        exit_times: &mut Vec<Wall>,
+        now: Wall,
+        rule: &RestartRule,
+        exit: &AgentExit,
+    ) -> Self {
+        let should_restart = match rule.policy {
             RestartPolicy::Permanent => true,
             RestartPolicy::Transient => !exit.reason.is_clean(),
             RestartPolicy::Temporary => false,
         };
-        if !again {
+        if !should_restart {
             return Self::Finish;
         }
         // The message in progress is held responsible for the exit: invalid input from a single
@@ -77,14 +84,14 @@ impl ExitConsequence {
             return Self::Restart(Duration::from_millis(rule.backoff_ms));
         }
         // Times in the future stem from a clock that was set back since, or from a remote clock.
-        ends.retain(|end| now.0.checked_sub(end.0).is_some_and(|age| age < rule.window_ms));
-        let count = u32::try_from(ends.len()).unwrap_or(u32::MAX);
+        exit_times.retain(|end| now.0.checked_sub(end.0).is_some_and(|age| age < rule.window_ms));
+        let count = u32::try_from(exit_times.len()).unwrap_or(u32::MAX);
         if count >= rule.max_restarts {
             return Self::Park;
         }
-        ends.push(now);
+        exit_times.push(now);
         let factor = 1_u32.checked_shl(count).unwrap_or(u32::MAX);
-        let wait = Duration::from_millis(rule.backoff_ms).saturating_mul(factor);
-        Self::Restart(wait.min(Self::MAX_BACKOFF))
+        let backoff = Duration::from_millis(rule.backoff_ms).saturating_mul(factor);
+        Self::Restart(backoff.min(Self::MAX_BACKOFF))
     }
 }

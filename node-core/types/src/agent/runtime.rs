@@ -25,14 +25,14 @@ pub enum Runtime {
         /// Number of its port on loopback; 0 for an API at `url`.
         #[serde(default)]
         port: u16,
-        /// Address of an API for language models, which the secret of the agent opens.
+        /// URL of an API for language models; the secret of the agent is the API key.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[ts(optional)]
         url: Option<String>,
     },
 }
 
-/// Program, and what its standard streams carry.
+/// Program that runs as an agent: its command, environment, files and use of the standard streams.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct Program {
     /// Program and arguments; a relative program is looked up in `files`, then in the search path.
@@ -53,7 +53,8 @@ pub struct Program {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub folder: Option<String>,
-    /// Stored files, instead of `files`, which are written to the working folder before the start.
+    /// Tree in the content store that is written to the working folder before the start; an
+    /// alternative to `files`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub tree: Option<ContentId>,

@@ -39,7 +39,7 @@ pub struct AgentSpec {
     pub metadata: Metadata,
     /// Number of replicas; more than one are named `NAME.1`, `NAME.2` and so on, and placed
     /// independently.
-    #[serde(default = "default_copies")]
+    #[serde(default = "default_replicas")]
     pub replicas: u32,
     /// Behaviour during a network partition.
     #[serde(default)]
@@ -62,7 +62,7 @@ pub struct AgentSpec {
     pub data: Option<DataFolder>,
 }
 
-fn default_copies() -> u32 {
+fn default_replicas() -> u32 {
     1
 }
 
@@ -81,7 +81,8 @@ pub struct AgentLimits {
     pub mailbox: u32,
     /// Messages that a program handles concurrently; further messages wait in the mailbox.
     pub concurrency: u32,
-    /// Tokens that the models of a server process in a day (UTC), questions included; `None`: no limit.
+    /// Maximum number of tokens that the models of a server process in a day (UTC), prompts
+    /// included; `None`: no limit.
     #[ts(optional = nullable)]
     pub tokens_per_day: Option<u64>,
     /// Maximum time from the request to stop until the end of the program, in milliseconds; `None`:
@@ -184,8 +185,8 @@ pub enum SpecError {
 }
 
 impl AgentSpec {
-    /// Maximum total size of an agent's files, in bytes; larger ones are stored apart, and named by
-    /// [`Program::tree`].
+    /// Maximum total size of an agent's files, in bytes. Larger sets of files go to the content
+    /// store, and [`Program::tree`] refers to them.
     pub const MAX_FILES_SIZE: usize = 1 << 20;
     /// Maximum number of replicas: every node holds a name and a status per replica.
     pub const MAX_REPLICAS: u32 = 256;
@@ -208,7 +209,7 @@ impl AgentSpec {
             placement: Placement::default(),
             limits: AgentLimits::default(),
             metadata: Metadata::new(),
-            replicas: default_copies(),
+            replicas: default_replicas(),
             class: PartitionClass::default(),
             handoff: Handoff::default(),
             group: None,
@@ -261,7 +262,7 @@ impl AgentSpec {
                 0,
                 Self::MAX_RELATIONS,
             ),
-            ("the length of the name", self.longest_name(), 1, Name::MAX_LEN as u64),
+            ("the length of the name", self.longest_instance_name_len(), 1, Name::MAX_LEN as u64),
         ];
         if self.limits.concurrency != 1 && self.runtime.kind() == RuntimeKind::Builtin {
             let needs = "a program: builtin agents handle any number of messages at a time";
@@ -271,8 +272,8 @@ impl AgentSpec {
             let needs = "a hosted API, or a port with `\"speaks\": \"openai\"`";
             return Err(SpecError::Needs { field: "limits.tokens_per_day", needs });
         }
-        let spreads = self.placement.strategy == PlacementStrategy::Spread && self.replicas > 1;
-        if self.placement.spread_by.is_some() && !spreads {
+        let is_spread = self.placement.strategy == PlacementStrategy::Spread && self.replicas > 1;
+        if self.placement.spread_by.is_some() && !is_spread {
             let needs = "the strategy spread and more than one replica";
             return Err(SpecError::Needs { field: "placement.spread_by", needs });
         }
@@ -315,7 +316,7 @@ impl AgentSpec {
         if size > Self::MAX_FILES_SIZE {
             return Err(SpecError::TooBig { size, max: Self::MAX_FILES_SIZE });
         }
-        if let Some(file) = files.iter().find(|file| !is_inside(&file.path)) {
+        if let Some(file) = files.iter().find(|file| !is_inside_folder(&file.path)) {
             return Err(SpecError::Path { path: file.path.clone() });
         }
         if folder.as_ref().is_some_and(|folder| !folder.starts_with('/')) {
@@ -356,22 +357,24 @@ impl AgentSpec {
             let needs = "an agent without a namespace in its name, which is part of its address";
             return Err(SpecError::Needs { field: "ports", needs });
         }
-        for (at, port) in self.ports.iter().enumerate() {
-            let is_repeated = self.ports.iter().take(at).any(|other| other.name == port.name);
+        for (index, port) in self.ports.iter().enumerate() {
+            let is_repeated = self.ports.iter().take(index).any(|other| other.name == port.name);
             if is_repeated || !port.has_valid_name() {
                 return Err(SpecError::PortName { name: port.name.clone() });
             }
-            let mut before = self.ports.iter().take(at).filter_map(|other| other.number);
-            if before.any(|number| port.number == Some(number)) {
+            let mut earlier_numbers =
+                self.ports.iter().take(index).filter_map(|other| other.number);
+            if earlier_numbers.any(|number| port.number == Some(number)) {
                 let needs = "a different number for each port";
                 return Err(SpecError::Needs { field: "ports.number", needs });
             }
-            let is_address = speaks_http(port) && !self.ports.iter().take(at).any(speaks_http);
-            if port.reach == PortReach::Lan && !is_address {
+            let is_first_http_port =
+                speaks_http(port) && !self.ports.iter().take(index).any(speaks_http);
+            if port.reach == PortReach::Lan && !is_first_http_port {
                 let needs = "the first port that speaks HTTP: the address leads there";
                 return Err(SpecError::Needs { field: "ports.reach", needs });
             }
-            if port.speaks == PortProtocol::Openai && !is_address {
+            if port.speaks == PortProtocol::Openai && !is_first_http_port {
                 let needs = "the models at the first port that speaks HTTP";
                 return Err(SpecError::Needs { field: "ports.speaks", needs });
             }
@@ -407,17 +410,17 @@ impl AgentSpec {
     }
 
     fn check_secrets(&self) -> Result<(), SpecError> {
-        let lacking = |needs| Err(SpecError::Needs { field: "secrets", needs });
+        let needs_error = |needs| Err(SpecError::Needs { field: "secrets", needs });
         match &self.runtime {
             Runtime::Builtin { .. } | Runtime::Endpoint { url: None, .. }
                 if !self.secrets.is_empty() =>
             {
-                lacking("a program, or an API at `runtime.url`")
+                needs_error("a program, or an API at `runtime.url`")
             }
             Runtime::Program(Program { env, .. }) | Runtime::Container(Container { env, .. })
                 if self.secrets.iter().any(|name| env.contains_key(name.as_str())) =>
             {
-                lacking("variables that `runtime.env` does not set")
+                needs_error("variables that `runtime.env` does not set")
             }
             Runtime::Builtin { .. }
             | Runtime::Program(_)
@@ -449,11 +452,12 @@ impl AgentSpec {
         Ok(())
     }
 
-    /// Returns `true` if the agent moves by a hand-off of its state: an exported one, or the data folder.
+    /// Returns `true` if the agent moves by a hand-off of its exported state or of its data folder.
     ///
-    /// With a data folder, the program ends before the hand-off, which may fail. An exclusive agent
-    /// therefore releases its lease first, and continues elsewhere from the last snapshot. So does
-    /// an agent that does not restart after every exit.
+    /// With a data folder, the program ends before the hand-off, and the hand-off may then fail. An
+    /// exclusive agent therefore has no hand-off: it releases its lease, and continues elsewhere
+    /// from the last snapshot. An agent that does not restart after every exit also continues from
+    /// the last snapshot.
     #[must_use]
     pub fn hands_over_state(&self) -> bool {
         let is_permanent = self.restart.policy == RestartPolicy::Permanent;
@@ -466,7 +470,7 @@ impl AgentSpec {
     /// Returns `true` if the agent starts again at a long interval after it has exceeded its restart
     /// limit. In a supervision group the limit is final: each attempt would restart the siblings.
     #[must_use]
-    pub fn keeps_trying(&self) -> bool {
+    pub fn retries_after_failure(&self) -> bool {
         self.restart.policy == RestartPolicy::Permanent && self.group.is_none()
     }
 
@@ -476,8 +480,7 @@ impl AgentSpec {
         self.handoff.state || self.data.is_some()
     }
 
-    /// Returns `true` for a program whose standard streams are only its log, or speak the Model Context
-    /// Protocol, for a container, and for an endpoint.
+    /// Returns `true` unless the agent is built in or speaks JSON-RPC on its standard streams.
     #[must_use]
     pub fn accepts_no_messages(&self) -> bool {
         match &self.runtime {
@@ -496,7 +499,7 @@ impl AgentSpec {
 
     /// Returns the concurrency limit; `None` if unlimited.
     #[must_use]
-    pub fn places(&self) -> Option<u32> {
+    pub fn concurrency_limit(&self) -> Option<u32> {
         match self.runtime.kind() {
             RuntimeKind::Builtin => None,
             RuntimeKind::Program | RuntimeKind::Container | RuntimeKind::Endpoint => {
@@ -505,16 +508,16 @@ impl AgentSpec {
         }
     }
 
-    /// Returns the number of replicas, within the bounds of this version.
+    /// Returns the number of replicas, clamped to the range that this version of Covey supports.
     #[must_use]
-    pub fn copies(&self) -> u32 {
+    pub fn replica_count(&self) -> u32 {
         self.replicas.clamp(1, Self::MAX_REPLICAS)
     }
 
     /// Returns the names of the instances: the agent's name, or a name per replica.
     pub fn instances(&self) -> impl Iterator<Item = Name> + '_ {
-        let single = self.copies() == 1;
-        let numbers = 1..=if single { 0 } else { self.copies() };
+        let single = self.replica_count() == 1;
+        let numbers = 1..=if single { 0 } else { self.replica_count() };
         let numbered = numbers.filter_map(|number| self.instance(number));
         single.then(|| self.name.clone()).into_iter().chain(numbered)
     }
@@ -525,18 +528,21 @@ impl AgentSpec {
         Name::new(&format!("{}.{number}", self.name)).ok()
     }
 
-    fn longest_name(&self) -> u64 {
-        let digits = if self.copies() == 1 { 0 } else { self.copies().to_string().len() + 1 };
+    fn longest_instance_name_len(&self) -> u64 {
+        let digits =
+            if self.replica_count() == 1 { 0 } else { self.replica_count().to_string().len() + 1 };
         (self.name.as_str().len() + digits) as u64
     }
 
-    /// Returns `true` if two instances may run at once for a moment: a move then starts the second
-    /// before it stops the first, and clients of the ports notice nothing.
+    /// Returns `true` if two instances may run at once for a moment. A move then starts the new
+    /// instance before it stops the old one, and clients of the ports notice nothing.
     ///
-    /// Two instances without a port would both act, such as two bots that answer one message. Two
-    /// with the same folder of their nodes could write to the same files, as the folder may be on a
-    /// shared disk. An agent that accepts messages uses its node in its own name, which only one
-    /// instance has.
+    /// These agents must not overlap:
+    /// - Agents without a port: both instances would act, such as two bots that answer one message.
+    /// - Agents that use a folder of the node: the folder may be on a shared disk, so both
+    ///   instances could write to the same files.
+    /// - Agents that accept messages: they call their node under their own name, which only one
+    ///   instance owns.
     #[must_use]
     pub fn may_overlap(&self) -> bool {
         let uses_folder = match &self.runtime {
@@ -564,7 +570,7 @@ impl AgentSpec {
     }
 }
 
-fn is_inside(path: &str) -> bool {
+fn is_inside_folder(path: &str) -> bool {
     !path.is_empty()
         && !path.contains(['\\', ':', '\0'])
         && path.split('/').all(|part| !matches!(part, "" | "." | ".."))
@@ -601,13 +607,13 @@ mod tests {
         let class = PartitionClass::MajorityOnly;
 
         assert!(spec(Program::default(), ports()).may_overlap());
-        for other in [
+        for non_overlapping_spec in [
             spec(Program::default(), Vec::new()),
             spec(database, ports()),
             spec(messages, ports()),
             AgentSpec { class, ..spec(Program::default(), ports()) },
         ] {
-            assert!(!other.may_overlap(), "{other:?}");
+            assert!(!non_overlapping_spec.may_overlap(), "{non_overlapping_spec:?}");
         }
     }
 }

@@ -12,7 +12,7 @@ use crate::agent::blob;
 pub struct AgentState(#[serde(with = "blob")] pub Arc<[u8]>);
 
 impl AgentState {
-    /// Maximum size in bytes: a gigabit link transfers the state in half a second.
+    /// Maximum size in bytes. A gigabit link transfers a state of this size in half a second.
     pub const MAX_LEN: usize = 64 << 20;
 
     /// Returns the size in bytes.

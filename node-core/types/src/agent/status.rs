@@ -18,10 +18,10 @@ pub struct AgentStatus {
     pub since: Wall,
     /// Restarts since the last start by a user, on any node.
     pub restarts: u32,
-    /// Exits within the window of the restart rule, oldest first.
+    /// Times of the exits within the window of the restart rule, oldest first.
     pub ends: Vec<Wall>,
-    /// Latest unexpected exit, as an epoch between the instance before and the one after; zero if
-    /// the agent never failed. The siblings in its group read it.
+    /// Epoch drawn at the latest unexpected exit; zero if the agent never failed. A sibling in the
+    /// supervision group restarts if its own epoch is lower.
     pub fell: Epoch,
     pub last_exit: Option<AgentExit>,
 }
@@ -45,7 +45,7 @@ pub enum AgentPhase {
     /// The agent ended as intended, and the restart policy requires no restart.
     Finished,
     /// The agent exceeded its restart limit: it stays parked until a user restarts it, or until its
-    /// next attempt; see [`AgentSpec::keeps_trying`](crate::agent::AgentSpec::keeps_trying).
+    /// next attempt; see [`AgentSpec::retries_after_failure`](crate::agent::AgentSpec::retries_after_failure).
     Failed,
 }
 
@@ -70,9 +70,10 @@ pub struct AgentExit {
 }
 
 impl AgentExit {
-    /// Maximum lines of output: enough for a stack trace.
+    /// Maximum number of lines in `tail`, which is enough for a stack trace.
     pub const MAX_TAIL_LINES: usize = 20;
-    /// Maximum bytes of output: every change of a status goes to every node.
+    /// Maximum size of `tail` in bytes. The limit is low because every change of a status is sent
+    /// to every node.
     pub const MAX_TAIL_LEN: usize = 4 << 10;
 }
 

@@ -51,7 +51,8 @@ macro_rules! kinds {
     };
 }
 
-// A new kind goes to the end: alerts encode the position.
+// Add new kinds at the end, because the binary encoding of alerts identifies a kind by its
+// position.
 kinds! {
     /// A second machine runs with the identity of this node.
     DuplicateIdentity "duplicate_identity" Critical;
@@ -73,7 +74,7 @@ kinds! {
     NoQuorum "no_quorum" Critical;
     /// The voters are reachable, but elect no lasting leader.
     NoLeader "no_leader" Critical;
-    /// This node reaches no member, so it makes no statement about their state.
+    /// This node reaches no member, and therefore cannot tell whether the members are up.
     CutOff "cut_off" Critical;
     /// A member is down.
     NodeDown "node_down" Critical;
@@ -109,7 +110,8 @@ kinds! {
     DataConflict "data_conflict" Warning;
     /// A program with data was killed at its stop timeout.
     KilledAtStop "killed_at_stop" Warning;
-    /// This computer is in a network that is no home, so its agents are closed to the devices there.
+    /// This computer is not in a home network, so its agents are closed to the devices of the
+    /// current network.
     UnknownNetwork "unknown_network" Warning;
     /// The disk of this node has damaged a snapshot, and no reachable member can repair it.
     SnapshotDamaged "snapshot_damaged" Warning;
@@ -118,8 +120,8 @@ kinds! {
 }
 
 impl ProblemKind {
-    /// Returns the rule whose alert reports this kind. Kinds with one cause share a rule, so that a
-    /// person is notified once. `None` for kinds without an alert of their own.
+    /// Returns the rule whose alert reports this kind; `None` for kinds without an alert. Kinds
+    /// with the same cause share a rule, so that a person is notified only once.
     #[must_use]
     #[expect(clippy::wildcard_enum_match_arm, reason = "a new kind has a rule of its name")]
     pub fn rule(self) -> Option<AlertRule> {
@@ -130,7 +132,9 @@ impl ProblemKind {
             Self::AgentFailed | Self::AgentRestarting | Self::AgentUnhealthy => {
                 Some(AlertRule::Restarts)
             }
-            // The remaining members report the loss of a node, and a member the fault of its disk.
+            // Other alerts cover these kinds: the remaining members report a node that is cut off,
+            // a member reports the fault of its own disk, and a threshold belongs to an alert
+            // already.
             Self::CutOff | Self::NodeDisk | Self::Threshold => None,
             _ => Some(AlertRule::Problem(self)),
         }

@@ -29,8 +29,8 @@ impl Ask {
 
     /// Returns the price of a duration in microseconds.
     #[must_use]
-    pub fn cost_of(self, us: u64) -> Cost {
-        Cost(us.saturating_mul(u64::from(self.0)))
+    pub fn cost_of(self, duration_us: u64) -> Cost {
+        Cost(duration_us.saturating_mul(u64::from(self.0)))
     }
 }
 

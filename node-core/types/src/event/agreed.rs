@@ -44,7 +44,8 @@ pub enum SessionOutcome {
 pub struct Excerpt(String);
 
 impl Excerpt {
-    /// Maximum length in bytes: a line or two, since every node retains an event for a month.
+    /// Maximum length in bytes. The limit is a line or two, because every node retains each event
+    /// for a month.
     pub const MAX_LEN: usize = 256;
 
     /// Returns the value, or its beginning with an ellipsis.

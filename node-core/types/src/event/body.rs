@@ -1,7 +1,7 @@
 //! Body of an application event, kept as JSON text.
 //!
-//! Covey does not interpret the body. On the way to the disks of all members the event is passed
-//! on, sent and stored several times: text is copied, without parsing.
+//! Covey does not interpret the body. An event is forwarded and stored several times on its way to
+//! all members, and keeping the body as text avoids parsing it at each step.
 
 use std::fmt;
 
@@ -27,29 +27,31 @@ impl EventBody {
     /// Returns the nesting depth of the values.
     pub(super) fn depth(&self) -> usize {
         let mut depth = 0_usize;
-        let mut deepest = 0;
-        let mut quoted = false;
+        let mut max_depth = 0;
+        let mut in_string = false;
         let mut escaped = false;
         for byte in self.as_str().bytes() {
             match byte {
                 _ if escaped => escaped = false,
                 b'\\' => escaped = true,
-                b'"' => quoted = !quoted,
-                b'{' | b'[' if !quoted => {
+                b'"' => in_string = !in_string,
+                b'{' | b'[' if !in_string => {
                     depth += 1;
-                    deepest = deepest.max(depth);
+                    max_depth = max_depth.max(depth);
                 }
-                b'}' | b']' if !quoted => depth = depth.saturating_sub(1),
+                b'}' | b']' if !in_string => depth = depth.saturating_sub(1),
                 _ => {}
             }
         }
-        deepest.saturating_sub(1)
+        max_depth.saturating_sub(1)
     }
 
-    /// Reads an object verbatim from a complete text: values inside an internally tagged enum are
-    /// already parsed.
-    pub(super) fn as_written<'de, D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        let body = Self(Box::deserialize(from)?);
+    /// Deserializes an object verbatim. The deserializer must read directly from JSON text, so this
+    /// does not work inside an internally tagged enum, whose values are already parsed.
+    pub(super) fn deserialize_verbatim<'de, D: Deserializer<'de>>(
+        deserializer: D,
+    ) -> Result<Self, D::Error> {
+        let body = Self(Box::deserialize(deserializer)?);
         if !body.as_str().starts_with('{') {
             return Err(D::Error::custom("the body of an event is an object"));
         }

@@ -14,7 +14,8 @@ pub struct ExtendedFact {
     known: Option<Box<EventKind>>,
 }
 
-/// Number of occurrences behind one event: they differ only in agent and measurements.
+/// Repeat count of an event that stands for several occurrences, which differ only in their agent
+/// and measurements.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct Repeats {
     /// Number of occurrences; a crash of the node may lose some.
@@ -43,8 +44,9 @@ impl ExtendedFact {
             #[serde(rename = "kind")]
             _kind: String,
         }
+        // Only validates that the text has a `kind`.
         let Kind { .. } = serde_json::from_str(text)?;
-        let text = EventBody::as_written(&mut serde_json::Deserializer::from_str(text))?;
+        let text = EventBody::deserialize_verbatim(&mut serde_json::Deserializer::from_str(text))?;
         Ok(Self { text, known: known.map(Box::new) })
     }
 
@@ -56,10 +58,11 @@ impl ExtendedFact {
 }
 
 impl EventKind {
-    /// Returns the payload as far as this version knows its kind.
+    /// Returns the part of the payload that this version understands: the plain variant inside an
+    /// extended event if there is one, and otherwise `self`.
     #[must_use]
     pub fn known(&self) -> &Self {
-        self.extended().and_then(|kind| kind.known.as_deref()).unwrap_or(self)
+        self.extended().and_then(|extended| extended.known.as_deref()).unwrap_or(self)
     }
 
     /// Returns the number of occurrences, if the event stands for several.
@@ -76,34 +79,40 @@ impl EventKind {
     }
 
     fn extended(&self) -> Option<&ExtendedFact> {
-        if let Self::Extended(kind) = self { Some(kind) } else { None }
+        if let Self::Extended(extended) = self { Some(extended) } else { None }
     }
 
-    /// Returns `true` if `text`, the JSON source of this payload, has no further fields.
+    /// Returns `true` if `text`, the JSON from which this payload was parsed, has no field that the
+    /// parsing dropped.
     pub(super) fn is_all_of(&self, text: &str) -> bool {
-        let ours = serde_json::to_string(self).unwrap_or_default();
-        let value = |text| serde_json::from_str::<Value>(text).unwrap_or_default();
-        ours == text || !has_additional_field(&value(text), &value(&ours))
+        let reencoded_text = serde_json::to_string(self).unwrap_or_default();
+        let parse = |text| serde_json::from_str::<Value>(text).unwrap_or_default();
+        reencoded_text == text || !has_additional_field(&parse(text), &parse(&reencoded_text))
     }
 }
 
-/// Returns `true` if `there` has a field that `here` lacks.
-fn has_additional_field(there: &Value, here: &Value) -> bool {
-    match (there, here) {
-        (Value::Object(there), Value::Object(here)) => there.iter().any(|(name, value)| {
-            here.get(name).map_or(!value.is_null(), |here| has_additional_field(value, here))
-        }),
-        (Value::Array(there), Value::Array(here)) => {
-            there.iter().zip(here).any(|(there, here)| has_additional_field(there, here))
+/// Returns `true` if `original` has a field that `reencoded` lacks.
+fn has_additional_field(original: &Value, reencoded: &Value) -> bool {
+    match (original, reencoded) {
+        (Value::Object(original), Value::Object(reencoded)) => {
+            original.iter().any(|(name, value)| {
+                reencoded
+                    .get(name)
+                    .map_or(!value.is_null(), |reencoded| has_additional_field(value, reencoded))
+            })
         }
+        (Value::Array(original), Value::Array(reencoded)) => original
+            .iter()
+            .zip(reencoded)
+            .any(|(original, reencoded)| has_additional_field(original, reencoded)),
         (_, _) => false,
     }
 }
 
 impl Serialize for EventKind {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        if let Some(kind) = self.extended() {
-            return kind.text.serialize(serializer);
+        if let Some(extended) = self.extended() {
+            return extended.text.serialize(serializer);
         }
         Self::serialize(self, serializer)
     }

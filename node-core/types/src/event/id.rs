@@ -43,10 +43,12 @@ impl EventType {
     ///
     /// [`EventNameError::NotAType`] if `text` is invalid.
     pub fn new(text: &str) -> Result<Self, EventNameError> {
-        let letter = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || "_-".contains(c);
-        let word = |word: &str| !word.is_empty() && word.chars().all(letter);
-        let valid = text.len() <= Self::MAX_LEN && text.contains('.') && text.split('.').all(word);
-        valid.then(|| Self(text.into())).ok_or(EventNameError::NotAType)
+        let is_word_char =
+            |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || "_-".contains(c);
+        let is_word = |word: &str| !word.is_empty() && word.chars().all(is_word_char);
+        let is_valid =
+            text.len() <= Self::MAX_LEN && text.contains('.') && text.split('.').all(is_word);
+        is_valid.then(|| Self(text.into())).ok_or(EventNameError::NotAType)
     }
 }
 
@@ -93,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn event_round_trips() {
+    fn event_id_round_trips() {
         let id = EventId { origin: NodeId([9; 32]), seq: 12 };
 
         assert_eq!(id.to_string().parse(), Ok(id));

@@ -9,7 +9,9 @@ use crate::ids::Name;
 /// Event counts of the current minute, by a clock in nanoseconds.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EventBudget {
+    /// Start of the minute, in nanoseconds.
     began: u64,
+    /// Number of published events of all names.
     told: u32,
     /// Numbers of published and omitted events of each name.
     names: BTreeMap<Name, (u32, u64)>,
@@ -30,41 +32,46 @@ pub enum BudgetVerdict {
 }
 
 impl EventBudget {
-    /// Maximum number of events of one name per minute: thirty changes of a lock holder.
+    /// Maximum number of events of one name per minute, which is enough for thirty changes of a
+    /// lock holder.
     pub const MAX_PER_NAME: u32 = 60;
-    /// Maximum number of events per minute: every node retains each for a month.
+    /// Maximum number of events per minute. The limit exists because every node retains each event
+    /// for a month.
     pub const MAX_EVENTS: u32 = 1_000;
-    const LENGTH: u64 = 60_000_000_000;
+    const MINUTE_NANOS: u64 = 60_000_000_000;
 
-    /// Starts a new minute if the current one has ended at `clock`; returns the omitted events by
-    /// name.
+    /// Starts a new minute if the current one has ended at `clock`. Returns the numbers of omitted
+    /// events of the ended minute by name, with `None` for the names without their own count.
     pub fn advance(&mut self, clock: u64) -> Vec<(Option<Name>, u64)> {
-        if clock < self.ends() {
+        if clock < self.ends_at() {
             return Vec::new();
         }
-        let over = std::mem::take(self);
+        let ended_minute = std::mem::take(self);
         self.began = clock;
-        let named = over.names.into_iter().filter(|(_, (_, omitted))| *omitted > 0);
-        let named = named.map(|(name, (_, omitted))| (Some(name), omitted));
-        named.chain((over.others > 0).then_some((None, over.others))).collect()
+        let omitted_by_name =
+            ended_minute.names.into_iter().filter(|(_, (_, omitted))| *omitted > 0);
+        let omitted_by_name = omitted_by_name.map(|(name, (_, omitted))| (Some(name), omitted));
+        omitted_by_name
+            .chain((ended_minute.others > 0).then_some((None, ended_minute.others)))
+            .collect()
     }
 
-    /// Returns the end of the minute.
+    /// Returns the end of the minute, in nanoseconds.
     #[must_use]
-    pub fn ends(&self) -> u64 {
-        self.began.saturating_add(Self::LENGTH)
+    pub fn ends_at(&self) -> u64 {
+        self.began.saturating_add(Self::MINUTE_NANOS)
     }
 
     /// Returns `true` if events were omitted.
     #[must_use]
-    pub fn omits(&self) -> bool {
+    pub fn has_omitted_events(&self) -> bool {
         self.others > 0 || self.names.values().any(|(_, omitted)| *omitted > 0)
     }
 
     /// Counts an event of `name`.
     pub fn count(&mut self, name: Name) -> BudgetVerdict {
-        let full = self.told >= Self::MAX_EVENTS;
-        if full && !self.names.contains_key(&name) {
+        let is_full = self.told >= Self::MAX_EVENTS;
+        if is_full && !self.names.contains_key(&name) {
             self.others += 1;
             return if self.others == 1 {
                 BudgetVerdict::FirstOmitted(None)
@@ -72,9 +79,9 @@ impl EventBudget {
                 BudgetVerdict::Omitted
             };
         }
-        let (reported, omitted) = self.names.entry(name.clone()).or_default();
-        if !full && *reported < Self::MAX_PER_NAME {
-            *reported += 1;
+        let (published, omitted) = self.names.entry(name.clone()).or_default();
+        if !is_full && *published < Self::MAX_PER_NAME {
+            *published += 1;
             self.told += 1;
             return BudgetVerdict::Recorded;
         }

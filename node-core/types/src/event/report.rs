@@ -105,14 +105,16 @@ pub enum ReportError {
 }
 
 impl AppEvent {
-    /// Maximum size of a body, in bytes of JSON: a page of text; files belong elsewhere.
+    /// Maximum size of a body, in bytes of JSON. A body holds about a page of text; files belong in
+    /// the content store.
     pub const MAX_BODY_LEN: usize = 64 * 1024;
     /// Maximum number of events in a batch.
     pub const MAX_BATCH: usize = 1_000;
-    /// Maximum size of all bodies of a batch, in bytes: a batch travels in one message of at most 4
-    /// MiB.
+    /// Maximum size of all bodies of a batch, in bytes. A batch must fit into one message of at
+    /// most 4 MiB.
     pub const MAX_BATCH_LEN: usize = 1024 * 1024;
-    /// Maximum nesting depth of a body: JSON parsers stop at 128, and an event wraps the body.
+    /// Maximum nesting depth of a body. JSON parsers stop at a depth of 128, and the enclosing
+    /// event adds levels.
     pub const MAX_DEPTH: usize = 64;
     /// Maximum length of a correlation id, in bytes.
     pub const MAX_CORRELATION_LEN: usize = 128;
@@ -139,11 +141,11 @@ impl AppEvent {
                 return Err(ReportError::TooLarge { index, len, max: Self::MAX_BODY_LEN });
             }
             total += len;
-            let plain = |text: &String| {
+            let is_valid_correlation = |text: &String| {
                 (1..=Self::MAX_CORRELATION_LEN).contains(&text.len())
                     && !text.chars().any(char::is_control)
             };
-            if !report.correlation.as_ref().is_none_or(plain) {
+            if !report.correlation.as_ref().is_none_or(is_valid_correlation) {
                 return Err(ReportError::Correlation { index, max: Self::MAX_CORRELATION_LEN });
             }
         }
@@ -193,14 +195,14 @@ mod tests {
     }
 
     #[test]
-    fn body_at_the_limit_is_taken_and_one_byte_more_is_not() {
-        let text = |len| report(serde_json::json!({ "t": "x".repeat(len) }));
-        let frame = r#"{"t":""}"#.len();
+    fn body_at_the_limit_is_accepted_and_one_byte_more_is_rejected() {
+        let report_with_text = |len| report(serde_json::json!({ "t": "x".repeat(len) }));
+        let overhead = r#"{"t":""}"#.len();
 
-        assert_eq!(AppEvent::check(&[text(AppEvent::MAX_BODY_LEN - frame)]), Ok(()));
-        let refused = AppEvent::check(&[text(AppEvent::MAX_BODY_LEN - frame + 1)]);
+        assert_eq!(AppEvent::check(&[report_with_text(AppEvent::MAX_BODY_LEN - overhead)]), Ok(()));
+        let result = AppEvent::check(&[report_with_text(AppEvent::MAX_BODY_LEN - overhead + 1)]);
         let len = AppEvent::MAX_BODY_LEN + 1;
-        assert_eq!(refused, Err(ReportError::TooLarge { index: 0, len, max: len - 1 }));
+        assert_eq!(result, Err(ReportError::TooLarge { index: 0, len, max: len - 1 }));
     }
 
     #[test]
@@ -210,9 +212,9 @@ mod tests {
             value = serde_json::json!([value]);
         }
 
-        let refused = AppEvent::check(&[report(serde_json::json!({ "deep": value }))]);
+        let result = AppEvent::check(&[report(serde_json::json!({ "deep": value }))]);
 
-        assert_eq!(refused, Err(ReportError::TooDeep { index: 0, max: AppEvent::MAX_DEPTH }));
+        assert_eq!(result, Err(ReportError::TooDeep { index: 0, max: AppEvent::MAX_DEPTH }));
     }
 
     #[test]

@@ -15,7 +15,7 @@ use crate::ids::Name;
 pub use crate::wire::tagged::serialize;
 
 /// Prefix of the JSON text of an application event.
-const REPORTED: &str = r#"{"kind":"reported","#;
+const REPORT_PREFIX: &str = r#"{"kind":"reported","#;
 
 /// Application event as serialised by this version.
 #[derive(Deserialize)]
@@ -25,7 +25,7 @@ struct EncodedReport {
     _tag: IgnoredAny,
     #[serde(rename = "type")]
     kind: EventType,
-    #[serde(deserialize_with = "EventBody::as_written")]
+    #[serde(deserialize_with = "EventBody::deserialize_verbatim")]
     body: EventBody,
     #[serde(default)]
     correlation: Option<String>,
@@ -46,23 +46,24 @@ impl EventKind {
     ///
     /// Same as the deserialiser.
     pub fn from_json(text: &str) -> serde_json::Result<Self> {
-        let is_report = text.starts_with(REPORTED);
+        let is_report = text.starts_with(REPORT_PREFIX);
         if is_report && let Ok(report) = read_report(text) {
             return Ok(Self::Reported(report));
         }
         match serde_json::from_str::<Self>(text) {
             Err(error) if is_report => Err(error),
             Ok(kind) if !is_report && kind.is_all_of(text) => Ok(kind),
-            known => ExtendedFact::read(text, known.ok()).map(Self::Extended),
+            parse_result => ExtendedFact::read(text, parse_result.ok()).map(Self::Extended),
         }
     }
 }
 
 fn read_report(text: &str) -> serde_json::Result<AppEvent> {
-    let mut from = serde_json::Deserializer::from_str(text);
-    let written = EncodedReport::deserialize(&mut from)?;
-    from.end()?;
-    let EncodedReport { _tag, kind, body, correlation, parent, class, batch, source } = written;
+    let mut deserializer = serde_json::Deserializer::from_str(text);
+    let encoded_report = EncodedReport::deserialize(&mut deserializer)?;
+    deserializer.end()?;
+    let EncodedReport { _tag, kind, body, correlation, parent, class, batch, source } =
+        encoded_report;
     Ok(AppEvent { kind, body, correlation, parent, class, batch, source })
 }
 
@@ -76,12 +77,12 @@ pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<EventKi
         let text = serde_json::Value::deserialize(deserializer)?.to_string();
         return EventKind::from_json(&text).map_err(D::Error::custom);
     }
-    deserializer.deserialize_str(Text)
+    deserializer.deserialize_str(EventKindVisitor)
 }
 
-struct Text;
+struct EventKindVisitor;
 
-impl Visitor<'_> for Text {
+impl Visitor<'_> for EventKindVisitor {
     type Value = EventKind;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -101,23 +102,23 @@ mod tests {
     use crate::{event::Repeats, time::Wall};
 
     #[test]
-    fn report_is_read_alike_as_text_and_as_a_value() {
+    fn report_parses_equally_from_text_and_from_a_json_value() {
         let kind = json!({
             "kind": "reported", "type": "shop.order", "body": { "total": 12, "of": ["a\"}", {}] },
             "correlation": "o-7", "batch": { "index": 1, "of": 3 }, "source": "till",
         });
-        let read: EventKind = serde_json::from_value(kind).unwrap();
-        let text = serde_json::to_string(&read).unwrap();
+        let parsed_kind: EventKind = serde_json::from_value(kind).unwrap();
+        let text = serde_json::to_string(&parsed_kind).unwrap();
 
-        assert!(text.starts_with(REPORTED), "{text}");
-        assert_eq!(EventKind::from_json(&text).unwrap(), read);
-        let EventKind::Reported(report) = read else { panic!("{read:?}") };
+        assert!(text.starts_with(REPORT_PREFIX), "{text}");
+        assert_eq!(EventKind::from_json(&text).unwrap(), parsed_kind);
+        let EventKind::Reported(report) = parsed_kind else { panic!("{parsed_kind:?}") };
         assert_eq!(report.body.as_str(), r#"{"of":["a\"}",{}],"total":12}"#);
     }
 
     #[test]
     fn event_kind_of_a_later_version_is_preserved_verbatim() {
-        for (text, known) in [
+        for (text, expected_kind) in [
             (r#"{"kind":"moon_rose","over":["hill"]}"#, None),
             (r#"{"kind":"agent_started","name":"a","took_ms":7}"#, Some("agent_started")),
             (r#"{"kind":"member_down","node":"abab","cause":"bored"}"#, None),
@@ -126,10 +127,11 @@ mod tests {
             let kind = EventKind::from_json(text).unwrap();
 
             assert_eq!(serde_json::to_string(&kind).unwrap(), text);
-            let known_as = serde_json::to_value(kind.known()).unwrap();
-            let is_known = known
-                .is_some_and(|kind| known_as.get("took_ms").is_none() && known_as["kind"] == kind);
-            assert_eq!(is_known, known.is_some(), "{known_as}");
+            let known_json = serde_json::to_value(kind.known()).unwrap();
+            let is_known = expected_kind.is_some_and(|kind| {
+                known_json.get("took_ms").is_none() && known_json["kind"] == kind
+            });
+            assert_eq!(is_known, expected_kind.is_some(), "{known_json}");
         }
         assert!(EventKind::from_json("{}").is_err() && EventKind::from_json("[1]").is_err());
     }
@@ -149,15 +151,15 @@ mod tests {
     }
 
     #[test]
-    fn report_that_is_cut_off_or_has_no_object_is_refused() {
-        let whole = r#"{"kind":"reported","type":"a.b","body":{"c":1}}"#;
-        assert!(EventKind::from_json(whole).is_ok());
+    fn truncated_report_or_non_object_body_is_rejected() {
+        let full_text = r#"{"kind":"reported","type":"a.b","body":{"c":1}}"#;
+        assert!(EventKind::from_json(full_text).is_ok());
 
-        for end in 0..whole.len() {
-            assert!(EventKind::from_json(&whole[..end]).is_err(), "{end}");
+        for end in 0..full_text.len() {
+            assert!(EventKind::from_json(&full_text[..end]).is_err(), "{end}");
         }
-        assert!(EventKind::from_json(&whole.replace(r#"{"c":1}"#, "7")).is_err());
-        assert!(EventKind::from_json(&format!("{whole} ")).is_ok());
-        assert!(EventKind::from_json(&format!("{whole}{whole}")).is_err());
+        assert!(EventKind::from_json(&full_text.replace(r#"{"c":1}"#, "7")).is_err());
+        assert!(EventKind::from_json(&format!("{full_text} ")).is_ok());
+        assert!(EventKind::from_json(&format!("{full_text}{full_text}")).is_err());
     }
 }

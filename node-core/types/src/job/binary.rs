@@ -1,8 +1,8 @@
 //! Encoding of specifications and results in the Raft log, for `#[serde(with = "…")]`.
 //!
-//! Their JSON omits empty fields, and tells text from bytes by the shape of the value. The
-//! [wire format](crate::wire) has neither names nor shapes, so these definitions write every field.
-//! The compiler checks that they list all fields.
+//! The JSON form of these types omits empty fields, and distinguishes text from bytes by the type
+//! of the JSON value. The [wire format](crate::wire) is not self-describing, so the definitions
+//! here write every field. The compiler checks that they list all fields.
 
 use std::{collections::BTreeMap, sync::Arc};
 

@@ -1,6 +1,6 @@
 //! HTTP headers that repeat parts of a request, for proxies that do not read its body (SEP-2243).
 //!
-//! Requests of revisions with sessions have none.
+//! Only requests of the stateless revision have these headers.
 
 use serde_json::{Value, value::RawValue};
 
@@ -10,17 +10,17 @@ use crate::agent::blob;
 /// Code of the error for a request whose headers differ from its body.
 pub const MISMATCH: i64 = -32_020;
 
-/// Member of the schema of an argument with the name of its header.
-const ANNOTATION: &str = "x-mcp-header";
-/// Beginning of a value in base64.
-const BEGIN: &str = "=?base64?";
-/// End of a value in base64.
-const END: &str = "?=";
+/// Key in the schema of an argument whose value names the header for that argument.
+const HEADER_ANNOTATION: &str = "x-mcp-header";
+/// Prefix of a header value in base64.
+const BASE64_PREFIX: &str = "=?base64?";
+/// Suffix of a header value in base64.
+const BASE64_SUFFIX: &str = "?=";
 
-/// Returns the headers of a request, each with its decoded value. `schema` returns the JSON Schema of
-/// the arguments of a tool.
+/// Returns the headers that repeat parts of a request, as names with decoded values. `schema`
+/// returns the JSON Schema of the arguments of a tool.
 #[must_use]
-pub fn repeated(
+pub fn for_request(
     method: &str,
     params: &Members,
     schema: impl FnOnce(&str) -> Option<Box<RawValue>>,
@@ -31,11 +31,11 @@ pub fn repeated(
         "resources/read" => "uri",
         _ => return headers,
     };
-    let Some(name) = text(&value(params, member)) else { return headers };
+    let Some(name) = scalar_text(&parse_member(params, member)) else { return headers };
     let schema = if method == "tools/call" { schema(&name) } else { None };
     headers.push(("mcp-name".to_owned(), name));
     if let Some(schema) = schema.and_then(|schema| serde_json::from_str(schema.get()).ok()) {
-        add_arguments(&schema, &value(params, "arguments"), &mut headers);
+        add_arguments(&schema, &parse_member(params, "arguments"), &mut headers);
     }
     headers
 }
@@ -45,8 +45,8 @@ fn add_arguments(schema: &Value, arguments: &Value, headers: &mut Vec<(String, S
     let properties = schema.get("properties").and_then(Value::as_object);
     for (name, schema) in properties.into_iter().flatten() {
         let Some(argument) = arguments.get(name) else { continue };
-        let header = schema.get(ANNOTATION).and_then(Value::as_str);
-        if let Some((header, text)) = header.zip(text(argument)) {
+        let header = schema.get(HEADER_ANNOTATION).and_then(Value::as_str);
+        if let Some((header, text)) = header.zip(scalar_text(argument)) {
             headers.push((format!("mcp-param-{}", header.to_ascii_lowercase()), text));
         }
         add_arguments(schema, argument, headers);
@@ -54,12 +54,12 @@ fn add_arguments(schema: &Value, arguments: &Value, headers: &mut Vec<(String, S
 }
 
 /// Parses a member; null if it is absent.
-fn value(params: &Members, name: &str) -> Value {
+fn parse_member(params: &Members, name: &str) -> Value {
     params.get(name).and_then(|value| serde_json::from_str(value.get()).ok()).unwrap_or_default()
 }
 
 /// Returns a value as text; `None` for null, lists and objects, which no header repeats.
-fn text(value: &Value) -> Option<String> {
+fn scalar_text(value: &Value) -> Option<String> {
     match value {
         Value::String(text) => Some(text.clone()),
         Value::Bool(_) | Value::Number(_) => Some(value.to_string()),
@@ -71,16 +71,16 @@ fn text(value: &Value) -> Option<String> {
 #[must_use]
 pub fn encode(text: &str) -> String {
     let is_plain = text.bytes().all(|byte| (0x20..0x7f).contains(&byte)) && text.trim() == text;
-    if is_plain && !text.starts_with(BEGIN) {
+    if is_plain && !text.starts_with(BASE64_PREFIX) {
         return text.to_owned();
     }
-    format!("{BEGIN}{}{END}", blob::encode(text.as_bytes()))
+    format!("{BASE64_PREFIX}{}{BASE64_SUFFIX}", blob::encode(text.as_bytes()))
 }
 
 /// Decodes the value of a header; `None` if its base64 is invalid.
 #[must_use]
 pub fn decode(value: &str) -> Option<String> {
-    match value.strip_prefix(BEGIN).and_then(|value| value.strip_suffix(END)) {
+    match value.strip_prefix(BASE64_PREFIX).and_then(|value| value.strip_suffix(BASE64_SUFFIX)) {
         Some(encoded) => String::from_utf8(blob::decode(encoded)?).ok(),
         None => Some(value.to_owned()),
     }
@@ -98,21 +98,22 @@ mod tests {
             "page":{"properties":{"size":{"type":"integer","x-mcp-header":"Size"}}},
             "dry":{"type":"boolean","x-mcp-header":"Dry"}
         }}"#;
-        let found = |method: &str, params: &str| {
+        let header_lines = |method: &str, params: &str| {
             let params = serde_json::from_str(params).unwrap();
             let schema = |_: &str| serde_json::from_str(schema).ok();
-            let headers = repeated(method, &params, schema).into_iter();
+            let headers = for_request(method, &params, schema).into_iter();
             headers.map(|(name, value)| format!("{name}: {value}")).collect::<Vec<_>>()
         };
 
         let arguments = r#"{"region":"eu","query":"a","page":{"size":20},"dry":null}"#;
-        let mut call = found("tools/call", &format!(r#"{{"name":"a","arguments":{arguments}}}"#));
+        let mut call =
+            header_lines("tools/call", &format!(r#"{{"name":"a","arguments":{arguments}}}"#));
         call.sort();
-        let all = ["mcp-method: tools/call", "mcp-name: a", "mcp-param-region: eu"];
-        assert_eq!(call, [&all[..], &["mcp-param-size: 20"]].concat());
-        let read = found("resources/read", r#"{"uri":"a:b"}"#);
+        let first_lines = ["mcp-method: tools/call", "mcp-name: a", "mcp-param-region: eu"];
+        assert_eq!(call, [&first_lines[..], &["mcp-param-size: 20"]].concat());
+        let read = header_lines("resources/read", r#"{"uri":"a:b"}"#);
         assert_eq!(read, ["mcp-method: resources/read", "mcp-name: a:b"]);
-        assert_eq!(found("tools/list", r#"{"name":"a"}"#), ["mcp-method: tools/list"]);
+        assert_eq!(header_lines("tools/list", r#"{"name":"a"}"#), ["mcp-method: tools/list"]);
     }
 
     #[test]

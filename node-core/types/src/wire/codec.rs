@@ -19,7 +19,7 @@ pub enum DecodeError {
     Empty,
     /// The bytes encode no value, or more than one.
     #[error("bytes do not spell a value")]
-    Garbled,
+    Malformed,
     /// The value has a variant of a later version: ignore the message.
     #[error("a kind of a later version")]
     Unknown,
@@ -51,6 +51,6 @@ pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, DecodeError> {
     }
     match take(body)? {
         (value, []) => Ok(value),
-        (_, _) => Err(DecodeError::Garbled),
+        (_, _) => Err(DecodeError::Malformed),
     }
 }

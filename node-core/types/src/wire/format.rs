@@ -9,10 +9,10 @@
 //!   the message.
 //! - Any further change requires a new version of the wire format, a protocol, or a store.
 //!
-//! Integers take seven bits per byte, the lowest first; signed integers are doubled, with the sign
-//! in the lowest bit. Text, bytes, lists and maps are preceded by their length; tuples are not.
-//! `None` is 0, and `Some` is 1 before its value. A variant is its doubled number, plus one if it
-//! has a body.
+//! Integers are varints of seven bits per byte, the lowest first; signed integers are
+//! zigzag-encoded. Text, bytes, lists and maps are preceded by their length; tuples are not. `None`
+//! is 0, and `Some` is 1 before its value. A variant is its index times two, plus one if it has a
+//! body.
 
 use serde::{Deserialize, Serialize};
 
@@ -33,7 +33,7 @@ pub enum FormatError {
     /// A list has no known length.
     #[error("a list has no length")]
     Length,
-    /// The type would have to follow from the bytes, which contain no types.
+    /// The type needs a self-describing format, but the bytes contain no type information.
     #[error("the type cannot be told by its bytes")]
     Untyped,
     /// The type rejects the value.
@@ -49,7 +49,7 @@ impl From<FormatError> for DecodeError {
             | FormatError::Range
             | FormatError::Length
             | FormatError::Untyped
-            | FormatError::Value(_) => Self::Garbled,
+            | FormatError::Value(_) => Self::Malformed,
         }
     }
 }
@@ -58,7 +58,7 @@ impl From<FormatError> for DecodeError {
 ///
 /// # Errors
 ///
-/// The type cannot be expressed.
+/// Fails if the format cannot express the type.
 pub fn to_bytes<T: Serialize + ?Sized>(value: &T) -> Result<Vec<u8>, FormatError> {
     extend(Vec::new(), value)
 }
@@ -67,14 +67,14 @@ pub fn to_bytes<T: Serialize + ?Sized>(value: &T) -> Result<Vec<u8>, FormatError
 ///
 /// # Errors
 ///
-/// The type cannot be expressed.
+/// Fails if the format cannot express the type.
 pub fn extend<T: Serialize + ?Sized>(bytes: Vec<u8>, value: &T) -> Result<Vec<u8>, FormatError> {
     let mut writer = WireWriter { bytes };
     value.serialize(&mut writer)?;
     Ok(writer.bytes)
 }
 
-/// Reads a value, and ignores what follows it.
+/// Reads a value, and ignores any trailing bytes.
 ///
 /// # Errors
 ///
@@ -83,7 +83,7 @@ pub fn from_bytes<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Result<T, FormatEr
     take(bytes).map(|(value, _)| value)
 }
 
-/// Reads a value, and returns what follows it too.
+/// Reads a value, and returns it with the remaining bytes.
 ///
 /// # Errors
 ///
@@ -114,13 +114,13 @@ mod tests {
     }
 
     #[derive(Debug, PartialEq, Serialize, Deserialize)]
-    enum Talk {
+    enum TestMessage {
         Hello,
         Node(Node),
         Count { of: u8 },
     }
 
-    /// The same types, as a later version has them.
+    /// The same types as a later version defines them.
     mod later {
         use serde::{Deserialize, Serialize};
 
@@ -140,7 +140,7 @@ mod tests {
         }
 
         #[derive(Debug, PartialEq, Serialize, Deserialize)]
-        pub(super) enum Talk {
+        pub(super) enum TestMessage {
             Hello,
             Node(Node),
             Count {
@@ -152,9 +152,10 @@ mod tests {
         }
     }
 
-    fn keeps<T: Serialize + DeserializeOwned + PartialEq + Debug>(value: T) {
+    fn assert_round_trip<T: Serialize + DeserializeOwned + PartialEq + Debug>(value: T) {
         let bytes = to_bytes(&value).unwrap();
         assert_eq!(take::<T>(&bytes), Ok((value, &[][..])), "{bytes:?}");
+        // Truncated input must not panic; the result does not matter.
         for end in 0..bytes.len() {
             drop(take::<T>(&bytes[..end]));
         }
@@ -162,17 +163,22 @@ mod tests {
 
     #[test]
     fn every_kind_of_value_round_trips() {
-        keeps((u8::MAX, u16::MAX, u32::MAX, u64::MAX, u128::MAX));
-        keeps((i8::MIN, i16::MIN, i32::MIN, i64::MIN, i128::MIN));
-        keeps((i8::MAX, i16::MAX, -1_i32, -300_i64, i128::MAX));
-        keeps((1.5_f32, -0.1_f64, 'é', true, false, ()));
-        keeps((String::from("é"), Some(Some(3_u8)), Some(None::<u8>), None::<Option<u8>>));
-        keeps(vec![(), ()]);
-        keeps(BTreeMap::from([(Some(1_u8), vec!["a".to_owned()]), (None, Vec::new())]));
-        keeps([Ok(7_u8), Err("no".to_owned())]);
-        keeps((Duration::from_millis(1_500), [9_u8; 32]));
-        keeps(vec![Talk::Hello, Talk::Count { of: 3 }]);
-        keeps(Node { inner: Inner { a: 300 }, name: "x".repeat(20_000) });
+        assert_round_trip((u8::MAX, u16::MAX, u32::MAX, u64::MAX, u128::MAX));
+        assert_round_trip((i8::MIN, i16::MIN, i32::MIN, i64::MIN, i128::MIN));
+        assert_round_trip((i8::MAX, i16::MAX, -1_i32, -300_i64, i128::MAX));
+        assert_round_trip((1.5_f32, -0.1_f64, 'é', true, false, ()));
+        assert_round_trip((
+            String::from("é"),
+            Some(Some(3_u8)),
+            Some(None::<u8>),
+            None::<Option<u8>>,
+        ));
+        assert_round_trip(vec![(), ()]);
+        assert_round_trip(BTreeMap::from([(Some(1_u8), vec!["a".to_owned()]), (None, Vec::new())]));
+        assert_round_trip([Ok(7_u8), Err("no".to_owned())]);
+        assert_round_trip((Duration::from_millis(1_500), [9_u8; 32]));
+        assert_round_trip(vec![TestMessage::Hello, TestMessage::Count { of: 3 }]);
+        assert_round_trip(Node { inner: Inner { a: 300 }, name: "x".repeat(20_000) });
     }
 
     #[test]
@@ -180,7 +186,8 @@ mod tests {
         let node = Node { inner: Inner { a: 300 }, name: "ab".to_owned() };
 
         assert_eq!(
-            to_bytes(&[Talk::Hello, Talk::Node(node), Talk::Count { of: 7 }]).unwrap(),
+            to_bytes(&[TestMessage::Hello, TestMessage::Node(node), TestMessage::Count { of: 7 }])
+                .unwrap(),
             [0, 3, 7, 6, 2, 0xac, 2, 2, b'a', b'b', 5, 1, 7]
         );
     }
@@ -189,33 +196,34 @@ mod tests {
     fn older_version_ignores_added_fields() {
         let inner = later::Inner { a: 1, b: vec!["new".to_owned()] };
         let node = later::Node { inner, name: "n".to_owned(), weight: Some(5) };
-        let answer = (later::Talk::Node(node), later::Talk::Count { of: 2, most: 9 }, 7_u8);
+        let values =
+            (later::TestMessage::Node(node), later::TestMessage::Count { of: 2, most: 9 }, 7_u8);
 
-        let read = from_bytes(&to_bytes(&answer).unwrap());
+        let result = from_bytes(&to_bytes(&values).unwrap());
 
         let node = Node { inner: Inner { a: 1 }, name: "n".to_owned() };
-        assert_eq!(read, Ok((Talk::Node(node), Talk::Count { of: 2 }, 7_u8)));
+        assert_eq!(result, Ok((TestMessage::Node(node), TestMessage::Count { of: 2 }, 7_u8)));
     }
 
     #[test]
     fn later_version_defaults_missing_fields() {
         let node = Node { inner: Inner { a: 1 }, name: "n".to_owned() };
-        let answer = (Talk::Node(node), Talk::Count { of: 2 }, 7_u8);
+        let values = (TestMessage::Node(node), TestMessage::Count { of: 2 }, 7_u8);
 
-        let read = from_bytes(&to_bytes(&answer).unwrap());
+        let result = from_bytes(&to_bytes(&values).unwrap());
 
         let inner = later::Inner { a: 1, b: Vec::new() };
         let node = later::Node { inner, name: "n".to_owned(), weight: None };
-        let count = later::Talk::Count { of: 2, most: 0 };
-        assert_eq!(read, Ok((later::Talk::Node(node), count, 7_u8)));
+        let count = later::TestMessage::Count { of: 2, most: 0 };
+        assert_eq!(result, Ok((later::TestMessage::Node(node), count, 7_u8)));
     }
 
     #[test]
     fn unknown_variant_is_distinguished_from_garbage() {
-        let bytes = to_bytes(&later::Talk::Goodbye(1)).unwrap();
+        let bytes = to_bytes(&later::TestMessage::Goodbye(1)).unwrap();
 
-        assert_eq!(from_bytes::<Talk>(&bytes), Err(FormatError::Variant(3)));
-        assert_eq!(from_bytes::<Talk>(&[1, 200]), Err(FormatError::End));
+        assert_eq!(from_bytes::<TestMessage>(&bytes), Err(FormatError::Variant(3)));
+        assert_eq!(from_bytes::<TestMessage>(&[1, 200]), Err(FormatError::End));
     }
 
     #[test]
@@ -224,7 +232,8 @@ mod tests {
         struct Nested {
             _within: Option<Box<Self>>,
         }
-        // Each level has the length of the rest. No value may nest this deep.
+        // Each level is prefixed with the length of the levels inside. 200 levels exceed the depth
+        // limit.
         let mut bytes = vec![1, 0];
         for _ in 0..200 {
             let length = to_bytes(&(bytes.len() as u64 + 1)).unwrap();

@@ -23,7 +23,7 @@ impl<T> LaterValue<T> {
     }
 }
 
-/// Enum with the last variant `LaterValue`; implemented by the macro `open!`.
+/// Enum whose last variant holds a [`LaterValue`]; implemented by the macro `open!`.
 pub trait OpenEnum: Sized {
     /// Wraps a value of a later version.
     fn from_later(later: LaterValue<Self>) -> Self;
@@ -35,7 +35,7 @@ pub trait OpenEnum: Sized {
     ///
     /// # Errors
     ///
-    /// The type cannot be expressed.
+    /// Fails if the format cannot express the type.
     fn write_plain(&self) -> Result<Vec<u8>, FormatError>;
 
     /// Decodes the part of a value that this version understands.
@@ -74,20 +74,22 @@ pub fn write<T: OpenEnum, S: Serializer>(value: &T, serializer: S) -> Result<S::
 /// Same as the deserialiser.
 pub fn read<'de, T: OpenEnum, D: Deserializer<'de>>(deserializer: D) -> Result<T, D::Error> {
     let bytes = <&[u8]>::deserialize(deserializer)?;
-    let known = match T::read_plain(bytes) {
+    let known_part = match T::read_plain(bytes) {
         Ok(value) => Some(value),
         Err(FormatError::Variant(_)) => None,
         Err(error) => return Err(D::Error::custom(error)),
     };
-    let same = |value: &T| value.write_plain().is_ok_and(|ours| ours == bytes);
-    match known {
-        Some(value) if same(&value) => Ok(value),
-        known => Ok(T::from_later(LaterValue { bytes: bytes.into(), known })),
+    // A value that encodes to other bytes has lost fields of a later version.
+    let is_lossless =
+        |value: &T| value.write_plain().is_ok_and(|reencoded_bytes| reencoded_bytes == bytes);
+    match known_part {
+        Some(value) if is_lossless(&value) => Ok(value),
+        known_part => Ok(T::from_later(LaterValue { bytes: bytes.into(), known: known_part })),
     }
 }
 
-/// Implements [`OpenEnum`] for an enum that derives serde's traits with `#[serde(remote = "Self")]`,
-/// and has the last variant `#[serde(skip)] Later(Arc<Later<Self>>)`.
+/// Implements [`OpenEnum`] for an enum that derives serde's traits with `#[serde(remote =
+/// "Self")]`, and has the last variant `#[serde(skip)] Later(Arc<LaterValue<Self>>)`.
 #[macro_export]
 macro_rules! open {
     ($($type:ident),*) => {$(
@@ -104,8 +106,8 @@ macro_rules! open {
                 struct Plain<'a>(&'a $type);
 
                 impl Serialize for Plain<'_> {
-                    fn serialize<S: serde::Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-                        $type::serialize(self.0, to)
+                    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+                        $type::serialize(self.0, serializer)
                     }
                 }
 
@@ -116,8 +118,8 @@ macro_rules! open {
                 struct Plain($type);
 
                 impl<'de> Deserialize<'de> for Plain {
-                    fn deserialize<D: serde::Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-                        $type::deserialize(from).map(Self)
+                    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+                        $type::deserialize(deserializer).map(Self)
                     }
                 }
 
@@ -126,14 +128,14 @@ macro_rules! open {
         }
 
         impl Serialize for $type {
-            fn serialize<S: serde::Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-                $crate::wire::open::write(self, to)
+            fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+                $crate::wire::open::write(self, serializer)
             }
         }
 
         impl<'de> Deserialize<'de> for $type {
-            fn deserialize<D: serde::Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-                $crate::wire::open::read(from)
+            fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+                $crate::wire::open::read(deserializer)
             }
         }
     )*};
@@ -161,7 +163,7 @@ mod tests {
         Later(Arc<LaterValue<Self>>),
     }
 
-    /// The same, as a later version has it.
+    /// `Value` as a later version defines it.
     #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
     #[serde(remote = "Self")]
     enum Next {
@@ -180,16 +182,16 @@ mod tests {
 
     #[test]
     fn value_of_a_later_version_is_forwarded_intact() {
-        let next =
+        let later_values =
             [Next::Name("a".to_owned()), Next::Size { wide: 1, high: 2 }, Next::Colour(0xff_00_00)];
-        let bytes = to_bytes(&next).unwrap();
+        let bytes = to_bytes(&later_values).unwrap();
 
-        let here: [Value; 3] = from_bytes(&bytes).unwrap();
+        let decoded_values: [Value; 3] = from_bytes(&bytes).unwrap();
 
-        assert_eq!(here[0], Value::Name("a".to_owned()));
-        assert_eq!(here[1].known(), &Value::Size { wide: 1 });
-        assert_eq!(here[2].as_later().map(LaterValue::known), Some(None));
-        assert_eq!(to_bytes(&here).unwrap(), bytes);
+        assert_eq!(decoded_values[0], Value::Name("a".to_owned()));
+        assert_eq!(decoded_values[1].known(), &Value::Size { wide: 1 });
+        assert_eq!(decoded_values[2].as_later().map(LaterValue::known), Some(None));
+        assert_eq!(to_bytes(&decoded_values).unwrap(), bytes);
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Decoder for the format described in `wire/format.rs`.
 //!
-//! Other crates call the methods for each field, and for each byte of an id: without `#[inline]`, the
-//! calls took a twentieth of a voter's time.
+//! Other crates call these methods for each field, and for each byte of an id. Without `#[inline]`,
+//! the calls took 5 % of a voter's CPU time.
 
 use std::fmt::Display;
 
@@ -19,15 +19,16 @@ pub(super) struct WireReader<'de> {
     depth: u8,
 }
 
-/// Parts of a value, with their maximum number.
+/// Reader of the elements of a list, map, tuple or struct.
 struct PartReader<'a, 'de> {
     reader: &'a mut WireReader<'de>,
-    left: usize,
+    /// Maximum number of elements that remain to be read.
+    remaining: usize,
     /// `true` if parts may be missing, because an older version encoded the value.
-    may_end: bool,
+    may_end_early: bool,
 }
 
-type Read<T> = Result<T, FormatError>;
+type ReadResult<T> = Result<T, FormatError>;
 
 impl de::Error for FormatError {
     fn custom<T: Display>(message: T) -> Self {
@@ -44,24 +45,25 @@ impl<'de> WireReader<'de> {
     }
 
     #[inline]
-    fn byte(&mut self) -> Read<u8> {
+    fn byte(&mut self) -> ReadResult<u8> {
         let (first, rest) = self.input.split_first().ok_or(FormatError::End)?;
         self.input = rest;
         Ok(*first)
     }
 
     #[inline]
-    fn take(&mut self, length: usize) -> Read<&'de [u8]> {
-        let (taken, rest) = self.input.split_at_checked(length).ok_or(FormatError::End)?;
+    fn take(&mut self, length: usize) -> ReadResult<&'de [u8]> {
+        let (bytes, rest) = self.input.split_at_checked(length).ok_or(FormatError::End)?;
         self.input = rest;
-        Ok(taken)
+        Ok(bytes)
     }
 
-    fn array<const N: usize>(&mut self) -> Read<[u8; N]> {
+    fn array<const N: usize>(&mut self) -> ReadResult<[u8; N]> {
         self.take(N)?.try_into().map_err(|_| FormatError::End)
     }
 
-    fn number<T: TryFrom<u128>>(&mut self) -> Read<T> {
+    /// Reads a varint: seven bits per byte, the lowest first.
+    fn number<T: TryFrom<u128>>(&mut self) -> ReadResult<T> {
         let mut number = 0_u128;
         for shift in (0..u128::BITS).step_by(7) {
             let byte = self.byte()?;
@@ -73,32 +75,39 @@ impl<'de> WireReader<'de> {
         Err(FormatError::Range)
     }
 
-    fn signed<T: TryFrom<i128>>(&mut self) -> Read<T> {
+    /// Reads a zigzag-encoded signed integer.
+    fn signed<T: TryFrom<i128>>(&mut self) -> ReadResult<T> {
         let number: u128 = self.number()?;
         let number = (number >> 1).cast_signed() ^ -(number & 1).cast_signed();
         T::try_from(number).map_err(|_| FormatError::Range)
     }
 
-    /// Reads the number of parts; each takes at least one byte.
+    /// Reads the number of elements. Each element takes at least one byte, so a count above the
+    /// remaining input is an error.
     #[inline]
-    fn count(&mut self) -> Read<usize> {
+    fn count(&mut self) -> ReadResult<usize> {
         let count = self.number()?;
         if count > self.input.len() { Err(FormatError::End) } else { Ok(count) }
     }
 
     #[inline]
-    fn bytes(&mut self) -> Read<&'de [u8]> {
+    fn bytes(&mut self) -> ReadResult<&'de [u8]> {
         let length = self.number()?;
         self.take(length)
     }
 
     #[inline]
-    fn text(&mut self) -> Read<&'de str> {
+    fn text(&mut self) -> ReadResult<&'de str> {
         str::from_utf8(self.bytes()?).map_err(|_| FormatError::Range)
     }
 
-    /// Decodes a value within these bytes; remaining bytes belong to a later version.
-    fn within<T>(&mut self, body: &'de [u8], read: impl FnOnce(&mut Self) -> Read<T>) -> Read<T> {
+    /// Runs `read` with `body` as the input. Bytes of `body` that remain belong to a later version,
+    /// and are skipped.
+    fn read_nested<T>(
+        &mut self,
+        body: &'de [u8],
+        read: impl FnOnce(&mut Self) -> ReadResult<T>,
+    ) -> ReadResult<T> {
         if self.depth == Self::MAX_DEPTH {
             return Err(FormatError::Range);
         }
@@ -111,10 +120,11 @@ impl<'de> WireReader<'de> {
     }
 }
 
-/// Implements the methods for numbers, from method, reader and visitor.
+/// Implements `deserialize_*` methods, each from its name, the reading method and the visitor
+/// method.
 macro_rules! numbers {
     ($($method:ident $read:ident $visit:ident),* $(,)?) => {$(
-        fn $method<V: Visitor<'de>>(self, visitor: V) -> Read<V::Value> {
+        fn $method<V: Visitor<'de>>(self, visitor: V) -> ReadResult<V::Value> {
             visitor.$visit(self.$read()?)
         }
     )*};
@@ -143,19 +153,19 @@ impl<'de> de::Deserializer<'de> for &mut WireReader<'de> {
         false
     }
 
-    fn deserialize_any<V: Visitor<'de>>(self, _: V) -> Read<V::Value> {
+    fn deserialize_any<V: Visitor<'de>>(self, _: V) -> ReadResult<V::Value> {
         Err(FormatError::Untyped)
     }
 
-    fn deserialize_identifier<V: Visitor<'de>>(self, _: V) -> Read<V::Value> {
+    fn deserialize_identifier<V: Visitor<'de>>(self, _: V) -> ReadResult<V::Value> {
         Err(FormatError::Untyped)
     }
 
-    fn deserialize_ignored_any<V: Visitor<'de>>(self, _: V) -> Read<V::Value> {
+    fn deserialize_ignored_any<V: Visitor<'de>>(self, _: V) -> ReadResult<V::Value> {
         Err(FormatError::Untyped)
     }
 
-    fn deserialize_bool<V: Visitor<'de>>(self, visitor: V) -> Read<V::Value> {
+    fn deserialize_bool<V: Visitor<'de>>(self, visitor: V) -> ReadResult<V::Value> {
         match self.byte()? {
             0 => visitor.visit_bool(false),
             1 => visitor.visit_bool(true),
@@ -163,24 +173,24 @@ impl<'de> de::Deserializer<'de> for &mut WireReader<'de> {
         }
     }
 
-    fn deserialize_i8<V: Visitor<'de>>(self, visitor: V) -> Read<V::Value> {
+    fn deserialize_i8<V: Visitor<'de>>(self, visitor: V) -> ReadResult<V::Value> {
         visitor.visit_i8(self.byte()?.cast_signed())
     }
 
-    fn deserialize_f32<V: Visitor<'de>>(self, visitor: V) -> Read<V::Value> {
+    fn deserialize_f32<V: Visitor<'de>>(self, visitor: V) -> ReadResult<V::Value> {
         visitor.visit_f32(f32::from_le_bytes(self.array()?))
     }
 
-    fn deserialize_f64<V: Visitor<'de>>(self, visitor: V) -> Read<V::Value> {
+    fn deserialize_f64<V: Visitor<'de>>(self, visitor: V) -> ReadResult<V::Value> {
         visitor.visit_f64(f64::from_le_bytes(self.array()?))
     }
 
-    fn deserialize_char<V: Visitor<'de>>(self, visitor: V) -> Read<V::Value> {
+    fn deserialize_char<V: Visitor<'de>>(self, visitor: V) -> ReadResult<V::Value> {
         let code = self.number()?;
         visitor.visit_char(char::from_u32(code).ok_or(FormatError::Range)?)
     }
 
-    fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Read<V::Value> {
+    fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> ReadResult<V::Value> {
         match self.byte()? {
             0 => visitor.visit_none(),
             1 => visitor.visit_some(self),
@@ -188,7 +198,7 @@ impl<'de> de::Deserializer<'de> for &mut WireReader<'de> {
         }
     }
 
-    fn deserialize_unit<V: Visitor<'de>>(self, visitor: V) -> Read<V::Value> {
+    fn deserialize_unit<V: Visitor<'de>>(self, visitor: V) -> ReadResult<V::Value> {
         let _filler = self.byte()?;
         visitor.visit_unit()
     }
@@ -197,7 +207,7 @@ impl<'de> de::Deserializer<'de> for &mut WireReader<'de> {
         self,
         _: &'static str,
         visitor: V,
-    ) -> Read<V::Value> {
+    ) -> ReadResult<V::Value> {
         self.deserialize_unit(visitor)
     }
 
@@ -205,22 +215,26 @@ impl<'de> de::Deserializer<'de> for &mut WireReader<'de> {
         self,
         _: &'static str,
         visitor: V,
-    ) -> Read<V::Value> {
+    ) -> ReadResult<V::Value> {
         visitor.visit_newtype_struct(self)
     }
 
-    fn deserialize_seq<V: Visitor<'de>>(self, visitor: V) -> Read<V::Value> {
-        let left = self.count()?;
-        visitor.visit_seq(PartReader { reader: self, left, may_end: false })
+    fn deserialize_seq<V: Visitor<'de>>(self, visitor: V) -> ReadResult<V::Value> {
+        let remaining = self.count()?;
+        visitor.visit_seq(PartReader { reader: self, remaining, may_end_early: false })
     }
 
-    fn deserialize_map<V: Visitor<'de>>(self, visitor: V) -> Read<V::Value> {
-        let left = self.count()?;
-        visitor.visit_map(PartReader { reader: self, left, may_end: false })
+    fn deserialize_map<V: Visitor<'de>>(self, visitor: V) -> ReadResult<V::Value> {
+        let remaining = self.count()?;
+        visitor.visit_map(PartReader { reader: self, remaining, may_end_early: false })
     }
 
-    fn deserialize_tuple<V: Visitor<'de>>(self, left: usize, visitor: V) -> Read<V::Value> {
-        visitor.visit_seq(PartReader { reader: self, left, may_end: false })
+    fn deserialize_tuple<V: Visitor<'de>>(
+        self,
+        remaining: usize,
+        visitor: V,
+    ) -> ReadResult<V::Value> {
+        visitor.visit_seq(PartReader { reader: self, remaining, may_end_early: false })
     }
 
     fn deserialize_tuple_struct<V: Visitor<'de>>(
@@ -228,7 +242,7 @@ impl<'de> de::Deserializer<'de> for &mut WireReader<'de> {
         _: &'static str,
         length: usize,
         visitor: V,
-    ) -> Read<V::Value> {
+    ) -> ReadResult<V::Value> {
         self.deserialize_tuple(length, visitor)
     }
 
@@ -237,10 +251,12 @@ impl<'de> de::Deserializer<'de> for &mut WireReader<'de> {
         _: &'static str,
         fields: &'static [&'static str],
         visitor: V,
-    ) -> Read<V::Value> {
+    ) -> ReadResult<V::Value> {
         let body = self.bytes()?;
-        let left = fields.len();
-        self.within(body, |reader| visitor.visit_seq(PartReader { reader, left, may_end: true }))
+        let remaining = fields.len();
+        self.read_nested(body, |reader| {
+            visitor.visit_seq(PartReader { reader, remaining, may_end_early: true })
+        })
     }
 
     fn deserialize_enum<V: Visitor<'de>>(
@@ -248,48 +264,51 @@ impl<'de> de::Deserializer<'de> for &mut WireReader<'de> {
         _: &'static str,
         variants: &'static [&'static str],
         visitor: V,
-    ) -> Read<V::Value> {
+    ) -> ReadResult<V::Value> {
         let head: u64 = self.number()?;
         let body = if head & 1 == 1 { self.bytes()? } else { &[] };
         let index = u32::try_from(head >> 1).map_err(|_| FormatError::Range)?;
         if usize::try_from(index).is_ok_and(|index| index >= variants.len()) {
             return Err(FormatError::Variant(index));
         }
-        self.within(body, |reader| visitor.visit_enum(WireVariant { reader, index }))
+        self.read_nested(body, |reader| visitor.visit_enum(WireVariant { reader, index }))
     }
 }
 
 impl<'de> SeqAccess<'de> for PartReader<'_, 'de> {
     type Error = FormatError;
 
-    fn next_element_seed<T: DeserializeSeed<'de>>(&mut self, seed: T) -> Read<Option<T::Value>> {
-        if self.left == 0 || self.may_end && self.reader.input.is_empty() {
+    fn next_element_seed<T: DeserializeSeed<'de>>(
+        &mut self,
+        seed: T,
+    ) -> ReadResult<Option<T::Value>> {
+        if self.remaining == 0 || self.may_end_early && self.reader.input.is_empty() {
             return Ok(None);
         }
-        self.left -= 1;
+        self.remaining -= 1;
         seed.deserialize(&mut *self.reader).map(Some)
     }
 
     #[inline]
     fn size_hint(&self) -> Option<usize> {
-        Some(self.left)
+        Some(self.remaining)
     }
 }
 
 impl<'de> MapAccess<'de> for PartReader<'_, 'de> {
     type Error = FormatError;
 
-    fn next_key_seed<K: DeserializeSeed<'de>>(&mut self, seed: K) -> Read<Option<K::Value>> {
+    fn next_key_seed<K: DeserializeSeed<'de>>(&mut self, seed: K) -> ReadResult<Option<K::Value>> {
         self.next_element_seed(seed)
     }
 
-    fn next_value_seed<V: DeserializeSeed<'de>>(&mut self, seed: V) -> Read<V::Value> {
+    fn next_value_seed<V: DeserializeSeed<'de>>(&mut self, seed: V) -> ReadResult<V::Value> {
         seed.deserialize(&mut *self.reader)
     }
 
     #[inline]
     fn size_hint(&self) -> Option<usize> {
-        Some(self.left)
+        Some(self.remaining)
     }
 }
 
@@ -303,8 +322,8 @@ impl<'de> EnumAccess<'de> for WireVariant<'_, 'de> {
     type Error = FormatError;
     type Variant = Self;
 
-    fn variant_seed<V: DeserializeSeed<'de>>(self, seed: V) -> Read<(V::Value, Self)> {
-        let index: Read<V::Value> = seed.deserialize(self.index.into_deserializer());
+    fn variant_seed<V: DeserializeSeed<'de>>(self, seed: V) -> ReadResult<(V::Value, Self)> {
+        let index: ReadResult<V::Value> = seed.deserialize(self.index.into_deserializer());
         Ok((index?, self))
     }
 }
@@ -312,23 +331,23 @@ impl<'de> EnumAccess<'de> for WireVariant<'_, 'de> {
 impl<'de> VariantAccess<'de> for WireVariant<'_, 'de> {
     type Error = FormatError;
 
-    fn unit_variant(self) -> Read<()> {
+    fn unit_variant(self) -> ReadResult<()> {
         Ok(())
     }
 
-    fn newtype_variant_seed<T: DeserializeSeed<'de>>(self, seed: T) -> Read<T::Value> {
+    fn newtype_variant_seed<T: DeserializeSeed<'de>>(self, seed: T) -> ReadResult<T::Value> {
         seed.deserialize(self.reader)
     }
 
-    fn tuple_variant<V: Visitor<'de>>(self, left: usize, visitor: V) -> Read<V::Value> {
-        visitor.visit_seq(PartReader { reader: self.reader, left, may_end: true })
+    fn tuple_variant<V: Visitor<'de>>(self, remaining: usize, visitor: V) -> ReadResult<V::Value> {
+        visitor.visit_seq(PartReader { reader: self.reader, remaining, may_end_early: true })
     }
 
     fn struct_variant<V: Visitor<'de>>(
         self,
         fields: &'static [&'static str],
         visitor: V,
-    ) -> Read<V::Value> {
+    ) -> ReadResult<V::Value> {
         self.tuple_variant(fields.len(), visitor)
     }
 }

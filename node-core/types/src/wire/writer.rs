@@ -1,7 +1,7 @@
 //! Encoder for the format described in `wire/format.rs`.
 //!
-//! Other crates call the methods for each field, and for each byte of an id: without `#[inline]`, the
-//! calls took a twentieth of a voter's time.
+//! Other crates call these methods for each field, and for each byte of an id. Without `#[inline]`,
+//! the calls took 5 % of a voter's CPU time.
 
 use std::fmt::Display;
 
@@ -15,14 +15,15 @@ pub(super) struct WireWriter {
     pub(super) bytes: Vec<u8>,
 }
 
-/// Value of several parts; the bytes of a value with a length begin at `start`.
+/// Writer of the elements of a list, map, tuple or struct. If the value has a length prefix, its
+/// body begins at `start`.
 #[derive(Debug)]
 pub(super) struct PartWriter<'a> {
     writer: &'a mut WireWriter,
     start: Option<usize>,
 }
 
-type Written = Result<(), FormatError>;
+type WriteResult = Result<(), FormatError>;
 
 impl ser::Error for FormatError {
     fn custom<T: Display>(message: T) -> Self {
@@ -41,7 +42,8 @@ impl WireWriter {
         self.bytes.push(low_bits(number));
     }
 
-    /// Encodes small numbers of either sign in few bytes.
+    /// Writes a signed integer in zigzag encoding, so that small numbers of either sign take few
+    /// bytes.
     fn signed(&mut self, number: i128) {
         self.number((number.wrapping_shl(1) ^ (number >> 127)).cast_unsigned());
     }
@@ -51,17 +53,20 @@ impl WireWriter {
         self.number(u128::try_from(length).unwrap_or(u128::MAX));
     }
 
-    /// Starts a part whose length follows at the end: most lengths take one byte.
+    /// Reserves one byte for the length prefix of a body, which suffices for most lengths. Returns
+    /// the offset of the body.
     #[inline]
-    fn open(&mut self) -> usize {
+    fn begin_body(&mut self) -> usize {
         self.bytes.push(0);
         self.bytes.len()
     }
 
-    fn close(&mut self, start: usize) {
+    /// Writes the length prefix of the body that begins at `start`, and makes room if the prefix
+    /// needs more than the reserved byte.
+    fn end_body(&mut self, start: usize) {
         let length = self.bytes.len() - start;
         match (u8::try_from(length), self.bytes.get_mut(start - 1)) {
-            (Ok(short @ 0..=0x7f), Some(place)) => *place = short,
+            (Ok(short_length @ 0..=0x7f), Some(prefix_byte)) => *prefix_byte = short_length,
             _ => {
                 let mut prefix = Self { bytes: Vec::new() };
                 prefix.length(length);
@@ -77,7 +82,7 @@ impl WireWriter {
 
     #[inline]
     fn parts(&mut self, has_length: bool) -> PartWriter<'_> {
-        let start = has_length.then(|| self.open());
+        let start = has_length.then(|| self.begin_body());
         PartWriter { writer: self, start }
     }
 }
@@ -102,104 +107,104 @@ impl<'a> ser::Serializer for &'a mut WireWriter {
         false
     }
 
-    fn serialize_bool(self, value: bool) -> Written {
+    fn serialize_bool(self, value: bool) -> WriteResult {
         self.serialize_u8(u8::from(value))
     }
 
-    fn serialize_i8(self, value: i8) -> Written {
+    fn serialize_i8(self, value: i8) -> WriteResult {
         self.serialize_u8(value.cast_unsigned())
     }
 
-    fn serialize_i16(self, value: i16) -> Written {
+    fn serialize_i16(self, value: i16) -> WriteResult {
         self.serialize_i128(value.into())
     }
 
-    fn serialize_i32(self, value: i32) -> Written {
+    fn serialize_i32(self, value: i32) -> WriteResult {
         self.serialize_i128(value.into())
     }
 
-    fn serialize_i64(self, value: i64) -> Written {
+    fn serialize_i64(self, value: i64) -> WriteResult {
         self.serialize_i128(value.into())
     }
 
-    fn serialize_i128(self, value: i128) -> Written {
+    fn serialize_i128(self, value: i128) -> WriteResult {
         self.signed(value);
         Ok(())
     }
 
     #[inline]
-    fn serialize_u8(self, value: u8) -> Written {
+    fn serialize_u8(self, value: u8) -> WriteResult {
         self.bytes.push(value);
         Ok(())
     }
 
     #[inline]
-    fn serialize_u16(self, value: u16) -> Written {
+    fn serialize_u16(self, value: u16) -> WriteResult {
         self.serialize_u128(value.into())
     }
 
     #[inline]
-    fn serialize_u32(self, value: u32) -> Written {
+    fn serialize_u32(self, value: u32) -> WriteResult {
         self.serialize_u128(value.into())
     }
 
     #[inline]
-    fn serialize_u64(self, value: u64) -> Written {
+    fn serialize_u64(self, value: u64) -> WriteResult {
         self.serialize_u128(value.into())
     }
 
     #[inline]
-    fn serialize_u128(self, value: u128) -> Written {
+    fn serialize_u128(self, value: u128) -> WriteResult {
         self.number(value);
         Ok(())
     }
 
-    fn serialize_f32(self, value: f32) -> Written {
+    fn serialize_f32(self, value: f32) -> WriteResult {
         self.bytes.extend(value.to_le_bytes());
         Ok(())
     }
 
-    fn serialize_f64(self, value: f64) -> Written {
+    fn serialize_f64(self, value: f64) -> WriteResult {
         self.bytes.extend(value.to_le_bytes());
         Ok(())
     }
 
-    fn serialize_char(self, value: char) -> Written {
+    fn serialize_char(self, value: char) -> WriteResult {
         self.serialize_u32(value.into())
     }
 
     #[inline]
-    fn serialize_str(self, value: &str) -> Written {
+    fn serialize_str(self, value: &str) -> WriteResult {
         self.serialize_bytes(value.as_bytes())
     }
 
     #[inline]
-    fn serialize_bytes(self, value: &[u8]) -> Written {
+    fn serialize_bytes(self, value: &[u8]) -> WriteResult {
         self.length(value.len());
         self.bytes.extend_from_slice(value);
         Ok(())
     }
 
     #[inline]
-    fn serialize_none(self) -> Written {
+    fn serialize_none(self) -> WriteResult {
         self.serialize_u8(0)
     }
 
-    fn serialize_some<T: ?Sized + Serialize>(self, value: &T) -> Written {
+    fn serialize_some<T: ?Sized + Serialize>(self, value: &T) -> WriteResult {
         self.bytes.push(1);
         value.serialize(self)
     }
 
-    fn serialize_unit(self) -> Written {
+    fn serialize_unit(self) -> WriteResult {
         self.serialize_u8(0)
     }
 
-    fn serialize_unit_struct(self, _: &'static str) -> Written {
+    fn serialize_unit_struct(self, _: &'static str) -> WriteResult {
         self.serialize_unit()
     }
 
     #[inline]
-    fn serialize_unit_variant(self, _: &'static str, index: u32, _: &'static str) -> Written {
+    fn serialize_unit_variant(self, _: &'static str, index: u32, _: &'static str) -> WriteResult {
         self.variant(index, false);
         Ok(())
     }
@@ -208,7 +213,7 @@ impl<'a> ser::Serializer for &'a mut WireWriter {
         self,
         _: &'static str,
         value: &T,
-    ) -> Written {
+    ) -> WriteResult {
         value.serialize(self)
     }
 
@@ -218,11 +223,11 @@ impl<'a> ser::Serializer for &'a mut WireWriter {
         index: u32,
         _: &'static str,
         value: &T,
-    ) -> Written {
+    ) -> WriteResult {
         self.variant(index, true);
-        let start = self.open();
+        let start = self.begin_body();
         value.serialize(&mut *self)?;
-        self.close(start);
+        self.end_body(start);
         Ok(())
     }
 
@@ -279,14 +284,14 @@ impl<'a> ser::Serializer for &'a mut WireWriter {
 }
 
 impl PartWriter<'_> {
-    fn add<T: ?Sized + Serialize>(&mut self, value: &T) -> Written {
+    fn add<T: ?Sized + Serialize>(&mut self, value: &T) -> WriteResult {
         value.serialize(&mut *self.writer)
     }
 
     #[inline]
-    fn finish(self) -> Written {
+    fn finish(self) -> WriteResult {
         if let Some(start) = self.start {
-            self.writer.close(start);
+            self.writer.end_body(start);
         }
         Ok(())
     }
@@ -294,17 +299,17 @@ impl PartWriter<'_> {
 
 /// Implements a serde trait for values with unnamed parts.
 macro_rules! parts {
-    ($($of:ident $add:ident),*) => {$(
-        impl ser::$of for PartWriter<'_> {
+    ($($serde_trait:ident $add:ident),*) => {$(
+        impl ser::$serde_trait for PartWriter<'_> {
             type Ok = ();
             type Error = FormatError;
 
-            fn $add<T: ?Sized + Serialize>(&mut self, value: &T) -> Written {
+            fn $add<T: ?Sized + Serialize>(&mut self, value: &T) -> WriteResult {
                 self.add(value)
             }
 
             #[inline]
-            fn end(self) -> Written {
+            fn end(self) -> WriteResult {
                 self.finish()
             }
         }
@@ -320,8 +325,8 @@ parts!(
 
 /// Implements a serde trait for values with named parts.
 macro_rules! fields {
-    ($($of:ident),*) => {$(
-        impl ser::$of for PartWriter<'_> {
+    ($($serde_trait:ident),*) => {$(
+        impl ser::$serde_trait for PartWriter<'_> {
             type Ok = ();
             type Error = FormatError;
 
@@ -329,12 +334,12 @@ macro_rules! fields {
                 &mut self,
                 _: &'static str,
                 value: &T,
-            ) -> Written {
+            ) -> WriteResult {
                 self.add(value)
             }
 
             #[inline]
-            fn end(self) -> Written {
+            fn end(self) -> WriteResult {
                 self.finish()
             }
         }
@@ -347,16 +352,16 @@ impl ser::SerializeMap for PartWriter<'_> {
     type Ok = ();
     type Error = FormatError;
 
-    fn serialize_key<T: ?Sized + Serialize>(&mut self, key: &T) -> Written {
+    fn serialize_key<T: ?Sized + Serialize>(&mut self, key: &T) -> WriteResult {
         self.add(key)
     }
 
-    fn serialize_value<T: ?Sized + Serialize>(&mut self, value: &T) -> Written {
+    fn serialize_value<T: ?Sized + Serialize>(&mut self, value: &T) -> WriteResult {
         self.add(value)
     }
 
     #[inline]
-    fn end(self) -> Written {
+    fn end(self) -> WriteResult {
         self.finish()
     }
 }

@@ -1,10 +1,8 @@
 //! Task balancing: choice of agents, and the effect of a slow agent.
 //!
-//! The choices measure the strategy alone, on one core. The tasks go through the log of a node
-//! inside
-//! the benchmark with ten agents, one of them ten times slower. Auctioned tasks go through five
-//! nodes
-//! with one agent each.
+//! The rate and fairness of choices are measured on the strategy alone, on one core. For task
+//! latency, tasks go through the log of a node inside the benchmark to ten agents, one of which is
+//! ten times slower. Auctioned tasks go through five nodes with one agent each.
 
 mod auction;
 
@@ -34,69 +32,70 @@ use crate::{
     figure::Report,
     machine::float,
     site::{Discovery, Site},
-    wait::{PATIENCE, until},
+    wait::{STEP_TIMEOUT, until},
     worker::{embed, name},
 };
 
 /// Number of candidates, and of choices per run.
 const AGENTS: usize = 1_000;
 const CHOICES: usize = 500_000;
-/// Agents and tasks in the measurement of fairness.
-const SPREAD: (usize, u32) = (50, 1_000);
-/// Number of agents, and the task durations of the fast agents and of the first, in seconds.
+/// Numbers of agents and of tasks in the measurement of fairness.
+const FAIRNESS_SIZE: (usize, u32) = (50, 1_000);
+/// Number of agents in the latency measurement. The first agent is the slow agent.
 const WORKERS: usize = 10;
-const FAST: f64 = 0.01;
-const SLOW: f64 = 0.1;
-/// Tasks per run, and the interval between them: 40 % of the slow agent's capacity, if all agents
-/// had equal shares.
+/// Task durations of the fast agents and of the slow agent.
+const FAST_TASK_SECONDS: f64 = 0.01;
+const SLOW_TASK_SECONDS: f64 = 0.1;
+/// Number of tasks per run.
 const TASKS: usize = 500;
-const PACE: Duration = Duration::from_millis(25);
+/// Time between two tasks. With equal shares, the slow agent is loaded to 40 % of its capacity.
+const SUBMIT_INTERVAL: Duration = Duration::from_millis(25);
 
 pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
     for kind in StrategyKind::ALL {
         let mut rates = Vec::new();
         for run in 0..=RUNS {
-            let rate = decide(*kind);
+            let rate = choice_rate(*kind);
             rates.extend((run > 0).then_some(rate));
         }
-        // Leaked: few names, which live as long as the report.
+        // The report needs `'static` names, so these few are leaked.
         report.median(format!("decide_{kind}").leak(), "1/s", &rates);
-        let spreads: Vec<f64> = (1..).take(RUNS).map(|seed| spread(*kind, seed)).collect();
+        let spreads: Vec<f64> = (1..).take(RUNS).map(|seed| max_load_ratio(*kind, seed)).collect();
         report.median(format!("spread_{kind}").leak(), "ratio", &spreads);
     }
     let site = Site::new()?;
     let node = embed(site.data("steward", Discovery::Keyed)?).await?;
     for number in 0..WORKERS {
-        let takes = if number == 0 { SLOW } else { FAST };
-        start(&node, name("worker", number)?, &site, takes).await?;
+        let task_seconds = if number == 0 { SLOW_TASK_SECONDS } else { FAST_TASK_SECONDS };
+        start_worker(&node, name("worker", number)?, &site, task_seconds).await?;
     }
-    let mut even = Vec::new();
-    let mut better = Vec::new();
+    let mut round_robin_samples = Vec::new();
+    let mut power_of_two_samples = Vec::new();
     let mut ratios = Vec::new();
     for run in 0..=RUNS {
-        let one = slowest(&node, StrategyKind::RoundRobin).await?;
-        let other = slowest(&node, StrategyKind::PowerOfTwo).await?;
+        let round_robin_p99 = p99_task_duration_ms(&node, StrategyKind::RoundRobin).await?;
+        let power_of_two_p99 = p99_task_duration_ms(&node, StrategyKind::PowerOfTwo).await?;
         if run > 0 {
-            even.push(one);
-            better.push(other);
-            ratios.push(other / one.max(1.0));
+            round_robin_samples.push(round_robin_p99);
+            power_of_two_samples.push(power_of_two_p99);
+            ratios.push(power_of_two_p99 / round_robin_p99.max(1.0));
         }
     }
-    report.median("p99_round_robin", "ms", &even);
-    report.median("p99_power_of_two", "ms", &better);
+    report.median("p99_round_robin", "ms", &round_robin_samples);
+    report.median("p99_power_of_two", "ms", &power_of_two_samples);
     report.median("p99_ratio", "ratio", &ratios);
     node.kill().await;
     auction::measure(report).await
 }
 
-/// Choices per second; each task ends after 500 later choices.
-fn decide(kind: StrategyKind) -> f64 {
+/// Returns the choices per second. Each task ends 500 choices after its own.
+fn choice_rate(kind: StrategyKind) -> f64 {
     let mut pool = pool(kind, AGENTS);
-    let mut chance = RandomSource::new(1);
+    let mut random = RandomSource::new(1);
     let mut in_flight = VecDeque::<Name>::with_capacity(501);
-    let begun = Instant::now();
+    let started_at = Instant::now();
     for _ in 0..CHOICES {
-        if let Ok(agent) = pool.choose(&mut chance) {
+        if let Ok(agent) = pool.choose(&mut random) {
             in_flight.push_back(agent);
         }
         if in_flight.len() > 500
@@ -106,78 +105,89 @@ fn decide(kind: StrategyKind) -> f64 {
         }
     }
     black_box(&pool);
-    float(CHOICES) / begun.elapsed().as_secs_f64()
+    float(CHOICES) / started_at.elapsed().as_secs_f64()
 }
 
-/// Tasks of the busiest agent relative to the mean.
-fn spread(kind: StrategyKind, seed: u64) -> f64 {
-    let (agents, tasks) = SPREAD;
+/// Returns the number of tasks of the busiest agent, relative to the mean.
+fn max_load_ratio(kind: StrategyKind, seed: u64) -> f64 {
+    let (agents, tasks) = FAIRNESS_SIZE;
     let mut pool = pool(kind, agents);
-    let mut chance = RandomSource::new(seed);
+    let mut random = RandomSource::new(seed);
     for _ in 0..tasks {
-        drop(pool.choose(&mut chance));
+        // Only the resulting task counts of the pool matter.
+        drop(pool.choose(&mut random));
     }
-    let most = pool.workers().map(|(_, worker)| worker.in_flight).max().unwrap_or(0);
-    f64::from(most) * float(agents) / f64::from(tasks)
+    let max_in_flight = pool.workers().map(|(_, worker)| worker.in_flight).max().unwrap_or(0);
+    f64::from(max_in_flight) * float(agents) / f64::from(tasks)
 }
 
 fn pool(kind: StrategyKind, agents: usize) -> Pool {
     let limits = LoadLimits { in_flight: u32::MAX, ..LoadLimits::default() };
     let mut pool = Pool::new(kind, limits);
-    let speed = Some(10_000);
+    let duration_us = Some(10_000);
     let node = NodeId([1; 32]);
     let bid = Ask::new(1_000).map(|ask| Bid { node, ask });
-    let known = AgentWorker { latency_us: speed, pace_us: speed, bid, ..AgentWorker::default() };
+    let worker_state = AgentWorker {
+        latency_us: duration_us,
+        pace_us: duration_us,
+        bid,
+        ..AgentWorker::default()
+    };
     for number in 0..agents {
         if let Ok(name) = name("agent", number) {
-            pool.set(&name, known);
+            pool.set(&name, worker_state);
         }
     }
     pool
 }
 
 /// Starts a worker agent and waits for its route.
-async fn start(node: &NodeHandle, name: Name, site: &Site, takes: f64) -> Result<(), BenchError> {
-    let spec = worker(name.as_str(), &site.path().join("effects"), takes);
+async fn start_worker(
+    node: &NodeHandle,
+    name: Name,
+    site: &Site,
+    task_seconds: f64,
+) -> Result<(), BenchError> {
+    let spec = worker(name.as_str(), &site.path().join("effects"), task_seconds);
     let spec: AgentSpec =
-        serde_json::from_value(spec).map_err(|error| refused("agent.start", &error))?;
+        serde_json::from_value(spec).map_err(|error| refused_error("agent.start", &error))?;
     let start = Command::StartAgent { spec: Box::new(spec), pin: None, replace: false };
     node.command(node.id(), start).await?;
-    until(format!("{name} runs"), PATIENCE, async || {
+    until(format!("{name} runs"), STEP_TIMEOUT, async || {
         node.lookup(&name).map(drop).ok_or_else(|| "it has no route".to_owned())
     })
     .await
 }
 
 /// 99th percentile of the task duration, from acceptance to end, in milliseconds.
-async fn slowest(node: &NodeHandle, kind: StrategyKind) -> Result<f64, BenchError> {
+async fn p99_task_duration_ms(node: &NodeHandle, kind: StrategyKind) -> Result<f64, BenchError> {
     let task_client = node.task_client();
-    let chosen = task_client.choose(None, Some(kind)).await;
-    chosen.map_err(|error| refused("balancer.set", &error))?;
+    let choose_result = task_client.choose(None, Some(kind)).await;
+    choose_result.map_err(|error| refused_error("balancer.set", &error))?;
     let mut ids = Vec::new();
     for _ in 0..TASKS {
-        let next = Instant::now() + PACE;
-        let accepted = task_client.submit(vec![task()?]).await;
-        ids.extend(accepted.map_err(|error| refused("task.submit", &error))?);
-        sleep(next.saturating_duration_since(Instant::now())).await;
+        let next_submit_at = Instant::now() + SUBMIT_INTERVAL;
+        let submit_result = task_client.submit(vec![task()?]).await;
+        ids.extend(submit_result.map_err(|error| refused_error("task.submit", &error))?);
+        sleep(next_submit_at.saturating_duration_since(Instant::now())).await;
     }
-    let ended = task_client.wait(ids, PATIENCE).await;
-    let ended = ended.map_err(|error| refused("task.wait", &error))?;
-    let done = ended.tasks.iter().filter(|task| task.state == TaskPhase::Done);
-    let mut ages: Vec<u64> = done.map(|task| task.elapsed_ms).collect();
-    ages.sort_unstable();
-    let place = (ages.len() * 99).div_ceil(100).saturating_sub(1);
-    let slow = ages.get(place).copied().unwrap_or(u64::MAX);
-    Ok(Duration::from_millis(slow).as_secs_f64() * 1_000.0)
+    let wait_result = task_client.wait(ids, STEP_TIMEOUT).await;
+    let wait_result = wait_result.map_err(|error| refused_error("task.wait", &error))?;
+    let done_tasks = wait_result.tasks.iter().filter(|task| task.state == TaskPhase::Done);
+    let mut durations_ms: Vec<u64> = done_tasks.map(|task| task.elapsed_ms).collect();
+    durations_ms.sort_unstable();
+    let index = (durations_ms.len() * 99).div_ceil(100).saturating_sub(1);
+    let p99_ms = durations_ms.get(index).copied().unwrap_or(u64::MAX);
+    Ok(Duration::from_millis(p99_ms).as_secs_f64() * 1_000.0)
 }
 
-fn task_of(queue: &str) -> Result<NewTask, BenchError> {
-    let queue = queue.parse().map_err(|error: QueueError| refused("task.submit", &error))?;
+fn task_for_queue(queue: &str) -> Result<NewTask, BenchError> {
+    let queue = queue.parse().map_err(|error: QueueError| refused_error("task.submit", &error))?;
     Ok(NewTask { queue, ..task()? })
 }
 
 fn task() -> Result<NewTask, BenchError> {
-    let queue = "work".parse().map_err(|error: QueueError| refused("task.submit", &error))?;
+    let queue = "work".parse().map_err(|error: QueueError| refused_error("task.submit", &error))?;
     Ok(NewTask {
         queue,
         payload: TaskPayload::Call { method: "work".to_owned(), params: "1".to_owned() },
@@ -193,6 +203,6 @@ fn task() -> Result<NewTask, BenchError> {
     })
 }
 
-fn refused(command: &str, error: &impl ToString) -> BenchError {
+fn refused_error(command: &str, error: &impl ToString) -> BenchError {
     BenchError::Refused { command: command.to_owned(), answer: error.to_string() }
 }

@@ -1,11 +1,11 @@
 //! Auctions per second on three voters, from opening to payment.
 //!
-//! Three nodes vote, as for consensus. An auction has a hundred bidders, agents of the leader,
-//! which
-//! submits their bids as one proposal, as for agents that it asked itself; measurements that end in
-//! `_each` submit every bid separately. Sixty-four auctions run at a time. The pure measurements
-//! use no
-//! disk, no network and one core: the rules and the ledger alone.
+//! Three nodes vote, as in the consensus benchmark. An auction has a hundred bidders, which are
+//! agents of the leader. The leader submits their bids as one proposal, as it does for bids that it
+//! has solicited. Measurements whose name ends in `_each` submit every bid separately.
+//!
+//! Sixty-four auctions run at a time. The `pure` measurements run only the auction rules and the
+//! ledger, on one core, without disk or network.
 
 use std::time::Instant;
 
@@ -20,19 +20,19 @@ use tokio::task::JoinSet;
 
 use super::{
     RUNS,
-    consensus::{leads, refused},
-    registry::together,
+    consensus::{check_leadership, refused_error},
+    registry::await_convergence,
 };
 use crate::{
     error::BenchError,
     figure::Report,
     machine::float,
     site::{Discovery, Site},
-    wait::{PATIENCE, until},
+    wait::{STEP_TIMEOUT, until},
     worker::{Worker, embed},
 };
 
-/// Kinds of auction, with the names of their measurements.
+/// Kinds of auction, each with the names of its replicated and its pure measurement.
 const KINDS: [(&str, &str, &str); 4] = [
     ("english", "auction_100_english", "auction_pure_english"),
     ("dutch", "auction_100_dutch", "auction_pure_dutch"),
@@ -40,18 +40,19 @@ const KINDS: [(&str, &str, &str); 4] = [
     ("vickrey", "auction_100_vickrey", "auction_pure_vickrey"),
 ];
 const BIDDERS: u64 = 100;
-/// Concurrent auctions, and consecutive auctions of each in a run.
+/// Number of concurrent callers, each of which runs one auction at a time.
 const IN_FLIGHT: usize = 64;
-const EACH: usize = 5;
+/// Number of auctions per caller and run.
+const AUCTIONS_PER_CALLER: usize = 5;
 /// Auctions per run of the pure measurement.
-const ALONE: u64 = 2_000;
+const PURE_AUCTIONS: u64 = 2_000;
 /// Balance of each bidder: enough for all concurrent auctions in which it leads.
 const FUNDS: u64 = 1_000_000_000;
 const NONCE: [u8; 32] = [7; 32];
 
 pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
     for (kind, _, name) in KINDS {
-        alone(report, kind, name)?;
+        measure_pure(report, kind, name)?;
     }
     let site = Site::new()?;
     let node = embed(site.data("leads", Discovery::Keyed)?).await?;
@@ -59,48 +60,50 @@ pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
         Worker::start(&site.data("votes", Discovery::Keyed)?).await?,
         Worker::start(&site.data("votes_too", Discovery::Keyed)?).await?,
     ];
-    together(&node, 3).await?;
+    await_convergence(&node, 3).await?;
     let group = node.primitives();
-    until("three vote, and the bench leads", PATIENCE, async || leads(&group)).await?;
+    until("three vote, and the bench leads", STEP_TIMEOUT, async || check_leadership(&group))
+        .await?;
     let market = node.market();
     for bidder in 0..BIDDERS {
         let issue = ledger::LedgerCommand::Issue { to: account(bidder)?, amount: credits(FUNDS)? };
         commit(&market, issue).await?;
     }
     for (kind, name, _) in KINDS {
-        durable(report, &market, kind, name, auction::AuctionCommand::MAX_OFFERS).await?;
+        measure_replicated(report, &market, kind, name, auction::AuctionCommand::MAX_OFFERS)
+            .await?;
     }
-    durable(report, &market, "english", "auction_100_english_each", 1).await?;
+    measure_replicated(report, &market, "english", "auction_100_english_each", 1).await?;
     drop(workers);
     node.kill().await;
     Ok(())
 }
 
-/// Measures auctions of one kind, with `together` bids per proposal.
-async fn durable(
+/// Measures auctions of one kind, with `bids_per_proposal` bids per proposal.
+async fn measure_replicated(
     report: &mut Report,
     market: &Market,
     kind: &'static str,
     name: &'static str,
-    together: usize,
+    bids_per_proposal: usize,
 ) -> Result<(), BenchError> {
     let mut rates = Vec::new();
     for run in 0..=RUNS {
-        let begun = Instant::now();
+        let started_at = Instant::now();
         let mut in_flight = JoinSet::new();
         for _ in 0..IN_FLIGHT {
             let market = market.clone();
             in_flight.spawn(async move {
-                for _ in 0..EACH {
-                    Box::pin(one(&market, kind, together)).await?;
+                for _ in 0..AUCTIONS_PER_CALLER {
+                    Box::pin(run_auction(&market, kind, bids_per_proposal)).await?;
                 }
                 Ok::<(), BenchError>(())
             });
         }
-        while let Some(done) = in_flight.join_next().await {
-            done.map_err(|error| refused(kind, &error))??;
+        while let Some(result) = in_flight.join_next().await {
+            result.map_err(|error| refused_error(kind, &error))??;
         }
-        let rate = float(IN_FLIGHT * EACH) / begun.elapsed().as_secs_f64();
+        let rate = float(IN_FLIGHT * AUCTIONS_PER_CALLER) / started_at.elapsed().as_secs_f64();
         rates.extend((run > 0).then_some(rate));
     }
     report.median(name, "1/s", &rates);
@@ -108,30 +111,35 @@ async fn durable(
 }
 
 /// Runs one auction, from opening to payment.
-async fn one(market: &Market, kind: &str, together: usize) -> Result<(), BenchError> {
+async fn run_auction(
+    market: &Market,
+    kind: &str,
+    bids_per_proposal: usize,
+) -> Result<(), BenchError> {
     let create = auction::AuctionCommand::Create { seller: Party::Owner, terms: terms(kind) };
-    let done = commit(market, create).await?;
-    let EconomicsResponse::Auction(auction::AuctionResponse::Opened { auction }) = done else {
-        return Err(refused("auction.create", &"it is not open"));
+    let response = commit(market, create).await?;
+    let EconomicsResponse::Auction(auction::AuctionResponse::Opened { auction }) = response else {
+        return Err(refused_error("auction.create", &"it is not open"));
     };
-    for offers in bids(kind, auction)?.chunks(together) {
+    for offers in bids(kind, auction)?.chunks(bids_per_proposal) {
         commit(market, auction::AuctionCommand::Offer { auction, offers: offers.to_vec() }).await?;
     }
     let seller = Party::Owner;
     match kind {
-        // The last bidder took the lot.
+        // The last bidder has accepted the price, which ends the auction.
         "dutch" => {}
         "english" => {
             drop(commit(market, auction::AuctionCommand::Close { auction, seller }).await?);
         }
         _ => {
             commit(market, auction::AuctionCommand::Close { auction, seller }).await?;
-            for offers in reveals()?.chunks(together) {
+            for offers in reveals()?.chunks(bids_per_proposal) {
                 commit(market, auction::AuctionCommand::Offer { auction, offers: offers.to_vec() })
                     .await?;
             }
             let phase = AuctionPhase::Revealing;
-            // All bids are open, so the steward of the auction may have proceeded first.
+            // All bids are revealed, so the steward of the auction may have proceeded already. The
+            // proposal then fails, which is harmless.
             drop(market.propose(auction::AuctionCommand::Proceed { auction, phase }, None).await);
         }
     }
@@ -142,21 +150,27 @@ async fn commit(
     market: &Market,
     command: impl Into<EconomicsCommand>,
 ) -> Result<EconomicsResponse, BenchError> {
-    market.propose(command, None).await.map_err(|error| refused("economics", &error))
+    market.propose(command, None).await.map_err(|error| refused_error("economics", &error))
 }
 
-/// Measures the rules and the ledger alone; commitments are computed before.
-fn alone(report: &mut Report, kind: &'static str, name: &'static str) -> Result<(), BenchError> {
+/// Measures the auction rules and the ledger alone. The commitments of sealed bids are computed
+/// before the clock starts.
+fn measure_pure(
+    report: &mut Report,
+    kind: &'static str,
+    name: &'static str,
+) -> Result<(), BenchError> {
     let mut rates = Vec::new();
     for run in 0..=RUNS {
-        let mut table = Table::new()?;
-        let acts: Vec<_> =
-            (1..=ALONE).map(|auction| commands(kind, auction)).collect::<Result<_, _>>()?;
-        let begun = Instant::now();
-        for command in acts.into_iter().flatten() {
-            table.apply(command)?;
+        let mut economics = LocalEconomics::new()?;
+        let auctions: Vec<_> =
+            (1..=PURE_AUCTIONS).map(|auction| commands(kind, auction)).collect::<Result<_, _>>()?;
+        let started_at = Instant::now();
+        for command in auctions.into_iter().flatten() {
+            economics.apply(command)?;
         }
-        let rate = float(usize::try_from(ALONE).unwrap_or(0)) / begun.elapsed().as_secs_f64();
+        let rate =
+            float(usize::try_from(PURE_AUCTIONS).unwrap_or(0)) / started_at.elapsed().as_secs_f64();
         rates.extend((run > 0).then_some(rate));
     }
     report.median(name, "1/s", &rates);
@@ -180,28 +194,29 @@ fn commands(kind: &str, auction: u64) -> Result<Vec<auction::AuctionCommand>, Be
 }
 
 /// Economics state machine without a Raft group.
-struct Table {
-    value: Economics,
-    number: u64,
+struct LocalEconomics {
+    economics: Economics,
+    proposal_number: u64,
 }
 
-impl Table {
+impl LocalEconomics {
     const OWNER: NodeId = NodeId([1; 32]);
 
     fn new() -> Result<Self, BenchError> {
-        let mut table = Self { value: Economics::default(), number: 0 };
+        let mut state = Self { economics: Economics::default(), proposal_number: 0 };
         for bidder in 0..BIDDERS {
             let amount = credits(FUNDS)?;
-            table.apply(ledger::LedgerCommand::Issue { to: account(bidder)?, amount })?;
+            state.apply(ledger::LedgerCommand::Issue { to: account(bidder)?, amount })?;
         }
-        Ok(table)
+        Ok(state)
     }
 
     fn apply(&mut self, command: impl Into<EconomicsCommand>) -> Result<(), BenchError> {
-        self.number += 1;
-        let origin = ProposalOrigin { number: self.number, by: Self::OWNER, at: Wall(0), clock: 0 };
-        let done = self.value.apply(&origin, command.into(), &mut Vec::new());
-        done.map(drop).map_err(|error| refused("economics", &error))
+        self.proposal_number += 1;
+        let origin =
+            ProposalOrigin { number: self.proposal_number, by: Self::OWNER, at: Wall(0), clock: 0 };
+        let result = self.economics.apply(&origin, command.into(), &mut Vec::new());
+        result.map(drop).map_err(|error| refused_error("economics", &error))
     }
 }
 
@@ -253,9 +268,9 @@ fn account(bidder: u64) -> Result<Account, BenchError> {
 }
 
 fn name(bidder: u64) -> Result<Name, BenchError> {
-    Name::new(&format!("bidder-{bidder}")).map_err(|error| refused("a name", &error))
+    Name::new(&format!("bidder-{bidder}")).map_err(|error| refused_error("a name", &error))
 }
 
 fn credits(amount: u64) -> Result<Credits, BenchError> {
-    Credits::new(amount).map_err(|error| refused("an amount", &error))
+    Credits::new(amount).map_err(|error| refused_error("an amount", &error))
 }

@@ -11,7 +11,7 @@ use covey_store::StoreEventQuery;
 use covey_types::event::{AppEvent, EventClass, EventType};
 use tokio::task::JoinSet;
 
-use super::{RUNS, registry::together};
+use super::{RUNS, registry::await_convergence};
 use crate::{
     error::BenchError,
     figure::Report as Figures,
@@ -23,22 +23,22 @@ use crate::{
 /// Concurrent callers with single events.
 const CALLERS: usize = 64;
 /// Events per caller and run.
-const EACH: usize = 100;
+const EVENTS_PER_CALLER: usize = 100;
 /// Concurrent callers with batches, batches per caller and run, and events per batch.
 const BATCH_CALLERS: usize = 8;
-const BATCHES: usize = 50;
-const BATCH: usize = 100;
+const BATCHES_PER_CALLER: usize = 50;
+const EVENTS_PER_BATCH: usize = 100;
 /// Stored events, number of types, and number of searches.
-const MANY: usize = 1_000_000;
+const STORED_EVENTS: usize = 1_000_000;
 const TYPES: usize = 20;
 const SEARCHES: u32 = 200;
 /// Warm-up searches before the measured ones.
-const WARM_UP: u32 = 10;
+const WARM_UP_SEARCHES: u32 = 10;
 /// Events per page.
-const PAGE: u32 = 100;
+const PAGE_SIZE: u32 = 100;
 /// Concurrent callers that fill the store, and batches per caller and round.
-const FILLERS: usize = 4;
-const FILLING: usize = 10;
+const FILL_CALLERS: usize = 4;
+const FILL_BATCHES_PER_CALLER: usize = 10;
 
 pub(super) async fn measure(report: &mut Figures) -> Result<(), BenchError> {
     let site = Site::new()?;
@@ -47,20 +47,24 @@ pub(super) async fn measure(report: &mut Figures) -> Result<(), BenchError> {
         Worker::start(&site.data("copies", Discovery::Keyed)?).await?,
         Worker::start(&site.data("copies_too", Discovery::Keyed)?).await?,
     ];
-    together(&node, 3).await?;
+    await_convergence(&node, 3).await?;
     let mut rates = Vec::new();
     for run in 0..=RUNS {
-        let rate = report_events(&node, work(0, CALLERS, EACH, 1)?).await?;
+        let rate = report_events(&node, build_batches(0, CALLERS, EVENTS_PER_CALLER, 1)?).await?;
         rates.extend((run > 0).then_some(rate));
-        together(&node, 3).await?;
+        await_convergence(&node, 3).await?;
     }
     report.median("append_1", "1/s", &rates);
     rates.clear();
     for run in 0..=RUNS {
-        let rate = report_events(&node, work(0, BATCH_CALLERS, BATCHES, BATCH)?).await?;
+        let rate = report_events(
+            &node,
+            build_batches(0, BATCH_CALLERS, BATCHES_PER_CALLER, EVENTS_PER_BATCH)?,
+        )
+        .await?;
         rates.extend((run > 0).then_some(rate));
-        // The events of this run are replicated before the next.
-        together(&node, 3).await?;
+        // Waits until the events of this run are replicated, so that they do not load the next run.
+        await_convergence(&node, 3).await?;
     }
     report.median("append_batch", "1/s", &rates);
     drop(workers);
@@ -71,14 +75,14 @@ pub(super) async fn measure(report: &mut Figures) -> Result<(), BenchError> {
 /// Reports the batches of each caller in sequence, and returns events per second.
 async fn report_events(
     node: &NodeHandle,
-    work: Vec<Vec<Vec<AppEvent>>>,
+    batches_by_caller: Vec<Vec<Vec<AppEvent>>>,
 ) -> Result<f64, BenchError> {
-    let events: usize = work.iter().flatten().map(Vec::len).sum();
-    let begun = Instant::now();
-    let mut told = JoinSet::new();
-    for batches in work {
+    let events: usize = batches_by_caller.iter().flatten().map(Vec::len).sum();
+    let started_at = Instant::now();
+    let mut callers = JoinSet::new();
+    for batches in batches_by_caller {
         let node = node.clone();
-        told.spawn(async move {
+        callers.spawn(async move {
             for reports in batches {
                 let command = Command::Report { reports, class: EventClass::Local };
                 node.command(node.id(), command).await?;
@@ -86,45 +90,47 @@ async fn report_events(
             Ok::<(), BenchError>(())
         });
     }
-    while let Some(done) = told.join_next().await {
-        done.map_err(|error| refused(&error.to_string()))??;
+    while let Some(result) = callers.join_next().await {
+        result.map_err(|error| refused_error(&error.to_string()))??;
     }
-    Ok(float(events) / begun.elapsed().as_secs_f64())
+    Ok(float(events) / started_at.elapsed().as_secs_f64())
 }
 
-/// Builds the batches of all callers, from event number `first`. Done before the measurement:
-/// building events is work of the application.
-fn work(
+/// Builds `batches` batches of `size` events for each caller, numbered from `first`. This happens
+/// before the clock starts, because building events is work of the application.
+fn build_batches(
     first: usize,
     callers: usize,
     batches: usize,
     size: usize,
 ) -> Result<Vec<Vec<Vec<AppEvent>>>, BenchError> {
     let batch = |number: usize| events(first + number * size, size);
-    let of = |caller| (caller * batches..(caller + 1) * batches).map(batch).collect();
-    (0..callers).map(of).collect()
+    let batches_of = |caller| (caller * batches..(caller + 1) * batches).map(batch).collect();
+    (0..callers).map(batches_of).collect()
 }
 
 /// Measures a search for the newest hundred events of one type in a million.
 async fn search(report: &mut Figures) -> Result<(), BenchError> {
     let site = Site::new()?;
-    let node = embed(site.data("searched", Discovery::Alone)?).await?;
+    let node = embed(site.data("searched", Discovery::Disabled)?).await?;
     let size = AppEvent::MAX_BATCH;
-    for first in (0..MANY).step_by(FILLERS * FILLING * size) {
-        report_events(&node, work(first, FILLERS, FILLING, size)?).await?;
+    for first in (0..STORED_EVENTS).step_by(FILL_CALLERS * FILL_BATCHES_PER_CALLER * size) {
+        report_events(&node, build_batches(first, FILL_CALLERS, FILL_BATCHES_PER_CALLER, size)?)
+            .await?;
     }
     let mut times = Vec::new();
-    for search in 0..WARM_UP + SEARCHES {
+    for search in 0..WARM_UP_SEARCHES + SEARCHES {
         let kind = kind(usize::try_from(search).unwrap_or(0))?;
         let kinds = [kind.as_str().to_owned()].into();
-        let query = StoreEventQuery { kinds, limit: PAGE, ..StoreEventQuery::default() };
-        let begun = Instant::now();
-        let page = node.query_events(&query).await.map_err(|error| refused(&error.to_string()))?;
-        let took = ms(begun.elapsed());
-        if page.events.len() != PAGE as usize {
-            return Err(refused(&format!("{} of {PAGE} are found", page.events.len())));
+        let query = StoreEventQuery { kinds, limit: PAGE_SIZE, ..StoreEventQuery::default() };
+        let started_at = Instant::now();
+        let page =
+            node.query_events(&query).await.map_err(|error| refused_error(&error.to_string()))?;
+        let duration_ms = ms(started_at.elapsed());
+        if page.events.len() != PAGE_SIZE as usize {
+            return Err(refused_error(&format!("{} of {PAGE_SIZE} are found", page.events.len())));
         }
-        times.extend((search >= WARM_UP).then_some(took));
+        times.extend((search >= WARM_UP_SEARCHES).then_some(duration_ms));
     }
     report.quantile("query_type_1m_p99", "ms", &times, 99);
     node.kill().await;
@@ -153,9 +159,9 @@ fn events(first: usize, count: usize) -> Result<Vec<AppEvent>, BenchError> {
 
 fn kind(number: usize) -> Result<EventType, BenchError> {
     let text = format!("shop.order.step-{}", number % TYPES);
-    EventType::new(&text).map_err(|error| refused(&error.to_string()))
+    EventType::new(&text).map_err(|error| refused_error(&error.to_string()))
 }
 
-fn refused(answer: &str) -> BenchError {
+fn refused_error(answer: &str) -> BenchError {
     BenchError::Refused { command: "event.append".to_owned(), answer: answer.to_owned() }
 }

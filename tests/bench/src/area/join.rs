@@ -10,81 +10,93 @@ use crate::{
     error::BenchError,
     figure::Report,
     machine,
-    node::{Node, Place},
+    node::{Node, NodeNetwork},
     site::{Discovery, Site},
-    wait::{PATIENCE, until},
+    wait::{STEP_TIMEOUT, until},
 };
 
 pub(super) async fn measure(report: &mut Report, private: bool) -> Result<(), BenchError> {
     let lan = if private { Lan::new(2) } else { None };
     if let Some(lan) = lan {
-        let mut discovered = Vec::new();
+        let mut discovery_times = Vec::new();
         for run in 0..=RUNS {
-            let took = discover(&lan).await?;
-            discovered.extend((run > 0).then_some(took));
+            let time_ms = discovery_time_ms(&lan).await?;
+            discovery_times.extend((run > 0).then_some(time_ms));
         }
-        report.median("discovered", "ms", &discovered);
+        report.median("discovered", "ms", &discovery_times);
     } else {
         report.absent("discovered", "multicast takes a network in namespaces");
     }
-    let mut member = Vec::new();
+    let mut join_times = Vec::new();
     for run in 0..=RUNS {
-        let took = become_member().await?;
-        member.extend((run > 0).then_some(took));
+        let time_ms = join_time_ms().await?;
+        join_times.extend((run > 0).then_some(time_ms));
     }
-    report.median("member", "ms", &member);
+    report.median("member", "ms", &join_times);
     Ok(())
 }
 
 /// Time from the start of a second node until the first discovers it.
-async fn discover(lan: &std::sync::Arc<Lan>) -> Result<f64, BenchError> {
+async fn discovery_time_ms(lan: &std::sync::Arc<Lan>) -> Result<f64, BenchError> {
     let site = Site::new()?;
     let node = |name, host| {
-        Node::new(&site, name, Discovery::Multicast, Place::Host(std::sync::Arc::clone(lan), host))
+        Node::new(
+            &site,
+            name,
+            Discovery::Multicast,
+            NodeNetwork::Host(std::sync::Arc::clone(lan), host),
+        )
     };
     let mut first = node("first", 1)?;
     let mut second = node("second", 2)?;
     first.start().await?;
-    let begun = second.launch()?;
-    let seen = until("the first sees the second", PATIENCE, async || {
+    let started_at = second.launch()?;
+    let discovery = until("the first sees the second", STEP_TIMEOUT, async || {
         let pairing = pairing(&first).await?;
         rows(&pairing, "nearby").first().map(drop).ok_or_else(|| pairing.to_string())
     });
-    seen.await?;
-    Ok(machine::ms(begun.elapsed()))
+    discovery.await?;
+    Ok(machine::ms(started_at.elapsed()))
 }
 
 /// Time from the acceptance until both nodes report both as alive.
-async fn become_member() -> Result<f64, BenchError> {
+async fn join_time_ms() -> Result<f64, BenchError> {
     let site = Site::new()?;
-    let node = |name| Node::new(&site, name, Discovery::Asking, Place::Here);
+    let node = |name| Node::new(&site, name, Discovery::ManualAdmission, NodeNetwork::Here);
     let mut host = node("host")?;
     let mut joiner = node("joiner")?;
     host.start().await?;
     joiner.start().await?;
-    let nearby = until("the joiner sees the host", PATIENCE, async || {
+    let discovery = until("the joiner sees the host", STEP_TIMEOUT, async || {
         let pairing = pairing(&joiner).await?;
-        let near = rows(&pairing, "nearby").iter().any(|row| is(row, host.id()));
-        if near { Ok(()) } else { Err(pairing.to_string()) }
+        let is_nearby = rows(&pairing, "nearby").iter().any(|row| is_row_of_node(row, host.id()));
+        if is_nearby { Ok(()) } else { Err(pairing.to_string()) }
     });
-    nearby.await?;
+    discovery.await?;
     joiner.ask("pairing.request", &json!({ "node": host.id() })).await?;
-    let shown = until("both show the code", PATIENCE, async || {
-        let asked = pairing(&host).await?;
-        let asks = pairing(&joiner).await?;
-        let requested = rows(&asked, "requests").iter().any(|row| is(row, joiner.id()));
-        let waits = asks.pointer("/own_request/phase/kind").is_some_and(|phase| phase == "waiting");
-        if requested && waits { Ok(()) } else { Err(format!("{asked}; {asks}")) }
+    let code_shown = until("both show the code", STEP_TIMEOUT, async || {
+        let host_pairing = pairing(&host).await?;
+        let joiner_pairing = pairing(&joiner).await?;
+        let is_requested =
+            rows(&host_pairing, "requests").iter().any(|row| is_row_of_node(row, joiner.id()));
+        let is_waiting = joiner_pairing
+            .pointer("/own_request/phase/kind")
+            .is_some_and(|phase| phase == "waiting");
+        if is_requested && is_waiting {
+            Ok(())
+        } else {
+            Err(format!("{host_pairing}; {joiner_pairing}"))
+        }
     });
-    shown.await?;
-    let begun = Instant::now();
+    code_shown.await?;
+    let started_at = Instant::now();
     host.ask("pairing.accept", &json!({ "node": joiner.id() })).await?;
-    let members = until("both are members", PATIENCE, async || {
-        let alive = (host.alive().await?.0, joiner.alive().await?.0);
-        if alive == (2, 2) { Ok(()) } else { Err(format!("{alive:?}")) }
+    let members = until("both are members", STEP_TIMEOUT, async || {
+        let alive_counts = (host.member_counts().await?.0, joiner.member_counts().await?.0);
+        if alive_counts == (2, 2) { Ok(()) } else { Err(format!("{alive_counts:?}")) }
     });
     members.await?;
-    Ok(machine::ms(begun.elapsed()))
+    Ok(machine::ms(started_at.elapsed()))
 }
 
 async fn pairing(node: &Node) -> Result<Value, String> {
@@ -95,6 +107,6 @@ fn rows<'a>(pairing: &'a Value, list: &str) -> &'a [Value] {
     pairing.get(list).and_then(Value::as_array).map(Vec::as_slice).unwrap_or_default()
 }
 
-fn is(row: &Value, id: &str) -> bool {
+fn is_row_of_node(row: &Value, id: &str) -> bool {
     row.get("node").and_then(Value::as_str) == Some(id)
 }

@@ -1,5 +1,5 @@
-//! Calls of a tool: through the gateway of the node that runs the MCP server, and to an equal server over
-//! its own pipes.
+//! Latency of a tool call: through the gateway of the node that runs the MCP server, and directly
+//! over the standard streams of a second instance of that server.
 
 use std::{process::Stdio, time::Instant};
 
@@ -10,21 +10,21 @@ use tokio::{
     time::timeout,
 };
 
-use super::{RUNS, cluster, consensus::refused};
+use super::{RUNS, cluster, consensus::refused_error};
 use crate::{
     error::BenchError,
     event_stream::{EventRequest, EventStreamClient},
     figure::{Report, differences, median},
     node::Node,
     site::Site,
-    wait::PATIENCE,
+    wait::STEP_TIMEOUT,
 };
 
 /// Server of the examples, with the tool `where`.
 const SERVER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../examples/agents/mcp/server.py");
 /// Calls to each server in a run.
 const CALLS: usize = 500;
-/// Part of every successful answer.
+/// Text that every successful response contains.
 const RESULT: &str = "\"result\"";
 
 /// Server whose standard streams belong to the benchmark.
@@ -46,23 +46,23 @@ pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
     let call = format!("{call}\n");
     let mut gateway = EventStreamClient::connect(&request(node, &call).await?).await?;
     let mut pipe = PipedServer::start()?;
-    let mut through_gateway = Vec::new();
-    let mut over_pipe = Vec::new();
+    let mut gateway_medians = Vec::new();
+    let mut pipe_medians = Vec::new();
     for run in 0..=RUNS {
-        let mut ours = Vec::new();
-        let mut theirs = Vec::new();
+        let mut gateway_times = Vec::new();
+        let mut pipe_times = Vec::new();
         for _ in 0..CALLS {
-            ours.push(gateway.ask().await?.as_secs_f64() * 1e6);
-            theirs.push(pipe.call(&call).await?);
+            gateway_times.push(gateway.ask().await?.as_secs_f64() * 1e6);
+            pipe_times.push(pipe.call(&call).await?);
         }
         if run > 0 {
-            through_gateway.push(median(ours));
-            over_pipe.push(median(theirs));
+            gateway_medians.push(median(gateway_times));
+            pipe_medians.push(median(pipe_times));
         }
     }
-    report.median("call", "µs", &through_gateway);
-    report.median("pipe_call", "µs", &over_pipe);
-    report.median("call_overhead", "µs", &differences(&through_gateway, &over_pipe));
+    report.median("call", "µs", &gateway_medians);
+    report.median("pipe_call", "µs", &pipe_medians);
+    report.median("call_overhead", "µs", &differences(&gateway_medians, &pipe_medians));
     Ok(())
 }
 
@@ -74,7 +74,7 @@ async fn request(node: &Node, call: &str) -> Result<EventRequest, BenchError> {
     Ok(EventRequest {
         address: node.address()?,
         path: "/mcp/dice",
-        authorization: key.ok_or_else(|| refused("mcp --key", &access))?,
+        authorization: key.ok_or_else(|| refused_error("mcp --key", &access))?,
         body: call.to_owned(),
         expected: RESULT,
     })
@@ -95,16 +95,21 @@ impl PipedServer {
         Ok(Self { input, output: BufReader::new(output).lines(), _process: process })
     }
 
-    /// Sends a call, and returns the time until the answer in microseconds.
+    /// Sends a call, and returns the time until the response in microseconds.
     async fn call(&mut self, call: &str) -> Result<f64, BenchError> {
-        let sent = Instant::now();
-        let answer = async {
+        let sent_at = Instant::now();
+        let response = async {
             self.input.write_all(call.as_bytes()).await?;
             self.output.next_line().await
         };
-        let answer = timeout(PATIENCE, answer).await.unwrap_or_else(|late| Err(late.into()));
-        let time = sent.elapsed().as_secs_f64() * 1e6;
-        let answer = answer.map_err(BenchError::io("ask an MCP server"))?.unwrap_or_default();
-        if answer.contains(RESULT) { Ok(time) } else { Err(refused("tools/call", &answer)) }
+        let response =
+            timeout(STEP_TIMEOUT, response).await.unwrap_or_else(|elapsed| Err(elapsed.into()));
+        let time = sent_at.elapsed().as_secs_f64() * 1e6;
+        let response = response.map_err(BenchError::io("ask an MCP server"))?.unwrap_or_default();
+        if response.contains(RESULT) {
+            Ok(time)
+        } else {
+            Err(refused_error("tools/call", &response))
+        }
     }
 }

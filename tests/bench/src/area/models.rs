@@ -1,7 +1,8 @@
-//! Streamed chats with a model server: at its own port, and at the address of a node for all models.
+//! Streamed chats with a model server: directly at its port, and through a node's address for all
+//! models.
 //!
-//! The server is a part of this process, and answers at once. `LiteLLM` passes the same requests on to the
-//! server, in turns with the node.
+//! The server runs in this process, and responds at once. `LiteLLM` proxies the same requests to
+//! the server; its runs alternate with those of the node.
 
 mod litellm;
 
@@ -14,9 +15,9 @@ use std::{
 use serde_json::json;
 use tokio::task::JoinSet;
 
-use super::{NO_PEERS, RUNS, cluster, consensus::refused};
+use super::{NO_PEERS, RUNS, cluster, consensus::refused_error};
 use crate::{
-    backend::{self, CHAT_END, CHATS, MODEL},
+    backend::{self, CHAT_END, CHAT_PATH, MODEL},
     error::BenchError,
     event_stream::{EventRequest, EventStreamClient},
     figure::{Report, differences, median, ratios},
@@ -33,11 +34,11 @@ const KEY: &str = "sk-key-of-the-bench";
 /// Time limit for the first answer of a server: each worker of `LiteLLM` loads hundreds of modules.
 const START_TIMEOUT: Duration = Duration::from_secs(120);
 /// Sequential chats in a run.
-const CHATS_IN_TURN: usize = 100;
+const SEQUENTIAL_CHATS: usize = 100;
 /// Concurrent streams.
 const STREAMS: usize = 64;
-/// Time in which streams begin: also a slow server completes several rounds.
-const RUN: Duration = Duration::from_secs(2);
+/// Time during which new chats are started; long enough for several rounds even on a slow server.
+const RUN_DURATION: Duration = Duration::from_secs(2);
 /// Names of the time to the first event and of the rate: for the model server, the node and `LiteLLM`.
 const NAMES: [[&str; 2]; 3] = [
     ["server_first_byte", "server_64"],
@@ -57,9 +58,9 @@ struct ChatServer {
 
 pub(super) async fn measure(report: &mut Report, peers: Option<&Path>) -> Result<(), BenchError> {
     let site = Site::new()?;
-    // Ends with this function.
-    let mut serving = JoinSet::new();
-    serving.spawn(backend::serve(SERVER_PORT));
+    // Dropping the `JoinSet` at the end of this function stops the server.
+    let mut server_task = JoinSet::new();
+    server_task.spawn(backend::serve(SERVER_PORT));
     let nodes = cluster(&site, &["one", "two", "three"]).await?;
     let Some(node) = nodes.first() else { return Ok(()) };
     let spec = json!({
@@ -69,14 +70,16 @@ pub(super) async fn measure(report: &mut Report, peers: Option<&Path>) -> Result
         "placement": { "strategy": "pinned" },
     });
     node.ask("agent.start", &json!({ "spec": spec, "pin": null })).await?;
-    let mut servers =
-        vec![ChatServer::find(at(SERVER_PORT)).await?, ChatServer::find(node.address()?).await?];
+    let mut servers = vec![
+        ChatServer::await_model(loopback_address(SERVER_PORT)).await?,
+        ChatServer::await_model(node.address()?).await?,
+    ];
     let litellm = match peers {
         Some(folder) => litellm::start(&site, folder, LITELLM_PORT, SERVER_PORT)?,
         None => None,
     };
     if litellm.is_some() {
-        match ChatServer::find(at(LITELLM_PORT)).await {
+        match ChatServer::await_model(loopback_address(LITELLM_PORT)).await {
             Ok(server) => servers.push(server),
             Err(error) => report.absent("rate", &error.to_string()),
         }
@@ -84,9 +87,9 @@ pub(super) async fn measure(report: &mut Report, peers: Option<&Path>) -> Result
         report.absent("rate", NO_PEERS);
     }
 
-    let measured = measure_in_turns(&mut servers).await;
+    let result = measure_in_turns(&mut servers).await;
     report_figures(report, &servers);
-    measured
+    result
 }
 
 async fn measure_in_turns(servers: &mut [ChatServer]) -> Result<(), BenchError> {
@@ -105,7 +108,7 @@ fn report_figures(report: &mut Report, servers: &[ChatServer]) {
         report.median(rate, "1/s", &server.rates);
     }
     let [server, node, peers @ ..] = servers else { return };
-    let overhead = |other: &ChatServer| differences(&other.first_events, &server.first_events);
+    let overhead = |proxy: &ChatServer| differences(&proxy.first_events, &server.first_events);
     report.median("first_byte_overhead", "ms", &overhead(node));
     if let [litellm] = peers {
         report.median("litellm_overhead", "ms", &overhead(litellm));
@@ -115,12 +118,12 @@ fn report_figures(report: &mut Report, servers: &[ChatServer]) {
 
 impl ChatServer {
     /// Waits until a server has the model.
-    async fn find(address: SocketAddr) -> Result<Self, BenchError> {
+    async fn await_model(address: SocketAddr) -> Result<Self, BenchError> {
         let messages = json!([{ "role": "user", "content": "Count." }]);
         let body = json!({ "model": MODEL, "stream": true, "messages": messages });
         let chat = EventRequest {
             address,
-            path: CHATS,
+            path: CHAT_PATH,
             authorization: format!("Bearer {KEY}"),
             body: body.to_string(),
             expected: CHAT_END,
@@ -149,7 +152,7 @@ impl ChatServer {
     async fn first_event(&self) -> Result<f64, BenchError> {
         let mut client = EventStreamClient::connect(&self.chat).await?;
         let mut times = Vec::new();
-        for _ in 0..CHATS_IN_TURN {
+        for _ in 0..SEQUENTIAL_CHATS {
             times.push(ms(client.ask().await?));
         }
         Ok(median(times))
@@ -161,12 +164,12 @@ impl ChatServer {
         for _ in 0..STREAMS {
             clients.push(EventStreamClient::connect(&self.chat).await?);
         }
-        let begun = Instant::now();
+        let started_at = Instant::now();
         let mut streams = JoinSet::new();
         for mut client in clients {
             streams.spawn(async move {
                 let mut chats = 0_usize;
-                while begun.elapsed() < RUN {
+                while started_at.elapsed() < RUN_DURATION {
                     client.ask().await?;
                     chats += 1;
                 }
@@ -175,12 +178,12 @@ impl ChatServer {
         }
         let mut chats = 0;
         while let Some(stream) = streams.join_next().await {
-            chats += stream.map_err(|error| refused("a client", &error))??;
+            chats += stream.map_err(|error| refused_error("a client", &error))??;
         }
-        Ok(float(chats) / begun.elapsed().as_secs_f64())
+        Ok(float(chats) / started_at.elapsed().as_secs_f64())
     }
 }
 
-fn at(port: u16) -> SocketAddr {
+fn loopback_address(port: u16) -> SocketAddr {
     SocketAddr::from((Ipv4Addr::LOCALHOST, port))
 }

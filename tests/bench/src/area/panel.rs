@@ -1,31 +1,32 @@
 //! Panel: load on the page, and latency from event to screen.
 //!
 //! Measured in Chromium. For the load, a simulated node publishes 50 nodes and 1,000 agents that
-//! all
-//! change each second, for a minute on the map and a minute on the table of agents: `tick_p95` is
-//! the
-//! script time of the main thread per second of the table, `long_tasks` are its tasks over 50 ms on
-//! either page, both in thread time; `map_fps` are frames in wall time.
+//! all change each second, for a minute on the map and a minute on the table of agents.
 //!
-//! `event_to_screen_p95` is measured on one of three real nodes: from the event's stamp (start and
-//! crash of a local program, loss of another node) to the end of the first frame on screen that was
-//! committed after the document showed the event, according to the browser's trace.
+//! - `tick_p95`: script time of the main thread per second on the table, in thread time.
+//! - `long_tasks`: tasks of the main thread over 50 ms of thread time, on either page.
+//! - `map_fps`: frames per second of wall time on the map.
+//!
+//! `event_to_screen_p95` is measured on one of three real nodes. The time starts at the stamp of an
+//! event: the start or crash of a local program, or the loss of another node. It ends with the
+//! first frame on screen that was committed after the document showed the event, according to the
+//! browser's trace.
 
 use crate::{
     error::BenchError,
     figure::Report,
-    script::{Wanted, measure as run},
+    script::{FigureSpec, measure as run},
 };
 
-const LOAD: [Wanted; 3] = [
-    Wanted("tick_p95", "ms", 95),
-    Wanted("long_tasks", "count", 100),
-    Wanted("map_fps", "1/s", 50),
+const LOAD: [FigureSpec; 3] = [
+    FigureSpec("tick_p95", "ms", 95),
+    FigureSpec("long_tasks", "count", 100),
+    FigureSpec("map_fps", "1/s", 50),
 ];
-const SCREEN: [Wanted; 1] = [Wanted("event_to_screen_p95", "ms", 95)];
+const SCREEN: [FigureSpec; 1] = [FigureSpec("event_to_screen_p95", "ms", 95)];
 
 pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
-    let load = run(report, &[], "load", &LOAD).await;
+    let load_result = run(report, &[], "load", &LOAD).await;
     run(report, &[], "screen", &SCREEN).await?;
-    load
+    load_result
 }

@@ -18,29 +18,29 @@ use crate::{
     figure::Report,
     machine::{float, loopback_bytes, ms, resident_mib, shared_now},
     site::{Discovery, Site},
-    wait::{PATIENCE, until},
-    worker::{Worker, claim, embed, give_up, names},
+    wait::{STEP_TIMEOUT, until},
+    worker::{Worker, claim, deregister, embed, names},
 };
 
-/// Single names that are timed.
-const TRIES: u32 = 200;
+/// Number of names whose latency is measured one by one.
+const SINGLE_NAMES: u32 = 200;
 /// Warm-up tries before the measured ones.
 const WARM_UP: u32 = 10;
 /// Names per burst.
-const BURST: usize = 10_000;
+const BURST_NAMES: usize = 10_000;
 /// Names of a full node.
-const MANY: usize = 100_000;
-/// Names registered while a member is frozen, and the time before that: long enough for the member
-/// to be down.
-const MISSED: usize = 1_000;
-const AWAY: Duration = Duration::from_secs(15);
+const FULL_NODE_NAMES: usize = 100_000;
+/// Number of names that are registered while a member is frozen.
+const MISSED_NAMES: usize = 1_000;
+/// Time for which the member is frozen before these registrations; long enough to count as down.
+const FREEZE_TIME: Duration = Duration::from_secs(15);
 /// Number and length of the idle periods.
-const REST: (u32, Duration) = (6, Duration::from_secs(10));
+const IDLE_PERIODS: (u32, Duration) = (6, Duration::from_secs(10));
 /// Time for a worker to start polling, and for a burst to settle.
 const SETTLE: Duration = Duration::from_millis(20);
 const SETTLE_BURST: Duration = Duration::from_secs(5);
 /// Length of a look-up run.
-const LOOKING: Duration = Duration::from_secs(1);
+const LOOKUP_RUN_DURATION: Duration = Duration::from_secs(1);
 
 pub(super) async fn measure(report: &mut Report, private: bool) -> Result<(), BenchError> {
     let site = Site::new()?;
@@ -49,21 +49,21 @@ pub(super) async fn measure(report: &mut Report, private: bool) -> Result<(), Be
         Worker::start(&site.data("looks", Discovery::Keyed)?).await?,
         Worker::start(&site.data("looks_too", Discovery::Keyed)?).await?,
     ];
-    together(&node, 3).await?;
+    await_convergence(&node, 3).await?;
     let [first, _] = &mut workers;
-    visible(report, &node, first).await?;
-    lookups(report, &node, first).await?;
-    bursts(report, private, &node, &mut workers).await?;
+    measure_visibility(report, &node, first).await?;
+    measure_lookups(report, &node, first).await?;
+    measure_bursts(report, private, &node, &mut workers).await?;
     drop(workers);
     node.kill().await;
-    full(report).await?;
-    newcomer(report, private).await?;
-    searches(report).await
+    measure_full_node(report).await?;
+    measure_joining_node(report, private).await?;
+    measure_searches(report).await
 }
 
 /// Waits until all members are alive and converged.
-pub(super) async fn together(node: &NodeHandle, size: u32) -> Result<(), BenchError> {
-    until("all are members and agree", PATIENCE, async || {
+pub(super) async fn await_convergence(node: &NodeHandle, size: u32) -> Result<(), BenchError> {
+    until("all are members and agree", STEP_TIMEOUT, async || {
         let views = node.view_now().await.map_err(|error| error.to_string())?;
         let status = &views.status;
         if (status.nodes_alive, status.converged) == (size, size) {
@@ -76,28 +76,28 @@ pub(super) async fn together(node: &NodeHandle, size: u32) -> Result<(), BenchEr
 }
 
 /// Latency of a single name, from its acceptance here until a worker resolves it.
-async fn visible(
+async fn measure_visibility(
     report: &mut Report,
     node: &NodeHandle,
     worker: &mut Worker,
 ) -> Result<(), BenchError> {
     let mut samples = Vec::new();
-    for run in 0..WARM_UP + TRIES {
+    for run in 0..WARM_UP + SINGLE_NAMES {
         let prefix = format!("one-{run}");
-        worker.order("find", &prefix, 1).await?;
-        // Spread over the phases of periodic tasks.
+        worker.send_command("find", &prefix, 1).await?;
+        // A varying delay spreads the registrations over the phases of the node's periodic tasks.
         tokio::time::sleep(SETTLE + Duration::from_micros(u64::from(run * 7_919 % 30_000))).await;
         claim(node, &names(&prefix, 1)?).await?;
-        let accepted = shared_now();
-        let found = worker.answer().await?;
-        samples.extend((run >= WARM_UP).then(|| ms(found.saturating_sub(accepted))));
+        let accepted_at = shared_now();
+        let resolved_at = worker.await_completion().await?;
+        samples.extend((run >= WARM_UP).then(|| ms(resolved_at.saturating_sub(accepted_at))));
     }
     report.median("visible_p50", "ms", &samples);
     report.quantile("visible_p99", "ms", &samples, 99);
     Ok(())
 }
 
-async fn lookups(
+async fn measure_lookups(
     report: &mut Report,
     node: &NodeHandle,
     worker: &mut Worker,
@@ -105,10 +105,10 @@ async fn lookups(
     let local = names("local", 1_000)?;
     let remote = names("remote", 1_000)?;
     claim(node, &local).await?;
-    worker.order("claim", "remote", remote.len()).await?;
-    worker.answer().await?;
+    worker.send_command("claim", "remote", remote.len()).await?;
+    worker.await_completion().await?;
     for (figure, names) in [("lookup_local", local), ("lookup_remote", remote)] {
-        until("the names are here", PATIENCE, async || {
+        until("the names are here", STEP_TIMEOUT, async || {
             let missing = names.iter().find(|name| node.lookup(name).is_none());
             missing.map_or(Ok(()), |name| Err(format!("{name} is not")))
         })
@@ -123,53 +123,53 @@ async fn lookups(
 }
 
 fn lookup_rate(node: &NodeHandle, names: &[Name]) -> f64 {
-    let begun = Instant::now();
-    let mut looked = 0_usize;
-    while begun.elapsed() < LOOKING {
+    let started_at = Instant::now();
+    let mut lookup_count = 0_usize;
+    while started_at.elapsed() < LOOKUP_RUN_DURATION {
         for name in names {
             std::hint::black_box(node.lookup(std::hint::black_box(name)));
         }
-        looked += names.len();
+        lookup_count += names.len();
     }
-    float(looked) / begun.elapsed().as_secs_f64()
+    float(lookup_count) / started_at.elapsed().as_secs_f64()
 }
 
 /// Ten thousand names at once: latency until the workers resolve all, and bytes on the wire.
-async fn bursts(
+async fn measure_bursts(
     report: &mut Report,
     private: bool,
     node: &NodeHandle,
     workers: &mut [Worker; 2],
 ) -> Result<(), BenchError> {
-    let mut visible = Vec::new();
+    let mut latencies = Vec::new();
     let mut bytes = Vec::new();
     for run in 0..=RUNS {
         let prefix = format!("burst-{run}");
-        let names = names(&prefix, BURST)?;
+        let names = names(&prefix, BURST_NAMES)?;
         for worker in &mut *workers {
-            worker.order("find", &prefix, BURST).await?;
+            worker.send_command("find", &prefix, BURST_NAMES).await?;
         }
         tokio::time::sleep(SETTLE).await;
-        let before = loopback_bytes()?;
+        let bytes_before = loopback_bytes()?;
         claim(node, &names).await?;
-        let accepted = shared_now();
-        let mut found = accepted;
+        let accepted_at = shared_now();
+        let mut resolved_at = accepted_at;
         for worker in &mut *workers {
-            found = found.max(worker.answer().await?);
+            resolved_at = resolved_at.max(worker.await_completion().await?);
         }
-        let sent = loopback_bytes()?.saturating_sub(before);
+        let sent_bytes = loopback_bytes()?.saturating_sub(bytes_before);
         if run == 0 {
             tokio::time::sleep(SETTLE_BURST).await;
-            rest(report, private).await?;
+            measure_idle_traffic(report, private).await?;
         } else {
-            visible.push(ms(found.saturating_sub(accepted)));
-            bytes.push(float(sent) / float(BURST));
+            latencies.push(ms(resolved_at.saturating_sub(accepted_at)));
+            bytes.push(float(sent_bytes) / float(BURST_NAMES));
         }
-        give_up(node, &names).await?;
-        together(node, 3).await?;
+        deregister(node, &names).await?;
+        await_convergence(node, 3).await?;
         tokio::time::sleep(SETTLE_BURST).await;
     }
-    report.median("bulk_10k_visible", "ms", &visible);
+    report.median("bulk_10k_visible", "ms", &latencies);
     if private {
         report.median("wire_bytes_per_name", "bytes", &bytes);
     } else {
@@ -178,42 +178,42 @@ async fn bursts(
     Ok(())
 }
 
-/// Traffic of three idle nodes that hold the bursts.
-async fn rest(report: &mut Report, private: bool) -> Result<(), BenchError> {
+/// Measures the traffic of three idle nodes that hold the names of one burst.
+async fn measure_idle_traffic(report: &mut Report, private: bool) -> Result<(), BenchError> {
     if !private {
         report.absent("idle_10k_bytes", "others use this loopback");
         return Ok(());
     }
-    let (parts, part) = REST;
+    let (period_count, period) = IDLE_PERIODS;
     let mut rates = Vec::new();
-    for _ in 0..parts {
-        let begun = Instant::now();
-        let before = loopback_bytes()?;
-        tokio::time::sleep(part).await;
-        let sent = loopback_bytes()?.saturating_sub(before);
-        rates.push(float(sent) / begun.elapsed().as_secs_f64());
+    for _ in 0..period_count {
+        let started_at = Instant::now();
+        let bytes_before = loopback_bytes()?;
+        tokio::time::sleep(period).await;
+        let sent_bytes = loopback_bytes()?.saturating_sub(bytes_before);
+        rates.push(float(sent_bytes) / started_at.elapsed().as_secs_f64());
     }
     report.median("idle_10k_bytes", "B/s", &rates);
     Ok(())
 }
 
 /// A hundred thousand names on a single node: registration rate and memory.
-async fn full(report: &mut Report) -> Result<(), BenchError> {
+async fn measure_full_node(report: &mut Report) -> Result<(), BenchError> {
     let mut rates = Vec::new();
     let mut memory = Vec::new();
     for run in 0..=RUNS {
         let site = Site::new()?;
-        let mut worker = Worker::start(&site.data("full", Discovery::Alone)?).await?;
+        let mut worker = Worker::start(&site.data("full", Discovery::Disabled)?).await?;
         tokio::time::sleep(SETTLE_BURST).await;
-        let empty = resident_mib(worker.pid()?)?;
-        let begun = shared_now();
-        worker.order("claim", "name", MANY).await?;
-        let took = worker.answer().await?.saturating_sub(begun);
+        let empty_mib = resident_mib(worker.pid()?)?;
+        let started_at = shared_now();
+        worker.send_command("claim", "name", FULL_NODE_NAMES).await?;
+        let duration = worker.await_completion().await?.saturating_sub(started_at);
         tokio::time::sleep(SETTLE_BURST).await;
-        let held = resident_mib(worker.pid()?)? - empty;
+        let growth_mib = resident_mib(worker.pid()?)? - empty_mib;
         if run > 0 {
-            rates.push(float(MANY) / took.as_secs_f64());
-            memory.push(held);
+            rates.push(float(FULL_NODE_NAMES) / duration.as_secs_f64());
+            memory.push(growth_mib);
         }
     }
     report.median("register_100k", "1/s", &rates);
@@ -222,10 +222,10 @@ async fn full(report: &mut Report) -> Result<(), BenchError> {
 }
 
 /// Searches by one of a thousand values over a hundred thousand names, in pages of twenty.
-async fn searches(report: &mut Report) -> Result<(), BenchError> {
+async fn measure_searches(report: &mut Report) -> Result<(), BenchError> {
     let site = Site::new()?;
-    let node = embed(site.data("search", Discovery::Alone)?).await?;
-    for batch in names("name", MANY)?.chunks(1_000) {
+    let node = embed(site.data("search", Discovery::Disabled)?).await?;
+    for batch in names("name", FULL_NODE_NAMES)?.chunks(1_000) {
         let registration = |(number, name): (usize, &Name)| {
             let metadata = [("rack".to_owned(), number.to_string().into())];
             (name.clone(), metadata.into_iter().collect())
@@ -235,73 +235,76 @@ async fn searches(report: &mut Report) -> Result<(), BenchError> {
     }
     let mut rates = Vec::new();
     for run in 0..=RUNS {
-        let begun = Instant::now();
-        let mut found = 0_usize;
-        while begun.elapsed() < LOOKING {
-            let value = (found % 1_000).to_string();
+        let started_at = Instant::now();
+        let mut search_count = 0_usize;
+        while started_at.elapsed() < LOOKUP_RUN_DURATION {
+            let value = (search_count % 1_000).to_string();
             let term = NameTerm::Equals { field: "rack".to_owned(), value };
             let query = NameQuery::all(vec![term]);
             let page = node.read(move |node| node.registry().index().search(&query)).await?;
-            let full = page.is_ok_and(|page| page.names.len() == 20);
-            if !full {
+            let is_full_page = page.is_ok_and(|page| page.names.len() == 20);
+            if !is_full_page {
                 let answer = "no page of twenty".to_owned();
                 return Err(BenchError::Refused { command: "name.search".to_owned(), answer });
             }
-            found += 1;
+            search_count += 1;
         }
-        rates.extend((run > 0).then(|| float(found) / begun.elapsed().as_secs_f64()));
+        rates.extend((run > 0).then(|| float(search_count) / started_at.elapsed().as_secs_f64()));
     }
     report.median("search_100k", "1/s", &rates);
     node.kill().await;
     Ok(())
 }
 
-/// A node that joins a cluster of a hundred thousand names: time from its start until it resolves
-/// all, and bytes on the wire; then the bytes for a thousand names that it missed while frozen.
-async fn newcomer(report: &mut Report, private: bool) -> Result<(), BenchError> {
+/// Measures a node that joins a cluster with a hundred thousand names.
+///
+/// The figures are the time from its start until it resolves all names, the bytes on the wire for
+/// that, and the bytes for a thousand further names that it missed while frozen.
+async fn measure_joining_node(report: &mut Report, private: bool) -> Result<(), BenchError> {
     let mut times = Vec::new();
-    let mut whole = Vec::new();
-    let mut missed = Vec::new();
+    let mut join_traffic = Vec::new();
+    let mut catch_up_traffic = Vec::new();
     for run in 0..=RUNS {
         let site = Site::new()?;
         let mut holder = Worker::start(&site.data("holds", Discovery::Keyed)?).await?;
-        holder.order("claim", "name", MANY).await?;
-        holder.answer().await?;
-        // Pairing is measured separately: this node was a member before, without any names.
+        holder.send_command("claim", "name", FULL_NODE_NAMES).await?;
+        holder.await_completion().await?;
+        // Pairing is measured separately, so the node joins once beforehand and is then restarted.
+        // Names are held only in memory, so it starts again without any.
         let data = site.data("joins", Discovery::Keyed)?;
         let mut member = Worker::start(&data).await?;
-        member.order("find", "name", 1).await?;
-        member.answer().await?;
+        member.send_command("find", "name", 1).await?;
+        member.await_completion().await?;
         drop(member);
         tokio::time::sleep(SETTLE_BURST).await;
-        let begun = shared_now();
-        let before = loopback_bytes()?;
+        let started_at = shared_now();
+        let bytes_before = loopback_bytes()?;
         let mut member = Worker::start(&data).await?;
-        member.order("find", "name", MANY).await?;
-        let took = member.answer().await?.saturating_sub(begun);
+        member.send_command("find", "name", FULL_NODE_NAMES).await?;
+        let duration = member.await_completion().await?.saturating_sub(started_at);
         tokio::time::sleep(SETTLE_BURST).await;
-        let joined = loopback_bytes()?.saturating_sub(before);
+        let join_bytes = loopback_bytes()?.saturating_sub(bytes_before);
 
         member.freeze()?;
-        tokio::time::sleep(AWAY).await;
-        holder.order("claim", "later", MISSED).await?;
-        holder.answer().await?;
-        let before = loopback_bytes()?;
+        tokio::time::sleep(FREEZE_TIME).await;
+        holder.send_command("claim", "later", MISSED_NAMES).await?;
+        holder.await_completion().await?;
+        let bytes_before = loopback_bytes()?;
         member.thaw()?;
-        member.order("find", "later", MISSED).await?;
-        member.answer().await?;
+        member.send_command("find", "later", MISSED_NAMES).await?;
+        member.await_completion().await?;
         tokio::time::sleep(SETTLE_BURST).await;
-        let caught_up = loopback_bytes()?.saturating_sub(before);
+        let catch_up_bytes = loopback_bytes()?.saturating_sub(bytes_before);
         if run > 0 {
-            times.push(ms(took));
-            whole.push(float(joined));
-            missed.push(float(caught_up));
+            times.push(ms(duration));
+            join_traffic.push(float(join_bytes));
+            catch_up_traffic.push(float(catch_up_bytes));
         }
     }
     report.median("join_100k", "ms", &times);
     if private {
-        report.median("join_100k_bytes", "bytes", &whole);
-        report.median("away_1k_bytes", "bytes", &missed);
+        report.median("join_100k_bytes", "bytes", &join_traffic);
+        report.median("away_1k_bytes", "bytes", &catch_up_traffic);
     } else {
         report.absent("join_100k_bytes", "others use this loopback");
         report.absent("away_1k_bytes", "others use this loopback");

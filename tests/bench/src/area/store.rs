@@ -13,18 +13,18 @@ use std::{
 use covey_cluster::Lan;
 use serde_json::Value;
 
-use super::{RUNS, supervision::together};
+use super::{RUNS, supervision::await_convergence};
 use crate::{
     error::BenchError,
     figure::{Report, ratios},
     machine::ms,
-    node::{Node, Place},
+    node::{Node, NodeNetwork},
     site::{Discovery, Site},
 };
 
-const SIZE: u64 = 1 << 30;
+const FILE_BYTES: u64 = 1 << 30;
 /// Maximum rate at which a holder sends, in Mbit/s.
-const RATE: u32 = 500;
+const LINK_RATE_MBIT: u32 = 500;
 
 pub(super) async fn measure(report: &mut Report, private: bool) -> Result<(), BenchError> {
     let Some(lan) = (if private { Lan::new(4) } else { None }) else {
@@ -34,59 +34,62 @@ pub(super) async fn measure(report: &mut Report, private: bool) -> Result<(), Be
     let site = Site::new()?;
     let mut nodes = Vec::new();
     for (name, host) in ["one", "two", "three", "four"].into_iter().zip(1..) {
-        let place = Place::Host(Arc::clone(&lan), host);
+        let place = NodeNetwork::Host(Arc::clone(&lan), host);
         let mut node = Node::new(&site, name, Discovery::KeyedMulticast, place)?;
         node.start().await?;
         nodes.push(node);
     }
-    together(&nodes).await?;
-    let mut from_one = Vec::new();
-    let mut from_three = Vec::new();
+    await_convergence(&nodes).await?;
+    let mut one_holder_times = Vec::new();
+    let mut three_holder_times = Vec::new();
     let [source, second, third, _] = nodes.as_slice() else { return Ok(()) };
-    let [single, shared] =
+    let [single_holder_id, three_holder_id] =
         [store(&site, source, "single").await?, store(&site, source, "shared").await?];
     for holder in [second, third] {
-        fetch(holder, &shared).await?;
+        fetch(holder, &three_holder_id).await?;
     }
     for host in 1..=3 {
-        lan.limit(host, RATE);
+        lan.limit(host, LINK_RATE_MBIT);
     }
     for run in 0..=RUNS {
         let [.., reader] = nodes.as_mut_slice() else { return Ok(()) };
-        let times = (fetch(reader, &single).await?, fetch(reader, &shared).await?);
+        let times =
+            (fetch(reader, &single_holder_id).await?, fetch(reader, &three_holder_id).await?);
         if run > 0 {
-            from_one.push(times.0);
-            from_three.push(times.1);
+            one_holder_times.push(times.0);
+            three_holder_times.push(times.1);
         }
         reader.kill()?;
         let content = site.path().join("four/content");
         fs::remove_dir_all(content).map_err(BenchError::io("empty a store"))?;
         reader.start().await?;
-        together(&nodes).await?;
+        await_convergence(&nodes).await?;
     }
-    report.median("fetch_one", "ms", &from_one);
-    report.median("fetch_three", "ms", &from_three);
-    report.median("fetch", "ratio", &ratios(&from_three, &from_one));
+    report.median("fetch_one", "ms", &one_holder_times);
+    report.median("fetch_three", "ms", &three_holder_times);
+    report.median("fetch", "ratio", &ratios(&three_holder_times, &one_holder_times));
     Ok(())
 }
 
-/// Stores a file of random bytes at `node`, as the files of a job there. Returns its id.
+/// Stores a file of random bytes on `node` by sending it with a job. Returns the id of the stored
+/// files.
 async fn store(site: &Site, node: &Node, name: &str) -> Result<String, BenchError> {
     let path = site.path().join(name);
-    let written = File::open("/dev/urandom")
-        .and_then(|source| io::copy(&mut source.take(SIZE), &mut File::create(&path)?));
-    written.map_err(BenchError::io("write a file"))?;
-    let sent = path.to_string_lossy();
-    let job = node.covey(&["--json", "run", "--on", "one", "--send", &sent, "--", "true"]).await?;
+    let write_result = File::open("/dev/urandom")
+        .and_then(|source| io::copy(&mut source.take(FILE_BYTES), &mut File::create(&path)?));
+    write_result.map_err(BenchError::io("write a file"))?;
+    let path_text = path.to_string_lossy();
+    let job =
+        node.covey(&["--json", "run", "--on", "one", "--send", &path_text, "--", "true"]).await?;
     let job: Value = serde_json::from_slice(&job).unwrap_or_default();
     let id = job.pointer("/spec/send").and_then(Value::as_str).map(str::to_owned);
     id.ok_or_else(|| BenchError::Refused { command: "run".to_owned(), answer: job.to_string() })
 }
 
-/// Fetches stored files to a node, and returns the time in milliseconds. The answer begins once all of
-/// them are there.
+/// Fetches stored files to `node`, and returns the time in milliseconds. The response begins only
+/// once the node has all files.
 async fn fetch(node: &Node, id: &str) -> Result<f64, BenchError> {
-    let begun = Instant::now();
+    let started_at = Instant::now();
     node.get(&format!("content/tree/{id}")).await?;
-    Ok(ms(begun.elapsed()))
+    Ok(ms(started_at.elapsed()))
 }

@@ -12,16 +12,17 @@ const NAME: &str = "contiguous";
 ///
 /// The first shard of which two nodes hold equal versions with different content.
 pub fn check(world: &World) -> Result<(), Violation> {
-    let mut seen = BTreeMap::new();
+    let mut first_replicas = BTreeMap::new();
     for (index, process) in world.live() {
-        for held in process.node.digest().holdings {
-            for (kind, shard) in held.shards.into_iter().enumerate() {
-                let key = (held.origin, held.incarnation, kind, shard.version);
-                let (with, hash) = *seen.entry(key).or_insert((index, shard.hash));
+        for holding in process.node.digest().holdings {
+            for (kind, shard) in holding.shards.into_iter().enumerate() {
+                let key = (holding.origin, holding.incarnation, kind, shard.version);
+                let (first_index, hash) = *first_replicas.entry(key).or_insert((index, shard.hash));
                 if hash != shard.hash {
-                    let found =
-                        format!("n{with} and n{index} hold different changes of one {key:?}");
-                    return Err(Violation::new(NAME, found));
+                    let message = format!(
+                        "n{first_index} and n{index} hold different changes of one {key:?}"
+                    );
+                    return Err(Violation::new(NAME, message));
                 }
             }
         }

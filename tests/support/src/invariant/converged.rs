@@ -15,33 +15,35 @@ pub fn check(world: &World) -> Result<(), Violation> {
     let mut first = None;
     for (index, process) in world.live() {
         let mut digest = process.node.digest();
-        // Retention is local to each node.
-        digest.events.iter_mut().for_each(|(_, held)| held.first = 1);
+        // Each node deletes old events by its own retention, so the starts of the ranges may
+        // differ.
+        digest.events.iter_mut().for_each(|(_, range)| range.first = 1);
         let shared = process.node.shared().digest();
-        let (with, expected, with_shared) =
+        let (first_index, expected, expected_shared) =
             first.get_or_insert_with(|| (index, digest.clone(), shared.clone()));
-        if digest != *expected || shared != *with_shared {
-            let differ = [
+        if digest != *expected || shared != *expected_shared {
+            let differences = [
                 difference("holdings", &expected.holdings, &digest.holdings),
-                difference("buckets", with_shared, &shared),
+                difference("buckets", expected_shared, &shared),
                 difference("events", &expected.events, &digest.events),
             ];
-            let found = format!("n{with} and n{index} differ:{}", differ.concat());
-            return Err(Violation::new(NAME, found));
+            let message = format!("n{first_index} and n{index} differ:{}", differences.concat());
+            return Err(Violation::new(NAME, message));
         }
     }
     Ok(())
 }
 
-fn difference<T: PartialEq + Debug>(what: &str, here: &[T], there: &[T]) -> String {
-    let lacks = |one: &[T], other: &[T]| {
-        let lacking = other.iter().filter(|item| !one.contains(item));
-        lacking.map(|item| format!("{item:?}")).collect::<Vec<_>>()
+/// Describes the items that only one of the two lists has; empty if both have the same items.
+fn difference<T: PartialEq + Debug>(label: &str, left: &[T], right: &[T]) -> String {
+    let missing_from = |list: &[T], other_list: &[T]| {
+        let missing_items = other_list.iter().filter(|item| !list.contains(item));
+        missing_items.map(|item| format!("{item:?}")).collect::<Vec<_>>()
     };
-    let ours = lacks(there, here);
-    let theirs = lacks(here, there);
-    if ours.is_empty() && theirs.is_empty() {
+    let only_left = missing_from(right, left);
+    let only_right = missing_from(left, right);
+    if only_left.is_empty() && only_right.is_empty() {
         return String::new();
     }
-    format!(" {what} {ours:?} against {theirs:?}")
+    format!(" {label} {only_left:?} against {only_right:?}")
 }

@@ -14,23 +14,28 @@ pub fn check(world: &World) -> Result<(), Violation> {
     let mut first = None;
     for machine in world.machines() {
         let shared = &machine.disk.shared;
-        for (key, least) in world.oracle.written() {
-            let held = shared.get(key).map(|(stamp, _)| *stamp);
-            if held.is_none_or(|held| held < *least) {
-                let found =
-                    format!("n{} holds {key:?} of {held:?}, not of {least:?}", machine.index);
-                return Err(Violation::new(NAME, found));
+        for (key, min_stamp) in world.oracle.written() {
+            let stored_stamp = shared.get(key).map(|(stamp, _)| *stamp);
+            if stored_stamp.is_none_or(|stored_stamp| stored_stamp < *min_stamp) {
+                let message = format!(
+                    "n{} holds {key:?} of {stored_stamp:?}, not of {min_stamp:?}",
+                    machine.index
+                );
+                return Err(Violation::new(NAME, message));
             }
         }
-        let (with, expected) = *first.get_or_insert((machine.index, shared));
+        let (first_index, expected) = *first.get_or_insert((machine.index, shared));
         if shared != expected {
-            let differ: Vec<_> = expected
+            let differing_keys: Vec<_> = expected
                 .keys()
                 .chain(shared.keys())
                 .filter(|key| shared.get(key) != expected.get(key))
                 .collect();
-            let found = format!("the disks of n{with} and n{} differ in {differ:?}", machine.index);
-            return Err(Violation::new(NAME, found));
+            let message = format!(
+                "the disks of n{first_index} and n{} differ in {differing_keys:?}",
+                machine.index
+            );
+            return Err(Violation::new(NAME, message));
         }
     }
     Ok(())

@@ -15,15 +15,17 @@ pub fn check(world: &World) -> Result<(), Violation> {
     let machines = world.machines().len();
     for (index, process) in world.live() {
         let views = process.node.nodes();
-        let up = views.iter().filter(|view| view.state == NodeState::Alive).count();
-        if up != machines || views.len() != machines {
-            let seen: Vec<_> = views
+        let alive_count = views.iter().filter(|view| view.state == NodeState::Alive).count();
+        if alive_count != machines || views.len() != machines {
+            let not_alive: Vec<_> = views
                 .iter()
                 .map(|view| (world.index(view.id), view.state))
                 .filter(|(_, state)| *state != NodeState::Alive)
                 .collect();
-            let found = format!("n{index} sees {up} of {machines} nodes alive; others {seen:?}");
-            return Err(Violation::new(NAME, found));
+            let message = format!(
+                "n{index} sees {alive_count} of {machines} nodes alive; others {not_alive:?}"
+            );
+            return Err(Violation::new(NAME, message));
         }
     }
     Ok(())

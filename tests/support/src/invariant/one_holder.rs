@@ -1,5 +1,5 @@
-//! At no moment two nodes believe that they hold a name exclusively; after settling, all nodes
-//! report the same holder.
+//! Two nodes never believe at the same time that they hold a name exclusively. Once the cluster has
+//! settled, all nodes report the same holder.
 
 use std::collections::BTreeMap;
 
@@ -9,8 +9,8 @@ use crate::{invariant::Violation, world::World};
 
 const NAME: &str = "one holder";
 
-/// Checks that each of `names` has at most one holder, at any moment. Returns machine and fencing
-/// token of each holder.
+/// Checks that each of `names` has at most one holder, which must be true at every moment. Returns
+/// the machine and the fencing token of each holder.
 ///
 /// # Errors
 ///
@@ -21,13 +21,13 @@ pub fn check_now<'a>(
 ) -> Result<BTreeMap<&'a Name, (usize, u64)>, Violation> {
     let mut holders = BTreeMap::new();
     for name in names {
-        let believe = |machine: usize| Some((machine, world.believed_token(machine, name)?));
-        let all: Vec<(usize, u64)> = (0..world.machines().len()).filter_map(believe).collect();
-        if let [_, _, ..] = all.as_slice() {
-            let found = format!("{name} is held by {all:?} at {:?}", world.now());
-            return Err(Violation::new(NAME, found));
+        let claim_of = |machine: usize| Some((machine, world.believed_token(machine, name)?));
+        let claims: Vec<(usize, u64)> = (0..world.machines().len()).filter_map(claim_of).collect();
+        if let [_, _, ..] = claims.as_slice() {
+            let message = format!("{name} is held by {claims:?} at {:?}", world.now());
+            return Err(Violation::new(NAME, message));
         }
-        holders.extend(all.first().map(|one| (name, *one)));
+        holders.extend(claims.first().map(|claim| (name, *claim)));
     }
     Ok(holders)
 }
@@ -38,22 +38,23 @@ pub fn check_now<'a>(
 ///
 /// The first node with a different report.
 pub fn check(world: &World) -> Result<(), Violation> {
-    let granted: BTreeMap<&Name, (NodeId, Option<u64>)> = world
+    let granted_holders: BTreeMap<&Name, (NodeId, Option<u64>)> = world
         .name_leases()
         .iter()
-        .map(|(name, held)| (name, (held.node, Some(held.token))))
+        .map(|(name, lease)| (name, (lease.node, Some(lease.token))))
         .collect();
     for (machine, process) in world.live() {
-        let reported: BTreeMap<&Name, (NodeId, Option<u64>)> = process
+        let reported_holders: BTreeMap<&Name, (NodeId, Option<u64>)> = process
             .node
             .registry()
             .owners()
             .filter(|(_, owner)| owner.epoch == Epoch(0))
             .map(|(name, owner)| (name, (owner.node, owner.token)))
             .collect();
-        if reported != granted {
-            let found = format!("n{machine} says {reported:?}, agreed is {granted:?}");
-            return Err(Violation::new(NAME, found));
+        if reported_holders != granted_holders {
+            let message =
+                format!("n{machine} says {reported_holders:?}, agreed is {granted_holders:?}");
+            return Err(Violation::new(NAME, message));
         }
     }
     Ok(())

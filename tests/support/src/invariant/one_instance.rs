@@ -1,5 +1,5 @@
-//! Every wanted agent has exactly one instance, on the reported node, and all other agents have
-//! none.
+//! Every agent that should run has exactly one instance, on the node that is reported. No other
+//! agent has an instance.
 
 use std::collections::BTreeSet;
 
@@ -15,43 +15,43 @@ const NAME: &str = "one copy";
 ///
 /// The first agent with a surplus, missing or misreported instance.
 pub fn check(world: &World) -> Result<(), Violation> {
-    let mut wanted = BTreeSet::new();
+    let mut expected_agents = BTreeSet::new();
     for (index, process) in world.live() {
         for view in process.node.agents() {
-            let parked = matches!(view.phase, Some(AgentPhase::Failed | AgentPhase::Finished));
-            if view.should_run && !parked {
+            let has_ended = matches!(view.phase, Some(AgentPhase::Failed | AgentPhase::Finished));
+            if view.should_run && !has_ended {
                 let holder = view.node.and_then(|node| world.index(node));
-                let runs = truly(world, &view.id);
-                if runs != holder.into_iter().collect::<Vec<_>>()
+                let machines = machines_with_instance(world, &view.id);
+                if machines != holder.into_iter().collect::<Vec<_>>()
                     || view.phase != Some(AgentPhase::Running)
                 {
-                    let found = format!(
-                        "{} runs on {runs:?}; n{index} says {:?} on {holder:?}",
+                    let message = format!(
+                        "{} runs on {machines:?}; n{index} says {:?} on {holder:?}",
                         view.id, view.phase
                     );
-                    return Err(Violation::new(NAME, found));
+                    return Err(Violation::new(NAME, message));
                 }
-                wanted.insert(view.id);
+                expected_agents.insert(view.id);
             }
         }
     }
-    let strays: BTreeSet<_> = world.running().difference(&wanted).cloned().collect();
+    let strays: BTreeSet<_> = world.running().difference(&expected_agents).cloned().collect();
     if strays.is_empty() {
         return Ok(());
     }
     Err(Violation::new(NAME, format!("nobody wants {strays:?}, and they run")))
 }
 
-/// Machines with an instance of an agent. An instance that does not run counts twice, for it will
-/// end or start.
-fn truly(world: &World, name: &Name) -> Vec<usize> {
+/// Returns the machines that have an instance of an agent. A machine whose instance is not in the
+/// state `Running` is listed twice, which makes `check` fail: that instance has not settled.
+fn machines_with_instance(world: &World, name: &Name) -> Vec<usize> {
     let instances = world.live().flat_map(|(index, process)| {
         process
             .host
             .instances()
-            .filter(|(other, _, _)| *other == name)
-            .flat_map(move |(_, _, boot_count)| {
-                vec![index; if boot_count == InstanceState::Running { 1 } else { 2 }]
+            .filter(|(instance_name, _, _)| *instance_name == name)
+            .flat_map(move |(_, _, state)| {
+                vec![index; if state == InstanceState::Running { 1 } else { 2 }]
             })
             .collect::<Vec<_>>()
     });

@@ -22,20 +22,20 @@ pub fn check(world: &World) -> Result<(), Violation> {
     for name in names {
         let owners: BTreeMap<usize, Option<Route>> =
             routes.iter().map(|(index, routes)| (*index, routes.get(name).copied())).collect();
-        let distinct: BTreeSet<_> =
+        let distinct_owners: BTreeSet<_> =
             owners.values().map(|route| route.map(|route| (route.node, route.epoch))).collect();
-        if distinct.len() != 1 {
-            let found = format!("{name} goes to different nodes: {owners:?}");
-            return Err(Violation::new(NAME, found));
+        if distinct_owners.len() != 1 {
+            let message = format!("{name} goes to different nodes: {owners:?}");
+            return Err(Violation::new(NAME, message));
         }
     }
     for (name, (machine, boot_count)) in world.oracle.undisputed() {
         let owner = routes.values().next().and_then(|routes| routes.get(name));
-        let instances =
+        let is_claimant_running =
             world.machine(machine).boot_count == boot_count && world.node(machine).is_some();
-        if instances && owner.map(|owner| owner.node) != Some(world.id(machine)) {
-            let found = format!("n{machine} alone holds {name}, which goes to {owner:?}");
-            return Err(Violation::new(NAME, found));
+        if is_claimant_running && owner.map(|owner| owner.node) != Some(world.id(machine)) {
+            let message = format!("n{machine} alone holds {name}, which goes to {owner:?}");
+            return Err(Violation::new(NAME, message));
         }
     }
     Ok(())

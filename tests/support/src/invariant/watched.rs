@@ -1,5 +1,5 @@
-//! A watcher of all name changes since the start of a node has the same state as the node, and
-//! searches return the same on every node.
+//! A client that replays all name changes since the start of a node arrives at the state of that
+//! node, and a search returns the same names on every node.
 
 use std::collections::BTreeMap;
 
@@ -13,9 +13,9 @@ use crate::{invariant::Violation, world::World};
 
 const NAME: &str = "watched";
 
-/// State of a watcher.
+/// Owners and group members, as a watcher derives them from the changes.
 #[derive(Debug, Default)]
-struct Watched {
+struct Watcher {
     owners: BTreeMap<Name, (NodeId, Epoch)>,
     members: BTreeMap<Name, Vec<MemberView>>,
 }
@@ -29,87 +29,88 @@ struct Watched {
 pub fn check(world: &World) -> Result<(), Violation> {
     let mut first = None;
     for (index, process) in world.live() {
-        follow(&process.node)
-            .map_err(|found| Violation::new(NAME, format!("on n{index}: {found}")))?;
-        let everything = NameQuery { limit: Some(NameQuery::MAX_LIMIT), ..NameQuery::default() };
-        let page = process.node.registry().index().search(&everything);
-        let (with, expected) = first.get_or_insert_with(|| (index, page.clone()));
+        check_replay(&process.node)
+            .map_err(|message| Violation::new(NAME, format!("on n{index}: {message}")))?;
+        let query = NameQuery { limit: Some(NameQuery::MAX_LIMIT), ..NameQuery::default() };
+        let page = process.node.registry().index().search(&query);
+        let (first_index, expected) = first.get_or_insert_with(|| (index, page.clone()));
         if page != *expected {
-            let found = format!("n{with} finds {expected:?} and n{index} {page:?}");
-            return Err(Violation::new(NAME, found));
+            let message = format!("n{first_index} finds {expected:?} and n{index} {page:?}");
+            return Err(Violation::new(NAME, message));
         }
     }
     Ok(())
 }
 
-/// Applies every change from the first on.
-fn follow(node: &Node) -> Result<(), String> {
-    let mut watched = Watched::default();
-    let mut after = 0;
+/// Replays all name changes of a node, and compares the result with the node's registry. Skips the
+/// comparison if the oldest changes are no longer available.
+fn check_replay(node: &Node) -> Result<(), String> {
+    let mut watcher = Watcher::default();
+    let mut cursor = 0;
     loop {
-        let (changes, next) = node.registry().changes().after(after, "");
-        if next == after {
+        let (changes, next) = node.registry().changes().after(cursor, "");
+        if next == cursor {
             break;
         }
         for change in changes {
             if matches!(change.change, ChangeKind::Gap { .. }) {
                 return Ok(());
             }
-            watched.take(&change)?;
+            watcher.apply(&change)?;
         }
-        after = next;
+        cursor = next;
     }
     let owners: BTreeMap<Name, (NodeId, Epoch)> = node
         .registry()
         .owners()
         .map(|(name, owner)| (name.clone(), (owner.node, owner.epoch)))
         .collect();
-    if watched.owners != owners {
-        return Err(format!("{:?} watched, {owners:?} there", watched.owners));
+    if watcher.owners != owners {
+        return Err(format!("{:?} watched, {owners:?} there", watcher.owners));
     }
-    let running =
+    let running_agents =
         node.agents().into_iter().filter(|agent| agent.phase == Some(AgentPhase::Running));
-    for agent in running {
+    for agent in running_agents {
         if !owners.contains_key(&agent.id) {
             return Err(format!("{} runs and has no name", agent.id));
         }
     }
-    for (group, members) in watched.members {
-        let mut there = node.registry().members(&group);
-        there.sort_by_key(|member| (member.node, member.agent.clone()));
-        if members != there {
-            return Err(format!("{group}: {members:?} watched, {there:?} there"));
+    for (group, members) in watcher.members {
+        let mut actual_members = node.registry().members(&group);
+        actual_members.sort_by_key(|member| (member.node, member.agent.clone()));
+        if members != actual_members {
+            return Err(format!("{group}: {members:?} watched, {actual_members:?} there"));
         }
     }
     Ok(())
 }
 
-impl Watched {
-    fn take(&mut self, change: &ChangeView) -> Result<(), String> {
-        let wrong = || Err(format!("{change:?} after {self:?}"));
-        let Some(name) = &change.name else { return wrong() };
+impl Watcher {
+    fn apply(&mut self, change: &ChangeView) -> Result<(), String> {
+        let contradiction = || Err(format!("{change:?} after {self:?}"));
+        let Some(name) = &change.name else { return contradiction() };
         match &change.change {
             ChangeKind::Registered { owner } => {
                 if self.owners.contains_key(name) {
-                    return wrong();
+                    return contradiction();
                 }
                 self.owners.insert(name.clone(), (owner.node, owner.epoch));
             }
             ChangeKind::Updated { owner } => {
                 if self.owners.get(name) != Some(&(owner.node, owner.epoch)) {
-                    return wrong();
+                    return contradiction();
                 }
             }
             ChangeKind::Removed { owner } => {
                 if self.owners.get(name) != Some(&(owner.node, owner.epoch)) {
-                    return wrong();
+                    return contradiction();
                 }
                 self.owners.remove(name);
             }
             ChangeKind::Joined { member } => {
-                let mut known = self.members.get(name).into_iter().flatten();
-                if known.any(|other| who(other) == who(member)) {
-                    return wrong();
+                let mut current_members = self.members.get(name).into_iter().flatten();
+                if current_members.any(|other| member_key(other) == member_key(member)) {
+                    return contradiction();
                 }
                 let members = self.members.entry(name.clone()).or_default();
                 members.push(member.clone());
@@ -118,7 +119,7 @@ impl Watched {
             ChangeKind::Left { member } => {
                 let members = self.members.entry(name.clone()).or_default();
                 let before = members.len();
-                members.retain(|other| who(other) != who(member));
+                members.retain(|other| member_key(other) != member_key(member));
                 if members.len() == before {
                     return Err(format!("{change:?} of an unknown member"));
                 }
@@ -129,6 +130,6 @@ impl Watched {
     }
 }
 
-fn who(member: &MemberView) -> (NodeId, Option<&Name>) {
+fn member_key(member: &MemberView) -> (NodeId, Option<&Name>) {
     (member.node, member.agent.as_ref())
 }

@@ -5,25 +5,25 @@
 pub struct Call<O, R> {
     /// Operation.
     pub op: O,
-    /// Start of the call.
-    pub begun: u64,
-    /// End and result of the call; `None` if the outcome is unknown.
-    pub ended: Option<(u64, R)>,
+    /// Time at which the client sent the request.
+    pub started_at: u64,
+    /// Time and result of the response; `None` if the outcome is unknown.
+    pub completion: Option<(u64, R)>,
 }
 
 impl<O, R> Call<O, R> {
     /// Returns a call with unknown outcome.
     #[must_use]
-    pub fn begun(op: O, begun: u64) -> Self {
-        Self { op, begun, ended: None }
+    pub fn pending(op: O, started_at: u64) -> Self {
+        Self { op, started_at, completion: None }
     }
 
     /// Time by which the call took effect, if known.
     pub(super) fn end(&self) -> Option<u64> {
-        self.ended.as_ref().map(|(at, _)| *at)
+        self.completion.as_ref().map(|(at, _)| *at)
     }
 
-    pub(super) fn answer(&self) -> Option<&R> {
-        self.ended.as_ref().map(|(_, answer)| answer)
+    pub(super) fn result(&self) -> Option<&R> {
+        self.completion.as_ref().map(|(_, answer)| answer)
     }
 }

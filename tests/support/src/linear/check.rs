@@ -20,17 +20,22 @@ pub trait Model {
     /// Result of an operation.
     type Ret: Debug;
 
-    /// Returns the possible states after the call with this number, executed in `state` with the
-    /// result `ret`; empty if this result is impossible. For an unknown result, only changed states
-    /// are returned: the checker itself considers that the call had no effect.
+    /// Returns the possible states after `op` is executed in `state` with the result `ret`; empty
+    /// if this result is impossible. `index` is the position of the call in the history.
+    ///
+    /// For an unknown result, only changed states are returned, because the checker itself tries
+    /// the case that the call had no effect.
     fn step(
         state: &Self::State,
-        call: (usize, &Self::Op),
+        index: usize,
+        op: &Self::Op,
         ret: Option<&Self::Ret>,
     ) -> Vec<Self::State>;
 
-    /// Returns `true` if two calls with unknown outcome have the same effect. The checker then
-    /// tries only the earlier one; each additional call would double the number of orders.
+    /// Returns `true` if two calls with unknown outcome have the same effect.
+    ///
+    /// The checker then tries them only in the order of their starts, because each such call would
+    /// otherwise double the number of orders.
     fn are_equivalent(_: &Self::Op, _: &Self::Op) -> bool {
         false
     }
@@ -38,7 +43,7 @@ pub trait Model {
 
 /// Reason for a failed check.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Unexplained {
+pub enum CheckError {
     /// The history is not linearizable.
     #[error("no order explains it; at most {explained} of {calls} calls, then one of: {next}")]
     NoOrder {
@@ -57,52 +62,53 @@ pub enum Unexplained {
     },
 }
 
-/// Step limit of one search: some seconds. A history of five hundred calls takes some thousand
-/// steps.
+/// Step limit of one search, which is reached after a few seconds. A history of five hundred calls
+/// takes a few thousand steps.
 const MAX_STEPS: usize = 3_000_000;
 
 /// Searches an order of `calls` in which `M` returns the same results.
 ///
 /// # Errors
 ///
-/// See [`Unexplained`].
-pub fn check<M: Model>(calls: &[Call<M::Op, M::Ret>]) -> Result<(), Unexplained> {
-    let answered = calls.iter().filter(|call| call.ended.is_some()).count();
-    let mut seen = HashSet::new();
+/// See [`CheckError`].
+pub fn check<M: Model>(calls: &[Call<M::Op, M::Ret>]) -> Result<(), CheckError> {
+    let answered = calls.iter().filter(|call| call.completion.is_some()).count();
+    let mut explored = HashSet::new();
     let mut paths = vec![Path::<M>::start(calls.len())];
-    let mut longest = (0, String::new());
+    let mut longest_order = (0, String::new());
     let mut tried = 0;
     while let Some(path) = paths.pop() {
         if path.answered == answered {
             return Ok(());
         }
         let next = path.candidates(calls);
-        if path.answered > longest.0 || longest.1.is_empty() {
-            longest = (path.answered, describe(&path, calls, &next));
+        if path.answered > longest_order.0 || longest_order.1.is_empty() {
+            longest_order = (path.answered, describe(&path, calls, &next));
         }
         // Pushed in reverse: the call that ended first is tried first.
-        for place in next.into_iter().rev() {
-            let Some(call) = calls.get(place) else { continue };
-            for state in M::step(&path.state, (place, &call.op), call.answer()) {
+        for index in next.into_iter().rev() {
+            let Some(call) = calls.get(index) else { continue };
+            for state in M::step(&path.state, index, &call.op, call.result()) {
                 tried += 1;
-                let longer = path.with(place, call.ended.is_some(), state);
-                if seen.insert((longer.done.clone(), longer.state.clone())) {
-                    paths.push(longer);
+                let next_path = path.extended_by(index, call.completion.is_some(), state);
+                if explored.insert((next_path.done.clone(), next_path.state.clone())) {
+                    paths.push(next_path);
                 }
             }
         }
         if tried > MAX_STEPS {
-            return Err(Unexplained::TooHard { tried });
+            return Err(CheckError::TooHard { tried });
         }
     }
-    let (explained, next) = longest;
-    Err(Unexplained::NoOrder { explained, calls: answered, next })
+    let (explained, next) = longest_order;
+    Err(CheckError::NoOrder { explained, calls: answered, next })
 }
 
 /// Order of a subset of the calls.
 struct Path<M: Model> {
     /// Bit set of the calls in this order.
     done: Vec<u64>,
+    /// Number of calls in this order that have a result.
     answered: usize,
     state: M::State,
 }
@@ -112,41 +118,44 @@ impl<M: Model> Path<M> {
         Self { done: vec![0; calls.div_ceil(64)], answered: 0, state: M::State::default() }
     }
 
-    fn has(&self, place: usize) -> bool {
-        self.done.get(place / 64).is_some_and(|word| word >> (place % 64) & 1 == 1)
+    fn contains(&self, index: usize) -> bool {
+        self.done.get(index / 64).is_some_and(|word| word >> (index % 64) & 1 == 1)
     }
 
-    fn with(&self, place: usize, answered: bool, state: M::State) -> Self {
+    fn extended_by(&self, index: usize, has_result: bool, state: M::State) -> Self {
         let mut done = self.done.clone();
-        if let Some(word) = done.get_mut(place / 64) {
-            *word |= 1 << (place % 64);
+        if let Some(word) = done.get_mut(index / 64) {
+            *word |= 1 << (index % 64);
         }
-        Self { done, answered: self.answered + usize::from(answered), state }
+        Self { done, answered: self.answered + usize::from(has_result), state }
     }
 
     /// Candidates for the next call: calls that began before any remaining call ended. Sorted by
     /// end; calls without an end come last.
     fn candidates(&self, calls: &[Call<M::Op, M::Ret>]) -> Vec<usize> {
-        let left = || calls.iter().enumerate().filter(|(place, _)| !self.has(*place));
-        let first_end = left().filter_map(|(_, call)| call.end()).min().unwrap_or(u64::MAX);
-        let open = |call: &Call<M::Op, M::Ret>| call.ended.is_none();
-        let has_elder = |(place, call): (usize, &Call<M::Op, M::Ret>)| {
-            open(call)
-                && left().any(|(other, elder)| {
-                    open(elder)
-                        && (elder.begun, other) < (call.begun, place)
-                        && M::are_equivalent(&elder.op, &call.op)
+        let remaining = || calls.iter().enumerate().filter(|(index, _)| !self.contains(*index));
+        let first_end = remaining().filter_map(|(_, call)| call.end()).min().unwrap_or(u64::MAX);
+        let is_pending = |call: &Call<M::Op, M::Ret>| call.completion.is_none();
+        // Of several equivalent calls with unknown outcome, only the earliest is a candidate.
+        let has_earlier_equivalent = |(index, call): (usize, &Call<M::Op, M::Ret>)| {
+            is_pending(call)
+                && remaining().any(|(other_index, other_call)| {
+                    is_pending(other_call)
+                        && (other_call.started_at, other_index) < (call.started_at, index)
+                        && M::are_equivalent(&other_call.op, &call.op)
                 })
         };
-        let next: BTreeSet<(u64, usize)> = left()
-            .filter(|(place, call)| call.begun <= first_end && !has_elder((*place, call)))
-            .map(|(place, call)| (call.end().unwrap_or(u64::MAX), place))
+        let next: BTreeSet<(u64, usize)> = remaining()
+            .filter(|(index, call)| {
+                call.started_at <= first_end && !has_earlier_equivalent((*index, call))
+            })
+            .map(|(index, call)| (call.end().unwrap_or(u64::MAX), index))
             .collect();
-        next.into_iter().map(|(_, place)| place).collect()
+        next.into_iter().map(|(_, index)| index).collect()
     }
 }
 
 fn describe<M: Model>(path: &Path<M>, calls: &[Call<M::Op, M::Ret>], next: &[usize]) -> String {
-    let calls: Vec<_> = next.iter().filter_map(|place| calls.get(*place)).collect();
+    let calls: Vec<_> = next.iter().filter_map(|index| calls.get(*index)).collect();
     format!("{calls:?} in {:?}", path.state)
 }

@@ -20,16 +20,16 @@ impl Model for Counter {
     type Op = CounterOp;
     type Ret = i64;
 
-    fn step(state: &i64, (_, op): (usize, &CounterOp), ret: Option<&i64>) -> Vec<i64> {
-        let after = match op {
-            CounterOp::Add(by) => state.wrapping_add(*by),
+    fn step(state: &i64, _: usize, op: &CounterOp, ret: Option<&i64>) -> Vec<i64> {
+        let next_state = match op {
+            CounterOp::Add(delta) => state.wrapping_add(*delta),
             CounterOp::Read => *state,
         };
-        let matches_result = ret.map_or(after != *state, |value| *value == after);
-        matches_result.then_some(after).into_iter().collect()
+        let matches_result = ret.map_or(next_state != *state, |value| *value == next_state);
+        matches_result.then_some(next_state).into_iter().collect()
     }
 
-    fn are_equivalent(one: &CounterOp, other: &CounterOp) -> bool {
-        one == other
+    fn are_equivalent(a: &CounterOp, b: &CounterOp) -> bool {
+        a == b
     }
 }

@@ -51,7 +51,7 @@ pub enum OpResult {
 #[derive(Clone, Debug)]
 pub struct CallHandle {
     object: String,
-    place: usize,
+    index: usize,
 }
 
 impl History {
@@ -64,23 +64,24 @@ impl History {
         }
     }
 
-    /// Records the result of a call. A call with an unknown outcome stays pending.
-    pub fn end(&mut self, at: u64, place: &CallHandle, operation: &Operation, said: OpResult) {
-        let count = if said == OpResult::Undone { &mut self.undone } else { &mut self.answered };
+    /// Records the result of a call. For a call with an unknown outcome, do not call this: the call
+    /// stays pending.
+    pub fn end(&mut self, at: u64, handle: &CallHandle, operation: &Operation, result: OpResult) {
+        let count = if result == OpResult::Undone { &mut self.undone } else { &mut self.answered };
         *count += 1;
-        match (operation, said) {
+        match (operation, result) {
             (Operation::Lock(_), OpResult::Lock(ret)) => {
-                end(&mut self.locks, place, Some((at, ret)));
+                end(&mut self.locks, handle, Some((at, ret)));
             }
-            (Operation::Lock(_), _) => end(&mut self.locks, place, None),
+            (Operation::Lock(_), _) => end(&mut self.locks, handle, None),
             (Operation::Counter(_), OpResult::Counter(ret)) => {
-                end(&mut self.counters, place, Some((at, ret)));
+                end(&mut self.counters, handle, Some((at, ret)));
             }
-            (Operation::Counter(_), _) => end(&mut self.counters, place, None),
+            (Operation::Counter(_), _) => end(&mut self.counters, handle, None),
             (Operation::Variable(_), OpResult::Variable(ret)) => {
-                end(&mut self.variables, place, Some((at, ret)));
+                end(&mut self.variables, handle, Some((at, ret)));
             }
-            (Operation::Variable(_), _) => end(&mut self.variables, place, None),
+            (Operation::Variable(_), _) => end(&mut self.variables, handle, None),
         }
     }
 
@@ -96,25 +97,28 @@ impl History {
         self.undone
     }
 
-    /// Checks the linearizability of each object. `early` allows leases to end early, for a clock
-    /// that runs faster than the clock of the calls.
+    /// Checks the linearizability of each object.
+    ///
+    /// If `early` is `true`, a lease may end before its length has passed, as it does when the
+    /// clock of the lock service runs faster than the clock of the calls.
     ///
     /// # Errors
     ///
     /// Description of the first history that is not linearizable.
     pub fn check(&self, early: bool) -> Result<(), String> {
         for (object, calls) in &self.counters {
-            explain::<Counter>("counter", object, &done(calls))?;
+            check_object::<Counter>("counter", object, &effective_calls(calls))?;
         }
         for (object, calls) in &self.variables {
-            explain::<Variable>("variable", object, &done(calls))?;
+            check_object::<Variable>("variable", object, &effective_calls(calls))?;
         }
         for (object, calls) in &self.locks {
-            let calls = done(calls);
+            let calls = effective_calls(calls);
             if !early {
-                exclusive(&calls).map_err(|why| format!("lock {object}: {why}"))?;
+                check_mutual_exclusion(&calls)
+                    .map_err(|error| format!("lock {object}: {error}"))?;
             }
-            explain::<Lock>("lock", object, &with_ends(calls, early))?;
+            check_object::<Lock>("lock", object, &with_ends(calls, early))?;
         }
         Ok(())
     }
@@ -127,47 +131,51 @@ impl History {
 
 fn begin<O: Clone, R>(calls: &mut Calls<O, R>, object: &str, at: u64, op: &O) -> CallHandle {
     let calls = calls.entry(object.to_owned()).or_default();
-    calls.push(Some(Call::begun(op.clone(), at)));
-    CallHandle { object: object.to_owned(), place: calls.len() - 1 }
+    calls.push(Some(Call::pending(op.clone(), at)));
+    CallHandle { object: object.to_owned(), index: calls.len() - 1 }
 }
 
-fn end<O, R>(calls: &mut Calls<O, R>, place: &CallHandle, answer: Option<(u64, R)>) {
-    let calls = calls.get_mut(&place.object);
-    let Some(call) = calls.and_then(|calls| calls.get_mut(place.place)) else { return };
+fn end<O, R>(calls: &mut Calls<O, R>, handle: &CallHandle, answer: Option<(u64, R)>) {
+    let calls = calls.get_mut(&handle.object);
+    let Some(call) = calls.and_then(|calls| calls.get_mut(handle.index)) else { return };
     match (answer, call) {
-        (Some(answer), Some(call)) => call.ended = Some(answer),
+        (Some(answer), Some(call)) => call.completion = Some(answer),
         (_, call) => *call = None,
     }
 }
 
-fn done<O: Clone, R: Clone>(calls: &[Option<Call<O, R>>]) -> Vec<Call<O, R>> {
+/// Returns the calls that had, or may have had, an effect.
+fn effective_calls<O: Clone, R: Clone>(calls: &[Option<Call<O, R>>]) -> Vec<Call<O, R>> {
     calls.iter().flatten().cloned().collect()
 }
 
-fn explain<M: Model>(
+fn check_object<M: Model>(
     kind: &str,
     object: &str,
     calls: &[Call<M::Op, M::Ret>],
 ) -> Result<(), String> {
-    check::<M>(calls).map_err(|why| format!("{kind} {object}, {} calls: {why}", calls.len()))
+    check::<M>(calls).map_err(|error| format!("{kind} {object}, {} calls: {error}", calls.len()))
 }
 
-/// Checks that a lock never has more holders than permits, in the view of its clients: from the
-/// grant to the end of the lease or the release, on a clock without drift.
-fn exclusive(calls: &[Call<LockOp, LockRet>]) -> Result<(), String> {
+/// Checks that no more clients believe to hold a lock than the lock has permits.
+///
+/// A client believes so from the grant until the end of its lease or its release, on a clock
+/// without drift.
+fn check_mutual_exclusion(calls: &[Call<LockOp, LockRet>]) -> Result<(), String> {
     let permits = calls.iter().find_map(|call| {
         if let LockOp::Acquire { permits, .. } = call.op { Some(permits) } else { None }
     });
-    let given_up = |token: u64| {
+    let released_at = |token: u64| {
         let releases = calls.iter().filter(|call| call.op == LockOp::Release { token });
-        releases.map(|call| call.begun).min().unwrap_or(u64::MAX)
+        releases.map(|call| call.started_at).min().unwrap_or(u64::MAX)
     };
-    let belief = |call: &Call<LockOp, LockRet>| match (&call.op, &call.ended) {
+    // Start, end and fencing token of the interval in which a client believes to hold the lock.
+    let belief = |call: &Call<LockOp, LockRet>| match (&call.op, &call.completion) {
         (
             LockOp::Acquire { lease, .. } | LockOp::Renew { lease, .. },
             Some((from, LockRet::Held(token))),
         ) => {
-            let until = call.begun.saturating_add(*lease).min(given_up(*token));
+            let until = call.started_at.saturating_add(*lease).min(released_at(*token));
             // A grant that arrives after the end of its lease is ignored.
             (*from < until).then_some((*from, until, *token))
         }
@@ -175,8 +183,8 @@ fn exclusive(calls: &[Call<LockOp, LockRet>]) -> Result<(), String> {
     };
     let beliefs: Vec<(u64, u64, u64)> = calls.iter().filter_map(belief).collect();
     for (at, _, _) in &beliefs {
-        let holds = beliefs.iter().filter(|(from, until, _)| from <= at && at < until);
-        let tokens: BTreeSet<u64> = holds.map(|(_, _, token)| *token).collect();
+        let active_beliefs = beliefs.iter().filter(|(from, until, _)| from <= at && at < until);
+        let tokens: BTreeSet<u64> = active_beliefs.map(|(_, _, token)| *token).collect();
         if tokens.len() > permits.unwrap_or(1) {
             return Err(format!("too many hold it at {at}, under {tokens:?}"));
         }

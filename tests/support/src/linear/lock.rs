@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use super::{Call, Model};
 
-/// Free lock or semaphore.
+/// Model of a lock or semaphore that is free at first.
 #[derive(Debug)]
 pub struct Lock;
 
@@ -33,14 +33,14 @@ pub enum LockOp {
         /// Fencing token.
         token: u64,
     },
-    /// Renews or releases the lock with the token of another holder.
+    /// Tries to renew or release the lock with the token of another holder.
     Meddle {
         /// Fencing token.
         token: u64,
     },
-    /// Expires the lease that a call began.
+    /// Expires a lease. No client sends this operation; `with_ends` adds it to a history.
     End {
-        /// Number of that call.
+        /// Index of the call that began the lease.
         of: usize,
     },
     /// Reads the state.
@@ -54,7 +54,7 @@ pub enum LockRet {
     Held(u64),
     /// Held by another client.
     Taken {
-        /// Holder; any, if there are several.
+        /// Current holder, or any one of several holders.
         by: u64,
     },
     /// The token has expired.
@@ -63,7 +63,8 @@ pub enum LockRet {
     NotHolder,
     /// Released.
     Freed,
-    /// Holder and fencing token; any, if there are several.
+    /// Result of a read: holder and fencing token, of any one of several holders; `None` if the
+    /// lock is free.
     Was(Option<(u64, u64)>),
 }
 
@@ -72,22 +73,23 @@ pub enum LockRet {
 pub struct LockState {
     holds: BTreeSet<Hold>,
     /// Greatest known token; later tokens are greater.
-    floor: u64,
-    /// Reason of the last step, if that was a call without a result.
+    max_token: u64,
+    /// Constraint on the next step, if the last step was a call without a result.
     obligation: Option<Obligation>,
 }
 
-/// Only valid continuation after a call without a result.
+/// Constraint on the step that follows a call without a result.
 ///
-/// Such a call takes effect immediately before the result that needs it. Any earlier place yields the
-/// same results, and trying all of them takes time that doubles with each call.
+/// The search lets such a call take effect only immediately before the result that depends on it.
+/// Any earlier position yields the same results, and trying all positions takes time that doubles
+/// with each call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum Obligation {
-    /// A lease ended: the next result needs its end.
-    Room,
-    /// A client acquired the lock: the next result shows it as the holder.
+    /// A lease ended or was released. The next result must depend on the free permit.
+    FreePermit,
+    /// A client acquired the lock. The next result must show that client as the holder.
     Observation,
-    /// A holder acquired its own lock again: its lease ends.
+    /// A holder acquired its own lock again. The next step must end a lease.
     End,
 }
 
@@ -97,70 +99,76 @@ struct Hold {
     /// Fencing token; `None` if the result of the acquisition is unknown.
     token: Option<u64>,
     /// Lower bound of an unknown token.
-    above: u64,
-    /// Number of the call that began the lease.
+    token_floor: u64,
+    /// Index of the call that began or last renewed the lease.
     by: usize,
     /// `true` if a result depends on this lease.
     is_seen: bool,
 }
 
 impl Hold {
-    fn may_be(&self, token: u64) -> bool {
-        self.token.map_or(token > self.above, |known| known == token)
+    fn may_have_token(&self, token: u64) -> bool {
+        self.token.map_or(token > self.token_floor, |own_token| own_token == token)
     }
 }
 
-/// Adds to the calls one [`LockOp::End`] for each lease that may have begun.
+/// Returns the calls with one [`LockOp::End`] added for each lease that may have begun.
 ///
-/// While a request waits, its node may be cut off: a lease that begins and ends meanwhile remains
-/// unnoticed, and the answer belongs to a later one.
+/// While a request waits, its node may be cut off. A lease can then begin and end without the
+/// client noticing, and the response belongs to a later lease. Such a request is added a second
+/// time, with an unknown outcome.
 ///
 /// A lease ends after its length at the earliest, or at any time if `early`. A lease from an
 /// acquisition with unknown outcome may also be released at any time.
 #[must_use]
 pub fn with_ends(mut calls: Vec<Call<LockOp, LockRet>>, early: bool) -> Vec<Call<LockOp, LockRet>> {
-    let unnoticed = |call: &Call<LockOp, LockRet>| {
+    let unnoticed_grant = |call: &Call<LockOp, LockRet>| {
         let LockOp::Acquire { holder, lease, .. } = &call.op else { return None };
-        let end = call.end().filter(|end| end - call.begun > *lease)?;
-        // Only a result that shows the client as the holder needs an explanation.
+        let end = call.end().filter(|end| end - call.started_at > *lease)?;
+        // The unnoticed lease matters only if the result of another call shows the client as the
+        // holder.
         let is_seen = calls.iter().any(|other| {
-            let overlaps = other.begun < end && other.end().is_some_and(|seen| seen > call.begun);
+            let overlaps = other.started_at < end
+                && other.end().is_some_and(|other_end| other_end > call.started_at);
             overlaps
-                && match other.answer() {
+                && match other.result() {
                     Some(LockRet::Taken { by }) => by == holder,
                     Some(LockRet::Was(Some((by, token)))) => {
-                        by == holder && call.answer() != Some(&LockRet::Held(*token))
+                        by == holder && call.result() != Some(&LockRet::Held(*token))
                     }
                     _ => false,
                 }
         });
-        is_seen.then(|| Call::begun(call.op.clone(), call.begun))
+        is_seen.then(|| Call::pending(call.op.clone(), call.started_at))
     };
-    let unnoticed: Vec<_> = calls.iter().filter_map(unnoticed).collect();
-    calls.extend(unnoticed);
-    let end = |(of, call): (usize, &Call<LockOp, LockRet>)| match call.op {
+    let unnoticed_grants: Vec<_> = calls.iter().filter_map(unnoticed_grant).collect();
+    calls.extend(unnoticed_grants);
+    let expiry_of = |(of, call): (usize, &Call<LockOp, LockRet>)| match call.op {
         LockOp::Acquire { lease, .. } | LockOp::Renew { lease, .. } => {
-            let given_up = call.ended.is_none() && matches!(call.op, LockOp::Acquire { .. });
-            let lease = if early || given_up { 0 } else { lease };
-            Some(Call::begun(LockOp::End { of }, call.begun.saturating_add(lease)))
+            let is_abandoned =
+                call.completion.is_none() && matches!(call.op, LockOp::Acquire { .. });
+            let lease = if early || is_abandoned { 0 } else { lease };
+            Some(Call::pending(LockOp::End { of }, call.started_at.saturating_add(lease)))
         }
         LockOp::Release { .. } | LockOp::Meddle { .. } | LockOp::End { .. } | LockOp::Look => None,
     };
-    let ends: Vec<_> = calls.iter().enumerate().filter_map(end).collect();
+    let ends: Vec<_> = calls.iter().enumerate().filter_map(expiry_of).collect();
     calls.extend(ends);
     calls
 }
 
 impl LockState {
-    /// Replaces `hold` by `next`, or removes it.
-    fn with(&self, hold: &Hold, next: Option<Hold>) -> Self {
-        let mut after = self.clone();
-        after.holds.remove(hold);
-        after.floor = after.floor.max(next.and_then(|next| next.token).unwrap_or(0));
-        after.holds.extend(next);
-        after
+    /// Returns the state with `hold` replaced by `next`, or without `hold` if `next` is `None`.
+    fn with_hold(&self, hold: &Hold, next: Option<Hold>) -> Self {
+        let mut state = self.clone();
+        state.holds.remove(hold);
+        state.max_token = state.max_token.max(next.and_then(|next| next.token).unwrap_or(0));
+        state.holds.extend(next);
+        state
     }
 
+    /// Returns the state after the acquisition with index `by` has yielded `ret`; `None` if this
+    /// result is impossible.
     fn acquire(
         &self,
         by: usize,
@@ -168,75 +176,81 @@ impl LockState {
         permits: usize,
         ret: Option<&LockRet>,
     ) -> Option<Self> {
-        let own = self.holds.iter().find(|hold| hold.holder == holder);
+        let own_hold = self.holds.iter().find(|hold| hold.holder == holder);
         let has_room = self.holds.len() < permits;
         let token = match ret {
             Some(LockRet::Held(token)) => Some(*token),
             Some(LockRet::Taken { by }) => {
-                let held = self.holds.iter().any(|hold| hold.holder == *by);
+                let is_named_holder = self.holds.iter().any(|hold| hold.holder == *by);
                 let holds = self.holds.iter().map(|hold| Hold { is_seen: true, ..*hold });
-                return (own.is_none() && !has_room && held)
+                return (own_hold.is_none() && !has_room && is_named_holder)
                     .then(|| Self { holds: holds.collect(), ..self.clone() });
             }
             Some(_) => return None,
             None => None,
         };
         let is_seen = ret.is_some();
-        if let Some(own) = own {
-            let good = token.is_none_or(|token| own.may_be(token));
-            let is_seen = is_seen || own.is_seen;
-            let renewed = Hold { token: token.or(own.token), by, is_seen, ..*own };
-            return good.then(|| self.with(own, Some(renewed)));
+        if let Some(own_hold) = own_hold {
+            let is_valid = token.is_none_or(|token| own_hold.may_have_token(token));
+            let is_seen = is_seen || own_hold.is_seen;
+            let renewed = Hold { token: token.or(own_hold.token), by, is_seen, ..*own_hold };
+            return is_valid.then(|| self.with_hold(own_hold, Some(renewed)));
         }
-        let hold = Hold { holder, token, above: self.floor, by, is_seen };
-        let good = has_room && token.is_none_or(|token| token > self.floor);
-        good.then(|| self.with(&hold, Some(hold)))
+        let hold = Hold { holder, token, token_floor: self.max_token, by, is_seen };
+        let is_valid = has_room && token.is_none_or(|token| token > self.max_token);
+        is_valid.then(|| self.with_hold(&hold, Some(hold)))
     }
 
-    /// Presents a token. For a valid token, `then` returns the new lease, if any, and the result.
-    fn show(
+    /// Returns the possible states after a call that presents `token`. For a valid token, `apply`
+    /// returns the lease that remains, if any, and the result that the call must have.
+    fn present_token(
         &self,
         token: u64,
         ret: Option<&LockRet>,
-        then: impl Fn(Hold) -> (Option<Hold>, LockRet),
+        apply: impl Fn(Hold) -> (Option<Hold>, LockRet),
     ) -> Vec<Self> {
         if ret == Some(&LockRet::Fenced) {
-            let good = self.holds.iter().any(|hold| hold.token == Some(token));
-            return if good { Vec::new() } else { vec![self.clone()] };
+            let is_valid = self.holds.iter().any(|hold| hold.token == Some(token));
+            return if is_valid { Vec::new() } else { vec![self.clone()] };
         }
-        let known = self.holds.iter().any(|hold| hold.token == Some(token));
-        let may_be = |hold: &&Hold| {
-            if known { hold.token == Some(token) } else { hold.may_be(token) }
+        let is_token_known = self.holds.iter().any(|hold| hold.token == Some(token));
+        let may_have_token = |hold: &&Hold| {
+            if is_token_known { hold.token == Some(token) } else { hold.may_have_token(token) }
         };
-        let after = |hold: &Hold| {
-            let known = Hold { token: Some(token), is_seen: true, ..*hold };
-            let (next, answer) = then(known);
-            let learned = self.with(hold, Some(known));
-            ret.is_none_or(|ret| *ret == answer).then(|| learned.with(&known, next))
+        let state_after = |hold: &Hold| {
+            let observed_hold = Hold { token: Some(token), is_seen: true, ..*hold };
+            let (next, expected_ret) = apply(observed_hold);
+            let observed_state = self.with_hold(hold, Some(observed_hold));
+            ret.is_none_or(|ret| *ret == expected_ret)
+                .then(|| observed_state.with_hold(&observed_hold, next))
         };
-        self.holds.iter().filter(may_be).filter_map(after).collect()
+        self.holds.iter().filter(may_have_token).filter_map(state_after).collect()
     }
 }
 
 impl LockState {
-    /// Returns the condition on the next result, after a call without a result.
-    fn owed_after(&self, op: &LockOp) -> Option<Obligation> {
-        let LockOp::Acquire { holder, permits, .. } = op else { return Some(Obligation::Room) };
-        if self.holds.iter().any(|own| own.holder == *holder) {
+    /// Returns the constraint on the next step after `op` has been executed without a result.
+    fn obligation_after(&self, op: &LockOp) -> Option<Obligation> {
+        let LockOp::Acquire { holder, permits, .. } = op else {
+            return Some(Obligation::FreePermit);
+        };
+        if self.holds.iter().any(|hold| hold.holder == *holder) {
             return Some(Obligation::End);
         }
-        // Between the acquisitions of a semaphore, the order of the tokens matters.
+        // An acquisition of a semaphore is not constrained, because its position determines the
+        // order of the tokens.
         (*permits == 1).then_some(Obligation::Observation)
     }
 
-    /// Returns `true` if `op` is a valid continuation, and leads to `after`.
-    fn pays(&self, op: &LockOp, ret: Option<&LockRet>, after: &Self) -> bool {
+    /// Returns `true` if the step from this state to `after`, by `op` with the result `ret`,
+    /// satisfies the pending obligation.
+    fn meets_obligation(&self, op: &LockOp, ret: Option<&LockRet>, after: &Self) -> bool {
         let is_end = matches!(op, LockOp::End { .. });
         match (self.obligation, ret) {
             (None, _) => true,
             (Some(Obligation::End), _) => is_end,
-            (Some(Obligation::Room), None) => true,
-            (Some(Obligation::Room), Some(ret)) => {
+            (Some(Obligation::FreePermit), None) => true,
+            (Some(Obligation::FreePermit), Some(ret)) => {
                 matches!(ret, LockRet::Fenced | LockRet::Was(None))
                     || after.holds.len() > self.holds.len()
             }
@@ -248,32 +262,36 @@ impl LockState {
         }
     }
 
-    /// Returns the states after a call, whatever came before it.
-    fn after(&self, call: usize, op: &LockOp, ret: Option<&LockRet>) -> Vec<Self> {
+    /// Returns the possible states after the call with index `call`, without checking the
+    /// obligation.
+    fn next_states(&self, call: usize, op: &LockOp, ret: Option<&LockRet>) -> Vec<Self> {
         let state = self;
         match op {
             LockOp::Acquire { holder, permits, .. } => {
                 state.acquire(call, *holder, *permits, ret).into_iter().collect()
             }
-            LockOp::Renew { token, .. } => state
-                .show(*token, ret, |hold| (Some(Hold { by: call, ..hold }), LockRet::Held(*token))),
-            LockOp::Release { token } => state.show(*token, ret, |_| (None, LockRet::Freed)),
+            LockOp::Renew { token, .. } => state.present_token(*token, ret, |hold| {
+                (Some(Hold { by: call, ..hold }), LockRet::Held(*token))
+            }),
+            LockOp::Release { token } => {
+                state.present_token(*token, ret, |_| (None, LockRet::Freed))
+            }
             LockOp::Meddle { token } => {
-                state.show(*token, ret, |hold| (Some(hold), LockRet::NotHolder))
+                state.present_token(*token, ret, |hold| (Some(hold), LockRet::NotHolder))
             }
             LockOp::End { of } => {
-                let is_owed = state.obligation == Some(Obligation::End);
-                let ended =
-                    state.holds.iter().find(|hold| hold.by == *of && (hold.is_seen || is_owed));
-                ended.map(|hold| state.with(hold, None)).into_iter().collect()
+                let must_end = state.obligation == Some(Obligation::End);
+                let expired_hold =
+                    state.holds.iter().find(|hold| hold.by == *of && (hold.is_seen || must_end));
+                expired_hold.map(|hold| state.with_hold(hold, None)).into_iter().collect()
             }
             LockOp::Look => match ret {
                 Some(LockRet::Was(None)) if state.holds.is_empty() => vec![state.clone()],
                 Some(LockRet::Was(Some((holder, token)))) => {
-                    let seen = LockRet::Was(Some((*holder, *token)));
-                    state.show(*token, ret, |hold| {
-                        let same = hold.holder == *holder;
-                        (Some(hold), if same { seen } else { LockRet::Was(None) })
+                    let read_result = LockRet::Was(Some((*holder, *token)));
+                    state.present_token(*token, ret, |hold| {
+                        let is_same_holder = hold.holder == *holder;
+                        (Some(hold), if is_same_holder { read_result } else { LockRet::Was(None) })
                     })
                 }
                 _ => Vec::new(),
@@ -287,29 +305,26 @@ impl Model for Lock {
     type Op = LockOp;
     type Ret = LockRet;
 
-    fn step(
-        state: &LockState,
-        (call, op): (usize, &LockOp),
-        ret: Option<&LockRet>,
-    ) -> Vec<LockState> {
-        // A renewal only delays the end of a lease, which is never required.
+    fn step(state: &LockState, call: usize, op: &LockOp, ret: Option<&LockRet>) -> Vec<LockState> {
+        // These calls can be ignored if their result is unknown. A renewal only delays the end of a
+        // lease, and the model never forces a lease to end.
         let has_no_effect =
             matches!(op, LockOp::Renew { .. } | LockOp::Meddle { .. } | LockOp::Look);
         if ret.is_none() && has_no_effect {
             return Vec::new();
         }
-        let obligation = if ret.is_some() { None } else { state.owed_after(op) };
-        let after = state.after(call, op, ret).into_iter();
-        let valid = after.filter(|after| state.pays(op, ret, after));
-        valid.map(|after| LockState { obligation, ..after }).collect()
+        let obligation = if ret.is_some() { None } else { state.obligation_after(op) };
+        let after = state.next_states(call, op, ret).into_iter();
+        let valid_states = after.filter(|after| state.meets_obligation(op, ret, after));
+        valid_states.map(|after| LockState { obligation, ..after }).collect()
     }
 
-    fn are_equivalent(one: &LockOp, other: &LockOp) -> bool {
-        match (one, other) {
+    fn are_equivalent(a: &LockOp, b: &LockOp) -> bool {
+        match (a, b) {
             (
                 LockOp::Acquire { holder, permits, .. },
-                LockOp::Acquire { holder: other, permits: others, .. },
-            ) => (holder, permits) == (other, others),
+                LockOp::Acquire { holder: other_holder, permits: other_permits, .. },
+            ) => (holder, permits) == (other_holder, other_permits),
             _ => false,
         }
     }

@@ -32,40 +32,42 @@ pub enum VariableRet {
     Wrote(u64),
     /// Deleted.
     Erased,
-    /// Version conflict; the current version is this.
+    /// Version conflict, with the current version.
     Conflict(u64),
-    /// Value and version.
+    /// Result of a read: value and version; `None` if the variable does not exist.
     Was(Option<(u64, u64)>),
 }
 
 /// State of a variable.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct VariableState {
-    /// Value and version; the version is `None` if the result of the write is unknown.
-    there: Option<(u64, Option<u64>)>,
+    /// Value and version, if the variable exists. The version is `None` if the result of the write
+    /// is unknown.
+    current: Option<(u64, Option<u64>)>,
     /// Greatest known version; later versions are greater.
-    floor: u64,
+    max_version: u64,
 }
 
 impl VariableState {
-    /// Returns the state with this version, if the version is possible.
-    fn at(&self, version: u64) -> Option<Self> {
-        match self.there {
+    /// Returns the state after `version` was observed as the current version; `None` if that is
+    /// impossible.
+    fn observe_version(&self, version: u64) -> Option<Self> {
+        match self.current {
             None => (version == 0).then(|| self.clone()),
-            Some((_, Some(known))) => (version == known).then(|| self.clone()),
-            Some((value, None)) => (version > self.floor)
-                .then_some(Self { there: Some((value, Some(version))), floor: version }),
+            Some((_, Some(current_version))) => (version == current_version).then(|| self.clone()),
+            Some((value, None)) => (version > self.max_version)
+                .then_some(Self { current: Some((value, Some(version))), max_version: version }),
         }
     }
 
-    fn written(&self, value: u64, version: Option<u64>) -> Option<Self> {
-        let grows = version.is_none_or(|version| version > self.floor);
-        let floor = version.unwrap_or(self.floor);
-        grows.then_some(Self { there: Some((value, version)), floor })
+    fn after_write(&self, value: u64, version: Option<u64>) -> Option<Self> {
+        let grows = version.is_none_or(|version| version > self.max_version);
+        let max_version = version.unwrap_or(self.max_version);
+        grows.then_some(Self { current: Some((value, version)), max_version })
     }
 
-    fn expected(&self, version: Option<u64>) -> Option<Self> {
-        version.map_or_else(|| Some(self.clone()), |version| self.at(version))
+    fn require_version(&self, version: Option<u64>) -> Option<Self> {
+        version.map_or_else(|| Some(self.clone()), |version| self.observe_version(version))
     }
 }
 
@@ -76,33 +78,35 @@ impl Model for Variable {
 
     fn step(
         state: &VariableState,
-        (_, op): (usize, &VariableOp),
+        _: usize,
+        op: &VariableOp,
         ret: Option<&VariableRet>,
     ) -> Vec<VariableState> {
-        let after = match (op, ret) {
+        let next_state = match (op, ret) {
             (VariableOp::Write { value, expected }, None) => {
-                state.expected(*expected).and_then(|held| held.written(*value, None))
+                state.require_version(*expected).and_then(|before| before.after_write(*value, None))
             }
-            (VariableOp::Write { value, expected }, Some(VariableRet::Wrote(version))) => {
-                state.expected(*expected).and_then(|held| held.written(*value, Some(*version)))
-            }
-            (VariableOp::Erase { expected }, None | Some(VariableRet::Erased)) => {
-                state.expected(*expected).map(|held| VariableState { there: None, ..held })
-            }
+            (VariableOp::Write { value, expected }, Some(VariableRet::Wrote(version))) => state
+                .require_version(*expected)
+                .and_then(|before| before.after_write(*value, Some(*version))),
+            (VariableOp::Erase { expected }, None | Some(VariableRet::Erased)) => state
+                .require_version(*expected)
+                .map(|before| VariableState { current: None, ..before }),
             (
                 VariableOp::Write { expected: Some(expected), .. }
                 | VariableOp::Erase { expected: Some(expected) },
                 Some(VariableRet::Conflict(version)),
-            ) if expected != version => state.at(*version),
+            ) if expected != version => state.observe_version(*version),
             (VariableOp::Read, Some(VariableRet::Was(None))) => {
-                state.there.is_none().then(|| state.clone())
+                state.current.is_none().then(|| state.clone())
             }
             (VariableOp::Read, Some(VariableRet::Was(Some((value, version))))) => {
-                let same = state.there.is_some_and(|(there, _)| there == *value);
-                same.then(|| state.at(*version)).flatten()
+                let has_same_value =
+                    state.current.is_some_and(|(stored_value, _)| stored_value == *value);
+                has_same_value.then(|| state.observe_version(*version)).flatten()
             }
             _ => None,
         };
-        after.into_iter().collect()
+        next_state.into_iter().collect()
     }
 }

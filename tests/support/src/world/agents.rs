@@ -1,4 +1,5 @@
-//! Agent hosts: start, stop and suspend agents, and transfer their counts.
+//! Agent hosts of the world: start, stop and suspend agents, and transfer their state, which is a
+//! count of messages.
 
 use std::time::Duration;
 
@@ -9,13 +10,13 @@ use covey_types::{
 };
 
 use crate::{
-    host::Begun,
+    host::StartOutcome,
     rng::micros,
     world::{Start, World, data::DataStep, shell::SimEvent},
 };
 
 impl World {
-    /// Interval between snapshots of a changed count.
+    /// Interval between snapshots of an agent's state, in microseconds.
     const CHECKPOINT_INTERVAL: u64 = 1_000_000;
 
     pub(super) fn start_agent(&mut self, machine: usize, spec: &AgentSpec, epoch: Epoch) {
@@ -29,8 +30,8 @@ impl World {
             self.begin_data_instance(machine, &name, epoch);
         }
         self.starts.push(Start { at, machine, name: name.clone(), epoch });
-        let usual = self.rng.log_micros(1_000, 30_000);
-        let delay = self.slow_starts.get(&name).map_or(usual, |slow| micros(*slow));
+        let default_delay = self.rng.log_micros(1_000, 30_000);
+        let delay = self.slow_starts.get(&name).map_or(default_delay, |duration| micros(*duration));
         if self.lacking.contains(&(machine, name.clone())) {
             let reason = ExitReason::CannotRun { error: "there is no such program".to_owned() };
             self.after(delay, SimEvent::Ended { machine, boot_count, name, epoch, reason });
@@ -44,12 +45,20 @@ impl World {
     }
 
     /// Completes the start of an agent.
-    pub(super) fn begun(&mut self, machine: usize, boot_count: u64, name: Name, epoch: Epoch) {
+    pub(super) fn complete_start(
+        &mut self,
+        machine: usize,
+        boot_count: u64,
+        name: Name,
+        epoch: Epoch,
+    ) {
         let host = self.process_mut(machine, boot_count).map(|process| &mut process.host);
-        match host.map_or(Begun::Not, |host| host.started(&name, epoch)) {
-            Begun::Not => {}
-            Begun::Warm => self.deliver(machine, boot_count, Input::AgentWarm { name, epoch }),
-            Begun::Running => {
+        match host.map_or(StartOutcome::Cancelled, |host| host.complete_start(&name, epoch)) {
+            StartOutcome::Cancelled => {}
+            StartOutcome::Warm => {
+                self.deliver(machine, boot_count, Input::AgentWarm { name, epoch })
+            }
+            StartOutcome::Running => {
                 self.deliver(machine, boot_count, Input::AgentStarted { name, epoch });
             }
         }
@@ -62,13 +71,13 @@ impl World {
         epoch: Epoch,
         state: Option<AgentState>,
     ) {
-        match state.as_ref().and_then(DataStart::of) {
+        match state.as_ref().and_then(DataStart::from_state) {
             Some(start) => self.schedule_data_step(machine, name, DataStep::Open(epoch, start)),
-            None => self.give_state(machine, name, epoch, state),
+            None => self.pass_state_to_host(machine, name, epoch, state),
         }
     }
 
-    pub(super) fn give_state(
+    pub(super) fn pass_state_to_host(
         &mut self,
         machine: usize,
         name: Name,
@@ -76,13 +85,13 @@ impl World {
         state: Option<AgentState>,
     ) {
         let boot_count = self.machine(machine).boot_count;
-        let given = state.is_some();
+        let has_state = state.is_some();
         let Some(process) = &mut self.machine_mut(machine).process else { return };
-        if !process.host.give(&name, epoch, state) {
+        if !process.host.restore_state(&name, epoch, state) {
             return;
         }
         let delay = self.rng.log_micros(500, 20_000);
-        if given && self.rng.chance(self.bad_states) {
+        if has_state && self.rng.chance(self.bad_states) {
             let reason = ExitReason::NotStarted { error: "it cannot read its state".to_owned() };
             self.after(delay, SimEvent::Ended { machine, boot_count, name, epoch, reason });
         } else {
@@ -92,18 +101,19 @@ impl World {
 
     pub(super) fn suspend_agent(&mut self, machine: usize, name: Name, epoch: Epoch) {
         if self.has_data(machine, &name, epoch) {
-            self.move_data(machine, &name);
+            self.begin_data_hand_off(machine, &name);
             return self.stop_agent(machine, name, epoch, Duration::from_secs(1));
         }
         let boot_count = self.machine(machine).boot_count;
         let Some(process) = &mut self.machine_mut(machine).process else { return };
         let Some(nth) = process.host.suspend(&name, epoch) else { return };
-        let slow = self.slow_calls.get(&name).copied().unwrap_or(Duration::from_millis(50));
-        let delay = self.rng.log_micros(500, micros(slow).max(500));
+        let max_call_duration =
+            self.slow_calls.get(&name).copied().unwrap_or(Duration::from_millis(50));
+        let delay = self.rng.log_micros(500, micros(max_call_duration).max(500));
         self.after(delay, SimEvent::Suspended { machine, boot_count, name, epoch, nth });
     }
 
-    pub(super) fn suspended(
+    pub(super) fn complete_suspension(
         &mut self,
         machine: usize,
         boot_count: u64,
@@ -112,7 +122,7 @@ impl World {
         nth: u64,
     ) {
         let Some(process) = self.process_mut(machine, boot_count) else { return };
-        let Some(state) = process.host.suspended(&name, epoch, nth) else { return };
+        let Some(state) = process.host.suspended_state(&name, epoch, nth) else { return };
         let fails = self.rng.chance(self.bad_states);
         let result = if fails { Err("it gave none".to_owned()) } else { Ok(state) };
         self.deliver(machine, boot_count, Input::AgentSuspended { name, epoch, result });
@@ -120,12 +130,12 @@ impl World {
 
     pub(super) fn checkpoint(&mut self, machine: usize, boot_count: u64, name: Name, epoch: Epoch) {
         let Some(process) = self.process_mut(machine, boot_count) else { return };
-        if !process.host.instances().any(|(other, at, _)| *other == name && at == epoch) {
+        if !process.host.instances().any(|instance| (instance.0, instance.1) == (&name, epoch)) {
             return;
         }
         let state = process.host.snapshot(&name, epoch);
         if self.has_data(machine, &name, epoch) {
-            self.check_data(machine, &name);
+            self.snapshot_running_folder(machine, &name);
         } else if let Some(state) = state {
             let name = name.clone();
             self.deliver(machine, boot_count, Input::AgentSnapshot { name, epoch, state });
@@ -136,15 +146,16 @@ impl World {
 
     pub(super) fn stop_agent(&mut self, machine: usize, name: Name, epoch: Epoch, grace: Duration) {
         let boot_count = self.machine(machine).boot_count;
-        let slow = if self.rng.chance(50) { micros(grace) } else { 50_000 };
-        let delay = self.rng.log_micros(500, slow.max(1_000));
+        // One stop in twenty may take the whole grace period.
+        let max_delay = if self.rng.chance(50) { micros(grace) } else { 50_000 };
+        let delay = self.rng.log_micros(500, max_delay.max(1_000));
         let Some(process) = &mut self.machine_mut(machine).process else { return };
-        let (stops, last) = process.host.stop(&name, epoch);
-        if let Some(state) = last.filter(|_| !self.has_data(machine, &name, epoch)) {
+        let (is_stopping, final_state) = process.host.stop(&name, epoch);
+        if let Some(state) = final_state.filter(|_| !self.has_data(machine, &name, epoch)) {
             let input = Input::AgentSnapshot { name: name.clone(), epoch, state };
             self.after(delay / 2, SimEvent::Deliver { machine, boot_count, input });
         }
-        if stops {
+        if is_stopping {
             let reason = ExitReason::Stopped;
             self.after(delay, SimEvent::Ended { machine, boot_count, name, epoch, reason });
         }
@@ -155,18 +166,20 @@ impl World {
     pub fn call(&mut self, index: usize, name: &Name) -> Option<u64> {
         let route = self.route(index, name)?;
         let holder = self.index(route.node)?;
-        let reached = holder == index || (self.passes(index, holder) && self.passes(holder, index));
+        let is_reachable =
+            holder == index || (self.passes(index, holder) && self.passes(holder, index));
         let process = self
             .machine_mut(holder)
             .process
             .as_mut()
-            .filter(|process| reached && !process.frozen())?;
+            .filter(|process| is_reachable && !process.frozen())?;
         let count = process.host.call(name, route.epoch)?;
         self.write_data(holder, name, route.epoch);
         Some(count)
     }
 
-    /// Count of an agent with exactly one running instance.
+    /// Returns the number of messages that an agent has handled; `None` unless it has exactly one
+    /// running instance.
     #[must_use]
     pub fn count(&self, name: &Name) -> Option<u64> {
         let mut counts = self.live().filter_map(|(_, process)| process.host.count(name));

@@ -18,7 +18,7 @@ use crate::world::{Setup, World};
 
 impl World {
     /// Timeout of pairing in a network without faults.
-    const PAIRING_LIMIT: Duration = Duration::from_secs(30);
+    const PAIRING_TIMEOUT: Duration = Duration::from_secs(30);
 
     /// Returns a cluster of `machines` nodes, paired in sequence; half of them are admins.
     ///
@@ -27,8 +27,8 @@ impl World {
     /// If the nodes do not form one cluster within half a minute.
     #[must_use]
     pub fn cluster(setup: Setup) -> Self {
-        let calm = Setup { link_quality: crate::network::LinkQuality::CALM, ..setup.clone() };
-        let mut world = Self::new(calm);
+        let calm_setup = Setup { link_quality: crate::network::LinkQuality::CALM, ..setup.clone() };
+        let mut world = Self::new(calm_setup);
         world.boot_all();
         world.pair_all();
         world.network.link_quality = setup.link_quality;
@@ -36,24 +36,24 @@ impl World {
         world
     }
 
-    /// Returns a cluster with all machines off and the state of earlier members on their disks.
-    /// Skips pairing, for large clusters.
+    /// Returns a cluster whose machines are all off, with disks that already list all members. This
+    /// skips pairing, which is too slow for large clusters.
     #[must_use]
     pub fn grown(setup: Setup) -> Self {
         let mut world = Self::new(setup);
-        let issued = Wall(Self::EPOCH_MS);
+        let issued_at = Wall(Self::EPOCH_MS);
         let key = world.machine(0).key.clone();
         let founder =
-            Certificate::found(&SigningKey::from_bytes(&world.rng.bytes()), world.id(0), issued);
+            Certificate::found(&SigningKey::from_bytes(&world.rng.bytes()), world.id(0), issued_at);
         let mut shared = BTreeMap::new();
         let mut certificates = Vec::new();
         for (serial, machine) in (1..).zip(&world.machines) {
             let role = if machine.index % 2 == 0 { Role::Admin } else { Role::Operator };
             let certificate = match machine.index {
                 0 => founder.clone(),
-                _ => founder.issue(&key, machine.id, role, serial, issued, None),
+                _ => founder.issue(&key, machine.id, role, serial, issued_at, None),
             };
-            let stamp = Stamp { wall: issued, counter: 0, node: machine.id };
+            let stamp = Stamp { wall: issued_at, counter: 0, node: machine.id };
             let value = SharedValue::Member(Arc::new(certificate.clone()));
             shared.insert(SharedKey::Member(machine.id), (stamp, value));
             certificates.push(certificate);
@@ -66,7 +66,7 @@ impl World {
                 programs: Some(ProgramPolicy::Own),
                 certificate,
                 cluster_name: "grown".to_owned(),
-                founded: issued,
+                founded: issued_at,
                 whereabouts: covey_core::records::Whereabouts::default(),
             });
         }
@@ -85,24 +85,24 @@ impl World {
     /// If the nodes do not form one cluster within half a minute.
     pub fn pair_all(&mut self) {
         let machines = self.setup.machines;
-        let host = self.id(0);
+        let first_node = self.id(0);
         for index in 1..machines {
             if self.node(index).map(Node::cluster) == self.node(0).map(Node::cluster) {
                 continue;
             }
-            self.meet(index);
-            self.command(index, Command::Ask { peer: host });
+            self.wait_for_discovery(index);
+            self.command(index, Command::Ask { peer: first_node });
             let node = self.id(index);
-            let asked = self.run_until(Self::PAIRING_LIMIT, |world| {
+            let has_request = self.run_until(Self::PAIRING_TIMEOUT, |world| {
                 let requests = world.node(0).map(|n| n.pairing().requests).unwrap_or_default();
                 requests.iter().any(|request| request.node == node)
             });
-            assert!(asked, "n{index} asks and n0 does not show it");
+            assert!(has_request, "n{index} asks and n0 does not show it");
             let role = if index % 2 == 0 { Role::Admin } else { Role::Operator };
             self.command(0, Command::Accept { node, role });
         }
         assert!(
-            self.run_until(Self::PAIRING_LIMIT, Self::one_cluster),
+            self.run_until(Self::PAIRING_TIMEOUT, Self::one_cluster),
             "{machines} nodes do not become one cluster: {:?}",
             self.live().map(|(_, process)| process.node.status()).collect::<Vec<_>>()
         );
@@ -117,12 +117,13 @@ impl World {
         live.all(|(_, process)| process.node.status().nodes_alive == machines)
     }
 
-    fn meet(&mut self, index: usize) {
-        let host = self.id(0);
-        let met = self.run_until(Self::PAIRING_LIMIT, |world| {
+    /// Runs until the node of machine `index` has discovered the first node.
+    fn wait_for_discovery(&mut self, index: usize) {
+        let first_node = self.id(0);
+        let is_discovered = self.run_until(Self::PAIRING_TIMEOUT, |world| {
             let nearby = world.node(index).map(|n| n.pairing().nearby).unwrap_or_default();
-            nearby.iter().any(|near| near.node == host)
+            nearby.iter().any(|candidate| candidate.node == first_node)
         });
-        assert!(met, "n{index} does not find n0");
+        assert!(is_discovered, "n{index} does not find n0");
     }
 }

@@ -40,12 +40,12 @@ pub struct Write {
 #[derive(Debug, Default)]
 pub(super) struct DataDisks {
     writes: Vec<Write>,
-    places: BTreeMap<(usize, Name), Place>,
+    agents: BTreeMap<(usize, Name), StoredAgent>,
 }
 
 /// Data of one agent on one disk.
 #[derive(Debug, Default)]
-struct Place {
+struct StoredAgent {
     catalog: Arc<Catalog>,
     /// Last write in the folder.
     last: Option<usize>,
@@ -75,7 +75,7 @@ pub(crate) enum DataStep {
 }
 
 /// Reason of every failure on a machine in [`World::full`].
-const FULL: &str = "the content store is full";
+const FULL_STORE_ERROR: &str = "the content store is full";
 
 impl World {
     /// Returns all writes of all programs, in order.
@@ -87,8 +87,10 @@ impl World {
     /// Returns the indices of the writes in the folder of an agent on a machine, the last first.
     #[must_use]
     pub fn folder(&self, machine: usize, name: &Name) -> Vec<usize> {
-        let place = self.data.places.get(&(machine, name.clone()));
-        self.writes_up_to(place.filter(|it| it.catalog.folder.is_some()).and_then(|it| it.last))
+        let data = self.data.agents.get(&(machine, name.clone()));
+        self.writes_up_to(
+            data.filter(|data| data.catalog.folder.is_some()).and_then(|data| data.last),
+        )
     }
 
     /// Returns the indices of the writes in a snapshot, the last first.
@@ -100,8 +102,8 @@ impl World {
     /// Returns the catalog of an agent on the disk of a machine.
     #[must_use]
     pub fn catalog(&self, machine: usize, name: &Name) -> Arc<Catalog> {
-        let place = self.data.places.get(&(machine, name.clone()));
-        place.map(|place| Arc::clone(&place.catalog)).unwrap_or_default()
+        let data = self.data.agents.get(&(machine, name.clone()));
+        data.map(|data| Arc::clone(&data.catalog)).unwrap_or_default()
     }
 
     fn writes_up_to(&self, last: Option<usize>) -> Vec<usize> {
@@ -109,14 +111,14 @@ impl World {
     }
 
     pub(super) fn catalogs(&self, machine: usize) -> Vec<(Name, Arc<Catalog>)> {
-        let own = self.data.places.iter().filter(|((at, _), _)| *at == machine);
-        own.map(|((_, name), place)| (name.clone(), Arc::clone(&place.catalog))).collect()
+        let entries = self.data.agents.iter().filter(|((index, _), _)| *index == machine);
+        entries.map(|((_, name), data)| (name.clone(), Arc::clone(&data.catalog))).collect()
     }
 
     pub(super) fn begin_data_instance(&mut self, machine: usize, name: &Name, epoch: Epoch) {
         let boot_count = self.machine(machine).boot_count;
         let instance = DataInstance { boot_count, epoch, stage: Stage::Waiting, has_served: false };
-        self.place(machine, name).instance = Some(instance);
+        self.stored_agent_mut(machine, name).instance = Some(instance);
     }
 
     /// Returns `true` if an instance has a data folder.
@@ -126,9 +128,9 @@ impl World {
 
     pub(super) fn schedule_data_step(&mut self, machine: usize, name: Name, step: DataStep) {
         let boot_count = self.machine(machine).boot_count;
-        let usual = self.rng.log_micros(1_000, 300_000);
+        let default_delay = self.rng.log_micros(1_000, 300_000);
         let is_fetch = matches!(step, DataStep::Operate(DataOperation::Fetch { .. }));
-        let delay = self.slow_copies.filter(|_| is_fetch).map_or(usual, micros);
+        let delay = self.slow_copies.filter(|_| is_fetch).map_or(default_delay, micros);
         self.after(delay, SimEvent::Data { machine, boot_count, name, step });
     }
 
@@ -158,11 +160,13 @@ impl World {
             return;
         }
         let boot_count = self.machine(machine).boot_count;
-        let before = self.catalog(machine, &name);
-        if !before.has_folder_for(start) {
-            let fetch = |it: &DataSnapshot| self.fetch(machine, &name, it.clone(), &start.sources);
+        let old_catalog = self.catalog(machine, &name);
+        if !old_catalog.has_folder_for(start) {
+            let fetch = |snapshot: &DataSnapshot| {
+                self.fetch(machine, &name, snapshot.clone(), &start.sources)
+            };
             let mut outcome = start.snapshot.as_ref().map_or(DataOutcome::Fetched, fetch);
-            if outcome == DataOutcome::Fetched && before.folder.is_some() {
+            if outcome == DataOutcome::Fetched && old_catalog.folder.is_some() {
                 outcome = self.snapshot(machine, &name, SnapshotCause::Stopped);
             }
             let error = format!("{outcome:?}");
@@ -177,44 +181,49 @@ impl World {
                 self.after(0, SimEvent::Ended { machine, boot_count, name, epoch, reason });
                 return;
             }
-            self.place(machine, &name).last = start.snapshot.as_ref().and_then(last_write);
+            self.stored_agent_mut(machine, &name).last =
+                start.snapshot.as_ref().and_then(last_write);
         }
-        let me = self.id(machine);
-        self.update(machine, &name, |catalog| catalog.open(me, start));
-        self.place(machine, &name).instance.iter_mut().for_each(|it| it.stage = Stage::Open);
+        let own_id = self.id(machine);
+        self.update_catalog(machine, &name, |catalog| catalog.open(own_id, start));
+        self.stored_agent_mut(machine, &name)
+            .instance
+            .iter_mut()
+            .for_each(|instance| instance.stage = Stage::Open);
         if self.writing_at_start.contains(&name) {
             self.append_write(machine, &name, false);
         }
-        let was_open =
-            before.has_folder_for(start) && before.folder.as_ref().is_some_and(|it| it.is_open());
+        let was_open = old_catalog.has_folder_for(start)
+            && old_catalog.folder.as_ref().is_some_and(|folder| folder.is_open());
         let outcome = if was_open { DataOutcome::Done } else { DataOutcome::Verified };
         self.report(machine, name.clone(), outcome);
         let count = self.files(machine, &name).size;
-        self.give_state(machine, name, epoch, Some(state_of(count)));
+        self.pass_state_to_host(machine, name, epoch, Some(state_of(count)));
     }
 
     fn operate(&mut self, machine: usize, name: &Name, operation: DataOperation) -> DataOutcome {
-        let is_used = self.instance(machine, name).is_some_and(|it| it.stage != Stage::Waiting);
+        let is_used =
+            self.instance(machine, name).is_some_and(|instance| instance.stage != Stage::Waiting);
         let folder = self.catalog(machine, name).folder.clone().filter(|_| !is_used);
         match operation {
             DataOperation::Fetch { snapshot, sources, .. } => {
                 return self.fetch(machine, name, snapshot, &sources);
             }
             DataOperation::Close(holder)
-                if folder.as_ref().is_some_and(|it| it.holder == holder) =>
+                if folder.as_ref().is_some_and(|folder| folder.holder == holder) =>
             {
                 return self.snapshot(machine, name, SnapshotCause::Crashed);
             }
             DataOperation::Retire(version) => {
-                if folder.is_some_and(|it| !it.is_open() && it.version == version) {
-                    self.update(machine, name, |catalog| catalog.folder = None);
+                if folder.is_some_and(|folder| !folder.is_open() && folder.version == version) {
+                    self.update_catalog(machine, name, |catalog| catalog.folder = None);
                 }
             }
             DataOperation::RecordHolder(holder) => {
-                self.update(machine, name, |catalog| catalog.record_holder(holder));
+                self.update_catalog(machine, name, |catalog| catalog.record_holder(holder));
             }
             DataOperation::Forget(ids) => {
-                self.update(machine, name, |catalog| catalog.forget(&ids));
+                self.update_catalog(machine, name, |catalog| catalog.forget(&ids));
             }
             DataOperation::Close(_) | DataOperation::EndStandby => {}
         }
@@ -228,17 +237,22 @@ impl World {
         snapshot: DataSnapshot,
         sources: &[NodeId],
     ) -> DataOutcome {
-        let has_it = |at: usize| self.catalog(at, name).snapshot(&snapshot.version).is_some();
-        let delivers = |at: usize| {
-            let runs = self.machine(at).process.as_ref().is_some_and(|process| !process.frozen());
-            runs && has_it(at) && self.passes(at, machine) && self.passes(machine, at)
+        let has_snapshot =
+            |index: usize| self.catalog(index, name).snapshot(&snapshot.version).is_some();
+        let can_deliver = |index: usize| {
+            let is_running =
+                self.machine(index).process.as_ref().is_some_and(|process| !process.frozen());
+            is_running
+                && has_snapshot(index)
+                && self.passes(index, machine)
+                && self.passes(machine, index)
         };
-        if has_it(machine) {
+        if has_snapshot(machine) {
             DataOutcome::Fetched
         } else if self.full.contains(&machine) {
-            DataOutcome::Refused(FULL.to_owned())
-        } else if sources.iter().filter_map(|node| self.index(*node)).any(delivers) {
-            self.update(machine, name, |catalog| catalog.add(snapshot));
+            DataOutcome::Refused(FULL_STORE_ERROR.to_owned())
+        } else if sources.iter().filter_map(|node| self.index(*node)).any(can_deliver) {
+            self.update_catalog(machine, name, |catalog| catalog.add(snapshot));
             DataOutcome::Fetched
         } else {
             DataOutcome::Unavailable
@@ -248,7 +262,10 @@ impl World {
     /// Appends an acknowledged write, if the instance has a data folder.
     pub(super) fn write_data(&mut self, machine: usize, name: &Name, epoch: Epoch) {
         if self.has_data(machine, name, epoch) {
-            self.place(machine, name).instance.iter_mut().for_each(|it| it.has_served = true);
+            self.stored_agent_mut(machine, name)
+                .instance
+                .iter_mut()
+                .for_each(|instance| instance.has_served = true);
             self.append_write(machine, name, true);
         }
     }
@@ -257,42 +274,49 @@ impl World {
         let index = self.data.writes.len();
         let at = self.now();
         let count = self.files(machine, name).size + u64::from(is_acknowledged);
-        let previous = self.place(machine, name).last.replace(index);
+        let previous = self.stored_agent_mut(machine, name).last.replace(index);
         let name = name.clone();
         self.data.writes.push(Write { name, machine, at, is_acknowledged, previous, count });
     }
 
     /// Snapshots the folder of a running program.
-    pub(super) fn check_data(&mut self, machine: usize, name: &Name) {
-        let runs = self.machine(machine).process.as_ref().is_some_and(|process| !process.frozen());
-        if runs && self.instance(machine, name).is_some_and(|it| it.stage != Stage::Waiting) {
+    pub(super) fn snapshot_running_folder(&mut self, machine: usize, name: &Name) {
+        let is_running =
+            self.machine(machine).process.as_ref().is_some_and(|process| !process.frozen());
+        if is_running
+            && self.instance(machine, name).is_some_and(|instance| instance.stage != Stage::Waiting)
+        {
             let outcome = self.snapshot(machine, name, SnapshotCause::Running);
             self.report(machine, name.clone(), outcome);
         }
     }
 
-    /// Marks an instance as one whose last snapshot is the state of a hand-off.
-    pub(super) fn move_data(&mut self, machine: usize, name: &Name) {
-        let instance = self.place(machine, name).instance.as_mut();
+    /// Marks an instance as handing off. When the instance ends, its last snapshot becomes the
+    /// start of its successor.
+    pub(super) fn begin_data_hand_off(&mut self, machine: usize, name: &Name) {
+        let instance = self.stored_agent_mut(machine, name).instance.as_mut();
         instance
-            .filter(|it| it.stage == Stage::Open)
+            .filter(|instance| instance.stage == Stage::Open)
             .into_iter()
-            .for_each(|it| it.stage = Stage::Moving);
+            .for_each(|instance| instance.stage = Stage::Moving);
     }
 
     /// Takes the last snapshot of an instance that has ended.
     pub(super) fn end_data_instance(&mut self, machine: usize, name: &Name, epoch: Epoch) {
-        let Some(instance) = self.instance(machine, name).filter(|it| it.epoch == epoch) else {
+        let Some(instance) =
+            self.instance(machine, name).filter(|instance| instance.epoch == epoch)
+        else {
             return;
         };
         if instance.stage != Stage::Waiting {
             let outcome = self.snapshot(machine, name, SnapshotCause::Stopped);
             self.report(machine, name.clone(), outcome);
         }
-        self.place(machine, name).instance = None;
+        self.stored_agent_mut(machine, name).instance = None;
         if instance.stage == Stage::Moving {
             let start = self.catalog(machine, name).successor_start();
-            let result = start.as_ref().map(AgentState::from).ok_or_else(|| FULL.to_owned());
+            let result =
+                start.as_ref().map(AgentState::from).ok_or_else(|| FULL_STORE_ERROR.to_owned());
             let input = Input::AgentSuspended { name: name.clone(), epoch, result };
             self.deliver(machine, instance.boot_count, input);
         }
@@ -301,37 +325,38 @@ impl World {
     fn snapshot(&mut self, machine: usize, name: &Name, cause: SnapshotCause) -> DataOutcome {
         let files = self.files(machine, name);
         if self.full.contains(&machine) && !self.catalog(machine, name).is_unchanged(&files) {
-            self.update(machine, name, |it| {
-                it.folder.iter_mut().for_each(|it| it.is_behind = true);
+            self.update_catalog(machine, name, |catalog| {
+                catalog.folder.iter_mut().for_each(|folder| folder.is_behind = true);
             });
-            return DataOutcome::SnapshotFailed(FULL.to_owned());
+            return DataOutcome::SnapshotFailed(FULL_STORE_ERROR.to_owned());
         }
         let has_served = self.instance(machine, name).is_some_and(|instance| instance.has_served);
-        let taken = self.moment(machine).wall;
+        let taken = self.local_time(machine).wall;
         let writer = self.rng.below(u64::MAX);
         let capture = Capture { files, taken, cause, pause: None, has_served, writer };
-        self.update(machine, name, |catalog| catalog.capture(&capture));
+        self.update_catalog(machine, name, |catalog| catalog.capture(&capture));
         DataOutcome::Verified
     }
 
-    /// Returns the files of a folder: their count is the number of the last write, and their size the
-    /// number of acknowledged writes.
+    /// Describes a simulated folder as files. The file count encodes the index of the last write
+    /// plus one, and the size encodes the number of acknowledged writes.
     fn files(&mut self, machine: usize, name: &Name) -> SnapshotFiles {
-        let last = self.place(machine, name).last;
+        let last = self.stored_agent_mut(machine, name).last;
         let count = last.map_or(0, |index| index as u64 + 1);
-        let size = last.and_then(|index| self.data.writes.get(index)).map_or(0, |it| it.count);
+        let size =
+            last.and_then(|index| self.data.writes.get(index)).map_or(0, |write| write.count);
         let mut content = ContentId([0; 32]);
         content.0[..8].copy_from_slice(&count.to_be_bytes());
         SnapshotFiles { content, digest: content, size, count }
     }
 
-    fn update(&mut self, machine: usize, name: &Name, change: impl FnOnce(&mut Catalog)) {
-        let place = self.place(machine, name);
-        let mut catalog = Catalog::clone(&place.catalog);
+    fn update_catalog(&mut self, machine: usize, name: &Name, change: impl FnOnce(&mut Catalog)) {
+        let data = self.stored_agent_mut(machine, name);
+        let mut catalog = Catalog::clone(&data.catalog);
         change(&mut catalog);
-        if catalog != *place.catalog {
+        if catalog != *data.catalog {
             catalog.revision += 1;
-            place.catalog = Arc::new(catalog);
+            data.catalog = Arc::new(catalog);
         }
     }
 
@@ -340,14 +365,14 @@ impl World {
         self.deliver(machine, self.machine(machine).boot_count, Input::Data { name, report });
     }
 
-    /// Returns the instance of the running process.
+    /// Returns the agent's instance on a machine, unless it belongs to an earlier process.
     fn instance(&self, machine: usize, name: &Name) -> Option<DataInstance> {
-        let instance = self.data.places.get(&(machine, name.clone()))?.instance;
+        let instance = self.data.agents.get(&(machine, name.clone()))?.instance;
         instance.filter(|instance| instance.boot_count == self.machine(machine).boot_count)
     }
 
-    fn place(&mut self, machine: usize, name: &Name) -> &mut Place {
-        self.data.places.entry((machine, name.clone())).or_default()
+    fn stored_agent_mut(&mut self, machine: usize, name: &Name) -> &mut StoredAgent {
+        self.data.agents.entry((machine, name.clone())).or_default()
     }
 }
 

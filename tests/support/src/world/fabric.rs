@@ -62,8 +62,8 @@ impl World {
         let at = self.now + self.network.stream_latency(to, from);
         if let Ok(connection) = result {
             self.open(connection, to);
-            let found = self.network.connections.get_mut(&connection);
-            if let Some(end) = found.and_then(|found| found.end_mut(from)) {
+            let entry = self.network.connections.get_mut(&connection);
+            if let Some(end) = entry.and_then(|entry| entry.end_mut(from)) {
                 end.opens_at(at);
             }
         }
@@ -73,8 +73,8 @@ impl World {
     pub(super) fn dial_returns(&mut self, dial: Dial, result: Result<ConnectionId, DialFailure>) {
         let Dial { from, boot_count, to, deadline } = dial;
         let peer = self.id(to);
-        let lost = !self.passes(to, from) && self.now < deadline;
-        if lost {
+        let is_response_lost = !self.passes(to, from) && self.now < deadline;
+        if is_response_lost {
             if let Ok(connection) = result {
                 self.transmit(connection, to, Frame::Close);
             }
@@ -88,9 +88,9 @@ impl World {
             }
             return;
         };
-        let allowed = process.allowed.contains(&peer);
+        let is_allowed = process.allowed.contains(&peer);
         match result {
-            Ok(connection) if allowed => self.open(connection, from),
+            Ok(connection) if is_allowed => self.open(connection, from),
             Ok(connection) => {
                 self.transmit(connection, to, Frame::Close);
                 let failure = DialFailure::Denied;
@@ -100,32 +100,37 @@ impl World {
         }
     }
 
-    /// Opens one end of a connection and notifies the node: connected if first, else renewed.
+    /// Opens one end of a connection. The node receives `Connected` for its first connection to the
+    /// peer, and `Renewed` for any further one.
     fn open(&mut self, connection: ConnectionId, machine: usize) {
-        let Some(found) = self.network.connections.get(&connection) else { return };
-        let peer = found.peer_of(machine);
+        let Some(entry) = self.network.connections.get(&connection) else { return };
+        let peer = entry.peer_of(machine);
         self.network.open_end(connection, machine);
-        let open = self.network.open(machine, peer);
-        let first = open.len() == 1;
-        let spare = open.first().filter(|_| open.len() > Self::MAX_PER_PEER).copied();
+        let open_connections = self.network.open(machine, peer);
+        let is_first = open_connections.len() == 1;
+        let surplus = open_connections
+            .first()
+            .filter(|_| open_connections.len() > Self::MAX_PER_PEER)
+            .copied();
         let boot_count = self.machine(machine).boot_count;
         let peer = self.id(peer);
-        let input = if first { Input::Connected { peer } } else { Input::Renewed { peer } };
+        let input = if is_first { Input::Connected { peer } } else { Input::Renewed { peer } };
         self.after(0, SimEvent::Deliver { machine, boot_count, input });
-        if let Some(oldest) = spare {
+        if let Some(oldest) = surplus {
             self.close(oldest, machine);
         }
     }
 
-    /// Closes an end of a connection, notifies the node if it was the last, and notifies the peer.
+    /// Closes one end of a connection and notifies the peer. The node receives `Disconnected` if
+    /// this was its last connection to the peer.
     pub(super) fn close(&mut self, connection: ConnectionId, machine: usize) {
-        if let Some(peer) = self.shut(connection, machine) {
+        if let Some(peer) = self.close_silently(connection, machine) {
             self.transmit(connection, peer, Frame::Close);
         }
     }
 
     /// Closes one end of a connection without notifying the peer. Returns the peer.
-    fn shut(&mut self, connection: ConnectionId, machine: usize) -> Option<usize> {
+    fn close_silently(&mut self, connection: ConnectionId, machine: usize) -> Option<usize> {
         let peer = self.network.close_end(connection, machine)?;
         if self.network.open(machine, peer).is_empty() {
             let boot_count = self.machine(machine).boot_count;
@@ -138,11 +143,11 @@ impl World {
         Some(peer)
     }
 
-    /// Closes all connections of a machine without a process. Without power, the peers are not
-    /// notified.
+    /// Closes all connections of a machine whose process has ended. The peers are notified only if
+    /// the machine has power.
     pub(super) fn close_connections(&mut self, machine: usize) {
         for connection in self.network.open_of(machine) {
-            let peer = self.shut(connection, machine);
+            let peer = self.close_silently(connection, machine);
             if self.machine(machine).powered
                 && let Some(peer) = peer
             {
@@ -153,8 +158,8 @@ impl World {
 
     pub(super) fn allow(&mut self, machine: usize, peers: BTreeSet<NodeId>) {
         for connection in self.network.open_of(machine) {
-            let found = self.network.connections.get(&connection);
-            let peer = found.map(|found| self.id(found.peer_of(machine)));
+            let entry = self.network.connections.get(&connection);
+            let peer = entry.map(|entry| self.id(entry.peer_of(machine)));
             if peer.is_some_and(|peer| !peers.contains(&peer)) {
                 self.close(connection, machine);
             }
@@ -176,8 +181,8 @@ impl World {
         if let Some(connection) = self.network.open(machine, to).last().copied() {
             self.sent += 1;
             let heartbeat_loss = self.network.link_quality.heartbeat_loss;
-            let sign = heartbeat_loss > 0 && message.lane() == Lane::Detect;
-            if sign && self.network.rng().chance(heartbeat_loss) {
+            let may_be_lost = heartbeat_loss > 0 && message.lane() == Lane::Detect;
+            if may_be_lost && self.network.rng().chance(heartbeat_loss) {
                 return;
             }
             self.transmit(connection, to, Frame::Message(message));
@@ -186,40 +191,46 @@ impl World {
 
     /// Sends a frame to the end of a connection at `to`.
     fn transmit(&mut self, connection: ConnectionId, to: usize, frame: Frame) {
-        let Some(found) = self.network.connections.get_mut(&connection) else { return };
-        let from = found.peer_of(to);
+        let Some(entry) = self.network.connections.get_mut(&connection) else { return };
+        let from = entry.peer_of(to);
         if self.passes(from, to) {
             let latency = self.network.stream_latency(from, to);
             let departure = self.depart(from, &frame);
             self.schedule(connection, to, frame, departure + latency);
-        } else if self.hold(connection, to, frame) {
-            self.shut(connection, from);
+        } else if self.queue_frame(connection, to, frame) {
+            self.close_silently(connection, from);
         }
     }
 
-    /// Holds a frame until the path heals. Returns `true` if the connection holds too many.
-    pub(super) fn hold(&mut self, connection: ConnectionId, to: usize, frame: Frame) -> bool {
-        let Some(found) = self.network.connections.get_mut(&connection) else { return false };
-        let Some(end) = found.end_mut(to) else { return false };
-        end.held.push_back(frame);
-        end.held.len() > Connection::HELD_CAPACITY
+    /// Queues a frame until the link heals. Returns `true` if the queue is now too long, so that
+    /// the connection must break.
+    pub(super) fn queue_frame(
+        &mut self,
+        connection: ConnectionId,
+        to: usize,
+        frame: Frame,
+    ) -> bool {
+        let Some(entry) = self.network.connections.get_mut(&connection) else { return false };
+        let Some(end) = entry.end_mut(to) else { return false };
+        end.queued_frames.push_back(frame);
+        end.queued_frames.len() > Connection::MAX_QUEUED_FRAMES
     }
 
     fn schedule(&mut self, connection: ConnectionId, to: usize, frame: Frame, at: u64) {
-        let Some(found) = self.network.connections.get_mut(&connection) else { return };
-        let Some(end) = found.end_mut(to) else { return };
+        let Some(entry) = self.network.connections.get_mut(&connection) else { return };
+        let Some(end) = entry.end_mut(to) else { return };
         let at = end.arrival(&frame, at);
         self.at(at, SimEvent::Arrive { connection, side: to, frame });
     }
 
     pub(super) fn arrive(&mut self, connection: ConnectionId, side: usize, frame: Frame) {
-        let Some(found) = self.network.connections.get(&connection) else { return };
-        let from = found.peer_of(side);
+        let Some(entry) = self.network.connections.get(&connection) else { return };
+        let from = entry.peer_of(side);
         if !self.passes(from, side) {
-            self.hold(connection, side, frame);
+            self.queue_frame(connection, side, frame);
             return;
         }
-        if !found.open_at(side) {
+        if !entry.is_open_at(side) {
             // This end is closed: the kernel resets the connection.
             if !matches!(frame, Frame::Close) {
                 self.transmit(connection, from, Frame::Close);
@@ -236,23 +247,23 @@ impl World {
                 self.deliver(side, boot_count, Input::Published { from, publication });
             }
             Frame::Close => {
-                self.shut(connection, side);
+                self.close_silently(connection, side);
             }
         }
     }
 
-    /// Delivers held frames after an `outage`, when the sender next retransmits. Retransmissions
-    /// become rare in a long outage.
+    /// Delivers the frames that were queued during an `outage`, in microseconds, when the sender
+    /// next retransmits. The longer the outage, the longer the wait for that retransmission.
     pub(super) fn flush(&mut self, from: usize, to: usize, outage: u64) {
-        let mut held = Vec::new();
+        let mut queues = Vec::new();
         for (id, connection) in &mut self.network.connections {
             if connection.peer_of(to) == from
                 && let Some(end) = connection.end_mut(to)
             {
-                held.push((*id, std::mem::take(&mut end.held)));
+                queues.push((*id, std::mem::take(&mut end.queued_frames)));
             }
         }
-        for (connection, frames) in held {
+        for (connection, frames) in queues {
             let wait = self.network.rng().below(outage.min(3_000_000) + 1);
             let at = self.now + wait + self.network.latency(from, to);
             for frame in frames {

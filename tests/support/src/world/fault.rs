@@ -68,10 +68,10 @@ pub struct Faults {
 }
 
 impl Faults {
-    /// Maximum clock jump in milliseconds: two clocks stay within the minute that a stamp may lie
-    /// ahead.
+    /// Maximum size of one clock jump, in milliseconds.
     const MAX_JUMP_MS: u64 = 10_000;
-    /// Maximum clock offset in milliseconds.
+    /// Maximum clock offset, in milliseconds. Two clocks then differ by less than a minute, which
+    /// is how far a stamp may lie ahead of the receiver's clock.
     const MAX_OFFSET_MS: u64 = 25_000;
 
     /// Returns a schedule of faults of `kinds`, derived from `seed`.
@@ -81,48 +81,52 @@ impl Faults {
     }
 
     /// Injects one fault and returns the pause until the next.
-    pub(crate) fn strike(&mut self, world: &mut World) -> Duration {
+    pub(crate) fn inject_fault(&mut self, world: &mut World) -> Duration {
         let machine = self.rng.index(world.machines().len());
         match self.rng.pick(&self.kinds).copied() {
             Some(Fault::Kill) => {
                 world.kill(machine);
-                world.recover_after(self.between(50, 6_000), Recovery::Boot(machine));
+                world.recover_after(self.random_duration(50, 6_000), Recovery::Boot(machine));
             }
             Some(Fault::PowerOff) => {
                 world.power_off(machine);
-                world.recover_after(self.between(1_000, 10_000), Recovery::Boot(machine));
+                world.recover_after(self.random_duration(1_000, 10_000), Recovery::Boot(machine));
             }
             Some(Fault::Freeze) => {
                 world.freeze(machine);
-                world.recover_after(self.between(100, 9_000), Recovery::Thaw(machine));
+                world.recover_after(self.random_duration(100, 9_000), Recovery::Thaw(machine));
             }
             Some(Fault::Partition) => {
                 let machines = 0..world.machines().len();
                 let side: Vec<_> = machines.filter(|_| self.rng.chance(500)).collect();
                 let cut = world.isolate(&side);
-                world.recover_after(self.between(50, 10_000), Recovery::RestoreLink(cut));
+                world.recover_after(self.random_duration(50, 10_000), Recovery::RestoreLink(cut));
             }
             Some(Fault::OneWay) => {
-                let other = self.other(world, machine);
-                let cut = world.cut(vec![(machine, other)]);
-                world.recover_after(self.between(50, 10_000), Recovery::RestoreLink(cut));
+                let peer = self.random_peer(world, machine);
+                let cut = world.cut(vec![(machine, peer)]);
+                world.recover_after(self.random_duration(50, 10_000), Recovery::RestoreLink(cut));
             }
             Some(Fault::Cut) => {
-                let other = self.other(world, machine);
-                let cut = world.cut(vec![(machine, other), (other, machine)]);
-                world.recover_after(self.between(50, 10_000), Recovery::RestoreLink(cut));
+                let peer = self.random_peer(world, machine);
+                let cut = world.cut(vec![(machine, peer), (peer, machine)]);
+                world.recover_after(self.random_duration(50, 10_000), Recovery::RestoreLink(cut));
             }
             Some(Fault::Storm) => {
-                let fair = std::mem::replace(&mut world.network.link_quality, LinkQuality::STORM);
-                if fair != LinkQuality::STORM {
-                    world.recover_after(self.between(500, 5_000), Recovery::LinkQuality(fair));
+                let previous_quality =
+                    std::mem::replace(&mut world.network.link_quality, LinkQuality::STORM);
+                if previous_quality != LinkQuality::STORM {
+                    world.recover_after(
+                        self.random_duration(500, 5_000),
+                        Recovery::LinkQuality(previous_quality),
+                    );
                 }
             }
             Some(Fault::SlowDisk) => {
                 world.disk_mut(machine).sync_micros = 2_000_000;
-                world.recover_after(self.between(500, 5_000), Recovery::Disk(machine));
+                world.recover_after(self.random_duration(500, 5_000), Recovery::Disk(machine));
             }
-            Some(Fault::ClockJump) => self.jump(world, machine),
+            Some(Fault::ClockJump) => self.jump_clock_randomly(world, machine),
             Some(Fault::AgentCrash) => {
                 let names: Vec<_> = world.running().into_iter().collect();
                 if let Some(name) = self.rng.pick(&names) {
@@ -133,31 +137,32 @@ impl Faults {
             }
             Some(Fault::Leave) => {
                 world.command(machine, Command::Leave);
-                world.recover_after(self.between(500, 6_000), Recovery::Restart(machine));
+                world.recover_after(self.random_duration(500, 6_000), Recovery::Restart(machine));
             }
             Some(Fault::FullDisk) => {
                 world.disk_mut(machine).full = true;
-                world.recover_after(self.between(500, 6_000), Recovery::Restart(machine));
+                world.recover_after(self.random_duration(500, 6_000), Recovery::Restart(machine));
             }
             Some(Fault::Sleep) => {
                 world.sleep(machine, self.rng.chance(500));
                 let clock_paused = self.rng.chance(500);
                 world.recover_after(
-                    self.between(500, 15_000),
+                    self.random_duration(500, 15_000),
                     Recovery::Wake(machine, clock_paused),
                 );
             }
             None => {}
         }
-        self.between(100, 2_000)
+        self.random_duration(100, 2_000)
     }
 
-    fn other(&mut self, world: &World, machine: usize) -> usize {
+    /// Returns a random machine other than `machine`.
+    fn random_peer(&mut self, world: &World, machine: usize) -> usize {
         let machines = world.machines().len();
         (machine + 1 + self.rng.index(machines.saturating_sub(1))) % machines.max(1)
     }
 
-    fn jump(&mut self, world: &mut World, machine: usize) {
+    fn jump_clock_randomly(&mut self, world: &mut World, machine: usize) {
         let span = i64::try_from(self.rng.below(2 * Self::MAX_JUMP_MS)).unwrap_or(0);
         let jump = span - i64::try_from(Self::MAX_JUMP_MS).unwrap_or(0);
         let offset = world.machine(machine).clock_offset_ms + jump;
@@ -166,7 +171,7 @@ impl Faults {
         }
     }
 
-    fn between(&mut self, least_ms: u64, most_ms: u64) -> Duration {
+    fn random_duration(&mut self, least_ms: u64, most_ms: u64) -> Duration {
         Duration::from_micros(self.rng.log_micros(least_ms * 1_000, most_ms * 1_000))
     }
 }

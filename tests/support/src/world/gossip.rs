@@ -10,7 +10,7 @@ use covey_types::wire;
 
 use crate::{
     network::Frame,
-    traffic::SIGNED,
+    traffic::GOSSIP_OVERHEAD_BYTES,
     world::{World, shell::SimEvent},
 };
 
@@ -20,32 +20,36 @@ impl World {
     pub(super) fn publish(&mut self, machine: usize, publication: &Publication) {
         let from = self.id(machine);
         let size = if self.setup.measured {
-            u64::try_from(wire::encode(publication).len()).unwrap_or(u64::MAX) + SIGNED
+            u64::try_from(wire::encode(publication).len()).unwrap_or(u64::MAX)
+                + GOSSIP_OVERHEAD_BYTES
         } else {
             0
         };
-        let arrivals = self.spread(machine, size);
+        let arrivals = self.gossip_arrivals(machine, size);
         for (to, at) in &arrivals {
             let link_quality = self.network.link_quality;
             let copies = u32::from(!self.network.rng().chance(link_quality.loss))
                 + u32::from(self.network.rng().chance(link_quality.duplication));
             let boot_count = self.machine(*to).boot_count;
             for copy in 0..copies {
-                let late = if copy > 0 { self.network.rng().below(500_000) } else { 0 };
+                let extra_delay = if copy > 0 { self.network.rng().below(500_000) } else { 0 };
                 let publication = publication.clone();
                 let machine = *to;
-                self.at(at + late, SimEvent::Gossip { machine, boot_count, from, publication });
+                self.at(
+                    at + extra_delay,
+                    SimEvent::Gossip { machine, boot_count, from, publication },
+                );
             }
         }
-        self.stall(machine, &arrivals, publication);
+        self.queue_stalled_gossip(machine, &arrivals, publication);
     }
 
     /// Arrival time of a gossip message at each reachable machine.
-    fn spread(&mut self, source: usize, size: u64) -> BTreeMap<usize, u64> {
+    fn gossip_arrivals(&mut self, source: usize, size: u64) -> BTreeMap<usize, u64> {
         let mut arrivals = BTreeMap::new();
         let mut heap = BinaryHeap::new();
         for to in self.network.meshes.connected(source) {
-            self.pass_on(source, to, self.now, size, &mut heap);
+            self.forward_gossip(source, to, self.now, size, &mut heap);
         }
         while let Some(Reverse((at, to, from))) = heap.pop() {
             if arrivals.contains_key(&to) {
@@ -55,9 +59,9 @@ impl World {
             if self.machine(to).process.as_ref().is_none_or(super::Process::frozen) {
                 continue;
             }
-            for next in self.network.meshes.of(to) {
+            for next in self.network.meshes.members_of(to) {
                 if next != from && next != source {
-                    self.pass_on(to, next, at, size, &mut heap);
+                    self.forward_gossip(to, next, at, size, &mut heap);
                 }
             }
             self.announce_message(to, at, size);
@@ -65,7 +69,9 @@ impl World {
         arrivals
     }
 
-    fn pass_on(
+    /// Sends a copy of a gossip message over one link, and pushes its arrival time, receiver and
+    /// sender onto `heap`.
+    fn forward_gossip(
         &mut self,
         from: usize,
         to: usize,
@@ -81,8 +87,9 @@ impl World {
         heap.push(Reverse((arrival, to, from)));
     }
 
-    /// Holds half of the gossip for a broken path in a stream until the path heals.
-    fn stall(
+    /// Queues the publication, with a probability of one half, on each connection whose link is
+    /// cut. The receiver then gets stale gossip when the link heals.
+    fn queue_stalled_gossip(
         &mut self,
         machine: usize,
         arrivals: &BTreeMap<usize, u64>,
@@ -97,7 +104,7 @@ impl World {
                 && self.network.rng().chance(500)
             {
                 let publication = publication.clone();
-                self.hold(connection, to, Frame::Gossip { from, publication });
+                self.queue_frame(connection, to, Frame::Gossip { from, publication });
             }
         }
     }

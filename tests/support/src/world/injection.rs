@@ -1,4 +1,4 @@
-//! Fault primitives for machines and network, each with its reversal.
+//! Faults of machines and of the network, and the operations that end each fault.
 
 use std::time::Duration;
 
@@ -17,19 +17,21 @@ use crate::{
     world::{World, shell::SimEvent},
 };
 
-/// End of a fault; without effect if the fault has already ended.
+/// Scheduled end of a fault, mostly with the index of a machine. Has no effect if the fault has
+/// already ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Recovery {
     Boot(usize),
-    /// Restart with an empty process and free disk space.
+    /// Restarts the process and frees the disk.
     Restart(usize),
     Thaw(usize),
-    /// Resume. The monotonic clock was stopped meanwhile if `true`.
+    /// Wakes a machine from its sleep. The flag is `true` if the monotonic clock stopped during the
+    /// sleep.
     Wake(usize, bool),
     RestoreLink(u64),
     LinkQuality(LinkQuality),
     Disk(usize),
-    /// Deletion of all routes to a machine on the other nodes: a planted bug.
+    /// Deletes all routes to a machine on the other nodes, for the planted bug `StaleCleanup`.
     Sweep(usize),
 }
 
@@ -44,9 +46,9 @@ impl World {
         self.machine_mut(index).boot_count += 1;
         let boot_count = self.machine(index).boot_count;
         self.trace.note(self.now, index, &"boot");
-        let node = Node::new(self.moment(index), restore);
+        let node = Node::new(self.local_time(index), restore);
         self.machine_mut(index).process = Some(Process::new(node, self.now));
-        self.drain(index);
+        self.drain_effects(index);
         let addresses = vec![format!("/ip4/10.0.0.{index}/tcp/4001")];
         let input = Input::Listening { addresses };
         self.after(500, SimEvent::Deliver { machine: index, boot_count, input });
@@ -58,10 +60,10 @@ impl World {
         let seed = self.rng.bytes();
         let pairing = self.setup.pairing.clone();
         let retention = self.setup.retention;
-        let usual = MachineFacts::default();
+        let defaults = MachineFacts::default();
         let catalogs = self.catalogs(index);
         let share = self.setup.shares.get(&index).copied();
-        let (weight, max_agents) = share.unwrap_or((usual.weight, usual.max_agents));
+        let (weight, max_agents) = share.unwrap_or((defaults.weight, defaults.max_agents));
         let machine = self.machine_mut(index);
         machine.disk.incarnation = Incarnation(machine.disk.incarnation.0 + 1);
         let disk = &machine.disk;
@@ -126,24 +128,24 @@ impl World {
         self.kill_with(index, drop);
     }
 
-    /// Kills the process of a machine, and passes its state to `bury`.
-    pub fn kill_with(&mut self, index: usize, bury: impl FnOnce(Process)) {
+    /// Kills the process of a machine, and passes the process to `dispose`.
+    pub fn kill_with(&mut self, index: usize, dispose: impl FnOnce(Process)) {
         self.trace.note(self.now, index, &"kill");
         if let Some(process) = self.machine_mut(index).process.take() {
             if let Some(key) = process.wake {
                 self.queue.remove(&key);
             }
-            bury(process);
+            dispose(process);
         }
-        let kept = self.rng.index(self.machine(index).disk.in_flight() + 1);
-        self.machine_mut(index).disk.crash(kept);
+        let durable_count = self.rng.index(self.machine(index).disk.in_flight() + 1);
+        self.machine_mut(index).disk.crash(durable_count);
         self.close_connections(index);
         if self.setup.planted == Some(Planted::StaleCleanup) {
             self.recover_after(Duration::from_secs(2), Recovery::Sweep(index));
         }
     }
 
-    fn sweep(&mut self, index: usize) {
+    fn remove_routes_to(&mut self, index: usize) {
         let id = self.id(index);
         for other in (0..self.setup.machines).filter(|other| *other != index) {
             if let Some(process) = &mut self.machine_mut(other).process {
@@ -198,15 +200,15 @@ impl World {
         for input in parked {
             self.deliver(index, boot_count, input);
         }
-        self.drain(index);
+        self.drain_effects(index);
     }
 
-    /// Suspends a machine. With `told`, the operating system notifies the node a moment before.
-    pub fn sleep(&mut self, index: usize, told: bool) {
+    /// Suspends a machine. If `is_announced`, the operating system notifies the node beforehand.
+    pub fn sleep(&mut self, index: usize, is_announced: bool) {
         if self.machine(index).process.is_none() {
             return;
         }
-        if told {
+        if is_announced {
             self.send_input(index, Input::Suspending);
         }
         self.trace.note(self.now, index, &"sleep");
@@ -217,23 +219,23 @@ impl World {
         }
     }
 
-    /// Resumes a suspended machine. With `clock_paused`, the monotonic clock was stopped meanwhile, as on
-    /// Linux; without, it kept running, as on Windows.
+    /// Resumes a suspended machine. If `clock_paused`, the monotonic clock stopped during the
+    /// sleep, as on Linux; otherwise it kept running, as on Windows.
     pub fn wake_up(&mut self, index: usize, clock_paused: bool) {
         if !self.is_asleep(index) {
             return;
         }
         self.trace.note(self.now, index, &("wake", clock_paused));
-        let slept = self.now - self.machine(index).unpowered_since;
+        let sleep_micros = self.now - self.machine(index).unpowered_since;
         self.power_on(index);
         // The kernel now sends all queued frames.
         for other in (0..self.setup.machines).filter(|other| *other != index) {
             if self.passes(index, other) {
-                self.flush(index, other, slept);
+                self.flush(index, other, sleep_micros);
             }
         }
         if clock_paused && let Some(process) = &mut self.machine_mut(index).process {
-            process.started += slept;
+            process.started += sleep_micros;
         }
         self.thaw(index);
     }
@@ -283,9 +285,11 @@ impl World {
         let boot_count = self.machine(index).boot_count;
         let instances =
             self.machine(index).process.iter().flat_map(|process| process.host.instances());
-        let found: Option<Epoch> =
-            instances.filter(|(other, _, _)| *other == name).map(|(_, epoch, _)| epoch).next();
-        let Some(epoch) = found else { return false };
+        let instance_epoch: Option<Epoch> = instances
+            .filter(|(instance_name, _, _)| *instance_name == name)
+            .map(|(_, epoch, _)| epoch)
+            .next();
+        let Some(epoch) = instance_epoch else { return false };
         let name = name.clone();
         let reason = ExitReason::Exited { code: 1 };
         self.after(0, SimEvent::Ended { machine: index, boot_count, name, epoch, reason });
@@ -349,7 +353,7 @@ impl World {
             Recovery::Disk(index) => {
                 self.disk_mut(index).sync_micros = Disk::CALM_SYNC_MICROS;
             }
-            Recovery::Sweep(index) => self.sweep(index),
+            Recovery::Sweep(index) => self.remove_routes_to(index),
         }
     }
 
@@ -362,20 +366,20 @@ impl World {
     /// Starts the client workload.
     pub fn start_workload(&mut self, workload: crate::workload::Workload) {
         self.workload = Some(workload);
-        self.after(0, SimEvent::Want);
+        self.after(0, SimEvent::Workload);
     }
 
-    pub(super) fn strike(&mut self) {
+    pub(super) fn inject_fault(&mut self) {
         let Some(mut faults) = self.faults.take() else { return };
-        let pause = faults.strike(self);
+        let pause = faults.inject_fault(self);
         self.faults = Some(faults);
         self.after(micros(pause), SimEvent::Fault);
     }
 
-    pub(super) fn want(&mut self) {
+    pub(super) fn send_next_command(&mut self) {
         let Some(mut workload) = self.workload.take() else { return };
-        let pause = workload.want(self);
+        let pause = workload.send_next_command(self);
         self.workload = Some(workload);
-        self.after(micros(pause), SimEvent::Want);
+        self.after(micros(pause), SimEvent::Workload);
     }
 }

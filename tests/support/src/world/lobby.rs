@@ -25,16 +25,16 @@ impl World {
 
     /// Announces one node to every node that multicast reaches.
     pub(super) fn announce(&mut self, from: usize) {
-        let frozen = self.machine(from).process.as_ref().is_none_or(super::Process::frozen);
-        if frozen || !self.discovers {
+        let is_silent = self.machine(from).process.as_ref().is_none_or(super::Process::frozen);
+        if is_silent || !self.is_discovery_enabled {
             return;
         }
-        let found = DiscoveredNode { node: self.id(from), by: DiscoveryMethod::Mdns };
+        let discovered_node = DiscoveredNode { node: self.id(from), by: DiscoveryMethod::Mdns };
         for to in (0..self.setup.machines).filter(|to| *to != from) {
             if self.machine(to).process.is_some() && self.passes(from, to) {
                 let boot_count = self.machine(to).boot_count;
                 let delay = self.network.latency(from, to);
-                let input = Input::Found(found);
+                let input = Input::Found(discovered_node);
                 self.after(delay, SimEvent::Deliver { machine: to, boot_count, input });
             }
         }
@@ -48,15 +48,15 @@ impl World {
         request: LobbyRequest,
     ) {
         let boot_count = self.machine(from).boot_count;
-        let fresh = self.asking.insert((from, boot_count, ticket));
-        assert!(fresh, "lobby: n{from} uses {ticket:?} twice");
+        let is_new = self.pending_lobby_requests.insert((from, boot_count, ticket));
+        assert!(is_new, "lobby: n{from} uses {ticket:?} twice");
         let failure = LobbyFailure::Timeout;
-        let fails = SimEvent::LobbyFails { machine: from, boot_count, ticket, failure };
-        self.after(Self::LOBBY_TIMEOUT, fails);
+        let timeout_event = SimEvent::LobbyFails { machine: from, boot_count, ticket, failure };
+        self.after(Self::LOBBY_TIMEOUT, timeout_event);
         let Some(to) = self.index(to) else { return };
         let latency = self.network.stream_latency(from, to);
-        let lost = self.network.link_quality.loss / 4;
-        if !self.network.rng().chance(lost) {
+        let loss_permille = self.network.link_quality.loss / 4;
+        if !self.network.rng().chance(loss_permille) {
             self.after(latency, SimEvent::LobbyArrives { from, boot_count, ticket, to, request });
         }
     }
@@ -78,21 +78,21 @@ impl World {
             return;
         };
         if process.frozen() {
-            let again = SimEvent::LobbyArrives { from, boot_count, ticket, to, request };
-            self.after(50_000, again);
+            let retry = SimEvent::LobbyArrives { from, boot_count, ticket, to, request };
+            self.after(50_000, retry);
             return;
         }
-        self.tickets += 1;
-        let question = Ticket(self.tickets);
-        self.answering = Some((question, from, boot_count, ticket));
-        let input = Input::LobbyAsked { from: self.id(from), ticket: question, request };
+        self.last_ticket += 1;
+        let receiver_ticket = Ticket(self.last_ticket);
+        self.current_lobby_request = Some((receiver_ticket, from, boot_count, ticket));
+        let input = Input::LobbyAsked { from: self.id(from), ticket: receiver_ticket, request };
         self.feed(to, input);
-        assert!(self.answering.is_none(), "lobby: n{to} owes an answer to n{from}");
+        assert!(self.current_lobby_request.is_none(), "lobby: n{to} owes an answer to n{from}");
     }
 
     pub(super) fn lobby_answer(&mut self, machine: usize, ticket: Ticket, answer: LobbyAnswer) {
         let Some((_, to, boot_count, ticket)) =
-            self.answering.take_if(|(question, ..)| *question == ticket)
+            self.current_lobby_request.take_if(|(receiver_ticket, ..)| *receiver_ticket == ticket)
         else {
             assert!(self.machine(machine).process.is_none(), "lobby: nobody asked {ticket:?}");
             return;
@@ -113,18 +113,18 @@ impl World {
         answer: LobbyAnswer,
     ) {
         if self.passes(from, to) {
-            self.lobby_ends(to, boot_count, ticket, Ok(answer));
+            self.complete_lobby_request(to, boot_count, ticket, Ok(answer));
         }
     }
 
-    pub(super) fn lobby_ends(
+    pub(super) fn complete_lobby_request(
         &mut self,
         machine: usize,
         boot_count: u64,
         ticket: Ticket,
         result: Result<LobbyAnswer, LobbyFailure>,
     ) {
-        if self.asking.remove(&(machine, boot_count, ticket)) {
+        if self.pending_lobby_requests.remove(&(machine, boot_count, ticket)) {
             self.deliver(machine, boot_count, Input::LobbyAnswered { ticket, result });
         }
     }

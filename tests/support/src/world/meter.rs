@@ -6,53 +6,54 @@ use serde::{Serialize, de::DeserializeOwned};
 
 use crate::{
     network::Frame,
-    traffic::{NAMED, Traffic, on_wire},
+    traffic::{MESSAGE_ID_BYTES, Traffic, wire_bytes},
     world::World,
 };
 
 /// Traffic of one machine.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Meter {
-    tally: Traffic,
+    traffic: Traffic,
     /// End of the current transmission, in nanoseconds.
-    free: u64,
+    busy_until_nanos: u64,
     /// Last gossipsub heartbeat whose announcement was counted.
-    announced: u64,
+    last_announced_beat: u64,
 }
 
 impl World {
     /// Gigabit link: eight nanoseconds per byte.
     const NANOS_PER_BYTE: u64 = 8;
     /// Gossipsub heartbeat of the fabric, in microseconds.
-    const GOSSIP_BEAT: u64 = 500_000;
-    /// Number of heartbeats that announce a message (`history_gossip`), and of peers outside the
-    /// mesh that receive the announcement (`gossip_lazy` of the fabric).
-    const ANNOUNCED: (u64, usize) = (3, 3);
+    const GOSSIP_HEARTBEAT_INTERVAL: u64 = 500_000;
+    /// Number of heartbeats that announce a message (`history_gossip`), and number of peers outside
+    /// the mesh that receive each announcement (`gossip_lazy` of the fabric).
+    const ANNOUNCEMENTS: (u64, usize) = (3, 3);
 
     /// Traffic of a machine since the start of the world; zero unless the world is measured.
     #[must_use]
     pub fn traffic(&self, machine: usize) -> Traffic {
-        self.meters.get(machine).map(|meter| meter.tally).unwrap_or_default()
+        self.meters.get(machine).map(|meter| meter.traffic).unwrap_or_default()
     }
 
-    /// Traffic of all machines since the start of the world.
+    /// Total traffic of all machines since the start of the world.
     #[must_use]
-    pub fn traffic_by_node(&self) -> Traffic {
+    pub fn total_traffic(&self) -> Traffic {
         let mut sum = Traffic::default();
-        self.meters.iter().for_each(|meter| sum += meter.tally);
+        self.meters.iter().for_each(|meter| sum += meter.traffic);
         sum
     }
 
-    /// Time at which a machine has finished sending a frame.
+    /// Counts a frame as traffic, and returns the time at which the machine has finished sending
+    /// it.
     pub(super) fn depart(&mut self, machine: usize, frame: &Frame) -> u64 {
         let Frame::Message(message) = frame else { return self.now };
         let Some(meter) = self.meters.get_mut(machine) else { return self.now };
         let body = u64::try_from(wire::encode(message).len()).unwrap_or(u64::MAX);
-        let bytes = on_wire(body);
+        let bytes = wire_bytes(body);
         match message.lane() {
-            Lane::Detect => meter.tally.detect.add(1, bytes),
-            Lane::Move => meter.tally.moves.add(1, bytes),
-            Lane::Repair => meter.tally.repair.add(1, bytes),
+            Lane::Detect => meter.traffic.detect.add(1, bytes),
+            Lane::Move => meter.traffic.moves.add(1, bytes),
+            Lane::Repair => meter.traffic.repair.add(1, bytes),
         }
         meter.occupy(self.now, bytes)
     }
@@ -61,38 +62,43 @@ impl World {
     /// copy.
     pub(super) fn depart_gossip(&mut self, machine: usize, at: u64, size: u64) -> u64 {
         let Some(meter) = self.meters.get_mut(machine) else { return at };
-        let bytes = on_wire(size);
-        meter.tally.gossip.add(1, bytes);
+        let bytes = wire_bytes(size);
+        meter.traffic.gossip.add(1, bytes);
         meter.occupy(at, bytes)
     }
 
-    /// Counts the announcements of a message on the next heartbeats after `at`.
+    /// Counts the traffic by which gossipsub announces a message (IHAVE) on its next heartbeats
+    /// after `at`.
     pub(super) fn announce_message(&mut self, machine: usize, at: u64, size: u64) {
-        let connected = self.network.meshes.connected(machine).len();
-        let outside = connected.saturating_sub(self.network.meshes.of(machine).len());
+        let peer_count = self.network.meshes.connected(machine).len();
+        let outside_mesh = peer_count.saturating_sub(self.network.meshes.members_of(machine).len());
         let Some(meter) = self.meters.get_mut(machine).filter(|_| size > 0) else { return };
-        let (beats, lazy) = Self::ANNOUNCED;
-        let peers = u64::try_from(outside.min(lazy)).unwrap_or(0);
-        let next = at / Self::GOSSIP_BEAT + 1;
-        for beat in next..next + beats {
-            if beat > meter.announced && peers > 0 {
-                meter.announced = beat;
-                meter.tally.gossip.add(peers, on_wire(24));
+        let (beats, max_peers) = Self::ANNOUNCEMENTS;
+        let peers = u64::try_from(outside_mesh.min(max_peers)).unwrap_or(0);
+        let next_beat = at / Self::GOSSIP_HEARTBEAT_INTERVAL + 1;
+        for beat in next_beat..next_beat + beats {
+            // All announcements of one heartbeat share a message, whose overhead is counted once.
+            if beat > meter.last_announced_beat && peers > 0 {
+                meter.last_announced_beat = beat;
+                meter.traffic.gossip.add(peers, wire_bytes(24));
             }
-            meter.tally.gossip.bytes += peers * NAMED;
+            meter.traffic.gossip.bytes += peers * MESSAGE_ID_BYTES;
         }
     }
 
-    /// Returns the input without memory shared with the sender.
+    /// Re-encodes the input if `machine` is `Setup::decoding`, so that it shares no memory with its
+    /// sender.
     pub(super) fn decoded(&self, machine: usize, input: Input) -> Input {
         if self.setup.decoding != Some(machine) {
             return input;
         }
         #[expect(clippy::wildcard_enum_match_arm, reason = "only these come from other machines")]
         match input {
-            Input::Message { from, message } => Input::Message { from, message: again(message) },
+            Input::Message { from, message } => {
+                Input::Message { from, message: round_trip(message) }
+            }
             Input::Published { from, publication } => {
-                Input::Published { from, publication: again(publication) }
+                Input::Published { from, publication: round_trip(publication) }
             }
             other => other,
         }
@@ -100,13 +106,16 @@ impl World {
 }
 
 /// Encodes and decodes a value.
-fn again<T: Serialize + DeserializeOwned>(value: T) -> T {
+fn round_trip<T: Serialize + DeserializeOwned>(value: T) -> T {
     wire::decode(&wire::encode(&value)).unwrap_or(value)
 }
 
 impl Meter {
+    /// Occupies the link with `bytes`, from `at` at the earliest, and returns the end of the
+    /// transmission in microseconds.
     fn occupy(&mut self, at: u64, bytes: u64) -> u64 {
-        self.free = self.free.max(at * 1_000) + bytes * World::NANOS_PER_BYTE;
-        self.free.div_ceil(1_000)
+        self.busy_until_nanos =
+            self.busy_until_nanos.max(at * 1_000) + bytes * World::NANOS_PER_BYTE;
+        self.busy_until_nanos.div_ceil(1_000)
     }
 }

@@ -1,7 +1,7 @@
 //! Router of the simulated network, and the links of the machines.
 //!
-//! By default every machine reaches a router, whatever is cut between machines: with
-//! [`World::isolate`], members keep their router and lose each other.
+//! By default every machine reaches a router, even if links between machines are cut. After
+//! [`World::isolate`], members therefore still reach their router but not each other.
 
 use std::{collections::BTreeMap, net::Ipv4Addr};
 
@@ -16,7 +16,7 @@ pub enum Gateway {
     /// Router that replies to probes.
     #[default]
     Router,
-    /// Router that forwards, and replies to no probe.
+    /// Router that forwards packets but replies to no probe.
     Mute,
     /// Machine of the cluster, whose own gateway is a router.
     Member(usize),
@@ -30,8 +30,8 @@ pub enum Gateway {
 #[derive(Debug, Default)]
 pub(super) struct Uplinks {
     gateway: Gateway,
-    /// Number of replaced routers.
-    replaced: u8,
+    /// Number of times that the router was replaced; the last byte of its hardware address.
+    replacements: u8,
     /// Cut that lasts while the router is off.
     outage: Option<u64>,
     /// Machines without a link, with their cuts.
@@ -49,8 +49,8 @@ impl World {
         self.uplinks.gateway = gateway;
     }
 
-    /// Switches the router off, unless it is off; all links stay up. The machines `wired` share a
-    /// switch and keep each other, every other machine reaches none.
+    /// Switches the router off, unless it is off already. All links stay up. The machines in
+    /// `wired` share a switch and still reach each other; every other machine reaches none.
     pub fn stop_router(&mut self, wired: &[usize]) {
         if self.uplinks.outage.is_some() {
             return;
@@ -72,7 +72,7 @@ impl World {
 
     /// Replaces the router, on or off, by one with the same IP address and another hardware address.
     pub fn replace_router(&mut self) {
-        self.uplinks.replaced = self.uplinks.replaced.wrapping_add(1);
+        self.uplinks.replacements = self.uplinks.replacements.wrapping_add(1);
     }
 
     /// Takes the link of a machine down: it reaches neither the router nor another machine.
@@ -100,8 +100,8 @@ impl World {
     }
 
     fn uplink(&self, machine: usize) -> Uplink {
-        let Uplinks { gateway, replaced, outage, unplugged } = &self.uplinks;
-        let router = Router { ip: Self::ROUTER_IP, mac: Some([0x3c, 0, 0, 0, 0, *replaced]) };
+        let Uplinks { gateway, replacements, outage, unplugged } = &self.uplinks;
+        let router = Router { ip: Self::ROUTER_IP, mac: Some([0x3c, 0, 0, 0, 0, *replacements]) };
         match *gateway {
             _ if unplugged.contains_key(&machine) => Uplink::Down,
             Gateway::Switch => Uplink::Link,

@@ -18,7 +18,7 @@ use crate::{
     host::count_of,
     network::{ConnectionId, Frame},
     planted::Planted,
-    world::{Dial, World, data::DataStep, group::Turn, injection::Recovery},
+    world::{Dial, World, data::DataStep, group::GroupStep, injection::Recovery},
 };
 
 /// Requested start of an agent.
@@ -49,7 +49,8 @@ pub struct Merge {
     pub count: u64,
 }
 
-/// Scheduled step; steps of one process carry its number.
+/// Scheduled event. An event for a process carries its `boot_count`, so that a later process of the
+/// machine does not receive it.
 #[derive(Debug)]
 pub(crate) enum SimEvent {
     Deliver { machine: usize, boot_count: u64, input: Input },
@@ -67,23 +68,24 @@ pub(crate) enum SimEvent {
     LobbyArrives { from: usize, boot_count: u64, ticket: Ticket, to: usize, request: LobbyRequest },
     LobbyReturns { to: usize, boot_count: u64, ticket: Ticket, from: usize, answer: LobbyAnswer },
     LobbyFails { machine: usize, boot_count: u64, ticket: Ticket, failure: LobbyFailure },
-    Group(Turn),
+    Group(GroupStep),
     Discover,
     Sample { machine: usize, boot_count: u64 },
     Recovery(Recovery),
     Fault,
-    Want,
+    Workload,
 }
 
 impl World {
     /// Maximum effects of one step, beyond which an endless loop is assumed. The loss of a node
     /// with a hundred thousand names withdraws as many routes.
     const MAX_EFFECTS: usize = 250_000;
-    /// Maximum consecutive timeouts that request another at once; more count as a stuck timer.
+    /// Maximum number of consecutive timeouts after which the next is already due. More count as a
+    /// stuck timer.
     const MAX_SPINS: u32 = 50;
-    /// Interval at which the host samples its machine.
+    /// Interval at which the host samples its machine, in microseconds.
     const SAMPLE_INTERVAL: u64 = 2_000_000;
-    /// Maximum lateness of a timer.
+    /// Maximum lateness of a timer, in microseconds.
     const TIMER_LATENESS: u64 = 1_000;
 
     pub(super) fn handle_event(&mut self, event: SimEvent) {
@@ -92,19 +94,19 @@ impl World {
                 self.deliver(machine, boot_count, input);
             }
             SimEvent::Wake { machine, boot_count } => self.wake(machine, boot_count),
-            SimEvent::Synced { machine, boot_count } => self.synced(machine, boot_count),
+            SimEvent::Synced { machine, boot_count } => self.complete_write(machine, boot_count),
             SimEvent::Started { machine, boot_count, name, epoch } => {
-                self.begun(machine, boot_count, name, epoch);
+                self.complete_start(machine, boot_count, name, epoch);
             }
             SimEvent::Suspended { machine, boot_count, name, epoch, nth } => {
-                self.suspended(machine, boot_count, name, epoch, nth);
+                self.complete_suspension(machine, boot_count, name, epoch, nth);
             }
             SimEvent::Checkpoint { machine, boot_count, name, epoch } => {
                 self.checkpoint(machine, boot_count, name, epoch);
             }
             SimEvent::Ended { machine, boot_count, name, epoch, reason } => {
                 let host = self.process_mut(machine, boot_count).map(|process| &mut process.host);
-                if host.is_some_and(|host| host.ended(&name, epoch)) {
+                if host.is_some_and(|host| host.remove(&name, epoch)) {
                     self.end_data_instance(machine, &name, epoch);
                     let exit = AgentExit { reason, tail: Vec::new(), handling: false };
                     self.deliver(machine, boot_count, Input::AgentExited { name, epoch, exit });
@@ -126,14 +128,14 @@ impl World {
                 self.lobby_returns(to, boot_count, ticket, from, answer);
             }
             SimEvent::LobbyFails { machine, boot_count, ticket, failure } => {
-                self.lobby_ends(machine, boot_count, ticket, Err(failure));
+                self.complete_lobby_request(machine, boot_count, ticket, Err(failure));
             }
-            SimEvent::Group(turn) => self.group_turns(turn),
+            SimEvent::Group(turn) => self.handle_group_step(turn),
             SimEvent::Discover => self.discover(),
-            SimEvent::Sample { machine, boot_count } => self.sample(machine, boot_count),
+            SimEvent::Sample { machine, boot_count } => self.sample_load(machine, boot_count),
             SimEvent::Recovery(recovery) => self.recover(recovery),
-            SimEvent::Fault => self.strike(),
-            SimEvent::Want => self.want(),
+            SimEvent::Fault => self.inject_fault(),
+            SimEvent::Workload => self.send_next_command(),
         }
     }
 
@@ -147,57 +149,60 @@ impl World {
         }
     }
 
+    /// Lets the node of a machine handle an input at once, and performs the effects.
     pub(super) fn feed(&mut self, machine: usize, input: Input) {
-        let now = self.moment(machine);
-        self.keep_time(machine);
+        let now = self.local_time(machine);
+        self.expire_name_leases(machine);
         let mut input = self.decoded(machine, input);
         if let Some(planted) = self.setup.planted {
-            if planted.swallows(&input) {
+            if planted.drops_input(&input) {
                 return;
             }
-            planted.twists(&mut input, |origin, kind| self.version(machine, origin, kind));
+            planted.corrupt_input(&mut input, |origin, kind| {
+                self.shard_version(machine, origin, kind)
+            });
         }
         self.trace.input(self.now, machine, &input);
         if let Some(process) = &mut self.machine_mut(machine).process {
             process.spins = 0;
             process.node.handle(now, input);
         }
-        self.drain(machine);
+        self.drain_effects(machine);
     }
 
     pub(super) fn wake(&mut self, machine: usize, boot_count: u64) {
-        let now = self.moment(machine);
+        let now = self.local_time(machine);
         let Some(process) = self.process_mut(machine, boot_count) else { return };
         process.wake = None;
         if process.frozen() {
             return;
         }
-        self.keep_time(machine);
+        self.expire_name_leases(machine);
         let Some(process) = self.process_mut(machine, boot_count) else { return };
         process.node.handle_timeout(now);
         let stuck = process.node.poll_timeout().is_some_and(|at| at <= now.at);
         process.spins = if stuck { process.spins + 1 } else { 0 };
         let spins = process.spins;
         assert!(spins < Self::MAX_SPINS, "shell: the timer of n{machine} is stuck at {now:?}");
-        self.drain(machine);
+        self.drain_effects(machine);
     }
 
     /// Releases names with an expired lease, unless the planted bug prevents it.
-    fn keep_time(&mut self, machine: usize) {
+    fn expire_name_leases(&mut self, machine: usize) {
         if self.setup.planted == Some(Planted::EndlessLease) {
             return;
         }
-        if let Some(over) = self.release_expired_names(machine) {
-            let now = self.moment(machine);
-            self.trace.input(self.now, machine, &over);
+        if let Some(input) = self.release_expired_names(machine) {
+            let now = self.local_time(machine);
+            self.trace.input(self.now, machine, &input);
             if let Some(process) = &mut self.machine_mut(machine).process {
-                process.node.handle(now, over);
+                process.node.handle(now, input);
             }
         }
     }
 
     /// Performs all effects, then schedules the next timeout.
-    pub(super) fn drain(&mut self, machine: usize) {
+    pub(super) fn drain_effects(&mut self, machine: usize) {
         let mut effects = Vec::new();
         if let Some(process) = &mut self.machine_mut(machine).process {
             while let Some(effect) = process.node.poll_effect() {
@@ -210,42 +215,47 @@ impl World {
         }
         for effect in effects {
             self.trace.effect(self.now, machine, &effect);
-            if !self.planted(machine, &effect) {
+            if !self.is_dropped_by_bug(machine, &effect) {
                 self.perform(machine, effect);
             }
         }
-        self.arm(machine);
+        self.arm_timer(machine);
     }
 
     /// Version of a machine's replica of a shard.
-    fn version(&self, machine: usize, origin: NodeId, kind: RecordKind) -> u64 {
+    fn shard_version(&self, machine: usize, origin: NodeId, kind: RecordKind) -> u64 {
         let digest = self.node(machine).map(covey_core::Node::digest).unwrap_or_default();
-        let held = digest.holdings.into_iter().find(|held| held.origin == origin);
-        let place = RecordKind::ALL.into_iter().position(|other| other == kind);
-        let shard = held.zip(place).and_then(|(held, place)| held.shards.get(place).copied());
+        let holding = digest.holdings.into_iter().find(|holding| holding.origin == origin);
+        let position = RecordKind::ALL.into_iter().position(|other| other == kind);
+        let shard = holding
+            .zip(position)
+            .and_then(|(holding, position)| holding.shards.get(position).copied());
         shard.map_or(0, |shard| shard.version)
     }
 
-    fn planted(&self, machine: usize, effect: &Effect) -> bool {
-        let rivals = |name: &Name| self.copies(name).into_iter().any(|(other, _)| other != machine);
-        self.setup.planted.is_some_and(|planted| planted.drops(effect, rivals))
+    /// Returns `true` if the planted bug drops this effect.
+    fn is_dropped_by_bug(&self, machine: usize, effect: &Effect) -> bool {
+        let runs_elsewhere =
+            |name: &Name| self.copies(name).into_iter().any(|(other, _)| other != machine);
+        self.setup.planted.is_some_and(|planted| planted.drops_effect(effect, runs_elsewhere))
     }
 
-    fn arm(&mut self, machine: usize) {
+    /// Schedules the next timeout of a machine's node.
+    fn arm_timer(&mut self, machine: usize) {
         let now = self.now;
         let lateness = self.rng.below(Self::TIMER_LATENESS);
         let boot_count = self.machine(machine).boot_count;
         let Some(process) = &mut self.machine_mut(machine).process else { return };
         let deadline = process.node.poll_timeout().map(|at| (process.started + at.0).max(now));
-        let armed = process.wake;
-        // A timeout within the allowed lateness after the deadline serves it.
-        let serves = |(at, _): (u64, u64)| {
+        let scheduled_key = process.wake;
+        // The scheduled timeout is kept if it fires within the allowed lateness after the deadline.
+        let meets_deadline = |(at, _): (u64, u64)| {
             deadline.is_some_and(|deadline| (deadline..deadline + 1_000).contains(&at))
         };
-        if armed.is_some_and(serves) || process.frozen() {
+        if scheduled_key.is_some_and(meets_deadline) || process.frozen() {
             return;
         }
-        if let Some(key) = armed {
+        if let Some(key) = scheduled_key {
             self.queue.remove(&key);
         }
         let wake = deadline
@@ -332,9 +342,9 @@ impl World {
             }
             Effect::Reply { ticket, result } => {
                 let wall = Wall(Self::EPOCH_MS + self.now / 1_000);
-                self.oracle.replied(ticket, &result, &self.machines, wall);
-                let again = self.replies.insert(ticket, result);
-                assert!(again.is_none(), "shell: n{machine} answers {ticket:?} twice");
+                self.oracle.record_reply(ticket, &result, &self.machines, wall);
+                let previous_reply = self.replies.insert(ticket, result);
+                assert!(previous_reply.is_none(), "shell: n{machine} answers {ticket:?} twice");
             }
         }
     }
@@ -353,7 +363,7 @@ impl World {
         }
     }
 
-    fn synced(&mut self, machine: usize, boot_count: u64) {
+    fn complete_write(&mut self, machine: usize, boot_count: u64) {
         if self.process_mut(machine, boot_count).is_none() {
             return;
         }
@@ -368,8 +378,8 @@ impl World {
         self.deliver(machine, boot_count, input);
     }
 
-    fn sample(&mut self, machine: usize, boot_count: u64) {
-        if self.process_mut(machine, boot_count).is_none() || self.resting {
+    fn sample_load(&mut self, machine: usize, boot_count: u64) {
+        if self.process_mut(machine, boot_count).is_none() || self.is_resting {
             return;
         }
         let percent = |rng: &mut crate::rng::SimRng| u32::try_from(rng.below(100)).unwrap_or(0);
@@ -382,7 +392,8 @@ impl World {
         self.after(Self::SAMPLE_INTERVAL, SimEvent::Sample { machine, boot_count });
     }
 
-    pub(super) fn moment(&self, machine: usize) -> Now {
+    /// Returns the current time on the monotonic clock and on the wall clock of a machine.
+    pub(super) fn local_time(&self, machine: usize) -> Now {
         let machine = self.machine(machine);
         let started = machine.process.as_ref().map_or(self.now, |process| process.started);
         Now {

@@ -39,10 +39,10 @@ impl Workload {
     }
 
     /// Sends one command and returns the pause until the next.
-    pub(crate) fn want(&mut self, world: &mut World) -> Duration {
+    pub(crate) fn send_next_command(&mut self, world: &mut World) -> Duration {
         let pause = Duration::from_micros(self.rng.log_micros(50_000, 1_000_000));
         let live: Vec<_> = world.live().map(|(index, _)| index).collect();
-        let (Some(machine), Some(name), Some(claimed)) = (
+        let (Some(machine), Some(name), Some(claimed_name)) = (
             self.rng.pick(&live).copied(),
             self.rng.pick(&self.agents).cloned(),
             self.rng.pick(&self.names).cloned(),
@@ -57,9 +57,9 @@ impl Workload {
             13 => Command::MoveAgent { name, to: Some(world.id(to)) },
             14 => Command::MoveAgent { name, to: None },
             15 => Command::RemoveAgent { name },
-            16..=18 => Command::Register { names: vec![(claimed, BTreeMap::new())] },
-            19 => Command::Deregister { names: vec![claimed] },
-            22..=27 => Command::Name(self.about(name, claimed)),
+            16..=18 => Command::Register { names: vec![(claimed_name, BTreeMap::new())] },
+            19 => Command::Deregister { names: vec![claimed_name] },
+            22..=27 => Command::Name(self.name_command(name, claimed_name)),
             20 => Command::Rename { name: format!("machine {machine} of {to}") },
             _ => {
                 Command::SetLabels { labels: BTreeMap::from([("room".to_owned(), to.to_string())]) }
@@ -72,20 +72,21 @@ impl Workload {
 
 impl Workload {
     /// Returns a command on name metadata or groups.
-    fn about(&mut self, agent: Name, claimed: Name) -> NameCommand {
+    fn name_command(&mut self, agent: Name, claimed_name: Name) -> NameCommand {
         let value = self.rng.below(3).to_string();
         let metadata = Metadata::from([("value".to_owned(), value.into())]);
         let member = self.rng.chance(500).then_some(agent.clone());
         match self.rng.below(8) {
             0..=1 => {
-                // Not among the names that nodes claim: those belong to one process.
+                // These names must differ from `self.names`, which the nodes claim for their own
+                // processes.
                 let text = format!("of-{agent}-{}", self.rng.below(4));
                 let names = Name::new(&text).into_iter().map(|name| (name, metadata.clone()));
                 NameCommand::RegisterFor { holder: agent, names: names.collect() }
             }
-            2..=3 => NameCommand::SetMetadata { name: claimed, expected: None, metadata },
-            4..=6 => NameCommand::Join { group: claimed, agent: member, metadata },
-            _ => NameCommand::Quit { group: claimed, agent: member },
+            2..=3 => NameCommand::SetMetadata { name: claimed_name, expected: None, metadata },
+            4..=6 => NameCommand::Join { group: claimed_name, agent: member, metadata },
+            _ => NameCommand::Quit { group: claimed_name, agent: member },
         }
     }
 

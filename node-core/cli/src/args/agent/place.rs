@@ -117,13 +117,13 @@ mod tests {
 
     #[test]
     fn dependency_argument_specifies_the_reaction_to_its_loss() {
-        let read = |text| dependency(text).map(|it| (it.on.to_string(), it.loss));
+        let parse = |text| dependency(text).map(|parsed| (parsed.on.to_string(), parsed.loss));
 
-        assert_eq!(read("db"), Ok(("db".to_owned(), OnLoss::Ignore)));
-        assert_eq!(read("db=ignore"), Ok(("db".to_owned(), OnLoss::Ignore)));
-        assert_eq!(read("lab/db=stop"), Ok(("lab/db".to_owned(), OnLoss::Stop)));
-        assert_eq!(read("db=restart"), Ok(("db".to_owned(), OnLoss::Restart)));
-        assert!(read("db=later").is_err());
-        assert!(read("=stop").is_err());
+        assert_eq!(parse("db"), Ok(("db".to_owned(), OnLoss::Ignore)));
+        assert_eq!(parse("db=ignore"), Ok(("db".to_owned(), OnLoss::Ignore)));
+        assert_eq!(parse("lab/db=stop"), Ok(("lab/db".to_owned(), OnLoss::Stop)));
+        assert_eq!(parse("db=restart"), Ok(("db".to_owned(), OnLoss::Restart)));
+        assert!(parse("db=later").is_err());
+        assert!(parse("=stop").is_err());
     }
 }

@@ -109,7 +109,8 @@ pub(crate) struct RuleArgs {
 }
 
 impl RuleArgs {
-    pub(crate) fn rule(self) -> ValueRule {
+    /// Returns the rule that the options select; without any option, every text is allowed.
+    pub(crate) fn into_rule(self) -> ValueRule {
         if let Some(range) = self.integer {
             ValueRule::Integer { min: *range.start(), max: *range.end() }
         } else if !self.one_of.is_empty() {
@@ -126,8 +127,8 @@ impl RuleArgs {
 
 /// Parses a range of integers.
 fn parse_range(text: &str) -> Result<RangeInclusive<i64>, String> {
-    let wrong = || "expected two whole numbers, like 1..10".to_owned();
-    let (min, max) = text.split_once("..").ok_or_else(wrong)?;
-    let number = |text: &str| text.parse::<i64>().map_err(|_| wrong());
-    Ok(number(min)?..=number(max)?)
+    let syntax_error = || "expected two whole numbers, like 1..10".to_owned();
+    let (min, max) = text.split_once("..").ok_or_else(syntax_error)?;
+    let parse_bound = |text: &str| text.parse::<i64>().map_err(|_| syntax_error());
+    Ok(parse_bound(min)?..=parse_bound(max)?)
 }

@@ -1,4 +1,5 @@
-//! Agents of services: the ports at which they reach each other, and the order of their start.
+//! Converts compose services into agents: assigns the ports at which they reach each other, and
+//! determines their start order.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -12,7 +13,7 @@ use covey_types::{
 
 use super::{
     hosts::ports_of,
-    ports::{ServicePort, port_of},
+    ports::{ServicePort, default_port},
     service::{ComposeService, ServiceDependency},
 };
 use crate::{
@@ -21,66 +22,72 @@ use crate::{
 };
 
 /// First port number that programs may use without the rights of root.
-const FIRST_FREE_PORT: u16 = 1_024;
+const FIRST_UNPRIVILEGED_PORT: u16 = 1_024;
 
 /// Turns services into agents.
-pub(super) fn agents(
+pub(super) fn from_services(
     mut services: Vec<ComposeService>,
     notes: &mut ImportNotes,
 ) -> Vec<ImportedAgent> {
     share_ports(&mut services);
-    let mut owners = BTreeMap::new();
+    let mut port_owners = BTreeMap::new();
     for service in &mut services {
-        set_ports(service, &mut owners, notes);
+        set_ports(service, &mut port_owners, notes);
         set_health(service, notes);
     }
     set_hosts(&mut services, notes);
     services.retain_mut(|service| {
         service.spec.runtime = Runtime::Container(mem::take(&mut service.container));
-        let checked = service.spec.check();
-        if let Err(error) = &checked {
+        let result = service.spec.check();
+        if let Err(error) = &result {
             notes.add(ImportNoteKind::LeftOut, Some(&service.name), error.to_string());
         }
-        checked.is_ok()
+        result.is_ok()
     });
     let depends_on = services.iter().flat_map(|service| &service.depends_on);
-    let ending: BTreeSet<String> =
-        depends_on.filter(|needs| needs.ends).map(|needs| needs.on.clone()).collect();
-    let name = |service: &ComposeService| (service.name.clone(), service.spec.name.clone());
-    let servers = services.iter().filter(|service| !service.spec.ports.is_empty()).map(name);
+    let one_shot_services: BTreeSet<String> = depends_on
+        .filter(|dependency| dependency.awaits_completion)
+        .map(|dependency| dependency.on.clone())
+        .collect();
+    let name_pair = |service: &ComposeService| (service.name.clone(), service.spec.name.clone());
+    let servers = services.iter().filter(|service| !service.spec.ports.is_empty()).map(name_pair);
     let servers: BTreeMap<String, Name> = servers.collect();
-    let names: BTreeMap<String, Name> = services.iter().map(name).collect();
-    let agent = |service: ComposeService| {
+    let names: BTreeMap<String, Name> = services.iter().map(name_pair).collect();
+    let to_agent = |service: ComposeService| {
         let ComposeService { name, mut spec, depends_on, taken_over, .. } = service;
         let mut after = Vec::new();
-        for ServiceDependency { on, loss, ends } in depends_on {
-            // A program without a port may end after its work, and would then never run again.
-            if let Some(server) = servers.get(&on).filter(|_| !ends) {
+        for ServiceDependency { on, loss, awaits_completion } in depends_on {
+            // Only a service with a port becomes a dependency. One without a port may exit after
+            // its work, and would then never count as running again, so it only determines the
+            // start order.
+            if let Some(server) = servers.get(&on).filter(|_| !awaits_completion) {
                 spec.depends_on.push(Dependency { on: server.clone(), loss });
-            } else if let Some(other) = names.get(&on) {
-                after.push(other.clone());
+            } else if let Some(agent_name) = names.get(&on) {
+                after.push(agent_name.clone());
             } else {
                 let note = format!("depends_on: {on} is left out");
                 notes.add(ImportNoteKind::NotTakenOver, Some(&name), note);
             }
         }
-        let ends_first = ending.contains(&name);
+        let ends_first = one_shot_services.contains(&name);
         ImportedAgent { service: name, spec, after, ends_first, taken_over }
     };
-    services.into_iter().map(agent).collect()
+    services.into_iter().map(to_agent).collect()
 }
 
-/// Marks the ports that other services use, and adds those that the file does not state.
+/// Marks the ports that other services use as shared, and adds used ports that the file does not
+/// declare.
 fn share_ports(services: &mut [ComposeService]) {
+    // Index of the used service, and the port; `None` if the client names no port.
     let mut uses: BTreeSet<(usize, Option<u16>)> = BTreeSet::new();
     for (target, service) in services.iter().enumerate() {
         for client in &*services {
-            if client.depends_on.iter().any(|needs| needs.on == service.name) {
+            if client.depends_on.iter().any(|dependency| dependency.on == service.name) {
                 uses.insert((target, None));
             }
-            for text in texts(&client.container) {
-                let found = service.hosts.iter().flat_map(|host| ports_of(host, text));
-                uses.extend(found.map(|port| (target, port)));
+            for text in address_texts(&client.container) {
+                let used_ports = service.hosts.iter().flat_map(|host| ports_of(host, text));
+                uses.extend(used_ports.map(|port| (target, port)));
             }
         }
     }
@@ -94,15 +101,17 @@ fn share_ports(services: &mut [ComposeService]) {
                 None => ports.push(ServicePort::shared(number)),
             },
             None if ports.is_empty() => {
-                ports.extend(port_of(&container.image).map(ServicePort::shared));
+                ports.extend(default_port(&container.image).map(ServicePort::shared));
             }
             None => ports.iter_mut().for_each(|port| port.is_shared = true),
         }
     }
 }
 
-/// Adds the ports of a service to its specification. `owners` are the services with a TCP port, by
-/// its number, which is unique in the cluster.
+/// Adds the ports of a service to its specification.
+///
+/// `owners` maps each TCP port number that is already assigned to its service, because a number
+/// must be unique in the cluster.
 fn set_ports(
     service: &mut ComposeService,
     owners: &mut BTreeMap<u16, String>,
@@ -111,19 +120,22 @@ fn set_ports(
     let name = &service.name;
     let spec = &mut service.spec;
     let mut note = |kind, text| notes.add(kind, Some(name), text);
-    let requested = service.health.as_ref().and_then(|health| health.request.as_ref());
+    let health_request = service.health.as_ref().and_then(|health| health.request.as_ref());
     let mut ports = mem::take(&mut service.ports);
     for port in &mut ports {
-        port.speaks_http |= requested.is_some_and(|(number, _)| *number == port.number);
+        port.speaks_http |= health_request.is_some_and(|(number, _)| *number == port.number);
     }
-    // The program gets the first port as `PORT`.
+    // Put HTTP ports first, because the program gets the first port as `PORT`.
     ports.sort_by_key(|port| !port.speaks_http);
     for ServicePort { number, published, speaks_http, is_shared } in ports {
         let has_web = spec.ports.iter().any(|port| port.speaks == PortProtocol::Http);
-        let is_free = number >= FIRST_FREE_PORT;
-        let is_web = speaks_http && !has_web && !(is_shared && is_free);
-        if !is_web && !is_free {
-            let text = format!("port {number}: TCP ports of agents begin at {FIRST_FREE_PORT}");
+        let is_unprivileged = number >= FIRST_UNPRIVILEGED_PORT;
+        // An agent has at most one HTTP port. A port that other services connect to stays a TCP
+        // port, unless its number is privileged.
+        let is_web = speaks_http && !has_web && !(is_shared && is_unprivileged);
+        if !is_web && !is_unprivileged {
+            let text =
+                format!("port {number}: TCP ports of agents begin at {FIRST_UNPRIVILEGED_PORT}");
             note(ImportNoteKind::NotTakenOver, text);
             continue;
         }
@@ -149,7 +161,8 @@ fn set_ports(
     }
 }
 
-/// Applies the health check of a service to the port that it requests, or else to the first one.
+/// Applies the health check of a service to the HTTP port that the check requests, or else to the
+/// first port.
 fn set_health(service: &mut ComposeService, notes: &mut ImportNotes) {
     let Some(health) = &service.health else { return };
     let spec = &mut service.spec;
@@ -171,36 +184,37 @@ fn set_health(service: &mut ComposeService, notes: &mut ImportNotes) {
     notes.add(kind, Some(&service.name), format!("healthcheck `{}`: {text}", health.test));
 }
 
-/// Gives the containers the names of all services, as Compose does, and notes addresses that lead
-/// to no port.
+/// Gives each container the host names of all services, as Compose does, and adds a note for each
+/// address that leads to no port.
 fn set_hosts(services: &mut [ComposeService], notes: &mut ImportNotes) {
+    // For each host name: the TCP ports behind it, and its agent if that serves HTTP.
     let mut targets: Vec<(String, Vec<u16>, Option<Name>)> = Vec::new();
     for ComposeService { hosts, spec, .. } in &*services {
         let ports: Vec<u16> = spec.ports.iter().filter_map(Port::tcp_number).collect();
         let serves_http = spec.ports.iter().any(|port| port.speaks == PortProtocol::Http);
-        let web = serves_http.then(|| spec.name.clone());
-        targets.extend(hosts.iter().map(|host| (host.clone(), ports.clone(), web.clone())));
+        let http_agent = serves_http.then(|| spec.name.clone());
+        targets.extend(hosts.iter().map(|host| (host.clone(), ports.clone(), http_agent.clone())));
     }
     let names = targets.iter().filter(|(_, ports, _)| !ports.is_empty());
     let names = names.map(|(host, ..)| host.clone());
-    let addresses = targets.iter().filter_map(|(.., web)| web.as_ref());
+    let addresses = targets.iter().filter_map(|(.., http_agent)| http_agent.as_ref());
     let names: BTreeSet<String> =
         names.chain(addresses.map(|agent| format!("{agent}.localhost"))).collect();
     for ComposeService { name, container, .. } in services {
-        for text in texts(container) {
-            for (host, ports, web) in &targets {
-                let is_reached = |port: Option<u16>| {
+        for text in address_texts(container) {
+            for (host, ports, http_agent) in &targets {
+                let is_reachable = |port: Option<u16>| {
                     port.map_or(!ports.is_empty(), |port| ports.contains(&port))
                 };
-                if ports_of(host, text).into_iter().all(is_reached) {
+                if ports_of(host, text).into_iter().all(is_reachable) {
                     continue;
                 }
-                let place = text.0;
-                let note = match web {
+                let location = text.0;
+                let note = match http_agent {
                     Some(agent) => {
-                        format!("{place}: use {} in place of {host}", http_address(agent))
+                        format!("{location}: use {} in place of {host}", http_address(agent))
                     }
-                    None => format!("{place} names {host}, which has no TCP port for agents"),
+                    None => format!("{location} names {host}, which has no TCP port for agents"),
                 };
                 notes.add(ImportNoteKind::ToDo, Some(name.as_str()), note);
             }
@@ -209,9 +223,9 @@ fn set_hosts(services: &mut [ComposeService], notes: &mut ImportNotes) {
     }
 }
 
-/// Iterates over the texts of a container that may contain addresses, each with its variable or the
-/// word `command`.
-fn texts(container: &Container) -> impl Iterator<Item = (&str, &str)> {
+/// Iterates over the texts of a container that may contain addresses, as `(location, text)`. The
+/// location is the name of the environment variable, or the word `command`.
+fn address_texts(container: &Container) -> impl Iterator<Item = (&str, &str)> {
     let env = container.env.iter().map(|(name, value)| (name.as_str(), value.as_str()));
     let words = container.entrypoint.iter().chain(&container.command);
     env.chain(words.map(|word| ("command", word.as_str())))

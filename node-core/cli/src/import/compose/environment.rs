@@ -12,7 +12,7 @@ use crate::import::{plan::ImportNoteKind, yaml::Yaml};
 
 /// Folder in which containers of Compose find their secrets.
 const SECRETS: &str = "/run/secrets";
-/// End of the variables that name the file of a secret, by convention of many images.
+/// Suffix of a variable that holds the path of a secret's file, by the convention of many images.
 const FILE_SUFFIX: &str = "_FILE";
 
 impl ServiceReader<'_> {
@@ -27,7 +27,7 @@ impl ServiceReader<'_> {
             let path = self.folder.join(text(file.get("path").unwrap_or(file))?);
             if file.get("format").is_some() {
                 let reason = "the file is read like `.env`, with its variables replaced";
-                self.refuse(service, "env_file.format", reason);
+                self.note_unsupported(service, "env_file.format", reason);
             }
             let is_optional = file.get("required").and_then(Yaml::text) == Some("false");
             match fs::read_to_string(&path) {
@@ -36,10 +36,13 @@ impl ServiceReader<'_> {
                 Err(error) => return Err(format!("cannot read {}: {error}", path.display())),
             }
         }
-        let Some(stated) = value.get("environment") else { return Ok(variables) };
-        let mut pairs: Vec<(&str, Option<&str>)> =
-            stated.pairs().iter().map(|(name, value)| (name.as_str(), value.text())).collect();
-        if let Yaml::List(entries) = stated {
+        let Some(environment_value) = value.get("environment") else { return Ok(variables) };
+        let mut pairs: Vec<(&str, Option<&str>)> = environment_value
+            .pairs()
+            .iter()
+            .map(|(name, value)| (name.as_str(), value.text()))
+            .collect();
+        if let Yaml::List(entries) = environment_value {
             for entry in entries.iter() {
                 let entry = text(entry)?;
                 let pair = entry.split_once('=').map(|(name, value)| (name, Some(value)));
@@ -47,19 +50,23 @@ impl ServiceReader<'_> {
             }
         }
         for (name, value) in pairs {
-            // A name alone passes the variable on.
+            // An entry without a value takes the value from the importing environment.
             match value.or_else(|| self.variables.get(name)) {
                 Some(value) => {
                     variables.insert(name.to_owned(), value.to_owned());
                 }
-                None => self.refuse(service, &format!("environment {name}"), "it has no value"),
+                None => self.note_unsupported(
+                    service,
+                    &format!("environment {name}"),
+                    "it has no value",
+                ),
             }
         }
         Ok(variables)
     }
 
-    /// Reads `secrets`. Agents get secrets as environment variables, in place of the variables that
-    /// name their files.
+    /// Reads `secrets`. Agents get secrets as environment variables, so a variable `X_FILE` that
+    /// holds the path of a secret is replaced by a secret `X`.
     pub(super) fn secrets(
         &mut self,
         service: &mut ComposeService,
@@ -74,23 +81,24 @@ impl ServiceReader<'_> {
                 format!("{SECRETS}/{target}")
             };
             let env = &mut service.container.env;
-            let of_file = env.iter().filter(|(_, value)| **value == path);
-            let variables = of_file.filter_map(|(name, _)| name.strip_suffix(FILE_SUFFIX));
+            let file_variables = env.iter().filter(|(_, value)| **value == path);
+            let variables = file_variables.filter_map(|(name, _)| name.strip_suffix(FILE_SUFFIX));
             let variables: Vec<String> = variables.map(str::to_owned).collect();
             if variables.is_empty() {
                 let reason = "agents get secrets as environment variables, not as files";
-                self.refuse(&service.name, &format!("secret {source}"), reason);
+                self.note_unsupported(&service.name, &format!("secret {source}"), reason);
             }
-            let defined = self.root.get("secrets").and_then(|secrets| secrets.get(source));
-            let file = defined.and_then(|secret| secret.get("file")).and_then(Yaml::text);
-            let input = file.map(|file| format!(" < {}", quoted(file))).unwrap_or_default();
+            let definition = self.root.get("secrets").and_then(|secrets| secrets.get(source));
+            let file = definition.and_then(|secret| secret.get("file")).and_then(Yaml::text);
+            let redirection = file.map(|file| format!(" < {}", quoted(file))).unwrap_or_default();
             for variable in variables {
                 let secret =
                     SecretName::new(&variable).map_err(|error| format!("{variable}: {error}"))?;
                 let replaced = format!("{variable}{FILE_SUFFIX}");
                 env.remove(&replaced);
-                let note =
-                    format!("`covey secret set {secret}{input}`: the secret replaces {replaced}");
+                let note = format!(
+                    "`covey secret set {secret}{redirection}`: the secret replaces {replaced}"
+                );
                 self.notes.add(ImportNoteKind::ToDo, Some(&service.name), note);
                 service.spec.secrets.push(secret);
             }

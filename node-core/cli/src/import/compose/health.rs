@@ -2,10 +2,10 @@
 
 use covey_types::agent::HealthCheck;
 
-use super::values::{milliseconds, parsed, text, texts};
+use super::values::{milliseconds, parse_value, text, texts};
 use crate::import::yaml::Yaml;
 
-/// Names of the computer in the address of a health check.
+/// Host names by which a health check addresses its own container.
 const LOCAL_HOSTS: [&str; 4] = ["localhost", "127.0.0.1", "0.0.0.0", "[::1]"];
 
 /// Health check of a service.
@@ -15,13 +15,14 @@ pub(super) struct ServiceHealth {
     pub(super) test: String,
     /// Port and path, if the test is an HTTP request.
     pub(super) request: Option<(u16, String)>,
-    /// Interval, and number of failures.
+    /// Interval of the check, and number of failures that make the agent unhealthy.
     pub(super) check: HealthCheck,
-    /// Time for the start, in milliseconds.
+    /// The `start_period` of the check, in milliseconds.
     pub(super) start_ms: u64,
 }
 
-/// Reads `healthcheck`; `None` for a disabled check, and for settings of the image's own check.
+/// Reads `healthcheck`. Returns `None` if the check is disabled, or has no `test` and thus only
+/// adjusts the check of the image.
 pub(super) fn read(value: &Yaml) -> Result<Option<ServiceHealth>, String> {
     let words = value.get("test").map(first_command).transpose()?.unwrap_or_default();
     if words.is_empty() || value.get("disable").and_then(Yaml::text) == Some("true") {
@@ -32,10 +33,15 @@ pub(super) fn read(value: &Yaml) -> Result<Option<ServiceHealth>, String> {
         check.every_ms = milliseconds(interval)?;
     }
     if let Some(retries) = value.get("retries") {
-        check.failures = parsed(retries)?;
+        check.failures = parse_value(retries)?;
     }
     let start_ms = value.get("start_period").map(milliseconds).transpose()?.unwrap_or(0);
-    Ok(Some(ServiceHealth { test: words.join(" "), request: request(&words), check, start_ms }))
+    Ok(Some(ServiceHealth {
+        test: words.join(" "),
+        request: parse_http_request(&words),
+        check,
+        start_ms,
+    }))
 }
 
 /// Returns the words of the first command in a test; none for the test `NONE`.
@@ -54,7 +60,7 @@ fn first_command(value: &Yaml) -> Result<Vec<String>, String> {
 }
 
 /// Returns port and path of the request that `curl` or `wget` sends to the container itself.
-fn request(words: &[String]) -> Option<(u16, String)> {
+fn parse_http_request(words: &[String]) -> Option<(u16, String)> {
     let program = words.first()?.rsplit('/').next()?;
     if !["curl", "wget"].contains(&program) {
         return None;

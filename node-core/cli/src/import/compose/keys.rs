@@ -1,4 +1,4 @@
-//! Keys of services without a counterpart, and the reasons.
+//! Keys of compose services that agents do not support, with the reason for each.
 
 /// Keys that set up a container in a way that agents do not offer.
 const ENGINE_KEYS: &str = "\
@@ -9,7 +9,7 @@ const ENGINE_KEYS: &str = "\
     pids_limit privileged read_only runtime security_opt shm_size storage_opt sysctls tmpfs \
     ulimits use_api_socket userns_mode uts";
 
-/// Returns the reason why agents have no counterpart of a key.
+/// Returns the reason why agents do not support `key`.
 pub(super) fn reason(key: &str) -> &'static str {
     match key {
         "container_name" | "domainname" | "external_links" | "hostname" | "networks" => {
@@ -27,7 +27,7 @@ pub(super) fn reason(key: &str) -> &'static str {
         "post_start" | "pre_stop" => "agents run a single command",
         "models" | "provider" => "agents run images alone",
         "version" => "Compose ignores it, too",
-        key if ENGINE_KEYS.split(' ').any(|known| known == key) => {
+        key if ENGINE_KEYS.split(' ').any(|engine_key| engine_key == key) => {
             "agents have the defaults of the engine and of the image"
         }
         _ => "unknown key",

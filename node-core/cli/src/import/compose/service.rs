@@ -14,7 +14,7 @@ use super::{
     health::{self, ServiceHealth},
     hosts, keys,
     ports::{self, ServicePort},
-    values::{mebibytes, milliseconds, parsed, quoted, text, texts, words},
+    values::{mebibytes, milliseconds, parse_value, quoted, text, texts, words},
 };
 use crate::import::{
     plan::{ImportNoteKind, ImportNotes, agent_name},
@@ -26,24 +26,26 @@ use crate::import::{
 #[derive(Debug)]
 pub(super) struct ComposeService {
     pub(super) name: String,
-    /// Names under which other services know it.
+    /// Host names under which other services reach this service.
     pub(super) hosts: Vec<String>,
-    /// Specification; runtime, ports and dependencies follow once all services are known.
+    /// Specification. Its runtime, ports and dependencies are filled in once all services are read.
     pub(super) spec: AgentSpec,
     pub(super) container: Container,
     pub(super) ports: Vec<ServicePort>,
     pub(super) health: Option<ServiceHealth>,
     pub(super) depends_on: Vec<ServiceDependency>,
+    /// Keys of the service that the specification reflects.
     pub(super) taken_over: BTreeSet<String>,
 }
 
 /// Entry of `depends_on`.
 #[derive(Debug)]
 pub(super) struct ServiceDependency {
+    /// Name of the service that is depended on.
     pub(super) on: String,
     pub(super) loss: OnLoss,
-    /// `true` if the other service has to end successfully.
-    pub(super) ends: bool,
+    /// `true` if that service must exit successfully before this one starts.
+    pub(super) awaits_completion: bool,
 }
 
 /// Reader of services, with the context of their file.
@@ -59,14 +61,14 @@ pub(super) struct ServiceReader<'f> {
 }
 
 impl ServiceDependency {
-    /// Creates a dependency that determines the order of the start alone.
+    /// Creates a dependency that only determines the start order.
     fn on(on: String) -> Self {
-        Self { on, loss: OnLoss::Ignore, ends: false }
+        Self { on, loss: OnLoss::Ignore, awaits_completion: false }
     }
 }
 
 impl ServiceReader<'_> {
-    /// Reads a service; `None` if no agent can do its work.
+    /// Reads a service; returns `None` if it cannot become an agent.
     pub(super) fn service(
         &mut self,
         name: &str,
@@ -97,27 +99,27 @@ impl ServiceReader<'_> {
             taken_over: BTreeSet::new(),
         };
         for (key, value) in value.pairs() {
-            let is_taken = self.key(&mut service, key, value);
-            if is_taken.map_err(|error| format!("{name}: {key}: {error}"))? {
+            let is_supported = self.read_key(&mut service, key, value);
+            if is_supported.map_err(|error| format!("{name}: {key}: {error}"))? {
                 service.taken_over.insert(key.clone());
             }
         }
         for (on, _) in hosts::links(value) {
-            if !service.depends_on.iter().any(|needs| needs.on == on) {
+            if !service.depends_on.iter().any(|dependency| dependency.on == on) {
                 service.depends_on.push(ServiceDependency::on(on.to_owned()));
             }
         }
-        let of_service = |error: String| format!("{name}: {error}");
-        service.container.env = self.environment(name, value).map_err(of_service)?;
-        self.secrets(&mut service, value).map_err(of_service)?;
+        let with_service_name = |error: String| format!("{name}: {error}");
+        service.container.env = self.environment(name, value).map_err(with_service_name)?;
+        self.secrets(&mut service, value).map_err(with_service_name)?;
         if value.get("build").is_some() {
             let image = &mut service.container.image;
             if image.is_empty() {
                 // The name that Compose gives to the image.
                 *image = format!("{}-{name}", self.project);
             }
-            let word = quoted(name);
-            let note = format!("`docker compose build {word}`: agents do not build {image}");
+            let quoted_name = quoted(name);
+            let note = format!("`docker compose build {quoted_name}`: agents do not build {image}");
             self.notes.add(ImportNoteKind::ToDo, Some(name), note);
         }
         let swarm_restart = value.get("deploy").and_then(|deploy| deploy.get("restart_policy"));
@@ -128,8 +130,8 @@ impl ServiceReader<'_> {
         Ok(Some(service))
     }
 
-    /// Reads the value of a key; returns `false` if agents have no counterpart.
-    fn key(
+    /// Reads the value of a key into `service`; returns `false` if agents do not support the key.
+    fn read_key(
         &mut self,
         service: &mut ComposeService,
         key: &str,
@@ -142,9 +144,14 @@ impl ServiceReader<'_> {
             "command" | "entrypoint" => {
                 let words = words(value)?;
                 if words.is_empty() {
-                    // `docker compose config` writes `null` for the one of the image.
+                    // `docker compose config` writes `null` if the default of the image applies,
+                    // which needs no note.
                     if !matches!(value, Yaml::Null) {
-                        self.refuse(&service.name, key, "agents keep the one of the image");
+                        self.note_unsupported(
+                            &service.name,
+                            key,
+                            "agents keep the one of the image",
+                        );
                     }
                     return Ok(false);
                 }
@@ -154,18 +161,18 @@ impl ServiceReader<'_> {
                     container.entrypoint = words;
                 }
             }
-            "user" => container.user = stated(value)?,
-            "working_dir" => container.folder = stated(value)?,
-            "restart" => restart(&mut spec.restart, text(value)?)?,
+            "user" => container.user = non_empty_text(value)?,
+            "working_dir" => container.folder = non_empty_text(value)?,
+            "restart" => read_restart_policy(&mut spec.restart, text(value)?)?,
             "stop_grace_period" => spec.limits.stop_ms = Some(milliseconds(value)?),
-            "scale" => spec.replicas = parsed(value)?,
+            "scale" => spec.replicas = parse_value(value)?,
             "mem_limit" => spec.limits.memory_mib = memory_limit(value)?,
             "mem_reservation" => spec.placement.free_memory_mib = mebibytes(value)?,
-            "platform" => platform(&mut spec.placement, text(value)?),
-            "deploy" => self.deploy(service, value)?,
+            "platform" => read_platform(&mut spec.placement, text(value)?),
+            "deploy" => self.read_deploy(service, value)?,
             "ports" | "expose" => {
                 for entry in value.items() {
-                    self.port(service, key, entry)?;
+                    self.read_port(service, key, entry)?;
                 }
             }
             "volumes" => {
@@ -179,25 +186,29 @@ impl ServiceReader<'_> {
                 }
             }
             "depends_on" => service.depends_on = dependencies(value)?,
-            "healthcheck" => return self.healthcheck(service, value),
+            "healthcheck" => return self.read_healthcheck(service, value),
             // These keys are read separately.
             "environment" | "env_file" | "links" | "profiles" | "secrets" => {}
             "build" => return Ok(false),
             // Compose ignores extensions, too.
             key if key.starts_with("x-") => return Ok(false),
             key => {
-                self.refuse(&service.name, key, keys::reason(key));
+                self.note_unsupported(&service.name, key, keys::reason(key));
                 return Ok(false);
             }
         }
         Ok(true)
     }
 
-    fn healthcheck(&mut self, service: &mut ComposeService, value: &Yaml) -> Result<bool, String> {
+    fn read_healthcheck(
+        &mut self,
+        service: &mut ComposeService,
+        value: &Yaml,
+    ) -> Result<bool, String> {
         service.health = health::read(value)?;
         let name = &service.name;
         if service.health.is_none() {
-            self.refuse(name, "healthcheck", "the check is a connection to each port");
+            self.note_unsupported(name, "healthcheck", "the check is a connection to each port");
             return Ok(false);
         }
         for (key, reason) in [
@@ -205,53 +216,56 @@ impl ServiceReader<'_> {
             ("start_interval", "starting agents are checked all the time"),
         ] {
             if value.get(key).is_some() {
-                self.refuse(name, &format!("healthcheck.{key}"), reason);
+                self.note_unsupported(name, &format!("healthcheck.{key}"), reason);
             }
         }
         Ok(true)
     }
 
-    fn port(
+    fn read_port(
         &mut self,
         service: &mut ComposeService,
         key: &str,
         value: &Yaml,
     ) -> Result<(), String> {
         let Some(ports) = ports::read(value)? else {
-            self.refuse(&service.name, key, "agents have no UDP ports");
+            self.note_unsupported(&service.name, key, "agents have no UDP ports");
             return Ok(());
         };
         let is_local = |address: &&str| matches!(*address, "127.0.0.1" | "::1" | "[::1]");
         if let Some(address) = ports::address(value).filter(|address| !is_local(address)) {
             let reason = "ports of agents open on 127.0.0.1 of each computer";
-            self.refuse(&service.name, &format!("{key} at {address}"), reason);
+            self.note_unsupported(&service.name, &format!("{key} at {address}"), reason);
         }
         for mut port in ports {
             port.is_shared = key == "expose";
-            match service.ports.iter_mut().find(|known| known.number == port.number) {
-                Some(known) => known.is_shared |= port.is_shared,
+            match service.ports.iter_mut().find(|existing_port| existing_port.number == port.number)
+            {
+                Some(existing_port) => existing_port.is_shared |= port.is_shared,
                 None => service.ports.push(port),
             }
         }
         Ok(())
     }
 
-    fn deploy(&mut self, service: &mut ComposeService, value: &Yaml) -> Result<(), String> {
+    fn read_deploy(&mut self, service: &mut ComposeService, value: &Yaml) -> Result<(), String> {
         let name = &service.name;
         let spec = &mut service.spec;
         for (key, value) in value.pairs() {
             match key.as_str() {
-                "replicas" => spec.replicas = parsed(value)?,
+                "replicas" => spec.replicas = parse_value(value)?,
                 "restart_policy" | "resources" => {}
-                key => self.refuse(name, &format!("deploy.{key}"), "it is for Docker Swarm"),
+                key => {
+                    self.note_unsupported(name, &format!("deploy.{key}"), "it is for Docker Swarm")
+                }
             }
         }
         for (key, value) in value.get("restart_policy").into_iter().flat_map(Yaml::pairs) {
             match key.as_str() {
-                "condition" => restart(&mut spec.restart, text(value)?)?,
+                "condition" => read_restart_policy(&mut spec.restart, text(value)?)?,
                 key => {
                     let reason = "agents restart after a growing delay";
-                    self.refuse(name, &format!("deploy.restart_policy.{key}"), reason);
+                    self.note_unsupported(name, &format!("deploy.restart_policy.{key}"), reason);
                 }
             }
         }
@@ -264,7 +278,7 @@ impl ServiceReader<'_> {
                     }
                     _ => {
                         let key = format!("deploy.resources.{part}.{key}");
-                        self.refuse(name, &key, "agents have limits of memory alone");
+                        self.note_unsupported(name, &key, "agents have limits of memory alone");
                     }
                 }
             }
@@ -272,15 +286,16 @@ impl ServiceReader<'_> {
         Ok(())
     }
 
-    /// Notes a key without a counterpart.
-    pub(super) fn refuse(&mut self, service: &str, key: &str, reason: &str) {
+    /// Adds a note that `key` of `service` is not supported.
+    pub(super) fn note_unsupported(&mut self, service: &str, key: &str, reason: &str) {
         let note = format!("{key}: {reason}");
         self.notes.add(ImportNoteKind::NotTakenOver, Some(service), note);
     }
 }
 
-/// Returns a text. An empty text, as from an unset variable, selects the default of the image.
-fn stated(value: &Yaml) -> Result<Option<String>, String> {
+/// Returns the text of a value, or `None` if it is empty, as from an unset variable. The default of
+/// the image then applies.
+fn non_empty_text(value: &Yaml) -> Result<Option<String>, String> {
     Ok(Some(text(value)?.to_owned()).filter(|text| !text.is_empty()))
 }
 
@@ -293,22 +308,22 @@ fn memory_limit(value: &Yaml) -> Result<u32, String> {
 }
 
 /// Reads the restart policy of Compose or Docker Swarm.
-fn restart(rule: &mut RestartRule, text: &str) -> Result<(), String> {
-    let (policy, most) = text.split_once(':').unwrap_or((text, ""));
+fn read_restart_policy(rule: &mut RestartRule, text: &str) -> Result<(), String> {
+    let (policy, max_restarts) = text.split_once(':').unwrap_or((text, ""));
     rule.policy = match policy {
         "always" | "unless-stopped" | "any" => RestartPolicy::Permanent,
         "on-failure" => RestartPolicy::Transient,
         "no" | "none" | "false" => RestartPolicy::Temporary,
         _ => return Err(format!("{text:?} is no restart policy")),
     };
-    if let Ok(most) = most.parse() {
-        rule.max_restarts = most;
+    if let Ok(max_restarts) = max_restarts.parse() {
+        rule.max_restarts = max_restarts;
     }
     Ok(())
 }
 
 /// Reads the platform of an image, such as `linux/arm64`.
-fn platform(placement: &mut Placement, text: &str) {
+fn read_platform(placement: &mut Placement, text: &str) {
     let mut parts = text.split('/');
     placement.os.extend(parts.next().map(str::to_owned));
     placement.arch.extend(parts.next().map(|arch| match arch {
@@ -321,14 +336,14 @@ fn platform(placement: &mut Placement, text: &str) {
 /// Reads `depends_on`: a list of services, or a mapping with conditions.
 fn dependencies(value: &Yaml) -> Result<Vec<ServiceDependency>, String> {
     if let Yaml::Map(pairs) = value {
-        let entry = |(on, details): &(String, Yaml)| {
-            let stated = |key| details.get(key).and_then(Yaml::text);
+        let to_dependency = |(on, details): &(String, Yaml)| {
+            let field = |key| details.get(key).and_then(Yaml::text);
             let loss =
-                if stated("restart") == Some("true") { OnLoss::Restart } else { OnLoss::Ignore };
-            let ends = stated("condition") == Some("service_completed_successfully");
-            ServiceDependency { on: on.clone(), loss, ends }
+                if field("restart") == Some("true") { OnLoss::Restart } else { OnLoss::Ignore };
+            let awaits_completion = field("condition") == Some("service_completed_successfully");
+            ServiceDependency { on: on.clone(), loss, awaits_completion }
         };
-        return Ok(pairs.iter().map(entry).collect());
+        return Ok(pairs.iter().map(to_dependency).collect());
     }
     Ok(texts(value)?.into_iter().map(ServiceDependency::on).collect())
 }

@@ -24,14 +24,14 @@ pub(super) fn words(value: &Yaml) -> Result<Vec<String>, String> {
     }
 }
 
-/// Returns a text of the file as one word of a command line that people copy.
+/// Quotes `text` as one shell word, for a command line that the user copies from the plan.
 pub(super) fn quoted(text: &str) -> String {
-    // Only a text with NUL has no such word.
+    // Quoting fails only for text that contains NUL.
     shlex::try_quote(text).map(Cow::into_owned).unwrap_or_default()
 }
 
 /// Parses a value such as a number.
-pub(super) fn parsed<T: std::str::FromStr>(value: &Yaml) -> Result<T, String> {
+pub(super) fn parse_value<T: std::str::FromStr>(value: &Yaml) -> Result<T, String> {
     let text = text(value)?;
     text.parse().map_err(|_| format!("{text:?} is not valid here"))
 }
@@ -42,13 +42,14 @@ pub(super) fn milliseconds(value: &Yaml) -> Result<u64, String> {
     let mut total = 0_u64;
     let mut rest = text;
     while !rest.is_empty() {
-        let unit = rest.trim_start_matches(|c: char| c.is_ascii_digit());
-        let after = unit.trim_start_matches(|c: char| c.is_ascii_alphabetic());
-        let span = rest.strip_suffix(after).filter(|_| after.len() < unit.len());
+        // Split off the first number with its unit, such as `1m`.
+        let after_digits = rest.trim_start_matches(|c: char| c.is_ascii_digit());
+        let after_unit = after_digits.trim_start_matches(|c: char| c.is_ascii_alphabetic());
+        let span = rest.strip_suffix(after_unit).filter(|_| after_unit.len() < after_digits.len());
         let span = span.and_then(parse_span).and_then(|span| u64::try_from(span.as_millis()).ok());
         let span = span.ok_or_else(|| format!("{text:?} is no duration such as 1m30s"))?;
         total = total.saturating_add(span);
-        rest = after;
+        rest = after_unit;
     }
     Ok(total)
 }

@@ -13,25 +13,26 @@ use crate::records::{Causality, VectorClock};
 fn clocks_compare_like_their_sets_of_writes() {
     for seed in 0..500 {
         let mut draw = seeded_draw(seed);
-        let mut known = vec![(VectorClock::default(), BTreeSet::new()); 4];
+        let mut writers = vec![(VectorClock::default(), BTreeSet::new()); 4];
         for number in 0..40_u64 {
             let writer = draw(4);
-            let other = draw(4);
-            let (theirs, seen) = known[other].clone();
-            known[writer].0.merge(&theirs);
-            known[writer].1.extend(seen);
-            known[writer].0.increment(writer);
-            known[writer].1.insert((writer, number));
+            let peer = draw(4);
+            let (peer_clock, peer_writes) = writers[peer].clone();
+            writers[writer].0.merge(&peer_clock);
+            writers[writer].1.extend(peer_writes);
+            writers[writer].0.increment(writer);
+            writers[writer].1.insert((writer, number));
 
-            for (clock, writes) in &known {
-                let (mine, all) = &known[writer];
-                let expected = match (all.is_superset(writes), writes.is_superset(all)) {
-                    (true, true) => Causality::Equal,
-                    (true, false) => Causality::After,
-                    (false, true) => Causality::Before,
-                    (false, false) => Causality::Concurrent,
-                };
-                assert_eq!(mine.compare(clock), expected, "seed {seed}");
+            for (clock, writes) in &writers {
+                let (own_clock, own_writes) = &writers[writer];
+                let expected =
+                    match (own_writes.is_superset(writes), writes.is_superset(own_writes)) {
+                        (true, true) => Causality::Equal,
+                        (true, false) => Causality::After,
+                        (false, true) => Causality::Before,
+                        (false, false) => Causality::Concurrent,
+                    };
+                assert_eq!(own_clock.compare(clock), expected, "seed {seed}");
             }
         }
     }
@@ -46,32 +47,35 @@ fn merge_is_order_independent() {
             (0..10).for_each(|_| clock.observe(draw(4), draw(5) as u64));
             clock
         });
-        let merged = |clocks: &[&VectorClock<usize>]| {
-            let mut all = VectorClock::default();
-            clocks.iter().for_each(|clock| all.merge(clock));
-            all
+        let merge = |clocks: &[&VectorClock<usize>]| {
+            let mut result = VectorClock::default();
+            clocks.iter().for_each(|clock| result.merge(clock));
+            result
         };
 
-        assert_eq!(merged(&[&a, &b, &c]), merged(&[&c, &a, &b, &a]), "seed {seed}");
-        assert_eq!(merged(&[&merged(&[&a, &b]), &c]), merged(&[&a, &merged(&[&b, &c])]));
+        assert_eq!(merge(&[&a, &b, &c]), merge(&[&c, &a, &b, &a]), "seed {seed}");
+        assert_eq!(merge(&[&merge(&[&a, &b]), &c]), merge(&[&a, &merge(&[&b, &c])]));
     }
 }
 
-/// A truncated clock covers fewer writes, and never a write that it had not covered.
+/// A pruned clock covers fewer writes, and never a write that it did not cover before.
 #[test]
 fn pruning_adds_no_write_to_a_clock() {
     for seed in 0..500 {
         let mut draw = seeded_draw(seed);
         let mut clock = VectorClock::default();
         (0..10).for_each(|_| clock.observe(draw(6), 1 + draw(5) as u64));
-        let whole = clock.clone();
+        let original = clock.clone();
 
-        let settled: BTreeSet<usize> = (0..draw(6)).collect();
-        clock.prune(|writer| settled.contains(writer));
+        let pruned_writers: BTreeSet<usize> = (0..draw(6)).collect();
+        clock.prune(|writer| pruned_writers.contains(writer));
 
-        assert!(matches!(clock.compare(&whole), Causality::Before | Causality::Equal));
-        let kept = |(writer, count): (&usize, u64)| whole.count(writer) == count;
-        assert!(clock.iter().all(kept) && settled.iter().all(|writer| clock.count(writer) == 0));
+        assert!(matches!(clock.compare(&original), Causality::Before | Causality::Equal));
+        let is_unchanged = |(writer, count): (&usize, u64)| original.count(writer) == count;
+        assert!(
+            clock.iter().all(is_unchanged)
+                && pruned_writers.iter().all(|writer| clock.count(writer) == 0)
+        );
     }
 }
 

@@ -1,4 +1,4 @@
-//! Counters that merge.
+//! Tests of CRDT counters.
 
 use covey_state::coordination::CoordinationError;
 
@@ -10,132 +10,132 @@ use crate::{
 
 #[test]
 fn counter_sums_the_changes_of_both_sides() {
-    let mut one = TestNode::new(1);
-    let mut two = TestNode::new(2);
+    let mut first = TestNode::new(1);
+    let mut second = TestNode::new(2);
 
-    one.add(5).unwrap();
-    two.add(-7).unwrap();
-    two.add(3).unwrap();
-    one.sync();
-    two.sync();
-    one.merge_from(&two);
-    two.merge_from(&one);
+    first.add(5).unwrap();
+    second.add(-7).unwrap();
+    second.add(3).unwrap();
+    first.sync();
+    second.sync();
+    first.merge_from(&second);
+    second.merge_from(&first);
 
-    assert_eq!((one.counter(), two.counter()), (1, 1));
+    assert_eq!((first.counter(), second.counter()), (1, 1));
 }
 
 #[test]
 fn unsynced_change_is_visible_to_its_writer_only() {
-    let mut one = TestNode::new(1);
-    let mut two = TestNode::new(2);
+    let mut first = TestNode::new(1);
+    let mut second = TestNode::new(2);
 
-    assert_eq!(one.add(2), Ok(2));
-    assert_eq!(one.add(2), Ok(4));
-    two.merge_from(&one);
+    assert_eq!(first.add(2), Ok(2));
+    assert_eq!(first.add(2), Ok(4));
+    second.merge_from(&first);
 
-    assert_eq!((one.counter(), two.counter()), (4, 0));
+    assert_eq!((first.counter(), second.counter()), (4, 0));
 }
 
 /// C2: a change that a power cut undoes was never published, so later changes are counted once.
 #[test]
 fn power_cut_loses_only_unpublished_changes() {
-    let mut one = TestNode::new(1);
-    let mut two = TestNode::new(2);
-    one.add(10).unwrap();
-    one.sync();
-    one.add(5).unwrap();
-    two.merge_from(&one);
+    let mut first = TestNode::new(1);
+    let mut second = TestNode::new(2);
+    first.add(10).unwrap();
+    first.sync();
+    first.add(5).unwrap();
+    second.merge_from(&first);
 
-    one.lose_power();
-    one.add(1).unwrap();
-    one.sync();
-    two.merge_from(&one);
-    one.merge_from(&two);
+    first.lose_power();
+    first.add(1).unwrap();
+    first.sync();
+    second.merge_from(&first);
+    first.merge_from(&second);
 
-    assert_eq!((one.counter(), two.counter()), (11, 11));
+    assert_eq!((first.counter(), second.counter()), (11, 11));
 }
 
-/// C1.
+/// C1: a node that lost its disk is a new writer, so its new counts do not overwrite its lost ones.
 #[test]
 fn node_with_an_empty_disk_adds_to_its_lost_counts() {
-    let mut one = TestNode::new(1);
-    let mut two = TestNode::new(2);
-    one.add(10).unwrap();
-    one.sync();
-    two.merge_from(&one);
+    let mut first = TestNode::new(1);
+    let mut second = TestNode::new(2);
+    first.add(10).unwrap();
+    first.sync();
+    second.merge_from(&first);
 
-    let mut later = TestNode::on(1, super::site::Disk::default(), one.wall + 1_000);
-    later.add(1).unwrap();
-    later.sync();
-    two.merge_from(&later);
-    later.merge_from(&two);
-    later.add(1).unwrap();
-    later.sync();
-    two.merge_from(&later);
+    let mut reinstalled = TestNode::restore(1, super::site::Disk::default(), first.wall + 1_000);
+    reinstalled.add(1).unwrap();
+    reinstalled.sync();
+    second.merge_from(&reinstalled);
+    reinstalled.merge_from(&second);
+    reinstalled.add(1).unwrap();
+    reinstalled.sync();
+    second.merge_from(&reinstalled);
 
-    assert_eq!((later.counter(), two.counter()), (12, 12));
+    assert_eq!((reinstalled.counter(), second.counter()), (12, 12));
 }
 
 /// C1 also holds if the node rejoins within one incarnation and gets its earlier counts from peers.
 #[test]
 fn rejoined_node_adds_to_its_earlier_counts() {
-    let mut one = TestNode::new(1);
-    let mut two = TestNode::new(2);
-    one.add(10).unwrap();
-    one.sync();
-    two.merge_from(&one);
+    let mut first = TestNode::new(1);
+    let mut second = TestNode::new(2);
+    first.add(10).unwrap();
+    first.sync();
+    second.merge_from(&first);
 
-    one.reset_for_new_cluster();
-    one.sync();
-    one.merge_from(&two);
-    one.sync();
-    one.lose_power();
-    one.add(1).unwrap();
-    one.sync();
-    two.merge_from(&one);
+    first.reset_for_new_cluster();
+    first.sync();
+    first.merge_from(&second);
+    first.sync();
+    first.lose_power();
+    first.add(1).unwrap();
+    first.sync();
+    second.merge_from(&first);
 
-    assert_eq!((one.counter(), two.counter()), (11, 11));
+    assert_eq!((first.counter(), second.counter()), (11, 11));
 }
 
 #[test]
 fn counts_replicate_during_and_after_a_wrong_clock() {
-    let mut one = TestNode::new(1);
-    let mut two = TestNode::new(2);
-    one.wall += 3_600_000;
-    one.add(10).unwrap();
-    one.sync();
-    two.merge_from(&one);
-    assert_eq!(two.counter(), 10);
+    let mut first = TestNode::new(1);
+    let mut second = TestNode::new(2);
+    first.wall += 3_600_000;
+    first.add(10).unwrap();
+    first.sync();
+    second.merge_from(&first);
+    assert_eq!(second.counter(), 10);
 
-    let mut later = TestNode::on(1, one.disk.clone(), 2_000);
-    later.add(5).unwrap();
-    later.sync();
-    two.merge_from(&later);
+    let mut restarted = TestNode::restore(1, first.disk.clone(), 2_000);
+    restarted.add(5).unwrap();
+    restarted.sync();
+    second.merge_from(&restarted);
 
-    assert_eq!((later.counter(), two.counter()), (15, 15));
+    assert_eq!((restarted.counter(), second.counter()), (15, 15));
 }
 
 #[test]
 fn counter_overflow_is_refused() {
-    let mut one = TestNode::new(1);
-    one.add(i64::MAX).unwrap();
+    let mut first = TestNode::new(1);
+    first.add(i64::MAX).unwrap();
 
-    assert_eq!(one.add(1), Err(CoordinationError::Overflow { counter: name("hits") }));
-    assert_eq!(one.add(-1), Ok(i128::from(i64::MAX) - 1));
+    assert_eq!(first.add(1), Err(CoordinationError::Overflow { counter: name("hits") }));
+    assert_eq!(first.add(-1), Ok(i128::from(i64::MAX) - 1));
 }
 
 #[test]
 fn sides_that_overflow_only_together_are_still_summed() {
-    let mut one = TestNode::new(1);
-    let mut two = TestNode::new(2);
-    one.add(i64::MAX).unwrap();
-    two.add(i64::MAX).unwrap();
-    two.sync();
+    let mut first = TestNode::new(1);
+    let mut second = TestNode::new(2);
+    first.add(i64::MAX).unwrap();
+    second.add(i64::MAX).unwrap();
+    second.sync();
 
-    one.merge_from(&two);
+    first.merge_from(&second);
 
-    assert_eq!(one.counter(), 2 * i128::from(i64::MAX));
-    assert!(one.add(1).is_err() && one.add(-1).is_err());
+    assert_eq!(first.counter(), 2 * i128::from(i64::MAX));
+    assert!(first.add(1).is_err() && first.add(-1).is_err());
 }
 
 #[test]
@@ -152,12 +152,12 @@ fn tally_is_limited_to_64_bits() {
 
 #[test]
 fn counter_beyond_the_maximum_number_is_refused() {
-    let mut one = TestNode::new(1);
+    let mut first = TestNode::new(1);
     let add = |n: usize| CrdtCommand::Count { counter: name(&format!("c{n}")), by: 1 };
-    assert!((0..CrdtState::CAPACITY).all(|n| one.ask(add(n)).is_ok()));
+    assert!((0..CrdtState::CAPACITY).all(|n| first.execute(add(n)).is_ok()));
 
-    let refused = one.ask(add(CrdtState::CAPACITY));
+    let result = first.execute(add(CrdtState::CAPACITY));
 
-    assert_eq!(refused, Err(CoordinationError::Full { capacity: CrdtState::CAPACITY }));
-    assert!(one.ask(add(0)).is_ok());
+    assert_eq!(result, Err(CoordinationError::Full { capacity: CrdtState::CAPACITY }));
+    assert!(first.execute(add(0)).is_ok());
 }

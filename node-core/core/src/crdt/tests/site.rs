@@ -22,7 +22,7 @@ pub(super) struct TestNode {
     pub(super) me: NodeId,
     pub(super) wall: u64,
     pub(super) disk: Disk,
-    merged: CrdtState,
+    crdt: CrdtState,
     gossip: GossipState,
     out: Outbox,
     appends: Vec<(Ticket, Vec<StoreRecord>)>,
@@ -37,49 +37,53 @@ pub(super) struct Disk {
 
 impl TestNode {
     pub(super) fn new(number: u8) -> Self {
-        Self::on(number, Disk::default(), 1_000)
+        Self::restore(number, Disk::default(), 1_000)
     }
 
     /// Restores a node from its disk.
-    pub(super) fn on(number: u8, disk: Disk, wall: u64) -> Self {
+    pub(super) fn restore(number: u8, disk: Disk, wall: u64) -> Self {
         let me = NodeId([number; 32]);
-        let stamps = disk.shared.values().map(|(stamp, _)| stamp.wall).max().unwrap_or_default();
+        let latest_wall =
+            disk.shared.values().map(|(stamp, _)| stamp.wall).max().unwrap_or_default();
         let entries =
             disk.shared.iter().map(|(key, (stamp, value))| (key.clone(), *stamp, value.clone()));
         let now = Now { at: Instant(0), wall: Wall(wall) };
         let gossip = GossipState::new(now, me, Incarnation(1), entries.collect());
         let locals = disk.locals.clone().into_iter().collect();
-        let mut merged = CrdtState::new(me, disk.since, locals);
-        merged.rebuild_index(&gossip);
-        let out = Outbox::new(Clock::new(me, stamps), [number; 32]);
-        Self { me, wall, disk, merged, gossip, out, appends: Vec::new() }
+        let mut crdt = CrdtState::new(me, disk.since, locals);
+        crdt.rebuild_index(&gossip);
+        let out = Outbox::new(Clock::new(me, latest_wall), [number; 32]);
+        Self { me, wall, disk, crdt, gossip, out, appends: Vec::new() }
     }
 
     /// Cuts the power, which drops all unsynced writes.
     pub(super) fn lose_power(&mut self) {
         let [number, ..] = self.me.0;
-        *self = Self::on(number, self.disk.clone(), self.wall);
+        *self = Self::restore(number, self.disk.clone(), self.wall);
     }
 
-    pub(super) fn ask(&mut self, command: CrdtCommand) -> Result<CrdtOutcome, CoordinationError> {
+    pub(super) fn execute(
+        &mut self,
+        command: CrdtCommand,
+    ) -> Result<CrdtOutcome, CoordinationError> {
         let now = self.now();
-        let result = self.merged.on_command(now, self.me, command, &self.gossip, &mut self.out);
+        let result = self.crdt.on_command(now, self.me, command, &self.gossip, &mut self.out);
         self.finish();
         result
     }
 
     pub(super) fn add(&mut self, by: i64) -> Result<i128, CoordinationError> {
-        let done = self.ask(CrdtCommand::Count { counter: name("hits"), by })?;
-        let CrdtOutcome::Counted { value } = done else { panic!("{done:?}") };
+        let outcome = self.execute(CrdtCommand::Count { counter: name("hits"), by })?;
+        let CrdtOutcome::Counted { value } = outcome else { panic!("{outcome:?}") };
         Ok(value)
     }
 
     pub(super) fn apply(&mut self, command: VariableCommand) -> Result<u64, CoordinationError> {
         let reach = CrdtScope::Global;
-        match self.ask(CrdtCommand::Variable { variable: name("mode"), reach, command })? {
+        match self.execute(CrdtCommand::Variable { variable: name("mode"), reach, command })? {
             CrdtOutcome::Wrote { version } => Ok(version),
             CrdtOutcome::Erased => Ok(0),
-            counted @ CrdtOutcome::Counted { .. } => panic!("{counted:?}"),
+            outcome @ CrdtOutcome::Counted { .. } => panic!("{outcome:?}"),
         }
     }
 
@@ -100,11 +104,15 @@ impl TestNode {
         &mut self,
         command: VariableCommand,
     ) -> Result<CrdtOutcome, CoordinationError> {
-        self.ask(CrdtCommand::Variable { variable: name("own"), reach: CrdtScope::Local, command })
+        self.execute(CrdtCommand::Variable {
+            variable: name("own"),
+            reach: CrdtScope::Local,
+            command,
+        })
     }
 
     pub(super) fn local_value(&self) -> Option<&LocalVariable> {
-        self.merged.local(&name("own"))
+        self.crdt.local(&name("own"))
     }
 
     /// Syncs the oldest pending write, which may then be published.
@@ -115,7 +123,7 @@ impl TestNode {
         let (ticket, records) = self.appends.remove(0);
         records.iter().for_each(|record| self.disk.write(record));
         let now = self.now();
-        for (key, stamp, value) in self.merged.on_appended(ticket) {
+        for (key, stamp, value) in self.crdt.on_appended(ticket) {
             self.gossip.publish_stored(now, key, stamp, value, &mut self.out);
         }
         self.finish();
@@ -146,25 +154,25 @@ impl TestNode {
     }
 
     pub(super) fn counter(&self) -> i128 {
-        self.merged.find_counter(&name("hits"), &self.gossip).unwrap_or_default().value
+        self.crdt.find_counter(&name("hits"), &self.gossip).unwrap_or_default().value
     }
 
-    pub(super) fn reading(&self) -> Option<MergedValue> {
-        self.merged.variable(&name("mode"), &self.gossip).map(|(reading, _)| reading)
+    pub(super) fn merged_value(&self) -> Option<MergedValue> {
+        self.crdt.variable(&name("mode"), &self.gossip).map(|(merged_value, _)| merged_value)
     }
 
     pub(super) fn version(&self) -> u64 {
-        self.merged.variable(&name("mode"), &self.gossip).map_or(0, |(_, version)| version)
+        self.crdt.variable(&name("mode"), &self.gossip).map_or(0, |(_, version)| version)
     }
 
     /// Returns the value of the variable.
     pub(super) fn value(&self) -> Option<String> {
-        self.reading()?.value
+        self.merged_value()?.value
     }
 
     /// Returns the concurrent values, sorted.
     pub(super) fn values(&self) -> Vec<String> {
-        let writes = self.reading().map_or_else(Vec::new, |reading| reading.writes);
+        let writes = self.merged_value().map_or_else(Vec::new, |merged_value| merged_value.writes);
         let mut values: Vec<_> = writes.into_iter().filter_map(|(_, write)| write.value).collect();
         values.sort();
         values
@@ -172,7 +180,7 @@ impl TestNode {
 
     /// Resets the node as when it joins another cluster.
     pub(super) fn reset_for_new_cluster(&mut self) {
-        self.merged.reset_for_new_cluster();
+        self.crdt.reset_for_new_cluster();
         self.gossip.reset_for_new_cluster(&mut self.out);
         self.finish();
     }
@@ -182,15 +190,16 @@ impl TestNode {
         Now { at: Instant(self.wall * 1_000), wall: Wall(self.wall) }
     }
 
+    /// Ends a step: handles the internal events, and queues the records as a pending disk write.
     fn finish(&mut self) {
         let now = Now { at: Instant(self.wall * 1_000), wall: Wall(self.wall) };
         while let Some(event) = self.out.poll_internal_event() {
-            self.merged.on_internal_event(now, &event, &self.gossip, &mut self.out);
+            self.crdt.on_internal_event(now, &event, &self.gossip, &mut self.out);
         }
         let records = self.out.take_records();
         if !records.is_empty() {
             let ticket = self.out.ticket();
-            self.merged.on_append(ticket);
+            self.crdt.on_append(ticket);
             self.appends.push((ticket, records));
         }
     }

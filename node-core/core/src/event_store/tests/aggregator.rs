@@ -26,9 +26,9 @@ fn thousand_crashes_are_aggregated_into_few_events() {
 
     let events = store.events();
     assert!(events.len() < 50, "{} events", events.len());
-    for alike in [exited("a", AgentPhase::BackingOff), placed("a"), started("a")] {
-        let of_it = events.iter().filter(|kind| *kind.known() == alike);
-        assert_eq!(of_it.map(times).sum::<u64>(), 1_000, "{alike:?}");
+    for expected_kind in [exited("a", AgentPhase::BackingOff), placed("a"), started("a")] {
+        let matching_events = events.iter().filter(|kind| *kind.known() == expected_kind);
+        assert_eq!(matching_events.map(times).sum::<u64>(), 1_000, "{expected_kind:?}");
     }
     assert_eq!(events.last().map(EventKind::known), Some(&started("a")), "the last is as it is");
 }
@@ -47,9 +47,10 @@ fn agents_with_the_same_outcome_share_one_event() {
     assert_eq!(events.len(), 21);
     let repeats = events[20].repeats().unwrap();
     assert_eq!((repeats.times, repeats.names.len()), (380, 380));
-    let alone = events[..20].iter().map(|kind| kind.subject().unwrap().agent().cloned().unwrap());
-    let published: BTreeSet<Name> = alone.chain(repeats.names).collect();
-    assert_eq!(published, names.iter().map(|text| name(text)).collect());
+    let single_names =
+        events[..20].iter().map(|kind| kind.subject().unwrap().agent().cloned().unwrap());
+    let recorded_names: BTreeSet<Name> = single_names.chain(repeats.names).collect();
+    assert_eq!(recorded_names, names.iter().map(|text| name(text)).collect());
 }
 
 #[test]
@@ -71,10 +72,10 @@ fn agent_event_is_not_delayed_and_keeps_its_order() {
 #[test]
 fn requested_actions_are_never_aggregated() {
     let mut store = Store::new();
-    let removed = EventKind::AgentRemoved { name: name("a") };
+    let removal = EventKind::AgentRemoved { name: name("a") };
 
     for _ in 0..100 {
-        store.events.append(store.now, Some(ME), removed.clone(), &mut store.out);
+        store.events.append(store.now, Some(ME), removal.clone(), &mut store.out);
         store.report(vec![report()], EventClass::Local).unwrap();
     }
 
@@ -84,7 +85,7 @@ fn requested_actions_are_never_aggregated() {
 impl Store {
     /// Advances the clock, and fires the timers that are due.
     fn tick(&mut self, span: Duration) {
-        self.pass(span);
+        self.advance(span);
         self.events.on_timeout(self.now, &mut self.out);
     }
 

@@ -24,9 +24,9 @@ fn duplicate_change_is_stored_once_and_not_pushed() {
     store.receive(vec![change(3)]);
 
     assert_eq!(numbers(&store.sync()), [1, 2, 3]);
-    assert_eq!(store.settle(StoreContext::Accompanied), []);
-    assert!(store.sent().is_empty(), "there is nobody to tell");
-    assert!(store.published().is_empty(), "the others come to it themselves");
+    assert_eq!(store.finish_step(StoreContext::PeerUp), []);
+    assert!(store.take_messages().is_empty(), "there is nobody to tell");
+    assert!(store.take_publications().is_empty(), "the others come to it themselves");
 }
 
 #[test]
@@ -45,13 +45,13 @@ fn changes_after_a_gap_wait_for_those_of_peers() {
     store.apply_changes(&[4, 5]);
     assert!(store.sync().is_empty());
 
-    store.pass(Duration::from_secs(2));
-    let held = SeqRange::up_to(4);
+    store.advance(Duration::from_secs(2));
+    let range = SeqRange::up_to(4);
     let events = (1..=3).map(change).collect();
     store.events.on_chunk(
         store.now,
         OTHER,
-        EventBatch { origin: GROUP, held, events },
+        EventBatch { origin: GROUP, held: range, events },
         &mut store.out,
     );
 
@@ -64,7 +64,7 @@ fn unfilled_gap_is_skipped() {
     let mut store = Store::new();
     store.apply_changes(&[4, 5]);
     let due = store.events.next_timeout().unwrap();
-    store.pass(Duration::from_secs(3));
+    store.advance(Duration::from_secs(3));
     assert!(due <= store.now.at);
 
     store.events.on_timeout(store.now, &mut store.out);

@@ -20,11 +20,11 @@ fn range_that_skips_a_change_triggers_a_fetch() {
     a.claim("two");
     let second = a.changes_after(1);
 
-    b.take(A, second);
+    b.receive(A, second);
 
     assert_eq!(b.names(A), Vec::<&str>::new());
-    assert!(matches!(b.sent()[..], [(A, SyncMessage::WantShard { from: 0, .. })]));
-    b.take(A, first);
+    assert!(matches!(b.take_messages()[..], [(A, SyncMessage::WantShard { from: 0, .. })]));
+    b.receive(A, first);
     assert_eq!(b.names(A), ["one"]);
 }
 
@@ -52,14 +52,14 @@ fn diverged_replicas_with_equal_versions_are_detected_and_repaired() {
     a.claim("one");
     let GossipDelta::Shard(mut delta) = a.changes_after(0) else { panic!("a shard") };
     delta.changes[0].1 = key("flipped");
-    b.take(A, GossipDelta::Shard(delta));
+    b.receive(A, GossipDelta::Shard(delta));
 
     run_sync(&mut a, &mut b);
 
     assert_eq!(b.names(A), ["one"]);
 }
 
-/// In either order of arrival.
+/// The result is the same in either order of arrival.
 #[test]
 fn newer_incarnation_decides_between_an_old_claim_and_its_removal() {
     let mut old = Replica::new(A);
@@ -75,7 +75,7 @@ fn newer_incarnation_decides_between_an_old_claim_and_its_removal() {
     for order in [[&old, &new], [&new, &old]] {
         let mut b = Replica::new(B);
         for delta in order {
-            b.take(A, delta.clone());
+            b.receive(A, delta.clone());
         }
         assert_eq!(b.names(A), ["kept"]);
     }
@@ -111,17 +111,17 @@ fn lagging_peer_gets_the_whole_shard_without_a_flap() {
         a.unclaim(&format!("n{n}"));
     }
     a.claim("comes");
-    b.changed(A);
+    b.take_changed_keys(A);
 
     let messages = run_sync(&mut a, &mut b);
 
-    let whole = |repair: &SyncMessage| matches!(repair, SyncMessage::Changes(GossipDelta::Shard(delta)) if delta.whole);
-    assert!(messages.iter().any(|(from, repair)| *from == A && whole(repair)));
-    assert_eq!(b.changed(A), [key("goes"), key("comes")]);
+    let is_whole_shard = |message: &SyncMessage| matches!(message, SyncMessage::Changes(GossipDelta::Shard(delta)) if delta.whole);
+    assert!(messages.iter().any(|(from, message)| *from == A && is_whole_shard(message)));
+    assert_eq!(b.take_changed_keys(A), [key("goes"), key("comes")]);
     assert_eq!(a.digest(), b.digest());
 }
 
-/// Small, vital records precede large ones, from each node alike.
+/// Small, vital records precede large ones, across all nodes.
 #[test]
 fn new_node_receives_nodes_then_agents_then_names() {
     let mut a = Replica::new(A);
@@ -140,8 +140,8 @@ fn new_node_receives_nodes_then_agents_then_names() {
 
     let order: Vec<Option<RecordKind>> = messages
         .iter()
-        .filter_map(|(from, repair)| {
-            let SyncMessage::Changes(delta) = repair else { return None };
+        .filter_map(|(from, message)| {
+            let SyncMessage::Changes(delta) = message else { return None };
             let kind = if let GossipDelta::Shard(delta) = delta { Some(delta.kind) } else { None };
             (*from == A).then_some(kind)
         })
@@ -157,10 +157,10 @@ fn digest_exchange_lists_only_differing_groups() {
     let mut a = Replica::new(A);
     let mut b = Replica::new(B);
     for n in 3..200 {
-        let mut other = Replica::new(NodeId([n; 32]));
-        other.claim("name");
-        run_sync(&mut other, &mut a);
-        run_sync(&mut other, &mut b);
+        let mut replica = Replica::new(NodeId([n; 32]));
+        replica.claim("name");
+        run_sync(&mut replica, &mut a);
+        run_sync(&mut replica, &mut b);
     }
     a.claim("one");
     run_sync(&mut a, &mut b);
@@ -168,11 +168,11 @@ fn digest_exchange_lists_only_differing_groups() {
 
     let messages = run_sync(&mut b, &mut a);
 
-    let compared = messages.iter().find_map(|(_, repair)| {
-        let SyncMessage::Compare { digest, .. } = repair else { return None };
+    let comparison = messages.iter().find_map(|(_, message)| {
+        let SyncMessage::Compare { digest, .. } = message else { return None };
         Some((digest.groups.clone(), digest.holdings.len()))
     });
-    assert_eq!(compared, Some((vec![1], 1)));
+    assert_eq!(comparison, Some((vec![1], 1)));
     assert_eq!(a.digest(), b.digest());
 }
 
@@ -185,12 +185,12 @@ fn new_node_receives_each_shard_once_from_many_peers() {
     }
     run_sync(&mut a, &mut b);
     let mut c = Replica::new(C);
-    let none = BTreeMap::new();
+    let no_events = BTreeMap::new();
     for replica in [&mut a, &mut b] {
-        replica.gossip.on_connected(replica.now, C, &none, &mut replica.out);
+        replica.gossip.on_connected(replica.now, C, &no_events, &mut replica.out);
     }
     for peer in [A, B] {
-        c.gossip.on_connected(c.now, peer, &none, &mut c.out);
+        c.gossip.on_connected(c.now, peer, &no_events, &mut c.out);
     }
 
     let mut bytes = 0;
@@ -199,44 +199,44 @@ fn new_node_receives_each_shard_once_from_many_peers() {
             let mut replicas = [&mut a, &mut b, &mut c];
             let from = replicas[n].me;
             replicas[n].tick(1);
-            for (to, repair) in replicas[n].sent() {
-                bytes += if to == C { wire::encode(&repair).len() } else { 0 };
+            for (to, message) in replicas[n].take_messages() {
+                bytes += if to == C { wire::encode(&message).len() } else { 0 };
                 let to = replicas.iter_mut().find(|replica| replica.me == to).unwrap();
-                to.on_sync_message(from, repair);
+                to.on_sync_message(from, message);
             }
         }
     }
 
     assert_eq!(c.digest(), a.digest());
-    let whole: usize = {
-        a.sent();
+    let shard_bytes: usize = {
+        a.take_messages();
         let incarnation = a.gossip.incarnation(A).unwrap();
-        let want =
+        let request =
             SyncMessage::WantShard { origin: A, incarnation, kind: RecordKind::Names, from: 0 };
-        a.on_sync_message(B, want);
-        a.sent().iter().map(|(_, repair)| wire::encode(repair).len()).sum()
+        a.on_sync_message(B, request);
+        a.take_messages().iter().map(|(_, message)| wire::encode(message).len()).sum()
     };
-    assert!(bytes < whole + whole / 10, "{bytes} bytes for {whole}");
+    assert!(bytes < shard_bytes + shard_bytes / 10, "{bytes} bytes for {shard_bytes}");
 }
 
 #[test]
 fn response_to_a_crossed_offer_leaves_the_other_sync_running() {
     let mut a = Replica::new(A);
     let mut b = Replica::new(B);
-    let none = BTreeMap::new();
-    a.gossip.on_connected(a.now, B, &none, &mut a.out);
-    b.gossip.on_connected(b.now, A, &none, &mut b.out);
-    let offers = a.sent();
-    let crossed = b.sent();
-    crossed.into_iter().for_each(|(_, repair)| a.on_sync_message(B, repair));
-    let equal = a.sent();
-    assert!(matches!(equal[..], [(B, SyncMessage::Equal)]));
+    let no_events = BTreeMap::new();
+    a.gossip.on_connected(a.now, B, &no_events, &mut a.out);
+    b.gossip.on_connected(b.now, A, &no_events, &mut b.out);
+    let offers = a.take_messages();
+    let crossed_offers = b.take_messages();
+    crossed_offers.into_iter().for_each(|(_, message)| a.on_sync_message(B, message));
+    let equal_response = a.take_messages();
+    assert!(matches!(equal_response[..], [(B, SyncMessage::Equal)]));
 
     b.claim("between");
-    offers.into_iter().chain(equal).for_each(|(_, repair)| b.on_sync_message(A, repair));
+    offers.into_iter().chain(equal_response).for_each(|(_, message)| b.on_sync_message(A, message));
     for _ in 0..4 {
-        b.sent().into_iter().for_each(|(_, repair)| a.on_sync_message(B, repair));
-        a.sent().into_iter().for_each(|(_, repair)| b.on_sync_message(A, repair));
+        b.take_messages().into_iter().for_each(|(_, message)| a.on_sync_message(B, message));
+        a.take_messages().into_iter().for_each(|(_, message)| b.on_sync_message(A, message));
     }
 
     assert_eq!(a.names(B), ["between"]);
@@ -245,22 +245,22 @@ fn response_to_a_crossed_offer_leaves_the_other_sync_running() {
 #[test]
 fn timed_out_sync_is_replaced_by_the_next() {
     let mut a = Replica::new(A);
-    let none = BTreeMap::new();
-    a.gossip.on_connected(a.now, B, &none, &mut a.out);
-    a.gossip.on_connected(a.now, C, &none, &mut a.out);
-    assert!(matches!(a.sent()[..], [(B, SyncMessage::Offer { .. })]));
+    let no_events = BTreeMap::new();
+    a.gossip.on_connected(a.now, B, &no_events, &mut a.out);
+    a.gossip.on_connected(a.now, C, &no_events, &mut a.out);
+    assert!(matches!(a.take_messages()[..], [(B, SyncMessage::Offer { .. })]));
 
     a.tick(1_001);
 
-    assert!(matches!(a.sent()[..], [(C, SyncMessage::Offer { .. })]));
+    assert!(matches!(a.take_messages()[..], [(C, SyncMessage::Offer { .. })]));
 }
 
-/// The benchmark measures the time.
+/// A benchmark measures the duration of a read; this test checks only that a read is local.
 #[test]
 fn read_sends_no_message() {
     let mut a = Replica::new(A);
     a.publish(key("name"), Some(claim(1)));
-    a.pushed();
+    a.take_pushes();
 
     for _ in 0..1_000 {
         assert!(a.gossip.record_of(A, &key("name")).is_some());

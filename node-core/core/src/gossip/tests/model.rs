@@ -23,7 +23,7 @@ fn replicas_equal_the_model_after_any_interleaving() {
     for seed in 0..SEEDS {
         run(seed, |_, replicas, from, delta| {
             for replica in replicas.iter_mut().filter(|replica| replica.me != from) {
-                replica.take(from, delta.clone());
+                replica.receive(from, delta.clone());
             }
         });
     }
@@ -33,20 +33,20 @@ fn replicas_equal_the_model_after_any_interleaving() {
 #[test]
 fn replicas_equal_the_model_despite_lost_duplicated_and_late_pushes() {
     for seed in 0..SEEDS {
-        let mut late: Vec<(NodeId, GossipDelta)> = Vec::new();
+        let mut in_flight: Vec<(NodeId, GossipDelta)> = Vec::new();
         run(seed, move |draw, replicas, from, delta| {
-            late.push((from, delta));
+            in_flight.push((from, delta));
             for _ in 0..draw(3) {
-                let pick = usize::try_from(draw(late.len() as u64)).unwrap();
-                let (from, delta) = late[pick].clone();
+                let pick = usize::try_from(draw(in_flight.len() as u64)).unwrap();
+                let (from, delta) = in_flight[pick].clone();
                 if draw(2) == 0 {
-                    late.swap_remove(pick);
+                    in_flight.swap_remove(pick);
                 }
                 let to = usize::try_from(draw(3)).unwrap();
                 if replicas[to].me != from {
-                    replicas[to].take(from, delta);
+                    replicas[to].receive(from, delta);
                 }
-                if late.is_empty() {
+                if in_flight.is_empty() {
                     return;
                 }
             }
@@ -60,8 +60,8 @@ fn run(seed: u64, mut deliver: impl FnMut(SimRng<'_>, &mut [Replica; 3], NodeId,
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     let mut draw = move |sides: u64| rng.next_u64() % sides;
     let mut replicas = [A, B, C].map(Replica::new);
-    let mut messages: BTreeMap<(NodeId, NodeRecordKey), NodeRecord> = BTreeMap::new();
-    let mut shared: BTreeMap<SharedKey, (Stamp, SharedValue)> = BTreeMap::new();
+    let mut expected_records: BTreeMap<(NodeId, NodeRecordKey), NodeRecord> = BTreeMap::new();
+    let mut expected_values: BTreeMap<SharedKey, (Stamp, SharedValue)> = BTreeMap::new();
     for write in 1..=WRITES {
         let writer = usize::try_from(draw(3)).unwrap();
         let replica = &mut replicas[writer];
@@ -74,57 +74,57 @@ fn run(seed: u64, mut deliver: impl FnMut(SimRng<'_>, &mut [Replica; 3], NodeId,
             };
             let stamp = Stamp { wall: Wall(draw(50)), counter: 0, node: replica.me };
             replica.gossip.adopt(replica.now, key.clone(), stamp, value.clone(), &mut replica.out);
-            let held = shared.entry(key).or_insert((stamp, value.clone()));
-            if held.0 < stamp {
-                *held = (stamp, value);
+            let current = expected_values.entry(key).or_insert((stamp, value.clone()));
+            if current.0 < stamp {
+                *current = (stamp, value);
             }
         } else {
             let name = key(&format!("n{}", draw(6)));
             let value = (draw(3) > 0).then(|| claim(write));
             replica.publish(name.clone(), value.clone());
             match value {
-                Some(value) => messages.insert((replica.me, name), value),
-                None => messages.remove(&(replica.me, name)),
+                Some(value) => expected_records.insert((replica.me, name), value),
+                None => expected_records.remove(&(replica.me, name)),
             };
         }
         if draw(3) == 0 {
             let from = replicas[writer].me;
-            let deltas = replicas[writer].pushed();
+            let deltas = replicas[writer].take_pushes();
             for delta in deltas {
                 deliver(&mut draw, &mut replicas, from, delta);
             }
         }
     }
-    settle(&mut replicas);
+    converge(&mut replicas);
 
     for replica in &replicas {
-        let held: BTreeMap<_, _> = [A, B, C]
+        let records: BTreeMap<_, _> = [A, B, C]
             .into_iter()
             .flat_map(|origin| replica.gossip.records_of(origin).map(move |entry| (origin, entry)))
             .map(|(origin, (key, value))| ((origin, key.clone()), value.clone()))
             .collect();
-        assert_eq!(held, messages, "seed {seed}");
-        let held: BTreeMap<_, _> = replica
+        assert_eq!(records, expected_records, "seed {seed}");
+        let values: BTreeMap<_, _> = replica
             .gossip
             .shared()
             .entries()
             .map(|(key, stamp, value)| (key.clone(), (stamp, value.clone())))
             .collect();
-        assert_eq!(held, shared, "seed {seed}");
+        assert_eq!(values, expected_values, "seed {seed}");
     }
 }
 
 /// Stops the pushes, and runs anti-entropy between all pairs.
-fn settle([a, b, c]: &mut [Replica; 3]) {
+fn converge([a, b, c]: &mut [Replica; 3]) {
     for _ in 0..2 {
-        meet(a, b);
-        meet(b, c);
-        meet(a, c);
+        sync_pair(a, b);
+        sync_pair(b, c);
+        sync_pair(a, c);
     }
 }
 
-fn meet(one: &mut Replica, other: &mut Replica) {
-    one.tick(2_000);
-    other.tick(2_000);
-    run_sync(one, other);
+fn sync_pair(first: &mut Replica, second: &mut Replica) {
+    first.tick(2_000);
+    second.tick(2_000);
+    run_sync(first, second);
 }

@@ -58,41 +58,43 @@ impl Replica {
         self.gossip.share(self.now, key, SharedValue::Revoked(Arc::default()), &mut self.out);
     }
 
-    pub(super) fn take(&mut self, from: NodeId, delta: GossipDelta) {
+    pub(super) fn receive(&mut self, from: NodeId, delta: GossipDelta) {
         self.gossip.on_delta(self.now, from, delta, &|_| true, &mut self.out);
     }
 
     /// Returns the name changes of this node after `version`, as a repair sends them.
     pub(super) fn changes_after(&mut self, version: u64) -> GossipDelta {
         let incarnation = self.gossip.incarnation(self.me).unwrap();
-        let want = SyncMessage::WantShard {
+        let request = SyncMessage::WantShard {
             origin: self.me,
             incarnation,
             kind: RecordKind::Names,
             from: version,
         };
-        self.sent();
-        self.on_sync_message(B, want);
-        let sent = self.sent().into_iter().next();
-        let Some((_, SyncMessage::Changes(delta))) = sent else { panic!("changes, not {sent:?}") };
+        self.take_messages();
+        self.on_sync_message(B, request);
+        let first_message = self.take_messages().into_iter().next();
+        let Some((_, SyncMessage::Changes(delta))) = first_message else {
+            panic!("changes, not {first_message:?}")
+        };
         delta
     }
 
-    /// Returns the repairs sent since the last call, with their recipients.
-    pub(super) fn sent(&mut self) -> Vec<(NodeId, SyncMessage)> {
+    /// Returns the sync messages sent since the last call, with their recipients.
+    pub(super) fn take_messages(&mut self) -> Vec<(NodeId, SyncMessage)> {
         self.effects()
             .into_iter()
             .filter_map(|effect| {
-                let Effect::Send { to, message: Message::Repair(repair) } = effect else {
+                let Effect::Send { to, message: Message::Repair(sync_message) } = effect else {
                     return None;
                 };
-                Some((to, repair))
+                Some((to, sync_message))
             })
             .collect()
     }
 
     /// Returns the deltas pushed since the last call.
-    pub(super) fn pushed(&mut self) -> Vec<GossipDelta> {
+    pub(super) fn take_pushes(&mut self) -> Vec<GossipDelta> {
         self.tick(10);
         self.effects()
             .into_iter()
@@ -107,22 +109,22 @@ impl Replica {
         std::iter::from_fn(|| self.out.poll_effect()).collect()
     }
 
-    /// The keys of `origin` that changed here since the last call.
-    pub(super) fn changed(&mut self, origin: NodeId) -> Vec<NodeRecordKey> {
+    /// Returns the keys of `origin` that changed here since the last call.
+    pub(super) fn take_changed_keys(&mut self, origin: NodeId) -> Vec<NodeRecordKey> {
         std::iter::from_fn(|| self.out.poll_internal_event())
             .filter_map(|event| {
-                let InternalEvent::RecordChanged(of, key) = event else { return None };
-                (of == origin).then_some(key)
+                let InternalEvent::RecordChanged(node, key) = event else { return None };
+                (node == origin).then_some(key)
             })
             .collect()
     }
 
-    pub(super) fn on_sync_message(&mut self, from: NodeId, repair: SyncMessage) {
-        if let SyncMessage::Changes(delta) = repair {
-            self.take(from, delta);
+    pub(super) fn on_sync_message(&mut self, from: NodeId, sync_message: SyncMessage) {
+        if let SyncMessage::Changes(delta) = sync_message {
+            self.receive(from, delta);
         } else {
             let events = BTreeMap::new();
-            self.gossip.on_sync_message(self.now, from, repair, &events, &mut self.out);
+            self.gossip.on_sync_message(self.now, from, sync_message, &events, &mut self.out);
         }
     }
 
@@ -159,20 +161,20 @@ impl Replica {
 
 /// Runs a complete sync session that `a` starts, and returns its messages.
 pub(super) fn run_sync(a: &mut Replica, b: &mut Replica) -> Vec<(NodeId, SyncMessage)> {
-    a.sent();
-    b.sent();
+    a.take_messages();
+    b.take_messages();
     let mut messages = Vec::new();
     a.gossip.on_connected(a.now, b.me, &BTreeMap::new(), &mut a.out);
     for _ in 0..20 {
-        for (to, repair) in a.sent() {
+        for (to, sync_message) in a.take_messages() {
             assert_eq!(to, b.me);
-            messages.push((a.me, repair.clone()));
-            b.on_sync_message(a.me, repair);
+            messages.push((a.me, sync_message.clone()));
+            b.on_sync_message(a.me, sync_message);
         }
-        for (to, repair) in b.sent() {
+        for (to, sync_message) in b.take_messages() {
             assert_eq!(to, a.me);
-            messages.push((b.me, repair.clone()));
-            a.on_sync_message(b.me, repair);
+            messages.push((b.me, sync_message.clone()));
+            a.on_sync_message(b.me, sync_message);
         }
     }
     messages
@@ -182,7 +184,7 @@ pub(super) fn key(name: &str) -> NodeRecordKey {
     NodeRecordKey::Claim(Name::new(name).unwrap())
 }
 
-/// A claim that differs from those of other revisions.
+/// Returns a claim that differs from those of other revisions.
 pub(super) fn claim(revision: u64) -> NodeRecord {
     NodeRecord::Claim(Arc::new(NameClaimRecord {
         epoch: covey_types::Epoch(0),

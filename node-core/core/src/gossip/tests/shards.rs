@@ -18,9 +18,9 @@ fn removal_older_than_the_tombstones_sends_the_whole_shard() {
     }
     shard.write(key("last"), Some(claim(1)));
 
-    let pieces = shard.changes_after(1, PUSH_SIZE);
+    let deltas = shard.changes_after(1, PUSH_SIZE);
 
-    assert!(matches!(&pieces[..], [ShardDelta { whole: true, changes, .. }] if changes.len() == 1));
+    assert!(matches!(&deltas[..], [ShardDelta { whole: true, changes, .. }] if changes.len() == 1));
 }
 
 #[test]
@@ -30,23 +30,23 @@ fn large_shard_is_split_into_contiguous_ranges() {
         shard.write(key(&format!("n{n}")), Some(claim(1)));
     }
 
-    let pieces = shard.changes_after(0, PUSH_SIZE);
+    let deltas = shard.changes_after(0, PUSH_SIZE);
 
-    assert!(pieces.len() > 1);
-    let mut reached = 0;
-    for piece in &pieces {
-        assert!(wire::encode(piece).len() < PUSH_SIZE + 1_024);
-        let ShardDelta { from, to, .. } = piece;
-        assert_eq!(*from, reached);
-        reached = *to;
+    assert!(deltas.len() > 1);
+    let mut last_version = 0;
+    for delta in &deltas {
+        assert!(wire::encode(delta).len() < PUSH_SIZE + 1_024);
+        let ShardDelta { from, to, .. } = delta;
+        assert_eq!(*from, last_version);
+        last_version = *to;
     }
-    assert_eq!(reached, 5_000);
+    assert_eq!(last_version, 5_000);
 }
 
 /// 12,000 writes for one replica and 6,000 for two. Deltas have any size, and may be lost,
 /// duplicated or delayed while the writer continues.
 #[test]
-fn no_entry_is_lost_at_any_split() {
+fn no_entry_is_lost_at_any_delta_size() {
     for (seed, (size, writes, replicas)) in
         (1..).zip([(1, 6_000, 2), (40, 12_000, 1), (700, 12_000, 1), (PUSH_SIZE, 6_000, 2)])
     {
@@ -54,7 +54,7 @@ fn no_entry_is_lost_at_any_split() {
         let mut draw = move |sides: u64| rng.next_u64() % sides;
         let mut writer = Shard::new(ID);
         let mut replicas = vec![Shard::new(ID); replicas];
-        let mut late = Vec::new();
+        let mut delayed_deltas = Vec::new();
         for write in 0..writes {
             let value = (draw(5) > 0).then(|| claim(write));
             writer.write(key(&format!("n{}", draw(2_000))), value);
@@ -62,22 +62,22 @@ fn no_entry_is_lost_at_any_split() {
                 continue;
             }
             for replica in &mut replicas {
-                let mut pieces = writer.changes_after(replica.digest().version, size);
-                if let Some(second) = pieces.get(1) {
-                    late.push(second.clone());
+                let mut deltas = writer.changes_after(replica.digest().version, size);
+                if let Some(second) = deltas.get(1) {
+                    delayed_deltas.push(second.clone());
                 }
                 if draw(4) == 0 {
-                    let lost = usize::try_from(draw(pieces.len() as u64 + 1)).unwrap();
-                    pieces.truncate(lost);
+                    let delivered_count = usize::try_from(draw(deltas.len() as u64 + 1)).unwrap();
+                    deltas.truncate(delivered_count);
                 }
-                pieces.extend(late.pop());
-                pieces.into_iter().for_each(|piece| offer(replica, piece));
+                deltas.extend(delayed_deltas.pop());
+                deltas.into_iter().for_each(|delta| apply_delta(replica, delta));
             }
         }
 
         for replica in &mut replicas {
-            for piece in writer.changes_after(replica.digest().version, size) {
-                offer(replica, piece);
+            for delta in writer.changes_after(replica.digest().version, size) {
+                apply_delta(replica, delta);
             }
             assert_eq!(replica.digest(), writer.digest(), "at a cut of {size}");
             assert!(replica.iter().eq(writer.iter()));
@@ -86,11 +86,11 @@ fn no_entry_is_lost_at_any_split() {
 }
 
 /// Applies a range as a receiver does: a range that leaves a gap is ignored.
-fn offer(replica: &mut Shard, piece: ShardDelta) {
-    let held = replica.digest().version;
-    if piece.whole && piece.to > held {
-        replica.replace(piece.to, piece.changes);
-    } else if piece.from <= held && piece.to > held {
-        replica.extend(piece.to, piece.changes);
+fn apply_delta(replica: &mut Shard, delta: ShardDelta) {
+    let version = replica.digest().version;
+    if delta.whole && delta.to > version {
+        replica.replace(delta.to, delta.changes);
+    } else if delta.from <= version && delta.to > version {
+        replica.extend(delta.to, delta.changes);
     }
 }

@@ -23,8 +23,8 @@ fn later_stamp_wins_in_any_order_of_arrival() {
     let mut x = Replica::new(A);
     let mut y = Replica::new(B);
 
-    x.take(B, GossipDelta::Shared(vec![write(1, A), write(2, B)]));
-    y.take(A, GossipDelta::Shared(vec![write(2, B), write(1, A)]));
+    x.receive(B, GossipDelta::Shared(vec![write(1, A), write(2, B)]));
+    y.receive(A, GossipDelta::Shared(vec![write(2, B), write(1, A)]));
 
     assert_eq!(
         x.gossip.shared().get(&SharedKey::Revoked(A)),
@@ -33,13 +33,13 @@ fn later_stamp_wins_in_any_order_of_arrival() {
     assert_eq!(x.gossip.shared().digest(), y.gossip.shared().digest());
 }
 
-/// Ten minutes ahead.
+/// The stamp lies 400 years in the future.
 #[test]
 fn impossible_stamp_is_refused() {
     let mut b = Replica::new(B);
     let stamp = Stamp { wall: Wall(NOW.wall.0 + 400 * 365 * 86_400_000), counter: 0, node: A };
 
-    b.take(
+    b.receive(
         A,
         GossipDelta::Shared(vec![(
             SharedKey::Revoked(B),

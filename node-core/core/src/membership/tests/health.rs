@@ -14,26 +14,26 @@ use crate::{membership::Health, outbox::InternalEvent, records::PeerState};
 fn late_timers_stretch_thresholds_at_most_threefold() {
     let mut health = Health::new(Instant(0));
 
-    let spans: Vec<_> = (0..20)
+    let thresholds: Vec<_> = (0..20)
         .map(|second| {
-            health.ticked(Instant(second * 1_000_000), Duration::from_millis(200));
+            health.on_timer(Instant(second * 1_000_000), Duration::from_millis(200));
             health.stretch(SUSPECT_AFTER)
         })
         .collect();
 
-    assert!(spans.is_sorted());
-    assert_eq!(spans.last(), Some(&(SUSPECT_AFTER * 3)));
+    assert!(thresholds.is_sorted());
+    assert_eq!(thresholds.last(), Some(&(SUSPECT_AFTER * 3)));
 }
 
 #[test]
 fn thresholds_shrink_when_timers_are_punctual_again() {
     let mut health = Health::new(Instant(0));
     for _ in 0..20 {
-        health.ticked(Instant(0), Duration::from_millis(200));
+        health.on_timer(Instant(0), Duration::from_millis(200));
     }
 
     for tenth in 0..100 {
-        health.ticked(Instant(tenth * 100_000), Duration::ZERO);
+        health.on_timer(Instant(tenth * 100_000), Duration::ZERO);
     }
 
     assert_eq!(health.stretch(SUSPECT_AFTER), SUSPECT_AFTER);
@@ -42,27 +42,27 @@ fn thresholds_shrink_when_timers_are_punctual_again() {
 #[test]
 fn node_with_late_timers_accuses_later() {
     let silence = SILENCE_TIMEOUT + Duration::from_millis(2_500);
-    let mut steady = Watcher::of(3);
-    let mut struggling = Watcher::of(3);
-    let late = Duration::from_millis(300);
-    struggling.receive_late_heartbeats(Duration::from_secs(5), &[1, 2, 3], late);
+    let mut punctual_node = Watcher::with_live_peers(3);
+    let mut slow_node = Watcher::with_live_peers(3);
+    let timer_delay = Duration::from_millis(300);
+    slow_node.receive_late_heartbeats(Duration::from_secs(5), &[1, 2, 3], timer_delay);
 
-    steady.receive_heartbeats_for(silence, &[2, 3]);
-    struggling.receive_late_heartbeats(silence, &[2, 3], late);
+    punctual_node.receive_heartbeats_for(silence, &[2, 3]);
+    slow_node.receive_late_heartbeats(silence, &[2, 3], timer_delay);
 
-    assert_eq!(steady.state(1), PeerState::Down);
-    assert_ne!(struggling.state(1), PeerState::Down);
+    assert_eq!(punctual_node.state(1), PeerState::Down);
+    assert_ne!(slow_node.state(1), PeerState::Down);
 }
 
 #[test]
-fn resumed_node_listens_before_it_suspects_peers() {
-    let mut watcher = Watcher::of(3);
+fn stalled_node_waits_for_heartbeats_before_it_suspects_peers() {
+    let mut watcher = Watcher::with_live_peers(3);
 
-    watcher.pass(Duration::from_secs(5));
+    watcher.advance_clock(Duration::from_secs(5));
     watcher.receive_heartbeats_for(Duration::from_millis(500), &[]);
 
     for number in 1..=3 {
         assert_eq!(watcher.state(number), PeerState::Alive);
     }
-    assert!(watcher.events().iter().any(|what| matches!(what, InternalEvent::Stalled)));
+    assert!(watcher.take_events().iter().any(|event| matches!(event, InternalEvent::Stalled)));
 }

@@ -24,81 +24,81 @@ fn single_heartbeat_does_not_mark_a_peer_alive() {
 
 #[test]
 fn heartbeat_without_an_echo_is_late_and_has_no_round_trip() {
-    let mut watcher = Watcher::of(1);
-    let silent = &watcher.node.peers[&peer(1)];
-    assert_eq!((silent.late_percent(), silent.round_trip(95)), (100, None));
-    let (seq, _) = silent.sent.unwrap();
+    let mut watcher = Watcher::with_live_peers(1);
+    let before_echo = &watcher.node.peers[&peer(1)];
+    assert_eq!((before_echo.late_percent(), before_echo.round_trip(95)), (100, None));
+    let (seq, _) = before_echo.pending_echo.unwrap();
 
     watcher.receive(1, DetectorMessage::Echo { seq });
 
-    let tracked = &watcher.node.peers[&peer(1)];
-    assert!(tracked.late_percent() < 100 && tracked.round_trip(95).is_some());
+    let after_echo = &watcher.node.peers[&peer(1)];
+    assert!(after_echo.late_percent() < 100 && after_echo.round_trip(95).is_some());
 }
 
 #[test]
 fn accused_node_broadcasts_a_refutation_with_a_higher_count() {
-    let mut watcher = Watcher::of(3);
+    let mut watcher = Watcher::with_live_peers(3);
 
     watcher.receive(1, DetectorMessage::Accusation { target: ME, stamp: liveness_stamp(0) });
 
     let refutation = DetectorMessage::Refutation { target: ME, stamp: liveness_stamp(1) };
-    assert_eq!(watcher.sent(), [1, 2, 3].map(|number| (peer(number), refutation)));
+    assert_eq!(watcher.take_messages(), [1, 2, 3].map(|number| (peer(number), refutation)));
 }
 
 #[test]
 fn refuted_accusation_is_answered_to_the_accuser_only() {
-    let mut watcher = Watcher::of(3);
+    let mut watcher = Watcher::with_live_peers(3);
     watcher.receive(1, DetectorMessage::Accusation { target: ME, stamp: liveness_stamp(0) });
-    watcher.sent();
+    watcher.take_messages();
 
     watcher.receive(2, DetectorMessage::Accusation { target: ME, stamp: liveness_stamp(0) });
 
     let refutation = DetectorMessage::Refutation { target: ME, stamp: liveness_stamp(1) };
-    assert_eq!(watcher.sent(), [(peer(2), refutation)]);
+    assert_eq!(watcher.take_messages(), [(peer(2), refutation)]);
 }
 
 #[test]
 fn refutation_ends_suspicion_and_reaches_the_other_accusers() {
-    let mut watcher = Watcher::of(3);
+    let mut watcher = Watcher::with_live_peers(3);
     watcher.receive_heartbeats_for(Duration::from_secs(3), &[2, 3]);
     assert_eq!(watcher.state(1), PeerState::Suspect);
     watcher.receive(3, DetectorMessage::Accusation { target: peer(1), stamp: liveness_stamp(0) });
-    watcher.sent();
+    watcher.take_messages();
 
     let refutation = DetectorMessage::Refutation { target: peer(1), stamp: liveness_stamp(1) };
     watcher.receive(2, refutation);
 
     assert_eq!(watcher.state(1), PeerState::Alive);
-    assert_eq!(watcher.sent(), [(peer(3), refutation)]);
+    assert_eq!(watcher.take_messages(), [(peer(3), refutation)]);
 }
 
 #[test]
 fn suspicion_is_sent_to_the_suspect_and_broadcast() {
-    let mut watcher = Watcher::of(4);
+    let mut watcher = Watcher::with_live_peers(4);
 
     watcher.receive_heartbeats_for(Duration::from_secs(3), &[2, 3, 4]);
 
     let accusation = DetectorMessage::Accusation { target: peer(1), stamp: liveness_stamp(0) };
-    let notified: Vec<_> =
-        watcher.sent().into_iter().filter(|(_, said)| *said == accusation).collect();
+    let accusations: Vec<_> =
+        watcher.take_messages().into_iter().filter(|(_, message)| *message == accusation).collect();
     for number in 1..=4 {
-        assert!(notified.contains(&(peer(number), accusation)), "{number}: {notified:?}");
+        assert!(accusations.contains(&(peer(number), accusation)), "{number}: {accusations:?}");
     }
 }
 
 #[test]
 fn older_liveness_stamps_are_ignored() {
-    let mut watcher = Watcher::of(3);
+    let mut watcher = Watcher::with_live_peers(3);
     watcher.heartbeat(1, liveness_stamp(2));
     watcher.receive_heartbeats_for(Duration::from_secs(3), &[2, 3]);
     assert_eq!(watcher.state(1), PeerState::Suspect);
-    let old_life = LivenessStamp { incarnation: Incarnation(4), refuted: 9 };
-    watcher.sent();
+    let old_incarnation_stamp = LivenessStamp { incarnation: Incarnation(4), refuted: 9 };
+    watcher.take_messages();
 
-    for old in [liveness_stamp(1), old_life] {
-        watcher.heartbeat(1, old);
-        watcher.receive(2, DetectorMessage::Refutation { target: peer(1), stamp: old });
-        watcher.receive(2, DetectorMessage::Accusation { target: peer(1), stamp: old });
+    for old_stamp in [liveness_stamp(1), old_incarnation_stamp] {
+        watcher.heartbeat(1, old_stamp);
+        watcher.receive(2, DetectorMessage::Refutation { target: peer(1), stamp: old_stamp });
+        watcher.receive(2, DetectorMessage::Accusation { target: peer(1), stamp: old_stamp });
     }
     watcher.receive(1, DetectorMessage::Goodbye { incarnation: Incarnation(4) });
     watcher.receive(1, DetectorMessage::Sleep { incarnation: Incarnation(4), seq: 1_000 });
@@ -107,35 +107,39 @@ fn older_liveness_stamps_are_ignored() {
     assert_eq!(watcher.state(1), PeerState::Suspect);
     assert_eq!(watcher.node.peers[&peer(1)].stamp, liveness_stamp(2));
     assert!(watcher.node.peers[&peer(1)].accusers.is_empty());
-    let answer = DetectorMessage::Refutation { target: peer(1), stamp: liveness_stamp(2) };
-    assert_eq!(watcher.sent(), [(peer(2), answer)], "to the accusation of this life alone");
+    let refutation = DetectorMessage::Refutation { target: peer(1), stamp: liveness_stamp(2) };
+    assert_eq!(
+        watcher.take_messages(),
+        [(peer(2), refutation)],
+        "to the accusation of this life alone"
+    );
 }
 
 #[test]
 fn later_incarnation_needs_two_heartbeats_and_voids_the_earlier() {
-    let mut watcher = Watcher::of(2);
+    let mut watcher = Watcher::with_live_peers(2);
     watcher.receive(1, DetectorMessage::Goodbye { incarnation: Incarnation(5) });
-    let next = LivenessStamp { incarnation: Incarnation(6), refuted: 0 };
+    let next_stamp = LivenessStamp { incarnation: Incarnation(6), refuted: 0 };
 
-    watcher.heartbeat(1, next);
+    watcher.heartbeat(1, next_stamp);
     assert_eq!(watcher.state(1), PeerState::Left);
     watcher.heartbeat(1, liveness_stamp(7));
     assert_eq!(watcher.state(1), PeerState::Left);
-    watcher.heartbeat(1, next);
+    watcher.heartbeat(1, next_stamp);
 
     assert_eq!(watcher.state(1), PeerState::Alive);
 }
 
 #[test]
 fn peer_confirmed_by_another_member_stays_alive() {
-    let mut watcher = Watcher::of(3);
+    let mut watcher = Watcher::with_live_peers(3);
 
     for _ in 0..40 {
         watcher.receive_heartbeats_for(Duration::from_millis(500), &[2, 3]);
         let probes: Vec<_> = watcher
-            .sent()
+            .take_messages()
             .into_iter()
-            .filter(|(_, said)| matches!(said, DetectorMessage::Probe { .. }))
+            .filter(|(_, message)| matches!(message, DetectorMessage::Probe { .. }))
             .collect();
         if !probes.is_empty() {
             let target = peer(1);
@@ -150,7 +154,7 @@ fn peer_confirmed_by_another_member_stays_alive() {
 /// A stale observation by another member does not prove liveness.
 #[test]
 fn stale_confirmation_does_not_keep_a_peer_alive() {
-    let mut watcher = Watcher::of(3);
+    let mut watcher = Watcher::with_live_peers(3);
     watcher.receive_heartbeats_for(Duration::from_secs(3), &[2, 3]);
     let target = peer(1);
     let incarnation = Incarnation(5);
@@ -164,7 +168,7 @@ fn stale_confirmation_does_not_keep_a_peer_alive() {
 /// The last heartbeats before a sleep arrive after its announcement.
 #[test]
 fn heartbeat_from_before_a_sleep_does_not_revive_the_peer() {
-    let mut watcher = Watcher::of(2);
+    let mut watcher = Watcher::with_live_peers(2);
     let incarnation = Incarnation(5);
 
     watcher.receive(1, DetectorMessage::Sleep { incarnation, seq: 1_000 });
@@ -189,21 +193,21 @@ fn heartbeat_from_before_a_sleep_does_not_revive_the_peer() {
 /// The listener of a killed process may accept one more connection before it is closed.
 #[test]
 fn first_dial_that_fails_after_a_closed_connection_is_repeated_at_once() {
-    let mut watcher = Watcher::of(2);
+    let mut watcher = Watcher::with_live_peers(2);
 
     watcher.node.on_disconnected(watcher.now, peer(1), &mut watcher.out);
-    assert_eq!(watcher.dials(), 1);
-    for repeated in [1, 0] {
+    assert_eq!(watcher.take_dial_count(), 1);
+    for expected_dials in [1, 0] {
         let failure = DialFailure::Unreachable;
         watcher.node.on_dial_failed(watcher.now, peer(1), failure, &mut watcher.out);
-        assert_eq!(watcher.dials(), repeated);
+        assert_eq!(watcher.take_dial_count(), expected_dials);
     }
 }
 
 /// No time passes between the closed connection and the verdict.
 #[test]
 fn killed_peer_is_down_at_once_although_its_listener_accepted_a_dial() {
-    let mut watcher = Watcher::of(2);
+    let mut watcher = Watcher::with_live_peers(2);
     let target = peer(1);
     let incarnation = Incarnation(5);
     watcher.node.on_disconnected(watcher.now, target, &mut watcher.out);
@@ -211,7 +215,7 @@ fn killed_peer_is_down_at_once_although_its_listener_accepted_a_dial() {
     watcher.receive(2, DetectorMessage::ProbeAnswer { target, incarnation, reach });
 
     for failure in [DialFailure::Unreachable, DialFailure::Refused] {
-        assert_eq!((watcher.state(1), watcher.dials()), (PeerState::Alive, 1));
+        assert_eq!((watcher.state(1), watcher.take_dial_count()), (PeerState::Alive, 1));
         watcher.node.on_dial_failed(watcher.now, target, failure, &mut watcher.out);
     }
 

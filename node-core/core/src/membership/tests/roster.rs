@@ -21,29 +21,29 @@ fn setting_the_same_members_twice_has_no_effect() {
     watcher.node.on_roster(watcher.now, &roster, &mut watcher.out);
     let before: Vec<_> = watcher.node.peers.keys().copied().collect();
     assert_eq!(before, [peer(1), peer(2), peer(3)]);
-    watcher.events();
+    watcher.take_events();
 
     watcher.node.on_roster(watcher.now, &roster, &mut watcher.out);
 
     let after: Vec<_> = watcher.node.peers.keys().copied().collect();
     assert_eq!(after, before);
-    assert!(watcher.events().is_empty());
+    assert!(watcher.take_events().is_empty());
     assert!(watcher.out.poll_effect().is_none());
 }
 
 fn roster_of(peers: u8) -> Roster {
     let key = SigningKey::from_bytes(&[7; 32]);
-    let founder = Certificate::found(&key, ME, Wall(1));
+    let own_certificate = Certificate::found(&key, ME, Wall(1));
     let admin = SigningKey::from_bytes(&[8; 32]);
-    let founder_of_others =
+    let admin_certificate =
         Certificate::found(&key, covey_types::NodeId(admin.verifying_key().to_bytes()), Wall(1));
     let mut shared = SharedValues::default();
     for number in 1..=peers {
         let certificate =
-            founder_of_others.issue(&admin, peer(number), Role::Worker, 1, Wall(1), None);
+            admin_certificate.issue(&admin, peer(number), Role::Worker, 1, Wall(1), None);
         let value = SharedValue::Member(std::sync::Arc::new(certificate));
         let stamp = Stamp { wall: Wall(2), counter: 0, node: ME };
         shared.merge(SharedKey::Member(peer(number)), stamp, value);
     }
-    Roster::new(&founder, &shared, Wall(3))
+    Roster::new(&own_certificate, &shared, Wall(3))
 }

@@ -46,24 +46,24 @@ impl Watcher {
             seq: 0,
         };
         for number in 1..=peers {
-            let fresh = Peer::new(now.at, now.at, now.wall);
-            watcher.node.peers.insert(peer(number), fresh);
+            let new_peer = Peer::new(now.at, now.at, now.wall);
+            watcher.node.peers.insert(peer(number), new_peer);
             watcher.node.on_connected(now, peer(number), &mut watcher.out);
         }
         watcher
     }
 
     /// Returns a node with `peers` live peers.
-    pub(super) fn of(peers: u8) -> Self {
+    pub(super) fn with_live_peers(peers: u8) -> Self {
         let mut watcher = Self::connected(peers);
-        let all: Vec<u8> = (1..=peers).collect();
-        watcher.receive_heartbeats_for(Duration::from_secs(5), &all);
-        watcher.sent();
+        let all_peers: Vec<u8> = (1..=peers).collect();
+        watcher.receive_heartbeats_for(Duration::from_secs(5), &all_peers);
+        watcher.take_messages();
         watcher
     }
 
-    pub(super) fn receive(&mut self, from: u8, detect: DetectorMessage) {
-        self.node.on_detect(self.now, peer(from), detect, &mut self.out);
+    pub(super) fn receive(&mut self, from: u8, message: DetectorMessage) {
+        self.node.on_detect(self.now, peer(from), message, &mut self.out);
     }
 
     pub(super) fn heartbeat(&mut self, from: u8, stamp: LivenessStamp) {
@@ -76,14 +76,20 @@ impl Watcher {
         self.receive_late_heartbeats(span, alive, Duration::ZERO);
     }
 
-    /// Like the method above, but every local timer fires `late`.
-    pub(super) fn receive_late_heartbeats(&mut self, span: Duration, alive: &[u8], late: Duration) {
+    /// Advances the clock with timers that each fire `timer_delay` late. Only the peers in `alive`
+    /// send heartbeats.
+    pub(super) fn receive_late_heartbeats(
+        &mut self,
+        span: Duration,
+        alive: &[u8],
+        timer_delay: Duration,
+    ) {
         let end = self.now.at + span;
-        let mut beat = self.now.at;
+        let mut last_heartbeat = self.now.at;
         while self.now.at < end {
-            self.pass(DETECT_INTERVAL + late);
-            if self.now.at.since(beat) >= HEARTBEAT_INTERVAL {
-                beat = self.now.at;
+            self.advance_clock(DETECT_INTERVAL + timer_delay);
+            if self.now.at.since(last_heartbeat) >= HEARTBEAT_INTERVAL {
+                last_heartbeat = self.now.at;
                 for from in alive {
                     let stamp = self.node.peers[&peer(*from)].stamp.max(liveness_stamp(0));
                     self.heartbeat(*from, stamp);
@@ -94,7 +100,7 @@ impl Watcher {
         }
     }
 
-    pub(super) fn pass(&mut self, span: Duration) {
+    pub(super) fn advance_clock(&mut self, span: Duration) {
         self.now.at = self.now.at + span;
         self.now.wall = Wall(self.now.wall.0 + u64::try_from(span.as_millis()).unwrap());
     }
@@ -104,12 +110,12 @@ impl Watcher {
     }
 
     /// Returns the messages sent since the last call.
-    pub(super) fn sent(&mut self) -> Vec<(NodeId, DetectorMessage)> {
+    pub(super) fn take_messages(&mut self) -> Vec<(NodeId, DetectorMessage)> {
         let effects = std::iter::from_fn(|| self.out.poll_effect());
         effects
             .filter_map(|effect| {
-                if let Effect::Send { to, message: Message::Detector(detect) } = effect {
-                    Some((to, detect))
+                if let Effect::Send { to, message: Message::Detector(message) } = effect {
+                    Some((to, message))
                 } else {
                     None
                 }
@@ -117,14 +123,14 @@ impl Watcher {
             .collect()
     }
 
-    /// Number of requested dial attempts since the last call.
-    pub(super) fn dials(&mut self) -> usize {
+    /// Returns the number of requested dial attempts since the last call.
+    pub(super) fn take_dial_count(&mut self) -> usize {
         let effects = std::iter::from_fn(|| self.out.poll_effect());
         effects.filter(|effect| matches!(effect, Effect::Dial { .. })).count()
     }
 
     /// Returns the events since the last call.
-    pub(super) fn events(&mut self) -> Vec<InternalEvent> {
+    pub(super) fn take_events(&mut self) -> Vec<InternalEvent> {
         std::iter::from_fn(|| self.out.poll_internal_event()).collect()
     }
 }

@@ -11,7 +11,7 @@ use covey_types::{
 use super::{SnapshotCopies, SnapshotFetch, snapshot_holders};
 use crate::{
     message::MigrationMessage,
-    migration::transfer::{IncomingTransfer, send, transfer},
+    migration::transfer::{IncomingTransfer, new_transfer_id, send},
     outbox::{Effect, Outbox},
     records::SnapshotVersion,
     supervision::{LocalView, status_of},
@@ -30,6 +30,10 @@ impl SnapshotCopies {
         self.find_snapshot(name, epoch, BTreeSet::new(), 0, view, out);
     }
 
+    /// Restores the local snapshot if no live node has a newer one, and otherwise requests the
+    /// newest from a node that is not in `failed`.
+    ///
+    /// The instance starts without a state if no snapshot is reachable.
     pub(super) fn find_snapshot(
         &mut self,
         name: &Name,
@@ -41,27 +45,32 @@ impl SnapshotCopies {
     ) {
         let now = view.now;
         let generation = status_of(view.gossip, self.me, name).map(|status| status.generation);
-        let fits = |version: &SnapshotVersion| Some(version.generation) == generation;
-        let mut known = snapshot_holders(name, view);
-        known.retain(|(kept, node)| fits(kept) && *node != self.me);
-        known.retain(|(_, node)| !failed.contains(node));
-        let own = self.snapshots.get(name).filter(|own| fits(&own.kept));
-        let present = known.iter().filter(|(_, node)| view.membership.is_present(*node));
-        let best = present.max().copied();
-        if let Some(own) = own
-            && best.is_none_or(|(kept, _)| kept <= own.kept)
+        let is_same_generation = |version: &SnapshotVersion| Some(version.generation) == generation;
+        let mut holders = snapshot_holders(name, view);
+        holders.retain(|(remote_version, node)| {
+            is_same_generation(remote_version) && *node != self.me
+        });
+        holders.retain(|(_, node)| !failed.contains(node));
+        let local_snapshot = self
+            .snapshots
+            .get(name)
+            .filter(|local_snapshot| is_same_generation(&local_snapshot.kept));
+        let live_holders = holders.iter().filter(|(_, node)| view.membership.is_present(*node));
+        let newest_remote = live_holders.max().copied();
+        if let Some(local_snapshot) = local_snapshot
+            && newest_remote.is_none_or(|(remote_version, _)| remote_version <= local_snapshot.kept)
         {
-            return restore(name, epoch, self.me, own.state.clone(), out);
+            return restore(name, epoch, self.me, local_snapshot.state.clone(), out);
         }
-        let Some((_, from)) = best else {
+        let Some((_, from)) = newest_remote else {
             let backup_node =
-                known.iter().max().map(|(_, backup_node)| backup_node).or(failed.first());
+                holders.iter().max().map(|(_, backup_node)| backup_node).or(failed.first());
             if let Some(backup_node) = backup_node {
                 out.event(EventKind::StateLost { name: name.clone(), keeper: *backup_node });
             }
             return out.effect(Effect::RestoreAgent { name: name.clone(), epoch, state: None });
         };
-        let id = transfer(out);
+        let id = new_transfer_id(out);
         let state = IncomingTransfer::default();
         let last_message = now.at;
         send(from, MigrationMessage::Fetch { id, name: name.clone() }, out);
@@ -77,6 +86,8 @@ impl SnapshotCopies {
     }
 }
 
+/// Passes a state to the instance that waits for it; `backup_node` is the node that had the
+/// snapshot.
 pub(super) fn restore(
     name: &Name,
     epoch: Epoch,

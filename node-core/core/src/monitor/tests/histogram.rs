@@ -13,16 +13,16 @@ const PARTS: [u32; 9] = [1, 100, 1_000, 2_500, 5_000, 9_000, 9_500, 9_900, 10_00
 #[test]
 fn percentiles_are_within_one_percent_of_recorded_values() {
     for seed in 0..200 {
-        let mut values = recorded(seed);
+        let mut values = random_latencies(seed);
         let mut histogram = Histogram::default();
         values.iter().for_each(|value| histogram.record(*value));
         values.sort_unstable();
 
         for parts in PARTS {
             let exact = nearest_rank(&values, parts);
-            let found = histogram.quantile(parts).unwrap();
-            let off = found.abs_diff(exact);
-            assert!(off * 100 <= exact, "seed {seed}: p{parts} is {found}, exactly {exact}");
+            let estimate = histogram.quantile(parts).unwrap();
+            let error = estimate.abs_diff(exact);
+            assert!(error * 100 <= exact, "seed {seed}: p{parts} is {estimate}, exactly {exact}");
         }
     }
 }
@@ -30,7 +30,7 @@ fn percentiles_are_within_one_percent_of_recorded_values() {
 #[test]
 fn merging_is_commutative_associative_and_loses_nothing() {
     for seed in 0..100 {
-        let [a, b, c] = [0, 1, 2].map(|part| of(&recorded(seed * 3 + part)));
+        let [a, b, c] = [0, 1, 2].map(|part| histogram_of(&random_latencies(seed * 3 + part)));
 
         let left = merged(&merged(&a, &b), &c);
         let right = merged(&a, &merged(&c, &b));
@@ -43,18 +43,18 @@ fn merging_is_commutative_associative_and_loses_nothing() {
 
 #[test]
 fn merged_parts_equal_the_whole() {
-    let values = recorded(7);
+    let values = random_latencies(7);
     let (first, second) = values.split_at(values.len() / 3);
 
-    assert_eq!(merged(&of(first), &of(second)), of(&values));
+    assert_eq!(merged(&histogram_of(first), &histogram_of(second)), histogram_of(&values));
 }
 
 #[test]
-fn buckets_are_bounded_whatever_is_recorded() {
+fn number_of_buckets_is_bounded_for_any_values() {
     let mut histogram = Histogram::default();
     for shift in 0..64 {
-        for near in 0..200 {
-            histogram.record((1_u64 << shift).wrapping_add(near));
+        for offset in 0..200 {
+            histogram.record((1_u64 << shift).wrapping_add(offset));
         }
     }
     histogram.record(u64::MAX);
@@ -68,7 +68,7 @@ fn buckets_are_bounded_whatever_is_recorded() {
 #[test]
 fn encoding_is_compact_and_round_trips() {
     for seed in 0..100 {
-        let histogram = of(&recorded(seed));
+        let histogram = histogram_of(&random_latencies(seed));
 
         let bytes = wire::to_bytes(&histogram).unwrap();
 
@@ -81,7 +81,7 @@ fn minute_of_one_agent_encodes_in_few_bytes() {
     // One call per second of about 2 ms, with a spread of 10 %.
     let values: Vec<u64> = (0..60).map(|second| 2_000_000 + second * 3_333).collect();
 
-    let bytes = wire::to_bytes(&of(&values)).unwrap();
+    let bytes = wire::to_bytes(&histogram_of(&values)).unwrap();
 
     assert!(bytes.len() < 40, "{}", bytes.len());
 }
@@ -104,8 +104,8 @@ fn empty_histogram_has_no_percentile() {
 }
 
 #[test]
-fn counts_up_to_a_limit_follow_the_values() {
-    let histogram = of(&[1, 10, 100, 1_000, 10_000]);
+fn at_most_counts_the_values_up_to_a_limit() {
+    let histogram = histogram_of(&[1, 10, 100, 1_000, 10_000]);
 
     assert_eq!(histogram.at_most(100), 3);
     assert_eq!(histogram.at_most(0), 0);
@@ -113,7 +113,7 @@ fn counts_up_to_a_limit_follow_the_values() {
 }
 
 /// Returns realistic latencies: from a microsecond to minutes, with a long tail.
-fn recorded(seed: u64) -> Vec<u64> {
+fn random_latencies(seed: u64) -> Vec<u64> {
     let mut rng = ChaCha8Rng::from_seed([u8::try_from(seed % 251).unwrap(); 32]);
     let count = 1 + rng.next_u64() % 3_000;
     (0..count)
@@ -124,7 +124,7 @@ fn recorded(seed: u64) -> Vec<u64> {
         .collect()
 }
 
-fn of(values: &[u64]) -> Histogram {
+fn histogram_of(values: &[u64]) -> Histogram {
     let mut histogram = Histogram::default();
     values.iter().for_each(|value| histogram.record(*value));
     histogram

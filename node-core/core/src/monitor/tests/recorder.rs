@@ -5,7 +5,7 @@ use covey_types::{alert::Subject, ids::NodeId, wire};
 use crate::monitor::{Histogram, Metric, NodeMinute, Point, Recorder, Sample, SeriesQuery};
 
 const NODE: Subject = Subject::Node(NodeId([1; 32]));
-/// Begins a minute.
+/// First second of a minute, since the Unix epoch.
 const START: u64 = 1_700_000_040;
 
 #[test]
@@ -15,7 +15,7 @@ fn steps_show_min_mean_max_and_last() {
         recorder.record(START + u64::from(second), vec![cpu(f32::from(second))]);
     }
 
-    let series = recorder.read(&NODE, &read(START, 10, 2)).unwrap();
+    let series = recorder.read(&NODE, &cpu_query(START, 10, 2)).unwrap();
 
     let first = Point { min: 0.0, mean: 4.5, max: 9.0, last: 9.0 };
     let second = Point { min: 10.0, mean: 14.5, max: 19.0, last: 19.0 };
@@ -29,11 +29,11 @@ fn seconds_without_a_measurement_are_absent_and_not_zero() {
     recorder.record(START + 1, Vec::new());
     recorder.record(START + 5, vec![cpu(70.0)]);
 
-    let series = recorder.read(&NODE, &read(START, 1, 6)).unwrap();
+    let series = recorder.read(&NODE, &cpu_query(START, 1, 6)).unwrap();
 
-    let known: Vec<Option<f32>> =
+    let values: Vec<Option<f32>> =
         series.series[0].1.iter().map(|point| point.map(|point| point.last)).collect();
-    assert_eq!(known, [Some(50.0), None, None, None, None, Some(70.0)]);
+    assert_eq!(values, [Some(50.0), None, None, None, None, Some(70.0)]);
     assert_eq!(recorder.latest(&NODE, Metric::Memory), None);
 }
 
@@ -72,23 +72,23 @@ fn minutes_aggregate_their_seconds() {
     let minutes: Vec<NodeMinute> = (0..600_u16)
         .filter_map(|second| {
             let mut sample = cpu(f32::from(second % 37));
-            sample.latency = Some(times(u64::from(second) * 1_000_000));
+            sample.latency = Some(histogram_of(u64::from(second) * 1_000_000));
             recorder.record(START + u64::from(second), vec![sample])
         })
         .collect();
-    let mut asked = read(START, 120, 4);
-    asked.metrics.push(Metric::LatencyP95);
+    let mut request = cpu_query(START, 120, 4);
+    request.metrics.push(Metric::LatencyP95);
 
-    let live = recorder.read(&NODE, &asked).unwrap();
-    let kept = asked.from_minutes(&NODE, &minutes).unwrap();
+    let live = recorder.read(&NODE, &request).unwrap();
+    let stored = request.from_minutes(&NODE, &minutes).unwrap();
 
-    let within = |a: Option<Point>, b: Option<Point>| {
+    let is_close = |a: Option<Point>, b: Option<Point>| {
         let a = a.unwrap();
         let b = b.unwrap();
         (a.mean - b.mean).abs() < 1e-3 && a.min.to_bits() == b.min.to_bits()
     };
-    for ((_, live), (_, kept)) in live.series.into_iter().zip(kept.series) {
-        assert!(live.into_iter().zip(kept).all(|(live, kept)| within(live, kept)));
+    for ((_, live), (_, stored)) in live.series.into_iter().zip(stored.series) {
+        assert!(live.into_iter().zip(stored).all(|(live, stored)| is_close(live, stored)));
     }
 }
 
@@ -99,7 +99,7 @@ fn clock_that_is_set_back_repeats_no_second() {
 
     recorder.record(START + 5, vec![cpu(9.0)]);
 
-    let series = recorder.read(&NODE, &read(START, 1, 11)).unwrap();
+    let series = recorder.read(&NODE, &cpu_query(START, 1, 11)).unwrap();
     assert_eq!(series.series[0].1.iter().flatten().count(), 1);
 }
 
@@ -115,31 +115,31 @@ fn clock_that_is_set_back_far_restarts_the_recorder() {
 
 #[test]
 fn constant_minute_has_a_shorter_encoding() {
-    let minute = |moves: bool| {
+    let encoded_len = |varies: bool| {
         let mut recorder = Recorder::default();
-        let value = |second: u16| if moves { f32::from(second) } else { 3.0 };
-        let over = (0..61_u16).find_map(|second| {
+        let value = |second: u16| if varies { f32::from(second) } else { 3.0 };
+        let completed_minute = (0..61_u16).find_map(|second| {
             recorder.record(START + u64::from(second), vec![cpu(value(second))])
         });
-        let minute = over.unwrap();
-        let bytes = wire::to_bytes(&minute).unwrap();
-        assert_eq!(wire::from_bytes::<NodeMinute>(&bytes).unwrap(), minute);
+        let summary = completed_minute.unwrap();
+        let bytes = wire::to_bytes(&summary).unwrap();
+        assert_eq!(wire::from_bytes::<NodeMinute>(&bytes).unwrap(), summary);
         bytes.len()
     };
 
-    assert_eq!(minute(true) - minute(false), 12);
+    assert_eq!(encoded_len(true) - encoded_len(false), 12);
 }
 
 fn cpu(value: f32) -> Sample {
     Sample { subject: NODE, values: vec![(Metric::Cpu, value)], latency: None }
 }
 
-fn times(ns: u64) -> Histogram {
+fn histogram_of(ns: u64) -> Histogram {
     let mut histogram = Histogram::default();
     histogram.record(ns);
     histogram
 }
 
-fn read(from: u64, step: u32, count: u32) -> SeriesQuery {
+fn cpu_query(from: u64, step: u32, count: u32) -> SeriesQuery {
     SeriesQuery { from, step, count, metrics: vec![Metric::Cpu], own: false }
 }

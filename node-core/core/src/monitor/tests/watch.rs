@@ -10,20 +10,24 @@ use crate::monitor::{AlertThresholds, Watch};
 #[test]
 fn every_measured_rule_raises_and_clears_by_its_settings() {
     let values = Values::default();
-    let measured: Vec<AlertRule> = AlertRule::ALL
+    let measured_rules: Vec<AlertRule> = AlertRule::ALL
         .into_iter()
         .filter(|rule| AlertThresholds::of(*rule, &values).is_some())
         .collect();
-    assert_eq!(measured.len(), AlertRule::ALL.len() - 2, "all but a lost node and a lost majority");
+    assert_eq!(
+        measured_rules.len(),
+        AlertRule::ALL.len() - 2,
+        "all but a lost node and a lost majority"
+    );
 
-    for rule in measured {
-        let band = AlertThresholds::of(rule, &values).unwrap();
+    for rule in measured_rules {
+        let thresholds = AlertThresholds::of(rule, &values).unwrap();
         let mut watch = Watch::default();
-        let rises = feed(&mut watch, 0, band.raise, &band);
-        let falls = feed(&mut watch, 100, band.clear - 0.5, &band);
+        let raised_at = feed(&mut watch, 0, thresholds.raise, &thresholds);
+        let cleared_at = feed(&mut watch, 100, thresholds.clear - 0.5, &thresholds);
 
-        assert_eq!(rises, Some(band.raise_after.as_secs()), "{rule:?}");
-        assert_eq!(falls, Some(100 + band.clear_after.as_secs()), "{rule:?}");
+        assert_eq!(raised_at, Some(thresholds.raise_after.as_secs()), "{rule:?}");
+        assert_eq!(cleared_at, Some(100 + thresholds.clear_after.as_secs()), "{rule:?}");
     }
 }
 
@@ -31,11 +35,11 @@ fn every_measured_rule_raises_and_clears_by_its_settings() {
 fn value_within_the_hysteresis_band_changes_nothing() {
     let mut watch = Watch::default();
     for second in 0..600 {
-        assert!(!watch.judge(at(second), Some(80.0), &BAND));
+        assert!(!watch.judge(at(second), Some(80.0), &THRESHOLDS));
     }
-    assert_eq!(feed(&mut watch, 600, 95.0, &BAND), Some(630));
+    assert_eq!(feed(&mut watch, 600, 95.0, &THRESHOLDS), Some(630));
     for second in 700..1_300 {
-        assert!(watch.judge(at(second), Some(80.0), &BAND));
+        assert!(watch.judge(at(second), Some(80.0), &THRESHOLDS));
     }
 }
 
@@ -44,7 +48,7 @@ fn one_value_below_the_threshold_restarts_the_timer() {
     let mut watch = Watch::default();
     for second in 0..600 {
         let value = if second % 20 == 0 { 10.0 } else { 99.0 };
-        assert!(!watch.judge(at(second), Some(value), &BAND));
+        assert!(!watch.judge(at(second), Some(value), &THRESHOLDS));
     }
 }
 
@@ -52,21 +56,21 @@ fn one_value_below_the_threshold_restarts_the_timer() {
 fn missing_metric_raises_nothing_and_clears() {
     let mut watch = Watch::default();
     for second in 0..600 {
-        assert!(!watch.judge(at(second), None, &BAND));
+        assert!(!watch.judge(at(second), None, &THRESHOLDS));
     }
-    assert_eq!(feed(&mut watch, 600, 95.0, &BAND), Some(630));
+    assert_eq!(feed(&mut watch, 600, 95.0, &THRESHOLDS), Some(630));
 
-    let ends = (631..800).find(|second| !watch.judge(at(*second), None, &BAND));
+    let cleared_at = (631..800).find(|second| !watch.judge(at(*second), None, &THRESHOLDS));
 
-    assert_eq!(ends, Some(641));
+    assert_eq!(cleared_at, Some(641));
 }
 
 #[test]
 fn gap_in_samples_is_ignored() {
     let mut watch = Watch::default();
-    assert!(!watch.judge(at(0), Some(99.0), &BAND));
+    assert!(!watch.judge(at(0), Some(99.0), &THRESHOLDS));
 
-    assert!(!watch.judge(at(3_600), Some(99.0), &BAND));
+    assert!(!watch.judge(at(3_600), Some(99.0), &THRESHOLDS));
 }
 
 #[test]
@@ -81,21 +85,21 @@ fn disabled_rules_have_no_band() {
         ..Values::default()
     };
 
-    let left =
+    let enabled_rules =
         AlertRule::ALL.into_iter().filter(|rule| AlertThresholds::of(*rule, &values).is_some());
 
-    assert_eq!(left.collect::<Vec<_>>(), [AlertRule::ClockSkew]);
+    assert_eq!(enabled_rules.collect::<Vec<_>>(), [AlertRule::ClockSkew]);
 }
 
 #[test]
 fn rule_names_round_trip() {
     for rule in AlertRule::ALL {
         assert_eq!(rule.name().parse(), Ok(rule));
-        assert!(rule.of().is_some());
+        assert!(rule.subject_kind().is_some());
     }
 }
 
-const BAND: AlertThresholds = AlertThresholds {
+const THRESHOLDS: AlertThresholds = AlertThresholds {
     raise: 85.0,
     raise_after: Duration::from_secs(30),
     clear: 75.0,
@@ -104,9 +108,10 @@ const BAND: AlertThresholds = AlertThresholds {
 };
 
 /// Evaluates a value once per second, and returns the second in which the state changed.
-fn feed(watch: &mut Watch, from: u64, value: f32, band: &AlertThresholds) -> Option<u64> {
-    let turned = value >= band.raise;
-    (from..from + 100).find(|second| watch.judge(at(*second), Some(value), band) == turned)
+fn feed(watch: &mut Watch, from: u64, value: f32, thresholds: &AlertThresholds) -> Option<u64> {
+    let expected_state = value >= thresholds.raise;
+    (from..from + 100)
+        .find(|second| watch.judge(at(*second), Some(value), thresholds) == expected_state)
 }
 
 fn at(second: u64) -> Instant {

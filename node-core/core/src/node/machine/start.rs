@@ -43,11 +43,11 @@ impl Node {
         let profile = stored.profile.unwrap_or_else(|| {
             let certificate =
                 Certificate::found(&SigningKey::from_bytes(&out.seed()), me, now.wall);
-            Profile::founded(restore.default_name, certificate, now.wall)
+            Profile::for_new_cluster(restore.default_name, certificate, now.wall)
         });
         let gossip = GossipState::new(now, me, stored.incarnation, stored.shared);
         let roster = Roster::new(&profile.certificate, gossip.shared(), now.wall);
-        let alone = roster.iter().all(|(node, _)| node == me);
+        let is_alone = roster.iter().all(|(node, _)| node == me);
         let seed = out.seed();
         let ranges = stored.event_extents;
         let events = stored.events;
@@ -71,7 +71,7 @@ impl Node {
             membership: Membership::new(now, me, stored.incarnation),
             pairing: Pairing::new(now, me, &restore.pairing, seed),
             registry: Registry::new(me),
-            supervision: Supervision::new(now, me, alone),
+            supervision: Supervision::new(now, me, is_alone),
             data: DataService::new(now, me, stored.catalogs),
             migration: Migration::new(now, me, stored.snapshots),
             crdt: CrdtState::new(me, stored.writes_since, stored.locals),
@@ -85,7 +85,7 @@ impl Node {
             reported_addresses: BTreeMap::new(),
             shell_problems: Vec::new(),
             problem_watch: ProblemWatch::default(),
-            minute: EventBudget::default(),
+            event_budget: EventBudget::default(),
             imported: ImportedAgents::new(),
             read_only: None,
             replies: Vec::new(),
@@ -114,7 +114,7 @@ impl Node {
         self.registry.apply_all_backends(&self.gossip, &mut self.out);
         self.crdt.rebuild_index(&self.gossip);
         self.on_roster(now);
-        // The battery may have been removed meanwhile.
+        // Recomputes the away state, because the battery may have been removed since the last run.
         self.relocate(|_, _| {});
         let view = local_view!(self);
         self.migration.begin(now, view, &mut self.out);

@@ -18,11 +18,14 @@ impl Node {
         self.process_events(now);
         self.registry.send_lease_requests(&mut self.out);
         if self.out.take_leading_epoch() {
+            // The epoch is later than every stored stamp. Rewriting a shared value stores a newer
+            // stamp, so that the clock, and with it the epochs, do not go back after a restart.
             let name = SharedValue::NodeName(self.profile.name.clone());
             self.out.write_shared(SharedKey::NodeName(self.me), name);
             self.process_events(now);
         }
-        // A wait changes no state, so its reply needs no durable record.
+        // Commands that only waited for a name change no state, so their replies need not wait for
+        // the disk.
         for (ticket, result) in self.registry.take_answers() {
             self.out.effect(Effect::Reply { ticket, result });
         }
@@ -49,30 +52,32 @@ impl Node {
         let roster = &self.roster;
         let membership = &self.membership;
         let context = || {
-            let mut others = roster.iter().filter(|(node, _)| *node != me).peekable();
-            if others.peek().is_none() {
+            let mut other_members = roster.iter().filter(|(node, _)| *node != me).peekable();
+            if other_members.peek().is_none() {
                 StoreContext::Single
-            } else if others.any(|(node, _)| membership.state(node).is_present()) {
-                StoreContext::Accompanied
+            } else if other_members.any(|(node, _)| membership.state(node).is_present()) {
+                StoreContext::PeerUp
             } else {
-                StoreContext::Lonely
+                StoreContext::PeersDown
             }
         };
         self.events.finish_step(now, context, &mut self.out);
     }
 
+    /// Offers internal events to the services and lets the services act, until no event is left.
     pub(super) fn process_events(&mut self, now: Now) {
-        let mut left = Self::MAX_STEP;
+        let mut remaining_events = Self::MAX_EVENTS_PER_STEP;
         loop {
             while let Some(event) = self.out.poll_internal_event() {
-                left = left.saturating_sub(1);
-                assert!(left > 0, "a step does not end");
+                remaining_events = remaining_events.saturating_sub(1);
+                assert!(remaining_events > 0, "a step does not end");
                 self.offer(now, event);
             }
             self.take_pairing_outputs(now);
             let view = local_view!(self);
             self.supervision.reconcile(now, view, &mut self.out);
-            // The data service reads the published status of the agents here.
+            // The data service reads the published status of the local agents, so it runs only once
+            // all pending records are published.
             if self.out.is_settled() {
                 self.data.advance(&self.supervision, view, &mut self.out);
             }
@@ -87,7 +92,8 @@ impl Node {
         }
     }
 
-    /// Offers an internal event to every service, in the order stated by the module.
+    /// Offers an internal event to every service, in the order listed in the documentation of
+    /// `node`.
     fn offer(&mut self, now: Now, event: InternalEvent) {
         #[expect(
             clippy::wildcard_enum_match_arm,
@@ -147,6 +153,7 @@ impl Node {
         RoutePublisher::on_internal_event(&event, &mut self.out);
     }
 
+    /// Applies a `PublishRecord` or `WriteShared` event to the gossip state.
     fn write(&mut self, now: Now, event: InternalEvent) {
         #[expect(
             clippy::wildcard_enum_match_arm,

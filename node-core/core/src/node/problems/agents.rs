@@ -19,12 +19,12 @@ use crate::{
 
 /// Number of exits within the restart window that count as a crash loop. It equals the default
 /// threshold of the alert `restarts`.
-const CRASH_LOOP: usize = 3;
+const CRASH_LOOP_EXITS: usize = 3;
 /// Running time after which a restarted agent has recovered: the default window of the restart rule.
-const RECOVERY: Duration = Duration::from_mins(1);
+const RECOVERY_TIME: Duration = Duration::from_mins(1);
 /// Time after an exit in which a new instance counts as a restart rather than a move. It exceeds
 /// every backoff.
-const EXIT_MEMORY: Duration = Duration::from_mins(15);
+const RECENT_EXIT_WINDOW: Duration = Duration::from_mins(15);
 
 impl Node {
     /// Returns the problems of the agents that should run.
@@ -38,24 +38,24 @@ impl Node {
             .flat_map(|spec| spec.instances())
             .filter_map(|name| desired_state(&self.gossip, &name))
             .filter(|desired| desired.intent.run)
-            .filter_map(|wanted| match inputs.holder(&wanted.name) {
-                Some((_, status)) => crashing(&wanted.name, status, self.now.wall),
-                // The agents that this computer left at home may run there.
+            .filter_map(|desired_agent| match inputs.holder(&desired_agent.name) {
+                Some((_, status)) => crash_problem(&desired_agent.name, status, self.now.wall),
+                // A computer that is away cannot tell whether its agents run on the nodes at home.
                 None if self.is_away() => None,
-                None => unplaced(&wanted, inputs),
+                None => unplaced_problem(&desired_agent, inputs),
             })
             .collect()
     }
 }
 
 /// Returns the problem of an agent that failed, or has not recovered from its exits.
-fn crashing(name: &Name, status: &AgentStatus, now: Wall) -> Option<ProblemView> {
+fn crash_problem(name: &Name, status: &AgentStatus, now: Wall) -> Option<ProblemView> {
     let age = |then: Wall| Duration::from_millis(now.0.saturating_sub(then.0));
-    let has_exited = status.ends.last().is_some_and(|end| age(*end) < EXIT_MEMORY);
+    let has_exited = status.ends.last().is_some_and(|end| age(*end) < RECENT_EXIT_WINDOW);
     let is_unstable = match status.phase {
         AgentPhase::BackingOff => true,
         AgentPhase::Starting => has_exited,
-        AgentPhase::Running => has_exited && age(status.since) < RECOVERY,
+        AgentPhase::Running => has_exited && age(status.since) < RECOVERY_TIME,
         AgentPhase::Migrating
         | AgentPhase::Arriving
         | AgentPhase::Stopping
@@ -68,29 +68,30 @@ fn crashing(name: &Name, status: &AgentStatus, now: Wall) -> Option<ProblemView>
         (ProblemKind::AgentFailed, format!("{name} keeps crashing"))
     } else if is_unstable && is_unhealthy {
         (ProblemKind::AgentUnhealthy, format!("{name} fails its health check"))
-    } else if is_unstable && status.ends.len() >= CRASH_LOOP {
+    } else if is_unstable && status.ends.len() >= CRASH_LOOP_EXITS {
         (ProblemKind::AgentRestarting, format!("{name} keeps crashing"))
     } else {
         return None;
     };
     let problem = ProblemView::new(kind, Subject::Agent(name.clone()), text)
-        .detail(exit.map(cause).unwrap_or_default());
+        .detail(exit.map(exit_cause).unwrap_or_default());
     Some(problem.remedy(Remedy::view_logs(name)).remedy(Remedy::restart_agent(name)))
 }
 
 /// Returns the reason of an exit, with the last line of output.
-fn cause(exit: &AgentExit) -> String {
+fn exit_cause(exit: &AgentExit) -> String {
     match exit.tail.iter().map(|line| line.trim()).rfind(|line| !line.is_empty()) {
         Some(line) => format!("{}: {}", exit.reason, Excerpt::of(line).as_str()),
         None => exit.reason.to_string(),
     }
 }
 
-/// Returns the problem of an agent without a node, unless the agent starts without a person.
-fn unplaced(desired: &DesiredState<'_>, inputs: DecisionInputs<'_>) -> Option<ProblemView> {
-    let is_lasting = |hold: &&HoldReason| {
+/// Returns the problem of an agent without a node; `None` if the agent will start without action by
+/// a person.
+fn unplaced_problem(desired: &DesiredState<'_>, inputs: DecisionInputs<'_>) -> Option<ProblemView> {
+    let is_lasting = |reason: &&HoldReason| {
         matches!(
-            hold,
+            reason,
             HoldReason::Nowhere
                 | HoldReason::NoPin
                 | HoldReason::PinAway(_)

@@ -16,9 +16,9 @@ use crate::{
 };
 
 /// First number that no event had before the loss of the disk.
-const UNUSED: u64 = 33;
+const FIRST_UNUSED_SEQ: u64 = 33;
 
-/// Regression: the error blamed the disk, which was intact.
+/// Regression test: the refusal used to report a disk error, although the disk was intact.
 #[test]
 fn report_is_refused_while_the_node_fetches_its_own_events() {
     let mut node = TestNode::start();
@@ -37,7 +37,7 @@ fn report_is_refused_while_the_node_fetches_its_own_events() {
     let Some((_, Ok(CommandOutcome::Reported(receipt)))) = node.replies.last() else {
         panic!("{:?}", node.replies)
     };
-    assert!(receipt.first > UNUSED, "{receipt:?}");
+    assert!(receipt.first > FIRST_UNUSED_SEQ, "{receipt:?}");
 }
 
 impl TestNode {
@@ -56,7 +56,7 @@ impl TestNode {
     fn restart_without_events(mut self) -> Self {
         self.sync();
         self.disk.retain(|record| !matches!(record, StoreRecord::Event(_)));
-        Self::from_disk(self.incarnation + 1, self.at_ms + 1_000, self.disk, UNUSED)
+        Self::from_disk(self.incarnation + 1, self.at_ms + 1_000, self.disk, FIRST_UNUSED_SEQ)
     }
 }
 

@@ -7,7 +7,7 @@ use super::TestNode;
 use crate::node::Command;
 
 #[test]
-fn job_goes_to_no_node_whose_system_runs_no_programs() {
+fn node_whose_os_runs_no_programs_is_no_candidate_for_jobs() {
     let mut node = TestNode::start();
     let spec = JobSpec { command: vec!["true".to_owned()], ..JobSpec::default() };
     let queue = NewTask::job(&spec, node.node.id()).unwrap().queue;

@@ -5,35 +5,35 @@ use crate::records::Breach;
 
 #[test]
 fn crash_loop_is_a_problem_until_the_agent_has_recovered() {
-    let mut node = with_agent();
+    let mut node = node_with_agent();
     for _ in 0..2 {
         node.report_crash("a");
         node.run_for_ms(1_000);
     }
-    assert_eq!(kinds(&node), [], "two crashes are no loop");
+    assert_eq!(problem_kinds(&node), [], "two crashes are no loop");
 
     node.report_crash("a");
     node.run_for_ms(1_000);
     node.report_started("a");
 
-    assert_eq!(kinds(&node), [ProblemKind::AgentRestarting]);
+    assert_eq!(problem_kinds(&node), [ProblemKind::AgentRestarting]);
     assert_eq!(node.node.problems()[0].detail, "exited with code 1");
-    wait(&mut node, 61);
-    assert_eq!(kinds(&node), []);
+    measure_for_seconds(&mut node, 61);
+    assert_eq!(problem_kinds(&node), []);
 }
 
 #[test]
 fn failed_health_check_is_a_problem_and_then_an_alert() {
-    let mut node = with_agent();
+    let mut node = node_with_agent();
     node.report_started("a");
 
     let port = "http".to_owned();
     let error = "no answer".to_owned();
     node.report_exit("a", ExitReason::Unhealthy { port, error });
 
-    assert_eq!(kinds(&node), [ProblemKind::AgentUnhealthy]);
+    assert_eq!(problem_kinds(&node), [ProblemKind::AgentUnhealthy]);
     assert_eq!(node.node.problems()[0].alerted, None);
-    wait(&mut node, 40);
+    measure_for_seconds(&mut node, 40);
     assert_eq!(node.alerts(), [(AlertRule::Restarts, AlertState::Active)]);
     assert!(node.node.problems()[0].alerted.is_some());
 }
@@ -46,7 +46,7 @@ fn agent_whose_dependency_does_not_exist_is_unplaced() {
 
     start(&mut node, spec);
 
-    assert_eq!(kinds(&node), [ProblemKind::AgentUnplaced]);
+    assert_eq!(problem_kinds(&node), [ProblemKind::AgentUnplaced]);
 }
 
 #[test]
@@ -70,7 +70,7 @@ fn alert_about_a_threshold_is_a_problem_until_it_is_acknowledged() {
     assert!(node.node.problems()[0].is_notice());
 }
 
-fn with_agent() -> TestNode {
+fn node_with_agent() -> TestNode {
     let mut node = TestNode::start();
     start(&mut node, echo("a"));
     node
@@ -82,13 +82,13 @@ fn start(node: &mut TestNode, spec: AgentSpec) {
     node.sync();
 }
 
-fn wait(node: &mut TestNode, seconds: u32) {
+fn measure_for_seconds(node: &mut TestNode, seconds: u32) {
     for _ in 0..seconds {
         node.run_for_ms(1_000);
         node.measure();
     }
 }
 
-fn kinds(node: &TestNode) -> Vec<ProblemKind> {
+fn problem_kinds(node: &TestNode) -> Vec<ProblemKind> {
     node.node.problems().iter().map(|problem| problem.kind).collect()
 }

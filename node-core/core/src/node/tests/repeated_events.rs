@@ -16,21 +16,22 @@ use crate::{
 #[test]
 fn events_of_a_flapping_breaker_are_limited_per_minute() {
     let mut node = TestNode::start();
-    let turn = EventKind::BreakerChanged { name: name("adder"), to: BreakerTransition::Opened };
+    let breaker_opened =
+        EventKind::BreakerChanged { name: name("adder"), to: BreakerTransition::Opened };
 
     for _ in 0..EventBudget::MAX_PER_NAME + 5 {
-        node.command(Command::NoteGuard { events: vec![(name("adder"), turn.clone())] });
+        node.command(Command::NoteGuard { events: vec![(name("adder"), breaker_opened.clone())] });
     }
-    let within = node.stored_events();
+    let first_minute_events = node.stored_events();
     node.run_for_ms(61_000);
 
-    assert_eq!(within.iter().filter(|kind| **kind == turn).count(), 60);
+    assert_eq!(first_minute_events.iter().filter(|kind| **kind == breaker_opened).count(), 60);
     let omitted = |count| EventKind::EventsOmitted { name: Some(name("adder")), count };
-    assert_eq!(within.last(), Some(&omitted(None)));
+    assert_eq!(first_minute_events.last(), Some(&omitted(None)));
     assert_eq!(node.stored_events().last(), Some(&omitted(Some(5))));
 }
 
-/// The value of a local variable stays on this node.
+/// The events of a local variable contain no values, because those must stay on this node.
 #[test]
 fn changes_without_consensus_are_recorded_where_they_are_made() {
     let mut node = TestNode::start();
@@ -48,22 +49,22 @@ fn changes_without_consensus_are_recorded_where_they_are_made() {
     node.command(write("mode", CrdtScope::Global, erase()));
     node.command(write("mode", CrdtScope::Global, erase()));
 
-    let published: Vec<EventKind> = node.stored_events();
+    let events: Vec<EventKind> = node.stored_events();
     let hits = EventKind::CounterChanged { counter: name("hits"), by: -3, value: "-3".to_owned() };
-    let wrote = |variable, scope, (old, new): (Option<&str>, Option<&str>), removed| {
+    let written_event = |variable, scope, (old, new): (Option<&str>, Option<&str>), removed| {
         let old = old.map(Excerpt::of);
         let new = new.map(Excerpt::of);
         EventKind::VariableWritten { variable: name(variable), scope, old, new, removed }
     };
     assert_eq!(
-        published[published.len() - 6..],
+        events[events.len() - 6..],
         [
             hits,
-            wrote("mode", ReplicationScope::Global, (None, Some("a")), false),
-            wrote("mode", ReplicationScope::Global, (Some("a"), Some("b")), false),
-            wrote("note", ReplicationScope::Local, (None, None), false),
-            wrote("note", ReplicationScope::Local, (None, None), true),
-            wrote("mode", ReplicationScope::Global, (Some("b"), None), true),
+            written_event("mode", ReplicationScope::Global, (None, Some("a")), false),
+            written_event("mode", ReplicationScope::Global, (Some("a"), Some("b")), false),
+            written_event("note", ReplicationScope::Local, (None, None), false),
+            written_event("note", ReplicationScope::Local, (None, None), true),
+            written_event("mode", ReplicationScope::Global, (Some("b"), None), true),
         ]
     );
 }

@@ -24,11 +24,11 @@ fn agent_that_lacks_its_secret_starts_once_the_secret_is_set() {
     node.command(Command::SetSecret { name: token(), value: value("correct horse") });
 
     assert_eq!(node.started.len(), 2);
-    let opened = node.node.open_secrets(&[token()]);
-    assert_eq!(opened, Ok(vec![(token(), value("correct horse"))]));
+    let result = node.node.open_secrets(&[token()]);
+    assert_eq!(result, Ok(vec![(token(), value("correct horse"))]));
 }
 
-/// The end of the failed start reaches the node after the secret.
+/// The node learns of the failed start only after the secret has arrived.
 #[test]
 fn secret_that_arrives_during_a_start_is_used_by_the_next() {
     let mut node = TestNode::start();
@@ -49,11 +49,11 @@ fn value_is_encrypted_on_disk_and_survives_a_restart() {
     let node = node.restart();
 
     assert_eq!(node.node.exported_state().secrets, [token()], "a person sees it before a join");
-    let is_clear = |record: &StoreRecord| {
+    let has_plaintext = |record: &StoreRecord| {
         let bytes = covey_types::wire::encode(record);
         bytes.windows(5).any(|bytes| bytes == b"horse")
     };
-    assert!(!node.disk.iter().any(is_clear));
+    assert!(!node.disk.iter().any(has_plaintext));
     assert!(node.node.open_secrets(&[token()]).is_ok());
 }
 
@@ -67,8 +67,8 @@ fn removed_secret_is_unknown() {
 
     assert_eq!(node.node.open_secrets(&[token()]), Err(MissingSecret(token())));
     node.sync();
-    let refused = Err(CommandError::NoSecret { name: token() });
-    assert!(node.replies.iter().any(|(_, result)| *result == refused), "{:?}", node.replies);
+    let refusal = Err(CommandError::NoSecret { name: token() });
+    assert!(node.replies.iter().any(|(_, result)| *result == refusal), "{:?}", node.replies);
 }
 
 fn start_with_token() -> Command {

@@ -25,7 +25,7 @@ fn invite_lasts_no_longer_than_the_setting() {
     node.sync();
     let max_invite_age = Duration::from_hours(1);
 
-    node.set(Values { max_invite_age, ..Values::default() });
+    node.apply_settings(Values { max_invite_age, ..Values::default() });
     node.command(invite);
     node.sync();
 
@@ -37,20 +37,20 @@ fn invite_lasts_no_longer_than_the_setting() {
 
 #[test]
 fn load_is_published_at_the_configured_interval() {
-    let published = |loads_per_s| {
+    let published_loads = |loads_per_s| {
         let mut node = TestNode::start();
-        node.set(Values { loads_per_s, ..Values::default() });
-        let mut published = Vec::new();
+        node.apply_settings(Values { loads_per_s, ..Values::default() });
+        let mut loads = Vec::new();
         for cpu_percent in [100, 200, 300, 400] {
             node.run_for_ms(400);
             node.input(Input::Sampled(MachineLoad { cpu_percent, ..MachineLoad::default() }));
-            published.push(node.summary().load.cpu_percent);
+            loads.push(node.summary().load.cpu_percent);
         }
-        published
+        loads
     };
 
-    assert_eq!(published(50), [100, 200, 300, 400]);
-    assert_eq!(published(1), [100, 100, 100, 400]);
+    assert_eq!(published_loads(50), [100, 200, 300, 400]);
+    assert_eq!(published_loads(1), [100, 100, 100, 400]);
 }
 
 #[test]
@@ -58,7 +58,7 @@ fn changed_agent_share_is_published() {
     let mut node = TestNode::start();
     let weight_before = node.summary().weight;
 
-    node.set(Values { weight: 200, max_agents: 0, ..Values::default() });
+    node.apply_settings(Values { weight: 200, max_agents: 0, ..Values::default() });
 
     assert_eq!(weight_before, NodeSummary::DEFAULT_WEIGHT);
     let summary = node.summary();
@@ -68,28 +68,28 @@ fn changed_agent_share_is_published() {
 #[test]
 fn ask_follows_the_setting_and_the_load() {
     let mut node = TestNode::start();
-    let asks = |node: &TestNode| node.summary().ask.map(Ask::get);
-    assert_eq!(asks(&node), Some(1_000));
+    let ask_of = |node: &TestNode| node.summary().ask.map(Ask::get);
+    assert_eq!(ask_of(&node), Some(1_000));
 
-    node.set(Values { market_ask: 400, ..Values::default() });
-    assert_eq!(asks(&node), Some(400));
+    node.apply_settings(Values { market_ask: 400, ..Values::default() });
+    assert_eq!(ask_of(&node), Some(400));
     node.run_for_ms(1_000);
     let cpu_percent = 100 * u32::from(node.summary().cpus.max(1));
     node.input(Input::Sampled(MachineLoad { cpu_percent, ..MachineLoad::default() }));
-    assert_eq!(asks(&node), Some(800));
+    assert_eq!(ask_of(&node), Some(800));
 
-    node.set(Values { market_ask: 0, ..Values::default() });
-    assert_eq!(asks(&node), None);
+    node.apply_settings(Values { market_ask: 0, ..Values::default() });
+    assert_eq!(ask_of(&node), None);
 }
 
 #[test]
 fn node_accepts_agents_once_its_limit_allows_them() {
     let mut node = TestNode::start();
-    node.set(Values { max_agents: 0, ..Values::default() });
+    node.apply_settings(Values { max_agents: 0, ..Values::default() });
     node.command(Command::StartAgent { spec: Box::new(echo("a")), pin: None, replace: false });
     assert_eq!(node.phase("a"), None);
 
-    node.set(Values::default());
+    node.apply_settings(Values::default());
 
     node.run_for_ms(1_000);
     assert_eq!(node.started.len(), 1);
@@ -113,12 +113,12 @@ fn setting_change_is_recorded_before_the_response() {
     assert!(node.replies.is_empty());
     node.sync();
     assert_eq!(node.replies, [(Ticket(900), Ok(CommandOutcome::Done))]);
-    let kept = |record: &StoreRecord| matches!(record, StoreRecord::Event(event) if event.fact == kind && event.actor == Some(event.origin));
-    assert!(node.disk.iter().any(kept));
+    let is_change_event = |record: &StoreRecord| matches!(record, StoreRecord::Event(event) if event.fact == kind && event.actor == Some(event.origin));
+    assert!(node.disk.iter().any(is_change_event));
 }
 
 impl TestNode {
-    fn set(&mut self, values: Values) {
+    fn apply_settings(&mut self, values: Values) {
         self.input(Input::Settings(Box::new(values)));
     }
 

@@ -22,25 +22,25 @@ fn tcp_port_keeps_its_chosen_number_and_no_other_agent_gets_it() {
         agents.iter().find(|agent| agent.id.as_str() == "db").unwrap().ports[0].number.unwrap()
     };
     node.command(start(server("db", None), false));
-    let chosen = number(&node);
-    assert!((20_000..30_000).contains(&chosen), "{chosen}");
+    let chosen_port = number(&node);
+    assert!((20_000..30_000).contains(&chosen_port), "{chosen_port}");
 
     node.command(start(server("db", None), true));
     node.sync();
-    node.command(start(server("cache", Some(chosen)), false));
+    node.command(start(server("cache", Some(chosen_port)), false));
 
-    assert_eq!(number(&node), chosen);
-    let taken = SpecError::PortTaken { number: chosen, owner: Name::new("db").unwrap() };
-    assert_eq!(node.replies.last().unwrap().1, Err(CommandError::Spec(taken)));
+    assert_eq!(number(&node), chosen_port);
+    let error = SpecError::PortTaken { number: chosen_port, owner: Name::new("db").unwrap() };
+    assert_eq!(node.replies.last().unwrap().1, Err(CommandError::Spec(error)));
 }
 
 #[test]
 fn node_listens_for_an_agent_until_the_agent_starts_there() {
     let mut node = TestNode::start();
-    let mut elsewhere = server("db", Some(5_432));
-    elsewhere.placement.os = vec!["macos".to_owned()];
+    let mut remote_spec = server("db", Some(5_432));
+    remote_spec.placement.os = vec!["macos".to_owned()];
 
-    node.command(start(elsewhere, false));
+    node.command(start(remote_spec, false));
     assert_eq!(node.listeners, BTreeMap::from([(5_432, Name::new("db").unwrap())]));
 
     node.command(start(server("db", Some(5_432)), true));
@@ -51,34 +51,35 @@ fn node_listens_for_an_agent_until_the_agent_starts_there() {
     assert_eq!(node.listeners, BTreeMap::new(), "clients of a stopped agent are refused");
 }
 
-/// A program may listen at all addresses, and finds its port in use if the node listens at one.
+/// A program may bind its port at all addresses, which fails if the node listens on that port at
+/// any of them.
 #[test]
 fn node_listens_for_containers_except_while_a_program_of_its_own_starts() {
     let mut node = TestNode::start();
-    let open = BTreeMap::from([(5_432, Name::new("db").unwrap())]);
+    let db_listener = BTreeMap::from([(5_432, Name::new("db").unwrap())]);
     node.command(start(server("db", Some(5_432)), false));
-    assert_eq!(node.for_containers, BTreeMap::new());
+    assert_eq!(node.container_listeners, BTreeMap::new());
 
     node.report_started("db");
-    assert_eq!((&node.for_containers, node.listeners.len()), (&open, 0));
+    assert_eq!((&node.container_listeners, node.listeners.len()), (&db_listener, 0));
 
     node.report_exit("db", ExitReason::Exited { code: 1 });
-    assert_eq!(node.for_containers, open, "containers wait for the next instance");
+    assert_eq!(node.container_listeners, db_listener, "containers wait for the next instance");
 
     node.run_for_ms(5_000);
-    assert_eq!((node.started.len(), node.for_containers.len()), (2, 0));
+    assert_eq!((node.started.len(), node.container_listeners.len()), (2, 0));
 }
 
 #[test]
 fn node_serves_agents_to_the_lan_if_their_port_is_shared() {
     let mut node = TestNode::start();
     let port = Port { reach: PortReach::Lan, ..Port::default() };
-    let shared = AgentSpec { ports: vec![port], ..server("photos", None) };
-    node.command(start(shared.clone(), false));
+    let lan_spec = AgentSpec { ports: vec![port], ..server("photos", None) };
+    node.command(start(lan_spec.clone(), false));
     node.command(start(AgentSpec { ports: vec![Port::default()], ..server("notes", None) }, false));
-    let mut elsewhere = AgentSpec { name: Name::new("films").unwrap(), ..shared };
-    elsewhere.placement.os = vec!["macos".to_owned()];
-    node.command(start(elsewhere, false));
+    let mut remote_spec = AgentSpec { name: Name::new("films").unwrap(), ..lan_spec };
+    remote_spec.placement.os = vec!["macos".to_owned()];
+    node.command(start(remote_spec, false));
 
     assert_eq!(node.on_lan, BTreeSet::from([Name::new("photos").unwrap()]));
 
@@ -90,9 +91,9 @@ fn node_serves_agents_to_the_lan_if_their_port_is_shared() {
 #[test]
 fn web_port_in_a_container_takes_no_number_of_its_node() {
     let mut node = TestNode::start();
-    let mut elsewhere = server("db", Some(5_432));
-    elsewhere.placement.os = vec!["macos".to_owned()];
-    node.command(start(elsewhere, false));
+    let mut remote_spec = server("db", Some(5_432));
+    remote_spec.placement.os = vec!["macos".to_owned()];
+    node.command(start(remote_spec, false));
 
     let image = "nginx:1".to_owned();
     let runtime = Runtime::Container(Container { image, ..Container::default() });

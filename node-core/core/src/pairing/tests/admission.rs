@@ -16,8 +16,8 @@ use crate::{
 
 #[test]
 fn members_of_one_cluster_meet() {
-    let mut world = pair(1);
-    world.all_find_all(SECOND);
+    let mut world = two_members(1);
+    world.discover_all(SECOND);
 
     world.run(3 * SECOND);
 
@@ -31,13 +31,13 @@ fn members_of_one_cluster_meet() {
 #[test]
 fn member_with_a_hello_from_before_its_join_is_not_listed_as_nearby() {
     let mut world = World::new(1, 2, &PairingSettings::default());
-    world.all_find_all(SECOND);
+    world.discover_all(SECOND);
     world.run(3 * SECOND);
     let first = world.nodes[0].id;
     let second = world.nodes[1].id;
     let nearby = |world: &World| {
         let view = world.nodes[0].pairing.view();
-        view.nearby.iter().map(|near| near.node).collect::<Vec<_>>()
+        view.nearby.iter().map(|neighbour| neighbour.node).collect::<Vec<_>>()
     };
     assert_eq!(nearby(&world), [second]);
 
@@ -49,20 +49,20 @@ fn member_with_a_hello_from_before_its_join_is_not_listed_as_nearby() {
 
 #[test]
 fn rediscovered_members_meet_at_most_every_five_seconds() {
-    let mut world = pair(2);
+    let mut world = two_members(2);
     for _ in 0..100 {
-        world.all_find_all(Duration::ZERO);
+        world.discover_all(Duration::ZERO);
         world.run(Duration::from_millis(100));
     }
 
-    let met = world.nodes[0].met.len();
+    let meetings = world.nodes[0].met.len();
 
-    assert!((1..=4).contains(&met), "{met}");
+    assert!((1..=4).contains(&meetings), "{meetings}");
 }
 
 #[test]
 fn certificate_of_another_node_is_refused() {
-    let mut world = pair(3);
+    let mut world = two_members(3);
     let certificate = world.nodes[1].identity.certificate.clone();
 
     let answer = admit(&mut world, 7, certificate);
@@ -74,8 +74,8 @@ fn certificate_of_another_node_is_refused() {
 /// The lobby is the only endpoint that a non-member reaches. The attempt leaves no state behind.
 #[test]
 fn certificate_of_another_cluster_is_refused() {
-    let mut world = pair(4);
-    let certificate = super::world::lone(7, Wall(1)).certificate;
+    let mut world = two_members(4);
+    let certificate = super::world::lone_identity(7, Wall(1)).certificate;
 
     let answer = admit(&mut world, 7, certificate);
 
@@ -85,22 +85,22 @@ fn certificate_of_another_cluster_is_refused() {
 
 #[test]
 fn revoked_member_and_the_nodes_it_admitted_are_refused() {
-    let mut world = pair(5);
-    let vouched =
+    let mut world = two_members(5);
+    let admitted_by_revoked =
         world.nodes[1].identity.certificate.issue(&key(1), id(7), Role::Worker, 9, Wall(1), None);
     world.nodes[0].identity.revoked.insert(id(1), Arc::default());
     world.update_identity(0);
 
-    let own = world.nodes[1].identity.certificate.clone();
+    let revoked_certificate = world.nodes[1].identity.certificate.clone();
 
-    assert_eq!(admit(&mut world, 1, own), LobbyAnswer::Refused(Refusal::Revoked));
-    assert_eq!(admit(&mut world, 7, vouched), LobbyAnswer::Refused(Refusal::Revoked));
+    assert_eq!(admit(&mut world, 1, revoked_certificate), LobbyAnswer::Refused(Refusal::Revoked));
+    assert_eq!(admit(&mut world, 7, admitted_by_revoked), LobbyAnswer::Refused(Refusal::Revoked));
 }
 
 #[test]
 fn revoked_node_cannot_be_admitted() {
     let mut world = World::new(6, 2, &PairingSettings::default());
-    world.all_find_all(SECOND);
+    world.discover_all(SECOND);
     world.run(2 * SECOND);
     world.ask(1, 0);
     world.run(SECOND);
@@ -114,8 +114,8 @@ fn revoked_node_cannot_be_admitted() {
     world.ask(1, 0);
     world.run(SECOND);
 
-    let refused = Err(CommandError::Pairing(Refusal::Revoked));
-    assert_eq!(world.nodes[0].replies, [refused]);
+    let refusal = Err(CommandError::Pairing(Refusal::Revoked));
+    assert_eq!(world.nodes[0].replies, [refusal]);
     assert_eq!(world.phase(1), Some(OwnRequestPhase::Refused { reason: Refusal::Revoked }));
     assert_eq!(world.clusters().len(), 2);
 }
@@ -123,7 +123,7 @@ fn revoked_node_cannot_be_admitted() {
 #[test]
 fn only_an_admin_below_the_chain_limit_admits() {
     let mut world = World::new(7, 2, &PairingSettings::default());
-    world.all_find_all(SECOND);
+    world.discover_all(SECOND);
     world.run(2 * SECOND);
     let founder = world.nodes[0].identity.certificate.clone();
     let mut chain = founder.clone();
@@ -137,17 +137,17 @@ fn only_an_admin_below_the_chain_limit_admits() {
         world.update_identity(0);
         world.ask(1, 0);
         world.run(SECOND);
-        let cannot = OwnRequestPhase::Refused { reason: Refusal::CannotAdmit };
-        assert_eq!(world.phase(1), Some(cannot));
+        let expected_phase = OwnRequestPhase::Refused { reason: Refusal::CannotAdmit };
+        assert_eq!(world.phase(1), Some(expected_phase));
     }
     let ticket = world.ticket();
     world.with_pairing(0, |pairing, now| pairing.invite(now, ticket, Role::Worker, SECOND));
-    let refused = Err(CommandError::Pairing(Refusal::CannotAdmit));
-    assert_eq!(world.nodes[0].replies, [refused]);
+    let refusal = Err(CommandError::Pairing(Refusal::CannotAdmit));
+    assert_eq!(world.nodes[0].replies, [refusal]);
 }
 
 /// Returns two nodes of one cluster. The second is an admin that the first admitted.
-fn pair(seed: u64) -> World {
+fn two_members(seed: u64) -> World {
     let mut world = World::new(seed, 2, &PairingSettings::default());
     let host = world.nodes[0].identity.clone();
     let certificate = host.certificate.issue(&host.key, id(1), Role::Admin, 2, Wall(1), None);
@@ -160,5 +160,5 @@ fn pair(seed: u64) -> World {
 }
 
 fn admit(world: &mut World, from: u8, certificate: Certificate) -> LobbyAnswer {
-    world.put(0, id(from), LobbyRequest::Admit { certificate, addresses: Vec::new() })
+    world.send_request(0, id(from), LobbyRequest::Admit { certificate, addresses: Vec::new() })
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use covey_types::{ids::NodeId, time::Wall};
 
-use super::world::{SECOND, World, lone};
+use super::world::{SECOND, World, lone_identity};
 use crate::{
     message::{Commitment, Hello, LobbyAnswer, LobbyRequest, Nonce, Proof, SecretId},
     pairing::PairingSettings,
@@ -13,22 +13,25 @@ use crate::{
 #[test]
 fn ten_thousand_strangers_leave_sixteen_requests() {
     let mut world = World::new(1, 2, &PairingSettings::default());
-    world.all_find_all(SECOND);
+    world.discover_all(SECOND);
     world.run(2 * SECOND);
     for number in 0..10_000 {
         let (stranger, hello) = stranger(number);
         let nonce = Nonce([1; 32]);
         let commitment = Commitment::seal(stranger, nonce);
-        world.put(0, stranger, LobbyRequest::Ask { hello, commitment });
-        world.put(0, stranger, LobbyRequest::Reveal { nonce, proof: None });
+        world.send_request(0, stranger, LobbyRequest::Ask { hello, commitment });
+        world.send_request(0, stranger, LobbyRequest::Reveal { nonce, proof: None });
     }
 
     let view = world.nodes[0].pairing.view();
 
     assert_eq!(view.requests.len(), 16);
     assert_eq!(view.nearby.len(), 256);
-    assert!(view.nearby.iter().any(|near| near.node == world.nodes[1].id), "found, so kept");
-    assert!(view.nearby.iter().all(|near| near.name.chars().count() <= 40));
+    assert!(
+        view.nearby.iter().any(|neighbour| neighbour.node == world.nodes[1].id),
+        "found, so kept"
+    );
+    assert!(view.nearby.iter().all(|neighbour| neighbour.name.chars().count() <= 40));
     assert!(world.nodes[0].events.len() <= 16);
 }
 
@@ -38,14 +41,14 @@ fn request_slots_are_freed_when_requests_end() {
     for number in 0..100 {
         let (stranger, hello) = stranger(number);
         let commitment = Commitment([0; 32]);
-        world.put(0, stranger, LobbyRequest::Ask { hello, commitment });
+        world.send_request(0, stranger, LobbyRequest::Ask { hello, commitment });
     }
 
     // Unrevealed requests expire after ten seconds, which frees their slots.
     world.run(11 * SECOND);
-    let (last, hello) = stranger(200);
+    let (last_stranger, hello) = stranger(200);
     let commitment = Commitment([0; 32]);
-    let answer = world.put(0, last, LobbyRequest::Ask { hello, commitment });
+    let answer = world.send_request(0, last_stranger, LobbyRequest::Ask { hello, commitment });
 
     assert!(matches!(answer, LobbyAnswer::Asked { .. }));
 }
@@ -56,9 +59,13 @@ fn all_pairing_state_expires() {
     for number in 0..1000 {
         let (stranger, hello) = stranger(number);
         let commitment = Commitment([0; 32]);
-        world.put(0, stranger, LobbyRequest::Hello(hello.clone()));
-        world.put(0, stranger, LobbyRequest::Ask { hello, commitment });
-        world.put(0, stranger, LobbyRequest::Reveal { nonce: Nonce([1; 32]), proof: None });
+        world.send_request(0, stranger, LobbyRequest::Hello(hello.clone()));
+        world.send_request(0, stranger, LobbyRequest::Ask { hello, commitment });
+        world.send_request(
+            0,
+            stranger,
+            LobbyRequest::Reveal { nonce: Nonce([1; 32]), proof: None },
+        );
     }
 
     world.run(Duration::from_hours(3));
@@ -67,11 +74,11 @@ fn all_pairing_state_expires() {
     assert_eq!(world.nodes[0].pairing.next_timeout(), None);
 }
 
-/// `put` asserts that each request gets exactly one response, in the same step.
+/// `send_request` asserts that each request gets exactly one response, in the same step.
 #[test]
 fn every_request_gets_one_response_in_every_state() {
     let mut world = World::new(4, 2, &PairingSettings::default());
-    world.all_find_all(SECOND);
+    world.discover_all(SECOND);
     world.run(2 * SECOND);
     for state in 0..3 {
         for seed in 0..200 {
@@ -91,7 +98,7 @@ fn every_request_gets_one_response_in_every_state() {
                 6 => LobbyRequest::Offer,
                 _ => LobbyRequest::Withdraw,
             };
-            world.put(1, stranger, request);
+            world.send_request(1, stranger, request);
         }
         match state {
             0 => world.ask(1, 0),
@@ -100,13 +107,13 @@ fn every_request_gets_one_response_in_every_state() {
         world.run(SECOND);
     }
     let me = world.nodes[1].id;
-    world.put(1, me, LobbyRequest::Wait);
+    world.send_request(1, me, LobbyRequest::Wait);
 }
 
 fn stranger(number: u32) -> (NodeId, Hello) {
     let mut node = [0xaa; 32];
     node[..4].copy_from_slice(&number.to_be_bytes());
-    let mut hello = lone(40, Wall(1)).hello(None);
+    let mut hello = lone_identity(40, Wall(1)).hello(None);
     hello.name = "x\u{202e}\n".repeat(1000);
     (NodeId(node), hello)
 }

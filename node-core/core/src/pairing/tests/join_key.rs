@@ -12,7 +12,7 @@ fn seven_lone_nodes_with_one_key_end_in_one_cluster() {
     for seed in 0..50 {
         let mut world = World::new(seed, 7, &with_key(KEY));
         world.latency = Duration::from_millis(200);
-        world.all_find_all(Duration::from_secs(3));
+        world.discover_all(Duration::from_secs(3));
 
         world.run(Duration::from_secs(30));
 
@@ -21,13 +21,13 @@ fn seven_lone_nodes_with_one_key_end_in_one_cluster() {
     }
 }
 
-/// Where some never see the eldest, they still come in through it: it sees them.
+/// No node discovers the oldest node, but the oldest discovers all others, so they join through it.
 #[test]
 fn lone_nodes_found_one_way_only_end_in_one_cluster() {
     for seed in 0..20 {
         let mut world = World::new(seed, 4, &with_key(KEY));
         world.latency = Duration::from_millis(100);
-        world.find_only(0);
+        world.discover_all_one_way(0);
 
         world.run(Duration::from_secs(60));
 
@@ -35,14 +35,14 @@ fn lone_nodes_found_one_way_only_end_in_one_cluster() {
     }
 }
 
-/// An acceptance that is lost on its way is given again.
+/// A lost acceptance is sent again.
 #[test]
 fn lossy_lobby_ends_in_one_cluster_too() {
     for seed in 0..20 {
         let mut world = World::new(seed, 5, &with_key(KEY));
         (world.latency, world.loss) = (Duration::from_millis(100), 20);
         for _ in 0..60 {
-            world.all_find_all(SECOND);
+            world.discover_all(SECOND);
             world.run(2 * SECOND);
         }
 
@@ -54,19 +54,19 @@ fn lossy_lobby_ends_in_one_cluster_too() {
 #[test]
 fn late_node_joins_through_the_founder() {
     let mut world = World::new(1, 3, &with_key(KEY));
-    world.all_find_all(SECOND);
+    world.discover_all(SECOND);
     world.run(Duration::from_secs(20));
-    let late = world.add(3, &with_key(KEY));
-    world.all_find_all(SECOND);
+    let late_node = world.add(3, &with_key(KEY));
+    world.discover_all(SECOND);
 
     world.run(Duration::from_secs(60));
 
     assert_eq!(world.clusters().len(), 1);
-    assert_eq!(world.nodes[late].joins, 1);
+    assert_eq!(world.nodes[late_node].joins, 1);
 }
 
-/// Of nodes founded at the same instant, the one whose address the others have need not be the
-/// eldest: it joins another, may admit nobody, and says who may.
+/// The one node whose address the others know need not be the oldest. It then joins another node,
+/// may not admit members itself, and refers joiners to an admin.
 #[test]
 fn nodes_that_know_one_address_form_one_cluster_whichever_is_oldest() {
     for seed in 0..50 {
@@ -77,8 +77,8 @@ fn nodes_that_know_one_address_form_one_cluster_whichever_is_oldest() {
             world.update_identity(node);
         }
         for _ in 0..8 {
-            for other in [0, 1, 3] {
-                world.found_by(other, 2);
+            for finder in [0, 1, 3] {
+                world.discover_one_way(finder, 2);
             }
             world.run(Duration::from_secs(10));
         }
@@ -93,11 +93,11 @@ fn nodes_that_know_one_address_form_one_cluster_whichever_is_oldest() {
 fn two_clusters_with_one_key_stay_apart() {
     let mut world = World::new(2, 2, &with_key(KEY));
     for node in 0..2 {
-        let other = super::world::id(80 + u8::try_from(node).unwrap());
-        world.nodes[node].identity.members.insert(other);
+        let absent_member = super::world::id(80 + u8::try_from(node).unwrap());
+        world.nodes[node].identity.members.insert(absent_member);
         world.update_identity(node);
     }
-    world.all_find_all(SECOND);
+    world.discover_all(SECOND);
 
     world.run(Duration::from_secs(30));
 
@@ -110,11 +110,11 @@ fn lone_node_asks_the_largest_cluster_then_the_oldest() {
     for (members, expected) in [([2, 2, 2], 0), ([2, 3, 4], 2), ([2, 3, 3], 1)] {
         let mut world = World::new(3, 4, &with_key(KEY));
         for (node, count) in members.into_iter().enumerate() {
-            let others = (0..count - 1).map(|number| super::world::id(80 + number));
-            world.nodes[node].identity.members.extend(others);
+            let absent_members = (0..count - 1).map(|number| super::world::id(80 + number));
+            world.nodes[node].identity.members.extend(absent_members);
             world.update_identity(node);
         }
-        world.all_find_all(SECOND);
+        world.discover_all(SECOND);
 
         world.run(Duration::from_secs(30));
 
@@ -127,7 +127,7 @@ fn lone_node_asks_the_largest_cluster_then_the_oldest() {
 #[test]
 fn oldest_of_lone_nodes_asks_nobody() {
     let mut world = World::new(4, 3, &with_key(KEY));
-    world.all_find_all(SECOND);
+    world.discover_all(SECOND);
 
     world.run(Duration::from_secs(30));
 
@@ -139,7 +139,7 @@ fn oldest_of_lone_nodes_asks_nobody() {
 #[test]
 fn nobody_is_asked_before_two_seconds() {
     let mut world = World::new(5, 2, &with_key(KEY));
-    world.all_find_all(Duration::ZERO);
+    world.discover_all(Duration::ZERO);
 
     world.run(Duration::from_millis(1900));
     assert_eq!(world.phase(1), None);
@@ -151,7 +151,7 @@ fn nobody_is_asked_before_two_seconds() {
 #[test]
 fn node_without_a_key_asks_nobody() {
     let mut world = World::new(7, 3, &PairingSettings::default());
-    world.all_find_all(SECOND);
+    world.discover_all(SECOND);
 
     world.run(Duration::from_secs(60));
 
@@ -166,7 +166,7 @@ fn member_of_a_cluster_asks_nobody() {
     world.update_identity(1);
     world.nodes[0].identity.members.extend([81, 82].map(super::world::id));
     world.update_identity(0);
-    world.all_find_all(SECOND);
+    world.discover_all(SECOND);
 
     world.run(Duration::from_secs(30));
 

@@ -13,7 +13,7 @@ use crate::{
 
 #[test]
 fn accepted_stranger_is_a_member_within_a_second() {
-    let mut world = waiting(1);
+    let mut world = with_pending_request(1);
 
     world.accept(0, 1, Role::Operator);
     world.run(SECOND);
@@ -27,7 +27,7 @@ fn accepted_stranger_is_a_member_within_a_second() {
 
 #[test]
 fn host_is_notified_of_a_request_and_its_refusal() {
-    let mut world = waiting(2);
+    let mut world = with_pending_request(2);
     let digits = world.nodes[0].pairing.view().requests[0].digits.clone();
 
     world.refuse(0, 1);
@@ -35,27 +35,27 @@ fn host_is_notified_of_a_request_and_its_refusal() {
 
     let node = world.nodes[1].id;
     let name = String::from("node 1");
-    let asked = EventKind::JoinRequested { node, name, code: digits };
-    assert_eq!(world.nodes[0].events, [asked, EventKind::JoinRefused { node }]);
+    let request_event = EventKind::JoinRequested { node, name, code: digits };
+    assert_eq!(world.nodes[0].events, [request_event, EventKind::JoinRefused { node }]);
     assert_eq!(world.phase(1), Some(OwnRequestPhase::Refused { reason: Refusal::Refused }));
 }
 
 #[test]
 fn refused_node_backs_off_exponentially() {
-    let mut world = waiting(3);
+    let mut world = with_pending_request(3);
     world.refuse(0, 1);
     world.run(SECOND);
 
     for minutes in [1, 2, 4, 8, 16, 32, 60, 60] {
         world.run(Duration::from_mins(minutes) - 3 * SECOND);
-        again(&mut world);
+        ask_again(&mut world);
         assert_eq!(
             world.phase(1),
             Some(OwnRequestPhase::Refused { reason: Refusal::Busy }),
             "{minutes}"
         );
         world.run(3 * SECOND);
-        again(&mut world);
+        ask_again(&mut world);
         assert_eq!(world.phase(1), Some(OwnRequestPhase::Waiting), "{minutes}");
         world.refuse(0, 1);
         world.run(Duration::from_millis(500));
@@ -64,22 +64,22 @@ fn refused_node_backs_off_exponentially() {
 
 #[test]
 fn request_ends_after_two_minutes() {
-    let mut world = waiting(4);
+    let mut world = with_pending_request(4);
 
     world.run(Pairing::REQUEST_TIMEOUT + SECOND);
 
     assert!(world.nodes[0].pairing.view().requests.is_empty());
     assert_eq!(world.phase(1), Some(OwnRequestPhase::Refused { reason: Refusal::Expired }));
     world.accept(0, 1, Role::Worker);
-    let refused = Err(CommandError::Pairing(Refusal::NoRequest));
-    assert_eq!(world.nodes[0].replies, [refused]);
-    again(&mut world);
+    let refusal = Err(CommandError::Pairing(Refusal::NoRequest));
+    assert_eq!(world.nodes[0].replies, [refusal]);
+    ask_again(&mut world);
     assert_eq!(world.phase(1), Some(OwnRequestPhase::Waiting));
 }
 
 #[test]
-fn withdrawn_request_leaves_the_host() {
-    let mut world = waiting(5);
+fn withdrawn_request_is_removed_at_the_host() {
+    let mut world = with_pending_request(5);
 
     let ticket = world.ticket();
     world.with_pairing(1, |pairing, now| pairing.withdraw(now, ticket));
@@ -87,13 +87,13 @@ fn withdrawn_request_leaves_the_host() {
 
     assert!(world.nodes[0].pairing.view().requests.is_empty());
     assert_eq!(world.phase(1), None);
-    again(&mut world);
+    ask_again(&mut world);
     assert_eq!(world.nodes[0].pairing.view().requests.len(), 1);
 }
 
 #[test]
 fn silent_host_is_shown_as_unreachable() {
-    let mut world = waiting(6);
+    let mut world = with_pending_request(6);
     world.nodes[0].reachable = false;
 
     world.run(Duration::from_secs(32));
@@ -103,7 +103,7 @@ fn silent_host_is_shown_as_unreachable() {
 
 #[test]
 fn request_survives_a_short_silence_of_the_host() {
-    let mut world = waiting(7);
+    let mut world = with_pending_request(7);
     world.nodes[0].reachable = false;
     world.run(5 * SECOND);
     world.nodes[0].reachable = true;
@@ -118,16 +118,16 @@ fn request_survives_a_short_silence_of_the_host() {
 fn older_node_hosts_when_two_ask_each_other() {
     for seed in 0..50 {
         let mut world = World::new(seed, 2, &PairingSettings::default());
-        world.all_find_all(SECOND);
+        world.discover_all(SECOND);
         world.run(2 * SECOND);
 
         world.ask(0, 1);
         world.ask(1, 0);
         world.run(SECOND);
 
-        let elder = world.nodes[0].pairing.view();
-        let younger = world.nodes[1].pairing.view();
-        assert_eq!((elder.requests.len(), younger.requests.len()), (1, 0), "seed {seed}");
+        let older_view = world.nodes[0].pairing.view();
+        let younger_view = world.nodes[1].pairing.view();
+        assert_eq!((older_view.requests.len(), younger_view.requests.len()), (1, 0), "seed {seed}");
         world.accept(0, 1, Role::Worker);
         world.run(SECOND);
         assert_eq!(world.clusters().len(), 1, "seed {seed}");
@@ -137,7 +137,7 @@ fn older_node_hosts_when_two_ask_each_other() {
 #[test]
 fn lone_node_with_a_pending_request_admits_no_node() {
     let mut world = World::new(8, 3, &PairingSettings::default());
-    world.all_find_all(SECOND);
+    world.discover_all(SECOND);
     world.run(2 * SECOND);
     world.ask(1, 0);
     world.run(SECOND);
@@ -154,7 +154,10 @@ fn lone_node_shows_the_offer_of_an_admin_and_its_user_decides() {
     let mut world = pair_and_lone_node(11);
     let offers = |world: &World| {
         let nearby = world.nodes[2].pairing.view().nearby.into_iter();
-        nearby.filter(|near| near.offers).map(|near| near.node).collect::<Vec<_>>()
+        nearby
+            .filter(|neighbour| neighbour.offers)
+            .map(|neighbour| neighbour.node)
+            .collect::<Vec<_>>()
     };
 
     world.ask(1, 2);
@@ -202,9 +205,9 @@ fn unknown_node_cannot_be_asked() {
 }
 
 #[test]
-fn joiner_drops_its_own_visitors_and_invites() {
+fn joiner_drops_its_open_requests_and_invites() {
     let mut world = World::new(10, 3, &PairingSettings::default());
-    world.all_find_all(SECOND);
+    world.discover_all(SECOND);
     world.run(2 * SECOND);
     world.invite(1, Role::Worker, Duration::from_hours(1));
     world.ask(2, 1);
@@ -221,10 +224,10 @@ fn joiner_drops_its_own_visitors_and_invites() {
     assert_eq!(world.phase(2), Some(OwnRequestPhase::Refused { reason: Refusal::NoRequest }));
 }
 
-/// An admin, its worker, and a lone node.
+/// Returns a world with an admin, its worker, and a lone node.
 fn pair_and_lone_node(seed: u64) -> World {
     let mut world = World::new(seed, 3, &PairingSettings::default());
-    world.all_find_all(SECOND);
+    world.discover_all(SECOND);
     world.run(2 * SECOND);
     world.ask(1, 0);
     world.run(SECOND);
@@ -234,9 +237,9 @@ fn pair_and_lone_node(seed: u64) -> World {
 }
 
 /// Returns two lone nodes. The younger has a pending request to the older.
-fn waiting(seed: u64) -> World {
+fn with_pending_request(seed: u64) -> World {
     let mut world = World::new(seed, 2, &PairingSettings::default());
-    world.all_find_all(SECOND);
+    world.discover_all(SECOND);
     world.run(SECOND + SECOND / 10);
     world.ask(1, 0);
     world.run(SECOND);
@@ -245,7 +248,7 @@ fn waiting(seed: u64) -> World {
     world
 }
 
-fn again(world: &mut World) {
+fn ask_again(world: &mut World) {
     world.ask(1, 0);
     world.run(Duration::from_millis(500));
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use covey_types::certificate::Role;
 
-use super::world::{KEY, MaliciousHost, SECOND, World, id, lone, with_key};
+use super::world::{KEY, MaliciousHost, SECOND, World, id, lone_identity, with_key};
 use crate::{
     message::{Commitment, LobbyAnswer, LobbyRequest, Nonce, Proof, Refusal},
     outbox::CommandError,
@@ -17,7 +17,7 @@ const HOUR: Duration = Duration::from_hours(1);
 
 #[test]
 fn invite_admits_without_a_person_and_once() {
-    let mut world = found(1, 3, &PairingSettings::default());
+    let mut world = discovered_world(1, 3, &PairingSettings::default());
     let secret = world.invite(0, Role::Operator, HOUR);
 
     world.use_invite(1, 0, secret);
@@ -33,7 +33,7 @@ fn invite_admits_without_a_person_and_once() {
 
 #[test]
 fn expired_invite_admits_nobody() {
-    let mut world = found(2, 2, &PairingSettings::default());
+    let mut world = discovered_world(2, 2, &PairingSettings::default());
     let secret = world.invite(0, Role::Worker, HOUR);
 
     world.run(HOUR);
@@ -46,7 +46,7 @@ fn expired_invite_admits_nobody() {
 
 #[test]
 fn wrong_secret_admits_nobody() {
-    let mut world = found(3, 2, &PairingSettings::default());
+    let mut world = discovered_world(3, 2, &PairingSettings::default());
     world.invite(0, Role::Worker, HOUR);
 
     world.use_invite(1, 0, [0; 16]);
@@ -58,7 +58,7 @@ fn wrong_secret_admits_nobody() {
 
 #[test]
 fn revoked_invite_admits_nobody() {
-    let mut world = found(4, 2, &PairingSettings::default());
+    let mut world = discovered_world(4, 2, &PairingSettings::default());
     let secret = world.invite(0, Role::Worker, HOUR);
     let id = world.nodes[0].pairing.view().invites[0].id.clone();
 
@@ -91,24 +91,28 @@ fn invites_are_bounded_in_number_and_time() {
 
 #[test]
 fn lost_acceptance_is_sent_again() {
-    let mut world = found(6, 2, &PairingSettings::default());
+    let mut world = discovered_world(6, 2, &PairingSettings::default());
     let secret = world.invite(0, Role::Worker, HOUR);
     world.latency = Duration::ZERO;
     world.use_invite(1, 0, secret);
     world.run(SECOND);
 
-    let first = world.put(0, id(1), LobbyRequest::Wait);
-    let second = world.put(0, id(1), LobbyRequest::Wait);
+    let first = world.send_request(0, id(1), LobbyRequest::Wait);
+    let second = world.send_request(0, id(1), LobbyRequest::Wait);
 
     assert!(matches!(first, LobbyAnswer::Accepted { .. }));
     assert_eq!(first, second);
-    assert_eq!(world.put(0, id(9), LobbyRequest::Wait), LobbyAnswer::Refused(Refusal::NoRequest));
+    assert_eq!(
+        world.send_request(0, id(9), LobbyRequest::Wait),
+        LobbyAnswer::Refused(Refusal::NoRequest)
+    );
 }
 
-/// With a single admin, its loss would leave a computer that can only leave the cluster.
+/// The first joiner becomes an admin, because a cluster that loses its only admin can admit no
+/// node.
 #[test]
 fn join_key_admits_with_the_default_role() {
-    let mut world = found(7, 3, &with_key(KEY));
+    let mut world = discovered_world(7, 3, &with_key(KEY));
 
     world.run(20 * SECOND);
 
@@ -122,7 +126,7 @@ fn join_key_admits_with_the_default_role() {
 fn node_with_another_join_key_is_ignored() {
     let mut world = World::new(8, 1, &with_key(KEY));
     world.add(1, &with_key("another long enough key"));
-    world.all_find_all(SECOND);
+    world.discover_all(SECOND);
 
     world.run(30 * SECOND);
 
@@ -141,7 +145,7 @@ fn host_without_the_key_cannot_forge_its_proof() {
 
     world.run(5 * SECOND);
     assert_eq!(world.phase(1), REFUSED);
-    world.all_find_all(SECOND);
+    world.discover_all(SECOND);
     world.run(30 * SECOND);
 
     assert_eq!(
@@ -167,32 +171,34 @@ fn host_that_lacks_the_invite_is_refused() {
 
 #[test]
 fn proof_cannot_be_replayed_in_another_pairing() {
-    let mut world = found(11, 1, &with_key(KEY));
+    let mut world = discovered_world(11, 1, &with_key(KEY));
     world.run(5 * SECOND);
     let nonce = Nonce([3; 32]);
-    let hello = lone(9, covey_types::time::Wall(u64::MAX)).hello(None);
+    let hello = lone_identity(9, covey_types::time::Wall(u64::MAX)).hello(None);
     let commitment = Commitment::seal(id(9), nonce);
-    world.put(0, id(9), LobbyRequest::Ask { hello, commitment });
+    world.send_request(0, id(9), LobbyRequest::Ask { hello, commitment });
 
     let secret = with_key(KEY).secret().unwrap().id();
-    let stale = Proof { secret, mac: [1; 32] };
-    let answer = world.put(0, id(9), LobbyRequest::Reveal { nonce, proof: Some(stale) });
+    let stale_proof = Proof { secret, mac: [1; 32] };
+    let answer =
+        world.send_request(0, id(9), LobbyRequest::Reveal { nonce, proof: Some(stale_proof) });
 
     assert_eq!(answer, LobbyAnswer::Refused(Refusal::BadProof));
 }
 
 #[test]
 fn short_join_key_is_refused_and_no_key_is_printed() {
-    let found = PairingSettingsError::ShortJoinKey { found: 15, least: 16 };
-    assert_eq!(with_key("  fifteen letters\n").check(), Err(found));
+    let error = PairingSettingsError::ShortJoinKey { found: 15, least: 16 };
+    assert_eq!(with_key("  fifteen letters\n").check(), Err(error));
     assert_eq!(with_key("sixteen letters!").check(), Ok(()));
     assert_eq!(PairingSettings::default().check(), Ok(()));
     assert!(!format!("{:?}", with_key(KEY)).contains("horse"));
 }
 
-fn found(seed: u64, count: u8, settings: &PairingSettings) -> World {
+/// Returns a world of `count` lone nodes that have discovered each other.
+fn discovered_world(seed: u64, count: u8, settings: &PairingSettings) -> World {
     let mut world = World::new(seed, count, settings);
-    world.all_find_all(SECOND);
+    world.discover_all(SECOND);
     world.run(SECOND);
     world
 }

@@ -25,8 +25,8 @@ use crate::{
 
 /// A join key that is long enough.
 pub(super) const KEY: &str = "correct horse battery";
-/// The wall clock when a world begins.
-const BEGIN: Wall = Wall(1_700_000_000_000);
+/// Wall-clock time at which a world starts.
+const START: Wall = Wall(1_700_000_000_000);
 
 pub(super) struct World {
     pub(super) now: Now,
@@ -38,8 +38,11 @@ pub(super) struct World {
     pub(super) loss: u64,
     /// Malicious host.
     pub(super) attacker: Option<MaliciousHost>,
-    wire: BTreeMap<(Instant, u64), (usize, Delivery)>,
-    asked: BTreeMap<Ticket, (usize, Ticket)>,
+    /// Messages in transit with their receivers, by time of delivery and sequence number.
+    in_transit: BTreeMap<(Instant, u64), (usize, Delivery)>,
+    /// Requests in transit: the sender and its own ticket, by the ticket at the receiver.
+    open_requests: BTreeMap<Ticket, (usize, Ticket)>,
+    /// Source of tickets and sequence numbers.
     count: u64,
 }
 
@@ -49,8 +52,10 @@ pub(super) struct TestNode {
     pub(super) identity: LocalIdentity,
     pub(super) events: Vec<EventKind>,
     pub(super) replies: Vec<Result<CommandOutcome, CommandError>>,
+    /// Members that proved their membership to this node.
     pub(super) met: Vec<NodeId>,
     pub(super) joins: usize,
+    /// Nodes that sent a join request to this node.
     pub(super) asked: Vec<NodeId>,
     pub(super) refusals: Vec<LobbyAnswer>,
     pub(super) located: Vec<(NodeId, Vec<String>)>,
@@ -64,9 +69,9 @@ enum Delivery {
 }
 
 impl World {
-    /// `count` lone nodes; each is older than the next.
+    /// Creates `count` lone nodes; each is older than the next.
     pub(super) fn new(seed: u64, count: u8, settings: &PairingSettings) -> Self {
-        let now = Now { at: Instant(0), wall: BEGIN };
+        let now = Now { at: Instant(0), wall: START };
         let mut world = Self {
             now,
             nodes: Vec::new(),
@@ -74,8 +79,8 @@ impl World {
             latency: Duration::from_millis(20),
             loss: 0,
             attacker: None,
-            wire: BTreeMap::new(),
-            asked: BTreeMap::new(),
+            in_transit: BTreeMap::new(),
+            open_requests: BTreeMap::new(),
             count: 0,
         };
         for number in 0..count {
@@ -90,7 +95,7 @@ impl World {
         let mut seed = [number; 32];
         self.rng.fill_bytes(&mut seed);
         let mut pairing = Pairing::new(self.now, id, settings, seed);
-        let identity = lone(number, Wall(BEGIN.0 + u64::from(number)));
+        let identity = lone_identity(number, Wall(START.0 + u64::from(number)));
         pairing.set_identity(self.now, identity.clone());
         self.nodes.push(TestNode {
             id,
@@ -109,20 +114,20 @@ impl World {
     }
 
     /// Lets every node discover every other node within `within`.
-    pub(super) fn all_find_all(&mut self, within: Duration) {
+    pub(super) fn discover_all(&mut self, within: Duration) {
         let ids: Vec<NodeId> = self.nodes.iter().map(|node| node.id).collect();
         for to in 0..ids.len() {
             for node in ids.iter().filter(|node| **node != ids[to]) {
-                let found =
+                let discovery =
                     Delivery::Found(DiscoveredNode { node: *node, by: DiscoveryMethod::Mdns });
-                self.post(to, found, within);
+                self.post(to, discovery, within);
             }
         }
     }
 
-    /// Lets `finder` discover `found`, but not the reverse.
-    pub(super) fn found_by(&mut self, finder: usize, found: usize) {
-        let node = self.nodes[found].id;
+    /// Lets `finder` discover `target`, but not the reverse.
+    pub(super) fn discover_one_way(&mut self, finder: usize, target: usize) {
+        let node = self.nodes[target].id;
         self.post(
             finder,
             Delivery::Found(DiscoveredNode { node, by: DiscoveryMethod::Address }),
@@ -131,11 +136,12 @@ impl World {
     }
 
     /// Lets `finder` discover every other node, while no node discovers it.
-    pub(super) fn find_only(&mut self, finder: usize) {
+    pub(super) fn discover_all_one_way(&mut self, finder: usize) {
         let ids: Vec<NodeId> = self.nodes.iter().map(|node| node.id).collect();
         for node in ids.iter().filter(|node| **node != ids[finder]) {
-            let found = Delivery::Found(DiscoveredNode { node: *node, by: DiscoveryMethod::Mdns });
-            self.post(finder, found, SECOND);
+            let discovery =
+                Delivery::Found(DiscoveredNode { node: *node, by: DiscoveryMethod::Mdns });
+            self.post(finder, discovery, SECOND);
         }
     }
 
@@ -161,34 +167,39 @@ impl World {
     }
 
     /// Sends a request to a node from an arbitrary sender, and returns the single response.
-    pub(super) fn put(&mut self, to: usize, from: NodeId, request: LobbyRequest) -> LobbyAnswer {
+    pub(super) fn send_request(
+        &mut self,
+        to: usize,
+        from: NodeId,
+        request: LobbyRequest,
+    ) -> LobbyAnswer {
         let ticket = self.ticket();
-        let admins = self.admins_beside(to);
+        let admins = self.other_admins(to);
         let node = &mut self.nodes[to];
         node.pairing.on_lobby_request(self.now, from, ticket, request, admins);
         let mut answers = Vec::new();
-        let mut others = Vec::new();
+        let mut other_outputs = Vec::new();
         while let Some(output) = node.pairing.take_output() {
-            if let PairingOutput::Answer { ticket: of, answer } = output {
-                answers.push((of, answer));
+            if let PairingOutput::Answer { ticket: answer_ticket, answer } = output {
+                answers.push((answer_ticket, answer));
             } else {
-                others.push(output);
+                other_outputs.push(output);
             }
         }
-        for output in others {
+        for output in other_outputs {
             self.perform(to, output);
         }
         assert_eq!(answers.len(), 1, "one answer to one request");
-        let (of, answer) = answers.remove(0);
-        assert_eq!(of, ticket);
+        let (answer_ticket, answer) = answers.remove(0);
+        assert_eq!(answer_ticket, ticket);
         answer
     }
 
     /// Returns the other admins in the node's cluster.
-    fn admins_beside(&self, node: usize) -> Vec<Referral> {
+    fn other_admins(&self, node: usize) -> Vec<Referral> {
         let cluster = self.nodes[node].identity.certificate.cluster;
-        let others = self.nodes.iter().filter(|other| other.id != self.nodes[node].id);
-        others
+        let other_nodes = self.nodes.iter().filter(|other| other.id != self.nodes[node].id);
+        other_nodes
             .filter(|other| other.identity.certificate.cluster == cluster)
             .filter(|other| other.identity.certificate.role() == Some(Role::Admin))
             .map(|other| Referral { node: other.id, addresses: other.identity.addresses.clone() })
@@ -198,9 +209,9 @@ impl World {
     pub(super) fn run(&mut self, span: Duration) {
         let end = self.now.at + span;
         for _ in 0..1_000_000 {
-            let wire = self.wire.keys().next().map(|(at, _)| *at);
+            let in_transit = self.in_transit.keys().next().map(|(at, _)| *at);
             let timeouts = self.nodes.iter().filter_map(|node| node.pairing.next_timeout());
-            let next = timeouts.chain(wire).min().filter(|next| *next <= end);
+            let next = timeouts.chain(in_transit).min().filter(|next| *next <= end);
             let Some(next) = next else {
                 self.set_time(end);
                 return;
@@ -212,7 +223,7 @@ impl World {
     }
 
     fn step(&mut self) {
-        if let Some(first) = self.wire.first_entry()
+        if let Some(first) = self.in_transit.first_entry()
             && first.key().0 <= self.now.at
         {
             let (to, delivery) = first.remove();
@@ -228,8 +239,8 @@ impl World {
 
     fn deliver(&mut self, to: usize, delivery: Delivery) {
         match delivery {
-            Delivery::Found(found) => {
-                self.with_pairing(to, |pairing, now| pairing.on_found(now, found));
+            Delivery::Found(discovered_node) => {
+                self.with_pairing(to, |pairing, now| pairing.on_found(now, discovered_node));
             }
             Delivery::Answer { ticket, result } => {
                 if let Ok(answer @ LobbyAnswer::Refused(_)) = &result {
@@ -241,12 +252,12 @@ impl World {
                 if matches!(request, LobbyRequest::Ask { .. }) {
                     self.nodes[to].asked.push(from);
                 }
-                let answer = self.put(to, from, request);
-                let (asker, ticket) = self.asked.remove(&ticket).unwrap();
+                let answer = self.send_request(to, from, request);
+                let (requester, ticket) = self.open_requests.remove(&ticket).unwrap();
                 if self.is_lost() {
-                    return self.post_timeout(asker, ticket);
+                    return self.post_timeout(requester, ticket);
                 }
-                self.post(asker, Delivery::Answer { ticket, result: Ok(answer) }, self.latency);
+                self.post(requester, Delivery::Answer { ticket, result: Ok(answer) }, self.latency);
             }
         }
     }
@@ -275,14 +286,18 @@ impl World {
                 if self.is_lost() {
                     return self.post_timeout(node, ticket);
                 }
-                let own = self.ticket();
-                self.asked.insert(own, (node, ticket));
-                self.post(host, Delivery::Request { from, ticket: own, request }, self.latency);
+                let host_ticket = self.ticket();
+                self.open_requests.insert(host_ticket, (node, ticket));
+                self.post(
+                    host,
+                    Delivery::Request { from, ticket: host_ticket, request },
+                    self.latency,
+                );
             }
             PairingOutput::Answer { .. } => panic!("an answer to nothing"),
             PairingOutput::SetHello(_) => {}
-            PairingOutput::Located { node: other, addresses } => {
-                self.nodes[node].located.push((other, addresses));
+            PairingOutput::Located { node: located_node, addresses } => {
+                self.nodes[node].located.push((located_node, addresses));
             }
             PairingOutput::Joined { certificate, host, host_id, cluster_name, founded, .. } => {
                 let me = self.nodes[node].id;
@@ -316,7 +331,7 @@ impl World {
         let spread = u64::try_from(within.as_micros()).unwrap();
         let at = self.now.at + Duration::from_micros(self.rng.next_u64() % (spread + 1));
         self.count += 1;
-        self.wire.insert((at, self.count), (to, delivery));
+        self.in_transit.insert((at, self.count), (to, delivery));
     }
 
     fn is_lost(&mut self) -> bool {
@@ -334,7 +349,7 @@ impl World {
     }
 
     fn set_time(&mut self, at: Instant) {
-        let wall = Wall(BEGIN.0 + at.0 / 1000);
+        let wall = Wall(START.0 + at.0 / 1000);
         self.now = Now { at, wall };
     }
 
@@ -381,10 +396,10 @@ impl World {
 
     /// Returns the phase of the node's own join request.
     pub(super) fn phase(&self, node: usize) -> Option<crate::pairing::OwnRequestPhase> {
-        self.nodes[node].pairing.view().own_request.map(|ask| ask.phase)
+        self.nodes[node].pairing.view().own_request.map(|request| request.phase)
     }
 
-    /// The role that a node's certificate gives.
+    /// Returns the role in the certificate of a node.
     pub(super) fn role(&self, node: usize) -> Role {
         self.nodes[node].identity.certificate.role().unwrap()
     }
@@ -409,10 +424,10 @@ impl MaliciousHost {
     }
 
     fn answer(&mut self, from: NodeId, request: &LobbyRequest) -> LobbyAnswer {
-        let identity = lone(self.number, Wall(1));
+        let identity = lone_identity(self.number, Wall(1));
         let mut hello = identity.hello(self.join_key);
-        let own = (hello.cluster, Nonce([1; 32]));
-        let (cluster, nonce) = self.relay.unwrap_or(own);
+        let own_claim = (hello.cluster, Nonce([1; 32]));
+        let (cluster, nonce) = self.relay.unwrap_or(own_claim);
         hello.cluster = cluster;
         match request {
             LobbyRequest::Hello(_) => LobbyAnswer::Hello(hello),
@@ -449,7 +464,7 @@ impl MaliciousHost {
     }
 }
 
-/// Long enough for every message of an exchange to arrive.
+/// One second, which is long enough for every message of an exchange to arrive.
 pub(super) const SECOND: Duration = Duration::from_secs(1);
 
 pub(super) fn key(number: u8) -> SigningKey {
@@ -461,7 +476,7 @@ pub(super) fn id(number: u8) -> NodeId {
 }
 
 /// Returns the identity of a node that founded its own cluster.
-pub(super) fn lone(number: u8, founded: Wall) -> LocalIdentity {
+pub(super) fn lone_identity(number: u8, founded: Wall) -> LocalIdentity {
     let cluster_key = SigningKey::from_bytes(&[number + 101; 32]);
     LocalIdentity {
         name: format!("node {number}"),
@@ -478,7 +493,7 @@ pub(super) fn lone(number: u8, founded: Wall) -> LocalIdentity {
     }
 }
 
-/// Settings with a join key.
+/// Returns settings with a join key.
 pub(super) fn with_key(key: &str) -> PairingSettings {
     PairingSettings { join_key: Some(key.to_owned()) }
 }

@@ -15,7 +15,7 @@ const BACKENDS: [NameBackend; 3] =
     [NameBackend::Local, NameBackend::Replicated, NameBackend::Consensus];
 
 /// Returns a world whose default namespace uses `backend`.
-fn kept(backend: NameBackend) -> World {
+fn world_with_backend(backend: NameBackend) -> World {
     let mut world = World::new();
     world.share(SharedKey::Namespace("default".to_owned()), SharedValue::Namespace(backend));
     world
@@ -24,7 +24,7 @@ fn kept(backend: NameBackend) -> World {
 #[test]
 fn name_is_found_at_once() {
     for backend in BACKENDS {
-        let mut world = kept(backend);
+        let mut world = world_with_backend(backend);
 
         world.register().unwrap();
 
@@ -35,7 +35,7 @@ fn name_is_found_at_once() {
 #[test]
 fn registering_again_changes_nothing() {
     for backend in BACKENDS {
-        let mut world = kept(backend);
+        let mut world = world_with_backend(backend);
         world.register_with(&[("room", "3")]).unwrap();
         let revision = world.revision();
         let seq = world.registry.changes().head();
@@ -49,7 +49,7 @@ fn registering_again_changes_nothing() {
 #[test]
 fn released_name_is_free() {
     for backend in BACKENDS {
-        let mut world = kept(backend);
+        let mut world = world_with_backend(backend);
         world.register().unwrap();
 
         world.deregister().unwrap();
@@ -62,28 +62,28 @@ fn released_name_is_free() {
 #[test]
 fn metadata_supports_compare_and_set() {
     for backend in BACKENDS {
-        let mut world = kept(backend);
+        let mut world = world_with_backend(backend);
         world.register().unwrap();
         let first = world.revision();
 
-        let second = world.set(Some(first), &[("room", "3")]).unwrap();
-        let refused = world.set(Some(first), &[("room", "7")]);
+        let second = world.set_metadata(Some(first), &[("room", "3")]).unwrap();
+        let result = world.set_metadata(Some(first), &[("room", "7")]);
 
         assert!(second > first, "{backend:?}");
         let conflict = NameError::Conflict { name: name(), revision: second };
-        assert_eq!(refused, Err(conflict.into()), "{backend:?}");
+        assert_eq!(result, Err(conflict.into()), "{backend:?}");
     }
 }
 
 #[test]
 fn names_are_released_with_their_agent() {
     for backend in BACKENDS {
-        let mut world = kept(backend);
+        let mut world = world_with_backend(backend);
         let agent = named("printer");
-        world.runs(&agent, 7);
+        world.start_agent(&agent, 7);
         world.register_for(&agent, &name()).unwrap();
 
-        world.gone(&agent, 7);
+        world.end_agent(&agent, 7);
 
         assert!(world.registry.index().is_empty(), "{backend:?}");
     }
@@ -92,17 +92,17 @@ fn names_are_released_with_their_agent() {
 #[test]
 fn every_change_is_watched_and_searched() {
     for backend in BACKENDS {
-        let mut world = kept(backend);
+        let mut world = world_with_backend(backend);
         let term = NameTerm::Equals { field: "room".to_owned(), value: "3".to_owned() };
-        let found = |world: &World| {
+        let count_matches = |world: &World| {
             let page = world.registry.index().search(&NameQuery::all(vec![term.clone()])).unwrap();
             page.names.len()
         };
 
         world.register_with(&[("room", "3")]).unwrap();
-        let after_register = found(&world);
-        world.set(None, &[("room", "7")]).unwrap();
-        let after_update = found(&world);
+        let after_register = count_matches(&world);
+        world.set_metadata(None, &[("room", "7")]).unwrap();
+        let after_update = count_matches(&world);
         world.deregister().unwrap();
 
         assert_eq!((after_register, after_update), (1, 0), "{backend:?}");
@@ -124,7 +124,7 @@ fn every_change_is_watched_and_searched() {
 #[test]
 fn wait_ends_when_the_name_is_registered() {
     for backend in BACKENDS {
-        let mut world = kept(backend);
+        let mut world = world_with_backend(backend);
         assert_eq!(world.wait(&name(), 1, Duration::from_secs(5)), None);
 
         world.register().unwrap();
@@ -140,12 +140,12 @@ fn wait_ends_when_the_name_is_registered() {
 #[test]
 fn only_the_replicated_backend_publishes_names() {
     for backend in BACKENDS {
-        let mut world = kept(backend);
+        let mut world = world_with_backend(backend);
 
         world.register().unwrap();
 
-        let reported = world.gossip.record_of(ME, &NodeRecordKey::Claim(name())).is_some();
-        assert_eq!(reported, backend == NameBackend::Replicated);
+        let is_published = world.gossip.record_of(ME, &NodeRecordKey::Claim(name())).is_some();
+        assert_eq!(is_published, backend == NameBackend::Replicated);
     }
 }
 
@@ -153,16 +153,16 @@ fn only_the_replicated_backend_publishes_names() {
 /// where an agent runs.
 #[test]
 fn agent_name_is_always_published() {
-    let mut world = kept(NameBackend::Local);
+    let mut world = world_with_backend(NameBackend::Local);
 
-    world.runs(&name(), 7);
+    world.start_agent(&name(), 7);
 
     assert!(world.gossip.record_of(ME, &NodeRecordKey::Claim(name())).is_some());
 }
 
 #[test]
 fn names_stay_when_their_backend_changes() {
-    let mut world = kept(NameBackend::Replicated);
+    let mut world = world_with_backend(NameBackend::Replicated);
     world.register_with(&[("room", "3")]).unwrap();
     let before = world.registry.claim(&name(), ME).cloned();
 
@@ -170,8 +170,8 @@ fn names_stay_when_their_backend_changes() {
         world.share(SharedKey::Namespace("default".to_owned()), SharedValue::Namespace(backend));
 
         assert_eq!(world.registry.claim(&name(), ME).cloned(), before, "{backend:?}");
-        let reported = world.gossip.record_of(ME, &NodeRecordKey::Claim(name())).is_some();
-        assert_eq!(reported, backend == NameBackend::Replicated);
+        let is_published = world.gossip.record_of(ME, &NodeRecordKey::Claim(name())).is_some();
+        assert_eq!(is_published, backend == NameBackend::Replicated);
     }
 }
 
@@ -188,7 +188,8 @@ fn cleanup_removes_only_existing_names() {
         world.settle();
         world.register_name(None, &named("test/c"), metadata(&[])).unwrap();
 
-        let left: Vec<_> = world.registry.owners().map(|(name, _)| name.to_string()).collect();
-        assert_eq!(left, ["a", "test/c", "testing/a"], "{backend:?}");
+        let remaining_names: Vec<_> =
+            world.registry.owners().map(|(name, _)| name.to_string()).collect();
+        assert_eq!(remaining_names, ["a", "test/c", "testing/a"], "{backend:?}");
     }
 }

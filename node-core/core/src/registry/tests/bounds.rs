@@ -60,9 +60,9 @@ fn full_node_refuses_more_names_even_in_a_batch() {
 fn metadata_beyond_its_bounds_is_refused() {
     let mut world = World::new();
 
-    let refused = world.register_with(&[("note", &"x".repeat(5_000))]);
+    let result = world.register_with(&[("note", &"x".repeat(5_000))]);
 
     let error = MetadataError::TooBig { size: 5_004, max: 4_096 };
-    assert_eq!(refused, Err(NameError::Metadata(error).into()));
+    assert_eq!(result, Err(NameError::Metadata(error).into()));
     assert_eq!(world.registry.claim(&name(), ME), None);
 }

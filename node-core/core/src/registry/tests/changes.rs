@@ -21,11 +21,11 @@ fn conflict_is_reported_once_and_before_its_consequence() {
     world.claim(LARGE, 1, (0, 200));
 
     world.claim(SMALL, 1, (0, 100));
-    world.peer(SMALL, Liveness::Present);
+    world.set_liveness(SMALL, Liveness::Present);
 
-    let reported = changes_after(&world, 0);
+    let changes = changes_after(&world, 0);
     assert_eq!(
-        reported,
+        changes,
         ["registered LARGE", "conflict SMALL beats LARGE", "removed LARGE", "registered SMALL"]
     );
 }
@@ -33,7 +33,7 @@ fn conflict_is_reported_once_and_before_its_consequence() {
 /// The change states the reason.
 #[test]
 fn conflict_names_its_reason() {
-    for (winner, why) in [
+    for (winner, expected_reason) in [
         ((1, 100), Precedence::Epoch),
         ((0, 100), Precedence::Earlier),
         ((0, 200), Precedence::SmallerId),
@@ -43,14 +43,14 @@ fn conflict_names_its_reason() {
 
         world.claim(SMALL, 1, winner);
 
-        let reported = world.changes(0).into_iter().find_map(|change| {
+        let reported_reason = world.changes(0).into_iter().find_map(|change| {
             if let ChangeKind::Conflict { reason, .. } = change.change {
                 Some(reason)
             } else {
                 None
             }
         });
-        assert_eq!(reported, Some(why));
+        assert_eq!(reported_reason, Some(expected_reason));
     }
 }
 
@@ -99,16 +99,16 @@ fn position_from_another_incarnation_is_a_gap() {
 fn wait_ends_exactly_at_its_deadline() {
     let mut world = World::new();
     world.wait(&name(), 1, Duration::from_millis(250));
-    let end = Instant(world.now.at.0 + 250_000);
-    assert_eq!(world.registry.next_timeout(), Some(end));
+    let deadline = Instant(world.now.at.0 + 250_000);
+    assert_eq!(world.registry.next_timeout(), Some(deadline));
 
-    world.now.at = Instant(end.0 - 1);
+    world.now.at = Instant(deadline.0 - 1);
     world.registry.on_timeout(world.now, &mut world.out);
-    let early = world.registry.take_answers();
-    world.now.at = end;
+    let early_answers = world.registry.take_answers();
+    world.now.at = deadline;
     world.registry.on_timeout(world.now, &mut world.out);
 
-    assert_eq!(early, []);
+    assert_eq!(early_answers, []);
     let refusal = Err(NameError::TimedOut { name: name() }.into());
     assert_eq!(world.registry.take_answers(), [(Ticket(1), refusal)]);
     assert_eq!(world.registry.next_timeout(), None);
@@ -125,24 +125,24 @@ fn wait_for_an_existing_name_ends_at_once() {
     assert_eq!(world.wait(&named("nobody"), 2, Duration::from_secs(5)), None);
 }
 
-/// The changes in short.
+/// Returns the changes after sequence number `after`, each as a short text.
 fn changes_after(world: &World, after: u64) -> Vec<String> {
-    let who = |node: NodeId| match node {
+    let label = |node: NodeId| match node {
         SMALL => "SMALL",
         LARGE => "LARGE",
         ME => "ME",
         _ => "nobody",
     };
-    let short = |change: ChangeKind| match change {
-        ChangeKind::Registered { owner } => format!("registered {}", who(owner.node)),
-        ChangeKind::Updated { owner } => format!("updated {}", who(owner.node)),
-        ChangeKind::Removed { owner } => format!("removed {}", who(owner.node)),
+    let describe = |change: ChangeKind| match change {
+        ChangeKind::Registered { owner } => format!("registered {}", label(owner.node)),
+        ChangeKind::Updated { owner } => format!("updated {}", label(owner.node)),
+        ChangeKind::Removed { owner } => format!("removed {}", label(owner.node)),
         ChangeKind::Conflict { winner, loser, .. } => {
-            format!("conflict {} beats {}", who(winner.node), who(loser.node))
+            format!("conflict {} beats {}", label(winner.node), label(loser.node))
         }
         ChangeKind::Joined { .. } | ChangeKind::Left { .. } | ChangeKind::Gap { .. } => {
             "something else".to_owned()
         }
     };
-    world.changes(after).into_iter().map(|change| short(change.change)).collect()
+    world.changes(after).into_iter().map(|change| describe(change.change)).collect()
 }

@@ -19,12 +19,12 @@ use crate::{
 fn members_leave_with_their_node_and_their_agent() {
     let mut world = World::new();
     let agent = named("printer");
-    world.runs(&agent, 7);
+    world.start_agent(&agent, 7);
     join(&mut world, None).unwrap();
     join(&mut world, Some(&agent)).unwrap();
     for node in [SMALL, LARGE] {
-        let place = GroupMembership { group: group(), agent: None };
-        let key = NodeRecordKey::Joined(Arc::new(place));
+        let membership = GroupMembership { group: group(), agent: None };
+        let key = NodeRecordKey::Joined(Arc::new(membership));
         world.receive_record(node, 1, key, Some(NameClaimRecord::without_metadata((Wall(5), 0))));
     }
     assert_eq!(
@@ -32,8 +32,8 @@ fn members_leave_with_their_node_and_their_agent() {
         [(SMALL, None), (ME, None), (ME, Some(agent.clone())), (LARGE, None)]
     );
 
-    world.peer(LARGE, Liveness::Absent);
-    world.gone(&agent, 7);
+    world.set_liveness(LARGE, Liveness::Absent);
+    world.end_agent(&agent, 7);
 
     assert_eq!(members(&world), [(SMALL, None), (ME, None)]);
 }
@@ -44,25 +44,25 @@ fn members_leave_with_their_node_and_their_agent() {
 fn holders_of_a_key_are_found_with_their_metadata() {
     let mut world = World::new();
     let agent = named("printer");
-    world.runs(&agent, 7);
-    let fields_set = metadata(&[("room", "3")]);
-    world.registry.join(world.now, &group(), Some(&agent), fields_set, &mut world.out).unwrap();
-    let place = GroupMembership { group: group(), agent: None };
+    world.start_agent(&agent, 7);
+    let own_metadata = metadata(&[("room", "3")]);
+    world.registry.join(world.now, &group(), Some(&agent), own_metadata, &mut world.out).unwrap();
+    let membership = GroupMembership { group: group(), agent: None };
     let claim = NameClaimRecord {
         metadata: metadata(&[("room", "7")]),
         ..NameClaimRecord::without_metadata((Wall(5), 0))
     };
-    world.receive_record(SMALL, 1, NodeRecordKey::Joined(Arc::new(place)), Some(claim));
+    world.receive_record(SMALL, 1, NodeRecordKey::Joined(Arc::new(membership)), Some(claim));
 
-    let found = |key: &Name| -> Vec<_> {
+    let members_of = |key: &Name| -> Vec<_> {
         let members = world.registry.members(key).into_iter();
-        members.map(|it| (it.node, it.agent, it.epoch, it.metadata)).collect()
+        members.map(|member| (member.node, member.agent, member.epoch, member.metadata)).collect()
     };
 
-    let theirs = (SMALL, None, Epoch(0), metadata(&[("room", "7")]));
-    let ours = (ME, Some(agent.clone()), Epoch(7), metadata(&[("room", "3")]));
-    assert_eq!(found(&group()), [theirs, ours]);
-    assert_eq!(found(&named("nobody")), []);
+    let remote_member = (SMALL, None, Epoch(0), metadata(&[("room", "7")]));
+    let local_member = (ME, Some(agent.clone()), Epoch(7), metadata(&[("room", "3")]));
+    assert_eq!(members_of(&group()), [remote_member, local_member]);
+    assert_eq!(members_of(&named("nobody")), []);
     assert_eq!(
         world.registry.owner(&agent),
         Some(NameOwner { node: ME, epoch: Epoch(7), token: None })
@@ -71,15 +71,15 @@ fn holders_of_a_key_are_found_with_their_metadata() {
 }
 
 #[test]
-fn member_leaves_once() {
+fn leaving_a_group_twice_is_refused() {
     let mut world = World::new();
     join(&mut world, None).unwrap();
     world.registry.quit(group(), None, &mut world.out).unwrap();
     world.settle();
 
-    let again = world.registry.quit(group(), None, &mut world.out);
+    let second_result = world.registry.quit(group(), None, &mut world.out);
 
-    assert_eq!(again, Err(NameError::NotJoined { group: group(), agent: None }.into()));
+    assert_eq!(second_result, Err(NameError::NotJoined { group: group(), agent: None }.into()));
     assert_eq!(world.registry.groups(), []);
 }
 
@@ -88,20 +88,20 @@ fn agent_that_does_not_run_here_cannot_join() {
     let mut world = World::new();
     let agent = named("printer");
 
-    let refused = join(&mut world, Some(&agent));
+    let result = join(&mut world, Some(&agent));
 
-    assert_eq!(refused, Err(NameError::NotRunningHere { agent }.into()));
+    assert_eq!(result, Err(NameError::NotRunningHere { agent }.into()));
 }
 
 #[test]
 fn later_instance_of_an_agent_is_in_no_group() {
     let mut world = World::new();
     let agent = named("printer");
-    world.runs(&agent, 7);
+    world.start_agent(&agent, 7);
     join(&mut world, Some(&agent)).unwrap();
 
-    world.gone(&agent, 7);
-    world.runs(&agent, 8);
+    world.end_agent(&agent, 7);
+    world.start_agent(&agent, 8);
 
     assert_eq!(world.registry.owner(&agent).map(|owner| owner.epoch), Some(Epoch(8)));
     assert_eq!(members(&world), []);

@@ -33,7 +33,7 @@ fn holder_and_others_see_the_fencing_token() {
 
     world.register().unwrap();
 
-    let token = world.group.state.name_leases().get(&name()).map(|held| held.token);
+    let token = world.group.state.name_leases().get(&name()).map(|grant| grant.token);
     assert!(token.is_some());
     assert_eq!(world.owner(), Some(NameOwner { node: ME, epoch: Epoch(0), token }));
 }
@@ -41,13 +41,13 @@ fn holder_and_others_see_the_fencing_token() {
 #[test]
 fn taken_name_is_refused_and_granted_once_it_is_free() {
     let mut world = consensus_world();
-    let token = world.another_claims(&name());
+    let token = world.claim_from_other_node(&name());
 
-    let refused = world.register();
-    world.another(NameLeaseCommand::Release { names: vec![(name(), token)] });
+    let result = world.register();
+    world.apply_from_other_node(NameLeaseCommand::Release { names: vec![(name(), token)] });
     world.register().unwrap();
 
-    assert_eq!(refused, Err(CommandError::NameTaken { name: name(), owner: SMALL }));
+    assert_eq!(result, Err(CommandError::NameTaken { name: name(), owner: SMALL }));
     assert!(world.owner().unwrap().token > Some(token));
 }
 
@@ -55,9 +55,9 @@ fn taken_name_is_refused_and_granted_once_it_is_free() {
 #[test]
 fn raft_group_decides_instead_of_the_local_view() {
     let mut world = consensus_world();
-    let token = world.another_claims(&name());
+    let token = world.claim_from_other_node(&name());
     world.group.silent = true;
-    world.another(NameLeaseCommand::Release { names: vec![(name(), token)] });
+    world.apply_from_other_node(NameLeaseCommand::Release { names: vec![(name(), token)] });
     assert_eq!(world.owner().map(|owner| owner.node), Some(SMALL));
 
     world.group.silent = false;
@@ -69,16 +69,16 @@ fn raft_group_decides_instead_of_the_local_view() {
 #[test]
 fn node_releases_a_name_before_its_lease_can_expire() {
     let mut world = consensus_world();
-    let asked = world.now.at;
+    let requested_at = world.now.at;
     world.register().unwrap();
 
-    world.pass(NameGrants::LEASE - NameGrants::MARGIN - Duration::from_millis(1));
-    let before = world.owner().map(|owner| owner.node);
-    world.pass(Duration::from_millis(1));
+    world.advance_time(NameGrants::LEASE - NameGrants::MARGIN - Duration::from_millis(1));
+    let owner_before_expiry = world.owner().map(|owner| owner.node);
+    world.advance_time(Duration::from_millis(1));
 
-    assert_eq!(before, Some(ME));
+    assert_eq!(owner_before_expiry, Some(ME));
     assert_eq!(world.owner(), None);
-    assert!(world.now.at + NameGrants::MARGIN <= asked + NameGrants::LEASE);
+    assert!(world.now.at + NameGrants::MARGIN <= requested_at + NameGrants::LEASE);
     assert_eq!(world.group.holder(&name()), Some(ME), "the group knows nothing of it yet");
 }
 
@@ -87,14 +87,14 @@ fn renewal_keeps_the_names() {
     let mut world = consensus_world();
     world.register().unwrap();
     for _ in 0..10 {
-        world.pass(Duration::from_secs(3));
+        world.advance_time(Duration::from_secs(3));
         world.renew();
     }
 
     assert_eq!(world.owner().map(|owner| owner.node), Some(ME));
 }
 
-/// The renewal creates a new lease, which inherits no names from the first.
+/// After an expiry the node requests a new lease, which inherits no names from the first.
 #[test]
 fn second_lease_holds_no_names_of_the_first() {
     let mut world = consensus_world();
@@ -117,10 +117,10 @@ fn resumed_node_holds_no_names_until_its_lease_is_renewed() {
 
     world.out.internal_event(InternalEvent::Resumed);
     world.settle();
-    let asleep = world.owner();
+    let owner_before_renewal = world.owner();
     world.renew();
 
-    assert_eq!(asleep, None);
+    assert_eq!(owner_before_renewal, None);
     assert_eq!(world.owner().map(|owner| owner.node), Some(ME));
 }
 
@@ -132,11 +132,11 @@ fn without_a_majority_requests_fail_at_once_and_change_nothing() {
     let need = 2;
 
     world.deliver(Input::Voters(Voters { have, need }));
-    let refused = Err(CommandError::NoQuorum { have, need });
+    let no_quorum = Err(CommandError::NoQuorum { have, need });
 
-    assert_eq!(world.register_name(None, &named("other"), metadata(&[])), refused);
-    assert_eq!(world.deregister(), refused);
-    assert_eq!(world.set(None, &[("room", "3")]).map(|_| ()), refused);
+    assert_eq!(world.register_name(None, &named("other"), metadata(&[])), no_quorum);
+    assert_eq!(world.deregister(), no_quorum);
+    assert_eq!(world.set_metadata(None, &[("room", "3")]).map(|_| ()), no_quorum);
     assert_eq!(world.owner().map(|owner| owner.node), Some(ME), "its lease lasts");
 }
 
@@ -144,12 +144,12 @@ fn without_a_majority_requests_fail_at_once_and_change_nothing() {
 fn many_names_are_claimed_by_few_proposals() {
     let mut world = consensus_world();
     let names = (0..300).map(|n| (named(&format!("n-{n}")), metadata(&[]))).collect();
-    let before = world.group.state.revision();
+    let old_revision = world.group.state.revision();
 
     let outcomes = world.register_all(None, names);
 
     assert!(outcomes.iter().all(Result::is_ok) && outcomes.len() == 300);
-    let proposals = world.group.state.revision() - before;
+    let proposals = world.group.state.revision() - old_revision;
     assert_eq!(proposals, 4, "a lease, and three of 128 names at most");
 }
 
@@ -159,27 +159,30 @@ fn first_claim_in_the_log_wins_a_switch_to_consensus() {
     let mut world = World::new();
     world.claim(SMALL, 1, (0, 2_000));
     world.register_name(None, &named("mine"), metadata(&[])).unwrap();
-    let one = named("mine");
-    let other = name();
+    let own_name = named("mine");
+    let foreign_name = name();
 
     world.share(
         SharedKey::Namespace("default".to_owned()),
         SharedValue::Namespace(NameBackend::Consensus),
     );
     world.send_background_requests();
-    let moved = world.registry.owner(&one);
-    let waits = world.registry.owner(&other);
+    let own_name_owner = world.registry.owner(&own_name);
+    let foreign_name_owner = world.registry.owner(&foreign_name);
 
-    assert!(moved.is_some_and(|owner| owner.node == ME && owner.token.is_some()));
-    assert!(world.gossip.record_of(ME, &NodeRecordKey::Claim(one)).is_none(), "moved, not copied");
-    assert_eq!(waits, Some(NameOwner { node: SMALL, epoch: Epoch(0), token: None }));
+    assert!(own_name_owner.is_some_and(|owner| owner.node == ME && owner.token.is_some()));
+    assert!(
+        world.gossip.record_of(ME, &NodeRecordKey::Claim(own_name)).is_none(),
+        "moved, not copied"
+    );
+    assert_eq!(foreign_name_owner, Some(NameOwner { node: SMALL, epoch: Epoch(0), token: None }));
 }
 
 #[test]
 fn loser_of_a_backend_switch_is_notified_and_withdraws() {
     let mut world = World::new();
     world.register_with(&[("room", "3")]).unwrap();
-    world.another_claims(&name());
+    world.claim_from_other_node(&name());
     assert_eq!(world.owner().map(|owner| owner.node), Some(ME), "nobody asked the group");
 
     world.share(
@@ -206,11 +209,11 @@ fn backend_switch_waits_for_the_majority() {
         SharedKey::Namespace("default".to_owned()),
         SharedValue::Namespace(NameBackend::Consensus),
     );
-    let waits = world.owner();
+    let owner_without_majority = world.owner();
     world.deliver(Input::Voters(Voters { have: 2, need: 2 }));
     world.settle();
 
-    assert_eq!(waits, Some(NameOwner { node: ME, epoch: Epoch(0), token: None }));
+    assert_eq!(owner_without_majority, Some(NameOwner { node: ME, epoch: Epoch(0), token: None }));
     assert!(world.owner().is_some_and(|owner| owner.node == ME && owner.token.is_some()));
 }
 
@@ -228,8 +231,8 @@ fn names_that_leave_consensus_are_gossiped_and_released_in_the_log() {
     assert_eq!(world.group.holder(&name()), None);
 }
 
-/// Once the release is in the log, the name may be granted to another node before this one learns
-/// of it.
+/// Once the release is in the log, the name may be granted to another node before this node learns
+/// of the commit.
 #[test]
 fn name_is_not_held_once_its_release_is_proposed() {
     let mut world = consensus_world();
@@ -242,13 +245,13 @@ fn name_is_not_held_once_its_release_is_proposed() {
         .deregister(world.now, covey_types::Ticket(1), vec![name()], &mut world.out)
         .unwrap();
     world.settle();
-    let meanwhile = world.owner();
+    let owner_while_pending = world.owner();
     let Some(Effect::ProposeNameLease { ticket, .. }) = world.group.held_back.pop() else {
         panic!("asked")
     };
     world.deliver(Input::NameLeaseResponse { ticket, result: Err(NameCommandError::NoLeader) });
 
-    assert_eq!(meanwhile, None);
+    assert_eq!(owner_while_pending, None);
     assert_eq!(world.owner().and_then(|owner| owner.token), token, "nothing came of it");
 }
 
@@ -257,7 +260,7 @@ fn name_is_not_held_once_its_release_is_proposed() {
 fn name_granted_to_an_exited_agent_is_released() {
     let mut world = consensus_world();
     let agent = named("printer");
-    world.runs(&agent, 7);
+    world.start_agent(&agent, 7);
     world.group.slow = true;
     let names = vec![(name(), Metadata::new())];
     world
@@ -266,9 +269,9 @@ fn name_granted_to_an_exited_agent_is_released() {
         .unwrap();
     world.settle();
 
-    world.gone(&agent, 7);
+    world.end_agent(&agent, 7);
     world.group.slow = false;
-    world.deliver_late();
+    world.execute_held_back();
     world.send_background_requests();
 
     assert_eq!(world.owner(), None);
@@ -307,9 +310,9 @@ pub(super) struct Group {
     claim: Option<(Epoch, Duration)>,
     /// Last revision delivered to the node.
     delivered: u64,
-    /// Suppresses all updates to the node.
+    /// `true` if the node gets no updates, and its requests fail.
     silent: bool,
-    /// Holds the node's requests back.
+    /// `true` if the requests of the node are queued in `held_back` instead of being executed.
     slow: bool,
     held_back: Vec<Effect>,
 }
@@ -317,19 +320,19 @@ pub(super) struct Group {
 impl Group {
     /// Executes an effect, and returns the resulting inputs.
     pub(super) fn execute(&mut self, now: Now, effect: Effect) -> Vec<Input> {
-        let asks = matches!(
+        let is_request = matches!(
             effect,
             Effect::Claim { .. } | Effect::Release { .. } | Effect::ProposeNameLease { .. }
         );
-        if self.slow && asks {
+        if self.slow && is_request {
             self.held_back.push(effect);
             return Vec::new();
         }
         if self.silent {
-            return self.unanswered(effect);
+            return self.fail_request(effect);
         }
         #[expect(clippy::wildcard_enum_match_arm, reason = "the rest is for others")]
-        let answer = match effect {
+        let response = match effect {
             Effect::Claim { lock, claim, lease } => {
                 self.claim = Some((claim, lease));
                 self.end_lease(ME);
@@ -342,16 +345,18 @@ impl Group {
                 None
             }
             Effect::ProposeNameLease { ticket, command } => {
-                let result = self.act(ME, command).map_err(NameCommandError::Refused);
+                let result =
+                    self.apply_name_command(ME, command).map_err(NameCommandError::Refused);
                 Some(Input::NameLeaseResponse { ticket, result })
             }
             _ => None,
         };
-        // The two may arrive in either order.
-        answer.into_iter().chain(self.updates()).collect()
+        // The response and the update may arrive in either order; here the response is first.
+        response.into_iter().chain(self.updates()).collect()
     }
 
-    fn unanswered(&self, effect: Effect) -> Vec<Input> {
+    /// Returns the input with which a request fails when the Raft group does not respond.
+    fn fail_request(&self, effect: Effect) -> Vec<Input> {
         #[expect(clippy::wildcard_enum_match_arm, reason = "the rest is for others")]
         let input = match effect {
             Effect::Claim { lock, claim, .. } => {
@@ -367,17 +372,17 @@ impl Group {
 
     /// Returns the changes since the last update of the node.
     fn updates(&mut self) -> Option<Input> {
-        let holdings = self.state.name_leases();
-        let index = holdings.changed();
-        let names = holdings.changed_after(self.delivered)?;
-        let names = names.map(|name| (name.clone(), holdings.get(name).cloned())).collect();
+        let name_leases = self.state.name_leases();
+        let index = name_leases.last_change();
+        let names = name_leases.changed_after(self.delivered)?;
+        let names = names.map(|name| (name.clone(), name_leases.get(name).cloned())).collect();
         let has_updates = index > self.delivered;
         self.delivered = index;
         has_updates.then_some(Input::NamesHeld { index, whole: false, names })
     }
 
     fn holder(&self, name: &Name) -> Option<NodeId> {
-        self.state.name_leases().get(name).map(|held| held.node)
+        self.state.name_leases().get(name).map(|grant| grant.node)
     }
 
     fn apply(
@@ -388,14 +393,14 @@ impl Group {
         self.state.apply(ProposalEntry::new(actor, Wall(7), request))
     }
 
-    fn act(
+    fn apply_name_command(
         &mut self,
         node: NodeId,
         command: NameLeaseCommand,
     ) -> Result<NameLeaseResponse, covey_state::name_leases::NameLeaseError> {
         match self.apply(node, command.into()) {
-            Ok(ApplyResponse::Names(done)) => Ok(done),
-            Err(ApplyError::Names(refused)) => Err(refused),
+            Ok(ApplyResponse::Names(response)) => Ok(response),
+            Err(ApplyError::Names(error)) => Err(error),
             other => panic!("{other:?}"),
         }
     }
@@ -424,26 +429,27 @@ impl Group {
     }
 
     fn lease_of(&self, node: NodeId) -> Option<u64> {
-        let seats = self.state.coordination().lock_state(&LockKey::names(node))?;
-        seats.leases.first().map(|hold| hold.token)
+        let lock_state = self.state.coordination().lock_state(&LockKey::names(node))?;
+        lock_state.leases.first().map(|lease| lease.token)
     }
 }
 
 impl World {
-    /// Another node asks the group.
-    fn another(&mut self, command: NameLeaseCommand) {
-        self.group.act(SMALL, command).unwrap();
+    /// Applies a command of the node `SMALL`, and delivers the resulting update unless the group is
+    /// silent.
+    fn apply_from_other_node(&mut self, command: NameLeaseCommand) {
+        self.group.apply_name_command(SMALL, command).unwrap();
         if !self.group.silent
-            && let Some(has_updates) = self.group.updates()
+            && let Some(update) = self.group.updates()
         {
-            self.deliver(has_updates);
+            self.deliver(update);
         }
     }
 
     /// Lets another node claim a name, and returns its token.
-    fn another_claims(&mut self, name: &Name) -> u64 {
+    fn claim_from_other_node(&mut self, name: &Name) -> u64 {
         let lease = self.group.take_lease(SMALL, NameGrants::LEASE);
-        let wanted = NameClaim {
+        let claim = NameClaim {
             name: name.clone(),
             holder: None,
             over: None,
@@ -451,7 +457,7 @@ impl World {
             revision: 0,
             metadata: Metadata::new(),
         };
-        self.another(NameLeaseCommand::Claim { lease, names: vec![wanted] });
+        self.apply_from_other_node(NameLeaseCommand::Claim { lease, names: vec![claim] });
         self.group.state.revision()
     }
 
@@ -471,8 +477,8 @@ impl World {
         self.settle();
     }
 
-    fn pass(&mut self, span: Duration) {
-        self.now.at = self.now.at + span;
+    fn advance_time(&mut self, duration: Duration) {
+        self.now.at = self.now.at + duration;
         self.registry.check_lease(self.now, &self.gossip, &mut self.out);
         self.settle();
     }
@@ -481,19 +487,19 @@ impl World {
     fn send_background_requests(&mut self) {
         for _ in 0..3 {
             self.now.at = self.now.at + Duration::from_millis(1_001);
-            self.renew_if_asked();
+            self.renew_if_requested();
             self.registry.on_timeout(self.now, &mut self.out);
             self.settle();
         }
     }
 
-    fn renew_if_asked(&mut self) {
+    fn renew_if_requested(&mut self) {
         if self.group.claim.is_some() {
             self.renew();
         }
     }
 
-    fn deliver_late(&mut self) {
+    fn execute_held_back(&mut self) {
         for effect in std::mem::take(&mut self.group.held_back) {
             for input in self.group.execute(self.now, effect) {
                 self.deliver(input);

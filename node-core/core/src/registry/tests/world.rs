@@ -1,4 +1,4 @@
-//! A registry with its replica, and two other nodes.
+//! Test fixture: a registry with its gossip state, and two other nodes.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -26,7 +26,9 @@ use crate::{
 };
 
 pub(super) const ME: NodeId = NodeId([5; 32]);
+/// Peer whose id is smaller than `ME`.
 pub(super) const SMALL: NodeId = NodeId([1; 32]);
+/// Peer whose id is larger than `ME`.
 pub(super) const LARGE: NodeId = NodeId([9; 32]);
 pub(super) const NOW: Now = Now { at: Instant(1_000_000), wall: Wall(1_000) };
 
@@ -38,8 +40,9 @@ pub(super) struct World {
     pub(super) events: Vec<EventKind>,
     pub(super) now: Now,
     pub(super) group: Group,
-    asked: u64,
+    last_ticket: u64,
     answers: Vec<(Ticket, Result<CommandOutcome, CommandError>)>,
+    /// Last shard version delivered for each node and incarnation.
     versions: BTreeMap<(NodeId, u64), u64>,
 }
 
@@ -53,19 +56,21 @@ impl World {
             events: Vec::new(),
             now: NOW,
             group: Group::default(),
-            // Far from the tickets of waiters.
-            asked: 1_000_000,
+            // Starts far above the tickets that tests pass to `wait`.
+            last_ticket: 1_000_000,
             answers: Vec::new(),
             versions: BTreeMap::new(),
         };
         world.deliver(Input::Voters(Voters { have: 1, need: 1 }));
-        world.peer(SMALL, Liveness::Present);
-        world.peer(LARGE, Liveness::Present);
+        world.set_liveness(SMALL, Liveness::Present);
+        world.set_liveness(LARGE, Liveness::Present);
         world
     }
 
-    pub(super) fn claim(&mut self, node: NodeId, version: u64, moment: (u64, u64)) {
-        self.claim_with(node, version, moment, &[]);
+    /// Delivers a claim of `node` on `name()`. `epoch_and_time` holds the epoch of the claim and
+    /// its wall time in milliseconds.
+    pub(super) fn claim(&mut self, node: NodeId, version: u64, epoch_and_time: (u64, u64)) {
+        self.claim_with(node, version, epoch_and_time, &[]);
     }
 
     pub(super) fn claim_with(
@@ -109,7 +114,7 @@ impl World {
         self.settle();
     }
 
-    pub(super) fn peer(&mut self, node: NodeId, liveness: Liveness) {
+    pub(super) fn set_liveness(&mut self, node: NodeId, liveness: Liveness) {
         self.out.internal_event(InternalEvent::LivenessChanged(node, liveness));
         self.settle();
     }
@@ -145,7 +150,7 @@ impl World {
         holder: Option<&Name>,
         names: Vec<(Name, Metadata)>,
     ) -> Vec<Result<(), CommandError>> {
-        let (now, ticket) = self.ask();
+        let (now, ticket) = self.next_request();
         let outcome = self.registry.register(now, ticket, holder, names, &mut self.out);
         match self.outcome(ticket, outcome) {
             Ok(CommandOutcome::Names(outcomes)) => outcomes,
@@ -158,7 +163,7 @@ impl World {
     }
 
     pub(super) fn deregister_name(&mut self, name: &Name) -> Result<(), CommandError> {
-        let (now, ticket) = self.ask();
+        let (now, ticket) = self.next_request();
         let outcome = self.registry.deregister(now, ticket, vec![name.clone()], &mut self.out);
         match self.outcome(ticket, outcome) {
             Ok(CommandOutcome::Names(mut outcomes)) => outcomes.pop().unwrap(),
@@ -168,7 +173,7 @@ impl World {
 
     /// Returns the number of released names.
     pub(super) fn deregister_matching(&mut self, query: &NameQuery) -> Result<u32, CommandError> {
-        let (now, ticket) = self.ask();
+        let (now, ticket) = self.next_request();
         let outcome = self.registry.deregister_matching(now, ticket, query, &mut self.out);
         self.outcome(ticket, outcome).map(|outcome| {
             let CommandOutcome::Name(NameOutcome::Count(count)) = outcome else {
@@ -178,12 +183,12 @@ impl World {
         })
     }
 
-    pub(super) fn set(
+    pub(super) fn set_metadata(
         &mut self,
         expected: Option<u64>,
         fields: &[(&str, &str)],
     ) -> Result<u64, CommandError> {
-        let (now, ticket) = self.ask();
+        let (now, ticket) = self.next_request();
         let outcome = self.registry.set_metadata(
             now,
             ticket,
@@ -200,9 +205,9 @@ impl World {
         })
     }
 
-    fn ask(&mut self) -> (Now, Ticket) {
-        self.asked += 1;
-        (self.now, Ticket(self.asked))
+    fn next_request(&mut self) -> (Now, Ticket) {
+        self.last_ticket += 1;
+        (self.now, Ticket(self.last_ticket))
     }
 
     /// Returns the outcome of a command, after the Raft group's response if it needs one.
@@ -216,8 +221,9 @@ impl World {
             Ok(Some(outcome)) => Ok(outcome),
             Ok(None) => {
                 let mut answers = self.answers();
-                let at = answers.iter().position(|(other, _)| *other == ticket);
-                let (_, outcome) = answers.remove(at.expect("the group answered"));
+                let position =
+                    answers.iter().position(|(answer_ticket, _)| *answer_ticket == ticket);
+                let (_, outcome) = answers.remove(position.expect("the group answered"));
                 self.answers = answers;
                 outcome
             }
@@ -237,16 +243,16 @@ impl World {
         self.registry.claim(&name(), owner.node).unwrap().revision
     }
 
-    pub(super) fn runs(&mut self, agent: &Name, epoch: u64) {
-        self.runs_with(spec(agent), epoch);
+    pub(super) fn start_agent(&mut self, agent: &Name, epoch: u64) {
+        self.start_agent_with(spec(agent), epoch);
     }
 
-    pub(super) fn runs_with(&mut self, spec: AgentSpec, epoch: u64) {
+    pub(super) fn start_agent_with(&mut self, spec: AgentSpec, epoch: u64) {
         self.out.internal_event(InternalEvent::AgentRunning(Arc::new(spec), Epoch(epoch)));
         self.settle();
     }
 
-    pub(super) fn gone(&mut self, agent: &Name, epoch: u64) {
+    pub(super) fn end_agent(&mut self, agent: &Name, epoch: u64) {
         self.out.internal_event(InternalEvent::AgentGone(agent.clone(), Epoch(epoch)));
         self.settle();
     }
@@ -260,9 +266,10 @@ impl World {
         self.registry.wait_for(self.now, Ticket(ticket), name.clone(), timeout).unwrap()
     }
 
+    /// Processes internal events and effects until none are left.
     pub(super) fn settle(&mut self) {
         loop {
-            self.offer();
+            self.process_internal_events();
             self.registry.send_lease_requests(&mut self.out);
             let Some(effect) = self.out.poll_effect() else { return };
             let inputs = self.group.execute(self.now, effect);
@@ -292,10 +299,10 @@ impl World {
             Input::Voters(voters) => registry.on_voters(now, voters, out),
             other => panic!("{other:?}"),
         }
-        self.offer();
+        self.process_internal_events();
     }
 
-    fn offer(&mut self) {
+    fn process_internal_events(&mut self) {
         while let Some(event) = self.out.poll_internal_event() {
             if let InternalEvent::PublishRecord(key, value) = event {
                 self.gossip.write_record(self.now, key, value, &mut self.out);

@@ -6,7 +6,7 @@ use covey_state::cluster_state::Voters;
 use covey_types::{
     agent::{PartitionClass, replica::base_of},
     ids::{Name, NodeId},
-    limits::{SETTLE_LONGEST, SETTLE_TIMEOUT},
+    limits::{MAX_SETTLE_TIME, SETTLE_TIMEOUT},
     secret::SecretName,
     time::{Instant, Now},
 };
@@ -28,8 +28,8 @@ impl Supervision {
         self.dirty.append(&mut self.tcp_ports.specs);
         for (key, value) in gossip.shared().iter() {
             if let (SharedKey::Spec(name), SharedValue::Spec(spec)) = (key, value) {
-                self.relations.note(name, Some(spec));
-                self.tcp_ports.note(name, Some(spec));
+                self.relations.record_spec(name, Some(spec));
+                self.tcp_ports.record_spec(name, Some(spec));
                 self.dirty.extend(spec.instances());
             }
             if let SharedKey::Assignment(name) = key {
@@ -46,25 +46,26 @@ impl Supervision {
         self.synced.clear();
     }
 
-    pub(super) fn settle_if_heard(&mut self, view: LocalView<'_>) {
+    /// Ends the wait of S3 once the compared digests cover all members.
+    pub(super) fn settle_if_synced(&mut self, view: LocalView<'_>) {
         // The record of a member counts only once the member is considered up.
-        let up = |node: &NodeId| view.membership.state(*node) != PeerState::Unseen;
-        if view.membership.covers_all_members(&self.synced) && self.synced.iter().all(up) {
+        let is_seen = |node: &NodeId| view.membership.state(*node) != PeerState::Unseen;
+        if view.membership.covers_all_members(&self.synced) && self.synced.iter().all(is_seen) {
             self.settles_at = None;
             self.synced.clear();
             self.schedule_all_evaluations(view.gossip);
         }
     }
 
-    /// Ends the wait for members that are down; the wait for present members continues up to
-    /// `SETTLE_LONGEST`.
-    pub(super) fn settle_in_time(&mut self, view: LocalView<'_>) {
+    /// Handles the timeout of the wait of S3. The wait ends, unless a present member has not been
+    /// synchronized yet; then it is extended, up to a limit.
+    pub(super) fn on_settle_timeout(&mut self, view: LocalView<'_>) {
         let now = view.now.at;
-        let unheard = |node: NodeId| {
+        let is_unsynced = |node: NodeId| {
             node != self.me && view.membership.is_present(node) && !self.synced.contains(&node)
         };
-        let waits = view.roster.iter().any(|(node, _)| unheard(node));
-        if waits && now.since(self.waiting_since) < SETTLE_LONGEST {
+        let has_unsynced_member = view.roster.iter().any(|(node, _)| is_unsynced(node));
+        if has_unsynced_member && now.since(self.waiting_since) < MAX_SETTLE_TIME {
             self.settles_at = Some(now + Self::SWEEP_INTERVAL);
             return;
         }
@@ -78,7 +79,7 @@ impl Supervision {
             NodeRecordKey::Agent(name) => self.on_status(origin, name, view),
             NodeRecordKey::Moved(name) => self.holders.record_target(origin, name, view),
             NodeRecordKey::Summary => {
-                self.assignments.sampled(origin);
+                self.assignments.record_sample(origin);
                 self.dirty.append(&mut self.waiting);
             }
             NodeRecordKey::StartFailure(name) | NodeRecordKey::Data(name) => {
@@ -97,19 +98,23 @@ impl Supervision {
     /// Handles a new or withdrawn status of an agent.
     fn on_status(&mut self, origin: NodeId, name: &Name, view: LocalView<'_>) {
         let record = view.gossip.record_of(origin, &NodeRecordKey::Agent(name.clone()));
-        let holds = record.is_some();
+        let is_hosted = record.is_some();
         if let Some(NodeRecord::Agent(status)) = record
             && status.last_exit.is_some()
-            && self.ended_agents.get(name).is_none_or(|past| past.epoch <= status.epoch)
+            && self
+                .ended_agents
+                .get(name)
+                .is_none_or(|ended_status| ended_status.epoch <= status.epoch)
         {
             self.ended_agents.insert(name.clone(), Arc::clone(status));
         }
-        let (before, after) = self.holders.note(origin, name, holds);
-        if holds {
+        let (before, after) = self.holders.record_hosting(origin, name, is_hosted);
+        if is_hosted {
             self.assignments.remove(name);
         }
-        let most = summary_of(view.gossip, origin).map_or(0, |summary| summary.max_agents);
-        if (before >= most) != (after >= most) {
+        let max_agents = summary_of(view.gossip, origin).map_or(0, |summary| summary.max_agents);
+        // The node became full or has room again, which changes the targets of waiting agents.
+        if (before >= max_agents) != (after >= max_agents) {
             self.dirty.append(&mut self.waiting);
         }
         self.schedule_related_evaluations(name, view.gossip);
@@ -119,9 +124,9 @@ impl Supervision {
     /// Discards the history of earlier agents under a name whose specification was written or
     /// removed.
     pub(super) fn reset_history(&mut self, name: &Name, out: &mut Outbox) {
-        let concerns = |known: &Name| known == name || base_of(known).as_ref() == Some(name);
-        self.ended_agents.retain(|known, _| !concerns(known));
-        self.clear_start_failures(|known, _| concerns(known), out);
+        let is_affected = |agent: &Name| agent == name || base_of(agent).as_ref() == Some(name);
+        self.ended_agents.retain(|agent, _| !is_affected(agent));
+        self.clear_start_failures(|agent, _| is_affected(agent), out);
     }
 
     /// Clears the start failures of agents that use a secret, which this node can read now.
@@ -131,10 +136,10 @@ impl Supervision {
         gossip: &GossipState,
         out: &mut Outbox,
     ) {
-        let uses = |name: &Name| {
+        let uses_secret = |name: &Name| {
             desired_state(gossip, name).is_some_and(|desired| desired.spec.secrets.contains(secret))
         };
-        self.clear_start_failures(|failed, _| uses(failed), out);
+        self.clear_start_failures(|agent, _| uses_secret(agent), out);
     }
 
     /// Clears the start failures that `select` picks by agent and expiry, so that the agents are
@@ -144,10 +149,8 @@ impl Supervision {
         mut select: impl FnMut(&Name, Instant) -> bool,
         out: &mut Outbox,
     ) {
-        for (failed, _) in
-            self.start_failures.extract_if(.., |failed, until| select(failed, *until))
-        {
-            out.publish_record(NodeRecordKey::StartFailure(failed), None);
+        for (agent, _) in self.start_failures.extract_if(.., |agent, until| select(agent, *until)) {
+            out.publish_record(NodeRecordKey::StartFailure(agent), None);
         }
     }
 
@@ -156,11 +159,11 @@ impl Supervision {
         if let Some(spec) = spec_of(gossip, name) {
             self.dirty.extend(spec.instances());
         }
-        // Surplus replicas after a reduction; the name with a dot appended sorts before all of
-        // them.
-        if let Ok(first) = Name::new(&format!("{name}.")) {
-            let replicas = self.hosted.range(first.clone()..).map(|(name, _)| name);
-            let replicas = replicas.take_while(|name| name.as_str().starts_with(first.as_str()));
+        // Local replicas beyond a reduced count must be evaluated too. Their names all start with
+        // the agent's name and a dot.
+        if let Ok(prefix) = Name::new(&format!("{name}.")) {
+            let replicas = self.hosted.range(prefix.clone()..).map(|(name, _)| name);
+            let replicas = replicas.take_while(|name| name.as_str().starts_with(prefix.as_str()));
             self.dirty.extend(replicas.cloned());
         }
         self.schedule_related_evaluations(name, gossip);
@@ -172,8 +175,8 @@ impl Supervision {
         if self.relations.is_empty() {
             return;
         }
-        for known in [Some(name.clone()), base_of(name)].into_iter().flatten() {
-            for spec in self.relations.affected_by(&known) {
+        for changed_name in [Some(name.clone()), base_of(name)].into_iter().flatten() {
+            for spec in self.relations.affected_by(&changed_name) {
                 if let Some(spec) = spec_of(gossip, &spec) {
                     self.dirty.extend(spec.instances());
                 }
@@ -187,17 +190,17 @@ impl Supervision {
         self.dirty.append(&mut self.waiting);
         self.record_majority(now, view, false);
         if self.relations.any_requires_majority() {
-            let majority =
+            let requires_majority =
                 |hosted: &&HostedAgent| hosted.spec.class == PartitionClass::MajorityOnly;
-            let instances = self.hosted.values().filter(majority);
+            let instances = self.hosted.values().filter(requires_majority);
             self.dirty.extend(instances.map(|hosted| hosted.spec.name.clone()));
         }
     }
 
-    pub(super) fn record_majority(&mut self, now: Now, view: LocalView<'_>, first: bool) {
+    pub(super) fn record_majority(&mut self, now: Now, view: LocalView<'_>, is_spec_change: bool) {
         if self.relations.any_requires_majority() {
             let members = view.roster.iter().map(|(node, _)| reachability(view, node));
-            self.partition.record_majority(now, PartitionSide::of(members), first);
+            self.partition.record_majority(now, PartitionSide::of(members), is_spec_change);
         }
     }
 

@@ -71,10 +71,10 @@ impl Supervision {
         if hosted.migration != MigrationStage::None {
             if let reason @ ExitReason::StopTimeout { .. } = exit.reason {
                 let name = name.clone();
-                let next = AgentPhase::Stopping;
-                out.event(EventKind::AgentExited { name, reason, next });
+                let next_phase = AgentPhase::Stopping;
+                out.event(EventKind::AgentExited { name, reason, next: next_phase });
             }
-            self.forget(name, out);
+            self.remove_hosted(name, out);
             return self.report_all_stopped(out);
         }
         if hosted.status.phase == AgentPhase::Stopping {
@@ -87,9 +87,9 @@ impl Supervision {
             if let Some(reason) = hosted.restart_reason
                 && !self.leaving
             {
-                self.begin(now, name, reason, out);
+                self.start_instance(now, name, reason, out);
             } else {
-                self.forget(name, out);
+                self.remove_hosted(name, out);
             }
             self.report_all_stopped(out);
             return;
@@ -97,50 +97,57 @@ impl Supervision {
         if matches!(exit.reason, ExitReason::CannotRun { .. }) {
             let name = name.clone();
             let reason = exit.reason;
-            self.forget(&name, out);
+            self.remove_hosted(&name, out);
             out.event(EventKind::AgentExited { name, reason, next: AgentPhase::Failed });
             return;
         }
         let AgentStatus { ends, .. } = &mut hosted.status;
-        let verdict = ExitConsequence::of(ends, now.wall, &hosted.spec.restart, &exit);
-        let (next, wait) = match verdict {
-            ExitConsequence::Restart(wait) => {
+        let consequence = ExitConsequence::from_exit(ends, now.wall, &hosted.spec.restart, &exit);
+        let (next_phase, delay) = match consequence {
+            ExitConsequence::Restart(delay) => {
                 hosted.status.restarts += 1;
-                (AgentPhase::BackingOff, Some(wait))
+                (AgentPhase::BackingOff, Some(delay))
             }
             ExitConsequence::Finish => (AgentPhase::Finished, None),
             ExitConsequence::Park => {
-                let wait = hosted.spec.keeps_trying().then_some(ExitConsequence::MAX_BACKOFF);
-                (AgentPhase::Failed, wait)
+                let delay =
+                    hosted.spec.retries_after_failure().then_some(ExitConsequence::MAX_BACKOFF);
+                (AgentPhase::Failed, delay)
             }
         };
         // After a manual restart, the timer of an earlier exit may remain.
-        self.due.retain(|(_, other)| other != name);
-        if let Some(wait) = wait {
-            self.due.insert((now.at + with_jitter(wait, out), name.clone()));
+        self.restart_timers.retain(|(_, agent)| agent != name);
+        if let Some(delay) = delay {
+            self.restart_timers.insert((now.at + with_jitter(delay, out), name.clone()));
         }
-        out.event(EventKind::AgentExited { name: name.clone(), reason: exit.reason.clone(), next });
-        if verdict != ExitConsequence::Finish {
+        out.event(EventKind::AgentExited {
+            name: name.clone(),
+            reason: exit.reason.clone(),
+            next: next_phase,
+        });
+        if consequence != ExitConsequence::Finish {
             hosted.status.fell = out.epoch(now);
         }
         hosted.status.last_exit = Some(exit);
-        set_phase(now, hosted, next, out);
+        set_phase(now, hosted, next_phase, out);
     }
 
     /// Handles the end of the delay after an exit.
     pub(super) fn on_restart_due(&mut self, now: Now, name: &Name, out: &mut Outbox) {
         let Some(hosted) = self.hosted.get_mut(name) else { return };
         if hosted.status.phase == AgentPhase::BackingOff {
-            self.begin(now, name, PlacedFor::Restart, out);
+            self.start_instance(now, name, PlacedFor::Restart, out);
         } else if hosted.status.phase == AgentPhase::Failed {
-            // This is a single attempt, unless it lasts for a window of the restart rule.
+            // Fills the exit history, so that the next exit parks the agent again unless the
+            // instance outlives the window of the restart rule.
             hosted.status.ends.fill(now.wall);
             hosted.status.restarts = hosted.status.restarts.saturating_add(1);
-            // The conditions for running, such as a majority, are not checked for a parked agent
-            // here. The reconciliation of this step checks them before the start.
+            // The conditions for running, such as a majority, are not checked for a parked agent.
+            // The agent therefore passes through `BackingOff`, where `reconcile` checks them before
+            // the start.
             set_phase(now, hosted, AgentPhase::BackingOff, out);
             let wait = Duration::from_millis(hosted.spec.restart.backoff_ms);
-            self.due.insert((now.at + wait, name.clone()));
+            self.restart_timers.insert((now.at + wait, name.clone()));
             self.dirty.insert(name.clone());
         }
     }
@@ -161,7 +168,8 @@ impl Supervision {
         }
     }
 
-    /// Stops a replaced service, or continues with it if the replacement was lost meanwhile.
+    /// Handles the end of `FINISH_TIME`: stops a replaced service, or keeps it running if the
+    /// replacement was lost meanwhile.
     pub(super) fn on_finished(
         &mut self,
         now: Now,
@@ -199,43 +207,53 @@ impl Supervision {
         // The loss of its node counts as an exit of the previous instance.
         let fell = if reason == PlacedFor::NodeDown { out.epoch(now) } else { Epoch(0) };
         let name = spec.name.clone();
-        let status =
-            AgentStatus { fell, ..self.status(now, &name, &generations, AgentPhase::Starting) };
+        let status = AgentStatus {
+            fell,
+            ..self.initial_status(now, &name, &generations, AgentPhase::Starting)
+        };
         let hosted =
             HostedAgent { spec, status, restart_reason: None, migration: MigrationStage::None };
         self.hosted.insert(name.clone(), hosted);
-        self.begin(now, &name, reason, out);
+        self.start_instance(now, &name, reason, out);
     }
 
-    /// Returns the initial status of an agent, with the restarts on previous nodes in these
-    /// generations.
-    pub(super) fn status(
+    /// Returns the initial status of an agent. It inherits the restart history from previous nodes
+    /// if that history belongs to one of `generations`.
+    pub(super) fn initial_status(
         &self,
         now: Now,
         name: &Name,
         generations: &RangeInclusive<u64>,
         phase: AgentPhase,
     ) -> AgentStatus {
-        let past =
-            self.ended_agents.get(name).filter(|past| generations.contains(&past.generation));
+        let ended_status = self
+            .ended_agents
+            .get(name)
+            .filter(|ended_status| generations.contains(&ended_status.generation));
         AgentStatus {
             epoch: Epoch(0),
             generation: *generations.end(),
             phase,
             since: now.wall,
-            restarts: past.map_or(0, |past| past.restarts),
-            ends: past.map(|past| past.ends.clone()).unwrap_or_default(),
+            restarts: ended_status.map_or(0, |ended_status| ended_status.restarts),
+            ends: ended_status.map(|ended_status| ended_status.ends.clone()).unwrap_or_default(),
             fell: Epoch(0),
-            last_exit: past.and_then(|past| past.last_exit.clone()),
+            last_exit: ended_status.and_then(|ended_status| ended_status.last_exit.clone()),
         }
     }
 
     /// Starts the next instance of a hosted agent.
-    pub(super) fn begin(&mut self, now: Now, name: &Name, reason: PlacedFor, out: &mut Outbox) {
+    pub(super) fn start_instance(
+        &mut self,
+        now: Now,
+        name: &Name,
+        reason: PlacedFor,
+        out: &mut Outbox,
+    ) {
         let token = self.agent_leases.token(name, now.at);
         let Some(hosted) = self.hosted.get_mut(name) else { return };
         if hosted.spec.class == PartitionClass::Exclusive && token.is_none() {
-            return self.forget(name, out);
+            return self.remove_hosted(name, out);
         }
         hosted.restart_reason = None;
         hosted.status.epoch = out.epoch(now);
@@ -251,40 +269,40 @@ impl Supervision {
         }
     }
 
-    /// Stops an agent of this node; `fresh` contains the specification and generation of a new
+    /// Stops an agent of this node; `replacement` contains the specification and generation of a new
     /// instance to start here.
     pub(super) fn stop(
         &mut self,
         now: Now,
         name: &Name,
-        fresh: Option<(Arc<AgentSpec>, u64)>,
+        replacement: Option<(Arc<AgentSpec>, u64)>,
         out: &mut Outbox,
     ) {
         let Some(hosted) = self.hosted.get_mut(name) else { return };
-        let again = fresh.is_some().then_some(PlacedFor::Requested);
+        let restart_reason = replacement.is_some().then_some(PlacedFor::Requested);
         let grace = hosted.spec.stop_grace();
-        if let Some((spec, generation)) = fresh {
+        if let Some((spec, generation)) = replacement {
             hosted.spec = spec;
             hosted.status.generation = generation;
             hosted.status.restarts = 0;
             hosted.status.ends.clear();
         }
-        self.end(now, name, again, grace, out);
+        self.end_instance(now, name, restart_reason, grace, out);
     }
 
-    /// Ends the instance of an agent on this node; `again` is the reason for a new instance to
+    /// Ends the instance of an agent on this node; `restart_reason` is the reason for a new instance to
     /// start here.
-    pub(super) fn end(
+    pub(super) fn end_instance(
         &mut self,
         now: Now,
         name: &Name,
-        again: Option<PlacedFor>,
+        restart_reason: Option<PlacedFor>,
         grace: Duration,
         out: &mut Outbox,
     ) {
         let Some(hosted) = self.hosted.get_mut(name) else { return };
-        hosted.restart_reason = again;
-        match (hosted.status.phase, again) {
+        hosted.restart_reason = restart_reason;
+        match (hosted.status.phase, restart_reason) {
             (AgentPhase::Arriving, _) => {
                 let epoch = hosted.status.epoch;
                 out.internal_event(InternalEvent::AgentGone(name.clone(), epoch));
@@ -298,10 +316,10 @@ impl Supervision {
             }
             (AgentPhase::Stopping, _) => {}
             (AgentPhase::BackingOff | AgentPhase::Finished | AgentPhase::Failed, Some(reason)) => {
-                self.begin(now, name, reason, out);
+                self.start_instance(now, name, reason, out);
             }
             (AgentPhase::BackingOff | AgentPhase::Finished | AgentPhase::Failed, None) => {
-                self.forget(name, out);
+                self.remove_hosted(name, out);
                 self.report_all_stopped(out);
             }
         }
@@ -342,20 +360,20 @@ impl Supervision {
     }
 
     fn stop_without_lease(&mut self, now: Now, name: &Name, out: &mut Outbox) {
-        let runs = [
+        let live_phases = [
             AgentPhase::Starting,
             AgentPhase::Running,
             AgentPhase::Migrating,
             AgentPhase::BackingOff,
         ];
-        if self.hosted.get(name).is_some_and(|hosted| runs.contains(&hosted.status.phase)) {
+        if self.hosted.get(name).is_some_and(|hosted| live_phases.contains(&hosted.status.phase)) {
             self.stop(now, name, None, out);
         }
         self.dirty.insert(name.clone());
     }
 
     /// Removes an ended agent from this node.
-    fn forget(&mut self, name: &Name, out: &mut Outbox) {
+    fn remove_hosted(&mut self, name: &Name, out: &mut Outbox) {
         self.hosted.remove(name);
         self.finishing.remove(name);
         self.dirty.insert(name.clone());
@@ -414,14 +432,14 @@ impl Supervision {
         out: &mut Outbox,
     ) {
         let desired = desired_state(view.gossip, name);
-        let (Some(wanted), false) = (desired, self.hosted.contains_key(name)) else {
+        let (Some(desired_agent), false) = (desired, self.hosted.contains_key(name)) else {
             out.internal_event(InternalEvent::AgentGone(name.clone(), epoch));
             return;
         };
-        let spec = wanted.own_spec();
+        let spec = desired_agent.instance_spec();
         let status = AgentStatus {
             epoch,
-            ..self.status(now, name, &(generation..=generation), AgentPhase::Arriving)
+            ..self.initial_status(now, name, &(generation..=generation), AgentPhase::Arriving)
         };
         self.tcp_ports.close(&spec, out);
         out.effect(Effect::StartAgent { spec: Arc::clone(&spec), epoch, token: None });
@@ -439,10 +457,10 @@ impl Supervision {
         epoch: Epoch,
         out: &mut Outbox,
     ) {
-        let waits = |hosted: &&mut HostedAgent| {
+        let awaits_state = |hosted: &&mut HostedAgent| {
             hosted.status.epoch == epoch && hosted.status.phase == AgentPhase::Arriving
         };
-        let Some(hosted) = self.hosted.get_mut(name).filter(waits) else { return };
+        let Some(hosted) = self.hosted.get_mut(name).filter(awaits_state) else { return };
         set_phase(now, hosted, AgentPhase::Starting, out);
         // An instance without a state to restore has started already.
         if !hosted.spec.hands_over_state() {
@@ -457,7 +475,8 @@ impl Supervision {
     }
 }
 
-/// Varies a delay by a quarter, so that agents that failed together do not restart together.
+/// Varies a delay by up to a quarter in either direction, so that agents that failed together do
+/// not restart together.
 fn with_jitter(wait: Duration, out: &mut Outbox) -> Duration {
     let micros = wait.saturating_micros();
     let jitter = out.random_below(micros / 2 + 1);

@@ -83,44 +83,44 @@ pub fn exclusions(
     intent: &Intent,
     candidate: &PlacementCandidate<'_>,
 ) -> Vec<Exclusion> {
-    let mut found = Vec::new();
+    let mut violations = Vec::new();
     if !candidate.present() {
-        found.push(Exclusion::Absent);
+        violations.push(Exclusion::Absent);
     }
     if candidate.role == Role::Observer {
-        found.push(Exclusion::Observer);
+        violations.push(Exclusion::Observer);
     }
     if candidate.cordoned {
-        found.push(Exclusion::Cordoned);
+        violations.push(Exclusion::Cordoned);
     }
     let Some(summary) = candidate.summary else {
-        found.push(Exclusion::Undescribed);
-        return found;
+        violations.push(Exclusion::Undescribed);
+        return violations;
     };
     if candidate.agents >= summary.max_agents {
-        found.push(Exclusion::Full(summary.max_agents));
+        violations.push(Exclusion::Full(summary.max_agents));
     }
-    constraints(&spec.placement, summary, &mut found);
+    add_static_violations(&spec.placement, summary, &mut violations);
     let free = summary.memory_mib.saturating_sub(summary.load.used_mib);
     let needed = spec.placement.free_memory_mib;
     if free < needed {
-        found.push(Exclusion::Memory { free, needed });
+        violations.push(Exclusion::Memory { free, needed });
     }
     let idle = candidate.idle_percent();
     let needed = spec.placement.free_cpu_percent;
     if idle < needed {
-        found.push(Exclusion::Cpu { idle, needed });
+        violations.push(Exclusion::Cpu { idle, needed });
     }
     if spec.placement.strategy == PlacementStrategy::Auction && summary.ask.is_none() {
-        found.push(Exclusion::NoAsk);
+        violations.push(Exclusion::NoAsk);
     }
     if !is_permitted(spec, intent, candidate.node, summary) {
-        found.push(Exclusion::Programs);
+        violations.push(Exclusion::Programs);
     }
     if is_barred_away(spec, intent, candidate.node, summary) {
-        found.push(Exclusion::Away);
+        violations.push(Exclusion::Away);
     }
-    found
+    violations
 }
 
 /// Returns `true` if `node` is away from home, and the agent neither belongs to its user nor travels
@@ -163,27 +163,27 @@ pub fn is_permitted(
 /// Returns `true` if a node fulfils the constraints of an agent, regardless of the load.
 #[must_use]
 pub fn is_suitable(rule: &Placement, summary: &NodeSummary) -> bool {
-    let mut found = Vec::new();
-    constraints(rule, summary, &mut found);
-    found.is_empty()
+    let mut violations = Vec::new();
+    add_static_violations(rule, summary, &mut violations);
+    violations.is_empty()
 }
 
 /// Adds the constraints that a node violates regardless of its load.
-fn constraints(rule: &Placement, summary: &NodeSummary, found: &mut Vec<Exclusion>) {
+fn add_static_violations(rule: &Placement, summary: &NodeSummary, violations: &mut Vec<Exclusion>) {
     if !rule.os.is_empty() && !rule.os.contains(&summary.os) {
-        found.push(Exclusion::Os(summary.os.clone()));
+        violations.push(Exclusion::Os(summary.os.clone()));
     }
     if !rule.arch.is_empty() && !rule.arch.contains(&summary.arch) {
-        found.push(Exclusion::Arch(summary.arch.clone()));
+        violations.push(Exclusion::Arch(summary.arch.clone()));
     }
     for (label, value) in &rule.labels {
         if summary.labels.get(label) != Some(value) {
-            found.push(Exclusion::Label(label.clone(), value.clone()));
+            violations.push(Exclusion::Label(label.clone(), value.clone()));
         }
     }
     for capability in &rule.capabilities {
         if !summary.labels.contains_key(capability) {
-            found.push(Exclusion::Capability(capability.clone()));
+            violations.push(Exclusion::Capability(capability.clone()));
         }
     }
 }

@@ -11,7 +11,7 @@
 use covey_types::{ids::NodeId, node_summary::NodeSummary};
 
 /// Fractional binary digits of a logarithm: with five integral digits, a logarithm fills a `u32`.
-const FRACTION: u32 = 27;
+const FRACTION_BITS: u32 = 27;
 
 /// Returns the score of `name` on a node with a weight; integer arithmetic yields the same result
 /// on all nodes.
@@ -20,9 +20,9 @@ pub fn score(name: &str, node: NodeId, weight: u8) -> u32 {
     let mut hasher = blake3::Hasher::new();
     hasher.update(&node.0);
     hasher.update(name.as_bytes());
-    let mut short = [0; 4];
-    hasher.finalize_xof().fill(&mut short);
-    let penalty = u64::from(negative_log2(u32::from_le_bytes(short)))
+    let mut hash_bytes = [0; 4];
+    hasher.finalize_xof().fill(&mut hash_bytes);
+    let penalty = u64::from(negative_log2(u32::from_le_bytes(hash_bytes)))
         * u64::from(NodeSummary::DEFAULT_WEIGHT)
         / u64::from(weight.max(1));
     u32::MAX - u32::try_from(penalty).unwrap_or(u32::MAX)
@@ -34,28 +34,32 @@ pub fn score(name: &str, node: NodeId, weight: u8) -> u32 {
 /// of agents per node, not the number of decisions.
 #[must_use]
 pub fn steward(key: &str, eligible: impl IntoIterator<Item = NodeId>) -> Option<NodeId> {
-    let scored =
+    let scores =
         eligible.into_iter().map(|node| (score(key, node, NodeSummary::DEFAULT_WEIGHT), node));
-    scored.max().map(|(_, node)| node)
+    scores.max().map(|(_, node)| node)
 }
 
-/// Returns -log2((`hash` + 1) / 2^32) with [`FRACTION`] fractional binary digits, digit by digit
+/// Returns -log2((`hash` + 1) / 2^32) with [`FRACTION_BITS`] fractional binary digits, digit by digit
 /// (Turner, *A Fast Binary Logarithm Algorithm*, IEEE Signal Processing Magazine 2010).
 fn negative_log2(hash: u32) -> u32 {
     let number = u64::from(hash) + 1;
-    let whole = number.ilog2();
+    let integer_part = number.ilog2();
     // In [1, 2), with 31 fractional binary digits.
-    let mut mantissa = if whole > 31 { number >> (whole - 31) } else { number << (31 - whole) };
-    let mut log = u64::from(whole);
-    for _ in 0..FRACTION {
+    let mut mantissa = if integer_part > 31 {
+        number >> (integer_part - 31)
+    } else {
+        number << (31 - integer_part)
+    };
+    let mut log = u64::from(integer_part);
+    for _ in 0..FRACTION_BITS {
         mantissa = (mantissa * mantissa) >> 31;
         let digit = mantissa >> 32;
         mantissa >>= digit;
         log = log << 1 | digit;
     }
-    // The least hash yields 32, one step more than fits.
-    let most = 32_u64 << FRACTION;
-    u32::try_from(most - log).unwrap_or(u32::MAX)
+    // For a hash of 0 the result is 32, which exceeds `u32::MAX` by one and saturates.
+    let max_log = 32_u64 << FRACTION_BITS;
+    u32::try_from(max_log - log).unwrap_or(u32::MAX)
 }
 
 #[cfg(test)]
@@ -63,11 +67,11 @@ mod tests {
     use super::negative_log2;
 
     #[test]
-    fn logarithm_agrees_with_that_of_floats() {
+    fn integer_logarithm_matches_floating_point() {
         for hash in [0, 1, 2, 3, 1_000, 1 << 20, (1 << 31) - 1, 3_000_000_000, u32::MAX - 1] {
             let exact = 32.0 - (f64::from(hash) + 1.0).log2();
-            let found = f64::from(negative_log2(hash)) / f64::from(1 << 27);
-            assert!((exact - found).abs() < 1e-6, "{hash}: {found}, not {exact}");
+            let actual = f64::from(negative_log2(hash)) / f64::from(1 << 27);
+            assert!((exact - actual).abs() < 1e-6, "{hash}: {actual}, not {exact}");
         }
         assert_eq!(negative_log2(u32::MAX), 0);
     }

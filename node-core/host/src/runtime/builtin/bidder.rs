@@ -12,13 +12,14 @@ use serde::Deserialize;
 use super::{invalid, parse};
 use crate::LocalCallError;
 
-/// State of a bidder. Openings of sealed bids stay out of the exported state, which would reveal
-/// them.
+/// State of a bidder. The amounts and nonces of sealed bids are not exported, because a snapshot
+/// would reveal them.
 #[derive(Debug, Default)]
 pub(crate) struct Bidder {
     /// Valuations by lot.
     values: Mutex<BTreeMap<String, Credits>>,
-    sealed: Mutex<BTreeMap<u64, (Credits, [u8; 32])>>,
+    /// Amount and nonce of each sealed bid, by auction.
+    sealed_bids: Mutex<BTreeMap<u64, (Credits, [u8; 32])>>,
 }
 
 /// Request of an auction; see `docs/market.md`.
@@ -51,8 +52,9 @@ struct ValueParams {
 }
 
 impl Bidder {
-    /// Maximum number of stored openings, and so of concurrent auctions with sealed bids.
-    const SEALED: usize = 1_024;
+    /// Maximum number of stored sealed bids, which also limits the concurrent auctions with sealed
+    /// bids.
+    const MAX_SEALED_BIDS: usize = 1_024;
 
     pub(super) fn handle(&self, method: &str, params: &Bytes) -> Result<Bytes, LocalCallError> {
         match method {
@@ -79,45 +81,47 @@ impl Bidder {
         Ok(())
     }
 
-    fn bid(&self, question: &BidderRequest) -> Result<Bytes, LocalCallError> {
-        let BidderRequest { auction, you } = question;
-        let most = self.valuation(auction).get().min(you.balance);
-        let answer = match auction.kind.as_str() {
-            "english" => match auction.min_bid.filter(|bid| bid.get() <= most) {
+    fn bid(&self, request: &BidderRequest) -> Result<Bytes, LocalCallError> {
+        let BidderRequest { auction, you } = request;
+        let max_bid = self.valuation(auction).get().min(you.balance);
+        let response = match auction.kind.as_str() {
+            "english" => match auction.min_bid.filter(|bid| bid.get() <= max_bid) {
                 Some(bid) => format!(r#"{{"bid":{bid}}}"#),
                 None => PASS.to_owned(),
             },
-            "dutch" if most > 0 => format!(r#"{{"accept":{most}}}"#),
+            "dutch" if max_bid > 0 => format!(r#"{{"accept":{max_bid}}}"#),
             // First price: the winner pays its own bid, so a quarter of the value stays as profit.
             // Vickrey: the winner pays the second price, so the full value is the best bid.
-            "first_price" => self.seal(auction.auction, &you.account, most - most / 4)?,
-            "vickrey" => self.seal(auction.auction, &you.account, most)?,
+            "first_price" => self.seal(auction.auction, &you.account, max_bid - max_bid / 4)?,
+            "vickrey" => self.seal(auction.auction, &you.account, max_bid)?,
             _ => PASS.to_owned(),
         };
-        Ok(Bytes::from(answer))
+        Ok(Bytes::from(response))
     }
 
-    /// Answers with a commitment, and stores its opening.
+    /// Returns a response with the commitment to a bid, and stores the amount and the nonce to
+    /// reveal them later.
     fn seal(&self, auction: u64, account: &Account, amount: u64) -> Result<String, LocalCallError> {
-        let failed =
+        let to_call_error =
             |error: &dyn std::fmt::Display| LocalCallError::agent(-32_000, error.to_string());
-        let amount = Credits::new(amount).map_err(|error| failed(&error))?;
+        let amount = Credits::new(amount).map_err(|error| to_call_error(&error))?;
         if amount.is_zero() {
             return Ok(PASS.to_owned());
         }
-        let nonce = entropy::bytes().map_err(|error| failed(&error))?;
-        let mut sealed = self.sealed.lock();
-        if sealed.len() >= Self::SEALED {
-            sealed.pop_first();
+        let nonce = entropy::bytes().map_err(|error| to_call_error(&error))?;
+        let mut sealed_bids = self.sealed_bids.lock();
+        if sealed_bids.len() >= Self::MAX_SEALED_BIDS {
+            sealed_bids.pop_first();
         }
-        let (amount, nonce) = *sealed.entry(auction).or_insert((amount, nonce));
+        // A repeated request gets the same commitment.
+        let (amount, nonce) = *sealed_bids.entry(auction).or_insert((amount, nonce));
         let commitment = commitment(auction, account, amount, &nonce);
         Ok(format!(r#"{{"commit":"{}"}}"#, hex(&commitment)))
     }
 
-    fn reveal(&self, question: &BidderRequest) -> Result<Bytes, LocalCallError> {
-        let sealed = self.sealed.lock().get(&question.auction.auction).copied();
-        let (amount, nonce) = sealed.ok_or_else(|| invalid("nothing is sealed".to_owned()))?;
+    fn reveal(&self, request: &BidderRequest) -> Result<Bytes, LocalCallError> {
+        let sealed_bid = self.sealed_bids.lock().get(&request.auction.auction).copied();
+        let (amount, nonce) = sealed_bid.ok_or_else(|| invalid("nothing is sealed".to_owned()))?;
         Ok(Bytes::from(format!(r#"{{"amount":{amount},"nonce":"{}"}}"#, hex(&nonce))))
     }
 
@@ -137,16 +141,17 @@ mod tests {
     fn lot_without_a_value_gets_no_bid_in_any_kind_of_auction() {
         for kind in ["english", "dutch", "first_price", "vickrey"] {
             let bidder = Bidder::default();
-            let question = format!(
+            let request = format!(
                 r#"{{"auction":{{"auction":1,"kind":"{kind}","lot":"a job","min_bid":1}},
                 "you":{{"account":"agent/one","balance":500}}}}"#
             );
-            let ask = || bidder.handle("auction.bid", &Bytes::from(question.clone())).unwrap();
+            let request_bid =
+                || bidder.handle("auction.bid", &Bytes::from(request.clone())).unwrap();
 
-            assert_eq!(ask(), PASS, "{kind}");
+            assert_eq!(request_bid(), PASS, "{kind}");
             let value = Bytes::from_static(br#"{"lot":"a job","credits":70}"#);
             bidder.handle("value", &value).unwrap();
-            assert_ne!(ask(), PASS, "{kind}");
+            assert_ne!(request_bid(), PASS, "{kind}");
         }
     }
 }

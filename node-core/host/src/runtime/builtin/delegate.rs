@@ -35,68 +35,68 @@ struct DelegateAnswers {
 
 /// Answers a request of a session.
 pub(super) fn answer(method: &str, params: &Bytes) -> Result<Bytes, LocalCallError> {
-    let busy = busy_percent().ok_or_else(unknown_load)?;
-    let answer = match method {
-        "session.vote" => vote(&body::<DelegateOptions>(params)?.options, busy),
-        "session.weigh" => json!({ "vote": 100 - busy, "reason": busy_text(busy) }),
-        "session.offer" if busy >= 100 => json!({ "decline": busy_text(busy) }),
-        "session.offer" => json!({ "price": busy + 1, "terms": busy_text(busy) }),
-        "session.accept" => json!({ "accept": busy < 100, "reason": busy_text(busy) }),
-        "session.demand" => demand(body::<DelegateResources>(params)?.resources, busy),
-        "session.propose" => json!({ "proposal": busy_text(busy) }),
-        "session.review" => json!({ "accept": busy < 50, "critique": busy_text(busy) }),
-        "session.solve" => json!({ "answer": busy_text(busy) }),
-        "session.judge" => judge(body::<DelegateAnswers>(params)?.answers, busy),
+    let load = load_percent().ok_or_else(unknown_load)?;
+    let response = match method {
+        "session.vote" => vote(&body::<DelegateOptions>(params)?.options, load),
+        "session.weigh" => json!({ "vote": 100 - load, "reason": describe_load(load) }),
+        "session.offer" if load >= 100 => json!({ "decline": describe_load(load) }),
+        "session.offer" => json!({ "price": load + 1, "terms": describe_load(load) }),
+        "session.accept" => json!({ "accept": load < 100, "reason": describe_load(load) }),
+        "session.demand" => demand(body::<DelegateResources>(params)?.resources, load),
+        "session.propose" => json!({ "proposal": describe_load(load) }),
+        "session.review" => json!({ "accept": load < 50, "critique": describe_load(load) }),
+        "session.solve" => json!({ "answer": describe_load(load) }),
+        "session.judge" => judge(body::<DelegateAnswers>(params)?.answers, load),
         "session.ended" => Value::Null,
         _ => return Err(no_method(method)),
     };
-    Ok(answer.to_string().into())
+    Ok(response.to_string().into())
 }
 
 fn body<T: DeserializeOwned>(params: &Bytes) -> Result<T, LocalCallError> {
-    parse::<DelegateRequest<T>>(params).map(|question| question.body)
+    parse::<DelegateRequest<T>>(params).map(|request| request.body)
 }
 
 /// Votes for the first option while the machine is less than half busy, else for the last.
-fn vote(options: &[String], busy: u64) -> Value {
-    let option = if busy < 50 { options.first() } else { options.last() };
+fn vote(options: &[String], load: u64) -> Value {
+    let option = if load < 50 { options.first() } else { options.last() };
     match option {
-        Some(option) => json!({ "option": option, "reason": busy_text(busy) }),
+        Some(option) => json!({ "option": option, "reason": describe_load(load) }),
         None => json!({ "abstain": true }),
     }
 }
 
 /// Demands the idle share of every resource, and at least one unit.
-fn demand(resources: BTreeMap<String, u64>, busy: u64) -> Value {
-    let part = |there: u64| {
-        let part = u128::from(there) * u128::from(100 - busy) / 100;
-        u64::try_from(part).unwrap_or(there).max(1)
+fn demand(resources: BTreeMap<String, u64>, load: u64) -> Value {
+    let idle_share = |available: u64| {
+        let idle_share = u128::from(available) * u128::from(100 - load) / 100;
+        u64::try_from(idle_share).unwrap_or(available).max(1)
     };
     let demands: BTreeMap<_, _> =
-        resources.into_iter().map(|(name, there)| (name, part(there))).collect();
+        resources.into_iter().map(|(name, available)| (name, idle_share(available))).collect();
     json!({ "demands": demands })
 }
 
-/// Gives every answer as many points as the machine is idle, in percent.
-fn judge(answers: BTreeMap<String, IgnoredAny>, busy: u64) -> Value {
-    let scores: BTreeMap<_, _> = answers.into_keys().map(|answer| (answer, 100 - busy)).collect();
-    json!({ "scores": scores, "reason": busy_text(busy) })
+/// Gives every answer the same score: the idle percentage of the machine.
+fn judge(answers: BTreeMap<String, IgnoredAny>, load: u64) -> Value {
+    let scores: BTreeMap<_, _> = answers.into_keys().map(|answer| (answer, 100 - load)).collect();
+    json!({ "scores": scores, "reason": describe_load(load) })
 }
 
 fn unknown_load() -> LocalCallError {
     LocalCallError::agent(-32_000, "its machine does not say how busy it is".to_owned())
 }
 
-fn busy_text(busy: u64) -> String {
-    format!("its machine was {busy} % busy within the last minute")
+fn describe_load(load: u64) -> String {
+    format!("its machine was {load} % busy within the last minute")
 }
 
-/// Returns the load of the machine over the last minute, from 0 to 100: programs that ran or waited
-/// for a CPU, per CPU.
-fn busy_percent() -> Option<u64> {
+/// Returns the load of the machine from 0 to 100: the load average of the last minute per CPU, in
+/// percent.
+fn load_percent() -> Option<u64> {
     let processors = thread::available_parallelism().map_or(1, usize::from);
-    let busy = sysinfo::System::load_average().ok()?.one * 100.0;
-    let percent = rounded(busy) / u64::try_from(processors).unwrap_or(u64::MAX).max(1);
+    let total_load = sysinfo::System::load_average().ok()?.one * 100.0;
+    let percent = rounded(total_load) / u64::try_from(processors).unwrap_or(u64::MAX).max(1);
     Some(percent.min(100))
 }
 

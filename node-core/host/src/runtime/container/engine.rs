@@ -1,7 +1,7 @@
 //! Client of the HTTP API that Docker and Podman share.
 //!
-//! Requests name no version of the API, so each engine answers in its own. The structs contain only
-//! the fields that the node uses: the engines differ in the values of others.
+//! Requests specify no API version, so each engine responds in its own version. The structs contain
+//! only the fields that the node uses, because the engines disagree on the values of the others.
 
 use std::{
     env,
@@ -30,7 +30,7 @@ use tokio::{net::UnixStream, time::timeout};
 use super::request::NODE_LABEL;
 use crate::runtime::{memory::GroupUsage, program::files::ProgramStartError};
 
-/// Engine at its socket.
+/// Client of a container engine that listens on a Unix socket.
 #[derive(Clone, Debug)]
 pub(super) struct Engine {
     pub(super) socket: PathBuf,
@@ -48,7 +48,7 @@ pub(super) enum EngineError {
     Reported(String),
     /// The connection broke, or the response is unreadable.
     #[error("the container engine does not answer: {0}")]
-    Silent(String),
+    NoResponse(String),
 }
 
 /// Description of a container.
@@ -68,21 +68,24 @@ pub(super) struct ContainerState {
     pub(super) oom_killed: bool,
 }
 
-/// Sockets in the runtime folder of a user: of Podman, and of Docker without root.
+/// Sockets in a user's runtime folder: that of Podman, and that of rootless Docker.
 const USER_SOCKETS: [&str; 2] = ["podman/podman.sock", "docker.sock"];
-/// Sockets of the system.
+/// Sockets of engines that run as root.
 const SYSTEM_SOCKETS: [&str; 2] = ["/run/podman/podman.sock", "/var/run/docker.sock"];
-/// Timeout of a request that waits for no program: a busy engine takes seconds to create a container.
+/// Timeout of a request that does not wait for the program in a container. A busy engine takes
+/// seconds to create a container.
 const REQUEST_TIMEOUT: Duration = Duration::from_mins(1);
 /// Maximum size of a response in bytes: the description of an image is some 10 KiB.
-const MAX_ANSWER_LEN: usize = 4 << 20;
-/// Maximum length of an error that keeps an agent from a node, in bytes: every node receives it.
+const MAX_RESPONSE_LEN: usize = 4 << 20;
+/// Maximum length in bytes of an error text for `CannotRun`. It is bounded because every node
+/// receives it.
 const MAX_ERROR_LEN: usize = 1 << 10;
-/// Parts of errors about a port that another program took after it was chosen.
-const PORT_TAKEN: [&str; 2] = ["address already in use", "port is already allocated"];
+/// Substrings of the errors for a port that another program took after the node had chosen it.
+const PORT_TAKEN_PATTERNS: [&str; 2] = ["address already in use", "port is already allocated"];
 
 impl Engine {
-    /// Returns the engine of this node, which may have been started a moment ago.
+    /// Connects to the first socket at which an engine listens. The result is not cached, so that
+    /// an engine that was started later is found.
     pub(super) async fn find() -> Result<Self, ProgramStartError> {
         let host = env::var("DOCKER_HOST").unwrap_or_default();
         let folder = env::var_os("XDG_RUNTIME_DIR");
@@ -103,66 +106,67 @@ impl Engine {
     /// Creates a container; `request` describes it.
     pub(super) async fn create(&self, name: &str, request: &Value) -> Result<(), EngineError> {
         let path = format!("/containers/create?name={name}");
-        self.ask(Method::POST, &path, Some(request)).await.map(drop)
+        self.call(Method::POST, &path, Some(request)).await.map(drop)
     }
 
     pub(super) async fn start(&self, name: &str) -> Result<(), EngineError> {
-        self.ask(Method::POST, &format!("/containers/{name}/start"), None).await.map(drop)
+        self.call(Method::POST, &format!("/containers/{name}/start"), None).await.map(drop)
     }
 
     /// Requests a graceful stop; the engine kills the container after `grace`, in whole seconds.
     pub(super) async fn stop(&self, name: &str, grace: Duration) -> Result<(), EngineError> {
         let seconds = grace.as_secs() + u64::from(grace.subsec_nanos() > 0);
         let path = format!("/containers/{name}/stop?t={seconds}");
-        let stopped = timeout(grace + REQUEST_TIMEOUT, self.request(Method::POST, &path, None));
-        stopped.await.map_err(silent)?.map(drop)
+        let request = timeout(grace + REQUEST_TIMEOUT, self.request(Method::POST, &path, None));
+        request.await.map_err(no_response)?.map(drop)
     }
 
     /// Freezes all processes of a container.
     pub(super) async fn pause(&self, name: &str) -> Result<(), EngineError> {
-        self.ask(Method::POST, &format!("/containers/{name}/pause"), None).await.map(drop)
+        self.call(Method::POST, &format!("/containers/{name}/pause"), None).await.map(drop)
     }
 
     pub(super) async fn resume(&self, name: &str) -> Result<(), EngineError> {
-        self.ask(Method::POST, &format!("/containers/{name}/unpause"), None).await.map(drop)
+        self.call(Method::POST, &format!("/containers/{name}/unpause"), None).await.map(drop)
     }
 
     /// Kills a running container.
     pub(super) async fn kill(&self, name: &str) -> Result<(), EngineError> {
-        self.ask(Method::POST, &format!("/containers/{name}/kill"), None).await.map(drop)
+        self.call(Method::POST, &format!("/containers/{name}/kill"), None).await.map(drop)
     }
 
     /// Removes a container with its unnamed volumes, if it exists. Podman first requests a graceful
     /// stop of a running one, and waits for ten seconds.
     pub(super) async fn remove(&self, name: &str) -> Result<(), EngineError> {
         let path = format!("/containers/{name}?force=true&v=true");
-        match self.ask(Method::DELETE, &path, None).await {
+        match self.call(Method::DELETE, &path, None).await {
             Ok(_) | Err(EngineError::Missing(_)) => Ok(()),
             Err(error) => Err(error),
         }
     }
 
-    /// Kills and removes a container. One that has ended and cannot be removed is no error: the engine
-    /// may be removing it already.
+    /// Kills and removes a container. A failed removal of an ended container is ignored, because
+    /// the engine may be removing it already.
     pub(super) async fn clear(&self, name: &str) -> Result<(), EngineError> {
         let _ended_already = self.kill(name).await;
-        let removed = self.remove(name).await;
-        if removed.is_err() && self.has_ended(name).await { Ok(()) } else { removed }
+        let result = self.remove(name).await;
+        if result.is_err() && self.has_ended(name).await { Ok(()) } else { result }
     }
 
     /// Returns the ids of the containers of a node, ended ones included.
     pub(super) async fn containers_of(&self, node: NodeId) -> Result<Vec<String>, EngineError> {
-        // {"label":["LABEL=NODE"]}
+        // URL-encoded form of `{"label":["LABEL=NODE"]}`.
         let filter = format!("%7B%22label%22%3A%5B%22{NODE_LABEL}%3D{node}%22%5D%7D");
         let path = format!("/containers/json?all=true&filters={filter}");
-        let found: Vec<Value> = self.get(&path).await?;
+        let containers: Vec<Value> = self.get(&path).await?;
         let id = |container: &Value| Some(container.get("Id")?.as_str()?.to_owned());
-        Ok(found.iter().filter_map(id).collect())
+        Ok(containers.iter().filter_map(id).collect())
     }
 
     pub(super) async fn state(&self, name: &str) -> Result<ContainerState, EngineError> {
-        let found: ContainerDescription = self.get(&format!("/containers/{name}/json")).await?;
-        Ok(found.state)
+        let description: ContainerDescription =
+            self.get(&format!("/containers/{name}/json")).await?;
+        Ok(description.state)
     }
 
     /// Returns `true` if a container has ended or was removed; `false` if the engine does not
@@ -171,7 +175,7 @@ impl Engine {
         match self.state(name).await {
             Ok(state) => !state.running,
             Err(EngineError::Missing(_)) => true,
-            Err(EngineError::Reported(_) | EngineError::Silent(_)) => false,
+            Err(EngineError::Reported(_) | EngineError::NoResponse(_)) => false,
         }
     }
 
@@ -179,44 +183,45 @@ impl Engine {
     pub(super) async fn usage(&self, name: &str) -> Result<GroupUsage, EngineError> {
         let path = format!("/containers/{name}/stats?stream=false&one-shot=true");
         let stats: Value = self.get(&path).await?;
-        let number = |place: &str| stats.pointer(place).and_then(Value::as_u64);
-        let used = number("/memory_stats/usage");
-        let used = used.ok_or_else(|| silent("the memory usage is missing"))?;
-        let cached = number("/memory_stats/stats/inactive_file")
+        let number = |pointer: &str| stats.pointer(pointer).and_then(Value::as_u64);
+        let used_bytes = number("/memory_stats/usage");
+        let used_bytes = used_bytes.ok_or_else(|| no_response("the memory usage is missing"))?;
+        let cached_bytes = number("/memory_stats/stats/inactive_file")
             .or_else(|| number("/memory_stats/stats/total_inactive_file"));
         Ok(GroupUsage {
-            kib: used.saturating_sub(cached.unwrap_or(0)) / 1_024,
+            kib: used_bytes.saturating_sub(cached_bytes.unwrap_or(0)) / 1_024,
             cpu: number("/cpu_stats/cpu_usage/total_usage").map(Duration::from_nanos),
         })
     }
 
     pub(super) async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, EngineError> {
-        let answer = self.ask(Method::GET, path, None).await?;
-        serde_json::from_slice(&answer).map_err(silent)
+        let body = self.call(Method::GET, path, None).await?;
+        serde_json::from_slice(&body).map_err(no_response)
     }
 
     /// Sends a request, and returns the whole response.
-    pub(super) async fn ask(
+    pub(super) async fn call(
         &self,
         method: Method,
         path: &str,
         body: Option<&Value>,
     ) -> Result<Bytes, EngineError> {
-        let answer = async { read(self.request(method, path, body).await?).await };
-        timeout(REQUEST_TIMEOUT, answer).await.map_err(silent)?
+        let response = async { read(self.request(method, path, body).await?).await };
+        timeout(REQUEST_TIMEOUT, response).await.map_err(no_response)?
     }
 
-    /// Sends a request, and returns the beginning of the response.
+    /// Sends a request, and returns the response as soon as its head has arrived. An error status
+    /// becomes an `EngineError`.
     pub(super) async fn request(
         &self,
         method: Method,
         path: &str,
         body: Option<&Value>,
     ) -> Result<Response<Incoming>, EngineError> {
-        let stream = UnixStream::connect(&self.socket).await.map_err(silent)?;
+        let stream = UnixStream::connect(&self.socket).await.map_err(no_response)?;
         let (mut sender, connection) =
-            http1::handshake(TokioIo::new(stream)).await.map_err(silent)?;
-        // Requests on the connection report its failure.
+            http1::handshake(TokioIo::new(stream)).await.map_err(no_response)?;
+        // The result is ignored, because a failure of the connection also fails its request.
         self.connections.spawn(async move {
             let _reported = connection.await;
         });
@@ -226,14 +231,14 @@ impl Engine {
             .header(HOST, "localhost")
             .header(CONTENT_TYPE, "application/json")
             .body(Full::<Bytes>::from(body.map(Value::to_string).unwrap_or_default()))
-            .map_err(silent)?;
-        let answer = sender.send_request(request).await.map_err(silent)?;
-        let status = answer.status();
+            .map_err(no_response)?;
+        let response = sender.send_request(request).await.map_err(no_response)?;
+        let status = response.status();
         if status.is_success() || status == StatusCode::NOT_MODIFIED {
-            return Ok(answer);
+            return Ok(response);
         }
-        let refusal = read(answer).await?;
-        let error = serde_json::from_slice::<Value>(&refusal).ok();
+        let error_body = read(response).await?;
+        let error = serde_json::from_slice::<Value>(&error_body).ok();
         let message = error.as_ref().and_then(|error| error.get("message")?.as_str());
         let message = message.map_or_else(|| format!("status {status}"), str::to_owned);
         Err(match status {
@@ -243,13 +248,13 @@ impl Engine {
     }
 }
 
-async fn read(answer: Response<Incoming>) -> Result<Bytes, EngineError> {
-    let body = Limited::new(answer.into_body(), MAX_ANSWER_LEN).collect().await;
-    Ok(body.map_err(silent)?.to_bytes())
+async fn read(response: Response<Incoming>) -> Result<Bytes, EngineError> {
+    let body = Limited::new(response.into_body(), MAX_RESPONSE_LEN).collect().await;
+    Ok(body.map_err(no_response)?.to_bytes())
 }
 
-pub(super) fn silent(error: impl Display) -> EngineError {
-    EngineError::Silent(error.to_string())
+pub(super) fn no_response(error: impl Display) -> EngineError {
+    EngineError::NoResponse(error.to_string())
 }
 
 /// Returns the sockets at which an engine may answer: that of `DOCKER_HOST`, or the usual ones.
@@ -263,23 +268,24 @@ fn sockets(host: &str, runtime_folder: Option<&OsStr>) -> Result<Vec<PathBuf>, S
              the path of a socket, or to nothing"
         ));
     }
-    let of_user = runtime_folder
+    let user_sockets = runtime_folder
         .into_iter()
         .flat_map(|folder| USER_SOCKETS.map(|socket| Path::new(folder).join(socket)));
-    Ok(of_user.chain(SYSTEM_SOCKETS.map(PathBuf::from)).collect())
+    Ok(user_sockets.chain(SYSTEM_SOCKETS.map(PathBuf::from)).collect())
 }
 
 impl From<EngineError> for ProgramStartError {
     fn from(error: EngineError) -> Self {
-        let is_taken = |text: &str| PORT_TAKEN.iter().any(|taken| text.contains(taken));
+        let is_port_taken =
+            |text: &str| PORT_TAKEN_PATTERNS.iter().any(|pattern| text.contains(pattern));
         match error {
             EngineError::Missing(mut text) | EngineError::Reported(mut text)
-                if !is_taken(&text) =>
+                if !is_port_taken(&text) =>
             {
                 text.truncate(text.floor_char_boundary(MAX_ERROR_LEN));
                 Self::CannotRun(text)
             }
-            EngineError::Missing(_) | EngineError::Reported(_) | EngineError::Silent(_) => {
+            EngineError::Missing(_) | EngineError::Reported(_) | EngineError::NoResponse(_) => {
                 Self::Io(io::Error::other(error))
             }
         }
@@ -296,9 +302,12 @@ mod tests {
 
         assert_eq!(sockets("unix:///tmp/engine.sock", folder), Ok(vec!["/tmp/engine.sock".into()]));
         assert!(sockets("tcp://10.0.0.7:2375", folder).is_err());
-        let usual = sockets("", folder).unwrap();
-        assert_eq!(usual.first(), Some(&PathBuf::from("/run/user/1000/podman/podman.sock")));
-        assert_eq!(usual.last(), Some(&PathBuf::from("/var/run/docker.sock")));
+        let default_sockets = sockets("", folder).unwrap();
+        assert_eq!(
+            default_sockets.first(),
+            Some(&PathBuf::from("/run/user/1000/podman/podman.sock"))
+        );
+        assert_eq!(default_sockets.last(), Some(&PathBuf::from("/var/run/docker.sock")));
         assert_eq!(sockets("", None).unwrap().len(), SYSTEM_SOCKETS.len());
     }
 }

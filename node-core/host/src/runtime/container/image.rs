@@ -7,7 +7,7 @@ use http_body_util::BodyExt as _;
 use hyper::Method;
 use serde_json::Value;
 
-use super::engine::{Engine, EngineError, silent};
+use super::engine::{Engine, EngineError, no_response};
 use crate::log::InstanceLog;
 
 /// Progress of a pull: received and total bytes of each layer.
@@ -21,20 +21,20 @@ impl Engine {
         image: &str,
         log: &InstanceLog,
     ) -> Result<(), EngineError> {
-        match self.ask(Method::GET, &format!("/images/{image}/json"), None).await {
+        match self.call(Method::GET, &format!("/images/{image}/json"), None).await {
             Err(EngineError::Missing(_)) => {}
-            found => return found.map(drop),
+            result => return result.map(drop),
         }
         log.show(LogStream::Host, format!("pulling the image {image}"));
         let path = format!("/images/create?fromImage={}", with_tag(image));
         let mut body = self.request(Method::POST, &path, None).await?.into_body();
         let mut progress = PullProgress::default();
-        let mut unread = Vec::new();
+        let mut buffer = Vec::new();
         while let Some(frame) = body.frame().await {
-            let Ok(bytes) = frame.map_err(silent)?.into_data() else { continue };
-            unread.extend_from_slice(&bytes);
-            while let Some(end) = unread.iter().position(|byte| *byte == b'\n') {
-                let line: Vec<u8> = unread.drain(..=end).collect();
+            let Ok(bytes) = frame.map_err(no_response)?.into_data() else { continue };
+            buffer.extend_from_slice(&bytes);
+            while let Some(end) = buffer.iter().position(|byte| *byte == b'\n') {
+                let line: Vec<u8> = buffer.drain(..=end).collect();
                 if let Err(error) = progress.add(&line) {
                     let error = format!("the image {image} cannot be pulled: {error}");
                     return Err(EngineError::Reported(error));
@@ -76,7 +76,7 @@ impl PullProgress {
 
     /// Returns the received and total MiB of all layers.
     fn mib(&self) -> (u64, u64) {
-        let sum = |of: fn(&(u64, u64)) -> u64| self.0.values().map(of).sum::<u64>() >> 20;
+        let sum = |select: fn(&(u64, u64)) -> u64| self.0.values().map(select).sum::<u64>() >> 20;
         (sum(|layer| layer.0), sum(|layer| layer.1))
     }
 }

@@ -4,7 +4,7 @@ use covey_types::agent::LogStream;
 use http_body_util::BodyExt as _;
 use hyper::Method;
 
-use super::engine::{Engine, EngineError, silent};
+use super::engine::{Engine, EngineError, no_response};
 use crate::{log::InstanceLog, runtime::output::UnfinishedLine};
 
 /// Length of the head of a frame: the number of the stream, three zeros, and the length of the
@@ -13,15 +13,16 @@ const HEAD_LEN: usize = 8;
 /// Number of the standard error stream.
 const STDERR: u8 = 2;
 
-/// Output whose frames may be divided anywhere.
+/// Decoder for the output of a container, whose bytes may arrive split at any position.
 #[derive(Debug)]
 struct ContainerOutput {
     stdout: UnfinishedLine,
     stderr: UnfinishedLine,
-    /// Beginning of the next head.
+    /// Bytes of the next frame head that have arrived so far.
     head: Vec<u8>,
-    /// Stream, and remaining length of the current frame.
+    /// Stream number of the current frame.
     stream: u8,
+    /// Bytes of the current frame that have not arrived yet.
     remaining: usize,
 }
 
@@ -39,7 +40,7 @@ impl Engine {
         let mut body = self.request(Method::GET, &path, None).await?.into_body();
         let mut output = ContainerOutput::new();
         while let Some(frame) = body.frame().await {
-            if let Ok(bytes) = frame.map_err(silent)?.into_data() {
+            if let Ok(bytes) = frame.map_err(no_response)?.into_data() {
                 output.append(&bytes, log);
             }
         }
@@ -68,8 +69,8 @@ impl ContainerOutput {
                 bytes = rest;
                 continue;
             }
-            let missing = HEAD_LEN - self.head.len();
-            let (head, rest) = bytes.split_at(missing.min(bytes.len()));
+            let missing_len = HEAD_LEN - self.head.len();
+            let (head, rest) = bytes.split_at(missing_len.min(bytes.len()));
             self.head.extend(head);
             bytes = rest;
             if let &[stream, _, _, _, a, b, c, d] = self.head.as_slice() {
@@ -94,21 +95,21 @@ mod tests {
             let length = u32::try_from(text.len()).unwrap().to_be_bytes();
             [&[stream, 0, 0, 0][..], &length[..], text.as_bytes()].concat()
         };
-        let all = [frame(1, "ready\nse"), frame(2, "late\n"), frame(1, ""), frame(1, "rving\n")];
-        let all = all.concat();
+        let frames = [frame(1, "ready\nse"), frame(2, "late\n"), frame(1, ""), frame(1, "rving\n")];
+        let frames = frames.concat();
         let folder = tempfile::tempdir().unwrap();
         let logs = AgentLogStore::new(NodeId([7; 32]), || Wall(7), folder.path().join("logs"));
-        for size in 1..all.len() {
+        for size in 1..frames.len() {
             let name = Name::new(&format!("a.{size}")).unwrap();
             let log = logs.open(&name);
             let mut output = ContainerOutput::new();
-            all.chunks(size).for_each(|part| output.append(part, &log));
+            frames.chunks(size).for_each(|part| output.append(part, &log));
 
             let lines = logs.recent(&name, 10).into_iter().map(|line| (line.stream, line.text));
-            let ended: Vec<_> = lines.filter(|(_, text)| text != "se").collect();
+            let complete_lines: Vec<_> = lines.filter(|(_, text)| text != "se").collect();
             let line = |stream, text: &str| (stream, text.to_owned());
             assert_eq!(
-                ended,
+                complete_lines,
                 [
                     line(LogStream::Stdout, "ready"),
                     line(LogStream::Stderr, "late"),

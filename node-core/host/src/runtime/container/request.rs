@@ -22,63 +22,65 @@ pub(super) const NODE_LABEL: &str = "covey.node";
 /// Maximum size of the log that the engine keeps. It can be small, because the node reads it at
 /// once and keeps its own.
 const LOG_SIZE: &str = "10m";
-/// Name of the node's machine in its containers.
+/// Host name under which containers reach the machine of the node.
 const NODE_NAME: &str = "host.docker.internal";
 
 /// Returns the body of the request that creates the container.
-pub(super) fn creation(
-    part: ProgramParts<'_>,
+pub(super) fn creation_body(
+    context: ProgramParts<'_>,
     container: &Container,
     node: NodeId,
     route: &NodeRoute,
     ports: &[AssignedPort],
 ) -> Value {
-    let mut numbers = ports::variables(ports);
-    if part.spec.data.is_some() {
-        numbers.insert(DataFolder::VARIABLE, DataFolder::CONTAINER_PATH.to_owned());
+    let mut substitutions = ports::variables(ports);
+    if context.spec.data.is_some() {
+        substitutions.insert(DataFolder::VARIABLE, DataFolder::CONTAINER_PATH.to_owned());
     }
-    let expanded = |words: &[String]| -> Vec<String> {
-        words.iter().map(|word| ports::expand(word, &numbers)).collect()
+    let expand_all = |words: &[String]| -> Vec<String> {
+        words.iter().map(|word| ports::expand(word, &substitutions)).collect()
     };
     // An empty list would remove the entry point of the image.
-    let entrypoint = (!container.entrypoint.is_empty()).then(|| expanded(&container.entrypoint));
-    let variables = part.variables(node, &container.env, &numbers);
+    let entrypoint = (!container.entrypoint.is_empty()).then(|| expand_all(&container.entrypoint));
+    let variables = context.variables(node, &container.env, &substitutions);
     let variables: Vec<_> =
         variables.into_iter().map(|(name, value)| format!("{name}={value}")).collect();
-    let mut published = BTreeMap::<_, Vec<_>>::new();
+    let mut port_bindings = BTreeMap::<_, Vec<_>>::new();
     for port in ports {
-        let place = json!({
+        let binding = json!({
             "HostIp": Ipv4Addr::LOCALHOST,
             "HostPort": port.local.number.to_string(),
         });
-        published.entry(format!("{}/tcp", port.own_number())).or_default().push(place);
+        port_bindings.entry(format!("{}/tcp", port.own_number())).or_default().push(binding);
     }
-    let exposed: BTreeMap<_, _> = published.keys().map(|port| (port, json!({}))).collect();
-    let memory = match part.spec.limits.memory_mib {
+    let exposed_ports: BTreeMap<_, _> =
+        port_bindings.keys().map(|port| (port, json!({}))).collect();
+    let memory = match context.spec.limits.memory_mib {
         AgentLimits::MAX_MEMORY_MIB => 0,
         mib => u64::from(mib) << 20,
     };
-    let names = host_names(part.spec, container);
-    // Other network modes are for containers that need the route.
+    let names = host_names(context.spec, container);
+    // A route that needs a special network mode is set up only for containers that connect to other
+    // agents.
     let has_route = route.network_mode.is_none() || !names.is_empty();
     let hosts = names.iter().map(String::as_str).chain([NODE_NAME]).filter(|_| has_route);
     let hosts: Vec<_> = hosts.map(|name| format!("{name}:{}", route.address)).collect();
     json!({
         "Image": container.image,
         "Entrypoint": entrypoint,
-        "Cmd": expanded(&container.command),
+        "Cmd": expand_all(&container.command),
         "Env": variables,
         "User": container.user,
         "WorkingDir": container.folder,
-        "ExposedPorts": exposed,
+        "ExposedPorts": exposed_ports,
         "Labels": {
             NODE_LABEL: node,
-            "covey.agent": part.spec.name,
-            "covey.epoch": part.instance.epoch,
+            "covey.agent": context.spec.name,
+            "covey.epoch": context.instance.epoch,
         },
         "HostConfig": {
             "Binds": container.volumes,
-            "PortBindings": published,
+            "PortBindings": port_bindings,
             "NetworkMode": route.network_mode.filter(|_| has_route),
             "ExtraHosts": hosts,
             "Memory": memory,
@@ -90,7 +92,8 @@ pub(super) fn creation(
 /// Returns the host names of the agents that the container connects to. `NAME.localhost` is the
 /// name in the address of an agent that serves HTTP.
 fn host_names(spec: &AgentSpec, container: &Container) -> BTreeSet<String> {
-    let agents = spec.depends_on.iter().filter_map(|needs| needs.on.as_str().rsplit('/').next());
+    let agents =
+        spec.depends_on.iter().filter_map(|dependency| dependency.on.as_str().rsplit('/').next());
     let addresses = agents.clone().map(|agent| format!("{agent}.localhost"));
     addresses.chain(agents.map(str::to_owned)).chain(container.hosts.iter().cloned()).collect()
 }
@@ -125,8 +128,9 @@ mod tests {
             user: Some("1000:1000".to_owned()),
             ..Container::default()
         };
-        let free = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).and_then(|free| free.local_addr());
-        let free = free.unwrap().port();
+        let free_port = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))
+            .and_then(|free_port| free_port.local_addr());
+        let free_port = free_port.unwrap().port();
         let name = Name::new("notes").unwrap();
         let mut spec = AgentSpec::new(name, Runtime::Container(container.clone()));
         spec.ports = vec![
@@ -135,7 +139,7 @@ mod tests {
             Port {
                 name: "tcp".to_owned(),
                 speaks: PortProtocol::Tcp,
-                number: Some(free),
+                number: Some(free_port),
                 ..Port::default()
             },
         ];
@@ -149,27 +153,28 @@ mod tests {
         let log = logs.open(&spec.name);
         let value = SecretValue::new("correct horse".to_owned()).unwrap();
         let secrets = &[(SecretName::new("API_TOKEN").unwrap(), value)];
-        let part = ProgramParts { instance: &instance, spec: &spec, mailbox, log: &log, secrets };
+        let context =
+            ProgramParts { instance: &instance, spec: &spec, mailbox, log: &log, secrets };
         let ports = ports::publish(&spec.ports).await.unwrap();
 
         let address = "10.88.0.1".to_owned();
         let network_mode = None;
         let route = NodeRoute { address, network_mode, bridge: None };
 
-        let request = creation(part, &container, NodeId([9; 32]), &route, &ports);
+        let request = creation_body(context, &container, NodeId([9; 32]), &route, &ports);
 
-        let [web, ui, tcp] = [0, 1, 2].map(|place| ports[place].local.number.to_string());
+        let [web, ui, tcp] = [0, 1, 2].map(|index| ports[index].local.number.to_string());
         assert_ne!(web, "80");
         assert_eq!(request["Entrypoint"], Value::Null, "the one of the image");
         assert_eq!(request["Cmd"], json!(["--port=80"]));
         assert_eq!((&request["User"], &request["WorkingDir"]), (&json!("1000:1000"), &Value::Null));
-        let place = |number: &str| json!([{ "HostIp": "127.0.0.1", "HostPort": number }]);
+        let binding = |number: &str| json!([{ "HostIp": "127.0.0.1", "HostPort": number }]);
         assert_eq!(
             request["HostConfig"]["PortBindings"],
             json!({
-                "80/tcp": place(&web),
-                format!("{ui}/tcp"): place(&ui),
-                format!("{tcp}/tcp"): place(&tcp),
+                "80/tcp": binding(&web),
+                format!("{ui}/tcp"): binding(&ui),
+                format!("{tcp}/tcp"): binding(&tcp),
             })
         );
         assert_eq!(spec.ports[2].number, Some(ports[2].local.number));

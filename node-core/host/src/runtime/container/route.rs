@@ -1,4 +1,4 @@
-//! Route from containers to their node, which listens there for the agents of the cluster.
+//! Route by which containers reach their node, and through the node the agents of the cluster.
 
 use std::{net::Ipv4Addr, time::Duration};
 
@@ -6,7 +6,7 @@ use hyper::Method;
 use serde_json::Value;
 use tokio::{net::UnixStream, time::timeout};
 
-use super::engine::{Engine, EngineError, silent};
+use super::engine::{Engine, EngineError, no_response};
 use crate::container_network::ContainerNetwork;
 
 /// Route from a container to the ports of its node.
@@ -16,13 +16,14 @@ pub(super) struct NodeRoute {
     pub(super) address: String,
     /// Network mode in which the container has this route; `None`: the default one.
     pub(super) network_mode: Option<&'static str>,
-    /// Network at whose gateway the node has to listen; `None` if the route leads to loopback.
+    /// Bridge network on whose gateway address the node must listen; `None` if the route leads to
+    /// loopback.
     pub(super) bridge: Option<ContainerNetwork>,
 }
 
 /// Timeout of a request that concerns no container.
 const PING_TIMEOUT: Duration = Duration::from_secs(10);
-/// Header of Podman with its version.
+/// Response header in which Podman reports its version.
 const PODMAN_VERSION: &str = "libpod-api-version";
 
 impl Engine {
@@ -30,22 +31,23 @@ impl Engine {
     pub(super) async fn route_to_node(&self) -> Result<NodeRoute, EngineError> {
         // On other systems, the engine runs in a virtual machine.
         if !cfg!(target_os = "linux") {
-            return Ok(NodeRoute::of_engine());
+            return Ok(NodeRoute::via_host_gateway());
         }
-        let socket = UnixStream::connect(&self.socket).await.map_err(silent)?;
-        if socket.peer_cred().map_err(silent)?.uid() == 0 {
+        let socket = UnixStream::connect(&self.socket).await.map_err(no_response)?;
+        if socket.peer_cred().map_err(no_response)?.uid() == 0 {
             return NodeRoute::over_bridge(&self.get("/networks/bridge").await?);
         }
         let ping = self.request(Method::GET, "/_ping", None);
-        let ping = timeout(PING_TIMEOUT, ping).await.map_err(silent)??;
-        let podman = ping.headers().get(PODMAN_VERSION).and_then(|version| version.to_str().ok());
-        Ok(NodeRoute::of_user(podman))
+        let ping = timeout(PING_TIMEOUT, ping).await.map_err(no_response)??;
+        let podman_version =
+            ping.headers().get(PODMAN_VERSION).and_then(|version| version.to_str().ok());
+        Ok(NodeRoute::for_rootless_engine(podman_version))
     }
 }
 
 impl NodeRoute {
-    /// Returns the route that the engine knows.
-    fn of_engine() -> Self {
+    /// Returns the route through `host-gateway`, which the engine resolves itself.
+    fn via_host_gateway() -> Self {
         Self { address: "host-gateway".to_owned(), network_mode: None, bridge: None }
     }
 
@@ -55,9 +57,10 @@ impl NodeRoute {
         let bridge = configs.into_iter().flatten().find_map(|config| {
             let (base, prefix) = config.get("Subnet")?.as_str()?.split_once('/')?;
             let base: Ipv4Addr = base.parse().ok()?;
-            let stated = config.get("Gateway").and_then(Value::as_str);
-            // Docker states no gateway before its first restart.
-            let gateway = stated.and_then(|gateway| gateway.parse().ok());
+            let reported_gateway = config.get("Gateway").and_then(Value::as_str);
+            // Docker reports no gateway until its first restart. The gateway is then the first
+            // address of the subnet.
+            let gateway = reported_gateway.and_then(|gateway| gateway.parse().ok());
             let gateway = gateway.unwrap_or(Ipv4Addr::from_bits(base.to_bits() | 1));
             Some(ContainerNetwork { gateway, prefix: prefix.parse().ok()? })
         });
@@ -69,10 +72,11 @@ impl NodeRoute {
         Ok(Self { address: bridge.gateway.to_string(), network_mode: None, bridge: Some(bridge) })
     }
 
-    /// Returns the route with an engine that runs as a user. The gateway is then in a network of
-    /// the engine, and Podman of this `version` leads another address to loopback of the machine.
-    fn of_user(podman: Option<&str>) -> Self {
-        let Some(version) = podman else { return Self::of_engine() };
+    /// Returns the route for a rootless engine, whose gateway is in a private network namespace.
+    /// Podman can map a special address to the loopback of the machine; the address depends on
+    /// `podman_version`, which is `None` for Docker.
+    fn for_rootless_engine(podman_version: Option<&str>) -> Self {
+        let Some(version) = podman_version else { return Self::via_host_gateway() };
         let major = version.split('.').next().and_then(|major| major.parse::<u32>().ok());
         let (address, mode) = if major.is_some_and(|major| major < 5) {
             ("10.0.2.2", "slirp4netns:allow_host_loopback=true")
@@ -99,16 +103,19 @@ mod tests {
             { "Subnet": "fd00::/64", "Gateway": "fd00::1" },
             { "Subnet": "172.17.0.0/16", "Gateway": "172.17.0.9" },
         ]);
-        let at = |last| Some(ContainerNetwork { gateway: [172, 17, 0, last].into(), prefix: 16 });
+        let network_with_gateway = |last_octet| {
+            Some(ContainerNetwork { gateway: [172, 17, 0, last_octet].into(), prefix: 16 })
+        };
 
-        assert_eq!(bridge(&with_ipv6), at(9));
-        assert_eq!(bridge(&json!([{ "Subnet": "172.17.0.0/16" }])), at(1));
+        assert_eq!(bridge(&with_ipv6), network_with_gateway(9));
+        assert_eq!(bridge(&json!([{ "Subnet": "172.17.0.0/16" }])), network_with_gateway(1));
         assert_eq!(bridge(&json!([])), None);
     }
 
     #[test]
     fn podman_without_root_needs_a_network_that_reaches_loopback() {
-        let mode = |version| NodeRoute::of_user(version).network_mode.unwrap_or_default();
+        let mode =
+            |version| NodeRoute::for_rootless_engine(version).network_mode.unwrap_or_default();
 
         assert!(mode(Some("4.9.3")).starts_with("slirp4netns:"));
         assert!(mode(Some("5.4.2")).starts_with("pasta:"));

@@ -12,17 +12,17 @@ use tokio::{
 use super::engine::Engine;
 use crate::log::AgentLogStore;
 
-/// Engine that answers requests one after the other, each on its connection. The task returns the
-/// first lines of the requests.
+/// Starts a fake engine that sends `responses` in order, each as a status and a body on its own
+/// connection. The task returns the first line of each request.
 fn engine<const COUNT: usize>(
     folder: &TempDir,
-    answers: [(&'static str, &'static str); COUNT],
+    responses: [(&'static str, &'static str); COUNT],
 ) -> (Engine, JoinHandle<Vec<String>>) {
     let socket = folder.path().join("engine.sock");
     let listener = UnixListener::bind(&socket).unwrap();
     let serve = async move {
         let mut requests = Vec::new();
-        for (status, body) in answers {
+        for (status, body) in responses {
             let (mut client, _) = listener.accept().await.unwrap();
             let mut request = vec![0; 1 << 10];
             let length = client.read(&mut request).await.unwrap();
@@ -30,8 +30,8 @@ fn engine<const COUNT: usize>(
                 String::from_utf8_lossy(&request[..length]).lines().next().unwrap().to_owned();
             requests.push(line);
             let length = body.len();
-            let answer = format!("HTTP/1.1 {status}\r\nContent-Length: {length}\r\n\r\n{body}");
-            client.write_all(answer.as_bytes()).await.unwrap();
+            let response = format!("HTTP/1.1 {status}\r\nContent-Length: {length}\r\n\r\n{body}");
+            client.write_all(response.as_bytes()).await.unwrap();
         }
         requests
     };
@@ -47,14 +47,14 @@ async fn missing_image_is_pulled_and_its_error_is_that_of_the_engine() {
         "\n",
     );
     let folder = tempfile::tempdir().unwrap();
-    let answers = [("404 Not Found", r#"{"message":"no such image"}"#), ("200 OK", pull)];
-    let (engine, requests) = engine(&folder, answers);
+    let responses = [("404 Not Found", r#"{"message":"no such image"}"#), ("200 OK", pull)];
+    let (engine, requests) = engine(&folder, responses);
     let logs = AgentLogStore::new(NodeId([7; 32]), || Wall(7), folder.path().join("logs"));
     let name = Name::new("a").unwrap();
 
-    let pulled = engine.ensure_image("ada/notes", &logs.open(&name)).await;
+    let result = engine.ensure_image("ada/notes", &logs.open(&name)).await;
 
-    let error = pulled.unwrap_err().to_string();
+    let error = result.unwrap_err().to_string();
     assert_eq!(error, "the image ada/notes cannot be pulled: no image for arm64");
     let requests = requests.await.unwrap();
     assert_eq!(requests[0], "GET /images/ada/notes/json HTTP/1.1");

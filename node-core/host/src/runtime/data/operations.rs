@@ -17,8 +17,8 @@ impl HostInner {
         self.emit(HostEvent::Data { name: name.clone(), report }).await;
     }
 
-    /// Fetches the files of a snapshot, and adds it to the catalog. While the store is full, history
-    /// gives way.
+    /// Fetches the files of a snapshot, and adds it to the catalog. While the store is full,
+    /// deletes old snapshots and retries.
     pub(crate) async fn store_snapshot(
         &self,
         name: &Name,
@@ -26,21 +26,24 @@ impl HostInner {
         sources: &[covey_types::NodeId],
     ) -> Result<(), FetchError> {
         let SnapshotFiles { content, size, .. } = snapshot.files;
-        let failed = |error: io::Error| FetchError::Store(error.to_string());
+        let to_fetch_error = |error: io::Error| FetchError::Store(error.to_string());
         let _guard = self.programs.folders.guard();
         loop {
-            let fetched = self.programs.agent_api.fetch(content, sources.to_vec()).await;
+            let result = self.programs.agent_api.fetch(content, sources.to_vec()).await;
             let shed = || self.on_disk(move |folders| folders.shed_history(size));
-            if !matches!(fetched, Err(FetchError::Full(_))) || !shed().await.map_err(failed)? {
-                break fetched?;
+            if !matches!(result, Err(FetchError::Full(_)))
+                || !shed().await.map_err(to_fetch_error)?
+            {
+                break result?;
             }
         }
         let name = name.clone();
         let snapshot = snapshot.clone();
-        self.on_disk(move |folders| folders.add(&name, snapshot)).await.map_err(failed)
+        self.on_disk(move |folders| folders.add(&name, snapshot)).await.map_err(to_fetch_error)
     }
 
-    /// Keeps the files of a stored snapshot ready; without them, a start takes longer.
+    /// Stages the files of a stored snapshot. A failure is only logged, because it merely slows
+    /// down the next start.
     pub(crate) async fn stage(&self, name: &Name, files: SnapshotFiles) {
         let agent = name.clone();
         if let Err(error) = self.on_disk(move |folders| folders.stage(&agent, files)).await {
@@ -57,6 +60,7 @@ impl HostInner {
         tokio::task::spawn_blocking(move || operation(&folders)).await.map_err(io::Error::other)?
     }
 
+    /// Fetches a snapshot and reports the outcome. A standby node also stages its files.
     pub(crate) async fn fetch(
         &self,
         name: &Name,
@@ -70,7 +74,8 @@ impl HostInner {
             Err(error) => DataOutcome::Refused(error.to_string()),
         };
         if is_standby && outcome == DataOutcome::Fetched {
-            // The snapshot counts before its files are ready; the next fetch begins after that.
+            // Reports the new catalog before the staging, so that the snapshot already counts as
+            // replicated. The outcome, which allows the next fetch, is reported afterwards.
             self.report_data(name, DataOutcome::Done).await;
             self.stage(name, snapshot.files).await;
         }

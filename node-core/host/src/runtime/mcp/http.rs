@@ -28,7 +28,7 @@ use tokio::{
     time::timeout,
 };
 
-use super::{LOST, MAX_MESSAGE_LEN, McpRequest, answer_as_client, api_error, failure};
+use super::{MAX_MESSAGE_LEN, McpRequest, SERVER_LOST, answer_as_client, api_error, failure};
 use crate::{
     http_client::{self, HttpClientError},
     node_api::{NodeApiError, NodeApiResult},
@@ -38,14 +38,14 @@ use crate::{
     },
 };
 
-/// Path of the endpoint, as in the libraries of the protocol.
+/// Path of the endpoint; the default of the MCP libraries.
 const PATH: &str = "/mcp";
-/// Timeout for each request that opens a session, for the schemas of all tools, and for each
-/// message that the server only accepts: the program is running already.
+/// Timeout for opening a session, for listing the schemas of all tools, and for posting a message
+/// that has no result. These are quick, because the program is running already.
 const OPEN_TIMEOUT: Duration = Duration::from_secs(10);
 
-const REVISION: HeaderName = HeaderName::from_static("mcp-protocol-version");
-const SESSION: HeaderName = HeaderName::from_static("mcp-session-id");
+const REVISION_HEADER: HeaderName = HeaderName::from_static("mcp-protocol-version");
+const SESSION_HEADER: HeaderName = HeaderName::from_static("mcp-session-id");
 
 /// Session with a server at a port; opened by the first request.
 #[derive(Debug, Default)]
@@ -60,20 +60,21 @@ struct OpenSession {
     /// Description of the server.
     description: Bytes,
     lifecycle: McpLifecycle,
-    /// Negotiated revision; `None` before.
+    /// Negotiated protocol revision; `None` until `initialize` has completed.
     revision: Option<HeaderValue>,
-    /// Id from the server; `None` for servers that need none.
+    /// Session id that the server assigned; `None` for servers that need none.
     id: Option<HeaderValue>,
-    /// Empty until the server misses the header of an argument.
+    /// Schemas that tell which tool arguments are repeated as headers. Loaded only once the server
+    /// rejects a request for a missing header.
     schemas: ToolSchemas,
-    /// Cancellations of requests.
+    /// Tasks that send the cancellations of dropped requests.
     tasks: TaskSet,
 }
 
 /// JSON Schemas of the arguments of tools, by the names of the tools.
 type ToolSchemas = BTreeMap<String, Box<RawValue>>;
 
-/// Progress token of a client, and the receiver of the notifications.
+/// Progress token of a client, and the channel that carries the notifications to that client.
 type ProgressClient = (Box<RawValue>, mpsc::Sender<Vec<u8>>);
 
 /// Request to a server; cancelled on drop, unless it was answered.
@@ -105,11 +106,14 @@ struct ListedTool {
     input_schema: Box<RawValue>,
 }
 
-/// Messages in the body of a response: a single one, or server-sent events.
+/// Decoder for the body of a response, which is either a single message or a stream of server-sent
+/// events.
 #[derive(Debug, Default)]
 struct ResponseMessages {
     is_stream: bool,
+    /// Current line of a stream, or the whole body of a single message.
     line: Vec<u8>,
+    /// Content of the `data:` lines of the current event.
     data: Vec<u8>,
 }
 
@@ -120,18 +124,20 @@ impl HttpSession {
 
     /// Sends a request, and waits for the response; see [`McpServer::request`](super::McpServer).
     pub(super) async fn request(&self, port: u16, request: McpRequest<'_>) -> NodeApiResult {
-        let answer = self.attempt(port, &request).await;
-        if !matches!(&answer, Err(error) if error.code == headers::MISMATCH) {
-            return answer;
+        let result = self.attempt(port, &request).await;
+        if !matches!(&result, Err(error) if error.code == headers::MISMATCH) {
+            return result;
         }
         let session = self.open(port).await?;
-        // With sessions, the code may report any failure of a tool, which must not run twice.
+        // A server with sessions may use this code for any failure of a tool. The request is not
+        // retried, because the tool must not run twice.
         if session.lifecycle == McpLifecycle::Session {
-            return answer;
+            return result;
         }
-        // The server has not handled the request: the header of an argument is missing.
-        let read = timeout(OPEN_TIMEOUT, session.read_schemas()).await;
-        let Ok(Ok(schemas)) = read else { return answer };
+        // The server rejected the request because the header of an argument is missing. Loads the
+        // schemas that name these headers, and retries.
+        let schemas_result = timeout(OPEN_TIMEOUT, session.read_schemas()).await;
+        let Ok(Ok(schemas)) = schemas_result else { return result };
         let session = OpenSession { schemas, ..OpenSession::clone(&session) };
         *self.open.lock().await = Some(Arc::new(session));
         self.attempt(port, &request).await
@@ -140,34 +146,35 @@ impl HttpSession {
     async fn attempt(&self, port: u16, request: &McpRequest<'_>) -> NodeApiResult {
         let McpRequest { method, params, progress } = request;
         let id = self.last_id.fetch_add(1, Ordering::Relaxed) + 1;
-        let mut sent = HttpRequest { session: self.open(port).await?, id, is_answered: false };
-        let (mut response, mut token) = sent.session.send(method, params, id).await?;
-        if sent.session.is_lost(response.status()) {
-            // The server has not handled the request.
-            self.open.lock().await.take_if(|open| Arc::ptr_eq(open, &sent.session));
-            sent.session = self.open(port).await?;
-            (response, token) = sent.session.send(method, params, id).await?;
+        let mut in_flight = HttpRequest { session: self.open(port).await?, id, is_answered: false };
+        let (mut response, mut token) = in_flight.session.send(method, params, id).await?;
+        if in_flight.session.is_session_lost(response.status()) {
+            // The server has forgotten the session and has not handled the request, so a retry in a
+            // new session is safe.
+            self.open.lock().await.take_if(|current| Arc::ptr_eq(current, &in_flight.session));
+            in_flight.session = self.open(port).await?;
+            (response, token) = in_flight.session.send(method, params, id).await?;
         }
         let progress = token.map(|token| (token, progress.clone()));
-        let answer = sent.session.read(response, id, progress).await;
-        sent.is_answered = true;
-        answer
+        let result = in_flight.session.read(response, id, progress).await;
+        in_flight.is_answered = true;
+        result
     }
 
     async fn open(&self, port: u16) -> Result<Arc<OpenSession>, NodeApiError> {
-        let mut open = self.open.lock().await;
-        if let Some(session) = &*open {
+        let mut cached_session = self.open.lock().await;
+        if let Some(session) = &*cached_session {
             return Ok(Arc::clone(session));
         }
         let session = Arc::new(OpenSession::begin(port).await?);
-        *open = Some(Arc::clone(&session));
+        *cached_session = Some(Arc::clone(&session));
         Ok(session)
     }
 }
 
 impl OpenSession {
-    /// Opens a session. A server without sessions describes itself; any other one refuses the request,
-    /// and gets `initialize`.
+    /// Opens a session. First tries `server/discover`, which a stateless server supports, and falls
+    /// back to `initialize`.
     async fn begin(port: u16) -> Result<Self, NodeApiError> {
         let stateless = Self {
             port,
@@ -182,13 +189,13 @@ impl OpenSession {
             let (response, _) = stateless.send("server/discover", b"", 0).await?;
             stateless.read(response, 0, None).await
         };
-        let discovered = timeout(OPEN_TIMEOUT, discovery).await;
-        if let Ok(Ok(description)) = discovered {
+        let discovery_result = timeout(OPEN_TIMEOUT, discovery).await;
+        if let Ok(Ok(description)) = discovery_result {
             return Ok(Self { description, ..stateless });
         }
-        let new = Self { lifecycle: McpLifecycle::Session, revision: None, ..stateless };
-        let opened = timeout(OPEN_TIMEOUT, new.initialize()).await;
-        opened.unwrap_or_else(|_elapsed| Err(failure("the server does not answer `initialize`")))
+        let session = Self { lifecycle: McpLifecycle::Session, revision: None, ..stateless };
+        let result = timeout(OPEN_TIMEOUT, session.initialize()).await;
+        result.unwrap_or_else(|_elapsed| Err(failure("the server does not answer `initialize`")))
     }
 
     async fn initialize(&self) -> Result<Self, NodeApiError> {
@@ -197,7 +204,7 @@ impl OpenSession {
         let params =
             json!({ "protocolVersion": revision, "capabilities": {}, "clientInfo": client });
         let (response, _) = self.send("initialize", params.to_string().as_bytes(), 0).await?;
-        let id = response.headers().get(SESSION).cloned();
+        let id = response.headers().get(SESSION_HEADER).cloned();
         let description = self.read(response, 0, None).await?;
         let Initialized { protocol_version } = serde_json::from_slice(&description)
             .map_err(|error| failure(&format!("the server has no revision: {error}")))?;
@@ -225,11 +232,12 @@ impl OpenSession {
     }
 
     /// Returns `true` if the `status` of a response reports that the server has no such session.
-    fn is_lost(&self, status: StatusCode) -> bool {
+    fn is_session_lost(&self, status: StatusCode) -> bool {
         self.id.is_some() && matches!(status, StatusCode::NOT_FOUND | StatusCode::BAD_REQUEST)
     }
 
-    /// Sends a request. Returns the beginning of the response, and the progress token of the client.
+    /// Sends a request. Returns the response as soon as its head has arrived, and the client's
+    /// progress token.
     async fn send(
         &self,
         method: &str,
@@ -239,23 +247,24 @@ impl OpenSession {
         let invalid = |error: serde_json::Error| NodeApiError::invalid_params(&error.to_string());
         let (params, token) = mcp::for_server(params, self.lifecycle, id).map_err(invalid)?;
         let body = message::finish(message::begin(method, params.as_bytes()), id);
-        Ok((self.post(self.repeated(method, &params), body).await?, token))
+        Ok((self.post(self.mirrored_headers(method, &params), body).await?, token))
     }
 
-    /// Returns the headers that repeat parts of a request.
-    fn repeated(&self, method: &str, params: &str) -> Vec<(HeaderName, HeaderValue)> {
+    /// Returns the headers in which a stateless server expects copies of the method and of some
+    /// parameters.
+    fn mirrored_headers(&self, method: &str, params: &str) -> Vec<(HeaderName, HeaderValue)> {
         if self.lifecycle == McpLifecycle::Session {
             return Vec::new();
         }
         let params: Members = serde_json::from_str(params).unwrap_or_default();
         let schema = |tool: &str| self.schemas.get(tool).cloned();
-        let repeated = headers::repeated(method, &params, schema).into_iter();
-        // A tool may name an impossible header; its server refuses the request.
+        let name_value_pairs = headers::for_request(method, &params, schema).into_iter();
+        // Skips a header whose name or value is invalid; the server then refuses the request.
         let encode = |(name, text): (String, String)| {
             let value = HeaderValue::try_from(headers::encode(&text)).ok()?;
             Some((HeaderName::try_from(name).ok()?, value))
         };
-        repeated.filter_map(encode).collect()
+        name_value_pairs.filter_map(encode).collect()
     }
 
     async fn post(
@@ -263,25 +272,30 @@ impl OpenSession {
         headers: Vec<(HeaderName, HeaderValue)>,
         body: Vec<u8>,
     ) -> Result<Response<Body>, NodeApiError> {
-        let fixed = [
-            (HOST, HeaderValue::try_from(format!("localhost:{}", self.port)).map_err(broken)?),
+        let fixed_headers = [
+            (
+                HOST,
+                HeaderValue::try_from(format!("localhost:{}", self.port))
+                    .map_err(connection_lost)?,
+            ),
             (ACCEPT, HeaderValue::from_static("application/json, text/event-stream")),
             (CONTENT_TYPE, HeaderValue::from_static("application/json")),
         ];
-        let revision = self.revision.clone().map(|revision| (REVISION, revision));
-        let session = self.id.clone().map(|id| (SESSION, id));
-        let headers = fixed.into_iter().chain(headers).chain(revision).chain(session).collect();
+        let revision = self.revision.clone().map(|revision| (REVISION_HEADER, revision));
+        let session = self.id.clone().map(|id| (SESSION_HEADER, id));
+        let headers =
+            fixed_headers.into_iter().chain(headers).chain(revision).chain(session).collect();
         let url = format!("http://{}:{}{PATH}", Ipv4Addr::LOCALHOST, self.port);
         match http_client::send(Method::POST, &url, headers, body.into()).await {
             Err(HttpClientError::Connect(cause)) => {
                 Err(failure(&format!("the server accepts no connection: {cause}")))
             }
-            sent => sent.map_err(broken),
+            result => result.map_err(connection_lost),
         }
     }
 
-    /// Reads a response until the response to the request `id`, and passes on the notifications
-    /// about its progress.
+    /// Reads the messages in an HTTP response until the result of the request `id` arrives, and
+    /// forwards the progress notifications for that request.
     async fn read(
         &self,
         response: Response<Body>,
@@ -294,22 +308,24 @@ impl OpenSession {
         let mut messages = ResponseMessages { is_stream, ..ResponseMessages::default() };
         let mut body = response.into_body();
         while let Some(frame) = body.frame().await {
-            let Ok(data) = frame.map_err(broken)?.into_data() else { continue };
+            let Ok(data) = frame.map_err(connection_lost)?.into_data() else { continue };
             for message in messages.add(&data)? {
-                if let Some(answer) = self.handle(&message, id, progress.as_ref()).await {
-                    return answer;
+                if let Some(result) = self.handle(&message, id, progress.as_ref()).await {
+                    return result;
                 }
             }
         }
-        // The end of the last event may be missing.
+        // Handles the rest of the body: a single message, or a last event without its terminating
+        // blank line.
         let last = if is_stream { &messages.data } else { &messages.line };
-        let answer = self.handle(last, id, progress.as_ref()).await;
-        answer.unwrap_or_else(|| {
+        let result = self.handle(last, id, progress.as_ref()).await;
+        result.unwrap_or_else(|| {
             Err(failure(&format!("the server gave no answer, but status {status}")))
         })
     }
 
-    /// Handles a message of a response; returns the response to the request `id`.
+    /// Handles one message from the server. Returns the result if the message is the response to
+    /// the request `id`.
     async fn handle(
         &self,
         message: &[u8],
@@ -318,27 +334,28 @@ impl OpenSession {
     ) -> Option<NodeApiResult> {
         let message = message::parse(&OutputLine::new(message));
         match message {
-            // A refusal may have no id.
-            ProgramMessage::Answer { id: answered, result }
-                if answered.is_none_or(|it| it == id) =>
+            // An error response may lack an id.
+            ProgramMessage::Answer { id: response_id, result }
+                if response_id.is_none_or(|number| number == id) =>
             {
                 return Some(result.map_err(api_error));
             }
             ProgramMessage::Notification { method, params }
                 if method == "notifications/progress" =>
             {
-                if let (Some((token, to)), Some((of, params))) = (progress, mcp::progress(&params))
-                    && of == id
+                if let (Some((token, client)), Some((request_id, params))) =
+                    (progress, mcp::parse_progress(&params))
+                    && request_id == id
                 {
                     let params = mcp::with_token(params, token);
                     let line = message::begin("notifications/progress", params.as_bytes());
-                    let _lost = to.try_send(message::finish_notice(line));
+                    let _lost = client.try_send(message::finish_notice(line));
                 }
             }
             // The server may wait for the response before it continues.
             ProgramMessage::Request { id, method, .. } => {
-                let answer = message::answer(&id, answer_as_client(&method));
-                let _program_gone = timeout(OPEN_TIMEOUT, self.post(Vec::new(), answer)).await;
+                let response = message::answer(&id, answer_as_client(&method));
+                let _program_gone = timeout(OPEN_TIMEOUT, self.post(Vec::new(), response)).await;
             }
             ProgramMessage::Answer { .. }
             | ProgramMessage::Log(_)
@@ -352,7 +369,7 @@ impl OpenSession {
 
 impl Drop for HttpRequest {
     fn drop(&mut self) {
-        // Servers without sessions notice the end of the connection.
+        // A stateless server needs no cancellation, because it notices that the connection closes.
         if self.is_answered || self.session.lifecycle == McpLifecycle::Stateless {
             return;
         }
@@ -373,22 +390,22 @@ fn notification(name: &str, params: &str) -> Vec<u8> {
     message::finish_notice(message::begin(&method, params.as_bytes()))
 }
 
-fn broken(error: impl std::fmt::Display) -> NodeApiError {
+fn connection_lost(error: impl std::fmt::Display) -> NodeApiError {
     let text = "the connection to the server broke; the request may have been executed";
-    NodeApiError { code: LOST, ..failure(&format!("{text}: {error}")) }
+    NodeApiError { code: SERVER_LOST, ..failure(&format!("{text}: {error}")) }
 }
 
 impl ResponseMessages {
-    /// Adds a part of the body; returns the messages that are complete. Line ends become spaces, as
-    /// messages are lines on their way to the client.
+    /// Adds the next bytes of the body, and returns the messages that are now complete. Line breaks
+    /// within a message become spaces, because each message is forwarded to the client as one line.
     fn add(&mut self, bytes: &[u8]) -> Result<Vec<Vec<u8>>, NodeApiError> {
-        let mut complete = Vec::new();
+        let mut messages = Vec::new();
         for byte in bytes {
             match byte {
                 b'\n' if self.is_stream => {
                     let line = mem::take(&mut self.line);
                     if line.trim_ascii().is_empty() && !self.data.is_empty() {
-                        complete.push(mem::take(&mut self.data));
+                        messages.push(mem::take(&mut self.data));
                     } else if let Some(data) = line.strip_prefix(b"data:") {
                         self.data.extend(data);
                     }
@@ -401,7 +418,7 @@ impl ResponseMessages {
             let text = format!("the answer has more than the {MAX_MESSAGE_LEN} bytes of a message");
             return Err(failure(&text));
         }
-        Ok(complete)
+        Ok(messages)
     }
 }
 
@@ -415,20 +432,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn events_are_read_in_any_parts() {
+    fn server_sent_events_are_decoded_across_chunk_boundaries() {
         let body = b": hello\r\n\r\nevent: message\r\ndata: {\"a\":\r\ndata: 1}\r\n\r\ndata: 2\n\n";
         let mut messages = ResponseMessages { is_stream: true, ..ResponseMessages::default() };
-        let mut found = Vec::new();
+        let mut decoded_messages = Vec::new();
 
         for part in body.chunks(3) {
-            found.extend(messages.add(part).unwrap());
+            decoded_messages.extend(messages.add(part).unwrap());
         }
 
-        let found: Vec<String> = found
+        let decoded_messages: Vec<String> = decoded_messages
             .into_iter()
             .map(|message| String::from_utf8(message).unwrap().replace(' ', ""))
             .collect();
-        assert_eq!(found, [r#"{"a":1}"#, "2"]);
+        assert_eq!(decoded_messages, [r#"{"a":1}"#, "2"]);
     }
 
     /// Regression: the server waited for the response to its ping, while the client waited for the
@@ -454,17 +471,17 @@ mod tests {
             stream
         };
         let serve = async {
-            let mut called = accept("\"id\":1}\n").await;
+            let mut call_stream = accept("\"id\":1}\n").await;
             let head = "HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\n\r\n";
             let ping = r#"data: {"jsonrpc":"2.0","id":"p","method":"ping"}"#;
-            called.write_all(format!("{head}{ping}\n\n").as_bytes()).await.unwrap();
-            let mut answered = accept("\"result\":{},\"id\":\"p\"}\n").await;
-            answered
+            call_stream.write_all(format!("{head}{ping}\n\n").as_bytes()).await.unwrap();
+            let mut pong_stream = accept("\"result\":{},\"id\":\"p\"}\n").await;
+            pong_stream
                 .write_all(b"HTTP/1.1 202 Accepted\r\nContent-Length: 0\r\n\r\n")
                 .await
                 .unwrap();
             let result = r#"data: {"jsonrpc":"2.0","id":1,"result":"done"}"#;
-            called.write_all(format!("{result}\n\n").as_bytes()).await.unwrap();
+            call_stream.write_all(format!("{result}\n\n").as_bytes()).await.unwrap();
         };
         let call = async {
             let (response, _) = session.send("tools/call", b"", 1).await?;
@@ -481,7 +498,7 @@ mod tests {
         let server = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
         let port = server.local_addr().unwrap().port();
         let tools = r#"[{"name":"a","inputSchema":{"properties":{"b":{"x-mcp-header":"B"}}}}]"#;
-        let answers = [
+        let responses = [
             r#""id":0,"result":{}"#,
             r#""id":1,"error":{"code":-32020,"message":"a header is missing"}"#,
             &format!(r#""id":0,"result":{{"tools":{tools}}}"#),
@@ -489,8 +506,8 @@ mod tests {
         ];
         let serve = async {
             let mut request = String::new();
-            for answer in answers {
-                request = reply(&server, answer).await;
+            for response in responses {
+                request = reply(&server, response).await;
             }
             request
         };
@@ -499,10 +516,10 @@ mod tests {
         let params = br#"{"name":"a","arguments":{"b":7}}"#;
         let call = session.request(port, McpRequest { method: "tools/call", params, progress });
 
-        let (answer, last) = tokio::join!(call, serve);
+        let (response, last_request) = tokio::join!(call, serve);
 
-        assert_eq!(answer.unwrap(), r#""done""#);
-        assert!(last.contains("\r\nmcp-param-b: 7\r\n"), "{last}");
+        assert_eq!(response.unwrap(), r#""done""#);
+        assert!(last_request.contains("\r\nmcp-param-b: 7\r\n"), "{last_request}");
     }
 
     #[tokio::test]
@@ -510,13 +527,13 @@ mod tests {
         let server = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
         let port = server.local_addr().unwrap().port();
         let serve = async {
-            for answer in [
+            for response in [
                 r#""id":0,"error":{"code":-32601,"message":"there is no such method"}"#,
                 r#""id":0,"result":{"protocolVersion":"2025-11-25"}"#,
                 r#""id":0,"result":{}"#,
                 r#""id":1,"error":{"code":-32020,"message":"out of paper"}"#,
             ] {
-                drop(reply(&server, answer).await);
+                drop(reply(&server, response).await);
             }
             reply(&server, r#""id":0,"result":{"tools":[]}"#).await
         };
@@ -524,12 +541,12 @@ mod tests {
         let progress = mpsc::channel(1).0;
         let request = McpRequest { method: "tools/call", params: br#"{"name":"a"}"#, progress };
 
-        let answer = tokio::select! {
-            answer = session.request(port, request) => answer,
-            further = serve => panic!("a further request: {further}"),
+        let response = tokio::select! {
+            response = session.request(port, request) => response,
+            extra_request = serve => panic!("a further request: {extra_request}"),
         };
 
-        assert_eq!(answer.unwrap_err().message, "out of paper");
+        assert_eq!(response.unwrap_err().message, "out of paper");
     }
 
     #[tokio::test]
@@ -545,19 +562,19 @@ mod tests {
         let progress = mpsc::channel(1).0;
         let request = McpRequest { method: "tools/call", params: br#"{"name":"a"}"#, progress };
 
-        let (answer, ()) = tokio::join!(session.request(port, request), serve);
+        let (response, ()) = tokio::join!(session.request(port, request), serve);
 
-        assert_eq!(answer.unwrap_err().code, LOST);
+        assert_eq!(response.unwrap_err().code, SERVER_LOST);
     }
 
     /// Answers the next request, and returns the request.
-    async fn reply(server: &TcpListener, answer: &str) -> String {
+    async fn reply(server: &TcpListener, response: &str) -> String {
         let (mut stream, _) = server.accept().await.unwrap();
         let mut request = Vec::new();
         while !request.ends_with(b"}\n") {
             assert_ne!(stream.read_buf(&mut request).await.unwrap(), 0);
         }
-        let body = format!(r#"{{"jsonrpc":"2.0",{answer}}}"#);
+        let body = format!(r#"{{"jsonrpc":"2.0",{response}}}"#);
         let head = format!("HTTP/1.1 200 OK\r\nContent-Length: {}\r\n\r\n", body.len());
         stream.write_all((head + &body).as_bytes()).await.unwrap();
         String::from_utf8(request).unwrap()

@@ -18,7 +18,7 @@ use tokio::{
 
 use super::{
     MAX_MESSAGE_LEN, McpRequest, McpServer, McpTransport, answer_as_client, api_error, failure,
-    starting,
+    starting_error,
 };
 use crate::{
     call::LocalCallError,
@@ -48,11 +48,11 @@ struct StdioState {
     requests: BTreeMap<u64, OpenRequest>,
 }
 
-/// Request without a response.
+/// Request that waits for its response.
 #[derive(Debug)]
 struct OpenRequest {
     answer: oneshot::Sender<Result<Bytes, LocalCallError>>,
-    /// Progress token of the client, and the receiver of the notifications.
+    /// Progress token of the client, and the channel that carries the notifications to that client.
     progress: Option<(Box<RawValue>, mpsc::Sender<Vec<u8>>)>,
 }
 
@@ -69,13 +69,14 @@ struct LogMessage {
     data: Box<RawValue>,
 }
 
-/// Writes lines until the mailbox closes, and then ends the input, which ends the server.
+/// Writes lines until the mailbox closes. Then closes the standard input, which tells the server to
+/// exit.
 pub(crate) async fn write(
-    mut to: ChildStdin,
+    mut stdin: ChildStdin,
     mut lines: mpsc::Receiver<InputLine>,
 ) -> io::Result<()> {
     while let Some(line) = lines.recv().await {
-        to.write_all(&line.bytes).await?;
+        stdin.write_all(&line.bytes).await?;
     }
     Ok(())
 }
@@ -83,7 +84,7 @@ pub(crate) async fn write(
 /// Opens the session, and reads the output of the server until its end. Lines that are no messages
 /// go to the log.
 pub(crate) async fn read(
-    from: impl AsyncRead + Unpin,
+    stdout: impl AsyncRead + Unpin,
     instance: Arc<Instance>,
     log: InstanceLog,
     signals: mpsc::Sender<Signal>,
@@ -93,7 +94,7 @@ pub(crate) async fn read(
     };
     let InstanceRuntime::Process(mailbox) = &instance.body else { return };
     mailbox.send_line(initialize());
-    let mut lines = Lines::new(from, MAX_MESSAGE_LEN);
+    let mut lines = Lines::new(stdout, MAX_MESSAGE_LEN);
     while let Ok(Some(line)) = lines.next().await {
         match message::parse(&line) {
             ProgramMessage::Answer { id: Some(message::INITIALIZE), result } => {
@@ -131,15 +132,15 @@ pub(crate) async fn read(
             }
             ProgramMessage::NotStarted(error) => {
                 let reason = ExitReason::CannotRun { error: log.masked(error) };
-                let _program_gone = signals.send(Signal::Over(reason)).await;
+                let _program_gone = signals.send(Signal::Failed(reason)).await;
                 return;
             }
         }
     }
 }
 
-/// Encodes the request that opens a session. It states no capabilities of the client, so the server
-/// has no questions, which could be meant for any of several clients.
+/// Encodes the request that opens a session. It announces no client capabilities, so that the
+/// server sends no requests of its own; the node could not tell which client they are meant for.
 fn initialize() -> Vec<u8> {
     let [revision, ..] = mcp::SESSION_REVISIONS;
     let client = json!({ "name": "covey", "version": env!("CARGO_PKG_VERSION") });
@@ -149,8 +150,8 @@ fn initialize() -> Vec<u8> {
 }
 
 impl StdioSession {
-    /// Handles the response to the first request. A server without sessions refuses `initialize`,
-    /// and is asked for its description.
+    /// Handles the response to `initialize`. A stateless server refuses that request, and then gets
+    /// `server/discover`, whose response is handled here too.
     fn open(&self, mailbox: &Mailbox, result: Result<Bytes, LocalCallError>) -> Option<Signal> {
         let mut state = self.0.lock();
         match (result, state.lifecycle) {
@@ -172,13 +173,13 @@ impl StdioSession {
             }
             (Err(error), McpLifecycle::Stateless) => {
                 let error = format!("it is no MCP server of a known revision: {error}");
-                Some(Signal::Over(ExitReason::NotStarted { error }))
+                Some(Signal::Failed(ExitReason::NotStarted { error }))
             }
         }
     }
 
     pub(super) fn description(&self) -> NodeApiResult {
-        self.0.lock().description.clone().ok_or_else(starting)
+        self.0.lock().description.clone().ok_or_else(starting_error)
     }
 
     /// Sends a request, and waits for the response; see [`McpServer::request`].
@@ -195,7 +196,7 @@ impl StdioSession {
         };
         let (params, token) = mcp::for_server(params, lifecycle, id)
             .map_err(|error| NodeApiError::invalid_params(&error.to_string()))?;
-        let (answer, answered) = oneshot::channel();
+        let (answer, response_receiver) = oneshot::channel();
         let progress = token.map(|token| (token, progress));
         self.0.lock().requests.insert(id, OpenRequest { answer, progress });
         let _cancellation = Cancellation { session: self, mailbox, id };
@@ -203,7 +204,7 @@ impl StdioSession {
         if !mailbox.send_line(line) {
             return Err(failure("the server is stopping, or has too many requests"));
         }
-        match answered.await {
+        match response_receiver.await {
             Ok(result) => result.map_err(api_error),
             Err(_ended) => Err(failure("the server has ended")),
         }
@@ -216,15 +217,16 @@ impl StdioSession {
         }
     }
 
-    /// Passes a notification on to the client of its request, unless the client is too slow.
+    /// Forwards a progress notification to the client of its request. Drops it if the client is too
+    /// slow.
     fn report_progress(&self, params: &[u8]) {
-        let Some((id, params)) = mcp::progress(params) else { return };
-        if let Some(OpenRequest { progress: Some((token, to)), .. }) =
+        let Some((id, params)) = mcp::parse_progress(params) else { return };
+        if let Some(OpenRequest { progress: Some((token, client)), .. }) =
             self.0.lock().requests.get(&id)
         {
             let params = mcp::with_token(params, token);
             let line = message::begin("notifications/progress", params.as_bytes());
-            let _lost = to.try_send(message::finish_notice(line));
+            let _lost = client.try_send(message::finish_notice(line));
         }
     }
 }

@@ -53,14 +53,15 @@ pub(crate) struct PreparedProgram {
     pub(crate) program: PathBuf,
 }
 
-/// Returns the folder of an instance. Names contain no `+`, so the folder of `a/b` never lies in
-/// that of `a`.
+/// Returns the working folder of an instance. A `/` in the name becomes `+`, which no name
+/// contains, so the folder of `a/b` never lies inside that of `a`.
 pub(crate) fn folder_of(work_dir: &Path, name: &Name, epoch: Epoch) -> PathBuf {
     work_dir.join(name.as_str().replace('/', "+")).join(epoch.0.to_string())
 }
 
-/// Creates an empty folder for an instance, writes the agent's files, and locates the program. With
-/// `has_tree`, the folder has the stored files of the agent already, and no other ones are written.
+/// Creates an empty folder for an instance, writes `files` into it, and locates the program. With
+/// `has_tree`, the folder already contains the agent's stored tree and is kept, and `files` is
+/// empty.
 pub(crate) fn prepare(
     folder: &Path,
     command: &str,
@@ -74,20 +75,22 @@ pub(crate) fn prepare(
     make_folder(folder)?;
     // The folder is empty and private from here on, so no file in it can be a link.
     let folder = folder.canonicalize()?;
-    let wanted = relative_program(command).unwrap_or(command);
+    let program_path = relative_program(command).unwrap_or(command);
     for file in files {
-        write(&folder, file, file.executable || file.path == wanted)?;
+        write(&folder, file, file.executable || file.path == program_path)?;
     }
-    let stored = folder.join(wanted);
-    // Neither an absolute path, nor one through a link of the stored files.
-    let is_inside =
-        || stored.starts_with(&folder) && stored.canonicalize().is_ok_and(|real| real == stored);
-    let is_stored = has_tree && is_inside() && stored.is_file();
+    let stored_path = folder.join(program_path);
+    // Excludes an absolute path, and a path that leads through a symbolic link in the stored tree.
+    let is_inside = || {
+        stored_path.starts_with(&folder)
+            && stored_path.canonicalize().is_ok_and(|real_path| real_path == stored_path)
+    };
+    let is_stored = has_tree && is_inside() && stored_path.is_file();
     if is_stored {
-        fs::set_permissions(&stored, Permissions::from_mode(0o700))?;
+        fs::set_permissions(&stored_path, Permissions::from_mode(0o700))?;
     }
-    let is_sent = is_stored || files.iter().any(|file| file.path == wanted);
-    let program = find(&folder, command, is_sent.then_some(wanted), search_path)?;
+    let is_agent_file = is_stored || files.iter().any(|file| file.path == program_path);
+    let program = find(&folder, command, is_agent_file.then_some(program_path), search_path)?;
     Ok(PreparedProgram { folder, program })
 }
 
@@ -118,13 +121,13 @@ pub(crate) fn remove(folder: &Path) -> io::Result<()> {
 pub(crate) fn sweep(work_dir: &Path) {
     let children = |folder: &Path| fs::read_dir(folder).into_iter().flatten().flatten();
     for agent in children(work_dir) {
-        let is_name = |name: &OsStr| Name::new(&name.to_str()?.replacen('+', "/", 1)).ok();
-        if is_name(&agent.file_name()).is_none() {
+        let parse_name = |name: &OsStr| Name::new(&name.to_str()?.replacen('+', "/", 1)).ok();
+        if parse_name(&agent.file_name()).is_none() {
             continue;
         }
         for instance in children(&agent.path()) {
-            let is_epoch = |name: &OsStr| name.to_str()?.parse::<u64>().ok();
-            if is_epoch(&instance.file_name()).is_some()
+            let parse_epoch = |name: &OsStr| name.to_str()?.parse::<u64>().ok();
+            if parse_epoch(&instance.file_name()).is_some()
                 && let Err(error) = remove(&instance.path())
             {
                 tracing::debug!(path = %instance.path().display(), %error, "agent folder stays");
@@ -154,40 +157,42 @@ fn write(folder: &Path, file: &SpecFile, executable: bool) -> io::Result<()> {
     file_on_disk.write_all(&file.contents)
 }
 
-/// Returns the program that `command` names: the file `sent` of the agent, an absolute path, or the
-/// first of the name in the search path.
+/// Returns the program that `command` names: `agent_file` if the agent brought its own program, a
+/// path if `command` contains a slash, or else the first match in the search path.
 fn find(
     folder: &Path,
     command: &str,
-    sent: Option<&str>,
+    agent_file: Option<&str>,
     search_path: Option<&OsStr>,
 ) -> Result<PathBuf, ProgramStartError> {
-    if let Some(sent) = sent {
-        return executable(folder.join(sent), sent);
+    if let Some(agent_file) = agent_file {
+        return check_executable(folder.join(agent_file), agent_file);
     }
     if command.contains('/') {
-        return executable(folder.join(command), command);
+        return check_executable(folder.join(command), command);
     }
     let mut folders: Vec<PathBuf> = std::env::split_paths(search_path.unwrap_or_default())
         .filter(|folder| folder.is_absolute())
         .collect();
     folders.dedup();
-    let mut found = folders.iter().map(|folder| folder.join(command)).filter(|path| path.is_file());
-    let Some(first) = found.next() else {
+    let mut candidates =
+        folders.iter().map(|folder| folder.join(command)).filter(|path| path.is_file());
+    let Some(first) = candidates.next() else {
         return Err(ProgramStartError::Missing(MissingProgram {
             command: command.to_owned(),
             search_path: folders.iter().map(|folder| folder.display().to_string()).collect(),
         }));
     };
-    let usable = iter::once(first.clone()).chain(found).find(|path| may_execute(path));
-    let path = usable.unwrap_or(first);
+    let executable_path =
+        iter::once(first.clone()).chain(candidates).find(|path| may_execute(path));
+    let path = executable_path.unwrap_or(first);
     let name = path.display().to_string();
-    executable(path, &name)
+    check_executable(path, &name)
 }
 
 /// Returns `path` if the system can execute it; `name` appears in the error.
-fn executable(path: PathBuf, name: &str) -> Result<PathBuf, ProgramStartError> {
-    let refusal = match fs::metadata(&path) {
+fn check_executable(path: PathBuf, name: &str) -> Result<PathBuf, ProgramStartError> {
+    let problem = match fs::metadata(&path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
             Some("there is no such file".to_owned())
         }
@@ -198,9 +203,9 @@ fn executable(path: PathBuf, name: &str) -> Result<PathBuf, ProgramStartError> {
         )),
         Ok(_) => format::refusal(&path, name),
     };
-    match refusal {
+    match problem {
         None => Ok(path),
-        Some(refusal) => Err(ProgramStartError::CannotRun(format!("{name}: {refusal}"))),
+        Some(problem) => Err(ProgramStartError::CannotRun(format!("{name}: {problem}"))),
     }
 }
 

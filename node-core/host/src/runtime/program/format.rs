@@ -9,13 +9,14 @@ use std::{
     path::Path,
 };
 
-/// Bytes that the kernel inspects (`BINPRM_BUF_SIZE`).
-const HEAD: u64 = 256;
+/// Number of bytes at the start of a file that the kernel inspects (`BINPRM_BUF_SIZE`).
+const HEAD_LEN: u64 = 256;
 
 /// Returns why the system cannot execute a file, and the remedy; `None` if the file is executable.
 /// `name` appears in the message.
 pub(crate) fn refusal(path: &Path, name: &str) -> Option<String> {
-    // A program that is executable but not readable is not a script.
+    // An unreadable file is accepted: it may be an execute-only binary, and cannot be a working
+    // script.
     let head = head(path).ok()?;
     if let Some(line) = head.strip_prefix(b"#!") {
         let line = line.split(|byte| *byte == b'\n').next().unwrap_or_default();
@@ -27,8 +28,8 @@ pub(crate) fn refusal(path: &Path, name: &str) -> Option<String> {
         }
         let line = String::from_utf8_lossy(line);
         let interpreter = line.split_ascii_whitespace().next().unwrap_or_default();
-        let missing = !Path::new(interpreter).exists();
-        return missing.then(|| {
+        let is_missing = !Path::new(interpreter).exists();
+        return is_missing.then(|| {
             format!("its first line names the interpreter {interpreter:?}, which is missing here")
         });
     }
@@ -49,7 +50,7 @@ pub(crate) fn refusal(path: &Path, name: &str) -> Option<String> {
 
 fn head(path: &Path) -> io::Result<Vec<u8>> {
     let mut head = Vec::new();
-    File::open(path)?.take(HEAD).read_to_end(&mut head)?;
+    File::open(path)?.take(HEAD_LEN).read_to_end(&mut head)?;
     Ok(head)
 }
 
@@ -57,13 +58,17 @@ fn head(path: &Path) -> io::Result<Vec<u8>> {
 /// (`elf(5)`), or for its 32-bit variant, which 64-bit kernels also run.
 #[cfg(target_os = "linux")]
 fn is_native(file: &[u8]) -> bool {
-    /// Intel 80386 and ARM.
-    const OF_32_BITS: [[u8; 2]; 2] = [[3, 0], [40, 0]];
+    /// ELF machine codes of Intel 80386 and of 32-bit ARM.
+    const MACHINES_32_BIT: [[u8; 2]; 2] = [[3, 0], [40, 0]];
 
-    let kind = |head: &[u8]| Some((*head.get(4)?, <[u8; 2]>::try_from(head.get(18..20)?).ok()?));
-    let own = head(Path::new("/proc/self/exe")).unwrap_or_default();
-    let family = if cfg!(target_arch = "x86_64") { OF_32_BITS[0] } else { OF_32_BITS[1] };
-    file.starts_with(b"\x7fELF") && (kind(file) == kind(&own) || kind(file) == Some((1, family)))
+    let class_and_machine =
+        |head: &[u8]| Some((*head.get(4)?, <[u8; 2]>::try_from(head.get(18..20)?).ok()?));
+    let own_head = head(Path::new("/proc/self/exe")).unwrap_or_default();
+    let machine_32_bit =
+        if cfg!(target_arch = "x86_64") { MACHINES_32_BIT[0] } else { MACHINES_32_BIT[1] };
+    file.starts_with(b"\x7fELF")
+        && (class_and_machine(file) == class_and_machine(&own_head)
+            || class_and_machine(file) == Some((1, machine_32_bit)))
 }
 
 /// Returns `true` for Mach-O files, of 64 bits or of several architectures.
@@ -76,27 +81,29 @@ fn is_native(file: &[u8]) -> bool {
 fn is_registered(path: &Path, head: &[u8]) -> bool {
     let formats = std::fs::read_dir("/proc/sys/fs/binfmt_misc").into_iter().flatten().flatten();
     let mut formats = formats.filter_map(|format| std::fs::read_to_string(format.path()).ok());
-    formats.any(|format| is_of(&format, path, head))
+    formats.any(|format| matches_format(&format, path, head))
 }
 
-/// Returns `true` if a file matches a format in the kernel's description.
-fn is_of(format: &str, path: &Path, head: &[u8]) -> bool {
+/// Returns `true` if a file matches `format`, which is the text of an entry in `binfmt_misc`.
+fn matches_format(format: &str, path: &Path, head: &[u8]) -> bool {
     let field = |name: &str| format.lines().find_map(|line| line.strip_prefix(name));
     let bytes = |name: &str| -> Option<Vec<u8>> {
         let digits = field(name)?.as_bytes().chunks(2).map(str::from_utf8);
-        digits.map(|two| u8::from_str_radix(two.ok()?, 16).ok()).collect()
+        digits.map(|pair| u8::from_str_radix(pair.ok()?, 16).ok()).collect()
     };
     if !format.starts_with("enabled") {
         return false;
     }
     if let Some(extension) = field("extension .") {
-        return path.extension().is_some_and(|own| own == extension);
+        return path.extension().is_some_and(|actual| actual == extension);
     }
     let (Some(offset), Some(magic)) = (field("offset "), bytes("magic ")) else { return false };
     let mask = bytes("mask ").unwrap_or_else(|| vec![0xff; magic.len()]);
-    let own = offset.parse().ok().and_then(|offset: usize| head.get(offset..)).unwrap_or_default();
-    let alike = |((own, magic), mask): ((&u8, &u8), &u8)| own & mask == magic & mask;
-    own.len() >= magic.len() && own.iter().zip(&magic).zip(&mask).all(alike)
+    let file_bytes =
+        offset.parse().ok().and_then(|offset: usize| head.get(offset..)).unwrap_or_default();
+    let byte_matches =
+        |((file_bytes, magic), mask): ((&u8, &u8), &u8)| file_bytes & mask == magic & mask;
+    file_bytes.len() >= magic.len() && file_bytes.iter().zip(&magic).zip(&mask).all(byte_matches)
 }
 
 #[cfg(test)]
@@ -107,19 +114,21 @@ mod tests {
     fn system_executes_programs_and_scripts_that_name_their_interpreter() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("f.py");
-        let refused = |contents: &[u8]| {
+        let refusal_for = |contents: &[u8]| {
             std::fs::write(&path, contents).unwrap();
             refusal(&path, "f.py").unwrap_or_default()
         };
 
         assert_eq!(refusal(Path::new("/bin/sh"), "sh"), None);
-        assert_eq!(refused(b"#! /bin/sh -e\nexit"), "");
-        assert!(refused(b"#!/no/such/python\n").contains("\"/no/such/python\", which is missing"));
-        assert!(refused(b"#!/bin/sh\r\nexit\r\n").contains("carriage return"));
-        assert!(refused(b"import sys\n").contains("`python3 f.py`"));
-        assert!(refused(b"").contains("`python3 f.py`"));
-        let foreign = [b"\x7fELF\x02\x01\x01".as_slice(), &[0; 11], &[0xf3, 0]].concat();
-        assert!(refused(&foreign).contains("no program for"));
+        assert_eq!(refusal_for(b"#! /bin/sh -e\nexit"), "");
+        assert!(
+            refusal_for(b"#!/no/such/python\n").contains("\"/no/such/python\", which is missing")
+        );
+        assert!(refusal_for(b"#!/bin/sh\r\nexit\r\n").contains("carriage return"));
+        assert!(refusal_for(b"import sys\n").contains("`python3 f.py`"));
+        assert!(refusal_for(b"").contains("`python3 f.py`"));
+        let foreign_elf = [b"\x7fELF\x02\x01\x01".as_slice(), &[0; 11], &[0xf3, 0]].concat();
+        assert!(refusal_for(&foreign_elf).contains("no program for"));
     }
 
     #[test]
@@ -128,10 +137,14 @@ mod tests {
                     mask ffffffffffff00\n";
         let path = Path::new("a.jar");
 
-        assert!(is_of(qemu, path, b"\x7fELF\x02\x01\x09\x00"));
-        assert!(!is_of(qemu, path, b"\x7fELF\x01\x01\x09\x00"));
-        assert!(!is_of(&qemu.replace("enabled", "disabled"), path, b"\x7fELF\x02\x01\x09\x00"));
-        assert!(is_of("enabled\ninterpreter /usr/bin/jexec\nextension .jar\n", path, b""));
-        assert!(!is_of("enabled\n", path, b"any"));
+        assert!(matches_format(qemu, path, b"\x7fELF\x02\x01\x09\x00"));
+        assert!(!matches_format(qemu, path, b"\x7fELF\x01\x01\x09\x00"));
+        assert!(!matches_format(
+            &qemu.replace("enabled", "disabled"),
+            path,
+            b"\x7fELF\x02\x01\x09\x00"
+        ));
+        assert!(matches_format("enabled\ninterpreter /usr/bin/jexec\nextension .jar\n", path, b""));
+        assert!(!matches_format("enabled\n", path, b"any"));
     }
 }

@@ -56,8 +56,8 @@ impl From<ProgramStartError> for JobError {
     }
 }
 
-/// Runs a program until its end. Once `stop` completes, the process group gets `SIGTERM`, and
-/// a second later `SIGKILL`, as do the processes that it has started in other groups.
+/// Runs a program until its end. Once `stop` completes, the process group gets `SIGTERM`. A second
+/// later, the group and the processes that it started in other groups get `SIGKILL`.
 pub(crate) async fn run(
     programs: &Programs,
     job: JobProgram,
@@ -65,27 +65,27 @@ pub(crate) async fn run(
     stop: impl Future<Output = ()> + Send,
 ) -> Result<JobExit, JobError> {
     let secrets = programs.secrets(&job.secrets).await?;
-    let prepared = prepare(&job.program, Path::new("")).await?;
+    let prepared_program = prepare(&job.program, Path::new("")).await?;
     let input =
         job.stdin.map_or_else(|| Ok(Stdio::null()), |path| File::open(path).map(Into::into));
-    let further = job.arguments.split_inclusive(|byte| *byte == 0);
-    let mut command = isolated(programs, &prepared);
+    let extra_arguments = job.arguments.split_inclusive(|byte| *byte == 0);
+    let mut command = isolated(programs, &prepared_program);
     command
         .args(job.program.command.iter().skip(1))
-        .args(further.filter_map(|word| word.strip_suffix(&[0])).map(OsStr::from_bytes))
+        .args(extra_arguments.filter_map(|word| word.strip_suffix(&[0])).map(OsStr::from_bytes))
         .envs(UNBUFFERED)
         .envs(&job.program.env)
         .envs(secrets.iter().map(|(name, value)| (name.as_str(), value.reveal())))
         .stdin(input?);
     let mut child = programs.spawner()?.spawn(command, None).await?;
     let group = JobGroup(group_of(&child)?);
-    let number = group.0.as_raw_pid().unsigned_abs();
+    let group_id = group.0.as_raw_pid().unsigned_abs();
     let missing = || io::Error::other("the program has no output");
     let (stdout, stderr) = child.stdout.take().zip(child.stderr.take()).ok_or_else(missing)?;
     let mask = SecretMask::new(&secrets);
     let readers = [
-        Task::spawn(store(stdout, JobStream::Stdout, mask.clone(), spool.clone())),
-        Task::spawn(store(stderr, JobStream::Stderr, mask, spool.clone())),
+        Task::spawn(copy_to_spool(stdout, JobStream::Stdout, mask.clone(), spool.clone())),
+        Task::spawn(copy_to_spool(stderr, JobStream::Stderr, mask, spool.clone())),
     ];
     let end = watch_end(group.0);
     tokio::select! {
@@ -99,11 +99,11 @@ pub(crate) async fn run(
         }
     }
     drop(group);
-    programs.spawner()?.report_end(number).await;
+    programs.spawner()?.report_end(group_id).await;
     let status = child.wait().await?;
     for mut reader in readers {
         match time::timeout(OUTPUT_TIMEOUT, &mut reader).await {
-            Ok(stored) => stored.map_err(io::Error::other)??,
+            Ok(result) => result.map_err(io::Error::other)??,
             Err(_) => reader.abort(),
         }
     }
@@ -114,21 +114,21 @@ pub(crate) async fn run(
 }
 
 /// Appends a stream of a program to the spool until its end.
-async fn store(
-    mut from: impl AsyncRead + Unpin,
+async fn copy_to_spool(
+    mut pipe: impl AsyncRead + Unpin,
     stream: JobStream,
     mask: SecretMask,
     spool: JobSpool,
 ) -> io::Result<()> {
-    // Most jobs write little: the rest of the memory stays untouched.
     let mut mask = StreamMask::new(mask);
+    // The buffer is not initialized, so a job with little output touches few of its memory pages.
     let mut bytes = Vec::<u8>::with_capacity(READ_SIZE);
     loop {
         bytes.clear();
-        let length = from.read_buf(&mut bytes).await?;
-        let shown = mask.apply(&bytes, length == 0);
-        if !shown.is_empty() {
-            spool.append(stream, &shown).await?;
+        let length = pipe.read_buf(&mut bytes).await?;
+        let masked_bytes = mask.apply(&bytes, length == 0);
+        if !masked_bytes.is_empty() {
+            spool.append(stream, &masked_bytes).await?;
         }
         if length == 0 {
             return Ok(());

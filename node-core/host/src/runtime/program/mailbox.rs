@@ -35,7 +35,7 @@ pub(crate) struct PendingAnswer {
     instance: Arc<Instance>,
 }
 
-/// Pending answer to an offered state.
+/// Pending response to a request of the host, such as the offer of a state to merge.
 pub(crate) type PendingMerge = oneshot::Receiver<Result<Bytes, LocalCallError>>;
 
 /// Queue between callers and a program.
@@ -65,7 +65,7 @@ struct MailboxState {
 pub(crate) struct InputLine {
     pub(crate) bytes: Vec<u8>,
     /// Mailbox slot of a notification, held until the line is written.
-    pub(crate) place: Option<MailboxSlot>,
+    pub(crate) slot: Option<MailboxSlot>,
 }
 
 /// Message that the program has not begun.
@@ -87,16 +87,16 @@ struct UnmatchedAnswers {
 #[derive(Debug)]
 struct MailboxWaiter {
     reply: oneshot::Sender<Result<Bytes, LocalCallError>>,
-    /// `None` for requests of the host itself.
-    place: Option<MailboxSlot>,
+    /// Mailbox slot of the call; `None` for requests of the host itself.
+    slot: Option<MailboxSlot>,
     /// Set when the program begins the call.
     begun: Option<watch::Sender<bool>>,
     trace: Option<TraceContext>,
 }
 
-/// Additional capacity for lines that are no calls: responses to the program's requests, and
-/// rejections.
-const OTHER_LINES: usize = NodeApiError::MAX_CONCURRENT + 16;
+/// Additional capacity of the channel for lines that take no mailbox slot: responses to the
+/// program's requests, and rejections.
+const EXTRA_LINE_CAPACITY: usize = NodeApiError::MAX_CONCURRENT + 16;
 
 impl PendingAnswer {
     /// Withdraws the call; returns `false` if the program has begun it.
@@ -119,10 +119,10 @@ impl Drop for PendingAnswer {
 impl Mailbox {
     pub(crate) fn new(limits: &AgentLimits) -> Self {
         let capacity = usize::try_from(limits.mailbox).unwrap_or(usize::MAX / 2);
-        let (lines, written) = mpsc::channel(capacity.saturating_add(OTHER_LINES));
+        let (lines, receiver) = mpsc::channel(capacity.saturating_add(EXTRA_LINE_CAPACITY));
         Self(Mutex::new(MailboxState {
             lines: Some(lines),
-            receiver: Some(written),
+            receiver: Some(receiver),
             open: false,
             queue: MessageQueue::new(limits.concurrency),
             last_id: message::INITIALIZE,
@@ -139,13 +139,13 @@ impl Mailbox {
         call: &LocalCall,
     ) -> Result<PendingAnswer, LocalCallError> {
         let line = message::begin_call(call);
-        let place = instance.reserve_slot().ok_or(LocalCallError::Busy)?;
+        let slot = instance.reserve_slot().ok_or(LocalCallError::Busy)?;
         let (reply, result) = oneshot::channel();
-        let place = Some(place);
+        let slot = Some(slot);
         let begun = call.begun.clone();
         let trace = call.trace;
-        let waiting = MailboxWaiter { reply, place, begun, trace };
-        let rank = self.queue(call.priority, true, QueuedMessage::Call(line, waiting))?;
+        let waiter = MailboxWaiter { reply, slot, begun, trace };
+        let rank = self.queue(call.priority, true, QueuedMessage::Call(line, waiter))?;
         Ok(PendingAnswer { result, rank, instance: Arc::clone(instance) })
     }
 
@@ -156,33 +156,34 @@ impl Mailbox {
         call: &LocalCall,
     ) -> Result<(), LocalCallError> {
         let bytes = message::finish_notice(message::begin_call(call));
-        let place = instance.reserve_slot().ok_or(LocalCallError::Busy)?;
-        let notice = QueuedMessage::Notice(InputLine { bytes, place: Some(place) });
+        let slot = instance.reserve_slot().ok_or(LocalCallError::Busy)?;
+        let notice = QueuedMessage::Notice(InputLine { bytes, slot: Some(slot) });
         self.queue(call.priority, false, notice).map(drop)
     }
 
-    /// Waits for the response to a delivered call.
-    pub(crate) async fn answer_of(
-        answer: Result<PendingAnswer, LocalCallError>,
+    /// Waits for the response to a delivered call. If the call has a `begun` channel, its deadline
+    /// applies only until the program begins the call.
+    pub(crate) async fn wait_for_answer(
+        pending_answer: Result<PendingAnswer, LocalCallError>,
         call: &LocalCall,
     ) -> Result<Bytes, LocalCallError> {
-        let mut answer = answer?;
+        let mut pending_answer = pending_answer?;
         let Some(begun) = &call.begun else {
-            return match timeout_at(call.deadline, &mut answer.result).await {
+            return match timeout_at(call.deadline, &mut pending_answer.result).await {
                 Ok(result) => result.unwrap_or(Err(LocalCallError::Crashed)),
                 Err(_elapsed) => Err(LocalCallError::TimedOut),
             };
         };
-        let mut begins = begun.subscribe();
+        let mut begun_receiver = begun.subscribe();
         tokio::select! {
             biased;
-            result = &mut answer.result => return result.unwrap_or(Err(LocalCallError::Crashed)),
-            _begun = begins.wait_for(|begun| *begun) => {}
-            () = sleep_until(call.deadline) => if answer.withdraw() {
+            result = &mut pending_answer.result => return result.unwrap_or(Err(LocalCallError::Crashed)),
+            _begun = begun_receiver.wait_for(|begun| *begun) => {}
+            () = sleep_until(call.deadline) => if pending_answer.withdraw() {
                 return Err(LocalCallError::Busy);
             },
         }
-        (&mut answer.result).await.unwrap_or(Err(LocalCallError::Crashed))
+        (&mut pending_answer.result).await.unwrap_or(Err(LocalCallError::Crashed))
     }
 
     /// Requests the state of the program.
@@ -197,7 +198,7 @@ impl Mailbox {
         self.request(message::RESTORE, &params).await.map(drop)
     }
 
-    /// Offers the program the state of an instance that lost the name.
+    /// Offers the program the state of a duplicate instance that lost the agent's name.
     pub(crate) fn merge(&self, state: &AgentState) -> Result<PendingMerge, LocalCallError> {
         let params = [br#"{"state":"#, &*state.0, b"}"].concat();
         self.enqueue_priority(message::MERGE, &params)
@@ -205,8 +206,8 @@ impl Mailbox {
 
     /// Sends a request of the host; the timeout of a message applies.
     async fn request(&self, method: &str, params: &[u8]) -> Result<Bytes, String> {
-        let answer = self.enqueue_priority(method, params).map_err(|error| error.to_string())?;
-        match answer.await {
+        let response = self.enqueue_priority(method, params).map_err(|error| error.to_string())?;
+        match response.await {
             Ok(result) => result.map_err(|error| error.to_string()),
             Err(_ended) => Err(LocalCallError::Crashed.to_string()),
         }
@@ -218,24 +219,24 @@ impl Mailbox {
         method: &str,
         params: &[u8],
     ) -> Result<PendingMerge, LocalCallError> {
-        let (reply, answer) = oneshot::channel();
-        let waiting = MailboxWaiter { reply, place: None, begun: None, trace: None };
-        let asked = QueuedMessage::Call(message::begin(method, params), waiting);
-        self.queue(TaskPriority::High, true, asked)?;
-        Ok(answer)
+        let (reply, response) = oneshot::channel();
+        let waiter = MailboxWaiter { reply, slot: None, begun: None, trace: None };
+        let request = QueuedMessage::Call(message::begin(method, params), waiter);
+        self.queue(TaskPriority::High, true, request)?;
+        Ok(response)
     }
 
     fn queue(
         &self,
         priority: TaskPriority,
-        answered: bool,
+        expects_response: bool,
         message: QueuedMessage,
     ) -> Result<MessageRank, LocalCallError> {
         let mut state = self.0.lock();
         if state.lines.is_none() {
             return Err(LocalCallError::Stopping);
         }
-        let rank = state.queue.push(priority, answered, message);
+        let rank = state.queue.push(priority, expects_response, message);
         state.send_queued();
         Ok(rank)
     }
@@ -243,7 +244,7 @@ impl Mailbox {
     /// Queues a line that is not a call. Returns `false` for a line that is dropped, as the queue
     /// is full or closed.
     pub(crate) fn send_line(&self, line: Vec<u8>) -> bool {
-        let line = InputLine { bytes: line, place: None };
+        let line = InputLine { bytes: line, slot: None };
         self.0.lock().lines.as_ref().is_some_and(|lines| lines.try_send(line).is_ok())
     }
 
@@ -253,8 +254,9 @@ impl Mailbox {
         self.match_answers();
     }
 
-    /// Delivers a response without a usable id to the call that no other response belongs to, once
-    /// that call is known. Returns `false` if no call is in progress.
+    /// Records a response without a usable id. It is delivered once its call is known by
+    /// elimination, because the other calls in progress got their responses. Returns `false` if no
+    /// call is in progress.
     pub(crate) fn answer_without_id(&self, result: Result<Bytes, LocalCallError>) -> bool {
         let mut state = self.0.lock();
         let calls: Vec<_> = state.in_progress.keys().copied().collect();
@@ -277,12 +279,12 @@ impl Mailbox {
         }
     }
 
-    /// Ends a call and hands over the next message.
+    /// Completes the call `id` with `result`, and sends the next queued messages to the program.
     fn deliver(&self, id: u64, result: Result<Bytes, LocalCallError>) {
         let mut state = self.0.lock();
         state.unmatched.calls.remove(&id);
         let oldest = state.in_progress.first_key_value().map(|(id, _)| *id);
-        let Some(MailboxWaiter { reply, place, .. }) = state.in_progress.remove(&id) else {
+        let Some(MailboxWaiter { reply, slot, .. }) = state.in_progress.remove(&id) else {
             return;
         };
         if oldest == Some(id) {
@@ -292,10 +294,13 @@ impl Mailbox {
         state.send_queued();
         drop(state);
         let size = result.as_ref().map_or_else(LocalCallError::size, Bytes::len);
-        let too_big = place.is_some() && size > LocalCall::MAX_SIZE;
-        drop(place);
-        let too_big = too_big.then_some(LocalCallError::TooBig { size, max: LocalCall::MAX_SIZE });
-        let _caller_gone = reply.send(too_big.map_or(result, Err));
+        // Requests of the host have no slot and no size limit here, because an exported state may
+        // be larger.
+        let is_too_big = slot.is_some() && size > LocalCall::MAX_SIZE;
+        drop(slot);
+        let size_error =
+            is_too_big.then_some(LocalCallError::TooBig { size, max: LocalCall::MAX_SIZE });
+        let _caller_gone = reply.send(size_error.map_or(result, Err));
     }
 
     /// Takes the receiving end of the lines to the program; succeeds once.
@@ -315,12 +320,12 @@ impl Mailbox {
     pub(crate) fn close(&self) {
         let mut state = self.0.lock();
         let Some(lines) = state.lines.take() else { return };
-        let open = state.open;
-        let waiting = state.queue.drain();
+        let is_open = state.open;
+        let queued_messages = state.queue.drain();
         drop(state);
-        for message in waiting {
+        for message in queued_messages {
             match message {
-                QueuedMessage::Notice(line) if open => {
+                QueuedMessage::Notice(line) if is_open => {
                     let _lost = lines.try_send(line);
                 }
                 QueuedMessage::Notice(_) => {}
@@ -351,14 +356,15 @@ impl Mailbox {
         self.close();
         let mut state = self.0.lock();
         state.receiver = None;
-        let begun = std::mem::take(&mut state.in_progress);
+        let calls = std::mem::take(&mut state.in_progress);
         drop(state);
-        begun.into_values().any(|waiting| waiting.place.is_some())
+        calls.into_values().any(|waiter| waiter.slot.is_some())
     }
 }
 
 impl UnmatchedAnswers {
-    /// Returns the next response whose call is known: at most as many calls are left as responses.
+    /// Pairs the oldest unmatched response with the oldest candidate call, once no more candidate
+    /// calls are left than responses.
     fn next(&mut self) -> Option<(u64, Result<Bytes, LocalCallError>)> {
         if self.calls.len() > self.results.len() {
             return None;
@@ -381,16 +387,16 @@ impl MailboxState {
         {
             let line = match message {
                 QueuedMessage::Notice(line) => line,
-                QueuedMessage::Call(line, waiting) => {
-                    if let Some(begun) = &waiting.begun {
+                QueuedMessage::Call(line, waiter) => {
+                    if let Some(begun) = &waiter.begun {
                         begun.send_replace(true);
                     }
                     if self.in_progress.is_empty() {
                         self.oldest_since = Instant::now();
                     }
                     self.last_id += 1;
-                    self.in_progress.insert(self.last_id, waiting);
-                    InputLine { bytes: message::finish(line, self.last_id), place: None }
+                    self.in_progress.insert(self.last_id, waiter);
+                    InputLine { bytes: message::finish(line, self.last_id), slot: None }
                 }
             };
             let _there_is_room = lines.try_send(line);

@@ -19,7 +19,7 @@ use crate::{
 pub(crate) struct NodeRequests {
     agent_api: Arc<dyn NodeApi>,
     pub(crate) instance: Arc<Instance>,
-    served: JoinSet<()>,
+    tasks: JoinSet<()>,
 }
 
 impl NodeRequests {
@@ -27,23 +27,24 @@ impl NodeRequests {
         Self {
             agent_api: Arc::clone(agent_api),
             instance: Arc::clone(instance),
-            served: JoinSet::new(),
+            tasks: JoinSet::new(),
         }
     }
 
     /// Handles a request and sends the response; `id` is JSON as written by the program.
     pub(crate) fn serve(&mut self, id: String, method: String, params: Bytes) {
-        while self.served.try_join_next().is_some() {}
+        // Removes finished tasks, so that `len` counts only the requests in progress.
+        while self.tasks.try_join_next().is_some() {}
         let instance = Arc::clone(&self.instance);
-        if self.served.len() >= NodeApiError::MAX_CONCURRENT {
+        if self.tasks.len() >= NodeApiError::MAX_CONCURRENT {
             send_line(&instance, message::answer(&id, Err(NodeApiError::busy())));
             return;
         }
         let agent_api = Arc::clone(&self.agent_api);
         let trace = trace_of(&instance);
-        self.served.spawn(async move {
-            let asked = agent_api.request(instance.identity(), &method, params, trace).await;
-            send_line(&instance, message::answer(&id, asked));
+        self.tasks.spawn(async move {
+            let result = agent_api.request(instance.identity(), &method, params, trace).await;
+            send_line(&instance, message::answer(&id, result));
         });
     }
 }

@@ -27,61 +27,62 @@ pub(crate) enum Signal {
     /// The program answered `initialize`.
     Ready,
     /// The program cannot continue.
-    Over(ExitReason),
+    Failed(ExitReason),
 }
 
 /// Maximum length of an output line: the longest result with its envelope.
-const MAX_LINE: usize = LocalCall::MAX_SIZE + (64 << 10);
+const MAX_LINE_LEN: usize = LocalCall::MAX_SIZE + (64 << 10);
 /// Maximum length of an output line of agents with hand-offs.
-const MAX_STATE_LINE: usize = AgentState::MAX_LEN + (64 << 10);
+const MAX_STATE_LINE_LEN: usize = AgentState::MAX_LEN + (64 << 10);
 /// Size of one write, in bytes: the capacity of a pipe on Linux.
 const WRITE_SIZE: usize = 64 << 10;
 
-/// Writes the first line, then queued lines as they arrive, and finally the `shutdown`
-/// notification.
+/// Writes `initialize_line`. Once the program is ready, writes the queued lines until the mailbox
+/// closes. Finally writes the `shutdown` notification.
 pub(crate) async fn write(
-    mut to: ChildStdin,
-    first: Vec<u8>,
+    mut stdin: ChildStdin,
+    initialize_line: Vec<u8>,
     mut ready: tokio::sync::oneshot::Receiver<()>,
     mut lines: mpsc::Receiver<InputLine>,
 ) -> std::io::Result<()> {
-    to.write_all(&first).await?;
+    stdin.write_all(&initialize_line).await?;
     if (&mut ready).await.is_ok() {
-        while let Some(InputLine { bytes: mut batch, place }) = lines.recv().await {
-            let mut places = vec![place];
+        while let Some(InputLine { bytes: mut batch, slot }) = lines.recv().await {
+            let mut slots = vec![slot];
             while batch.len() < WRITE_SIZE
                 && let Ok(line) = lines.try_recv()
             {
                 batch.extend(line.bytes);
-                places.push(line.place);
+                slots.push(line.slot);
             }
-            to.write_all(&batch).await?;
-            drop(places);
+            stdin.write_all(&batch).await?;
+            drop(slots);
         }
     }
-    to.write_all(&message::shutdown()).await
+    stdin.write_all(&message::shutdown()).await
 }
 
 /// Reads the output of a program until its end. Lines that are no messages go to the log.
 pub(crate) async fn read(
-    from: impl AsyncRead + Unpin,
-    mut counter: NodeRequests,
+    stdout: impl AsyncRead + Unpin,
+    mut node_requests: NodeRequests,
     log: InstanceLog,
     signals: mpsc::Sender<Signal>,
 ) {
-    let instance = Arc::clone(&counter.instance);
+    let instance = Arc::clone(&node_requests.instance);
     let InstanceRuntime::Process(mailbox) = &instance.body else { return };
-    let longest = if instance.handoff.is_some() { MAX_STATE_LINE } else { MAX_LINE };
-    let mut lines = Lines::new(from, longest);
-    let mut ready = false;
+    let max_line_len = if instance.handoff.is_some() { MAX_STATE_LINE_LEN } else { MAX_LINE_LEN };
+    let mut lines = Lines::new(stdout, max_line_len);
+    let mut is_ready = false;
     while let Ok(Some(line)) = lines.next().await {
         if line.bytes.trim_ascii().is_empty() {
             continue;
         }
         let signal = match message::parse(&line) {
-            // No other request has been sent yet.
-            ProgramMessage::Answer { id: None | Some(message::INITIALIZE), .. } if !ready => {
-                ready = true;
+            // A response without an id must belong to `initialize`, because no other request has
+            // been sent yet.
+            ProgramMessage::Answer { id: None | Some(message::INITIALIZE), .. } if !is_ready => {
+                is_ready = true;
                 Signal::Ready
             }
             ProgramMessage::Answer { id: Some(id), result } => {
@@ -101,21 +102,22 @@ pub(crate) async fn read(
                 continue;
             }
             ProgramMessage::Request { id, method, params } => {
-                counter.serve(id, method, params);
+                node_requests.serve(id, method, params);
                 continue;
             }
-            ProgramMessage::Unreadable { id, why: reason } => {
+            ProgramMessage::Unreadable { id, reason } => {
                 let reason = format!("the request cannot be read: {reason}");
                 mailbox.send_line(message::answer(&id, Err(NodeApiError::invalid_params(&reason))));
                 continue;
             }
-            // An agent may send notifications of a later version.
+            // Unknown notifications are ignored, because they may belong to a later version of the
+            // protocol.
             ProgramMessage::Notification { .. } => continue,
             ProgramMessage::NotStarted(error) => {
-                Signal::Over(ExitReason::CannotRun { error: log.masked(error) })
+                Signal::Failed(ExitReason::CannotRun { error: log.masked(error) })
             }
         };
-        let is_over = matches!(signal, Signal::Over(_));
+        let is_over = matches!(signal, Signal::Failed(_));
         if signals.send(signal).await.is_err() || is_over {
             return;
         }

@@ -35,7 +35,7 @@ use crate::{
         mcp, message, output,
         ports::{self, AssignedPort},
         programs::{ProgramParts, Programs},
-        supervisor::{Supervisor, Verdict, classify_early_exit, killed, stop_reason},
+        supervisor::{Supervisor, Verdict, classify_early_exit, stop_reason, wait_for_kill_order},
     },
 };
 
@@ -44,8 +44,8 @@ pub(crate) const TERM_GRACE: Duration = Duration::from_secs(1);
 /// Time between closing an MCP server's input and `SIGTERM`. It is short, because many servers
 /// ignore the closed input.
 const MCP_GRACE: Duration = Duration::from_secs(5);
-/// Capacity of the queue of signals: a start, and an end.
-const SIGNALS: usize = 2;
+/// Capacity of the channel of signals. An instance sends at most two: its start and its end.
+const SIGNAL_CAPACITY: usize = 2;
 /// Time for the remaining output to arrive once every process of the group is dead.
 const DRAIN_TIMEOUT: Duration = Duration::from_millis(500);
 
@@ -57,134 +57,140 @@ struct RunningProgram {
     /// reserved until the group is killed.
     end: Option<AsyncFd<OwnedFd>>,
     supervisor: Supervisor,
-    /// Writes to the program, and checks its ports.
+    /// Tasks that write to the program and check its ports.
     tasks: Vec<Task>,
     readers: [Task; 2],
-    /// Input of a program that accepts no messages. Stays open: many end with their input.
+    /// Standard input of a program that accepts no messages. It is kept open, because many programs
+    /// exit when their input ends.
     _input: Option<ChildStdin>,
 }
 
 /// Runs a program until its end. Returns the exit reason, and whether a message was in progress.
-pub(crate) async fn live(
+pub(crate) async fn run_to_end(
     programs: &Programs,
-    part: ProgramParts<'_>,
+    context: ProgramParts<'_>,
     orders: &mut mpsc::Receiver<TerminateOrder>,
-    mut started: impl FnMut() + Send,
+    mut on_started: impl FnMut() + Send,
 ) -> (ExitReason, bool) {
-    let folder = files::folder_of(&programs.work_dir, &part.spec.name, part.instance.epoch);
-    let fetched = tokio::select! {
+    let folder = files::folder_of(&programs.work_dir, &context.spec.name, context.instance.epoch);
+    let fetch_result = tokio::select! {
         biased;
-        fetched = programs.fetch_files(part.spec, &folder) => fetched.map_err(ExitReason::from),
+        fetch_result = programs.fetch_files(context.spec, &folder) => fetch_result.map_err(ExitReason::from),
         order = orders.recv() => Err(ended_by(order)),
     };
-    let started_program = match fetched {
-        Ok(()) => start(programs, part, &folder).await.map_err(ExitReason::from),
+    let started_program = match fetch_result {
+        Ok(()) => start(programs, context, &folder).await.map_err(ExitReason::from),
         Err(reason) => Err(reason),
     };
     let reason = match started_program {
         Ok(mut running) => {
-            part.log.write(LogStream::Host, format!("started as process {}", running.group));
+            context.log.write(LogStream::Host, format!("started as process {}", running.group));
             let end = ended(&mut running.child, running.end.as_ref());
-            let verdict = running.supervisor.follow(part, orders, &mut started, end).await;
-            let reported = match verdict {
+            let verdict = running.supervisor.follow(context, orders, &mut on_started, end).await;
+            let known_reason = match verdict {
                 Verdict::Ended => None,
                 Verdict::Kill(reason) => Some(reason),
                 Verdict::Stop(grace, reason) => {
-                    let kill = tokio::select! {
+                    let kill_reason = tokio::select! {
                         biased;
-                        in_time = running.stop(part, grace) => {
+                        in_time = running.stop(context, grace) => {
                             (!in_time).then(|| ExitReason::stop_timeout(grace))
                         }
-                        kill = killed(orders) => Some(kill),
+                        kill_reason = wait_for_kill_order(orders) => Some(kill_reason),
                     };
-                    Some(stop_reason(reason, kill, part.log))
+                    Some(stop_reason(reason, kill_reason, context.log))
                 }
             };
             let has_started = running.supervisor.has_started();
-            let reason = running.clean_up(programs, part, reported).await;
-            if has_started { reason } else { classify_early_exit(reason, part.log) }
+            let reason = running.clean_up(programs, context, known_reason).await;
+            if has_started { reason } else { classify_early_exit(reason, context.log) }
         }
         Err(reason) => reason,
     };
-    let handling = part.mailbox.fail_pending_calls();
+    let was_handling = context.mailbox.fail_pending_calls();
     let removal = task::spawn_blocking(move || files::remove(&folder)).await;
     if let Ok(Err(error)) = removal {
-        tracing::warn!(agent = %part.spec.name, %error, "agent folder stays");
+        tracing::warn!(agent = %context.spec.name, %error, "agent folder stays");
     }
-    part.log.write(LogStream::Host, format!("ended: {reason}"));
-    (reason, handling)
+    context.log.write(LogStream::Host, format!("ended: {reason}"));
+    (reason, was_handling)
 }
 
 async fn start(
     programs: &Programs,
-    part: ProgramParts<'_>,
+    context: ProgramParts<'_>,
     folder: &Path,
 ) -> Result<RunningProgram, ProgramStartError> {
     let missing = |what: &str| io::Error::other(format!("the program has no {what}"));
-    let Runtime::Program(wanted) = &part.spec.runtime else {
+    let Runtime::Program(program) = &context.spec.runtime else {
         return Err(missing("command").into());
     };
-    let secrets = programs.secrets(&part.spec.secrets).await?;
-    let log = part.log.masking(&secrets);
-    let part = ProgramParts { log: &log, secrets: &secrets, ..part };
-    let prepared = prepare(wanted, folder).await?;
-    let assigned = ports::assign(&part.spec.ports).await?;
-    let until = programs.term(part.instance);
-    let command = command(programs, part, wanted, &assigned, &prepared);
-    let mut child = programs.spawner()?.spawn(command, until).await?;
+    let secrets = programs.secrets(&context.spec.secrets).await?;
+    let log = context.log.masking(&secrets);
+    let context = ProgramParts { log: &log, secrets: &secrets, ..context };
+    let prepared_program = prepare(program, folder).await?;
+    let assigned_ports = ports::assign(&context.spec.ports).await?;
+    let lease_end = programs.lease_end(context.instance);
+    let command = command(programs, context, program, &assigned_ports, &prepared_program);
+    let mut child = programs.spawner()?.spawn(command, lease_end).await?;
     let group = group_of(&child)?;
-    programs.watch(group.as_raw_pid(), part.instance);
-    let number = group.as_raw_pid().unsigned_abs();
-    if let Some(until) = programs.runs_in(part.instance, Some(number)) {
-        programs.spawner()?.extend_lease(number, until).await;
+    programs.watch(group.as_raw_pid(), context.instance);
+    let group_id = group.as_raw_pid().unsigned_abs();
+    if let Some(lease_end) = programs.set_process_group(context.instance, Some(group_id)) {
+        programs.spawner()?.extend_lease(group_id, lease_end).await;
     }
     let stdout = child.stdout.take().ok_or_else(|| missing("output"))?;
     let stderr = child.stderr.take().ok_or_else(|| missing("error output"))?;
-    let (signal, signals) = mpsc::channel(SIGNALS);
-    let (ready, is_ready) = oneshot::channel();
-    let errors = output::log(stderr, LogStream::Stderr, part.log.clone());
+    let (signal_sender, signals) = mpsc::channel(SIGNAL_CAPACITY);
+    let (ready, ready_receiver) = oneshot::channel();
+    let log_stderr = output::log(stderr, LogStream::Stderr, context.log.clone());
     let mut tasks = Vec::new();
     let mut input = child.stdin.take();
-    let reader = match input.take_if(|_| part.spec.reads_input()) {
+    let reader = match input.take_if(|_| context.spec.reads_input()) {
         Some(stdin) => {
-            let lines = part.mailbox.take_lines().ok_or_else(|| missing("mailbox"))?;
-            tasks.push(Task::spawn(ports::watch(assigned.clone(), signal.clone())));
-            if wanted.stdio == ProgramStdio::Mcp {
+            let lines = context.mailbox.take_lines().ok_or_else(|| missing("mailbox"))?;
+            tasks.push(Task::spawn(ports::watch(assigned_ports.clone(), signal_sender.clone())));
+            if program.stdio == ProgramStdio::Mcp {
                 tasks.push(Task::spawn(async move {
                     let _program_gone = mcp::write(stdin, lines).await;
                 }));
-                let instance = Arc::clone(part.instance);
-                let log = part.log.clone();
-                Task::spawn(mcp::read(stdout, instance, log, signal))
+                let instance = Arc::clone(context.instance);
+                let log = context.log.clone();
+                Task::spawn(mcp::read(stdout, instance, log, signal_sender))
             } else {
-                let first = initialize(programs, part);
+                let initialize_line = initialize(programs, context);
                 tasks.push(Task::spawn(async move {
-                    let _program_gone = pipes::write(stdin, first, is_ready, lines).await;
+                    let _program_gone =
+                        pipes::write(stdin, initialize_line, ready_receiver, lines).await;
                 }));
-                let counter = NodeRequests::new(&programs.agent_api, part.instance);
-                Task::spawn(pipes::read(stdout, counter, part.log.clone(), signal))
+                let node_requests = NodeRequests::new(&programs.agent_api, context.instance);
+                Task::spawn(pipes::read(stdout, node_requests, context.log.clone(), signal_sender))
             }
         }
         None => {
-            tasks.push(Task::spawn(ports::watch_start(assigned.clone(), signal)));
-            Task::spawn(output::log(stdout, LogStream::Stdout, part.log.clone()))
+            tasks.push(Task::spawn(ports::watch_start(assigned_ports.clone(), signal_sender)));
+            Task::spawn(output::log(stdout, LogStream::Stdout, context.log.clone()))
         }
     };
-    part.instance.set_ports(assigned);
-    part.instance.set_folder_user(Some(FolderUser::Program(group)));
+    context.instance.set_ports(assigned_ports);
+    context.instance.set_folder_user(Some(FolderUser::Program(group)));
     Ok(RunningProgram {
         end: watch_end(group),
         child,
         group,
-        supervisor: Supervisor::new(signals, ready, programs.starts(part.instance.limits.start_ms)),
+        supervisor: Supervisor::new(
+            signals,
+            ready,
+            programs.begin_start_timeout(context.instance.limits.start_ms),
+        ),
         tasks,
-        readers: [reader, Task::spawn(errors)],
+        readers: [reader, Task::spawn(log_stderr)],
         _input: input,
     })
 }
 
-fn initialize(programs: &Programs, part: ProgramParts<'_>) -> Vec<u8> {
-    let ProgramParts { spec, instance, .. } = part;
+fn initialize(programs: &Programs, context: ProgramParts<'_>) -> Vec<u8> {
+    let ProgramParts { spec, instance, .. } = context;
     message::initialize(
         spec.name.as_str(),
         instance.epoch,
@@ -199,41 +205,44 @@ pub(crate) fn group_of(program: &Child) -> io::Result<Pid> {
     group.ok_or_else(|| io::Error::other("the program has no process"))
 }
 
-/// Prepares the folder on a blocking thread: up to 1 MiB of files is written.
+/// Prepares the folder on a blocking thread, because up to 1 MiB of files may be written.
 pub(crate) async fn prepare(
-    wanted: &Program,
+    program: &Program,
     folder: &Path,
 ) -> Result<PreparedProgram, ProgramStartError> {
-    let Program { command, env, files, folder: existing, tree, .. } = wanted.clone();
-    let first = command.first().cloned().unwrap_or_default();
+    let Program { command, env, files, folder: existing_folder, tree, .. } = program.clone();
+    let executable = command.first().cloned().unwrap_or_default();
     let search_path = env.get("PATH").map(Into::into).or_else(search_path);
     let folder = folder.to_owned();
     let work = move || {
         let search_path = search_path.as_deref().map(OsStr::new);
-        match existing {
-            Some(existing) => files::prepare_existing(existing.as_ref(), &first, search_path),
-            None => files::prepare(&folder, &first, &files, tree.is_some(), search_path),
+        match existing_folder {
+            Some(existing_folder) => {
+                files::prepare_existing(existing_folder.as_ref(), &executable, search_path)
+            }
+            None => files::prepare(&folder, &executable, &files, tree.is_some(), search_path),
         }
     };
     task::spawn_blocking(work).await.map_err(io::Error::other)?
 }
 
+/// Creates the command of an agent's program, with its arguments and environment variables.
 fn command(
     programs: &Programs,
-    part: ProgramParts<'_>,
-    wanted: &Program,
+    context: ProgramParts<'_>,
+    program: &Program,
     ports: &[AssignedPort],
     prepared: &PreparedProgram,
 ) -> Command {
     let mut command = isolated(programs, prepared);
-    let mut ports = ports::variables(ports);
-    ports.extend(programs.folder_variable(part.spec));
-    if wanted.stdio == ProgramStdio::Log {
+    let mut variables = ports::variables(ports);
+    variables.extend(programs.folder_variable(context.spec));
+    if program.stdio == ProgramStdio::Log {
         command.envs(UNBUFFERED);
     }
     command
-        .args(wanted.command.iter().skip(1).map(|word| ports::expand(word, &ports)))
-        .envs(part.variables(programs.node, &wanted.env, &ports))
+        .args(program.command.iter().skip(1).map(|word| ports::expand(word, &variables)))
+        .envs(context.variables(programs.node, &program.env, &variables))
         .stdin(Stdio::piped());
     command
 }
@@ -256,13 +265,14 @@ pub(crate) fn isolated(programs: &Programs, prepared: &PreparedProgram) -> Comma
     command
 }
 
-/// Returns the search path of programs: the node's own path, followed by the folder of the node's
-/// executable. Programs thus find the command line `covey`.
+/// Returns the `PATH` for programs: the `PATH` of the node, followed by the folder of the node's
+/// executable, so that programs find the `covey` command.
 fn search_path() -> Option<OsString> {
     let inherited = env::var_os("PATH")?;
     let mut folders: Vec<PathBuf> = env::split_paths(&inherited).collect();
-    let own = env::current_exe().ok().and_then(|program| program.parent().map(Path::to_owned));
-    folders.extend(own.filter(|own| !folders.contains(own)));
+    let exe_folder =
+        env::current_exe().ok().and_then(|program| program.parent().map(Path::to_owned));
+    folders.extend(exe_folder.filter(|folder| !folders.contains(folder)));
     Some(env::join_paths(folders).unwrap_or(inherited))
 }
 
@@ -270,19 +280,21 @@ fn search_path() -> Option<OsString> {
 /// language.
 const INHERITED: [&str; 9] =
     ["PATH", "HOME", "TMPDIR", "USER", "LOGNAME", "SHELL", "TZ", "LANG", "LANGUAGE"];
-/// Variables of the node's account, for a node that was started without them.
+/// `USER`, `LOGNAME` and `SHELL` of the node's account, as defaults in case the node was started
+/// without these variables.
 static ACCOUNT: LazyLock<Vec<(&str, String)>> = LazyLock::new(|| {
-    account(&fs::read_to_string("/etc/passwd").unwrap_or_default(), getuid().as_raw())
+    account_variables(&fs::read_to_string("/etc/passwd").unwrap_or_default(), getuid().as_raw())
 });
-/// Variable that makes Python write its output at once, as on a terminal.
+/// Variable that turns off Python's output buffering, so that lines reach the log at once.
 pub(crate) const UNBUFFERED: [(&str, &str); 1] = [("PYTHONUNBUFFERED", "1")];
-/// Prefix of inherited variables with conventions of the language.
+/// Prefix of the locale variables, which programs inherit.
 const LOCALE_PREFIX: &str = "LC_";
-/// Suffix of inherited variables with proxies, in either case.
+/// Suffix of the proxy variables, which programs inherit; matched case-insensitively.
 const PROXY_SUFFIX: &str = "_proxy";
 
-/// Returns the variables of the account `user` in a table of the form `passwd(5)`.
-fn account(table: &str, user: u32) -> Vec<(&'static str, String)> {
+/// Returns `USER`, `LOGNAME` and `SHELL` of the account with the id `user`, from a `table` in the
+/// format of `passwd(5)`.
+fn account_variables(table: &str, user: u32) -> Vec<(&'static str, String)> {
     let variables = |line: &str| {
         let [name, _, id, _, _, _, shell] = *line.split(':').collect::<Vec<_>>() else {
             return None;
@@ -294,13 +306,15 @@ fn account(table: &str, user: u32) -> Vec<(&'static str, String)> {
     table.lines().find_map(variables).unwrap_or_default()
 }
 
-/// Selects the environment variables that programs inherit; `docs/agents.md` lists them.
+/// Returns `true` if programs inherit the environment variable `name`. `docs/agents.md` lists these
+/// variables.
 fn is_inherited(name: &str) -> bool {
     INHERITED.contains(&name)
         || name.starts_with(LOCALE_PREFIX)
         || name.to_ascii_lowercase().ends_with(PROXY_SUFFIX)
 }
 
+/// Returns a `pidfd` that becomes readable when `process` exits; `None` on systems without one.
 #[cfg_attr(
     target_os = "linux",
     expect(
@@ -327,28 +341,31 @@ pub(crate) fn watch_end(process: Pid) -> Option<AsyncFd<OwnedFd>> {
 impl RunningProgram {
     /// Requests a graceful stop, by a `shutdown` message and the end of input if the program reads
     /// messages, and then by `SIGTERM`. Returns `true` if the program has ended within `grace`.
-    async fn stop(&mut self, part: ProgramParts<'_>, grace: Duration) -> bool {
-        part.mailbox.close();
-        let before_signal = match part.spec.runtime.stdio() {
+    async fn stop(&mut self, context: ProgramParts<'_>, grace: Duration) -> bool {
+        context.mailbox.close();
+        let signal_delay = match context.spec.runtime.stdio() {
             ProgramStdio::Log => Duration::ZERO,
             ProgramStdio::Mcp => grace.min(MCP_GRACE),
             ProgramStdio::JsonRpc => grace,
         };
-        if time::timeout(before_signal, ended(&mut self.child, self.end.as_ref())).await.is_ok() {
+        if time::timeout(signal_delay, ended(&mut self.child, self.end.as_ref())).await.is_ok() {
             return true;
         }
         let _gone_already = kill_process_group(self.group, Kill::TERM);
-        let left = grace.saturating_sub(before_signal);
+        let remaining_grace = grace.saturating_sub(signal_delay);
         let all_ended = async {
             ended(&mut self.child, self.end.as_ref()).await;
-            // A shell ends at once, while the server that it started still saves.
+            // Wait for the whole group: a wrapper shell exits at once, while the server that it
+            // started may still be saving its data.
             tree::group_ended(self.group).await;
         };
-        if left.is_zero() && part.spec.reads_input() {
+        // The program has used up its grace period before `SIGTERM`. It gets `TERM_GRACE` to react
+        // to the signal, but counts as late in any case.
+        if remaining_grace.is_zero() && context.spec.reads_input() {
             let _late_anyway = time::timeout(TERM_GRACE, all_ended).await;
             return false;
         }
-        time::timeout(left, all_ended).await.is_ok()
+        time::timeout(remaining_grace, all_ended).await.is_ok()
     }
 
     /// Kills the remaining processes of the program, collects the last output, and returns the exit
@@ -356,17 +373,17 @@ impl RunningProgram {
     async fn clean_up(
         mut self,
         programs: &Programs,
-        part: ProgramParts<'_>,
-        reported: Option<ExitReason>,
+        context: ProgramParts<'_>,
+        known_reason: Option<ExitReason>,
     ) -> ExitReason {
         tree::kill(self.group).await;
         programs.unwatch(self.group.as_raw_pid());
-        programs.runs_in(part.instance, None);
+        programs.set_process_group(context.instance, None);
         if let Ok(spawner) = programs.spawner() {
             spawner.report_end(self.group.as_raw_pid().unsigned_abs()).await;
         }
-        part.mailbox.close();
-        part.instance.set_folder_user(None);
+        context.mailbox.close();
+        context.instance.set_folder_user(None);
         let status = self.child.wait().await;
         self.tasks.iter().for_each(Task::abort);
         for reader in &mut self.readers {
@@ -376,24 +393,25 @@ impl RunningProgram {
             }
         }
         // The last output may be more specific than the exit code.
-        while reported.is_none()
+        while known_reason.is_none()
             && let Ok(signal) = self.supervisor.signals.try_recv()
         {
-            if let Signal::Over(reason) = signal {
+            if let Signal::Failed(reason) = signal {
                 return reason;
             }
         }
-        reported.unwrap_or_else(|| match status {
-            Ok(status) => reason_of(status),
+        known_reason.unwrap_or_else(|| match status {
+            Ok(status) => exit_reason(status),
             Err(error) => {
-                tracing::warn!(agent = %part.spec.name, %error, "exit code is lost");
+                tracing::warn!(agent = %context.spec.name, %error, "exit code is lost");
                 ExitReason::Exited { code: -1 }
             }
         })
     }
 }
 
-/// Waits until a program has ended.
+/// Waits until a program has ended. With the descriptor `end` from `watch_end`, the process is not
+/// reaped.
 pub(crate) async fn ended(child: &mut Child, end: Option<&AsyncFd<OwnedFd>>) {
     match end {
         Some(end) if end.readable().await.is_ok() => {}
@@ -403,7 +421,7 @@ pub(crate) async fn ended(child: &mut Child, end: Option<&AsyncFd<OwnedFd>>) {
     }
 }
 
-fn reason_of(status: ExitStatus) -> ExitReason {
+fn exit_reason(status: ExitStatus) -> ExitReason {
     use std::os::unix::process::ExitStatusExt as _;
 
     match (status.code(), status.signal()) {
@@ -419,7 +437,7 @@ mod tests {
     use super::{INHERITED, LOCALE_PREFIX, PROXY_SUFFIX, account, is_inherited, search_path};
 
     #[test]
-    fn programs_find_the_command_line_beside_the_node() {
+    fn search_path_contains_the_folder_of_the_node_executable() {
         let folders = search_path().unwrap();
         let program = env::current_exe().unwrap();
 
@@ -440,7 +458,7 @@ mod tests {
     fn programs_know_the_account_of_the_node() {
         let table = "root:x:0:0::/root:/bin/sh\nada:x:1000:1000:Ada:/home/ada:/bin/zsh\n";
 
-        let variables = account(table, 1_000);
+        let variables = account_variables(table, 1_000);
 
         let expected = [("USER", "ada"), ("LOGNAME", "ada"), ("SHELL", "/bin/zsh")];
         assert_eq!(variables, expected.map(|(name, value)| (name, value.to_owned())));
@@ -454,11 +472,12 @@ mod tests {
         let rows = table.lines().skip(2).take_while(|row| row.starts_with('|'));
         let names =
             rows.flat_map(|row| row.split('|').nth(1).unwrap().split('`').skip(1).step_by(2));
-        // Complete names of proxies are examples.
-        let listed = names.filter(|name| *name == PROXY_SUFFIX || !name.ends_with(PROXY_SUFFIX));
+        // Skip full names of proxy variables, which the table gives only as examples.
+        let documented_names =
+            names.filter(|name| *name == PROXY_SUFFIX || !name.ends_with(PROXY_SUFFIX));
 
         let locale = format!("{LOCALE_PREFIX}*");
-        let inherited = INHERITED.into_iter().chain([&*locale, PROXY_SUFFIX]);
-        assert_eq!(listed.collect::<BTreeSet<_>>(), inherited.collect());
+        let inherited_names = INHERITED.into_iter().chain([&*locale, PROXY_SUFFIX]);
+        assert_eq!(documented_names.collect::<BTreeSet<_>>(), inherited_names.collect());
     }
 }

@@ -29,6 +29,7 @@ const QUEUE_CAPACITY: usize = 64;
 #[derive(Debug)]
 pub(crate) struct Spawner(mpsc::Sender<SpawnJob>);
 
+/// Request to the spawner thread.
 #[derive(Debug)]
 enum SpawnJob {
     Start {
@@ -37,7 +38,7 @@ enum SpawnJob {
         until: Option<Duration>,
         reply: oneshot::Sender<io::Result<Child>>,
     },
-    Prolong {
+    ExtendLease {
         group: u32,
         until: Duration,
     },
@@ -54,7 +55,9 @@ enum SpawnJob {
 /// Guard process of the node, and the process groups and containers under watch.
 struct GuardWatch {
     program: GuardProgram,
+    /// Guard process and its standard input; `None` until the guard is needed.
     guard: Option<(process::Child, ChildStdin)>,
+    /// End of the lease of each process group, by group id; `None` if unlimited.
     groups: BTreeMap<u32, Option<Duration>>,
     /// Sockets of the engines, by the names of the containers.
     containers: BTreeMap<String, PathBuf>,
@@ -77,7 +80,7 @@ impl Spawner {
                     SpawnJob::Start { command, until, reply } => {
                         let _instance_gone = reply.send(watch.start(*command, until));
                     }
-                    SpawnJob::Prolong { group, until } => watch.extend_lease(group, until),
+                    SpawnJob::ExtendLease { group, until } => watch.extend_lease(group, until),
                     SpawnJob::Ended { group } => watch.forget(group),
                     SpawnJob::Container { name, socket } => watch.guard_container(name, socket),
                 }
@@ -93,16 +96,16 @@ impl Spawner {
         command: Command,
         until: Option<Duration>,
     ) -> io::Result<Child> {
-        let (reply, answer) = oneshot::channel();
-        let gone = || io::Error::other("the thread that starts programs is gone");
+        let (reply, response) = oneshot::channel();
+        let thread_gone_error = || io::Error::other("the thread that starts programs is gone");
         let job = SpawnJob::Start { command: Box::new(command), until, reply };
-        self.0.send(job).await.map_err(|_gone| gone())?;
-        answer.await.unwrap_or_else(|_gone| Err(gone()))
+        self.0.send(job).await.map_err(|_gone| thread_gone_error())?;
+        response.await.unwrap_or_else(|_gone| Err(thread_gone_error()))
     }
 
     /// Extends the lease of a process group.
     pub(crate) async fn extend_lease(&self, group: u32, until: Duration) {
-        let _thread_gone = self.0.send(SpawnJob::Prolong { group, until }).await;
+        let _thread_gone = self.0.send(SpawnJob::ExtendLease { group, until }).await;
     }
 
     /// Reports the end of a process group, before the kernel can reuse its id.
@@ -110,8 +113,8 @@ impl Spawner {
         let _thread_gone = self.0.send(SpawnJob::Ended { group }).await;
     }
 
-    /// Has the guard kill a container when the node dies, through the socket of its engine; with
-    /// `None`, reports the end of the container.
+    /// Registers a container with the guard, which kills the container through the engine's
+    /// `socket` if the node dies. With `None`, unregisters a container that has ended.
     pub(crate) async fn guard_container(&self, name: String, socket: Option<PathBuf>) {
         let _thread_gone = self.0.send(SpawnJob::Container { name, socket }).await;
     }
@@ -132,9 +135,9 @@ impl GuardWatch {
     }
 
     fn extend_lease(&mut self, group: u32, until: Duration) {
-        // The group may have ended, and its id may belong to another process.
-        if let Some(known) = self.groups.get_mut(&group) {
-            *known = Some(until);
+        // Ignore a group that has ended, because its id may now belong to another process.
+        if let Some(lease_end) = self.groups.get_mut(&group) {
+            *lease_end = Some(until);
             self.write_or_warn(&guard_line(group, Some(until)));
         }
     }
@@ -159,6 +162,8 @@ impl GuardWatch {
         }
     }
 
+    /// Starts the guard if none is running, and registers all process groups and containers with
+    /// it.
     fn ensure_guard(&mut self) -> io::Result<()> {
         if self.guard.is_some() {
             return Ok(());
@@ -168,8 +173,8 @@ impl GuardWatch {
         let groups = self.groups.iter().map(|(group, until)| guard_line(*group, *until));
         let containers =
             self.containers.iter().map(|(name, socket)| container_line(name, Some(socket)));
-        let known: String = groups.chain(containers).collect();
-        input.write_all(known.as_bytes())?;
+        let lines: String = groups.chain(containers).collect();
+        input.write_all(lines.as_bytes())?;
         self.guard = Some((guard, input));
         Ok(())
     }
@@ -190,12 +195,12 @@ impl GuardWatch {
 
 /// Formats the line that registers a process group with the guard.
 fn guard_line(group: u32, until: Option<Duration>) -> String {
-    until.map_or_else(|| format!("+{group}\n"), |at| format!("+{group} {}\n", at.as_millis()))
+    until.map_or_else(|| format!("+{group}\n"), |end| format!("+{group} {}\n", end.as_millis()))
 }
 
 /// Formats the line that registers a container with the guard, or reports its end.
 fn container_line(name: &str, socket: Option<&Path>) -> String {
-    socket.map_or_else(|| format!("@{name}\n"), |at| format!("@{name} {}\n", at.display()))
+    socket.map_or_else(|| format!("@{name}\n"), |path| format!("@{name} {}\n", path.display()))
 }
 
 impl Drop for GuardWatch {

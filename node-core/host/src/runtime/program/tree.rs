@@ -1,8 +1,9 @@
 //! Processes that a program has started outside of its process group.
 //!
-//! Servers such as PostgreSQL place each of their processes in a separate group, which a signal to the
-//! group of the program does not reach. The parent of a daemon has ended; on Linux, a mark that the
-//! guard sets identifies its program.
+//! Servers such as PostgreSQL place each of their processes in a separate group, which a signal to
+//! the group of the program does not reach. Such processes are found through their parents. A
+//! daemon has lost its parent; on Linux, it is found by a mark that the guard sets on the program
+//! and that all descendants inherit.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -24,35 +25,37 @@ use crate::guard::mark_of;
 #[derive(Debug, Default)]
 pub(crate) struct StoppedProcesses(BTreeSet<i32>);
 
-/// Process in the table of the system.
+/// Entry of the system's process table.
 #[derive(Clone, Copy, Debug)]
 struct ProcessEntry {
     id: i32,
     parent: i32,
     group: i32,
-    /// Leader of the program whose mark the process inherited.
+    /// Process id of the program whose mark this process inherited.
     program: Option<i32>,
 }
 
-/// Table of the system that was read last, with the time at which the reading began.
+/// Cache of the system's process table, with the time at which the last read began.
 ///
-/// All programs of a stopping node end at the same time, and each table takes two reads per process
-/// of the machine. Without a shared table, a thousand programs would take half a minute of CPU
-/// time.
+/// All programs of a stopping node end at the same time, and reading the table takes two file reads
+/// per process of the machine. Without the cache, a thousand programs would take half a minute of
+/// CPU time.
 #[derive(Debug)]
 struct ProcessTable(Mutex<Option<(Instant, Arc<[ProcessEntry]>)>>);
 
-/// Timeout until all processes are paused: a write to a busy disk takes some hundred milliseconds.
+/// Timeout for all processes to pause. A process that is writing to a busy disk may need some
+/// hundred milliseconds.
 const STOP_TIMEOUT: Duration = Duration::from_secs(1);
-/// Interval of the checks; a signal takes effect within a fraction of it.
+/// Interval between checks that all processes have paused. A signal normally takes effect much
+/// sooner.
 const CHECK_INTERVAL: Duration = Duration::from_millis(1);
 
 /// Stops the processes that a stopped `group` has started in other groups. Returns once they and
 /// the group are paused.
 pub(crate) async fn stop_others(group: Pid) -> io::Result<StoppedProcesses> {
     let stop = move || {
-        let mut others = StoppedProcesses::default();
-        others.add_all(group).map(|()| others)
+        let mut processes = StoppedProcesses::default();
+        processes.add_all(group).map(|()| processes)
     };
     task::spawn_blocking(stop).await.map_err(io::Error::other)?
 }
@@ -60,19 +63,19 @@ pub(crate) async fn stop_others(group: Pid) -> io::Result<StoppedProcesses> {
 /// Kills a process group, and all processes that it has started in other groups.
 pub(crate) async fn kill(group: Pid) {
     let kill = move || {
-        let mut others = StoppedProcesses::default();
-        // A stopped process starts no further ones.
+        let mut processes = StoppedProcesses::default();
+        // Pause the group first, so that it cannot fork while its descendants are collected.
         let _gone_already = kill_process_group(group, Signal::STOP);
-        if let Err(error) = others.add_all(group) {
+        if let Err(error) = processes.add_all(group) {
             tracing::debug!(%group, %error, "processes are killed before they stand still");
         }
         let _gone_already = kill_process_group(group, Signal::KILL);
-        others.signal(Signal::KILL);
+        processes.signal(Signal::KILL);
     };
     let _runtime_ends = task::spawn_blocking(kill).await;
 }
 
-/// Waits until the processes of a group whose leader has ended have ended as well.
+/// Waits until all processes of `group` other than its leader have ended.
 pub(crate) async fn group_ended(group: Pid) {
     /// Interval of the checks, each of which reads the table of all processes.
     const INTERVAL: Duration = Duration::from_millis(100);
@@ -80,7 +83,9 @@ pub(crate) async fn group_ended(group: Pid) {
     let leader = group.as_raw_pid();
     let has_members = move || {
         let family = family(leader).unwrap_or_default();
-        family.into_iter().any(|(id, own)| own == leader && id != leader && !is_dead(id))
+        family
+            .into_iter()
+            .any(|(id, process_group)| process_group == leader && id != leader && !is_dead(id))
     };
     while task::spawn_blocking(has_members).await.unwrap_or(false) {
         tokio::time::sleep(INTERVAL).await;
@@ -91,17 +96,17 @@ pub(crate) async fn group_ended(group: Pid) {
 /// Servers then notice the loss of their parent, and end.
 #[cfg(target_os = "linux")]
 pub(crate) fn resume_below(folder: &Path) {
-    // Missing before the first agent that keeps data.
+    // The folder does not exist until the first agent with a data folder has run.
     let Ok(folder) = folder.canonicalize() else { return };
     for process in processes().unwrap_or_default() {
-        let place = std::fs::read_link(format!("/proc/{}/cwd", process.id));
-        if place.is_ok_and(|place| place.starts_with(&folder)) {
+        let cwd = std::fs::read_link(format!("/proc/{}/cwd", process.id));
+        if cwd.is_ok_and(|cwd| cwd.starts_with(&folder)) {
             signal(process.id, Signal::CONT);
         }
     }
 }
 
-/// The system does not report the folders of processes.
+/// Does nothing, because this system does not report the working directories of processes.
 #[cfg(not(target_os = "linux"))]
 pub(crate) fn resume_below(_: &Path) {}
 
@@ -109,11 +114,11 @@ impl StoppedProcesses {
     /// Stops the descendants of a stopped group, until no further one appears.
     fn add_all(&mut self, group: Pid) -> io::Result<()> {
         let group = group.as_raw_pid();
-        let begun = Instant::now();
+        let start = Instant::now();
         loop {
             let family = family(group)?;
             let mut is_complete = family.keys().all(|id| is_stopped(*id));
-            for (id, _) in family.iter().filter(|(_, own)| **own != group) {
+            for (id, _) in family.iter().filter(|(_, process_group)| **process_group != group) {
                 if self.0.insert(*id) {
                     signal(*id, Signal::STOP);
                     is_complete = false;
@@ -122,7 +127,7 @@ impl StoppedProcesses {
             if is_complete {
                 return Ok(());
             }
-            if begun.elapsed() > STOP_TIMEOUT {
+            if start.elapsed() > STOP_TIMEOUT {
                 let text = "a process of the program does not stand still";
                 return Err(io::Error::new(io::ErrorKind::TimedOut, text));
             }
@@ -130,23 +135,23 @@ impl StoppedProcesses {
         }
     }
 
-    fn signal(&self, to_send: Signal) {
-        self.0.iter().for_each(|id| signal(*id, to_send));
+    fn signal(&self, kind: Signal) {
+        self.0.iter().for_each(|id| signal(*id, kind));
     }
 }
 
 impl ProcessTable {
     /// Returns a table whose reading began at `time` or later.
     fn since(&self, time: Instant) -> io::Result<Arc<[ProcessEntry]>> {
-        let mut last = self.0.lock();
-        if let Some((begun, table)) = &*last
-            && *begun >= time
+        let mut cache = self.0.lock();
+        if let Some((read_start, table)) = &*cache
+            && *read_start >= time
         {
             return Ok(Arc::clone(table));
         }
-        let begun = Instant::now();
+        let read_start = Instant::now();
         let table: Arc<[ProcessEntry]> = processes()?.into();
-        *last = Some((begun, Arc::clone(&table)));
+        *cache = Some((read_start, Arc::clone(&table)));
         Ok(table)
     }
 }
@@ -166,26 +171,27 @@ fn signal(process: i32, signal: Signal) {
 /// Returns the processes of `group`.
 #[cfg(target_os = "linux")]
 pub(crate) fn members(group: i32) -> io::Result<Vec<i32>> {
-    let all = processes()?.into_iter();
-    Ok(all.filter(|process| process.group == group).map(|process| process.id).collect())
+    let entries = processes()?.into_iter();
+    Ok(entries.filter(|process| process.group == group).map(|process| process.id).collect())
 }
 
-/// Returns the processes of `group`, their descendants and their daemons, each with its own group.
+/// Returns the processes of `group`, their descendants and their daemons, as a map from process id
+/// to process group id.
 fn family(group: i32) -> io::Result<BTreeMap<i32, i32>> {
     static TABLE: ProcessTable = ProcessTable(Mutex::new(None));
 
-    let all = TABLE.since(Instant::now())?;
+    let table = TABLE.since(Instant::now())?;
     let members =
-        all.iter().filter(|process| process.group == group || process.program == Some(group));
+        table.iter().filter(|process| process.group == group || process.program == Some(group));
     let mut family: BTreeMap<i32, i32> = members.map(|member| (member.id, member.group)).collect();
     loop {
-        let known = family.len();
-        for process in &*all {
+        let previous_len = family.len();
+        for process in &*table {
             if family.contains_key(&process.parent) {
                 family.insert(process.id, process.group);
             }
         }
-        if family.len() == known {
+        if family.len() == previous_len {
             return Ok(family);
         }
     }
@@ -204,7 +210,7 @@ fn processes() -> io::Result<Vec<ProcessEntry>> {
     Ok(std::fs::read_dir("/proc")?.flatten().filter_map(entry).collect())
 }
 
-/// Returns the same by means of `ps`.
+/// Returns all processes of the system, as listed by `ps`.
 #[cfg(not(target_os = "linux"))]
 fn processes() -> io::Result<Vec<ProcessEntry>> {
     let columns = ["-A", "-o", "pid=", "-o", "ppid=", "-o", "pgid="];
@@ -220,7 +226,8 @@ fn processes() -> io::Result<Vec<ProcessEntry>> {
     Ok(String::from_utf8_lossy(&output.stdout).lines().filter_map(entry).collect())
 }
 
-/// Returns the leader of the program whose mark a process inherited.
+/// Returns the process id of the program whose mark `process` inherited. The guard stores the mark
+/// in the otherwise unused limit on file locks.
 #[cfg(target_os = "linux")]
 fn program_of(process: i32) -> Option<i32> {
     let limits = std::fs::read_to_string(format!("/proc/{process}/limits")).ok()?;
@@ -248,20 +255,20 @@ fn is_dead(process: i32) -> bool {
     state_in_stat(&stat).is_none_or(|(state, ..)| "ZX".contains(state))
 }
 
-/// The system reaps processes without a parent at once.
+/// Returns `false`, because this system reaps orphaned processes at once.
 #[cfg(not(target_os = "linux"))]
 fn is_dead(_: i32) -> bool {
     false
 }
 
-/// `ps` reports no threads, so that the time of a signal has to suffice.
+/// Returns `true` without a check, because `ps` does not report the state of each thread.
 #[cfg(not(target_os = "linux"))]
 fn is_stopped(_: i32) -> bool {
     true
 }
 
-/// Returns state, parent and group of a process: the third to the fifth field. The second is a name in
-/// brackets that may contain any character.
+/// Parses the state, parent id and group id of a process, which are fields 3 to 5 of
+/// `/proc/PID/stat`. Field 2 is a name in parentheses that may contain any character.
 #[cfg(target_os = "linux")]
 pub(crate) fn state_in_stat(stat: &str) -> Option<(&str, i32, i32)> {
     let (_, fields) = stat.rsplit_once(')')?;
@@ -282,11 +289,11 @@ mod tests {
     #[test]
     fn concurrent_readers_share_one_process_table() {
         let table = ProcessTable(Mutex::new(None));
-        let asked = Instant::now();
+        let request_time = Instant::now();
 
-        let first = table.since(asked).unwrap();
+        let first = table.since(request_time).unwrap();
 
-        assert!(Arc::ptr_eq(&first, &table.since(asked).unwrap()));
+        assert!(Arc::ptr_eq(&first, &table.since(request_time).unwrap()));
         assert!(!Arc::ptr_eq(&first, &table.since(Instant::now()).unwrap()));
     }
 
@@ -306,17 +313,17 @@ mod tests {
             let mut line = String::new();
             output.read_line(&mut line).unwrap();
             let group = Pid::from_child(&program);
-            let other = line.trim().parse().unwrap();
+            let descendant = line.trim().parse().unwrap();
 
             kill_process_group(group, Signal::STOP).unwrap();
             let stopped = stop_others(group).await.unwrap();
-            assert!(is_stopped(other), "{script}");
+            assert!(is_stopped(descendant), "{script}");
             drop(stopped);
-            assert!(!is_stopped(other), "{script}");
+            assert!(!is_stopped(descendant), "{script}");
 
             kill(group).await;
             program.wait().unwrap();
-            // The end of the output is that of both processes.
+            // The pipe reaches its end only after both processes have exited.
             assert_eq!(output.read_to_string(&mut line).unwrap(), 0, "{script}");
         }
     }

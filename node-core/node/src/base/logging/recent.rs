@@ -4,13 +4,13 @@ use std::{collections::VecDeque, iter};
 
 use parking_lot::Mutex;
 
-/// Number of lines: hours of a quiet node, and some hundred KB.
+/// Number of lines kept in memory. They cover hours on a quiet node, and take some hundred KB.
 const CAPACITY: usize = 1_000;
-/// Maximum length of a line in bytes: all lines travel in one frame.
-const MAX_LEN: usize = 1_000;
+/// Maximum length of a line in bytes, so that all lines fit in one network frame.
+const MAX_LINE_LEN: usize = 1_000;
 
 /// Maximum encoded size of all lines in bytes.
-pub(crate) const MAX_RECENT_LEN: usize = CAPACITY * (MAX_LEN + size_of::<u64>());
+pub(crate) const MAX_RECENT_LEN: usize = CAPACITY * (MAX_LINE_LEN + size_of::<u64>());
 
 static LINES: Mutex<VecDeque<String>> = Mutex::new(VecDeque::new());
 
@@ -19,7 +19,7 @@ pub(super) fn store(event: &[u8]) {
     let mut lines = LINES.lock();
     for line in String::from_utf8_lossy(event).lines() {
         let mut line = without_colours(line);
-        line.truncate(line.floor_char_boundary(MAX_LEN));
+        line.truncate(line.floor_char_boundary(MAX_LINE_LEN));
         if lines.len() >= CAPACITY {
             lines.pop_front();
         }
@@ -31,11 +31,11 @@ pub(super) fn store(event: &[u8]) {
 pub(crate) fn newest_lines(count: u32, search: &str) -> Vec<String> {
     let search = search.to_lowercase();
     let lines = LINES.lock();
-    let found = lines.iter().rev().filter(|line| line.to_lowercase().contains(&search));
-    let mut found: Vec<String> =
-        found.take(usize::try_from(count).unwrap_or(usize::MAX)).cloned().collect();
-    found.reverse();
-    found
+    let matches = lines.iter().rev().filter(|line| line.to_lowercase().contains(&search));
+    let mut matches: Vec<String> =
+        matches.take(usize::try_from(count).unwrap_or(usize::MAX)).cloned().collect();
+    matches.reverse();
+    matches
 }
 
 /// Removes the colour codes for terminals.

@@ -12,16 +12,17 @@ use tracing_subscriber::fmt::MakeWriter;
 
 use super::recent;
 
-/// Writes the log to standard error. Of warnings and errors that differ only in digits, the first,
-/// tenth, hundredth and so on of each minute are written.
+/// Writes the log to standard error, and suppresses repeats. Warnings and errors that differ only
+/// in digits count as repeats; only the 1st, 10th, 100th and so on within a minute are written.
 #[derive(Debug, Default)]
 pub(super) struct FoldingLogWriter(Mutex<Repeats>);
 
-/// Writer of a single event.
+/// Writer of a single event. Holds the repeat counters only if the event is a warning or an error.
 #[derive(Debug)]
 pub(super) struct LogEventWriter<'a>(Option<&'a Mutex<Repeats>>);
 
-/// Warnings of the last minute without their digits, with the time of the first and their number.
+/// Time of the first occurrence and count of each warning of the last minute, by the text of the
+/// warning without digits.
 #[derive(Debug, Default)]
 struct Repeats(BTreeMap<Vec<u8>, (Instant, u32)>);
 
@@ -40,13 +41,13 @@ impl<'a> MakeWriter<'a> for FoldingLogWriter {
 impl Write for LogEventWriter<'_> {
     fn write(&mut self, event: &[u8]) -> io::Result<usize> {
         let repeats = self.0.map(Mutex::lock);
-        match repeats.map_or(Some(1), |mut repeats| repeats.note(event, Instant::now())) {
+        match repeats.map_or(Some(1), |mut repeats| repeats.record(event, Instant::now())) {
             None => {}
             Some(1) => write(event)?,
             Some(count) => {
                 let line = event.trim_ascii_end();
-                let number = format!(" ({count} like this within a minute)\n");
-                write(&[line, number.as_bytes()].concat())?;
+                let suffix = format!(" ({count} like this within a minute)\n");
+                write(&[line, suffix.as_bytes()].concat())?;
             }
         }
         Ok(event.len())
@@ -68,14 +69,15 @@ impl Repeats {
     /// Maximum number of distinct warnings; more than a node emits.
     const CAPACITY: usize = 256;
 
-    /// Counts an event; returns its number if the event is due for output.
-    fn note(&mut self, event: &[u8], now: Instant) -> Option<u32> {
-        self.0.retain(|_, (first, _)| now.duration_since(*first) < Self::WINDOW);
-        let kind: Vec<u8> = event.iter().copied().filter(|byte| !byte.is_ascii_digit()).collect();
-        if self.0.len() >= Self::CAPACITY && !self.0.contains_key(&kind) {
+    /// Counts an event. Returns the count of its repeats so far if the event should be written, and
+    /// `None` if it is suppressed.
+    fn record(&mut self, event: &[u8], now: Instant) -> Option<u32> {
+        self.0.retain(|_, (first_seen, _)| now.duration_since(*first_seen) < Self::WINDOW);
+        let key: Vec<u8> = event.iter().copied().filter(|byte| !byte.is_ascii_digit()).collect();
+        if self.0.len() >= Self::CAPACITY && !self.0.contains_key(&key) {
             return Some(1);
         }
-        let (_, count) = self.0.entry(kind).or_insert((now, 0));
+        let (_, count) = self.0.entry(key).or_insert((now, 0));
         *count = count.saturating_add(1);
         (10_u32.pow(count.ilog10()) == *count).then_some(*count)
     }
@@ -89,14 +91,14 @@ mod tests {
     fn warnings_that_differ_in_numbers_alone_are_written_once_and_then_counted() {
         let mut repeats = Repeats::default();
         let start = Instant::now();
-        let mut written = |after_s: u64, event: &str| {
-            repeats.note(event.as_bytes(), start + Duration::from_secs(after_s))
+        let mut record_after = |after_s: u64, event: &str| {
+            repeats.record(event.as_bytes(), start + Duration::from_secs(after_s))
         };
 
-        let alike =
-            (0..200).filter_map(|nth| written(1, &format!("12:{nth} WARN agent-{nth} fell")));
-        assert_eq!(alike.collect::<Vec<_>>(), [1, 10, 100]);
-        assert_eq!(written(2, "12:07 WARN the disk is full"), Some(1));
-        assert_eq!(written(61, "13:07 WARN agent-7 fell"), Some(1));
+        let written_counts =
+            (0..200).filter_map(|nth| record_after(1, &format!("12:{nth} WARN agent-{nth} fell")));
+        assert_eq!(written_counts.collect::<Vec<_>>(), [1, 10, 100]);
+        assert_eq!(record_after(2, "12:07 WARN the disk is full"), Some(1));
+        assert_eq!(record_after(61, "13:07 WARN agent-7 fell"), Some(1));
     }
 }

@@ -4,7 +4,7 @@ use super::*;
 
 #[test]
 fn empty_folder_gives_the_defaults() {
-    let dir = Scratch::new("defaults");
+    let dir = TempFolder::new("defaults");
 
     let options = StartOptions::in_folder(dir.0.clone()).unwrap();
 
@@ -20,7 +20,7 @@ fn path_of_the_data_folder_is_absolute() {
 
 #[test]
 fn settings_file_overrides_the_defaults() {
-    let dir = Scratch::new("file");
+    let dir = TempFolder::new("file");
     let text = "name = \"kitchen\"\nlobby_port = 7000\nmdns = false\nsame_machine = false\n\
                 programs = \"cluster\"\npeers = [\"10.0.0.1:4700\"]\n[labels]\nroom = \"1\"\n";
     std::fs::write(dir.0.join(StartOptions::FILE), text).unwrap();
@@ -41,14 +41,15 @@ fn defaults_of_retention_are_those_of_the_node() {
 
 #[test]
 fn cluster_settings_are_specified_by_key() {
-    let dir = Scratch::new("stated");
+    let dir = TempFolder::new("stated");
     let text = "weight = 20\nevent_days = 7\nevent_mib = 64\n[settings]\n\"log.level\" = \"warn\"\nlogs.lines = 50\n\
                 locks.lease = \"90s\"\n";
     std::fs::write(dir.0.join(StartOptions::FILE), text).unwrap();
 
-    let stated = StartOptions::in_folder(dir.0.clone()).unwrap().cluster_defaults();
+    let defaults = StartOptions::in_folder(dir.0.clone()).unwrap().cluster_defaults();
 
-    let stated: Vec<_> = stated.iter().map(|(key, text)| (key.as_str(), text.as_str())).collect();
+    let defaults: Vec<_> =
+        defaults.iter().map(|(key, text)| (key.as_str(), text.as_str())).collect();
     let expected = [
         ("events.age", "7d"),
         ("events.size", "64"),
@@ -57,29 +58,29 @@ fn cluster_settings_are_specified_by_key() {
         ("logs.lines", "50"),
         ("placement.weight", "20"),
     ];
-    assert_eq!(stated, expected);
+    assert_eq!(defaults, expected);
 }
 
 #[test]
-fn setting_of_the_cluster_that_is_unknown_or_of_another_kind_is_refused() {
-    let dir = Scratch::new("unstated");
+fn unknown_invalid_or_cluster_wide_setting_is_refused() {
+    let dir = TempFolder::new("unstated");
     for line in ["log.levle = \"warn\"", "logs.lines = \"many\"", "voters.absence = \"20s\""] {
         std::fs::write(dir.0.join(StartOptions::FILE), format!("[settings]\n{line}\n")).unwrap();
 
-        let refused = StartOptions::in_folder(dir.0.clone());
+        let result = StartOptions::in_folder(dir.0.clone());
 
-        assert!(matches!(refused, Err(OptionsError::Parse { .. })), "{line}");
+        assert!(matches!(result, Err(OptionsError::Parse { .. })), "{line}");
     }
 }
 
 #[test]
 fn misspelt_setting_is_refused() {
-    let dir = Scratch::new("misspelt");
+    let dir = TempFolder::new("misspelt");
     std::fs::write(dir.0.join(StartOptions::FILE), "nmae = \"x\"\n").unwrap();
 
-    let refused = StartOptions::in_folder(dir.0.clone());
+    let result = StartOptions::in_folder(dir.0.clone());
 
-    assert!(matches!(refused, Err(OptionsError::Parse { .. })));
+    assert!(matches!(result, Err(OptionsError::Parse { .. })));
 }
 
 #[test]
@@ -101,7 +102,7 @@ fn join_key_does_not_show_in_logs() {
 fn folder_that_others_can_enter_is_not_private() {
     use std::os::unix::fs::PermissionsExt as _;
 
-    let dir = Scratch::new("private");
+    let dir = TempFolder::new("private");
     let inner = dir.0.join("inner");
     covey_os::folder::create_private(&inner).unwrap();
     assert!(covey_os::folder::check_private(&inner).is_ok());
@@ -111,9 +112,9 @@ fn folder_that_others_can_enter_is_not_private() {
     assert!(covey_os::folder::check_private(&inner).is_err());
 }
 
-struct Scratch(PathBuf);
+struct TempFolder(PathBuf);
 
-impl Scratch {
+impl TempFolder {
     fn new(name: &str) -> Self {
         let dir = std::env::temp_dir().join(format!("covey-options-{}-{name}", std::process::id()));
         std::fs::create_dir_all(&dir).unwrap();
@@ -121,7 +122,7 @@ impl Scratch {
     }
 }
 
-impl Drop for Scratch {
+impl Drop for TempFolder {
     fn drop(&mut self) {
         drop(std::fs::remove_dir_all(&self.0));
     }

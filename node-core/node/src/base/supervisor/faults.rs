@@ -1,11 +1,11 @@
-//! Panics that tests plant in supervised tasks.
+//! Injection of panics into supervised tasks, for tests.
 
 use std::{collections::BTreeMap, sync::Arc};
 
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
-/// Triggers of the latest run of each task, by the name of the task.
+/// Senders that make the latest run of a task panic, by the name of the task.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Faults(Arc<Mutex<BTreeMap<&'static str, oneshot::Sender<()>>>>);
 
@@ -27,13 +27,13 @@ impl Faults {
         name: &'static str,
         task: F,
     ) -> impl Future<Output = ()> + use<F> {
-        let (trigger, planted) = oneshot::channel();
+        let (trigger, triggered) = oneshot::channel();
         self.0.lock().insert(name, trigger);
         let task = Box::pin(task);
         async move {
             tokio::select! {
                 () = task => {}
-                Ok(()) = planted => panic!("planted"),
+                Ok(()) = triggered => panic!("planted"),
             }
         }
     }

@@ -21,7 +21,7 @@ async fn task_that_keeps_panicking_stops_the_node() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn rare_panics_are_listed_for_a_while_and_stop_nothing() {
+async fn rare_panics_are_listed_until_they_expire_and_do_not_stop_the_node() {
     let supervisor = Supervisor::default();
     let mut runs = 0;
 

@@ -1,4 +1,4 @@
-//! Test of the destinations of notifications.
+//! Command that sends a test notification to each alert destination.
 
 use covey_os::clock;
 use futures::future::join_all;
@@ -10,7 +10,7 @@ use crate::{
     observe::monitor::{AlertMessage, deliver},
 };
 
-/// Outcome for a destination.
+/// Outcome of the test notification for one destination.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct AlertTargetOutcome {
     pub target: String,

@@ -12,7 +12,7 @@ use super::{
 };
 use crate::{
     control::{ApiResult, Control, caller::Caller, core::unexpected},
-    handle::Named,
+    handle::ScopedValueKind,
 };
 
 /// Adds to a counter.
@@ -49,11 +49,11 @@ pub struct ReadCounter {
 /// New value of a counter.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct Counted {
-    /// Value in decimal digits, as JavaScript numbers are too small.
+    /// Value in decimal digits, because JavaScript numbers cannot represent every value.
     pub value: String,
 }
 
-/// Counter, as read.
+/// Result of reading a counter.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct CounterRead {
     pub found: CounterView,
@@ -71,20 +71,23 @@ pub struct RemoveCounter {
 
 pub(crate) async fn add(caller: &Caller, request: AddToCounter) -> ApiResult<Counted> {
     let AddToCounter { counter, by, scope, fence, key } = request;
-    let value = match scope::resolve_path(caller, Named::Counter, &counter, scope).await? {
-        AccessPath::Agree => {
-            let done =
+    let value = match scope::resolve_path(caller, ScopedValueKind::Counter, &counter, scope).await?
+    {
+        AccessPath::Consensus => {
+            let response =
                 propose(caller, fenced(fence, CoordinationCommand::Add { counter, by }), key)
                     .await?;
-            let CoordinationResponse::Counted { value } = done else {
-                return Err(unexpected(&done));
+            let CoordinationResponse::Counted { value } = response else {
+                return Err(unexpected(&response));
             };
             value.into()
         }
-        AccessPath::Alone(reach) => {
-            scope::reject_consensus_options(reach, fence.as_ref(), key.as_ref())?;
-            let done = caller.primitives.change(CrdtCommand::Count { counter, by }).await?;
-            let CrdtOutcome::Counted { value } = done else { return Err(unexpected(&done)) };
+        AccessPath::Crdt(crdt_scope) => {
+            scope::reject_consensus_options(crdt_scope, fence.as_ref(), key.as_ref())?;
+            let response = caller.primitives.change(CrdtCommand::Count { counter, by }).await?;
+            let CrdtOutcome::Counted { value } = response else {
+                return Err(unexpected(&response));
+            };
             value
         }
     };
@@ -93,16 +96,16 @@ pub(crate) async fn add(caller: &Caller, request: AddToCounter) -> ApiResult<Cou
 
 pub(crate) async fn counter(caller: &Caller, request: ReadCounter) -> ApiResult<CounterRead> {
     let ReadCounter { counter, scope, stale } = request;
-    match scope::resolve_path(caller, Named::Counter, &counter, scope).await? {
-        AccessPath::Agree => {
+    match scope::resolve_path(caller, ScopedValueKind::Counter, &counter, scope).await? {
+        AccessPath::Consensus => {
             let consensus = &caller.primitives.consensus;
-            let (found, index) = consensus.counter(&counter, freshness(stale)).await?;
-            Ok(CounterRead { found: CounterView::new(&counter, found), index: Some(index) })
+            let (value, index) = consensus.counter(&counter, freshness(stale)).await?;
+            Ok(CounterRead { found: CounterView::new(&counter, value), index: Some(index) })
         }
-        AccessPath::Alone(_) => {
-            let found = caller.primitives.crdt_counter(counter.clone()).await?;
-            let found = found.unwrap_or_else(|| CounterTotal::default().view(&counter));
-            Ok(CounterRead { found, index: None })
+        AccessPath::Crdt(_) => {
+            let view = caller.primitives.crdt_counter(counter.clone()).await?;
+            let view = view.unwrap_or_else(|| CounterTotal::default().view(&counter));
+            Ok(CounterRead { found: view, index: None })
         }
     }
 }
@@ -110,11 +113,14 @@ pub(crate) async fn counter(caller: &Caller, request: ReadCounter) -> ApiResult<
 pub(crate) async fn discard(control: &Control, request: RemoveCounter) -> ApiResult<()> {
     let caller = &control.caller;
     let RemoveCounter { counter } = request;
-    match scope::resolve_path(caller, Named::Counter, &counter, None).await? {
-        AccessPath::Agree => {
+    match scope::resolve_path(caller, ScopedValueKind::Counter, &counter, None).await? {
+        AccessPath::Consensus => {
             propose(caller, CoordinationCommand::Discard { counter }, None).await.map(drop)
         }
-        // Concurrent changes of other nodes could not be distinguished from removed changes.
-        AccessPath::Alone(reach) => Err(scope::needs_consensus(reach, "to remove a counter")),
+        // A CRDT counter cannot be removed, because concurrent changes of other nodes could not be
+        // distinguished from the removed ones.
+        AccessPath::Crdt(crdt_scope) => {
+            Err(scope::needs_consensus(crdt_scope, "to remove a counter"))
+        }
     }
 }

@@ -96,7 +96,7 @@ pub struct LockRead {
 pub(crate) async fn acquire(caller: &Caller, request: AcquireLease) -> ApiResult<LeaseHeld> {
     let acquire = Acquire {
         lock: request.lock,
-        session: session(caller.name(request.session)?, request.key.as_ref())?,
+        session: session(caller.acting_name(request.session)?, request.key.as_ref())?,
         permits: request.permits.unwrap_or(1),
         lease: request.lease_ms.map_or(caller.settings.values().lock_lease, Duration::from_millis),
         wait: check_wait(request.wait_ms)?,
@@ -121,8 +121,8 @@ pub(crate) async fn revoke(control: &Control, request: RevokeLease) -> ApiResult
 }
 
 pub(crate) async fn watch_lease(caller: &Caller, request: WatchLease) -> ApiResult<LockRead> {
-    let WatchLease { lock, known, wait_ms } = request;
+    let WatchLease { lock, known: known_token, wait_ms } = request;
     let wait = check_wait(wait_ms)?;
-    let (found, index) = caller.primitives.consensus.watch_lock(&lock, known, wait).await?;
-    Ok(LockRead { found: found.map(|lock_state| LockView::new(&lock, &lock_state)), index })
+    let (state, index) = caller.primitives.consensus.watch_lock(&lock, known_token, wait).await?;
+    Ok(LockRead { found: state.map(|lock_state| LockView::new(&lock, &lock_state)), index })
 }

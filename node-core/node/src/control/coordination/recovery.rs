@@ -28,7 +28,7 @@ pub(crate) async fn recovery(control: &Control, _: GetRecovery) -> ApiResult<Rec
 
 pub(crate) async fn recover(control: &Control, _: RecoverGroup) -> ApiResult<Recovered> {
     let (generation, revision) = control.node.parts.consensus.recover().await?;
-    control.done(Command::BeginGeneration { generation, revision }).await?;
+    control.execute(Command::BeginGeneration { generation, revision }).await?;
     Ok(Recovered { revision })
 }
 
@@ -38,7 +38,7 @@ pub(crate) async fn quarantine(
 ) -> ApiResult<GroupQuarantined> {
     let consensus = &control.node.parts.consensus;
     let NewGeneration { quarantined: path, generation } = consensus.quarantine_store().await?;
-    control.done(Command::BeginGeneration { generation, revision: 0 }).await?;
+    control.execute(Command::BeginGeneration { generation, revision: 0 }).await?;
     let path = path.display().to_string();
     Ok(GroupQuarantined { path })
 }

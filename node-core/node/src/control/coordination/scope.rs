@@ -7,32 +7,34 @@ use covey_types::{Name, scope::ReplicationScope};
 use super::Fence;
 use crate::{
     control::{ApiError, ApiResult, ErrorCode, caller::Caller},
-    handle::Named,
+    handle::ScopedValueKind,
 };
 
-/// Execution of a read or change: by consensus or on this node.
+/// Path by which a counter or variable is read or changed.
 pub(super) enum AccessPath {
-    /// By consensus.
-    Agree,
-    /// On this node, without a quorum.
-    Alone(CrdtScope),
+    /// Through the Raft group.
+    Consensus,
+    /// Through the CRDT replica of this node, without a quorum.
+    Crdt(CrdtScope),
 }
 
 /// Resolves the scope of `name`: the requested scope, the scope in which the name exists, or
 /// `cluster` for a new name.
 pub(super) async fn resolve_path(
     caller: &Caller,
-    named: Named,
+    kind: ScopedValueKind,
     name: &Name,
-    requested: Option<ReplicationScope>,
+    requested_scope: Option<ReplicationScope>,
 ) -> ApiResult<AccessPath> {
-    if named == Named::Counter && requested == Some(ReplicationScope::Local) {
+    if kind == ScopedValueKind::Counter && requested_scope == Some(ReplicationScope::Local) {
         return Err(ErrorCode::bad_value("scope", ReplicationScope::Local.to_string()).into());
     }
-    let there = caller.primitives.scopes(named, name.clone()).await?;
-    let scope = match (requested, there.as_slice()) {
-        (Some(requested), []) => requested,
-        (Some(requested), there) if there.contains(&requested) => requested,
+    let existing_scopes = caller.primitives.scopes(kind, name.clone()).await?;
+    let scope = match (requested_scope, existing_scopes.as_slice()) {
+        (Some(requested_scope), []) => requested_scope,
+        (Some(requested_scope), existing_scopes) if existing_scopes.contains(&requested_scope) => {
+            requested_scope
+        }
         (Some(_), [scope, ..]) => {
             return Err(CoordinationError::OtherScope { name: name.clone(), scope: *scope }.into());
         }
@@ -41,9 +43,9 @@ pub(super) async fn resolve_path(
         (None, _) => return Err(CoordinationError::Ambiguous { name: name.clone() }.into()),
     };
     Ok(match scope {
-        ReplicationScope::Cluster => AccessPath::Agree,
-        ReplicationScope::Global => AccessPath::Alone(CrdtScope::Global),
-        ReplicationScope::Local => AccessPath::Alone(CrdtScope::Local),
+        ReplicationScope::Cluster => AccessPath::Consensus,
+        ReplicationScope::Global => AccessPath::Crdt(CrdtScope::Global),
+        ReplicationScope::Local => AccessPath::Crdt(CrdtScope::Local),
     })
 }
 
@@ -61,10 +63,10 @@ pub(super) fn reject_consensus_options(
 }
 
 /// Returns the error for a request that requires consensus in a scope without consensus.
-pub(super) fn needs_consensus(scope: CrdtScope, what: &str) -> ApiError {
+pub(super) fn needs_consensus(scope: CrdtScope, feature: &str) -> ApiError {
     let scope = match scope {
         CrdtScope::Local => ReplicationScope::Local,
         CrdtScope::Global => ReplicationScope::Global,
     };
-    CoordinationError::RequiresConsensus { what: what.to_owned(), scope }.into()
+    CoordinationError::RequiresConsensus { what: feature.to_owned(), scope }.into()
 }

@@ -21,7 +21,7 @@ use super::{
 };
 use crate::{
     control::{ApiResult, ErrorCode, caller::Caller, core::unexpected},
-    handle::Named,
+    handle::ScopedValueKind,
 };
 
 /// Creates a variable with optional rules.
@@ -90,7 +90,7 @@ pub struct ReadVariable {
     pub stale: bool,
 }
 
-/// Variable, as read.
+/// Result of reading a variable.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct VariableRead {
     /// State of the variable; `None` if the variable does not exist.
@@ -143,52 +143,54 @@ pub struct RemoveVariable {
 pub(crate) async fn register(caller: &Caller, request: RegisterVariable) -> ApiResult<VariableSet> {
     let RegisterVariable { variable, value, scope, strategy, rule, writers, key } = request;
     let terms = VariableTerms { rule, writers };
-    match scope::resolve_path(caller, Named::Variable, &variable, scope).await? {
-        AccessPath::Agree => {
+    match scope::resolve_path(caller, ScopedValueKind::Variable, &variable, scope).await? {
+        AccessPath::Consensus => {
             check_strategy(strategy, &[MergeStrategy::Consensus])?;
-            variable_set(
+            to_variable_set(
                 &propose(caller, CoordinationCommand::Register { variable, value, terms }, key)
                     .await?,
             )
         }
-        AccessPath::Alone(reach) => {
-            scope::reject_consensus_options(reach, None, key.as_ref())?;
-            match reach {
+        AccessPath::Crdt(crdt_scope) => {
+            scope::reject_consensus_options(crdt_scope, None, key.as_ref())?;
+            match crdt_scope {
                 CrdtScope::Local => check_strategy(strategy, &[])?,
                 CrdtScope::Global => check_strategy(strategy, &MergeStrategy::MERGING)?,
             }
             let merge = MergeTerms { terms, strategy: strategy.unwrap_or_default() };
-            write_crdt(caller, variable, reach, VariableCommand::Register { value, merge }).await
+            write_crdt(caller, variable, crdt_scope, VariableCommand::Register { value, merge })
+                .await
         }
     }
 }
 
 pub(crate) async fn set(caller: &Caller, request: SetVariable) -> ApiResult<VariableSet> {
     let SetVariable { variable, scope, value, expected, fence, key } = request;
-    match scope::resolve_path(caller, Named::Variable, &variable, scope).await? {
-        AccessPath::Agree => {
+    match scope::resolve_path(caller, ScopedValueKind::Variable, &variable, scope).await? {
+        AccessPath::Consensus => {
             let command = fenced(fence, CoordinationCommand::Write { variable, value, expected });
-            variable_set(&propose(caller, command, key).await?)
+            to_variable_set(&propose(caller, command, key).await?)
         }
-        AccessPath::Alone(reach) => {
-            scope::reject_consensus_options(reach, fence.as_ref(), key.as_ref())?;
-            write_crdt(caller, variable, reach, VariableCommand::Write { value, expected }).await
+        AccessPath::Crdt(crdt_scope) => {
+            scope::reject_consensus_options(crdt_scope, fence.as_ref(), key.as_ref())?;
+            write_crdt(caller, variable, crdt_scope, VariableCommand::Write { value, expected })
+                .await
         }
     }
 }
 
 pub(crate) async fn variable(caller: &Caller, request: ReadVariable) -> ApiResult<VariableRead> {
     let ReadVariable { variable, scope, stale } = request;
-    match scope::resolve_path(caller, Named::Variable, &variable, scope).await? {
-        AccessPath::Agree => {
+    match scope::resolve_path(caller, ScopedValueKind::Variable, &variable, scope).await? {
+        AccessPath::Consensus => {
             let consensus = &caller.primitives.consensus;
-            let (found, index) = consensus.variable(&variable, freshness(stale)).await?;
-            let found = found.map(|found| VariableView::new(&variable, &found));
-            Ok(VariableRead { found, index: Some(index) })
+            let (state, index) = consensus.variable(&variable, freshness(stale)).await?;
+            let view = state.map(|state| VariableView::new(&variable, &state));
+            Ok(VariableRead { found: view, index: Some(index) })
         }
-        AccessPath::Alone(reach) => {
-            let found = caller.primitives.crdt_variable(variable, reach).await?;
-            Ok(VariableRead { found, index: None })
+        AccessPath::Crdt(crdt_scope) => {
+            let view = caller.primitives.crdt_variable(variable, crdt_scope).await?;
+            Ok(VariableRead { found: view, index: None })
         }
     }
 }
@@ -197,30 +199,34 @@ pub(crate) async fn watch_variable(
     caller: &Caller,
     request: WatchVariable,
 ) -> ApiResult<VariableChanges> {
-    let WatchVariable { variable, scope, known, wait_ms } = request;
+    let WatchVariable { variable, scope, known: known_version, wait_ms } = request;
     let wait = check_wait(Some(wait_ms))?;
-    // Merged writes have no total order.
-    if let AccessPath::Alone(reach) =
-        scope::resolve_path(caller, Named::Variable, &variable, scope).await?
+    // Watching needs consensus, because CRDT writes have no total order.
+    if let AccessPath::Crdt(crdt_scope) =
+        scope::resolve_path(caller, ScopedValueKind::Variable, &variable, scope).await?
     {
-        return Err(scope::needs_consensus(reach, "an order of writes"));
+        return Err(scope::needs_consensus(crdt_scope, "an order of writes"));
     }
-    let found = caller.primitives.consensus.watch_variable(&variable, known, wait).await?;
-    let (writes, complete) =
-        found.map_or((Vec::new(), true), |found| (found.writes, found.is_complete));
-    Ok(VariableChanges { writes: writes.iter().map(WrittenView::new).collect(), complete })
+    let changes =
+        caller.primitives.consensus.watch_variable(&variable, known_version, wait).await?;
+    let (writes, is_complete) =
+        changes.map_or((Vec::new(), true), |changes| (changes.writes, changes.is_complete));
+    Ok(VariableChanges {
+        writes: writes.iter().map(WrittenView::new).collect(),
+        complete: is_complete,
+    })
 }
 
 pub(crate) async fn remove(caller: &Caller, request: RemoveVariable) -> ApiResult<()> {
     let RemoveVariable { variable, scope, expected, key } = request;
-    match scope::resolve_path(caller, Named::Variable, &variable, scope).await? {
-        AccessPath::Agree => {
+    match scope::resolve_path(caller, ScopedValueKind::Variable, &variable, scope).await? {
+        AccessPath::Consensus => {
             propose(caller, CoordinationCommand::Erase { variable, expected }, key).await.map(drop)
         }
-        AccessPath::Alone(reach) => {
-            scope::reject_consensus_options(reach, None, key.as_ref())?;
+        AccessPath::Crdt(crdt_scope) => {
+            scope::reject_consensus_options(crdt_scope, None, key.as_ref())?;
             let command = VariableCommand::Erase { expected };
-            let command = CrdtCommand::Variable { variable, reach, command };
+            let command = CrdtCommand::Variable { variable, reach: crdt_scope, command };
             caller.primitives.change(command).await?;
             Ok(())
         }
@@ -234,22 +240,25 @@ async fn write_crdt(
     command: VariableCommand,
 ) -> ApiResult<VariableSet> {
     let command = CrdtCommand::Variable { variable, reach: scope, command };
-    let done = caller.primitives.change(command).await?;
-    let CrdtOutcome::Wrote { version } = done else { return Err(unexpected(&done)) };
+    let outcome = caller.primitives.change(command).await?;
+    let CrdtOutcome::Wrote { version } = outcome else { return Err(unexpected(&outcome)) };
     Ok(VariableSet { version })
 }
 
 /// Rejects a strategy that the scope does not support.
-fn check_strategy(strategy: Option<MergeStrategy>, has: &[MergeStrategy]) -> ApiResult<()> {
+fn check_strategy(
+    strategy: Option<MergeStrategy>,
+    supported_strategies: &[MergeStrategy],
+) -> ApiResult<()> {
     match strategy {
-        Some(strategy) if !has.contains(&strategy) => {
+        Some(strategy) if !supported_strategies.contains(&strategy) => {
             Err(ErrorCode::bad_value("strategy", strategy.to_string()).into())
         }
         Some(_) | None => Ok(()),
     }
 }
 
-fn variable_set(response: &CoordinationResponse) -> ApiResult<VariableSet> {
+fn to_variable_set(response: &CoordinationResponse) -> ApiResult<VariableSet> {
     let CoordinationResponse::Wrote { version } = response else {
         return Err(unexpected(response));
     };

@@ -10,10 +10,10 @@ use crate::control::{ApiError, ErrorCode};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS, thiserror::Error)]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub enum BackupError {
-    /// The text names no snapshot.
+    /// The text is not a valid selector of a snapshot.
     #[error("{text:?} is neither `newest`, the id of a snapshot, a time nor an age")]
     Selector { text: String },
-    /// No reachable member has a snapshot that fits.
+    /// No reachable member has a matching snapshot.
     #[error("no reachable computer has such a snapshot of {name}")]
     NoSnapshot { name: Name },
     /// Several ids begin with the digits.
@@ -35,13 +35,13 @@ pub enum BackupError {
     /// The agent does not wait for a person.
     #[error("the agent {name} does not wait for a lost computer")]
     NotWaiting { name: Name },
-    /// This node replaces or exports the data already.
+    /// This node is already replacing or exporting the data.
     #[error("another command works on the data of {name}")]
     InProgress { name: Name },
     /// The present files cannot be kept in the history, so they are not replaced.
     #[error("the present files of {name} are in no snapshot: {reason}")]
     Unsaved { name: Name, reason: String },
-    /// The newest snapshot is exported, and the agent may have later changes.
+    /// The newest snapshot was exported, but the agent may have later changes.
     #[error("it may lack the latest changes of {name}: {reason}")]
     StaleExport { name: Name, reason: String },
     /// The folder of this computer is not suitable.

@@ -8,8 +8,8 @@
 //!             previous/            the export before
 //! ```
 //!
-//! An export is written as `partial`, synced, and renamed, so `latest` and `previous` are always whole.
-//! It reuses the folder of `previous`, and writes only the differences.
+//! An export is written as `partial`, synced, and renamed, so `latest` and `previous` are always
+//! complete. `partial` starts as the former `previous`, so that only the differences are written.
 
 use std::{
     collections::BTreeMap,
@@ -31,7 +31,7 @@ use super::{
     BackupError, ExportData, ImportData, ImportedData, LeftOutPaths, WrittenSnapshot,
     files::{fetch_intact, folder_error},
     history::History,
-    paths::{local_folder, unusable},
+    paths::{local_folder, unusable_folder},
     replace::{self, NewAgent},
 };
 use crate::{
@@ -42,12 +42,12 @@ use crate::{
 const LATEST: &str = "latest";
 const PREVIOUS: &str = "previous";
 const PARTIAL: &str = "partial";
-const SPEC: &str = "agent.json";
-const RECORD: &str = "export.json";
+const SPEC_FILE: &str = "agent.json";
+const RECORD_FILE: &str = "export.json";
 const FILES: &str = "files";
 const PROGRAM: &str = "program";
-/// Lock file that excludes a second export. Its presence also marks the folder as an export.
-const LOCK: &str = "covey-export.lock";
+/// Lock file that prevents concurrent exports. Its presence also marks the folder as an export.
+const LOCK_FILE: &str = "covey-export.lock";
 
 /// Description of an exported snapshot.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -60,7 +60,7 @@ struct ExportRecord {
     digest: ContentId,
 }
 
-/// Whole export of one data folder.
+/// Complete export of one data folder, as read from disk.
 #[derive(Debug)]
 struct FoundExport {
     folder: PathBuf,
@@ -81,14 +81,14 @@ pub(in crate::control) async fn export(
 async fn write_export(node: NodeHandle, name: Name, folder: PathBuf) -> ApiResult<WrittenSnapshot> {
     let spec = replace::data_spec(&node, &name).await?;
     let history = History::tips(&node, &name).await?;
-    let newest = history.select(None)?;
+    let newest_snapshot = history.select(None)?;
     let content = &node.parts.content;
-    let snapshot = &newest.snapshot;
+    let snapshot = &newest_snapshot.snapshot;
     let _guard = content.store().guard();
     let id = snapshot.files.content;
-    fetch_intact(content, id, &newest).await?;
+    fetch_intact(content, id, &newest_snapshot).await?;
     if let Some(tree) = program_tree(&spec) {
-        content.fetch(tree, &newest.view.nodes).await?;
+        content.fetch(tree, &newest_snapshot.view.nodes).await?;
     }
     let record = ExportRecord {
         name: name.clone(),
@@ -97,13 +97,17 @@ async fn write_export(node: NodeHandle, name: Name, folder: PathBuf) -> ApiResul
         digest: snapshot.files.digest,
     };
     let target = folder.clone();
-    let written = content.run(move |store| write(store, &target, id, &spec, &record)).await;
-    written.map_err(|error| folder_error(&folder, error))?;
+    let result = content.run(move |store| write(store, &target, id, &spec, &record)).await;
+    result.map_err(|error| folder_error(&folder, error))?;
     if let Some(reason) = history.unsaved {
         return Err(BackupError::StaleExport { name, reason }.into());
     }
     let folder = folder.join(LATEST).display().to_string();
-    Ok(WrittenSnapshot { snapshot: newest.view, folder, left_out: LeftOutPaths::default() })
+    Ok(WrittenSnapshot {
+        snapshot: newest_snapshot.view,
+        folder,
+        left_out: LeftOutPaths::default(),
+    })
 }
 
 /// Writes the tree `files` as the latest export in `folder`.
@@ -116,11 +120,17 @@ fn write(
 ) -> Result<(), ContentError> {
     let _lock = lock(folder)?;
     let [latest, previous, partial] = [LATEST, PREVIOUS, PARTIAL].map(|name| folder.join(name));
-    // The last export of an earlier agent of this name may be the only copy of its data.
-    if let Some(last) = find(folder)?.filter(|last| last.record.set != record.set) {
-        let name =
-            format!("earlier-agent-{:016x}-{}", last.record.set.0, last.record.taken.0 / 1_000);
-        fs::rename(&last.folder, folder.join(name))?;
+    // Preserve the last export of an earlier agent with the same name, because it may be the only
+    // copy of that agent's data.
+    if let Some(last_export) =
+        find_latest(folder)?.filter(|last_export| last_export.record.set != record.set)
+    {
+        let name = format!(
+            "earlier-agent-{:016x}-{}",
+            last_export.record.set.0,
+            last_export.record.taken.0 / 1_000
+        );
+        fs::rename(&last_export.folder, folder.join(name))?;
         folder::remove(&previous)?;
     }
     if latest.exists() && previous.exists() {
@@ -134,8 +144,8 @@ fn write(
         Some(tree) => store.update_folder(tree, &partial.join(PROGRAM))?,
         None => folder::remove(&partial.join(PROGRAM))?,
     }
-    write_json(&partial.join(SPEC), spec)?;
-    write_json(&partial.join(RECORD), record)?;
+    write_json(&partial.join(SPEC_FILE), spec)?;
+    write_json(&partial.join(RECORD_FILE), record)?;
     sync_folder(&partial)?;
     fs::rename(&latest, &previous).or_else(ignore_missing)?;
     fs::rename(&partial, &latest)?;
@@ -145,10 +155,10 @@ fn write(
 /// Creates the folder of an export, and locks it. Refuses a folder with other files.
 fn lock(folder: &Path) -> io::Result<File> {
     folder::create_private(folder)?;
-    if !folder.join(LOCK).exists() && fs::read_dir(folder)?.next().is_some() {
+    if !folder.join(LOCK_FILE).exists() && fs::read_dir(folder)?.next().is_some() {
         return Err(io::Error::other("it has files that are no export"));
     }
-    let file = File::create(folder.join(LOCK))?;
+    let file = File::create(folder.join(LOCK_FILE))?;
     match file.try_lock() {
         Err(TryLockError::WouldBlock) => Err(io::Error::other("another export writes to it")),
         // Some network file systems have no locks.
@@ -162,40 +172,42 @@ pub(in crate::control) async fn import(
 ) -> ApiResult<Vec<ImportedData>> {
     let folder = local_folder(&request.folder)?;
     let node = control.node.clone();
-    let searched = folder.clone();
-    let found = node.parts.content.run(move |_| Ok(find_all(&searched)?)).await;
-    let mut found = found.map_err(|error| unusable(&folder, error))?;
+    let search_folder = folder.clone();
+    let exports = node.parts.content.run(move |_| Ok(find_all(&search_folder)?)).await;
+    let mut exports = exports.map_err(|error| unusable_folder(&folder, error))?;
     if let Some(names) = request.names {
-        if let Some(name) = names.iter().find(|name| found.iter().all(|it| it.spec.name != **name))
+        if let Some(name) =
+            names.iter().find(|name| exports.iter().all(|item| item.spec.name != **name))
         {
-            return Err(unusable(&folder, format!("it has no export of {name}")).into());
+            return Err(unusable_folder(&folder, format!("it has no export of {name}")).into());
         }
-        found.retain(|export| names.contains(&export.spec.name));
+        exports.retain(|export| names.contains(&export.spec.name));
     }
-    if found.is_empty() {
-        return Err(unusable(&folder, "it has no export").into());
+    if exports.is_empty() {
+        return Err(unusable_folder(&folder, "it has no export").into());
     }
-    for export in &found {
+    for export in &exports {
         replace::prepare_start(control, &export.spec).await?;
     }
     let secrets = node.read(Node::secrets).await?;
     let row = |FoundExport { record, spec, .. }: &FoundExport| {
-        let missing = spec.secrets.iter().filter(|name| secrets.iter().all(|it| it.name != **name));
-        let missing_secrets = missing.cloned().collect();
+        let missing_names =
+            spec.secrets.iter().filter(|name| secrets.iter().all(|item| item.name != **name));
+        let missing_secrets = missing_names.cloned().collect();
         ImportedData { name: record.name.clone(), taken: record.taken, missing_secrets }
     };
-    let imported: Vec<ImportedData> = found.iter().map(row).collect();
-    let names: Vec<Name> = imported.iter().map(|agent| agent.name.clone()).collect();
-    control.data.run(names, start_exports(node, found)).await?;
-    Ok(imported)
+    let rows: Vec<ImportedData> = exports.iter().map(row).collect();
+    let names: Vec<Name> = rows.iter().map(|agent| agent.name.clone()).collect();
+    control.data.run(names, start_exports(node, exports)).await?;
+    Ok(rows)
 }
 
 /// Reads and checks all exports, and then starts their agents.
-async fn start_exports(node: NodeHandle, found: Vec<FoundExport>) -> ApiResult<()> {
+async fn start_exports(node: NodeHandle, exports: Vec<FoundExport>) -> ApiResult<()> {
     let content = &node.parts.content;
     let _guard = content.store().guard();
     let mut agents = BTreeMap::<Name, NewAgent>::new();
-    for FoundExport { folder, record, mut spec } in found {
+    for FoundExport { folder, record, mut spec } in exports {
         let files =
             replace::store_folder(&node, &record.name, folder.join(FILES), Vec::new()).await?;
         if files.digest != record.digest {
@@ -203,11 +215,12 @@ async fn start_exports(node: NodeHandle, found: Vec<FoundExport>) -> ApiResult<(
         }
         if let Runtime::Program(Program { tree: Some(tree), .. }) = &mut spec.runtime {
             let program = folder.join(PROGRAM);
-            let stored = content.run(move |store| store.put_tree(&program)).await;
-            *tree = stored.map_err(|error| folder_error(&folder, error))?;
+            let result = content.run(move |store| store.put_tree(&program)).await;
+            *tree = result.map_err(|error| folder_error(&folder, error))?;
             content.provide(*tree);
         }
-        // The computer to which the agent was pinned belongs to another cluster.
+        // Pin the agent to this node, because the node to which it was pinned belongs to another
+        // cluster.
         let pin = (spec.placement.strategy == PlacementStrategy::Pinned).then(|| node.id());
         let agent = agents.entry(spec.name.clone());
         let agent = agent.or_insert(NewAgent { spec, pin, folders: BTreeMap::new() });
@@ -219,36 +232,38 @@ async fn start_exports(node: NodeHandle, found: Vec<FoundExport>) -> ApiResult<(
 /// Returns the exports in a folder. The folder may hold the exports of all agents, those of one
 /// agent, or a single export.
 fn find_all(folder: &Path) -> io::Result<Vec<FoundExport>> {
-    if folder.join(RECORD).exists() && !folder.ends_with(PARTIAL) {
+    if folder.join(RECORD_FILE).exists() && !folder.ends_with(PARTIAL) {
         return Ok(vec![read(folder.to_owned())?]);
     }
-    if folder.join(LOCK).exists() {
-        return Ok(find(folder)?.into_iter().collect());
+    if folder.join(LOCK_FILE).exists() {
+        return Ok(find_latest(folder)?.into_iter().collect());
     }
-    let mut found = Vec::new();
+    let mut exports = Vec::new();
     for entry in fs::read_dir(folder)? {
         let path = entry?.path();
-        if path.join(LOCK).exists() {
-            found.extend(find(&path)?);
+        if path.join(LOCK_FILE).exists() {
+            exports.extend(find_latest(&path)?);
         }
     }
-    found.sort_by(|a, b| a.record.name.cmp(&b.record.name));
-    Ok(found)
+    exports.sort_by(|a, b| a.record.name.cmp(&b.record.name));
+    Ok(exports)
 }
 
-/// Returns the latest whole export of one agent: between two renames, that is `previous`.
-fn find(folder: &Path) -> io::Result<Option<FoundExport>> {
-    let whole = [LATEST, PREVIOUS].map(|name| folder.join(name)).into_iter().find(|it| it.exists());
-    whole.map(read).transpose()
+/// Returns the latest complete export of one agent. This is `previous` if an export was interrupted
+/// between its two renames.
+fn find_latest(folder: &Path) -> io::Result<Option<FoundExport>> {
+    let export_folder =
+        [LATEST, PREVIOUS].map(|name| folder.join(name)).into_iter().find(|path| path.exists());
+    export_folder.map(read).transpose()
 }
 
 fn read(folder: PathBuf) -> io::Result<FoundExport> {
-    let record = read_json(&folder.join(RECORD))?;
-    let spec = read_json(&folder.join(SPEC))?;
+    let record = read_json(&folder.join(RECORD_FILE))?;
+    let spec = read_json(&folder.join(SPEC_FILE))?;
     Ok(FoundExport { folder, record, spec })
 }
 
-/// Returns the name of an agent as one part of a path.
+/// Returns the name of an agent, escaped for use as a single path component.
 fn folder_name(name: &Name) -> String {
     name.as_str().replace('/', "%2F")
 }
@@ -259,8 +274,8 @@ fn program_tree(spec: &AgentSpec) -> Option<ContentId> {
 }
 
 fn read_json<T: DeserializeOwned>(path: &Path) -> io::Result<T> {
-    let read = fs::read(path).and_then(|bytes| Ok(serde_json::from_slice(&bytes)?));
-    read.map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", path.display())))
+    let result = fs::read(path).and_then(|bytes| Ok(serde_json::from_slice(&bytes)?));
+    result.map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", path.display())))
 }
 
 fn write_json(path: &Path, value: &impl Serialize) -> io::Result<()> {
@@ -269,7 +284,8 @@ fn write_json(path: &Path, value: &impl Serialize) -> io::Result<()> {
     file.sync_all()
 }
 
-/// Makes the names in a folder durable, on systems that open folders as files.
+/// Makes the directory entries of a folder durable. Does nothing on systems that cannot open a
+/// folder as a file.
 fn sync_folder(folder: &Path) -> io::Result<()> {
     if cfg!(unix) { File::open(folder)?.sync_all() } else { Ok(()) }
 }

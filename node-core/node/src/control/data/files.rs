@@ -12,7 +12,7 @@ use super::{
     BackupError, DiffData, DownloadData, FileChanges, FileListing, LeftOutPaths, ListDataFiles,
     ListedFile, ListedKind, MAX_LISTED_FILES, PathChange, PathChangeKind, WrittenSnapshot,
     history::{History, SelectedSnapshot},
-    paths::{escape, inner_path, local_folder, unusable},
+    paths::{escape, local_folder, parse_snapshot_path, unusable_folder},
 };
 use crate::{
     content::{Content, ContentFetchError},
@@ -29,14 +29,14 @@ pub(in crate::control) async fn files(
     let ListDataFiles { name, snapshot, path, limit } = request;
     let limit = checked_limit(limit)?;
     let content = &control.node.parts.content;
-    let path = inner_path(path.as_deref())?.unwrap_or_default();
-    let history = History::of(&control.node, &name).await?;
-    let selected = history.select(snapshot.as_deref())?;
+    let path = parse_snapshot_path(path.as_deref())?.unwrap_or_default();
+    let history = History::collect(&control.node, &name).await?;
+    let selection = history.select(snapshot.as_deref())?;
     let _guard = content.store().guard();
-    let id = fetch_pages(content, &selected).await?;
+    let id = fetch_pages(content, &selection).await?;
     let folder = path.clone();
-    let listed = content.run(move |store| Ok(children(&folder, store.list(id, &folder)?))).await;
-    let mut entries = or_other_snapshot(content, &history, &path, listed).await?;
+    let result = content.run(move |store| Ok(children(&folder, store.list(id, &folder)?))).await;
+    let mut entries = with_snapshot_hint(content, &history, &path, result).await?;
     let total = entries.len() as u64;
     entries.truncate(limit);
     Ok(FileListing { entries, total })
@@ -49,13 +49,13 @@ pub(in crate::control) async fn diff(
     let DiffData { name, from, to, limit } = request;
     let limit = checked_limit(limit)?;
     let content = &control.node.parts.content;
-    let history = History::of(&control.node, &name).await?;
+    let history = History::collect(&control.node, &name).await?;
     let from = history.select(Some(&from))?;
     let to = history.select(to.as_deref())?;
     let _guard = content.store().guard();
     let from = fetch_pages(content, &from).await?;
     let to = fetch_pages(content, &to).await?;
-    let all = content.run(move |store| store.diff(from, to)).await?;
+    let changes = content.run(move |store| store.diff(from, to)).await?;
     let row = |change: &FileChange| {
         let (file, kind) = match change {
             FileChange::Added(file) => (file, PathChangeKind::Added),
@@ -64,7 +64,10 @@ pub(in crate::control) async fn diff(
         };
         PathChange { path: escape(&file.path), kind }
     };
-    Ok(FileChanges { changes: all.iter().take(limit).map(row).collect(), total: all.len() as u64 })
+    Ok(FileChanges {
+        changes: changes.iter().take(limit).map(row).collect(),
+        total: changes.len() as u64,
+    })
 }
 
 pub(in crate::control) async fn download(
@@ -72,36 +75,38 @@ pub(in crate::control) async fn download(
     request: DownloadData,
 ) -> ApiResult<WrittenSnapshot> {
     let DownloadData { name, snapshot, path, folder } = request;
-    let path = inner_path(path.as_deref())?;
+    let path = parse_snapshot_path(path.as_deref())?;
     let folder = local_folder(&folder)?;
     let content = &control.node.parts.content;
     let target = folder.clone();
-    let checked = content.run(move |_| Ok(check_empty(&target)?)).await;
-    checked.map_err(|error| unusable(&folder, error))?;
-    let history = History::of(&control.node, &name).await?;
-    let selected = history.select(snapshot.as_deref())?;
+    let check_result = content.run(move |_| Ok(check_empty(&target)?)).await;
+    check_result.map_err(|error| unusable_folder(&folder, error))?;
+    let history = History::collect(&control.node, &name).await?;
+    let selection = history.select(snapshot.as_deref())?;
     let _guard = content.store().guard();
     let id = match path {
-        Some(path) => only_path(content, &history, &selected, path).await?.content,
-        None => selected.snapshot.files.content,
+        Some(path) => tree_with_only_path(content, &history, &selection, path).await?.content,
+        None => selection.snapshot.files.content,
     };
-    match fetch_intact(content, id, &selected).await {
-        // The intact files are written, and the others listed.
+    match fetch_intact(content, id, &selection).await {
+        // Continue with an incomplete tree: `salvage` writes the intact files and lists the others.
         Ok(()) | Err(ContentFetchError::NoHolder(_)) => {}
         Err(error) => return Err(error.into()),
     }
     let target = folder.clone();
-    let left_out = content.run(move |store| store.salvage(id, &target)).await;
-    let left_out = left_out.map_err(|error| folder_error(&folder, error))?;
-    let paths = left_out.iter().take(DEFAULT_LIMIT as usize).map(ToString::to_string).collect();
+    let skipped_paths = content.run(move |store| store.salvage(id, &target)).await;
+    let skipped_paths = skipped_paths.map_err(|error| folder_error(&folder, error))?;
+    let paths =
+        skipped_paths.iter().take(DEFAULT_LIMIT as usize).map(ToString::to_string).collect();
     Ok(WrittenSnapshot {
-        snapshot: selected.view,
+        snapshot: selection.view,
         folder: folder.display().to_string(),
-        left_out: LeftOutPaths { paths, total: left_out.len() as u64 },
+        left_out: LeftOutPaths { paths, total: skipped_paths.len() as u64 },
     })
 }
 
-/// Fetches a tree of the files of a snapshot, also the parts that the disk of this node has damaged.
+/// Fetches a tree of a snapshot. Verifies the local objects first, so that corrupt ones are fetched
+/// again.
 pub(super) async fn fetch_intact(
     content: &Content,
     id: ContentId,
@@ -111,27 +116,32 @@ pub(super) async fn fetch_intact(
     content.fetch(id, &source.view.nodes).await
 }
 
-/// Returns a tree with one path of a snapshot; its chunks may be missing here.
-pub(super) async fn only_path(
+/// Returns a tree that contains only `path` of a snapshot. The chunks of that tree may not be on
+/// this node yet.
+pub(super) async fn tree_with_only_path(
     content: &Content,
     history: &History,
     source: &SelectedSnapshot,
     path: PathBuf,
 ) -> ApiResult<StoredFolder> {
     let id = source.snapshot.files.content;
-    let scope = path.clone();
-    // The pages of the path may suffice.
+    let graft_path = path.clone();
+    // Ignore a failed fetch: the local pages may cover `path`, and `graft` fails if they do not.
     drop(fetch_pages(content, source).await);
-    let tree = content.run(move |store| store.graft(None, id, &scope)).await;
-    or_other_snapshot(content, history, &path, tree).await
+    let tree = content.run(move |store| store.graft(None, id, &graft_path)).await;
+    with_snapshot_hint(content, history, &path, tree).await
 }
 
-/// Converts an error while the files of a folder of this computer are read or written.
+/// Converts an error that occurred while reading or writing the local `folder`.
 pub(super) fn folder_error(folder: &Path, error: ContentError) -> ApiError {
-    if matches!(error, ContentError::Io(_)) { unusable(folder, error).into() } else { error.into() }
+    if matches!(error, ContentError::Io(_)) {
+        unusable_folder(folder, error).into()
+    } else {
+        error.into()
+    }
 }
 
-/// Fetches the list of the files of a snapshot, and returns its tree.
+/// Fetches the pages of a snapshot, which list its files, and returns the id of its tree.
 pub(super) async fn fetch_pages(
     content: &Content,
     source: &SelectedSnapshot,
@@ -142,8 +152,8 @@ pub(super) async fn fetch_pages(
     Ok(id)
 }
 
-/// Returns a result; for a missing path, the error names the latest snapshot with that path.
-async fn or_other_snapshot<T>(
+/// Converts `result`. If `path` is missing, the error names the latest snapshot that has the path.
+async fn with_snapshot_hint<T>(
     content: &Content,
     history: &History,
     path: &Path,
@@ -153,22 +163,23 @@ async fn or_other_snapshot<T>(
         return Ok(result?);
     }
     let mut latest = None;
-    for other in history.all().collect::<Vec<_>>() {
-        let (Ok(id), path) = (fetch_pages(content, &other).await, path.to_owned()) else {
+    for candidate in history.all().collect::<Vec<_>>() {
+        let (Ok(id), path) = (fetch_pages(content, &candidate).await, path.to_owned()) else {
             continue;
         };
         if content.run(move |store| store.list(id, &path)).await.is_ok() {
-            latest = Some(other.view.short_id().to_owned());
+            latest = Some(candidate.view.short_id().to_owned());
             break;
         }
     }
     Err(BackupError::NoFile { path: escape(path), latest }.into())
 }
 
-/// Returns the entries directly in `folder`, from all below it; a file lists itself.
-fn children(folder: &Path, all: Vec<FileInfo>) -> Vec<ListedFile> {
+/// Returns the direct children of `folder`, given all its descendants in depth-first order. The
+/// size of a subfolder includes its files. If `folder` is a file, returns that file.
+fn children(folder: &Path, descendants: Vec<FileInfo>) -> Vec<ListedFile> {
     let mut entries: Vec<ListedFile> = Vec::new();
-    for FileInfo { path, kind, size, modified } in all {
+    for FileInfo { path, kind, size, modified } in descendants {
         let kind = match kind {
             FileKind::Folder if path == folder => continue,
             FileKind::Folder => ListedKind::Folder,
@@ -178,8 +189,8 @@ fn children(folder: &Path, all: Vec<FileInfo>) -> Vec<ListedFile> {
         if path == folder || path.parent() == Some(folder) {
             let name = escape(Path::new(path.file_name().unwrap_or_default()));
             entries.push(ListedFile { name, kind, size, modified });
-        } else if let Some(outer) = entries.last_mut() {
-            outer.size = outer.size.saturating_add(size);
+        } else if let Some(subfolder) = entries.last_mut() {
+            subfolder.size = subfolder.size.saturating_add(size);
         }
     }
     entries

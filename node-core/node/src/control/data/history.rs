@@ -27,7 +27,7 @@ use crate::{NodeHandle, Views, control::ApiResult, work::catalogs};
 #[derive(Debug)]
 pub(super) struct History {
     pub(super) view: DataHistory,
-    /// Reason why the agent may have changes that no reachable snapshot will get.
+    /// Reason why the agent's latest changes may be missing from all reachable snapshots.
     pub(super) unsaved: Option<String>,
     /// Snapshots by their ids.
     snapshots: BTreeMap<String, StoredSnapshot>,
@@ -40,7 +40,7 @@ pub(super) struct SelectedSnapshot {
     pub(super) view: SnapshotView,
 }
 
-/// State of one name, as the node knows it without a question to other members.
+/// State of the data of one agent name, as this node knows it without querying other members.
 struct KnownData {
     name: Name,
     has_agent: bool,
@@ -48,9 +48,9 @@ struct KnownData {
 }
 
 impl KnownData {
-    fn of(node: &Node, name: Name) -> Self {
+    fn from_node(node: &Node, name: Name) -> Self {
         let spec = node.spec(&name).filter(|spec| spec.data.is_some());
-        let has_agent = spec.is_some_and(|spec| spec.instances().any(|copy| copy == name));
+        let has_agent = spec.is_some_and(|spec| spec.instances().any(|instance| instance == name));
         Self { status: node.data_status(&name).unwrap_or_default(), has_agent, name }
     }
 
@@ -66,11 +66,12 @@ impl KnownData {
         offer.chain(newest.iter().chain(earlier).cloned()).chain(conflicts)
     }
 
-    /// Returns the standing of a snapshot; `None` if it is later than the newest that the node knows.
+    /// Returns the standing of a snapshot; `None` if the snapshot is later than the newest one that
+    /// this node knows.
     fn standing(&self, snapshot: &DataSnapshot) -> Option<SnapshotStanding> {
         let status = &self.status;
         let id = snapshot.id();
-        if let Some(conflict) = status.conflicts.iter().find(|it| it.snapshot.id() == id) {
+        if let Some(conflict) = status.conflicts.iter().find(|stored| stored.snapshot.id() == id) {
             let is_minor = conflict.is_minor;
             return Some(if is_minor {
                 SnapshotStanding::LastSeconds
@@ -78,17 +79,18 @@ impl KnownData {
                 SnapshotStanding::Conflict
             });
         }
-        if status.earlier.iter().any(|it| it.snapshot.id() == id) {
+        if status.earlier.iter().any(|stored| stored.snapshot.id() == id) {
             return Some(SnapshotStanding::Removed);
         }
         let precedes = |tip: &DataSnapshot| tip.version.descends_from(&snapshot.version);
-        let is_removed = status.earlier.iter().any(|it| precedes(&it.snapshot));
-        let is_aside = is_removed || status.conflicts.iter().any(|it| precedes(&it.snapshot));
+        let is_removed = status.earlier.iter().any(|stored| precedes(&stored.snapshot));
+        let is_off_history =
+            is_removed || status.conflicts.iter().any(|stored| precedes(&stored.snapshot));
         match status.newest.as_ref().map(|newest| &newest.snapshot) {
             Some(newest) if newest.id() == id => Some(SnapshotStanding::Newest),
             Some(newest) if precedes(newest) => Some(SnapshotStanding::Earlier),
             None if is_removed && !self.has_agent => Some(SnapshotStanding::Earlier),
-            Some(_) | None => is_aside.then_some(SnapshotStanding::Aside),
+            Some(_) | None => is_off_history.then_some(SnapshotStanding::Aside),
         }
     }
 }
@@ -98,108 +100,118 @@ impl History {
     pub(super) async fn all_tips(node: &NodeHandle) -> ApiResult<Vec<Self>> {
         let views = node.view_now().await?;
         let agents: Vec<Name> = views.agents.iter().map(|agent| agent.id.clone()).collect();
-        let look = |node: &Node| {
+        let read_local_data = |node: &Node| {
             let names: BTreeSet<Name> = agents.into_iter().chain(node.data_names()).collect();
-            let all = names.into_iter().map(|name| KnownData::of(node, name));
-            all.filter(|known| known.has_agent || known.tips().next().is_some()).collect::<Vec<_>>()
+            let entries = names.into_iter().map(|name| KnownData::from_node(node, name));
+            entries
+                .filter(|local_data| local_data.has_agent || local_data.tips().next().is_some())
+                .collect::<Vec<_>>()
         };
-        let all = node.read(look).await?;
-        Ok(all.into_iter().map(|known| Self::new(known, BTreeMap::new(), &views)).collect())
+        let entries = node.read(read_local_data).await?;
+        Ok(entries
+            .into_iter()
+            .map(|local_data| Self::new(local_data, BTreeMap::new(), &views))
+            .collect())
     }
 
     /// Returns the newest snapshot, the conflicts and the data of removed agents of one name.
     pub(super) async fn tips(node: &NodeHandle, name: &Name) -> ApiResult<Self> {
         let name = name.clone();
-        let known = node.read(move |node| KnownData::of(node, name)).await?;
-        Ok(Self::new(known, BTreeMap::new(), &*node.view_now().await?))
+        let local_data = node.read(move |node| KnownData::from_node(node, name)).await?;
+        Ok(Self::new(local_data, BTreeMap::new(), &*node.view_now().await?))
     }
 
     /// Returns all snapshots of a name on the live members.
-    pub(super) async fn of(node: &NodeHandle, name: &Name) -> ApiResult<Self> {
+    pub(super) async fn collect(node: &NodeHandle, name: &Name) -> ApiResult<Self> {
         let views = node.view_now().await?;
-        let mut questions = Vec::new();
+        let mut queries = Vec::new();
         for member in &views.nodes {
-            if member.this || may_answer(member.state) {
+            if member.this || may_respond(member.state) {
                 let id = member.id;
-                questions.push(async move {
+                queries.push(async move {
                     (id, catalogs::snapshots_on(&node.parts.net, &node.parts.host, id, name).await)
                 });
             }
         }
-        let mut stored = BTreeMap::new();
+        let mut snapshots_by_id = BTreeMap::new();
         let mut silent = Vec::new();
-        for (member, answer) in join_all(questions).await {
-            let Ok(snapshots) = answer else {
+        for (member, response) in join_all(queries).await {
+            let Ok(snapshots) = response else {
                 silent.push(member);
                 continue;
             };
             for snapshot in snapshots {
                 let id = snapshot.id().to_string();
-                let row =
-                    stored.entry(id).or_insert(StoredSnapshot { snapshot, nodes: Vec::new() });
+                let row = snapshots_by_id
+                    .entry(id)
+                    .or_insert(StoredSnapshot { snapshot, nodes: Vec::new() });
                 row.nodes.push(member);
             }
         }
         let name = name.clone();
-        let known = node.read(move |node| KnownData::of(node, name)).await?;
-        let mut history = Self::new(known, stored, &views);
+        let local_data = node.read(move |node| KnownData::from_node(node, name)).await?;
+        let mut history = Self::new(local_data, snapshots_by_id, &views);
         history.view.silent = silent;
         Ok(history)
     }
 
+    /// Builds the history from the local state and the `snapshots` that members reported.
     fn new(
-        known: KnownData,
+        local_data: KnownData,
         mut snapshots: BTreeMap<String, StoredSnapshot>,
         views: &Views,
     ) -> Self {
-        for tip in known.tips() {
+        for tip in local_data.tips() {
             let row = snapshots.entry(tip.snapshot.id().to_string()).or_insert_with(|| tip.clone());
             row.nodes.extend(tip.nodes);
             row.nodes.sort_unstable();
             row.nodes.dedup();
         }
-        let newest = known.status.newest.as_ref().map(|newest| &newest.snapshot);
+        let newest = local_data.status.newest.as_ref().map(|newest| &newest.snapshot);
         let row = |stored: &StoredSnapshot| {
-            let mut view = view_of(stored, known.standing(&stored.snapshot)?);
+            let mut view = snapshot_view(stored, local_data.standing(&stored.snapshot)?);
             let sides = newest.map(|newest| [newest, &stored.snapshot]);
-            let is_shared = |it: &&DataSnapshot| {
-                sides.iter().flatten().all(|side| side.version.descends_from(&it.version))
+            let is_common_ancestor = |candidate: &&DataSnapshot| {
+                sides.iter().flatten().all(|side| side.version.descends_from(&candidate.version))
             };
+            // For a conflict, find the time at which it diverged from the newest snapshot.
             if sides.is_some() && view.standing.is_undecided() {
-                let all = snapshots.values().map(|it| &it.snapshot);
-                view.since = all.filter(is_shared).map(|it| it.taken).max();
+                let candidates = snapshots.values().map(|candidate| &candidate.snapshot);
+                view.since =
+                    candidates.filter(is_common_ancestor).map(|candidate| candidate.taken).max();
             }
             Some(view)
         };
         let mut rows: Vec<SnapshotView> = snapshots.values().filter_map(row).collect();
-        // A wrong clock may have dated earlier snapshots after the newest.
+        // Put the newest snapshot first, even if a wrong clock gave earlier ones a later time.
         rows.sort_by_key(|row| (row.standing != SnapshotStanding::Newest, Reverse(row.taken)));
         let offer = |offer: &DataSnapshot| {
             let nodes = &snapshots.get(&offer.id().to_string())?.nodes;
             let is_up = |node: &&NodeId| {
-                views.nodes.iter().any(|it| it.id == **node && may_answer(it.state))
+                views.nodes.iter().any(|member| member.id == **node && may_respond(member.state))
             };
             let node = nodes.iter().find(is_up).copied().unwrap_or(views.status.node);
             Some(SnapshotOffer { node, taken: offer.taken })
         };
-        let wait = known.status.wait.as_ref().map(|wait| DataWaitView {
+        let wait = local_data.status.wait.as_ref().map(|wait| DataWaitView {
             holder: wait.holder,
             offer: wait.offer.as_ref().and_then(offer),
         });
-        // While the agent waits, the latest changes are those of the absent holder.
-        let risk = known
+        // Report no risk while the agent waits, because the latest changes are then on the absent
+        // holder.
+        let risk = local_data
             .status
             .risk
             .as_ref()
             .filter(|_| wait.is_none())
             .map(|risk| risk_sentence(risk, views));
-        let unsaved = unsaved(&known.status, views);
-        let KnownData { name, has_agent, .. } = known;
+        let unsaved = unsaved_reason(&local_data.status, views);
+        let KnownData { name, has_agent, .. } = local_data;
         let view = DataHistory { name, has_agent, snapshots: rows, silent: Vec::new(), wait, risk };
         Self { view, unsaved, snapshots }
     }
 
-    /// Returns the snapshot that a text of a person selects; by default the newest.
+    /// Returns the snapshot that the selector `text` names; by default the newest.
     pub(super) fn select(&self, text: Option<&str>) -> Result<SelectedSnapshot, BackupError> {
         let parse = |text| SnapshotSelector::parse_local(text, clock::wall());
         self.find(&text.map_or(Ok(SnapshotSelector::Newest), parse)?)
@@ -210,27 +222,27 @@ impl History {
         &self,
         selector: &SnapshotSelector,
     ) -> Result<SelectedSnapshot, BackupError> {
-        let selected = self.selected(selector.select(&self.view)?);
-        selected.ok_or_else(|| BackupError::NoSnapshot { name: self.view.name.clone() })
+        let selection = self.selection_for(selector.select(&self.view)?);
+        selection.ok_or_else(|| BackupError::NoSnapshot { name: self.view.name.clone() })
     }
 
     /// Returns all snapshots in the order of the view.
     pub(super) fn all(&self) -> impl Iterator<Item = SelectedSnapshot> {
-        self.view.snapshots.iter().filter_map(|view| self.selected(view))
+        self.view.snapshots.iter().filter_map(|view| self.selection_for(view))
     }
 
-    fn selected(&self, view: &SnapshotView) -> Option<SelectedSnapshot> {
+    fn selection_for(&self, view: &SnapshotView) -> Option<SelectedSnapshot> {
         let snapshot = self.snapshots.get(&view.id)?.snapshot.clone();
         Some(SelectedSnapshot { snapshot, view: view.clone() })
     }
 }
 
 /// Returns `false` for a member that is known to be absent.
-fn may_answer(state: NodeState) -> bool {
+fn may_respond(state: NodeState) -> bool {
     !matches!(state, NodeState::Down | NodeState::Left | NodeState::Sleeping)
 }
 
-fn view_of(stored: &StoredSnapshot, standing: SnapshotStanding) -> SnapshotView {
+fn snapshot_view(stored: &StoredSnapshot, standing: SnapshotStanding) -> SnapshotView {
     let StoredSnapshot { snapshot, nodes } = stored;
     let cause = match snapshot.cause {
         SnapshotCause::Running => "",
@@ -253,7 +265,8 @@ fn view_of(stored: &StoredSnapshot, standing: SnapshotStanding) -> SnapshotView 
     }
 }
 
-fn unsaved(status: &DataStatus, views: &Views) -> Option<String> {
+/// Returns the reason why the agent's latest changes may be missing from all reachable snapshots.
+fn unsaved_reason(status: &DataStatus, views: &Views) -> Option<String> {
     if let Some(DataRisk::SnapshotsFail { node, reason }) = &status.risk {
         return Some(format!("snapshots fail on {}: {reason}", node_name(views, *node)));
     }
@@ -270,11 +283,11 @@ fn risk_sentence(risk: &DataRisk, views: &Views) -> String {
         DataRisk::NoSecondCopy { node, refusal: None } => {
             format!("Only {} has the latest changes.", name(node))
         }
-        DataRisk::NoSecondCopy { node, refusal: Some((other, reason)) } => {
+        DataRisk::NoSecondCopy { node, refusal: Some((refusing_node, reason)) } => {
             format!(
                 "Only {} has the latest changes; {} refuses them: {reason}.",
                 name(node),
-                name(other)
+                name(refusing_node)
             )
         }
         DataRisk::Killed { node } => format!(

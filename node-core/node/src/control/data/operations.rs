@@ -1,4 +1,5 @@
-//! Operations on data that outlive their requests: an agent must not stay stopped because a client left.
+//! Operations on data that outlive their requests, so that an agent does not stay stopped because a
+//! client disconnected.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -9,22 +10,24 @@ use tokio::{sync::oneshot, task::JoinSet};
 use super::BackupError;
 use crate::control::{ApiResult, ErrorCode};
 
-/// Running operations, at most one for each agent; cheap to clone. They end with the last clone.
+/// Running operations, at most one for each agent; cheap to clone. Dropping the last clone aborts
+/// the operations.
 #[derive(Clone, Debug, Default)]
 pub(in crate::control) struct DataOperations {
     tasks: Arc<Mutex<JoinSet<()>>>,
     names: Arc<Mutex<BTreeSet<Name>>>,
 }
 
-/// Names on which an operation works, until it ends.
+/// Claim of one operation on agent names; released on drop.
 struct ClaimedNames {
-    all: Arc<Mutex<BTreeSet<Name>>>,
-    own: BTreeSet<Name>,
+    /// Names that any operation has claimed.
+    all_names: Arc<Mutex<BTreeSet<Name>>>,
+    own_names: BTreeSet<Name>,
 }
 
 impl Drop for ClaimedNames {
     fn drop(&mut self) {
-        self.all.lock().retain(|name| !self.own.contains(name));
+        self.all_names.lock().retain(|name| !self.own_names.contains(name));
     }
 }
 
@@ -35,26 +38,26 @@ impl DataOperations {
         names: impl IntoIterator<Item = Name>,
         work: impl Future<Output = ApiResult<T>> + Send + 'static,
     ) -> ApiResult<T> {
-        let claimed = self.claim(names.into_iter().collect())?;
+        let claim = self.claim(names.into_iter().collect())?;
         let (reply, result) = oneshot::channel();
         self.spawn(async move {
-            let done = work.await;
-            let agents = claimed.own.clone();
-            drop(claimed);
-            if let Err(Err(error)) = reply.send(done) {
+            let outcome = work.await;
+            let agents = claim.own_names.clone();
+            drop(claim);
+            if let Err(Err(error)) = reply.send(outcome) {
                 tracing::warn!(?agents, %error, "command about data failed after its client left");
             }
         });
         result.await.unwrap_or_else(|_| Err(ErrorCode::Stopping.into()))
     }
 
-    fn claim(&self, own: BTreeSet<Name>) -> Result<ClaimedNames, BackupError> {
-        let mut all = self.names.lock();
-        if let Some(name) = all.intersection(&own).next() {
+    fn claim(&self, own_names: BTreeSet<Name>) -> Result<ClaimedNames, BackupError> {
+        let mut all_names = self.names.lock();
+        if let Some(name) = all_names.intersection(&own_names).next() {
             return Err(BackupError::InProgress { name: name.clone() });
         }
-        all.extend(own.iter().cloned());
-        Ok(ClaimedNames { all: Arc::clone(&self.names), own })
+        all_names.extend(own_names.iter().cloned());
+        Ok(ClaimedNames { all_names: Arc::clone(&self.names), own_names })
     }
 
     fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
@@ -74,18 +77,18 @@ mod tests {
     async fn operation_ends_without_its_client_and_excludes_another() {
         let operations = DataOperations::default();
         let name = Name::new("notes").unwrap();
-        let (go, may_go) = oneshot::channel();
-        let (ended, has_ended) = oneshot::channel();
+        let (start_sender, start_receiver) = oneshot::channel();
+        let (end_sender, end_receiver) = oneshot::channel();
         let work = async move {
-            may_go.await.unwrap_or(());
-            Ok(ended.send(()).is_ok())
+            start_receiver.await.unwrap_or(());
+            Ok(end_sender.send(()).is_ok())
         };
 
         assert!(operations.run([name.clone()], work).now_or_never().is_none());
 
         let second = operations.run([name.clone()], async { Ok(()) }).await;
         assert_eq!(second, Err(BackupError::InProgress { name }.into()));
-        go.send(()).unwrap();
-        has_ended.await.unwrap();
+        start_sender.send(()).unwrap();
+        end_receiver.await.unwrap();
     }
 }

@@ -1,4 +1,5 @@
-//! Paths as texts: folders of this computer, and files in a snapshot, whose names are any bytes.
+//! Conversion between text and paths: folders of this computer, and files in a snapshot, whose
+//! names may be arbitrary bytes.
 
 use std::{
     env,
@@ -8,7 +9,7 @@ use std::{
 
 use super::BackupError;
 
-/// Beginning of a byte in two hexadecimal digits.
+/// Prefix of an escaped byte; two hexadecimal digits follow.
 const ESCAPE: &str = "\\x";
 
 /// Returns the folder of this computer that a text names; `~` is the home folder.
@@ -18,28 +19,32 @@ pub(super) fn local_folder(text: &str) -> Result<PathBuf, BackupError> {
         (Ok(rest), Some(home)) => home.join(rest),
         _ => path.to_owned(),
     };
-    if path.is_absolute() { Ok(path) } else { Err(unusable(&path, "its whole path is needed")) }
+    if path.is_absolute() {
+        Ok(path)
+    } else {
+        Err(unusable_folder(&path, "its whole path is needed"))
+    }
 }
 
-/// Returns the error for a folder of this computer.
-pub(super) fn unusable(folder: &Path, reason: impl Display) -> BackupError {
+/// Returns the error for a folder of this computer that cannot be used.
+pub(super) fn unusable_folder(folder: &Path, reason: impl Display) -> BackupError {
     BackupError::Folder { folder: folder.display().to_string(), reason: reason.to_string() }
 }
 
 /// Returns the path in a snapshot that a text names; `None` for the root.
-pub(super) fn inner_path(text: Option<&str>) -> Result<Option<PathBuf>, BackupError> {
+pub(super) fn parse_snapshot_path(text: Option<&str>) -> Result<Option<PathBuf>, BackupError> {
     let text = text.unwrap_or_default();
-    let mut inside = PathBuf::new();
+    let mut relative_path = PathBuf::new();
     for part in unescape(text).components() {
         match part {
-            Component::Normal(name) => inside.push(name),
+            Component::Normal(name) => relative_path.push(name),
             Component::CurDir => {}
             Component::ParentDir | Component::RootDir | Component::Prefix(_) => {
                 return Err(BackupError::NoFile { path: text.to_owned(), latest: None });
             }
         }
     }
-    Ok(Some(inside).filter(|path| !path.as_os_str().is_empty()))
+    Ok(Some(relative_path).filter(|path| !path.as_os_str().is_empty()))
 }
 
 /// Returns a path in a snapshot as a text, with `\xNN` for each byte that is not UTF-8.
@@ -59,23 +64,23 @@ fn unescape(text: &str) -> PathBuf {
     let mut parts = text.split(ESCAPE);
     let mut bytes = parts.next().unwrap_or_default().as_bytes().to_vec();
     for part in parts {
-        let escaped = |(digits, rest)| Some((u8::from_str_radix(digits, 16).ok()?, rest));
-        match part.split_at_checked(2).and_then(escaped) {
+        let parse_byte = |(digits, rest)| Some((u8::from_str_radix(digits, 16).ok()?, rest));
+        match part.split_at_checked(2).and_then(parse_byte) {
             Some((byte, rest)) => bytes.extend([byte].iter().chain(rest.as_bytes())),
             None => bytes.extend(ESCAPE.bytes().chain(part.bytes())),
         }
     }
-    path_of(bytes)
+    path_from_bytes(bytes)
 }
 
 #[cfg(unix)]
-fn path_of(bytes: Vec<u8>) -> PathBuf {
+fn path_from_bytes(bytes: Vec<u8>) -> PathBuf {
     use std::{ffi::OsString, os::unix::ffi::OsStringExt as _};
     OsString::from_vec(bytes).into()
 }
 
 #[cfg(not(unix))]
-fn path_of(bytes: Vec<u8>) -> PathBuf {
+fn path_from_bytes(bytes: Vec<u8>) -> PathBuf {
     String::from_utf8_lossy(&bytes).into_owned().into()
 }
 
@@ -84,18 +89,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_name_is_found_again_by_its_text() {
+    fn escaped_file_names_round_trip() {
         for name in [&b"caf\xe9/men\xfc"[..], "café".as_bytes(), b"a\\x41", b"a\\xyz\\"] {
-            let path = path_of(name.to_vec());
+            let path = path_from_bytes(name.to_vec());
 
-            assert_eq!(inner_path(Some(&escape(&path))), Ok(Some(path)));
+            assert_eq!(parse_snapshot_path(Some(&escape(&path))), Ok(Some(path)));
         }
     }
 
     #[test]
     fn paths_stay_inside_the_snapshot() {
-        assert_eq!(inner_path(Some("./a/b/")), Ok(Some("a/b".into())));
-        assert_eq!(inner_path(Some(".")), Ok(None));
-        assert!(inner_path(Some("../a")).is_err() && inner_path(Some("/a")).is_err());
+        assert_eq!(parse_snapshot_path(Some("./a/b/")), Ok(Some("a/b".into())));
+        assert_eq!(parse_snapshot_path(Some(".")), Ok(None));
+        assert!(
+            parse_snapshot_path(Some("../a")).is_err() && parse_snapshot_path(Some("/a")).is_err()
+        );
     }
 }

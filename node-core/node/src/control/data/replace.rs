@@ -1,7 +1,8 @@
 //! Replaces the files of an agent, and starts new agents from files.
 //!
-//! All files are on this node before the agent stops, and its present files are in a snapshot before they
-//! are replaced. An agent that was to run is started again, whatever the outcome.
+//! The new files are on this node before the agent stops, and the agent's current files are in a
+//! snapshot before they are replaced. An agent that should run is started again, whatever the
+//! outcome.
 
 use std::{collections::BTreeMap, fs, io, path::PathBuf, sync::Arc, time::Duration};
 
@@ -15,9 +16,9 @@ use tokio::time::{Instant, sleep};
 
 use super::{
     BackupError, PutData, RestoreData, SnapshotView, StartWithData,
-    files::{fetch_intact, folder_error, only_path},
+    files::{fetch_intact, folder_error, tree_with_only_path},
     history::History,
-    paths::{inner_path, local_folder},
+    paths::{local_folder, parse_snapshot_path},
 };
 use crate::{
     NodeHandle,
@@ -26,10 +27,11 @@ use crate::{
     work::data::{self, PutError},
 };
 
-/// Timeout for the last snapshot, beyond the stop timeout: tens of gigabytes on a slow disk.
+/// Time allowed for the last snapshot, in addition to the stop timeout. It covers tens of gigabytes
+/// on a slow disk.
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_mins(10);
-/// Polling interval for a stopping agent. The agent is down meanwhile.
-const LOOK_INTERVAL: Duration = Duration::from_millis(50);
+/// Polling interval for a stopping agent; short, because the wait adds to the agent's downtime.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Agent to start, with the stored files of each of its replicas.
 #[derive(Debug)]
@@ -58,7 +60,7 @@ pub(in crate::control) async fn put(
     let work = async move {
         let spec = data_spec(&node, &name).await?;
         let _guard = node.parts.content.store().guard();
-        let content = store_folder(&node, &name, folder, excluded(&spec)).await?.content;
+        let content = store_folder(&node, &name, folder, exclude_patterns(&spec)).await?.content;
         replace(&node, &name, Replacement { content, path: None, cause: SnapshotCause::Put })
             .await?;
         Ok(History::tips(&node, &name).await?.select(None)?.view)
@@ -73,20 +75,21 @@ pub(in crate::control) async fn restore(
     let RestoreData { name, snapshot, path } = request;
     let node = control.node.clone();
     let agent = name.clone();
-    let path = inner_path(path.as_deref())?;
+    let path = parse_snapshot_path(path.as_deref())?;
     let work = async move {
         data_spec(&node, &name).await?;
-        let history = History::of(&node, &name).await?;
+        let history = History::collect(&node, &name).await?;
         let store = &node.parts.content;
         let source = history.select(Some(&snapshot))?;
         let _guard = store.store().guard();
         let content = match path.clone() {
-            Some(path) => only_path(store, &history, &source, path).await?.content,
+            Some(path) => tree_with_only_path(store, &history, &source, path).await?.content,
             None => source.snapshot.files.content,
         };
         fetch_intact(store, content, &source).await?;
         if let (Some(_), Ok(newest)) = (&path, history.select(None)) {
-            // Most other files are here before the agent stops; the rest follows its last snapshot.
+            // Prefetch the other files, to shorten the downtime. A failure is harmless, because
+            // missing files are fetched again after the agent's last snapshot.
             drop(store.fetch(newest.snapshot.files.content, &newest.view.nodes).await);
         }
         replace(&node, &name, Replacement { content, path, cause: SnapshotCause::Restored })
@@ -104,7 +107,8 @@ pub(in crate::control) async fn start(control: &Control, request: StartWithData)
     let names: Vec<Name> = spec.instances().collect();
     let work = async move {
         let _guard = node.parts.content.store().guard();
-        let content = store_folder(&node, &spec.name, folder, excluded(&spec)).await?.content;
+        let content =
+            store_folder(&node, &spec.name, folder, exclude_patterns(&spec)).await?.content;
         let folders = spec.instances().map(|name| (name, content)).collect();
         start_agents(&node, vec![NewAgent { spec, pin, folders }]).await
     };
@@ -124,17 +128,17 @@ pub(super) async fn prepare_start(control: &Control, spec: &AgentSpec) -> ApiRes
     Ok(())
 }
 
-/// Creates agents, gives them their files, and then starts them. After an error before the first start,
-/// none of them exists.
+/// Creates agents, gives them their files, and then starts them. If creating an agent or storing
+/// its files fails, all created agents are removed again.
 pub(super) async fn start_agents(node: &NodeHandle, agents: Vec<NewAgent>) -> ApiResult<()> {
-    let mut created = Vec::new();
+    let mut created_names = Vec::new();
     let create = async {
         for NewAgent { spec, pin, folders } in agents {
             let name = spec.name.clone();
             node.command(node.id(), Command::CreateAgent { spec: Box::new(spec), pin }).await?;
-            created.push(name);
+            created_names.push(name);
             for (name, content) in folders {
-                let put = data::put(
+                let result = data::put(
                     &node.parts.host,
                     node.messages.request_queue(),
                     &name,
@@ -142,34 +146,37 @@ pub(super) async fn start_agents(node: &NodeHandle, agents: Vec<NewAgent>) -> Ap
                     SnapshotCause::Put,
                 )
                 .await;
-                put.map_err(|error| put_error(&name, error))?;
+                result.map_err(|error| put_error(&name, error))?;
             }
         }
         Ok::<(), ApiError>(())
     };
-    let prepared = create.await;
-    for name in created {
-        // Without its files, an agent would run on an empty folder at its next start.
-        let command = if prepared.is_ok() {
+    let preparation = create.await;
+    for name in created_names {
+        // Remove the agents after a failure, because they would otherwise run on an empty folder at
+        // their next start.
+        let command = if preparation.is_ok() {
             Command::ResumeAgent { name }
         } else {
             Command::RemoveAgent { name }
         };
         node.command(node.id(), command).await?;
     }
-    prepared
+    preparation
 }
 
 /// Returns the specification of an agent, or of a replica, with a data folder.
 pub(super) async fn data_spec(node: &NodeHandle, name: &Name) -> ApiResult<AgentSpec> {
     let agent = name.clone();
     let spec = node.read(move |node| node.spec(&agent).cloned()).await?;
-    let spec = spec.filter(|it| it.data.is_some() && it.instances().any(|copy| copy == *name));
-    let none = || BackupError::NoDataFolder { name: name.clone() }.into();
-    spec.map(Arc::unwrap_or_clone).ok_or_else(none)
+    let spec = spec
+        .filter(|spec| spec.data.is_some() && spec.instances().any(|instance| instance == *name));
+    let no_folder_error = || BackupError::NoDataFolder { name: name.clone() }.into();
+    spec.map(Arc::unwrap_or_clone).ok_or_else(no_folder_error)
 }
 
-/// Stores a folder of this computer as data of an agent; the caller holds a guard of the store.
+/// Stores a folder of this computer as data of an agent. The caller must hold an eviction guard of
+/// the store.
 pub(super) async fn store_folder(
     node: &NodeHandle,
     name: &Name,
@@ -178,39 +185,41 @@ pub(super) async fn store_folder(
 ) -> ApiResult<StoredFolder> {
     let name = name.clone();
     let source = folder.clone();
-    let stored = node.parts.content.run(move |store| {
+    let task = node.parts.content.run(move |store| {
         let source = fs::canonicalize(source)?;
         if !source.is_dir() {
             return Err(io::Error::from(io::ErrorKind::NotADirectory).into());
         }
         store.put_data(&name, &source, &exclude, None)
     });
-    stored.await.map_err(|error| folder_error(&folder, error))
+    task.await.map_err(|error| folder_error(&folder, error))
 }
 
-/// Stops an agent, makes `files` the child of its last snapshot, and starts it again if it was to run.
+/// Stops an agent, records `files` as the child of its last snapshot, and starts the agent again if
+/// it should run.
 async fn replace(node: &NodeHandle, name: &Name, files: Replacement) -> ApiResult<()> {
     let history = History::tips(node, name).await?;
-    // A stop cannot bring an absent holder back, but a snapshot that failed may succeed after it.
+    // Refuse early only if the agent waits for an absent holder. If snapshots merely failed, the
+    // snapshot at the stop may still succeed.
     if let Some(reason) = history.unsaved.filter(|_| history.view.wait.is_some()) {
         return Err(BackupError::Unsaved { name: name.clone(), reason }.into());
     }
     let views = node.view_now().await?;
-    let was_to_run = views.agents.iter().any(|agent| agent.id == *name && agent.should_run);
-    if was_to_run {
+    let should_run = views.agents.iter().any(|agent| agent.id == *name && agent.should_run);
+    if should_run {
         node.command(node.id(), Command::StopAgent { name: name.clone() }).await?;
     }
-    let replaced = replace_stopped(node, name, files).await;
-    if was_to_run {
+    let result = replace_stopped(node, name, files).await;
+    if should_run {
         node.command(node.id(), Command::ResumeAgent { name: name.clone() }).await?;
     }
-    replaced
+    result
 }
 
 async fn replace_stopped(node: &NodeHandle, name: &Name, files: Replacement) -> ApiResult<()> {
-    let present = last_snapshot(node, name).await?;
+    let current = last_snapshot(node, name).await?;
     let content = match files.path {
-        Some(path) => with_path(&node.parts.content, &present, files.content, path).await?,
+        Some(path) => with_path(&node.parts.content, &current, files.content, path).await?,
         None => files.content,
     };
     data::put(&node.parts.host, node.messages.request_queue(), name, content, files.cause)
@@ -218,27 +227,27 @@ async fn replace_stopped(node: &NodeHandle, name: &Name, files: Replacement) -> 
         .map_err(|error| put_error(name, error))
 }
 
-/// Returns a tree with the present files, and with one path of the tree `source`.
+/// Returns a tree with the agent's current files, in which `path` is taken from the tree `source`.
 async fn with_path(
     content: &Content,
-    present: &DataStart,
+    current: &DataStart,
     source: ContentId,
     path: PathBuf,
 ) -> ApiResult<ContentId> {
-    let base = present.snapshot.as_ref().map(|snapshot| snapshot.files.content);
+    let base = current.snapshot.as_ref().map(|snapshot| snapshot.files.content);
     if let Some(base) = base {
-        content.fetch(base, &present.sources).await?;
+        content.fetch(base, &current.sources).await?;
     }
     Ok(content.run(move |store| store.graft(base, source, &path)).await?.content)
 }
 
-/// Waits until an agent has stopped, and returns the snapshot of its end.
+/// Waits until an agent has stopped, and returns its final snapshot.
 async fn last_snapshot(node: &NodeHandle, name: &Name) -> ApiResult<DataStart> {
     let deadline = Instant::now() + data_spec(node, name).await?.stop_grace() + SNAPSHOT_TIMEOUT;
     loop {
         let agent = name.clone();
         match node.read(move |node: &Node| node.data_base(&agent)).await? {
-            Err(DataError::InUse { .. }) if Instant::now() < deadline => sleep(LOOK_INTERVAL).await,
+            Err(DataError::InUse { .. }) if Instant::now() < deadline => sleep(POLL_INTERVAL).await,
             base => return base.map_err(|error| put_error(name, error.into())),
         }
     }
@@ -256,6 +265,6 @@ fn put_error(name: &Name, error: PutError) -> ApiError {
     }
 }
 
-fn excluded(spec: &AgentSpec) -> Vec<String> {
+fn exclude_patterns(spec: &AgentSpec) -> Vec<String> {
     spec.data.as_ref().map(|folder| folder.exclude.clone()).unwrap_or_default()
 }

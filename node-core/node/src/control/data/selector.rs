@@ -19,8 +19,8 @@ pub(super) enum SnapshotSelector {
     At(Wall),
 }
 
-/// Length from which hexadecimal digits that end in `d` are an id rather than an age in days. No
-/// age has 10,000 days.
+/// Minimum length from which hexadecimal digits that end in `d` count as an id rather than an age
+/// in days. Such an age would be at least 10,000 days.
 const MIN_ID_ONLY_LEN: usize = 6;
 
 impl SnapshotSelector {
@@ -40,41 +40,44 @@ impl SnapshotSelector {
             ("yesterday", _) => Some(ago(Duration::from_hours(24))),
             (_, Some(age)) => Some(ago(age)),
             _ if is_id => Some(Self::Id(text.to_ascii_lowercase())),
-            _ => time(text, zone).map(Self::At),
+            _ => parse_time(text, zone).map(Self::At),
         }
     }
 
-    /// Returns the selected snapshot. Only an id selects a conflict; `newest` and times select data of a
-    /// removed agent only if no agent has the name.
+    /// Returns the selected snapshot. A conflict can be selected only by its id. `newest` and times
+    /// select data of a removed agent only if no current agent has the name.
     pub(super) fn select<'a>(
         &self,
         history: &'a DataHistory,
     ) -> Result<&'a SnapshotView, BackupError> {
         let name = history.name.clone();
-        let all = &history.snapshots;
-        let mut line = all.iter().filter(|snapshot| {
+        let snapshots = &history.snapshots;
+        let mut main_line = snapshots.iter().filter(|snapshot| {
             matches!(snapshot.standing, SnapshotStanding::Newest | SnapshotStanding::Earlier)
                 || snapshot.standing == SnapshotStanding::Removed && !history.has_agent
         });
-        let found = match self {
-            Self::Newest => line.find(|snapshot| snapshot.standing != SnapshotStanding::Earlier),
-            Self::At(time) => line.find(|snapshot| snapshot.taken <= *time),
+        let selection = match self {
+            Self::Newest => {
+                main_line.find(|snapshot| snapshot.standing != SnapshotStanding::Earlier)
+            }
+            Self::At(time) => main_line.find(|snapshot| snapshot.taken <= *time),
             Self::Id(digits) => {
-                let mut fitting = all.iter().filter(|snapshot| snapshot.id.starts_with(digits));
-                let first = fitting.next();
-                if fitting.next().is_some() {
+                let mut matches =
+                    snapshots.iter().filter(|snapshot| snapshot.id.starts_with(digits));
+                let first = matches.next();
+                if matches.next().is_some() {
                     return Err(BackupError::AmbiguousId { name, digits: digits.clone() });
                 }
                 first
             }
         };
-        found.ok_or(BackupError::NoSnapshot { name })
+        selection.ok_or(BackupError::NoSnapshot { name })
     }
 }
 
-/// Parses a date or a time. The result is the end of the stated second or day, so that a time of a list
-/// selects its own row.
-fn time(text: &str, zone: Tz) -> Option<Wall> {
+/// Parses a date or a time. Returns the end of the stated second or day, so that a time copied from
+/// the list of snapshots selects that snapshot.
+fn parse_time(text: &str, zone: Tz) -> Option<Wall> {
     let (local, zone) = text.strip_suffix('Z').map_or((text, zone), |utc| (utc, Tz::UTC));
     let local = local.replacen(' ', "T", 1);
     let formats = ["%Y-%m-%dT%H:%M:%S", "%Y-%m-%dT%H:%M"];
@@ -94,8 +97,8 @@ mod tests {
     use super::*;
 
     /// 2026-01-31T12:00:00Z.
-    const NOON: u64 = 1_769_860_800_000;
-    const HOUR: u64 = 3_600_000;
+    const NOON_MS: u64 = 1_769_860_800_000;
+    const HOUR_MS: u64 = 3_600_000;
 
     #[test]
     fn selectors_are_ids_ages_and_times() {
@@ -103,20 +106,20 @@ mod tests {
         let id = |digits: &str| Some(SnapshotSelector::Id(digits.to_owned()));
         for (text, selector) in [
             ("newest", Some(SnapshotSelector::Newest)),
-            ("yesterday", at(NOON - 24 * HOUR)),
-            ("2h", at(NOON - 2 * HOUR)),
-            ("2d", at(NOON - 48 * HOUR)),
+            ("yesterday", at(NOON_MS - 24 * HOUR_MS)),
+            ("2h", at(NOON_MS - 2 * HOUR_MS)),
+            ("2d", at(NOON_MS - 48 * HOUR_MS)),
             ("3F2a", id("3f2a")),
             ("1234", id("1234")),
             ("1234567d", id("1234567d")),
-            ("2026-01-31T12:00", at(NOON - HOUR + 999)),
-            ("2026-01-31T12:00:00Z", at(NOON + 999)),
-            ("2026-01-31T12:00:00+02:00", at(NOON - 2 * HOUR + 999)),
-            ("2026-01-31", at(NOON + 11 * HOUR - 1)),
+            ("2026-01-31T12:00", at(NOON_MS - HOUR_MS + 999)),
+            ("2026-01-31T12:00:00Z", at(NOON_MS + 999)),
+            ("2026-01-31T12:00:00+02:00", at(NOON_MS - 2 * HOUR_MS + 999)),
+            ("2026-01-31", at(NOON_MS + 11 * HOUR_MS - 1)),
             ("", None),
             ("last week", None),
         ] {
-            let parsed = SnapshotSelector::parse(text, Wall(NOON), Tz::Europe__Berlin);
+            let parsed = SnapshotSelector::parse(text, Wall(NOON_MS), Tz::Europe__Berlin);
 
             assert_eq!(parsed, selector, "{text}");
         }

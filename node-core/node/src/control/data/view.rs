@@ -10,11 +10,11 @@ pub struct DataHistory {
     pub name: Name,
     /// `true` if an agent of this name exists, and has a data folder.
     pub has_agent: bool,
-    /// Snapshots: the newest, and then the others from the latest on.
+    /// Snapshots: first the newest, then the others by descending time.
     pub snapshots: Vec<SnapshotView>,
     /// Live members that did not reply: their snapshots may be missing.
     pub silent: Vec<NodeId>,
-    /// Wait of the agent for a computer or a person.
+    /// Set while the agent waits for an absent computer or for a person's decision.
     pub wait: Option<DataWaitView>,
     /// Danger to the data, as a sentence.
     pub risk: Option<String>,
@@ -33,7 +33,7 @@ pub struct SnapshotView {
     pub size: u64,
     /// Number of files and links.
     pub files: u64,
-    /// Occasion, as a phrase; empty for a change while the program ran.
+    /// Reason for the snapshot, as a phrase; empty for a change while the program ran.
     pub cause: String,
     /// Node that took the snapshot.
     pub node: NodeId,
@@ -56,7 +56,7 @@ pub enum SnapshotStanding {
     Newest,
     /// Snapshot of the history.
     Earlier,
-    /// Changes without which the agent continues, until a person decides.
+    /// Changes that the running agent lacks; kept until a person decides.
     Conflict,
     /// Conflict with only the last seconds of a computer that crashed.
     LastSeconds,
@@ -158,7 +158,7 @@ pub struct WrittenSnapshot {
 /// Paths that a download lacks.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct LeftOutPaths {
-    /// First paths; a range of paths whose names are lost counts as one.
+    /// First paths. A range of paths whose names are lost counts as one path.
     pub paths: Vec<String>,
     /// Number of all paths.
     pub total: u64,
@@ -170,6 +170,6 @@ pub struct ImportedData {
     pub name: Name,
     /// Time of the exported snapshot.
     pub taken: Wall,
-    /// Secrets that the agent needs, and that this cluster lacks: an export has none.
+    /// Secrets that the agent needs and that this cluster lacks. Exports never contain secrets.
     pub missing_secrets: Vec<SecretName>,
 }

@@ -1,4 +1,4 @@
-//! Remedies for errors of the cluster state, which are rejected proposals, and of wake-up signals.
+//! Remedies for rejected proposals and for failed wake-up signals.
 
 use covey_state::{
     balancer::TaskError,
@@ -15,17 +15,17 @@ use covey_state::{
 use crate::serve::wake::WakeError;
 
 /// Returns the remedy for an error of the ledger or an auction.
-pub(super) fn market(refused: &economics::EconomicsError) -> &'static str {
+pub(super) fn market(error: &economics::EconomicsError) -> &'static str {
     use auction::AuctionError as Auction;
-    let refused = match refused {
-        economics::EconomicsError::Ledger(refused)
-        | economics::EconomicsError::Auction(Auction::Ledger(refused)) => {
-            return ledger_remedy(refused);
+    let error = match error {
+        economics::EconomicsError::Ledger(error)
+        | economics::EconomicsError::Auction(Auction::Ledger(error)) => {
+            return ledger_remedy(error);
         }
-        economics::EconomicsError::Auction(refused) => refused,
+        economics::EconomicsError::Auction(error) => error,
     };
-    match refused {
-        Auction::Ledger(refused) => ledger_remedy(refused),
+    match error {
+        Auction::Ledger(error) => ledger_remedy(error),
         Auction::UnknownAuction { .. } | Auction::WrongPhase { .. } => {
             "Check the list of auctions."
         }
@@ -56,9 +56,9 @@ pub(super) fn market(refused: &economics::EconomicsError) -> &'static str {
     }
 }
 
-fn ledger_remedy(refused: &ledger::LedgerError) -> &'static str {
+fn ledger_remedy(error: &ledger::LedgerError) -> &'static str {
     use ledger::LedgerError as Ledger;
-    match refused {
+    match error {
         Ledger::ZeroAmount | Ledger::ExceedsHold { .. } | Ledger::Duration { .. } => {
             "Choose another value."
         }

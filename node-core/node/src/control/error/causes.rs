@@ -28,7 +28,7 @@ use crate::{
     work::messages::SendMessageError,
 };
 
-/// Converts errors that have one cause each.
+/// Implements `From` for error types that always map to the same `ErrorCode` variant.
 macro_rules! causes {
     ($($error:ty => |$reason:ident| $cause:expr;)*) => {$(
         impl From<$error> for ApiError {
@@ -146,7 +146,7 @@ impl From<ChangeError> for ApiError {
         match error {
             ChangeError::Refused(reason) => reason.into(),
             ChangeError::Propose(error) => error.into(),
-            ChangeError::Here(error) => error.into(),
+            ChangeError::Local(error) => error.into(),
         }
     }
 }
@@ -183,7 +183,8 @@ impl From<ApplyError> for ApiError {
             ApplyError::Quota(error @ QuotaError::Full { .. }) => {
                 ErrorCode::Unavailable { reason: error.to_string() }
             }
-            // Only nodes claim names in the log, and the node reports each refusal itself.
+            // A command cannot cause this error: only the node proposes name claims, and the node
+            // reports their refusals itself.
             ApplyError::Names(error) => ErrorCode::Unavailable { reason: error.to_string() },
             ApplyError::Key(KeyError::Reused { key }) => {
                 ErrorCode::KeyReused { key: Some(key.as_str().to_owned()), name: None }
@@ -202,7 +203,7 @@ impl From<MarketError> for ApiError {
     fn from(error: MarketError) -> Self {
         match error {
             MarketError::Propose(error) => error.into(),
-            MarketError::Refused(refused) => EconomicsError::from(refused).into(),
+            MarketError::Refused(error) => EconomicsError::from(error).into(),
             MarketError::Disk(source) => ErrorCode::ReadOnly { reason: source.to_string() }.into(),
         }
     }
@@ -213,7 +214,7 @@ impl From<RecoveryError> for ApiError {
         match error {
             RecoveryError::Forbidden => ErrorCode::Forbidden { required_role: Role::Admin },
             RecoveryError::Store(error) => generation_error(&error),
-            RecoveryError::Agrees | RecoveryError::Outside | RecoveryError::Elsewhere { .. } => {
+            RecoveryError::HasQuorum | RecoveryError::Outside | RecoveryError::Elsewhere { .. } => {
                 ErrorCode::RecoveryImpossible { reason: error.to_string() }
             }
         }
@@ -323,29 +324,30 @@ mod tests {
     use super::*;
 
     #[test]
-    fn disk_is_blamed_for_its_own_faults_alone() {
-        let propose = |denied| ApiError::from(ProposeError::Refused(denied));
-        let others = [
+    fn only_disk_errors_mention_the_disk() {
+        let refusal = |apply_error| ApiError::from(ProposeError::Refused(apply_error));
+        let other_errors = [
             CommandError::EventsMissing.into(),
             LocalSettingsError::Entropy(getrandom::Error::UNSUPPORTED.into()).into(),
-            propose(ApplyError::Quota(QuotaError::Full { capacity: 1 })),
-            propose(ApplyError::Quota(QuotaError::Long { capacity: 1 })),
-            propose(ApplyError::Names(covey_state::name_leases::NameLeaseError::Lapsed)),
+            refusal(ApplyError::Quota(QuotaError::Full { capacity: 1 })),
+            refusal(ApplyError::Quota(QuotaError::Long { capacity: 1 })),
+            refusal(ApplyError::Names(covey_state::name_leases::NameLeaseError::Lapsed)),
             RecoveryError::Store(ConsensusError::Raft("no thread".to_owned())).into(),
         ];
-        for error in others {
+        for error in other_errors {
             assert!(!error.to_string().contains("disk"), "{error}");
         }
-        let full = ApiError::from(CommandError::ReadOnly { reason: "no space left".to_owned() });
-        assert!(full.to_string().contains("disk"), "{full}");
+        let disk_error =
+            ApiError::from(CommandError::ReadOnly { reason: "no space left".to_owned() });
+        assert!(disk_error.to_string().contains("disk"), "{disk_error}");
     }
 
     #[test]
-    fn unstored_opening_is_reported_with_its_reason() {
-        let full = std::io::Error::from(std::io::ErrorKind::StorageFull);
-        let full = ApiError::from(MarketError::from(full));
+    fn disk_error_of_the_market_is_reported_as_read_only() {
+        let error = std::io::Error::from(std::io::ErrorKind::StorageFull);
+        let error = ApiError::from(MarketError::from(error));
 
-        assert!(matches!(full.cause, ErrorCode::ReadOnly { .. }), "{full}");
+        assert!(matches!(error.cause, ErrorCode::ReadOnly { .. }), "{error}");
     }
 
     #[test]

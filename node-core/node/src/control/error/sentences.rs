@@ -45,7 +45,7 @@ pub(super) fn sentences(cause: &ErrorCode) -> (&'static str, String, &'static st
             "Nothing was done.",
             format!(
                 "This requires the role {}, which this node does not have.",
-                role(*required_role)
+                role_name(*required_role)
             ),
             "Use a node with this role, or ask an admin to change the role of this node.",
         ),
@@ -392,7 +392,7 @@ pub(super) fn sentences(cause: &ErrorCode) -> (&'static str, String, &'static st
     }
 }
 
-fn role(role: Role) -> &'static str {
+fn role_name(role: Role) -> &'static str {
     match role {
         Role::Observer => "observer",
         Role::Worker => "worker",

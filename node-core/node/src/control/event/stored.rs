@@ -9,7 +9,7 @@ use crate::control::{ApiResult, Control, ErrorCode, GetEventStatistics, core::wa
 
 impl EventQuery {
     /// Converts the query for the store.
-    pub(super) fn stored(self) -> ApiResult<covey_store::StoreEventQuery> {
+    pub(super) fn into_store_query(self) -> ApiResult<covey_store::StoreEventQuery> {
         let Self { kinds, origin, name, correlation, parent, text, since, until, .. } = self;
         let cursor = |field: &str, text: Option<String>| {
             let parse = |text: String| text.parse().map_err(|_| ErrorCode::bad_value(field, text));
@@ -47,31 +47,32 @@ pub(crate) async fn follow(control: &Control, request: FollowEvents) -> ApiResul
             });
         }
         FollowEvents::OLDEST => store.event_position(Edge::Oldest).await?,
-        text => position(text)?,
+        text => parse_position(text)?,
     };
-    let until = Instant::now() + wait;
-    let mut news = store.subscribe_events();
+    let deadline = Instant::now() + wait;
+    let mut new_events = store.subscribe_events();
     loop {
-        // Marked before the read, so that the wait misses no event.
-        news.mark_unchanged();
-        let followed = store.follow_events(&position, limit).await?;
-        if !followed.events.is_empty() || !followed.gaps.is_empty() {
-            return Ok(followed_view(followed));
+        // Mark before reading, so that the wait below notices an event that is stored during the
+        // read.
+        new_events.mark_unchanged();
+        let batch = store.follow_events(&position, limit).await?;
+        if !batch.events.is_empty() || !batch.gaps.is_empty() {
+            return Ok(followed_view(batch));
         }
-        match timeout_at(until, news.changed()).await {
+        match timeout_at(deadline, new_events.changed()).await {
             Ok(Ok(())) => {}
             Ok(Err(_store_closed)) => return Err(ErrorCode::Stopping.into()),
-            Err(_) => return Ok(followed_view(followed)),
+            Err(_) => return Ok(followed_view(batch)),
         }
     }
 }
 
-fn position(text: &str) -> ApiResult<FollowPosition> {
+fn parse_position(text: &str) -> ApiResult<FollowPosition> {
     text.parse().map_err(|_| ErrorCode::bad_value("position", text).into())
 }
 
-fn followed_view(followed: Followed) -> EventsFollowed {
-    let Followed { events, gaps, position, more } = followed;
+fn followed_view(batch: Followed) -> EventsFollowed {
+    let Followed { events, gaps, position, more } = batch;
     let events = events.into_iter().map(EventView::from).collect();
     EventsFollowed { events, gaps, position: position.to_string(), more }
 }
@@ -81,16 +82,20 @@ pub(crate) async fn statistics(
     control: &Control,
     _: GetEventStatistics,
 ) -> ApiResult<EventStatistics> {
-    let stored = control.caller.store.event_statistics().await?;
-    let lags = |node: &covey_core::Node| (node.event_lags(), node.retention());
-    let (lags, retention) = control.node.read(lags).await?;
+    let statistics = control.caller.store.event_statistics().await?;
+    let read_lags = |node: &covey_core::Node| (node.event_lags(), node.retention());
+    let (lags, retention) = control.node.read(read_lags).await?;
     Ok(EventStatistics {
-        events: stored.origins.iter().map(|it| (it.last + 1).saturating_sub(it.first)).sum(),
-        bytes: stored.bytes,
-        file_bytes: stored.file_bytes,
+        events: statistics
+            .origins
+            .iter()
+            .map(|origin| (origin.last + 1).saturating_sub(origin.first))
+            .sum(),
+        bytes: statistics.bytes,
+        file_bytes: statistics.file_bytes,
         max_bytes: retention.bytes,
         max_age_ms: retention.age.saturating_millis(),
-        origins: stored.origins,
+        origins: statistics.origins,
         lags,
     })
 }

@@ -34,7 +34,7 @@ pub struct UnsubscribeEvents {
 pub(crate) async fn subscribe(caller: &Caller, request: SubscribeEvents) -> ApiResult<()> {
     let kinds = request.kinds.unwrap_or_default();
     kinds.iter().try_for_each(|kind| check_kind(kind))?;
-    let agent = caller.resident(request.agent)?;
+    let agent = caller.local_agent(request.agent)?;
     let store = caller.store.clone();
     let host = caller.messages().host().clone();
     caller.messages().event_feeds().start(EventFeed { store, host, agent, kinds }).await?;
@@ -42,6 +42,6 @@ pub(crate) async fn subscribe(caller: &Caller, request: SubscribeEvents) -> ApiR
 }
 
 pub(crate) async fn unsubscribe(caller: &Caller, request: UnsubscribeEvents) -> ApiResult<()> {
-    caller.messages().event_feeds().stop(&caller.resident(request.agent)?.name);
+    caller.messages().event_feeds().stop(&caller.local_agent(request.agent)?.name);
     Ok(())
 }

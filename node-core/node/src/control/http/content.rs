@@ -1,4 +1,4 @@
-//! Stored files from and to clients, as tar archives.
+//! Upload and download of stored files, as tar archives.
 
 use std::{
     io::{self, Write},
@@ -30,9 +30,10 @@ use super::{
 };
 use crate::content::ContentFetchError;
 
-/// Minimum role for exchanging files. The content includes the data folders of agents.
-const ROLE: Role = Role::Operator;
-/// Bytes of an archive that wait for a slow reader: a chunk of average size.
+/// Minimum role for exchanging files. The role is high because the content includes the data
+/// folders of agents.
+const REQUIRED_ROLE: Role = Role::Operator;
+/// Size in bytes of the buffer for a slow reader; equals the average size of a chunk.
 const PIPE_LEN: usize = 64 << 10;
 /// Time for which new files are kept without an owner. Meanwhile the client submits their jobs, and
 /// the node compares the owners with the open jobs twice.
@@ -49,7 +50,7 @@ pub struct StoredTree {
     pub size: u64,
 }
 
-/// Pipe to a client.
+/// Blocking writer to a client, which fails if the client stalls.
 struct ClientPipe {
     pipe: DuplexStream,
     runtime: Handle,
@@ -58,8 +59,8 @@ struct ClientPipe {
 impl Write for ClientPipe {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let Self { pipe, runtime } = self;
-        let written = async { timeout(STALL_TIMEOUT, pipe.write(bytes)).await };
-        runtime.block_on(written).map_err(|_late| stood_still())?
+        let write = async { timeout(STALL_TIMEOUT, pipe.write(bytes)).await };
+        runtime.block_on(write).map_err(|_late| stall_error())?
     }
 
     fn flush(&mut self) -> io::Result<()> {
@@ -69,27 +70,28 @@ impl Write for ClientPipe {
 
 /// Stores the files of an archive, and announces them to the members.
 pub(super) async fn put(State(shared): HttpContext, body: Body) -> ApiResult<Json<StoredTree>> {
-    shared.control.authorise(ROLE).await?;
+    shared.control.authorise(REQUIRED_ROLE).await?;
     let content = &shared.control.node.parts.content;
-    let archive = StreamReader::new(Box::pin(moving(body.into_data_stream())));
+    let archive = StreamReader::new(Box::pin(with_stall_timeout(body.into_data_stream())));
     let mut archive = SyncIoBridge::new(archive);
     let guard = content.store().guard();
-    let stored = content.run(move |store| {
-        let stored = store.put_archive(&mut archive);
-        if stored.is_err() {
-            // The client reads the error after it has sent all.
+    let upload = content.run(move |store| {
+        let result = store.put_archive(&mut archive);
+        if result.is_err() {
+            // Drain the upload, because the client reads the error only after it has sent
+            // everything. A failure to drain does not matter then.
             drop(io::copy(&mut archive, &mut io::sink()));
         }
-        let id = stored?;
+        let id = result?;
         Ok(StoredTree { id, size: store.summary(id)?.size })
     });
-    let stored = stored.await?;
-    content.provide(stored.id);
+    let tree = upload.await?;
+    content.provide(tree.id);
     shared.control.node.parts.tasks.spawn(async move {
         sleep(UNOWNED_TTL).await;
         drop(guard);
     });
-    Ok(Json(stored))
+    Ok(Json(tree))
 }
 
 /// Sends stored files as an archive, after fetching missing ones from other members. The query
@@ -99,13 +101,13 @@ pub(super) async fn get(
     Path(id): Path<String>,
     uri: Uri,
 ) -> ApiResult<Response> {
-    shared.control.authorise(ROLE).await?;
+    shared.control.authorise(REQUIRED_ROLE).await?;
     let invalid =
         || ErrorCode::BadArguments { reason: "an id has 64 hexadecimal digits".to_owned() };
     let id: ContentId = id.parse().map_err(|_| invalid())?;
-    let address = uri.into_parts().path_and_query;
-    let holder: Option<NodeId> =
-        address.and_then(|address| address.query()?.strip_prefix("from=")?.parse().ok());
+    let path_and_query = uri.into_parts().path_and_query;
+    let holder: Option<NodeId> = path_and_query
+        .and_then(|path_and_query| path_and_query.query()?.strip_prefix("from=")?.parse().ok());
     let content = &shared.control.node.parts.content;
     let guard = content.store().guard();
     content.fetch(id, holder.as_slice()).await?;
@@ -119,34 +121,34 @@ pub(super) async fn get(
     Ok(([(header::CONTENT_TYPE, "application/x-tar")], body).into_response())
 }
 
-/// Returns the parts of an archive, and an error if the transfer stalls.
-fn moving<E: Into<axum::BoxError>>(
+/// Passes on the parts of an archive, and yields an error if the transfer stalls.
+fn with_stall_timeout<E: Into<axum::BoxError>>(
     parts: impl Stream<Item = Result<Bytes, E>> + Unpin,
 ) -> impl Stream<Item = io::Result<Bytes>> {
     stream::try_unfold(parts, |mut parts| async move {
-        let next = timeout(STALL_TIMEOUT, parts.next()).await.map_err(|_late| stood_still())?;
+        let next = timeout(STALL_TIMEOUT, parts.next()).await.map_err(|_late| stall_error())?;
         let next = next.transpose().map_err(io::Error::other)?;
         Ok::<_, io::Error>(next.map(|part| (part, parts)))
     })
 }
 
-fn stood_still() -> io::Error {
+fn stall_error() -> io::Error {
     io::Error::new(io::ErrorKind::TimedOut, "the transfer stood still for 30 seconds")
 }
 
-/// Returns a body that `write` writes, on a thread that may block. An error breaks the connection:
-/// otherwise, a part would count as the whole.
+/// Returns a response body that `write` produces on a thread that may block. An error breaks the
+/// connection, so that the client does not mistake a truncated body for a complete one.
 pub fn streamed(
     write: impl FnOnce(SyncIoBridge<DuplexStream>) -> io::Result<()> + Send + 'static,
 ) -> Body {
-    let (near, far) = tokio::io::duplex(PIPE_LEN);
-    let pipe = SyncIoBridge::new(near);
-    let writing = spawn_blocking(move || write(pipe));
+    let (write_end, read_end) = tokio::io::duplex(PIPE_LEN);
+    let pipe = SyncIoBridge::new(write_end);
+    let writer = spawn_blocking(move || write(pipe));
     let end = stream::once(async move {
-        writing.await.map_err(io::Error::other)??;
+        writer.await.map_err(io::Error::other)??;
         Ok::<_, io::Error>(Bytes::new())
     });
-    Body::from_stream(ReaderStream::with_capacity(far, PIPE_LEN).chain(end))
+    Body::from_stream(ReaderStream::with_capacity(read_end, PIPE_LEN).chain(end))
 }
 
 impl From<ContentFetchError> for ApiError {
@@ -191,7 +193,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn stalled_transfer_times_out() {
         let first = stream::iter([Ok::<_, io::Error>(Bytes::from("first"))]);
-        let mut parts = pin!(moving(first.chain(stream::pending())));
+        let mut parts = pin!(with_stall_timeout(first.chain(stream::pending())));
 
         assert_eq!(parts.next().await.unwrap().unwrap(), "first");
         assert_eq!(parts.next().await.unwrap().unwrap_err().kind(), io::ErrorKind::TimedOut);

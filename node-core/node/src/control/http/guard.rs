@@ -24,10 +24,10 @@ pub(super) async fn origin(
     next: Next,
 ) -> ApiResult<Response> {
     let headers = request.headers();
-    let host = one(headers, &header::HOST);
+    let host = single_header(headers, &header::HOST);
     let host_is_ours = host.is_some_and(is_loopback);
     let origin_is_ours = !headers.contains_key(header::ORIGIN)
-        || one(headers, &header::ORIGIN)
+        || single_header(headers, &header::ORIGIN)
             .and_then(|origin| origin.strip_prefix("http://"))
             .zip(host)
             .is_some_and(|(origin, host)| origin.eq_ignore_ascii_case(host));
@@ -60,17 +60,17 @@ pub(super) async fn token(
     request: Request,
     next: Next,
 ) -> ApiResult<Response> {
-    let shown = bearer(request.headers()).is_some_and(|text| shared.token.is(text));
-    if shown { Ok(next.run(request).await) } else { Err(ErrorCode::Unauthorized.into()) }
+    let is_valid = bearer(request.headers()).is_some_and(|text| shared.token.is(text));
+    if is_valid { Ok(next.run(request).await) } else { Err(ErrorCode::Unauthorized.into()) }
 }
 
-/// Returns the token that a request shows.
+/// Returns the bearer token of a request.
 pub(super) fn bearer(headers: &HeaderMap) -> Option<&str> {
-    one(headers, &header::AUTHORIZATION)?.strip_prefix("Bearer ")
+    single_header(headers, &header::AUTHORIZATION)?.strip_prefix("Bearer ")
 }
 
 /// Returns the value of a header that occurs exactly once.
-pub(super) fn one<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Option<&'a str> {
+pub(super) fn single_header<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Option<&'a str> {
     let mut values = headers.get_all(name).iter();
     values.next().filter(|_| values.next().is_none()).and_then(|value| value.to_str().ok())
 }

@@ -1,4 +1,5 @@
-//! Socket for clients that run jobs: their jobs end with the connection, however the client ends.
+//! WebSocket for clients that run jobs. The jobs are cancelled when the connection closes, even if
+//! the client crashed.
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
@@ -20,19 +21,20 @@ use tokio::{
 use super::{
     super::{
         ApiResult, Control, TasksSubmitted, command,
-        job::{self, FRAMES, JobReply, JobRequest},
+        job::{self, FRAME_QUEUE_CAPACITY, JobReply, JobRequest},
     },
     HttpState, socket,
 };
 use crate::{base::json::to_json, work::jobs::OutputPart};
 
-/// Maximum size of a client message in bytes: the jobs of a submission.
+/// Maximum size of a client message in bytes; fits the jobs of one submission.
 const MAX_MESSAGE_LEN: usize = 256 << 10;
-/// Minimum interval between two searches for jobs that have ended: thousands may end in a second.
+/// Minimum interval between two searches for ended jobs. It batches the work when thousands of jobs
+/// end in a second.
 const CHECK_INTERVAL: Duration = Duration::from_millis(5);
 /// Maximum number of jobs in one message. At 64 KiB per job, the message has half the size that the
 /// client accepts.
-const MAX_ENDED: usize = 128;
+const MAX_JOBS_PER_MESSAGE: usize = 128;
 /// Number of attempts to cancel the jobs of a disconnected client, and the pause between them. A
 /// leader change takes a second, and the reboot of a voter a minute.
 const CANCEL_ATTEMPTS: (u32, Duration) = (60, Duration::from_secs(1));
@@ -40,9 +42,10 @@ const CANCEL_ATTEMPTS: (u32, Duration) = (60, Duration::from_secs(1));
 /// Jobs of a connected client.
 struct ClientJobs {
     shared: Arc<HttpState>,
+    /// Ids of the client's jobs that have not ended.
     open: BTreeSet<u64>,
     messages: mpsc::Sender<Message>,
-    /// Work for the client that takes longer.
+    /// Tasks that stream output or fetch files for the client.
     tasks: JoinSet<()>,
 }
 
@@ -55,7 +58,7 @@ pub(super) async fn open(
 }
 
 async fn serve(shared: Arc<HttpState>, socket: WebSocket) {
-    let (messages, queue) = mpsc::channel(FRAMES);
+    let (messages, queue) = mpsc::channel(FRAME_QUEUE_CAPACITY);
     let mut close = shared.close.clone();
     let open = BTreeSet::new();
     let mut jobs = ClientJobs { shared, open, messages, tasks: JoinSet::new() };
@@ -75,10 +78,11 @@ impl ClientJobs {
         let mut next_check = Instant::now();
         loop {
             let messages = tokio::select! {
-                heard = socket.recv() => match heard {
+                incoming = socket.recv() => match incoming {
                     Some(Ok(Message::Text(text))) => match serde_json::from_str(text.as_str()) {
                         Ok(request) => {
-                            // Jobs of an earlier submission may be over already.
+                            // Force a check, because the request may reuse earlier jobs that have
+                            // already ended.
                             changes.mark_changed();
                             self.on_request(request).await.into_iter().collect()
                         }
@@ -96,7 +100,7 @@ impl ClientJobs {
                         return;
                     }
                     next_check = Instant::now() + CHECK_INTERVAL;
-                    self.ended()
+                    self.take_ended_jobs()
                 }
             };
             for message in messages {
@@ -110,9 +114,9 @@ impl ClientJobs {
     async fn on_request(&mut self, request: JobRequest) -> Option<Message> {
         match request {
             JobRequest::Run(jobs) => {
-                let accepted = self.shared.control.call("job.run", to_json(&jobs)).await;
-                let accepted = accepted.and_then(command::read::<TasksSubmitted>);
-                Some(to_text(&match accepted {
+                let result = self.shared.control.call("job.run", to_json(&jobs)).await;
+                let result = result.and_then(command::read::<TasksSubmitted>);
+                Some(to_text(&match result {
                     Ok(TasksSubmitted { tasks }) => {
                         self.open.extend(&tasks);
                         JobReply::Accepted(tasks)
@@ -123,32 +127,36 @@ impl ClientJobs {
             JobRequest::Read { job, follows } => {
                 let part = if follows { OutputPart::Whole } else { OutputPart::Written };
                 let control = self.shared.control.clone();
-                self.tasks.spawn(read(control, job, part, self.messages.clone()));
+                self.tasks.spawn(send_output(control, job, part, self.messages.clone()));
                 None
             }
         }
     }
 
-    /// Returns messages about the jobs that have ended since the last ones.
-    fn ended(&mut self) -> Vec<Message> {
+    /// Removes ended jobs from `open`, and returns the messages that report them. A job with result
+    /// files is reported later, once the files have been fetched.
+    fn take_ended_jobs(&mut self) -> Vec<Message> {
         while self.tasks.try_join_next().is_some() {}
-        let ended =
+        let ended_jobs =
             self.shared.control.caller.task_client.ended_jobs(&self.open).unwrap_or_default();
-        for (id, _) in &ended {
+        for (id, _) in &ended_jobs {
             self.open.remove(id);
         }
-        let (fetched, ended): (Vec<JobView>, Vec<JobView>) = ended
+        let (jobs_with_files, other_jobs): (Vec<JobView>, Vec<JobView>) = ended_jobs
             .into_iter()
             .filter_map(|(_, job)| job)
             .partition(|job| job.result.as_ref().is_some_and(|result| result.fetched.is_some()));
-        for job in fetched {
+        for job in jobs_with_files {
             self.tasks.spawn(report_fetched(
                 self.shared.control.clone(),
                 job,
                 self.messages.clone(),
             ));
         }
-        ended.chunks(MAX_ENDED).map(|jobs| to_text(&JobReply::Ended(jobs.to_vec()))).collect()
+        other_jobs
+            .chunks(MAX_JOBS_PER_MESSAGE)
+            .map(|jobs| to_text(&JobReply::Ended(jobs.to_vec())))
+            .collect()
     }
 
     /// Cancels the jobs of a client that has gone.
@@ -169,36 +177,43 @@ impl ClientJobs {
     }
 }
 
-/// Reports a job once its files are on this node, from where the client gets them.
-async fn report_fetched(control: Control, job: JobView, to: mpsc::Sender<Message>) {
+/// Fetches the result files of a job to this node, where the client downloads them, and then
+/// reports the end of the job.
+async fn report_fetched(control: Control, job: JobView, messages: mpsc::Sender<Message>) {
     if let Some(result) = &job.result
         && let Some(files) = result.fetched
         && let Err(error) = control.node.parts.content.fetch(files, &[result.node]).await
     {
-        // The client requests the files again, and gets the reason.
+        // Report the job anyway. The client's own download then fails with the reason.
         tracing::debug!(%error, job = job.job, "files of a job did not arrive");
     }
-    drop(to.send(to_text(&JobReply::Ended(vec![job]))).await);
+    // Sending fails only if the client has disconnected.
+    drop(messages.send(to_text(&JobReply::Ended(vec![job]))).await);
 }
 
-/// Sends the output of a job, and an empty message or the error after it.
-async fn read(control: Control, job: u64, part: OutputPart, to: mpsc::Sender<Message>) {
-    let (frames, mut output) = mpsc::channel(FRAMES);
-    let reading = async move {
-        let read = control.node.parts.jobs.read(job, part, &frames).await;
+/// Sends the output of a job, followed by an empty message or by the error.
+async fn send_output(
+    control: Control,
+    job: u64,
+    part: OutputPart,
+    messages: mpsc::Sender<Message>,
+) {
+    let (frames, mut output) = mpsc::channel(FRAME_QUEUE_CAPACITY);
+    let read_output = async move {
+        let result = control.node.parts.jobs.read(job, part, &frames).await;
         drop(frames);
-        read
+        result
     };
-    let sending = async {
+    let forward_output = async {
         while let Some(frame) = output.recv().await {
-            drop(to.send(Message::Binary(job::to_message(frame).into())).await);
+            drop(messages.send(Message::Binary(job::to_message(frame).into())).await);
         }
     };
-    let last = match tokio::join!(reading, sending) {
+    let last_message = match tokio::join!(read_output, forward_output) {
         (Ok(()), ()) => Message::Binary(Vec::new().into()),
         (Err(error), ()) => to_text(&JobReply::Error(error.into())),
     };
-    drop(to.send(last).await);
+    drop(messages.send(last_message).await);
 }
 
 fn to_text(reply: &JobReply) -> Message {

@@ -1,5 +1,5 @@
-//! Addresses that open the panel once, for browsers that a program starts: all users of a computer can
-//! read command lines, which therefore contain no token.
+//! Single-use login addresses, for browsers that a program starts. All users of a computer can read
+//! the command line of the browser, so the address must not contain the token.
 
 use std::{collections::VecDeque, time::Duration};
 
@@ -19,9 +19,10 @@ use super::HttpContext;
 pub(super) struct LoginCodes(Mutex<VecDeque<(String, Instant)>>);
 
 impl LoginCodes {
-    /// Time in which a busy computer starts a browser.
+    /// Lifetime of a code; long enough for a busy computer to start a browser.
     const VALIDITY: Duration = Duration::from_mins(1);
-    /// Maximum number of codes: more browsers than a person opens at a time. The oldest makes room.
+    /// Maximum number of codes, which exceeds the browsers that a person opens at once. The oldest
+    /// code is dropped first.
     const CAPACITY: usize = 16;
 
     fn add(&self, code: String) {
@@ -32,12 +33,12 @@ impl LoginCodes {
         codes.push_back((code, Instant::now()));
     }
 
-    /// Returns `true` for a valid code, which is void from then on.
+    /// Consumes a code; returns `true` if the code was valid.
     fn redeem(&self, code: &str) -> bool {
         let mut codes = self.0.lock();
-        codes.retain(|(_, added)| added.elapsed() < Self::VALIDITY);
-        let found = codes.iter().position(|(known, _)| known == code);
-        found.and_then(|place| codes.remove(place)).is_some()
+        codes.retain(|(_, added_at)| added_at.elapsed() < Self::VALIDITY);
+        let position = codes.iter().position(|(candidate, _)| candidate == code);
+        position.and_then(|index| codes.remove(index)).is_some()
     }
 }
 
@@ -47,7 +48,7 @@ pub(super) async fn add(State(shared): HttpContext, Path(code): Path<String>) ->
     Json(())
 }
 
-/// Leads a browser to the panel, with the token.
+/// Redirects a browser with a valid code to the panel, and passes the token in the fragment.
 pub(super) async fn open(State(shared): HttpContext, Path(code): Path<String>) -> Response {
     if shared.logins.redeem(&code) {
         return Redirect::to(&format!("/#token={}", shared.token.reveal())).into_response();

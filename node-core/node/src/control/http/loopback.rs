@@ -1,4 +1,4 @@
-//! Listener at both addresses of loopback.
+//! Listener on both loopback addresses, IPv4 and IPv6.
 
 use std::{
     io,
@@ -8,27 +8,27 @@ use std::{
 use axum::serve::Listener;
 use tokio::net::{TcpListener, TcpStream};
 
-/// Listener at a port of 127.0.0.1 and of `::1`. Browsers resolve `NAME.localhost` to both, so another
-/// user who listened at one of them would get their requests.
+/// Listener on the same port of 127.0.0.1 and `::1`. Browsers resolve `NAME.localhost` to both, so
+/// another user could otherwise intercept requests by listening on the second address.
 #[derive(Debug)]
 pub(super) struct LoopbackListener {
-    stated: TcpListener,
-    /// `None` on a machine without the address.
-    other: Option<TcpListener>,
+    primary: TcpListener,
+    /// Listener of the other IP version; `None` if that address could not be bound.
+    secondary: Option<TcpListener>,
 }
 
 impl LoopbackListener {
-    /// Listens at `address`, and at the same port of the other address.
+    /// Listens at `address`, and at the same port of the loopback address of the other IP version.
     pub(super) async fn bind(address: SocketAddr) -> io::Result<Self> {
-        let stated = TcpListener::bind(address).await?;
+        let primary = TcpListener::bind(address).await?;
         let ip: IpAddr = match address.ip() {
             IpAddr::V4(_) => Ipv6Addr::LOCALHOST.into(),
             IpAddr::V6(_) => Ipv4Addr::LOCALHOST.into(),
         };
-        let is_stated = address.port() != 0;
-        match TcpListener::bind((ip, stated.local_addr()?.port())).await {
-            Err(error) if is_stated && error.kind() == io::ErrorKind::AddrInUse => Err(error),
-            other => Ok(Self { stated, other: other.ok() }),
+        let is_fixed_port = address.port() != 0;
+        match TcpListener::bind((ip, primary.local_addr()?.port())).await {
+            Err(error) if is_fixed_port && error.kind() == io::ErrorKind::AddrInUse => Err(error),
+            secondary => Ok(Self { primary, secondary: secondary.ok() }),
         }
     }
 }
@@ -38,16 +38,16 @@ impl Listener for LoopbackListener {
     type Addr = SocketAddr;
 
     async fn accept(&mut self) -> (TcpStream, SocketAddr) {
-        let Some(other) = &mut self.other else {
-            return Listener::accept(&mut self.stated).await;
+        let Some(secondary) = &mut self.secondary else {
+            return Listener::accept(&mut self.primary).await;
         };
         tokio::select! {
-            client = Listener::accept(&mut self.stated) => client,
-            client = Listener::accept(other) => client,
+            client = Listener::accept(&mut self.primary) => client,
+            client = Listener::accept(secondary) => client,
         }
     }
 
     fn local_addr(&self) -> io::Result<SocketAddr> {
-        self.stated.local_addr()
+        self.primary.local_addr()
     }
 }

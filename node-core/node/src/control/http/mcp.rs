@@ -1,6 +1,7 @@
 //! MCP endpoints: Streamable HTTP at `/mcp`, and a WebSocket for `covey mcp`.
 //!
-//! A client over HTTP shows a key, which it can keep in its configuration: `Token::mcp_key`.
+//! An HTTP client presents a key from `Token::mcp_key`, which the client can keep in its
+//! configuration.
 
 use std::{collections::BTreeMap, convert::Infallible, sync::Arc, time::Duration};
 
@@ -41,11 +42,12 @@ use super::{
     },
     HttpContext, HttpState, MAX_BODY_LEN, guard, socket,
 };
-use crate::serve::mcp::{McpError, McpResult, read_answer};
+use crate::serve::mcp::{McpError, McpResult, parse_response};
 
-const REVISION: &str = "mcp-protocol-version";
-const SESSION: &str = "mcp-session-id";
-/// Messages that wait for a slow client, which slows down its own requests alone.
+const REVISION_HEADER: &str = "mcp-protocol-version";
+const SESSION_HEADER: &str = "mcp-session-id";
+/// Number of messages that may wait for a slow client. A full queue delays only the requests of
+/// that client.
 const MESSAGE_CAPACITY: usize = 16;
 /// Maximum number of concurrent requests of one socket, which exceeds what an assistant makes.
 /// Further requests are refused instead of blocked, because the socket must still be read for
@@ -59,9 +61,6 @@ const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
 const NO_KEY: &str = "The key is missing or wrong. `covey mcp --key` prints the address and the key; \
                       clients that start `covey mcp` need none.\n";
 const NO_AGENT: &str = "No agent can have this name.\n";
-
-/// Id, method and parameters of a request.
-type McpCall = (Box<RawValue>, String, Members);
 
 /// Open requests by session and id, which a notification may cancel.
 #[derive(Debug, Default)]
@@ -83,8 +82,8 @@ pub(super) async fn serve(
     body: Result<Bytes, BytesRejection>,
 ) -> Response {
     let key = guard::bearer(&headers).unwrap_or_default();
-    let is_shown = |access: &McpAccess| shared.token.mcp_key(*access).is(key);
-    let Some(access) = [McpAccess::Read, McpAccess::Change].into_iter().find(is_shown) else {
+    let has_key_for = |access: &McpAccess| shared.token.mcp_key(*access).is(key);
+    let Some(access) = [McpAccess::Read, McpAccess::Change].into_iter().find(has_key_for) else {
         return (StatusCode::UNAUTHORIZED, NO_KEY).into_response();
     };
     let agent = uri.path().strip_prefix("/mcp/");
@@ -96,9 +95,9 @@ pub(super) async fn serve(
         (Method::POST, Ok(body)) => post(&shared, server, &headers, &body).await,
         (Method::POST, Err(error)) => error.into_response(),
         (Method::GET, _) => {
-            let (to, messages) = mpsc::channel(MESSAGE_CAPACITY);
+            let (sender, messages) = mpsc::channel(MESSAGE_CAPACITY);
             let mut tasks = JoinSet::new();
-            tasks.spawn(async move { server.notify_changes(None, &[], &to).await });
+            tasks.spawn(async move { server.notify_changes(None, &[], &sender).await });
             events(&shared, None, messages, tasks)
         }
         _ => StatusCode::METHOD_NOT_ALLOWED.into_response(),
@@ -109,17 +108,17 @@ pub(super) async fn serve(
 async fn post(
     shared: &HttpState,
     server: ClusterServer,
-    stated: &HeaderMap,
+    request_headers: &HeaderMap,
     body: &[u8],
 ) -> Response {
-    // Servers read lines.
-    let on_a_line = |byte: &u8| if matches!(byte, b'\n' | b'\r') { b' ' } else { *byte };
-    let text: Vec<u8> = body.iter().map(on_a_line).collect();
+    // Replace line breaks, because MCP servers on standard input read one message per line.
+    let replace_line_break = |byte: &u8| if matches!(byte, b'\n' | b'\r') { b' ' } else { *byte };
+    let text: Vec<u8> = body.iter().map(replace_line_break).collect();
     let McpMessage { id, method, params } = match McpMessage::read(&text) {
         Ok(message) => message,
         Err(error) => return json(RawValue::NULL.to_owned(), Err(error), 400),
     };
-    let session = header(stated, SESSION).unwrap_or_default().to_owned();
+    let session = header(request_headers, SESSION_HEADER).unwrap_or_default().to_owned();
     let (Some(id), Some(method)) = (id, &method) else {
         // Without a session, the id may be that of another client's request.
         if method.as_deref() == Some(McpMessage::CANCELLED) && !session.is_empty() {
@@ -127,55 +126,56 @@ async fn post(
         }
         return StatusCode::ACCEPTED.into_response();
     };
-    let lifecycle = match check_headers(&server, stated, method, &params) {
+    let lifecycle = match check_headers(&server, request_headers, method, &params) {
         Ok(lifecycle) => lifecycle,
         Err(error) => return json(id, Err(error), 400),
     };
     if matches!(&**method, "tools/call" | "subscriptions/listen") {
-        let (to, mut messages) = mpsc::channel(MESSAGE_CAPACITY);
+        let (sender, mut messages) = mpsc::channel(MESSAGE_CAPACITY);
         let mut tasks = JoinSet::new();
         let key = (session, id.get().to_owned());
-        let call = tasks.spawn(run(server, lifecycle, (id.clone(), method.clone(), params), to));
+        let call = tasks.spawn(run(server, lifecycle, id.clone(), method.clone(), params, sender));
         shared.mcp_calls.add(key, call);
-        let mut first = None;
+        let mut first_message = None;
         if lifecycle == McpLifecycle::Stateless {
-            first = timeout(STATUS_TIMEOUT, messages.recv()).await.ok().flatten();
-            if let Some(Err(error)) = first.as_deref().and_then(read_answer) {
+            first_message = timeout(STATUS_TIMEOUT, messages.recv()).await.ok().flatten();
+            if let Some(Err(error)) = first_message.as_deref().and_then(parse_response) {
                 let status = status_of(&error);
                 return json(id, Err(error), status);
             }
         }
-        return events(shared, first, messages, tasks);
+        return events(shared, first_message, messages, tasks);
     }
-    let unheard = mpsc::channel(1).0;
-    let result = server.handle(lifecycle, &id, method, params, &unheard).await;
+    // A plain JSON response cannot carry notifications, so they go to a closed channel.
+    let closed_sender = mpsc::channel(1).0;
+    let result = server.handle(lifecycle, &id, method, params, &closed_sender).await;
     let status = match &result {
         Err(error) if lifecycle == McpLifecycle::Stateless => status_of(error),
         _ => 200,
     };
     let mut response = json(id, result, status);
-    // The id tells apart requests of clients that use the same numbers.
+    // Assign a session id, which distinguishes clients that use the same request ids.
     if method == "initialize"
         && let Ok(id) = entropy::bytes::<16>()
         && let Ok(id) = hex(&id).parse()
     {
-        response.headers_mut().insert(SESSION, id);
+        response.headers_mut().insert(SESSION_HEADER, id);
     }
     response
 }
 
-/// Returns the kind of a request's revision, if its headers repeat the parts of its body that they
-/// should.
+/// Returns the lifecycle of the request's protocol revision. For a stateless request, also checks
+/// that the headers repeat the required parts of the body.
 fn check_headers(
     server: &ClusterServer,
-    stated: &HeaderMap,
+    request_headers: &HeaderMap,
     method: &str,
     params: &Members,
 ) -> Result<McpLifecycle, McpError> {
-    let lifecycle = lifecycle(header(stated, REVISION), params)?;
+    let lifecycle = lifecycle(header(request_headers, REVISION_HEADER), params)?;
     if lifecycle == McpLifecycle::Stateless {
-        for (name, text) in headers::repeated(method, params, |tool| server.schema(tool)) {
-            if header(stated, &name).and_then(headers::decode).as_ref() != Some(&text) {
+        for (name, text) in headers::for_request(method, params, |tool| server.schema(tool)) {
+            if header(request_headers, &name).and_then(headers::decode).as_ref() != Some(&text) {
                 let message = format!("the header {name} must repeat {text:?} of the request");
                 return Err(McpError { code: headers::MISMATCH, message, data: None });
             }
@@ -194,8 +194,8 @@ pub(super) async fn open(State(shared): HttpContext, request: Request) -> ApiRes
     let query = request.uri().query().unwrap_or_default();
     let parts = || query.split('&');
     let agent = parts().find_map(|part| part.strip_prefix("agent="));
-    let changes = parts().any(|part| part == "changes");
-    let access = if changes { McpAccess::Change } else { McpAccess::Read };
+    let may_change = parts().any(|part| part == "changes");
+    let access = if may_change { McpAccess::Change } else { McpAccess::Read };
     let reason = || ErrorCode::BadArguments { reason: NO_AGENT.trim_end().to_owned() };
     let options = McpOptions::read(agent, query, access).ok_or_else(reason)?;
     let server = ClusterServer::new(shared.control.clone(), options);
@@ -211,14 +211,14 @@ pub(super) async fn open(State(shared): HttpContext, request: Request) -> ApiRes
 
 /// Serves a socket until the client closes it, which ends its requests.
 async fn serve_socket(server: ClusterServer, mut socket: WebSocket) {
-    let (to, mut messages) = mpsc::channel(MESSAGE_CAPACITY);
+    let (sender, mut messages) = mpsc::channel(MESSAGE_CAPACITY);
     let mut calls = SocketCalls::default();
     loop {
         let message = tokio::select! {
-            heard = socket.recv() => match heard {
+            incoming = socket.recv() => match incoming {
                 Some(Ok(Message::Text(text))) => {
                     let refusal = match McpMessage::read(text.as_str().as_bytes()) {
-                        Ok(message) => on_message(&server, message, &mut calls, &to),
+                        Ok(message) => on_message(&server, message, &mut calls, &sender),
                         Err(error) => Some(answer(RawValue::NULL.to_owned(), Err(error))),
                     };
                     let Some(refusal) = refusal else { continue };
@@ -240,22 +240,23 @@ fn on_message(
     server: &ClusterServer,
     McpMessage { id, method, params }: McpMessage,
     calls: &mut SocketCalls,
-    to: &mpsc::Sender<String>,
+    sender: &mpsc::Sender<String>,
 ) -> Option<String> {
     let server = server.clone();
-    let to = to.clone();
+    let sender = sender.clone();
     match (id, method.as_deref()) {
         (Some(id), Some(method)) => {
             return match lifecycle(stated_revision(&params).as_deref(), &params) {
                 Ok(lifecycle) => {
-                    let call = (id.clone(), method.to_owned(), params);
-                    calls.begin(id, run(server, lifecycle, call, to))
+                    let call =
+                        run(server, lifecycle, id.clone(), method.to_owned(), params, sender);
+                    calls.begin(id, call)
                 }
                 Err(error) => Some(answer(id, Err(error))),
             };
         }
-        (None, Some(McpMessage::INITIALIZED)) if calls.has_room() => {
-            calls.tasks.spawn(async move { server.notify_changes(None, &[], &to).await });
+        (None, Some(McpMessage::INITIALIZED)) if calls.has_capacity() => {
+            calls.tasks.spawn(async move { server.notify_changes(None, &[], &sender).await });
         }
         (None, Some(McpMessage::CANCELLED)) => calls.open.cancel(String::new(), &params),
         // Covey sends no requests to clients, so it expects no responses.
@@ -264,16 +265,18 @@ fn on_message(
     None
 }
 
-/// Handles a request, and sends the response behind the notifications about its progress.
+/// Handles a request, and sends the response after the notifications about its progress.
 async fn run(
     server: ClusterServer,
     lifecycle: McpLifecycle,
-    (id, method, params): McpCall,
-    to: mpsc::Sender<String>,
+    id: Box<RawValue>,
+    method: String,
+    params: Members,
+    sender: mpsc::Sender<String>,
 ) {
-    let result = server.handle(lifecycle, &id, &method, params, &to).await;
+    let result = server.handle(lifecycle, &id, &method, params, &sender).await;
     // The client may have gone.
-    drop(to.send(answer(id, result)).await);
+    drop(sender.send(answer(id, result)).await);
 }
 
 fn json(id: Box<RawValue>, result: McpResult, status: u16) -> Response {
@@ -281,17 +284,18 @@ fn json(id: Box<RawValue>, result: McpResult, status: u16) -> Response {
     (status, [(CONTENT_TYPE, "application/json")], answer(id, result)).into_response()
 }
 
-/// Sends messages as events. The tasks end with the response, and the response with the endpoint.
+/// Streams messages as server-sent events. Dropping the response aborts `tasks`, and closing the
+/// endpoint ends the response.
 fn events(
     shared: &HttpState,
-    first: Option<String>,
+    first_message: Option<String>,
     messages: mpsc::Receiver<String>,
     tasks: JoinSet<()>,
 ) -> Response {
     let mut close = shared.close.clone();
-    let state = (first, messages, tasks);
-    let events = stream::unfold(state, |(first, mut messages, tasks)| async move {
-        let message = if first.is_some() { first } else { messages.recv().await };
+    let state = (first_message, messages, tasks);
+    let events = stream::unfold(state, |(first_message, mut messages, tasks)| async move {
+        let message = if first_message.is_some() { first_message } else { messages.recv().await };
         let event = Event::default().data(message?);
         Some((Ok::<_, Infallible>(event), (None, messages, tasks)))
     });
@@ -309,7 +313,7 @@ impl OpenMcpCalls {
         calls.insert(key, call);
     }
 
-    /// Cancels the request of a session that a notification names.
+    /// Cancels the request of `session` that the `params` of a cancellation name.
     fn cancel(&self, session: String, params: &Members) {
         let Some(id) = McpMessage::cancelled(params) else { return };
         let mut calls = self.0.lock();
@@ -321,18 +325,18 @@ impl OpenMcpCalls {
 
 impl SocketCalls {
     /// Returns `true` if another task may begin.
-    fn has_room(&mut self) -> bool {
+    fn has_capacity(&mut self) -> bool {
         while self.tasks.try_join_next().is_some() {}
         self.tasks.len() < MAX_CALLS
     }
 
-    /// Begins to handle the request `id`; returns the response if there are too many.
+    /// Begins to handle the request `id`. Returns an error response if too many requests are open.
     fn begin(
         &mut self,
         id: Box<RawValue>,
         call: impl Future<Output = ()> + Send + 'static,
     ) -> Option<String> {
-        if !self.has_room() {
+        if !self.has_capacity() {
             let text = format!("{MAX_CALLS} requests are open: wait for an answer, or cancel one");
             return Some(answer(id, Err(McpError::failed(text))));
         }
@@ -359,10 +363,10 @@ mod tests {
 
         let refusal = calls.begin(encode("further"), pending()).unwrap();
         calls.open.cancel(String::new(), &Members::from([("requestId".to_owned(), encode(&7))]));
-        let cancelled = calls.tasks.join_next().await.unwrap();
+        let join_result = calls.tasks.join_next().await.unwrap();
 
         assert!(refusal.contains(r#""id":"further""#), "{refusal}");
-        assert!(cancelled.unwrap_err().is_cancelled());
+        assert!(join_result.unwrap_err().is_cancelled());
         assert_eq!(calls.begin(encode("next"), pending()), None);
     }
 }

@@ -27,15 +27,15 @@ pub(super) async fn serve(method: Method, uri: Uri, headers: HeaderMap) -> Respo
     };
     let mut response = match FILES.iter().find(|file| file.name == path) {
         Some(file) => {
-            let known = headers.get(header::IF_NONE_MATCH).is_some_and(|known| known == file.tag);
-            let mut response = if known {
+            let is_cached = headers.get(header::IF_NONE_MATCH).is_some_and(|tag| tag == file.tag);
+            let mut response = if is_cached {
                 StatusCode::NOT_MODIFIED.into_response()
             } else {
                 file.data.into_response()
             };
             let headers = response.headers_mut();
             headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(media_type(path)));
-            headers.insert(header::CACHE_CONTROL, HeaderValue::from_static(caching(path)));
+            headers.insert(header::CACHE_CONTROL, HeaderValue::from_static(cache_control(path)));
             headers.insert(header::ETAG, HeaderValue::from_static(file.tag));
             response
         }
@@ -43,13 +43,13 @@ pub(super) async fn serve(method: Method, uri: Uri, headers: HeaderMap) -> Respo
     };
     // The origin check has validated the header, and browsers always send a host.
     let host = headers.get(header::HOST).and_then(|host| host.to_str().ok()).unwrap_or_default();
-    protect(response.headers_mut(), host);
+    add_security_headers(response.headers_mut(), host);
     response
 }
 
 /// Restricts the page to this endpoint, at the `host` of the request, and prevents embedding in
 /// other pages.
-fn protect(headers: &mut HeaderMap, host: &str) {
+fn add_security_headers(headers: &mut HeaderMap, host: &str) {
     // In older browsers, `'self'` does not cover WebSockets.
     let policy = format!(
         "default-src 'self'; connect-src 'self' ws://{host}; \
@@ -69,8 +69,9 @@ fn protect(headers: &mut HeaderMap, host: &str) {
     }
 }
 
-/// Returns the cache policy: names under `assets/` contain a content hash.
-fn caching(path: &str) -> &'static str {
+/// Returns the `Cache-Control` value. Files under `assets/` never change, because their names
+/// contain a content hash.
+fn cache_control(path: &str) -> &'static str {
     if path.starts_with("assets/") { "public, max-age=31536000, immutable" } else { "no-cache" }
 }
 

@@ -23,15 +23,16 @@ use super::{
 };
 use crate::base::json::to_json;
 
-/// Maximum number of subscriptions per socket: every topic, and a log for each pane of a screen.
+/// Maximum number of subscriptions per socket; enough for every topic, and a log in each pane of a
+/// screen.
 const MAX_SUBSCRIPTIONS: usize = 64;
-/// Maximum size of a client message in bytes: the row ids of a tall screen.
+/// Maximum size of a client message in bytes; fits the ids of all rows on a tall screen.
 const MAX_MESSAGE_LEN: usize = 32 << 10;
 /// Maximum number of frames waiting for the socket; a subscription computes a frame only after the
 /// queue has accepted the previous frame.
 const QUEUE_CAPACITY: usize = 16;
-/// Time to collect frames for one message: topics change together, and a page redraws once for each
-/// message.
+/// Time to collect frames for one message. Topics often change together, and the page redraws once
+/// per message.
 const BATCH_DELAY: Duration = Duration::from_millis(20);
 
 /// Message of a client.
@@ -103,19 +104,20 @@ async fn serve_socket(shared: Arc<HttpState>, socket: WebSocket) {
 /// Reads client messages and writes frames; back-pressure of the client pauses both.
 async fn run_socket(shared: Arc<HttpState>, mut socket: WebSocket) {
     let (frames, mut queue) = mpsc::channel(QUEUE_CAPACITY);
-    let mut readers = Readers { shared, frames, set: JoinSet::new(), ids: BTreeMap::new() };
+    let mut subscriptions =
+        SocketSubscriptions { shared, frames, tasks: JoinSet::new(), by_id: BTreeMap::new() };
     loop {
         let frame = tokio::select! {
-            heard = socket.recv() => match heard {
+            incoming = socket.recv() => match incoming {
                 Some(Ok(Message::Text(text))) => match serde_json::from_str(text.as_str()) {
-                    Ok(message) => readers.on_message(message),
+                    Ok(message) => subscriptions.on_message(message),
                     Err(_) => break,
                 },
                 Some(Ok(Message::Ping(_) | Message::Pong(_))) => None,
                 Some(Ok(Message::Binary(_) | Message::Close(_)) | Err(_)) | None => break,
             },
             frame = queue.recv() => frame,
-            _ = readers.set.join_next(), if !readers.set.is_empty() => None,
+            _ = subscriptions.tasks.join_next(), if !subscriptions.tasks.is_empty() => None,
         };
         let Some(frame) = frame else { continue };
         let mut frames = vec![frame];
@@ -129,27 +131,27 @@ async fn run_socket(shared: Arc<HttpState>, mut socket: WebSocket) {
 }
 
 /// Subscriptions of a socket.
-struct Readers {
+struct SocketSubscriptions {
     shared: Arc<HttpState>,
     frames: mpsc::Sender<Frame>,
-    set: JoinSet<()>,
-    ids: BTreeMap<u64, (AbortHandle, Viewport)>,
+    tasks: JoinSet<()>,
+    by_id: BTreeMap<u64, (AbortHandle, Viewport)>,
 }
 
-impl Readers {
+impl SocketSubscriptions {
     /// Executes a client message; returns an error frame on failure.
     fn on_message(&mut self, message: ClientMessage) -> Option<Frame> {
-        self.ids.retain(|_, (reader, _)| !reader.is_finished());
+        self.by_id.retain(|_, (reader, _)| !reader.is_finished());
         match message {
             ClientMessage::Unsubscribe(id) => {
-                if let Some((reader, _)) = self.ids.remove(&id) {
+                if let Some((reader, _)) = self.by_id.remove(&id) {
                     reader.abort();
                 }
                 None
             }
             ClientMessage::See { id, rows } => {
                 // The subscription may have ended.
-                if let Some((_, viewport)) = self.ids.get(&id) {
+                if let Some((_, viewport)) = self.by_id.get(&id) {
                     viewport.set_visible(rows);
                 }
                 None
@@ -161,14 +163,14 @@ impl Readers {
     }
 
     fn subscribe(&mut self, id: u64, topic: &str, params: serde_json::Value) -> ApiResult<()> {
-        if self.ids.len() >= MAX_SUBSCRIPTIONS {
+        if self.by_id.len() >= MAX_SUBSCRIPTIONS {
             let reason = format!("more than {MAX_SUBSCRIPTIONS} subscriptions on one socket");
             return Err(ErrorCode::BadArguments { reason }.into());
         }
         let mut subscription = self.shared.control.subscribe(id, topic, params)?;
         let viewport = subscription.viewport();
         let frames = self.frames.clone();
-        let reader = self.set.spawn(async move {
+        let reader = self.tasks.spawn(async move {
             // While a frame waits for the queue, later changes accumulate in one patch.
             while let Some(frame) = subscription.next().await {
                 if frames.send(frame).await.is_err() {
@@ -176,8 +178,8 @@ impl Readers {
                 }
             }
         });
-        if let Some((replaced, _)) = self.ids.insert(id, (reader, viewport)) {
-            replaced.abort();
+        if let Some((previous_reader, _)) = self.by_id.insert(id, (reader, viewport)) {
+            previous_reader.abort();
         }
         Ok(())
     }

@@ -175,9 +175,9 @@ pub(crate) async fn create(caller: &Caller, request: CreateAuction) -> ApiResult
     let qualification = AuctionQualification { capability, bidders };
     let terms = AuctionTerms { kind, lot, duration, options, qualification, solicits: solicit };
     let command = AuctionCommand::Create { seller: caller.party.party(), terms };
-    let done = caller.market.propose(command, key(request.key)?).await?;
-    let EconomicsResponse::Auction(AuctionResponse::Opened { auction }) = done else {
-        return Err(unexpected(&done));
+    let response = caller.market.propose(command, key(request.key)?).await?;
+    let EconomicsResponse::Auction(AuctionResponse::Opened { auction }) = response else {
+        return Err(unexpected(&response));
     };
     Ok(AuctionOpened { auction })
 }
@@ -202,43 +202,45 @@ pub(crate) async fn commit(caller: &Caller, request: CommitBid) -> ApiResult<Bid
         let reason = "an agent reveals its bids itself, and sends no `opening`".to_owned();
         return Err(ErrorCode::BadArguments { reason }.into());
     }
-    let committed = digits("commitment", &request.commitment)?;
+    let bid_commitment = parse_hex("commitment", &request.commitment)?;
     if let Some(BidOpening { amount, nonce }) = &opening {
         // A bid that cannot be revealed would cost the bidder the deposit.
         let account = Account::Owner(caller.market.node());
-        if commitment(auction, &account, *amount, &digits("nonce", nonce)?) != committed {
+        if commitment(auction, &account, *amount, &parse_hex("nonce", nonce)?) != bid_commitment {
             let reason = "the opening does not match the commitment".to_owned();
             return Err(ErrorCode::BadArguments { reason }.into());
         }
     }
     let key = key(request.key)?;
-    let outcome = caller.market.commit(&caller.party, auction, committed, opening, key).await?;
+    let outcome =
+        caller.market.commit(&caller.party, auction, bid_commitment, opening, key).await?;
     Ok(BidTaken { outcome })
 }
 
 pub(crate) async fn reveal(caller: &Caller, request: RevealBid) -> ApiResult<BidTaken> {
     let RevealBid { auction, amount, nonce, key } = request;
-    let nonce = digits("nonce", &nonce)?;
+    let nonce = parse_hex("nonce", &nonce)?;
     offer(caller, &caller.party, auction, AuctionOffer::Reveal { amount, nonce }, key).await
 }
 
 async fn offer(
     caller: &Caller,
     party: &TradingParty,
-    number: u64,
+    auction: u64,
     offer: AuctionOffer,
-    text: Option<String>,
+    key_text: Option<String>,
 ) -> ApiResult<BidTaken> {
-    Ok(BidTaken { outcome: caller.market.offer(party, number, offer, key(text)?).await? })
+    Ok(BidTaken { outcome: caller.market.offer(party, auction, offer, key(key_text)?).await? })
 }
 
 /// Returns the party that bids: the caller, or an agent that the user of this node started.
 async fn bidder(caller: &Caller, agent: Option<Name>) -> ApiResult<TradingParty> {
     if agent.is_none() || caller.agent().is_some() {
-        caller.name(agent)?;
+        // Fails if a calling agent names another agent.
+        caller.acting_name(agent)?;
         return Ok(caller.party.clone());
     }
-    let agent = caller.resident(agent)?;
+    let agent = caller.local_agent(agent)?;
     let name = agent.name.clone();
     let owner = caller.read(move |node| node.agent_owner(&name)).await?;
     if owner != Some(caller.market.node()) {
@@ -250,13 +252,13 @@ async fn bidder(caller: &Caller, agent: Option<Name>) -> ApiResult<TradingParty>
 
 pub(crate) async fn close(caller: &Caller, request: CloseAuction) -> ApiResult<AuctionPhaseNow> {
     let command = AuctionCommand::Close { auction: request.auction, seller: caller.party.party() };
-    phase_after(&caller.market.propose(command, None).await?)
+    to_phase_reply(&caller.market.propose(command, None).await?)
 }
 
 pub(crate) async fn cancel(caller: &Caller, request: CancelAuction) -> ApiResult<AuctionPhaseNow> {
     let CancelAuction { auction, reason } = request;
     let command = AuctionCommand::Cancel { auction, seller: caller.party.party(), reason };
-    phase_after(&caller.market.propose(command, None).await?)
+    to_phase_reply(&caller.market.propose(command, None).await?)
 }
 
 pub(crate) async fn list(caller: &Caller, request: ListAuctions) -> ApiResult<Vec<AuctionView>> {
@@ -264,34 +266,36 @@ pub(crate) async fn list(caller: &Caller, request: ListAuctions) -> ApiResult<Ve
     const DEFAULT_CLOSED: u32 = 50;
 
     let limit = usize::try_from(request.limit.unwrap_or(DEFAULT_CLOSED)).unwrap_or(usize::MAX);
-    let look = |economics: &Economics, clock| {
+    let read_views = |economics: &Economics, clock| {
         let auctions = economics.auctions();
-        let all = auctions.open().rev().chain(auctions.closed().rev().take(limit));
-        all.map(|(number, it)| it.view(number, clock, false)).collect()
+        let entries = auctions.open().rev().chain(auctions.closed().rev().take(limit));
+        entries.map(|(number, auction)| auction.view(number, clock, false)).collect()
     };
-    Ok(caller.market.read(freshness(request.stale), look).await?)
+    Ok(caller.market.read(freshness(request.stale), read_views).await?)
 }
 
 pub(crate) async fn get(caller: &Caller, request: GetAuction) -> ApiResult<AuctionView> {
     let GetAuction { auction, stale } = request;
-    let look = |economics: &Economics, clock| {
-        economics.auctions().get(auction).map(|it| it.view(auction, clock, true))
+    let read_view = |economics: &Economics, clock| {
+        economics.auctions().get(auction).map(|entry| entry.view(auction, clock, true))
     };
-    let found = caller.market.read(freshness(stale), look).await?;
-    found.ok_or_else(|| EconomicsError::from(AuctionError::UnknownAuction { auction }).into())
+    let view = caller.market.read(freshness(stale), read_view).await?;
+    view.ok_or_else(|| EconomicsError::from(AuctionError::UnknownAuction { auction }).into())
 }
 
 pub(crate) async fn kinds(_: &Caller, _: ListAuctionKinds) -> ApiResult<Vec<AuctionKindView>> {
     Ok(AuctionKindView::all())
 }
 
-fn phase_after(response: &EconomicsResponse) -> ApiResult<AuctionPhaseNow> {
+fn to_phase_reply(response: &EconomicsResponse) -> ApiResult<AuctionPhaseNow> {
     let EconomicsResponse::Auction(AuctionResponse::Proceeded { phase }) = response else {
         return Err(unexpected(response));
     };
     Ok(AuctionPhaseNow { phase: *phase })
 }
 
-fn digits(field: &str, text: &str) -> ApiResult<[u8; 32]> {
+/// Parses the 64 hexadecimal digits of the argument `field`. The error omits the text, which may be
+/// a secret nonce.
+fn parse_hex(field: &str, text: &str) -> ApiResult<[u8; 32]> {
     unhex(text).ok_or_else(|| ErrorCode::bad_value(field, "").into())
 }

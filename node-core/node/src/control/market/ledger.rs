@@ -152,15 +152,16 @@ pub(crate) async fn accounts(
     control: &Control,
     request: ListAccounts,
 ) -> ApiResult<Vec<AccountView>> {
-    let look = |economics: &Economics, _| economics.ledger().account_views();
-    Ok(control.caller.market.read(freshness(request.stale), look).await?)
+    let read_accounts = |economics: &Economics, _| economics.ledger().account_views();
+    Ok(control.caller.market.read(freshness(request.stale), read_accounts).await?)
 }
 
 pub(crate) async fn statement(caller: &Caller, request: GetStatement) -> ApiResult<Statement> {
     let GetStatement { account, limit, stale } = request;
     let limit = usize::try_from(limit.unwrap_or(100)).unwrap_or(usize::MAX);
-    let look = |economics: &Economics, clock| economics.ledger().statement(&account, limit, clock);
-    Ok(caller.market.read(freshness(stale), look).await?)
+    let read_statement =
+        |economics: &Economics, clock| economics.ledger().statement(&account, limit, clock);
+    Ok(caller.market.read(freshness(stale), read_statement).await?)
 }
 
 pub(crate) async fn issue(control: &Control, request: IssueCredits) -> ApiResult<PostingMade> {
@@ -175,13 +176,13 @@ pub(crate) async fn transfer(caller: &Caller, request: TransferCredits) -> ApiRe
 }
 
 pub(crate) async fn hold(caller: &Caller, request: HoldCredits) -> ApiResult<CreditsHeld> {
-    let HoldCredits { to, amount, duration_ms, key: text } = request;
+    let HoldCredits { to, amount, duration_ms, key: key_text } = request;
     let from = caller.party.party();
     let span = Duration::from_millis(duration_ms);
     let command = LedgerCommand::Hold { from, to, amount, span };
-    let done = caller.market.propose(command, key(text)?).await?;
-    let EconomicsResponse::Ledger(LedgerResponse::Held { hold, .. }) = done else {
-        return Err(unexpected(&done));
+    let response = caller.market.propose(command, key(key_text)?).await?;
+    let EconomicsResponse::Ledger(LedgerResponse::Held { hold, .. }) = response else {
+        return Err(unexpected(&response));
     };
     Ok(CreditsHeld { hold })
 }
@@ -198,11 +199,11 @@ pub(crate) async fn release(caller: &Caller, request: ReleaseHold) -> ApiResult<
 }
 
 pub(crate) async fn holds(control: &Control, _: ListHolds) -> ApiResult<Vec<CreditHoldView>> {
-    let look = |economics: &Economics, clock| {
+    let read_holds = |economics: &Economics, clock| {
         let holds = economics.ledger().holds();
         holds.map(|(number, hold)| hold.view(number, clock)).collect()
     };
-    Ok(control.caller.market.read(Freshness::Linearizable, look).await?)
+    Ok(control.caller.market.read(Freshness::Linearizable, read_holds).await?)
 }
 
 pub(crate) async fn audit(control: &Control, _: AuditLedger) -> ApiResult<LedgerAudit> {
@@ -219,11 +220,12 @@ pub(crate) async fn export(
 
     let limit = request.limit.unwrap_or(1_000).min(MAX_POSTINGS);
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
-    let look = |economics: &Economics, _| {
-        let later = economics.ledger().postings().filter(|it| it.number > request.after);
-        later.take(limit).map(PostingView::from).collect()
+    let read_postings = |economics: &Economics, _| {
+        let postings =
+            economics.ledger().postings().filter(|posting| posting.number > request.after);
+        postings.take(limit).map(PostingView::from).collect()
     };
-    Ok(control.caller.market.read(Freshness::Linearizable, look).await?)
+    Ok(control.caller.market.read(Freshness::Linearizable, read_postings).await?)
 }
 
 pub(crate) async fn costs(control: &Control, request: GetCosts) -> ApiResult<Vec<CostView>> {
@@ -231,18 +233,18 @@ pub(crate) async fn costs(control: &Control, request: GetCosts) -> ApiResult<Vec
 
     let span_ms = u64::from(request.span_s.unwrap_or(DAY_S)).saturating_mul(1_000);
     let since = Wall(clock::wall().0.saturating_sub(span_ms));
-    let look = |economics: &Economics, _| economics.ledger().costs(since);
-    Ok(control.caller.market.read(freshness(request.stale), look).await?)
+    let read_costs = |economics: &Economics, _| economics.ledger().costs(since);
+    Ok(control.caller.market.read(freshness(request.stale), read_costs).await?)
 }
 
 async fn propose_posting(
     caller: &Caller,
     command: LedgerCommand,
-    text: Option<String>,
+    key_text: Option<String>,
 ) -> ApiResult<PostingMade> {
-    let done = caller.market.propose(command, key(text)?).await?;
-    let EconomicsResponse::Ledger(LedgerResponse::Posted { posting }) = done else {
-        return Err(unexpected(&done));
+    let response = caller.market.propose(command, key(key_text)?).await?;
+    let EconomicsResponse::Ledger(LedgerResponse::Posted { posting }) = response else {
+        return Err(unexpected(&response));
     };
     Ok(PostingMade { posting })
 }
@@ -257,7 +259,8 @@ pub(crate) async fn close_account(control: &Control, agent: &Name, owner: NodeId
     Ok(())
 }
 
-/// Reads the replicated ledger; falls back to the local replica without a quorum.
+/// Returns `true` if `account` has credits, holds or auctions. Reads linearizably, and falls back
+/// to the local replica without a quorum.
 async fn has_stake(control: &Control, account: &Account) -> ApiResult<bool> {
     for freshness in [Freshness::Linearizable, Freshness::Stale] {
         let read = |economics: &Economics, _| economics.has_stake(account);

@@ -7,7 +7,7 @@ use covey_types::{
 };
 use serde_json::{Value, json, value::RawValue};
 
-use super::{McpAccess, McpOptions, server::ClusterServer, text};
+use super::{McpAccess, McpOptions, server::ClusterServer, string_param};
 use crate::{
     control::{ApiResult, Control, ErrorCode},
     serve::mcp::{McpError, McpTool, find_tools},
@@ -23,18 +23,19 @@ struct OwnTool {
     access: McpAccess,
 }
 
-const FIND: &str = "search_tools";
-const CALL: &str = "call_tool";
-/// Maximum number of tools that a search returns: a model reads all of them.
-const MAX_FOUND: usize = 20;
-/// Time to wait for the end of a job, in milliseconds: clients give up after a minute.
+const SEARCH_TOOL: &str = "search_tools";
+const CALL_TOOL: &str = "call_tool";
+/// Maximum number of tools that a search returns; small, because a model reads all of them.
+const MAX_SEARCH_RESULTS: usize = 20;
+/// Time to wait for the end of a job, in milliseconds. It stays below the minute after which
+/// clients give up.
 const JOB_WAIT_MS: u64 = 50_000;
-/// Timeout for the start of a server, in milliseconds, as of `covey start`.
-const START_MS: u64 = 60_000;
+/// Timeout for the start of a server, in milliseconds; the same as for `covey start`.
+const START_TIMEOUT_MS: u64 = 60_000;
 
 /// Returns the tools of Covey that a client may use.
 fn own_tools(options: &McpOptions) -> impl Iterator<Item = OwnTool> {
-    let is_apart = options.agent.is_some();
+    let is_single_agent = options.agent.is_some();
     let access = options.access;
     let tool =
         |name, description, arguments, access| OwnTool { name, description, arguments, access };
@@ -95,51 +96,62 @@ fn own_tools(options: &McpOptions) -> impl Iterator<Item = OwnTool> {
             McpAccess::Change,
         ),
     ];
-    let is_open = move |tool: &OwnTool| {
-        !is_apart && (tool.access == McpAccess::Read || tool.access == access)
+    let is_allowed = move |tool: &OwnTool| {
+        !is_single_agent && (tool.access == McpAccess::Read || tool.access == access)
     };
-    tools.into_iter().filter(is_open)
+    tools.into_iter().filter(is_allowed)
 }
 
 /// Returns the definitions of Covey's tools for `tools/list`.
 pub(super) fn tools(options: &McpOptions) -> Vec<Box<RawValue>> {
     let define = |tool: OwnTool| {
-        let reads = tool.access == McpAccess::Read;
-        definition(tool.name, tool.description, &tool.arguments, reads)
+        let is_read_only = tool.access == McpAccess::Read;
+        definition(tool.name, tool.description, &tool.arguments, is_read_only)
     };
     own_tools(options).map(define).collect()
 }
 
-/// Returns the definitions of the two tools of a client that searches.
+/// Returns the definitions of the two tools that a client gets in search mode.
 pub(super) fn search_tools() -> Vec<Box<RawValue>> {
     let find = "Find tools by words of their names and descriptions. Returns their names, descriptions \
                 and arguments.";
     let call = "Call a tool that search_tools has found.";
     let name = json!({ "type": "string" });
     vec![
-        definition(FIND, find, &json!({ "query": name }), true),
-        definition(CALL, call, &json!({ "name": name, "arguments": { "type": "object" } }), false),
+        definition(SEARCH_TOOL, find, &json!({ "query": name }), true),
+        definition(
+            CALL_TOOL,
+            call,
+            &json!({ "name": name, "arguments": { "type": "object" } }),
+            false,
+        ),
     ]
 }
 
-fn definition(name: &str, description: &str, arguments: &Value, reads: bool) -> Box<RawValue> {
+fn definition(
+    name: &str,
+    description: &str,
+    arguments: &Value,
+    is_read_only: bool,
+) -> Box<RawValue> {
     encode(&json!({
         "name": name,
         "description": description,
         "inputSchema": { "type": "object", "properties": arguments },
-        "annotations": { "readOnlyHint": reads },
+        "annotations": { "readOnlyHint": is_read_only },
     }))
 }
 
-/// Returns the parameters of the tool that a call of `call_tool` names, or those of another call.
-pub(super) fn chosen_tool(mut params: Members) -> Result<Members, McpError> {
-    if text(&params, "name")? != CALL {
+/// Unwraps a call of `call_tool` into the parameters of the tool that it names. The parameters of
+/// any other call are returned unchanged.
+pub(super) fn unwrap_tool_call(mut params: Members) -> Result<Members, McpError> {
+    if string_param(&params, "name")? != CALL_TOOL {
         return Ok(params);
     }
     let arguments = params.remove("arguments").unwrap_or_else(|| encode(&Members::new()));
-    let chosen: Members = serde_json::from_str(arguments.get())
+    let inner_params: Members = serde_json::from_str(arguments.get())
         .map_err(|error| McpError::invalid(format!("`arguments`: {error}")))?;
-    params.extend(chosen);
+    params.extend(inner_params);
     Ok(params)
 }
 
@@ -148,36 +160,37 @@ pub(super) async fn call(
     server: &ClusterServer,
     params: &Members,
 ) -> Result<Option<Box<RawValue>>, McpError> {
-    let name = text(params, "name")?;
+    let name = string_param(params, "name")?;
     let arguments = params.get("arguments").map_or("null", |arguments| arguments.get());
     let arguments: Value = serde_json::from_str(arguments)
         .map_err(|error| McpError::invalid(format!("`arguments`: {error}")))?;
-    if server.options.searches && name == FIND {
+    if server.options.is_search_mode && name == SEARCH_TOOL {
         let query = arguments.get("query").and_then(Value::as_str).unwrap_or_default();
-        return Ok(Some(content(&found(server, query), false)));
+        return Ok(Some(text_result(&search(server, query), false)));
     }
     if !own_tools(&server.options).any(|tool| tool.name == name) {
         return Ok(None);
     }
     Ok(Some(match run(&server.control, &name, arguments).await {
-        Ok(reply) => content(&reply.to_string(), false),
-        Err(error) => content(&error.to_string(), true),
+        Ok(reply) => text_result(&reply.to_string(), false),
+        Err(error) => text_result(&error.to_string(), true),
     }))
 }
 
 /// Returns the tools that match a query, as a JSON list.
-fn found(server: &ClusterServer, query: &str) -> String {
+fn search(server: &ClusterServer, query: &str) -> String {
     let tools = server.tools().into_iter();
     let tools = tools.filter_map(|tool| {
-        let named = serde_json::from_str::<McpTool>(tool.get()).ok()?;
-        Some((tool, named))
+        let parsed_tool = serde_json::from_str::<McpTool>(tool.get()).ok()?;
+        Some((tool, parsed_tool))
     });
-    let found = find_tools(tools.collect(), query).into_iter().take(MAX_FOUND);
-    let found: Vec<Box<RawValue>> = found.map(|(tool, _)| tool).collect();
-    encode(&found).get().to_owned()
+    let matches = find_tools(tools.collect(), query).into_iter().take(MAX_SEARCH_RESULTS);
+    let matches: Vec<Box<RawValue>> = matches.map(|(tool, _)| tool).collect();
+    encode(&matches).get().to_owned()
 }
 
-fn content(text: &str, is_error: bool) -> Box<RawValue> {
+/// Encodes the result of a tool call that consists of one text.
+fn text_result(text: &str, is_error: bool) -> Box<RawValue> {
     let part = json!({ "type": "text", "text": text });
     object([("content", encode(&[part])), ("isError", encode(&is_error))])
 }
@@ -187,18 +200,18 @@ async fn run(control: &Control, tool: &str, arguments: Value) -> ApiResult<Value
     let name = argument("name");
     let computer = argument("computer");
     match tool {
-        "covey_list_agents" => agents(control).await,
+        "covey_list_agents" => describe_agents(control).await,
         "covey_read_logs" => control.call("agent.logs", arguments).await,
         "covey_read_events" => control.call("event.query", arguments).await,
-        "covey_read_job" => job(control, argument("job")).await,
+        "covey_read_job" => describe_job(control, argument("job")).await,
         "covey_run_job" => {
-            let node = node(control, &computer).await?;
+            let node = resolve_computer(control, &computer).await?;
             let jobs = json!([{ "command": argument("command"), "node": node }]);
-            let accepted = control.call("job.run", json!({ "jobs": jobs })).await?;
-            let number = accepted.pointer("/tasks/0").cloned().unwrap_or_default();
+            let submission = control.call("job.run", json!({ "jobs": jobs })).await?;
+            let number = submission.pointer("/tasks/0").cloned().unwrap_or_default();
             let wait = json!({ "tasks": [number], "wait_ms": JOB_WAIT_MS });
             let result = match control.call("task.wait", wait).await {
-                Ok(_) => job(control, number.clone()).await,
+                Ok(_) => describe_job(control, number.clone()).await,
                 Err(error) => Err(error),
             };
             Ok(accepted_job(&number, result))
@@ -215,21 +228,22 @@ async fn run(control: &Control, tool: &str, arguments: Value) -> ApiResult<Value
             } else {
                 vec![json!({ "number": port.as_u64().filter(|port| *port > 0) })]
             };
-            let limits = json!({ "memory_mib": AgentLimits::MAX_MEMORY_MIB, "start_ms": START_MS });
+            let limits =
+                json!({ "memory_mib": AgentLimits::MAX_MEMORY_MIB, "start_ms": START_TIMEOUT_MS });
             let spec =
                 json!({ "name": name, "runtime": runtime, "ports": ports, "limits": limits });
             control.call("agent.start", json!({ "spec": spec })).await
         }
         "covey_stop_agent" => control.call("agent.stop", json!({ "name": name })).await,
         _ => {
-            let to = node(control, &computer).await?;
+            let to = resolve_computer(control, &computer).await?;
             control.call("agent.move", json!({ "name": name, "to": to })).await
         }
     }
 }
 
 /// Describes all agents, without their commands and variables, which may contain secrets.
-async fn agents(control: &Control) -> ApiResult<Value> {
+async fn describe_agents(control: &Control) -> ApiResult<Value> {
     let views = control.view_now().await?;
     let computer = |id: Option<NodeId>| {
         views.nodes.iter().find(|node| Some(node.id) == id).map(|node| node.name.as_str())
@@ -247,34 +261,34 @@ async fn agents(control: &Control) -> ApiResult<Value> {
     Ok(agents.collect())
 }
 
-/// Returns the reply about an accepted job. An error is part of the reply: alone, it would read as if the
-/// job had not been accepted, and the model would run the command again.
+/// Returns the reply about an accepted job. An error is embedded next to the job number. A bare
+/// error would suggest that the job was not accepted, and the model would run the command again.
 fn accepted_job(number: &Value, result: ApiResult<Value>) -> Value {
     result.unwrap_or_else(|error| json!({ "job": number, "error": error.to_string() }))
 }
 
-async fn job(control: &Control, job: Value) -> ApiResult<Value> {
+async fn describe_job(control: &Control, job: Value) -> ApiResult<Value> {
     let view = control.call("job.get", json!({ "job": job })).await?;
-    let part = |place: &str| view.pointer(place).cloned().unwrap_or_default();
-    // A job that waits has no output.
+    let field = |pointer: &str| view.pointer(pointer).cloned().unwrap_or_default();
+    // Ignore an error, because a queued job has no output yet.
     let output = control.call("job.output", json!({ "job": job })).await.ok();
     Ok(json!({
         "job": job,
-        "state": part("/state"),
-        "exit": part("/result/exit"),
-        "reason": part("/reason"),
+        "state": field("/state"),
+        "exit": field("/result/exit"),
+        "reason": field("/reason"),
         "output": output.as_ref().and_then(|output| output.get("text")),
     }))
 }
 
 /// Returns the id of the computer with a name; `None` without a name.
-async fn node(control: &Control, name: &Value) -> ApiResult<Option<NodeId>> {
+async fn resolve_computer(control: &Control, name: &Value) -> ApiResult<Option<NodeId>> {
     if name.is_null() {
         return Ok(None);
     }
     let views = control.view_now().await?;
-    let found = views.nodes.iter().find(|node| name.as_str() == Some(node.name.as_str()));
-    Ok(Some(found.ok_or_else(|| ErrorCode::bad_value("computer", name.to_string()))?.id))
+    let member = views.nodes.iter().find(|node| name.as_str() == Some(node.name.as_str()));
+    Ok(Some(member.ok_or_else(|| ErrorCode::bad_value("computer", name.to_string()))?.id))
 }
 
 #[cfg(test)]
@@ -288,38 +302,44 @@ mod tests {
 
     #[test]
     fn read_only_client_gets_read_only_tools() {
-        let reads = McpOptions::default();
-        let all = McpAccess::Change;
-        let changes = McpOptions { access: all, ..McpOptions::default() };
-        let only = McpOptions { agent: "files".parse().ok(), access: all, searches: false };
+        let read_options = McpOptions::default();
+        let change_access = McpAccess::Change;
+        let change_options = McpOptions { access: change_access, ..McpOptions::default() };
+        let single_agent_options = McpOptions {
+            agent: "files".parse().ok(),
+            access: change_access,
+            is_search_mode: false,
+        };
 
         assert!(
-            names(&reads).iter().all(|name| name.contains("_list_") || name.contains("_read_"))
+            names(&read_options)
+                .iter()
+                .all(|name| name.contains("_list_") || name.contains("_read_"))
         );
-        assert!(names(&changes).contains(&"covey_stop_agent"));
-        assert_eq!(names(&only), [""; 0]);
+        assert!(names(&change_options).contains(&"covey_stop_agent"));
+        assert_eq!(names(&single_agent_options), [""; 0]);
     }
 
     #[test]
     fn accepted_job_has_its_number_also_if_its_result_cannot_be_read() {
-        let read = json!({ "job": 7, "exit": 0 });
+        let reply = json!({ "job": 7, "exit": 0 });
         let error = ApiError::from(ErrorCode::NoAnswer);
-        let unread = json!({ "job": 7, "error": error.to_string() });
+        let error_reply = json!({ "job": 7, "error": error.to_string() });
 
-        assert_eq!(accepted_job(&json!(7), Ok(read.clone())), read);
-        assert_eq!(accepted_job(&json!(7), Err(error)), unread);
+        assert_eq!(accepted_job(&json!(7), Ok(reply.clone())), reply);
+        assert_eq!(accepted_job(&json!(7), Err(error)), error_reply);
     }
 
     #[test]
-    fn call_of_a_found_tool_is_that_of_the_tool() {
-        let chosen = |text: &str| {
-            let params = chosen_tool(serde_json::from_str(text).unwrap()).unwrap();
+    fn call_tool_request_is_unwrapped_to_the_named_tool() {
+        let unwrap_call = |text: &str| {
+            let params = unwrap_tool_call(serde_json::from_str(text).unwrap()).unwrap();
             encode(&params).get().to_owned()
         };
 
         let call =
             r#"{"_meta":1,"name":"call_tool","arguments":{"name":"a__b","arguments":{"c":2}}}"#;
-        assert_eq!(chosen(call), r#"{"_meta":1,"arguments":{"c":2},"name":"a__b"}"#);
-        assert_eq!(chosen(r#"{"name":"search_tools"}"#), r#"{"name":"search_tools"}"#);
+        assert_eq!(unwrap_call(call), r#"{"_meta":1,"arguments":{"c":2},"name":"a__b"}"#);
+        assert_eq!(unwrap_call(r#"{"name":"search_tools"}"#), r#"{"name":"search_tools"}"#);
     }
 }

@@ -1,4 +1,5 @@
-//! Revision of a request, which a client states in a header, in the request itself, or before.
+//! Protocol revision of a request. A client states it in an HTTP header, in the `_meta` of the
+//! request, or earlier in `initialize`.
 
 use std::iter;
 
@@ -9,8 +10,9 @@ use covey_types::mcp::{
 
 use crate::serve::mcp::McpError;
 
-/// Codes of the protocol for a missing capability of the client, and for an unknown revision.
+/// Error code of the protocol for a capability that the client lacks.
 const MISSING_CAPABILITY: i64 = -32_021;
+/// Error code of the protocol for an unknown revision.
 const UNKNOWN_REVISION: i64 = -32_022;
 
 /// Returns the revision that a request states in its metadata.
@@ -18,8 +20,10 @@ pub(in crate::control) fn stated_revision(params: &Members) -> Option<String> {
     serde_json::from_str(meta(params).ok()?.get(REVISION)?.get()).ok()
 }
 
-/// Returns the kind of a request's revision. `header` is that of an HTTP request; on other connections
-/// it is [`stated_revision`].
+/// Returns the lifecycle, with sessions or stateless, of a request's revision.
+///
+/// `header` is the revision header of an HTTP request. On other connections, pass the result of
+/// [`stated_revision`].
 ///
 /// # Errors
 ///
@@ -29,17 +33,18 @@ pub(in crate::control) fn lifecycle(
     params: &Members,
 ) -> Result<McpLifecycle, McpError> {
     let meta = meta(params).map_err(|error| McpError::invalid(format!("`_meta`: {error}")))?;
-    let stated = stated_revision(params);
-    match (header, stated.as_deref()) {
-        // The header exists since 2025-06-18.
+    let meta_revision = stated_revision(params);
+    match (header, meta_revision.as_deref()) {
+        // Clients of revisions before 2025-06-18 send no header.
         (None, None) => Ok(McpLifecycle::Session),
         (Some(header), None) if SESSION_REVISIONS.contains(&header) => Ok(McpLifecycle::Session),
         (Some(STATELESS_REVISION), None) => {
             Err(McpError::invalid(format!("`_meta` has no `{REVISION}`")))
         }
-        (header, Some(stated)) if header != Some(stated) => {
+        (header, Some(meta_revision)) if header != Some(meta_revision) => {
             let header = header.unwrap_or("none");
-            let message = format!("the header states the revision {header}, `_meta` {stated}");
+            let message =
+                format!("the header states the revision {header}, `_meta` {meta_revision}");
             Err(McpError { code: headers::MISMATCH, message, data: None })
         }
         (_, Some(STATELESS_REVISION)) if meta.contains_key(CAPABILITIES) => {
@@ -48,10 +53,12 @@ pub(in crate::control) fn lifecycle(
         (_, Some(STATELESS_REVISION)) => {
             Err(McpError::invalid(format!("`_meta` has no `{CAPABILITIES}`")))
         }
-        (requested, _) => {
+        (requested_revision, _) => {
             let message = "the revision is unknown".to_owned();
-            let data =
-                object([("supported", encode(&revisions())), ("requested", encode(&requested))]);
+            let data = object([
+                ("supported", encode(&revisions())),
+                ("requested", encode(&requested_revision)),
+            ]);
             Err(McpError { code: UNKNOWN_REVISION, message, data: Some(data) })
         }
     }
@@ -77,24 +84,30 @@ mod tests {
 
     #[test]
     fn revision_follows_from_header_and_metadata() {
-        let found = |header, stated: &str| {
-            let text = format!(r#"{{"_meta":{{{stated}}}}}"#);
+        let lifecycle_for = |header, meta: &str| {
+            let text = format!(r#"{{"_meta":{{{meta}}}}}"#);
             let params = serde_json::from_str(&text).unwrap();
             lifecycle(header, &params).map_err(|error| error.code)
         };
         let revision = |text: &str| format!(r#""{REVISION}":"{text}""#);
-        let whole = format!(r#"{},"{CAPABILITIES}":{{}}"#, revision("2026-07-28"));
-        let newest = Some("2026-07-28");
+        let full_meta = format!(r#"{},"{CAPABILITIES}":{{}}"#, revision("2026-07-28"));
+        let newest_header = Some("2026-07-28");
 
         for header in [None].into_iter().chain(SESSION_REVISIONS.map(Some)) {
-            assert_eq!(found(header, ""), Ok(McpLifecycle::Session), "{header:?}");
+            assert_eq!(lifecycle_for(header, ""), Ok(McpLifecycle::Session), "{header:?}");
         }
-        assert_eq!(found(newest, &whole), Ok(McpLifecycle::Stateless));
-        assert_eq!(found(newest, ""), Err(McpError::INVALID_PARAMS));
-        assert_eq!(found(newest, &revision("2026-07-28")), Err(McpError::INVALID_PARAMS));
-        assert_eq!(found(newest, &revision("2025-11-25")), Err(headers::MISMATCH));
-        assert_eq!(found(None, &whole), Err(headers::MISMATCH));
-        assert_eq!(found(Some("2030-01-01"), &revision("2030-01-01")), Err(UNKNOWN_REVISION));
-        assert_eq!(found(Some("2024-10-07"), ""), Err(UNKNOWN_REVISION));
+        assert_eq!(lifecycle_for(newest_header, &full_meta), Ok(McpLifecycle::Stateless));
+        assert_eq!(lifecycle_for(newest_header, ""), Err(McpError::INVALID_PARAMS));
+        assert_eq!(
+            lifecycle_for(newest_header, &revision("2026-07-28")),
+            Err(McpError::INVALID_PARAMS)
+        );
+        assert_eq!(lifecycle_for(newest_header, &revision("2025-11-25")), Err(headers::MISMATCH));
+        assert_eq!(lifecycle_for(None, &full_meta), Err(headers::MISMATCH));
+        assert_eq!(
+            lifecycle_for(Some("2030-01-01"), &revision("2030-01-01")),
+            Err(UNKNOWN_REVISION)
+        );
+        assert_eq!(lifecycle_for(Some("2024-10-07"), ""), Err(UNKNOWN_REVISION));
     }
 }

@@ -12,7 +12,7 @@ use covey_types::{
 use serde_json::{json, value::RawValue};
 use tokio::sync::mpsc;
 
-use super::{McpOptions, own, revision::revisions, text};
+use super::{McpOptions, own, revision::revisions, string_param};
 use crate::{
     control::Control,
     serve::mcp::{McpError, McpList, McpResult, McpServers, McpTool, prefix},
@@ -28,11 +28,12 @@ pub(in crate::control) struct ClusterServer {
 /// Text that models read about the server.
 const INSTRUCTIONS: &str = "The tools of all computers in a Covey cluster. A tool AGENT__NAME belongs \
                             to the agent AGENT, whichever computer runs it.";
-/// Code of a resource that does not exist, in revisions with sessions.
+/// Error code for a resource that does not exist, in revisions with sessions.
 const NO_RESOURCE: i64 = -32_002;
-/// Metadata with the request that opened a subscription.
+/// Key in `_meta` whose value is the id of the request that opened a subscription.
 const SUBSCRIPTION: &str = "io.modelcontextprotocol/subscriptionId";
-/// Lists, with their notification and its name in a subscription.
+/// Each list, with the method of its change notification and its key in the filter of a
+/// subscription.
 const CHANGES: [(McpList, &str, &str); 4] = [
     (McpList::Tools, "notifications/tools/list_changed", "toolsListChanged"),
     (McpList::Prompts, "notifications/prompts/list_changed", "promptsListChanged"),
@@ -49,39 +50,39 @@ impl ClusterServer {
         &self.control.node.parts.mcp
     }
 
-    /// Handles a request; `to` gets the notifications about its progress.
+    /// Handles a request, and sends notifications about its progress to `sender`.
     pub(in crate::control) async fn handle(
         &self,
         lifecycle: McpLifecycle,
         id: &RawValue,
         method: &str,
         params: Members,
-        to: &mpsc::Sender<String>,
+        sender: &mpsc::Sender<String>,
     ) -> McpResult {
         let list = McpList::ALL.into_iter().find(|list| list.method() == method);
         let result = match list {
             Some(list) => object([(list.member(), encode(&self.entries(list)))]),
-            None => self.answer(lifecycle, id, method, params, to).await?,
+            None => self.handle_method(lifecycle, id, method, params, sender).await?,
         };
         let is_cacheable = list.is_some() || matches!(method, "resources/read" | "server/discover");
         Ok(match lifecycle {
             McpLifecycle::Session => result,
-            McpLifecycle::Stateless => completed(result, is_cacheable),
+            McpLifecycle::Stateless => add_stateless_members(result, is_cacheable),
         })
     }
 
-    /// Answers a request that is not about a list.
-    async fn answer(
+    /// Handles a request that is not about a list.
+    async fn handle_method(
         &self,
         lifecycle: McpLifecycle,
         id: &RawValue,
         method: &str,
         params: Members,
-        to: &mpsc::Sender<String>,
+        sender: &mpsc::Sender<String>,
     ) -> McpResult {
         match (method, lifecycle) {
             ("initialize", McpLifecycle::Session) => {
-                let revision = negotiate(&text(&params, "protocolVersion")?);
+                let revision = negotiate(&string_param(&params, "protocolVersion")?);
                 Ok(description([
                     ("protocolVersion", encode(revision)),
                     ("serverInfo", encode(&info())),
@@ -94,95 +95,104 @@ impl ClusterServer {
                 Ok(description([("supportedVersions", revisions), ("_meta", encode(&meta))]))
             }
             ("subscriptions/listen", McpLifecycle::Stateless) => {
-                self.listen(id, &params, to).await;
+                self.listen(id, &params, sender).await;
                 Ok(object([("_meta", object([(SUBSCRIPTION, id.to_owned())]))]))
             }
-            ("tools/call", _) => self.call_tool(params, to).await,
+            ("tools/call", _) => self.call_tool(params, sender).await,
             ("prompts/get", _) => {
-                let (agent, params) = self.addressed(params)?;
-                self.servers().request(&agent, method, &params, to).await
+                let (agent, params) = self.resolve_agent(params)?;
+                self.servers().request(&agent, method, &params, sender).await
             }
-            ("resources/read", _) => self.read_resource(&params, to).await,
-            ("completion/complete", _) => self.complete(params, to).await,
+            ("resources/read", _) => self.read_resource(&params, sender).await,
+            ("completion/complete", _) => self.complete(params, sender).await,
             (method, _) => Err(McpError::unknown_method(method)),
         }
     }
 
-    /// Sends notifications about changed lists: those of a subscription of the request `id`, or with
-    /// `None` all of them. Ends once the client has gone.
+    /// Sends a notification whenever a list changes, until the client disconnects.
+    ///
+    /// With a subscription `id`, only the lists whose keys are in `filter_keys` are reported; with
+    /// `None`, all lists are.
     pub(in crate::control) async fn notify_changes(
         &self,
         id: Option<&RawValue>,
-        wanted: &[&str],
-        to: &mpsc::Sender<String>,
+        filter_keys: &[&str],
+        sender: &mpsc::Sender<String>,
     ) {
         let changes =
-            CHANGES.into_iter().filter(|(.., name)| id.is_none() || wanted.contains(name));
+            CHANGES.into_iter().filter(|(.., name)| id.is_none() || filter_keys.contains(name));
         let changes: Vec<_> = changes.collect();
-        // The lists themselves may take megabytes for each client.
+        // Compare hashes, because a copy of the lists could take megabytes for each client.
         let digests = || -> Vec<blake3::Hash> {
             let lists = changes.iter().map(|(list, ..)| encode(&self.entries(*list)));
             lists.map(|list| blake3::hash(list.get().as_bytes())).collect()
         };
         let mut lists = self.servers().lists();
-        let mut before = digests();
+        let mut old_digests = digests();
         while lists.changed().await.is_ok() {
-            let now = digests();
-            let changed = changes.iter().zip(before.iter().zip(&now));
-            let changed = changed.filter(|(_, (before, now))| before != now);
-            let methods: BTreeSet<&str> = changed.map(|((_, method, _), _)| *method).collect();
+            let new_digests = digests();
+            let changed_lists = changes.iter().zip(old_digests.iter().zip(&new_digests));
+            let changed_lists =
+                changed_lists.filter(|(_, (old_digests, new_digests))| old_digests != new_digests);
+            let methods: BTreeSet<&str> =
+                changed_lists.map(|((_, method, _), _)| *method).collect();
             for method in methods {
-                if to.send(notification(method, id, None)).await.is_err() {
+                if sender.send(notification(method, id, None)).await.is_err() {
                     return;
                 }
             }
-            before = now;
+            old_digests = new_digests;
         }
     }
 
-    async fn listen(&self, id: &RawValue, params: &Members, to: &mpsc::Sender<String>) {
+    /// Acknowledges the subscription `id`, and then sends its notifications.
+    async fn listen(&self, id: &RawValue, params: &Members, sender: &mpsc::Sender<String>) {
         let filter = params.get("notifications").map(|filter| serde_json::from_str(filter.get()));
         let filter: Members = filter.and_then(Result::ok).unwrap_or_default();
-        let is_wanted =
-            |name: &&str| filter.get(*name).is_some_and(|wanted| wanted.get() == "true");
-        let wanted: Vec<&str> = CHANGES.iter().map(|(.., name)| *name).filter(is_wanted).collect();
-        let accepted: BTreeMap<&str, bool> = wanted.iter().map(|name| (*name, true)).collect();
-        let accepted = ("notifications", encode(&accepted));
+        let is_wanted = |name: &&str| filter.get(*name).is_some_and(|value| value.get() == "true");
+        let filter_keys: Vec<&str> =
+            CHANGES.iter().map(|(.., name)| *name).filter(is_wanted).collect();
+        let accepted_filter: BTreeMap<&str, bool> =
+            filter_keys.iter().map(|name| (*name, true)).collect();
+        let accepted_filter = ("notifications", encode(&accepted_filter));
         let method = "notifications/subscriptions/acknowledged";
-        if to.send(notification(method, Some(id), Some(accepted))).await.is_ok() {
-            self.notify_changes(Some(id), &wanted, to).await;
+        if sender.send(notification(method, Some(id), Some(accepted_filter))).await.is_ok() {
+            self.notify_changes(Some(id), &filter_keys, sender).await;
         }
     }
 
-    /// Returns the entries of a list, under the names that they have for the client.
+    /// Returns the entries of a list, named as the client sees them.
     fn entries(&self, list: McpList) -> Vec<Box<RawValue>> {
         match list {
-            McpList::Tools if self.options.searches => own::search_tools(),
+            McpList::Tools if self.options.is_search_mode => own::search_tools(),
             McpList::Tools => self.tools(),
-            McpList::Prompts | McpList::Resources | McpList::ResourceTemplates => self.served(list),
+            McpList::Prompts | McpList::Resources | McpList::ResourceTemplates => {
+                self.server_entries(list)
+            }
         }
     }
 
     /// Returns all tools, those of Covey first.
     pub(super) fn tools(&self) -> Vec<Box<RawValue>> {
         let mut tools = own::tools(&self.options);
-        tools.extend(self.served(McpList::Tools));
+        tools.extend(self.server_entries(McpList::Tools));
         tools
     }
 
-    /// Returns the entries of MCP servers. The names of tools and prompts begin with the agent, unless
-    /// the client has chosen one.
-    fn served(&self, list: McpList) -> Vec<Box<RawValue>> {
-        let only = self.options.agent.as_ref();
-        let is_prefixed = only.is_none() && matches!(list, McpList::Tools | McpList::Prompts);
+    /// Returns the entries of all MCP servers. The names of tools and prompts get the agent as a
+    /// prefix, unless the client has selected a single agent.
+    fn server_entries(&self, list: McpList) -> Vec<Box<RawValue>> {
+        let selected_agent = self.options.agent.as_ref();
+        let is_prefixed =
+            selected_agent.is_none() && matches!(list, McpList::Tools | McpList::Prompts);
         let mut entries = Vec::new();
         for (agent, lists) in &*self.servers().lists().borrow() {
-            if only.is_some_and(|only| only != agent) {
+            if selected_agent.is_some_and(|selected_agent| selected_agent != agent) {
                 continue;
             }
             for entry in lists.get(&list).into_iter().flatten() {
                 let Ok(mut entry) = serde_json::from_str::<Members>(entry) else { continue };
-                if is_prefixed && let Ok(name) = text(&entry, "name") {
+                if is_prefixed && let Ok(name) = string_param(&entry, "name") {
                     entry.insert("name".to_owned(), encode(&(prefix(agent) + &name)));
                 }
                 entries.push(encode(&entry));
@@ -191,37 +201,40 @@ impl ClusterServer {
         entries
     }
 
-    async fn call_tool(&self, params: Members, to: &mpsc::Sender<String>) -> McpResult {
-        let params = if self.options.searches { own::chosen_tool(params)? } else { params };
+    async fn call_tool(&self, params: Members, sender: &mpsc::Sender<String>) -> McpResult {
+        let params =
+            if self.options.is_search_mode { own::unwrap_tool_call(params)? } else { params };
         if let Some(result) = own::call(self, &params).await? {
             return Ok(result);
         }
-        let (agent, params) = self.addressed(params)?;
-        self.servers().request(&agent, "tools/call", &params, to).await
+        let (agent, params) = self.resolve_agent(params)?;
+        self.servers().request(&agent, "tools/call", &params, sender).await
     }
 
-    /// Returns the agent that the name of a tool or prompt begins with, and the parameters with the
-    /// name that the server knows.
-    fn addressed(&self, mut params: Members) -> Result<(Name, Members), McpError> {
+    /// Finds the agent by the prefix of a tool or prompt name. Returns the agent, and the
+    /// parameters with the prefix removed from the name.
+    fn resolve_agent(&self, mut params: Members) -> Result<(Name, Members), McpError> {
         if let Some(agent) = &self.options.agent {
             return Ok((agent.clone(), params));
         }
-        let name = text(&params, "name")?;
+        let name = string_param(&params, "name")?;
         let lists = self.servers().lists();
         let lists = lists.borrow();
-        let rest =
+        let strip_agent_prefix =
             |agent: &Name| Some((agent.clone(), name.strip_prefix(&prefix(agent))?.to_owned()));
-        let unknown = || McpError::invalid(format!("no MCP server of the cluster has {name}"));
-        let (agent, own) = lists.keys().find_map(rest).ok_or_else(unknown)?;
-        params.insert("name".to_owned(), encode(&own));
+        let unknown_error =
+            || McpError::invalid(format!("no MCP server of the cluster has {name}"));
+        let (agent, unprefixed_name) =
+            lists.keys().find_map(strip_agent_prefix).ok_or_else(unknown_error)?;
+        params.insert("name".to_owned(), encode(&unprefixed_name));
         Ok((agent, params))
     }
 
     /// Returns the JSON Schema of the arguments of a server's tool, by the name that the client uses.
     pub(in crate::control) fn schema(&self, tool: &str) -> Option<Box<RawValue>> {
-        let named = Members::from([("name".to_owned(), encode(tool))]);
-        let (agent, named) = self.addressed(named).ok()?;
-        let name = text(&named, "name").ok()?;
+        let params = Members::from([("name".to_owned(), encode(tool))]);
+        let (agent, params) = self.resolve_agent(params).ok()?;
+        let name = string_param(&params, "name").ok()?;
         let lists = self.servers().lists();
         let lists = lists.borrow();
         let tools = lists.get(&agent)?.get(&McpList::Tools)?.iter();
@@ -229,20 +242,20 @@ impl ClusterServer {
         tools.find(|tool| tool.name == name).map(|tool| tool.input_schema)
     }
 
-    /// Reads a resource from the server that lists it, or that has a template for it. Addresses have no
-    /// agent, so others are asked, too.
-    async fn read_resource(&self, params: &Members, to: &mpsc::Sender<String>) -> McpResult {
-        let uri = text(params, "uri")?;
-        let mut last = McpError::invalid(format!("there is no resource {uri}"));
+    /// Reads a resource. Resource URIs have no agent prefix, so the servers are asked in turn,
+    /// beginning with those that list the URI or have a matching template.
+    async fn read_resource(&self, params: &Members, sender: &mpsc::Sender<String>) -> McpResult {
+        let uri = string_param(params, "uri")?;
+        let mut last_error = McpError::invalid(format!("there is no resource {uri}"));
         for agent in self.owners(&uri) {
-            match self.servers().request(&agent, "resources/read", params, to).await {
+            match self.servers().request(&agent, "resources/read", params, sender).await {
                 Err(error) if matches!(error.code, McpError::INVALID_PARAMS | NO_RESOURCE) => {
-                    last = error;
+                    last_error = error;
                 }
-                answer => return answer,
+                result => return result,
             }
         }
-        Err(last)
+        Err(last_error)
     }
 
     /// Returns the agents that may have a resource, the most probable first.
@@ -253,18 +266,21 @@ impl ClusterServer {
         let lists = self.servers().lists();
         let mut owners = Vec::new();
         for (agent, lists) in &*lists.borrow() {
-            let member = |list: McpList, name: &str| {
+            let field_values = |list: McpList, name: &str| {
                 let entries = lists.get(&list).into_iter().flatten();
                 let entries =
                     entries.filter_map(|entry| serde_json::from_str::<Members>(entry).ok());
-                entries.filter_map(|entry| text(&entry, name).ok()).collect::<Vec<_>>()
+                entries.filter_map(|entry| string_param(&entry, name).ok()).collect::<Vec<_>>()
             };
-            let is_listed = member(McpList::Resources, "uri").iter().any(|listed| listed == uri);
-            let templates = member(McpList::ResourceTemplates, "uriTemplate");
-            let beginnings = templates.iter().filter_map(|template| template.split('{').next());
-            let beginning = beginnings.filter(|part| uri.starts_with(*part)).map(str::len).max();
+            let is_listed =
+                field_values(McpList::Resources, "uri").iter().any(|listed_uri| listed_uri == uri);
+            let templates = field_values(McpList::ResourceTemplates, "uriTemplate");
+            let template_prefixes =
+                templates.iter().filter_map(|template| template.split('{').next());
+            let longest_match =
+                template_prefixes.filter(|part| uri.starts_with(*part)).map(str::len).max();
             if lists.contains_key(&McpList::Resources) {
-                owners.push((Reverse((is_listed, beginning)), agent.clone()));
+                owners.push((Reverse((is_listed, longest_match)), agent.clone()));
             }
         }
         owners.sort();
@@ -272,19 +288,19 @@ impl ClusterServer {
     }
 
     /// Completes an argument of a prompt, or of the template of a resource.
-    async fn complete(&self, mut params: Members, to: &mpsc::Sender<String>) -> McpResult {
+    async fn complete(&self, mut params: Members, sender: &mpsc::Sender<String>) -> McpResult {
         let reference = params.get("ref").map(|reference| serde_json::from_str(reference.get()));
         let reference: Option<Members> = reference.and_then(Result::ok);
         let reference = reference.ok_or_else(|| McpError::invalid("`ref` is missing"))?;
         let agent = if reference.contains_key("name") {
-            let (agent, reference) = self.addressed(reference)?;
+            let (agent, reference) = self.resolve_agent(reference)?;
             params.insert("ref".to_owned(), encode(&reference));
             Some(agent)
         } else {
-            self.owners(&text(&reference, "uri")?).into_iter().next()
+            self.owners(&string_param(&reference, "uri")?).into_iter().next()
         };
         let agent = agent.ok_or_else(|| McpError::invalid("no server has this resource"))?;
-        self.servers().request(&agent, "completion/complete", &params, to).await
+        self.servers().request(&agent, "completion/complete", &params, sender).await
     }
 }
 
@@ -293,6 +309,7 @@ fn info() -> serde_json::Value {
     json!({ "name": "covey", "title": "Covey", "version": env!("CARGO_PKG_VERSION") })
 }
 
+/// Encodes the description of the server, with two members that depend on the revision.
 fn description([first, second]: [(&str, Box<RawValue>); 2]) -> Box<RawValue> {
     let changes = json!({ "listChanged": true });
     let capabilities = json!({
@@ -319,14 +336,14 @@ fn notification(
     object(members).get().to_owned()
 }
 
-/// Adds the members that results have in the revision without sessions.
-fn completed(result: Box<RawValue>, is_cacheable: bool) -> Box<RawValue> {
+/// Adds the members that the stateless revision requires in a result.
+fn add_stateless_members(result: Box<RawValue>, is_cacheable: bool) -> Box<RawValue> {
     let Ok(mut members) = serde_json::from_str::<Members>(result.get()) else { return result };
     let complete = encode("complete");
-    // Otherwise, the server requests input of the client.
-    let is_whole = members.get("resultType").is_none_or(|kind| kind.get() == complete.get());
+    // Any other result type means that the server requests input from the client.
+    let is_complete = members.get("resultType").is_none_or(|kind| kind.get() == complete.get());
     members.entry("resultType".to_owned()).or_insert(complete);
-    if is_cacheable && is_whole {
+    if is_cacheable && is_complete {
         members.entry("ttlMs".to_owned()).or_insert_with(|| encode(&0));
         members.entry("cacheScope".to_owned()).or_insert_with(|| encode("private"));
     }

@@ -12,14 +12,14 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use ts_rs::TS;
 
-use super::{TargetOutcome, json, send, timeout};
+use super::{TargetOutcome, call_timeout, json, send};
 use crate::{
     control::{ApiResult, ErrorCode, caller::Caller},
     rpc::RpcCall,
 };
 
 /// Method of the notifications to subscribers.
-const MESSAGE: &str = "topic.message";
+const MESSAGE_METHOD: &str = "topic.message";
 
 /// Publishes a message on a topic.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, TS)]
@@ -73,27 +73,27 @@ pub struct Unsubscribe {
 
 pub(crate) async fn publish(caller: &Caller, request: Publish) -> ApiResult<Published> {
     let Publish { topic, body, timeout_ms, session } = request;
-    let actor = caller.name(session)?;
-    let timeout = timeout(timeout_ms, caller)?;
+    let actor = caller.acting_name(session)?;
+    let timeout = call_timeout(timeout_ms, caller)?;
     let messages = caller.messages();
-    let members = messages.members(group_of(&topic)?).await?;
+    let members = messages.members(topic_group(&topic)?).await?;
     let names = members.into_iter().filter_map(|member| member.agent).collect();
-    let params = message(&topic, &body, caller.agent().map(|agent| &agent.name));
-    let method: Arc<str> = MESSAGE.into();
+    let params = notification_params(&topic, &body, caller.agent().map(|agent| &agent.name));
+    let method: Arc<str> = MESSAGE_METHOD.into();
     let call = |name| {
         let call = RpcCall::new(name, Arc::clone(&method), params.clone(), timeout);
         RpcCall { actor: actor.clone(), answered: false, trace: caller.trace, ..call }
     };
     let outcomes = send(messages, names, call).await?;
-    let all = outcomes.len();
+    let total = outcomes.len();
     let failed: Vec<_> = outcomes.into_iter().filter(|outcome| outcome.error.is_some()).collect();
-    let delivered = u32::try_from(all - failed.len()).unwrap_or(u32::MAX);
+    let delivered = u32::try_from(total - failed.len()).unwrap_or(u32::MAX);
     Ok(Published { delivered, failed })
 }
 
 pub(crate) async fn subscribe(caller: &Caller, request: Subscribe) -> ApiResult<()> {
     let agent = Some(subscriber(caller, request.agent)?);
-    let group = group_of(&request.topic)?;
+    let group = topic_group(&request.topic)?;
     let metadata = Default::default();
     caller.messages().change_group(NameCommand::Join { group, agent, metadata }).await?;
     Ok(())
@@ -101,22 +101,22 @@ pub(crate) async fn subscribe(caller: &Caller, request: Subscribe) -> ApiResult<
 
 pub(crate) async fn unsubscribe(caller: &Caller, request: Unsubscribe) -> ApiResult<()> {
     let agent = Some(subscriber(caller, request.agent)?);
-    let group = group_of(&request.topic)?;
+    let group = topic_group(&request.topic)?;
     caller.messages().change_group(NameCommand::Quit { group, agent }).await?;
     Ok(())
 }
 
 /// Returns the parameters of the notification; `from` is the publishing agent, if any.
-fn message(topic: &Name, body: &serde_json::Value, from: Option<&Name>) -> Bytes {
+fn notification_params(topic: &Name, body: &serde_json::Value, from: Option<&Name>) -> Bytes {
     json(&json!({ "topic": topic, "body": body, "from": from }))
 }
 
 fn subscriber(caller: &Caller, agent: Option<Name>) -> ApiResult<Name> {
     let reason = || "an agent subscribes: say which".to_owned();
-    caller.name(agent)?.ok_or_else(|| ErrorCode::BadArguments { reason: reason() }.into())
+    caller.acting_name(agent)?.ok_or_else(|| ErrorCode::BadArguments { reason: reason() }.into())
 }
 
-fn group_of(topic: &Name) -> ApiResult<Name> {
+fn topic_group(topic: &Name) -> ApiResult<Name> {
     let group = format!("topic/{topic}").parse();
     group.map_err(|_| ErrorCode::bad_value("topic", topic.as_str()).into())
 }
@@ -126,11 +126,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn subscribers_get_the_publisher_from_the_node() {
+    fn notification_names_the_publishing_agent() {
         let topic = Name::new("news").unwrap();
-        let me = Name::new("me").unwrap();
+        let publisher = Name::new("me").unwrap();
 
-        let params = message(&topic, &json!(1), Some(&me));
+        let params = notification_params(&topic, &json!(1), Some(&publisher));
 
         let params: serde_json::Value = serde_json::from_slice(&params).unwrap();
         assert_eq!(params, json!({ "topic": "news", "body": 1, "from": "me" }));

@@ -10,7 +10,9 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use ts_rs::TS;
 
-use super::{ApiResult, Control, MetricsWindow, chosen, present, query_nodes, series_in};
+use super::{
+    ApiResult, Control, MetricsWindow, live_members, query_nodes, select_metrics, series_in,
+};
 use crate::{
     base::csv,
     observe::monitor::{MetricQuery, SeriesSubjects},
@@ -61,6 +63,7 @@ impl MetricsExport {
 /// Values of a metric in one step.
 struct MetricsRow<'a> {
     at: Wall,
+    /// Id and name of the node.
     node: (NodeId, &'a str),
     subject: &'a Subject,
     metric: Metric,
@@ -68,32 +71,38 @@ struct MetricsRow<'a> {
 }
 
 pub(crate) async fn export(control: &Control, request: ExportMetrics) -> ApiResult<MetricsExport> {
-    let ExportMetrics { format, subject_kind: of, metrics, span_s, step_s } = request;
+    let ExportMetrics { format, subject_kind, metrics, span_s, step_s } = request;
     let window = MetricsWindow::new(clock::wall(), span_s, step_s)?;
-    let of = of.unwrap_or(MetricSubject::Node);
-    let which =
-        if of == MetricSubject::Node { SeriesSubjects::Node } else { SeriesSubjects::Agents };
-    let own = metrics.is_none();
-    let metrics = chosen(metrics, of)?;
-    let names = present(control).await?;
-    let nodes: Vec<NodeId> = names.iter().map(|(node, _)| *node).collect();
-    let query = MetricQuery::Series(which, SeriesQuery { own, ..window.read(metrics) });
-    let answers = query_nodes(control, &nodes, &query).await?;
-    let silent = answers.iter().filter(|(_, answer)| answer.is_none());
-    let silent = silent.map(|(node, _)| *node).collect();
+    let subject_kind = subject_kind.unwrap_or(MetricSubject::Node);
+    let subjects = if subject_kind == MetricSubject::Node {
+        SeriesSubjects::Node
+    } else {
+        SeriesSubjects::Agents
+    };
+    let includes_agent_defined = metrics.is_none();
+    let metrics = select_metrics(metrics, subject_kind)?;
+    let members = live_members(control).await?;
+    let nodes: Vec<NodeId> = members.iter().map(|(node, _)| *node).collect();
+    let query = MetricQuery::Series(
+        subjects,
+        SeriesQuery { own: includes_agent_defined, ..window.to_query(metrics) },
+    );
+    let responses = query_nodes(control, &nodes, &query).await?;
+    let silent_nodes = responses.iter().filter(|(_, response)| response.is_none());
+    let silent_nodes = silent_nodes.map(|(node, _)| *node).collect();
     let mut text = ExportText::new(format);
-    for ((node, answer), (_, name)) in answers.into_iter().zip(&names) {
-        for of in answer.into_iter().flat_map(series_in) {
-            for (metric, points) in &of.series {
-                for (place, point) in (0_u64..).zip(points) {
+    for ((node, response), (_, name)) in responses.into_iter().zip(&members) {
+        for subject_series in response.into_iter().flat_map(series_in) {
+            for (metric, points) in &subject_series.series {
+                for (index, point) in (0_u64..).zip(points) {
                     let Some(point) = *point else { continue };
-                    let second = window.from + place * u64::from(window.step);
+                    let second = window.from + index * u64::from(window.step);
                     let at = Wall(second * 1_000);
                     let node = (node, name.as_str());
                     text.add(&MetricsRow {
                         at,
                         node,
-                        subject: &of.subject,
+                        subject: &subject_series.subject,
                         metric: *metric,
                         point,
                     });
@@ -101,7 +110,11 @@ pub(crate) async fn export(control: &Control, request: ExportMetrics) -> ApiResu
             }
         }
     }
-    Ok(MetricsExport { version: MetricsExport::VERSION, text: text.finish(window.step), silent })
+    Ok(MetricsExport {
+        version: MetricsExport::VERSION,
+        text: text.finish(window.step),
+        silent: silent_nodes,
+    })
 }
 
 enum ExportText {
@@ -180,7 +193,10 @@ mod tests {
 
         let line = csv.lines().nth(1).unwrap();
         assert!(line.starts_with("1,5000,") && line.contains(",\"kitchen, left\",,cpu,%,12.5,"));
-        let read: serde_json::Value = serde_json::from_str(&json).unwrap();
-        assert_eq!((&read["version"], &read["values"][0]["mean"]), (&json!(1), &json!(12.5)));
+        let parsed_json: serde_json::Value = serde_json::from_str(&json).unwrap();
+        assert_eq!(
+            (&parsed_json["version"], &parsed_json["values"][0]["mean"]),
+            (&json!(1), &json!(12.5))
+        );
     }
 }

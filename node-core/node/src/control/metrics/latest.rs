@@ -5,7 +5,7 @@ use covey_types::{NodeId, alert::Subject};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::{ApiResult, Control, ErrorCode, present, query_nodes};
+use super::{ApiResult, Control, ErrorCode, live_members, query_nodes};
 use crate::observe::monitor::{MetricQuery, MetricResponse, MetricValue};
 
 /// Reads the latest value of every metric of every node and agent.
@@ -21,8 +21,9 @@ pub struct GetMetricsNow {
 }
 
 impl GetMetricsNow {
-    /// Maximum of `average_s`: half of the time for which nodes keep every second.
-    const MAX_AVERAGE: u32 = 450;
+    /// Maximum of `average_s`. Two such spans must fit in the time for which nodes keep a value for
+    /// every second.
+    const MAX_AVERAGE_S: u32 = 450;
 }
 
 /// Latest values of a subject, as measured by a node.
@@ -39,25 +40,25 @@ pub struct MetricsNow {
 pub(crate) async fn now(control: &Control, request: GetMetricsNow) -> ApiResult<Vec<MetricsNow>> {
     let query = match request.average_s {
         None => MetricQuery::Latest,
-        Some(seconds @ 1..=GetMetricsNow::MAX_AVERAGE) => MetricQuery::Averages(seconds),
-        Some(other) => {
-            return Err(ErrorCode::bad_value("average_s", other.to_string()).into());
+        Some(seconds @ 1..=GetMetricsNow::MAX_AVERAGE_S) => MetricQuery::Averages(seconds),
+        Some(invalid_seconds) => {
+            return Err(ErrorCode::bad_value("average_s", invalid_seconds.to_string()).into());
         }
     };
     let nodes: Vec<NodeId> = match request.node {
         Some(node) => vec![node],
-        None => present(control).await?.into_iter().map(|(node, _)| node).collect(),
+        None => live_members(control).await?.into_iter().map(|(node, _)| node).collect(),
     };
-    let answers = query_nodes(control, &nodes, &query).await?;
-    let rows = answers.into_iter().flat_map(|(node, answer)| {
+    let responses = query_nodes(control, &nodes, &query).await?;
+    let rows = responses.into_iter().flat_map(|(node, response)| {
         let row = move |(subject, values)| MetricsNow { node, subject, values };
-        subjects_in(answer).into_iter().map(row)
+        subjects_in(response).into_iter().map(row)
     });
     Ok(rows.collect())
 }
 
-fn subjects_in(answer: Option<MetricResponse>) -> Vec<(Subject, Vec<MetricValue>)> {
-    let latest = match answer {
+fn subjects_in(response: Option<MetricResponse>) -> Vec<(Subject, Vec<MetricValue>)> {
+    let latest = match response {
         Some(MetricResponse::Averages(averages)) => return averages,
         Some(MetricResponse::Latest(latest)) => latest,
         Some(_) | None => return Vec::new(),

@@ -27,13 +27,13 @@ pub struct ReportMetric {
 
 pub(crate) async fn report(caller: &Caller, request: ReportMetric) -> ApiResult<()> {
     let ReportMetric { name, value, agent } = request;
-    let AgentIdentity { name: agent, epoch, .. } = caller.resident(agent)?;
+    let AgentIdentity { name: agent, epoch, .. } = caller.local_agent(agent)?;
     let Some(Metric::Own(name)) = Metric::find(&name, MetricSubject::Agent) else {
         return Err(ErrorCode::bad_value("name", name).into());
     };
     if !value.is_finite() {
         return Err(ErrorCode::bad_value("value", value.to_string()).into());
     }
-    let full = |error: TooManyMetrics| ErrorCode::TooManyRequests { reason: error.to_string() };
-    caller.monitor.report(&agent, epoch, name, value).map_err(|error| full(error).into())
+    let to_error = |error: TooManyMetrics| ErrorCode::TooManyRequests { reason: error.to_string() };
+    caller.monitor.report(&agent, epoch, name, value).map_err(|error| to_error(error).into())
 }

@@ -31,10 +31,14 @@ pub(super) struct LogFeed {
     source: Option<NodeId>,
     /// Last sent error, until the log is readable again.
     last_error: Option<ApiError>,
-    due: Instant,
+    /// Time of the next read of the log.
+    next_read_at: Instant,
 }
 
-/// Last sent line of each node, and the latest time of its sent lines; `None` before the snapshot.
+/// Position of a subscriber in a log; `None` before the snapshot.
+///
+/// Maps each node to the last line sent from that node, and to the highest timestamp among the
+/// lines sent from it.
 #[derive(Debug, Default)]
 pub(in crate::control) struct LogTail(Option<BTreeMap<Option<NodeId>, (LogLine, Wall)>>);
 
@@ -46,39 +50,43 @@ impl LogFeed {
 
     pub(super) fn new(frames: FrameWriter, name: Name) -> Self {
         let tail = LogTail::default();
-        let due = Instant::now();
-        Self { frames, name, tail, source: None, last_error: None, due }
+        let next_read_at = Instant::now();
+        Self { frames, name, tail, source: None, last_error: None, next_read_at }
     }
 
     pub(super) async fn next(&mut self, node: &NodeHandle) -> Frame {
         loop {
-            sleep_until(self.due).await;
+            sleep_until(self.next_read_at).await;
             let lines = self.read(node).await;
-            self.due = Instant::now() + Self::LOG_INTERVAL;
+            self.next_read_at = Instant::now() + Self::LOG_INTERVAL;
             if let Some(frame) = self.frame(lines.map_err(ApiError::from)) {
                 return frame;
             }
         }
     }
 
-    /// Reads the latest lines from the agent's node. At first, and when the agent begins to run on
-    /// another node, reads the lines of all nodes: the end of a lost log is then among them.
+    /// Reads the latest lines from the agent's node.
+    ///
+    /// The first read, and the first read after the agent has moved, collect the lines of all
+    /// nodes. The result then includes the last lines of the previous node, even if that node is
+    /// lost.
     async fn read(&mut self, node: &NodeHandle) -> Result<Vec<LogLine>, AgentCallError> {
         let mut source = None;
         if self.tail.0.is_some() {
-            let recent = match node.recent_logs(&self.name, Self::LOG_LINES).await {
-                // The agent is about to run elsewhere, or its node answers again.
+            let recent_lines = match node.recent_logs(&self.name, Self::LOG_LINES).await {
+                // These errors are temporary: the agent is about to restart elsewhere, or its node
+                // will respond again. The next read tries again.
                 Err(
                     AgentCallError::Unreachable { .. }
                     | AgentCallError::Lost { .. }
                     | AgentCallError::TimedOut { .. }
                     | AgentCallError::Busy { .. },
                 ) => return Ok(Vec::new()),
-                recent => recent?,
+                recent_lines => recent_lines?,
             };
-            source = recent.last().and_then(|line| line.node);
+            source = recent_lines.last().and_then(|line| line.node);
             if source.is_none() || source == self.source {
-                return Ok(recent);
+                return Ok(recent_lines);
             }
         }
         let (lines, _) = node.logs(&self.name, Self::LOG_LINES, &LogFilter::default()).await?;
@@ -86,15 +94,16 @@ impl LogFeed {
         Ok(lines)
     }
 
-    /// Returns the frame for the newest lines, or for the error of reading them; `None` if the
-    /// reader knows both.
+    /// Returns the frame for the newest lines, or for the error of reading them. Returns `None` if
+    /// the subscriber has these lines or this error already, and no keep-alive frame is due.
     fn frame(&mut self, page: ApiResult<Vec<LogLine>>) -> Option<Frame> {
         match page {
             Ok(lines) => {
                 self.last_error = None;
                 let changes = self.tail.advance(&lines);
-                let due = !changes.is_empty() || Instant::now() >= self.frames.silence_ends;
-                due.then(|| self.frames.frame(changes))
+                let should_send =
+                    !changes.is_empty() || Instant::now() >= self.frames.keep_alive_at;
+                should_send.then(|| self.frames.frame(changes))
             }
             Err(error) if self.last_error.as_ref() == Some(&error) => None,
             Err(error) => {
@@ -106,23 +115,25 @@ impl LogFeed {
 }
 
 impl LogTail {
-    /// Returns the lines that were not sent, and lines that changed since; at first as a snapshot.
+    /// Returns the lines that are new or have changed since the last call. The first call returns a
+    /// snapshot.
     pub(in crate::control) fn advance(&mut self, lines: &[LogLine]) -> RowChanges {
         let is_snapshot = self.0.is_none();
-        let sent = self.0.get_or_insert_default();
-        let is_new = |line: &&LogLine| match sent.entry(line.node) {
-            Entry::Vacant(place) => {
-                place.insert(((*line).clone(), line.at));
+        let last_sent = self.0.get_or_insert_default();
+        let is_new = |line: &&LogLine| match last_sent.entry(line.node) {
+            Entry::Vacant(entry) => {
+                entry.insert(((*line).clone(), line.at));
                 true
             }
-            Entry::Occupied(mut known) => {
-                let (last, latest) = known.get_mut();
-                // Sequence numbers decrease if the node restarted with a clock that was set back.
+            Entry::Occupied(mut occupied) => {
+                let (last, latest_time) = occupied.get_mut();
+                // The timestamp is compared too, because sequence numbers decrease if the node
+                // restarted with a clock that was set back.
                 let is_new = line.seq > last.seq
-                    || line.at > *latest
+                    || line.at > *latest_time
                     || line.position() == last.position() && **line != *last;
                 if is_new {
-                    (*last, *latest) = ((*line).clone(), line.at.max(*latest));
+                    (*last, *latest_time) = ((*line).clone(), line.at.max(*latest_time));
                 }
                 is_new
             }
@@ -144,10 +155,11 @@ mod tests {
         let name: Name = "adder".parse().unwrap();
         let frames = FrameWriter::new(1, &Topic::Logs { name: name.clone() });
         let mut feed = LogFeed::new(frames, name);
-        let lost = || Err(ApiError::from(ErrorCode::NoAnswer));
+        let read_error = || Err(ApiError::from(ErrorCode::NoAnswer));
 
-        let pages = [Ok(lines(2)), Ok(lines(2)), Ok(lines(3)), lost(), lost(), Ok(lines(5))];
-        let received = pages.map(|page| feed.frame(page).map(summary));
+        let pages =
+            [Ok(lines(2)), Ok(lines(2)), Ok(lines(3)), read_error(), read_error(), Ok(lines(5))];
+        let summaries = pages.map(|page| feed.frame(page).map(summary));
 
         let patch = |seq, lines: &[u64]| Some(("patch", seq, lines.to_vec()));
         let expected = [
@@ -158,7 +170,7 @@ mod tests {
             None,
             patch(3, &[4, 5]),
         ];
-        assert_eq!(received, expected);
+        assert_eq!(summaries, expected);
     }
 
     /// Kind, sequence number and log lines of a frame.

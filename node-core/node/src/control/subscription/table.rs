@@ -1,4 +1,4 @@
-//! Rows that are part of the views: changes appear with the next view.
+//! Subscriptions to topics whose rows are part of the views. Changes appear with the next view.
 
 use std::{sync::Arc, time::Duration};
 
@@ -24,10 +24,12 @@ pub(in crate::control) struct TableFeed {
     topic: Topic,
     views: watch::Receiver<Arc<Views>>,
     /// Last sent view.
-    sent: Option<Arc<Views>>,
+    last_sent: Option<Arc<Views>>,
     deferred: DeferredChanges,
+    /// `true` if the views must be compared with `last_sent` without waiting for a change.
     changed: bool,
-    due: Instant,
+    /// Earliest time of the next comparison.
+    next_check_at: Instant,
 }
 
 impl TableFeed {
@@ -41,41 +43,41 @@ impl TableFeed {
         deferred: DeferredChanges,
     ) -> Self {
         let frames = FrameWriter::new(id, &topic);
-        let due = Instant::now();
-        Self { frames, topic, views, sent: None, deferred, changed: true, due }
+        let next_check_at = Instant::now();
+        Self { frames, topic, views, last_sent: None, deferred, changed: true, next_check_at }
     }
 
     /// Returns `true` before the snapshot.
     pub(super) fn is_new(&self) -> bool {
-        self.sent.is_none()
+        self.last_sent.is_none()
     }
 
-    /// Returns the next frame; `None` if no view can follow. Cancel safe.
+    /// Returns the next frame; `None` if the sender of the views is gone. Cancel safe.
     pub(in crate::control) async fn next(&mut self) -> Option<Frame> {
         loop {
             if !self.changed {
-                let news = async {
+                let next_change = async {
                     tokio::select! {
                         changed = self.views.changed() => changed,
                         () = self.deferred.due() => Ok(()),
                     }
                 };
-                match timeout_at(self.frames.silence_ends, news).await {
+                match timeout_at(self.frames.keep_alive_at, next_change).await {
                     Ok(changed) => changed.ok()?,
                     Err(Elapsed { .. }) => return Some(self.frames.frame(RowChanges::default())),
                 }
                 self.changed = true;
             }
-            sleep_until(self.due).await;
-            let now = Arc::clone(&self.views.borrow_and_update());
+            sleep_until(self.next_check_at).await;
+            let views = Arc::clone(&self.views.borrow_and_update());
             self.changed = false;
-            let changes = rows::changes(&self.topic, self.sent.as_deref(), &now);
+            let changes = rows::changes(&self.topic, self.last_sent.as_deref(), &views);
             let changes = self.deferred.filter(changes);
-            self.sent = Some(now);
+            self.last_sent = Some(views);
             if changes.is_empty() {
-                self.due = Instant::now() + Self::CHECK_INTERVAL;
+                self.next_check_at = Instant::now() + Self::CHECK_INTERVAL;
             } else {
-                self.due = Instant::now() + Subscription::FRAME_INTERVAL;
+                self.next_check_at = Instant::now() + Subscription::FRAME_INTERVAL;
                 return Some(self.frames.frame(changes));
             }
         }

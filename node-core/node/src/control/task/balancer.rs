@@ -43,9 +43,9 @@ pub(crate) async fn preview(
     request: PreviewBalancer,
 ) -> ApiResult<Vec<PreviewView>> {
     /// Default number of tasks.
-    const BURST: u32 = 100;
+    const DEFAULT_BURST: u32 = 100;
     let PreviewBalancer { capabilities, strategy, burst } = request;
-    let burst = up_to("burst", burst.unwrap_or(BURST), Tasks::MAX_BURST)?;
+    let burst = up_to("burst", burst.unwrap_or(DEFAULT_BURST), Tasks::MAX_BURST)?;
     let queue = super::queue(&capabilities)?;
     let strategies = vec![None, Some(strategy)];
     Ok(control.caller.task_client.preview(queue, strategies, burst).await?)
@@ -53,5 +53,5 @@ pub(crate) async fn preview(
 
 pub(crate) async fn set(control: &Control, request: SetBalancer) -> ApiResult<()> {
     let SetBalancer { queue, strategy } = request;
-    Ok(control.caller.task_client.choose(queue, strategy).await?)
+    Ok(control.caller.task_client.set_strategy(queue, strategy).await?)
 }

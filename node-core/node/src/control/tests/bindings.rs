@@ -1,4 +1,4 @@
-//! The committed TypeScript is the generated one.
+//! Test that the committed TypeScript bindings equal the generated ones.
 
 use std::{fs, path::Path};
 

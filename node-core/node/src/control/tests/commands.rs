@@ -15,7 +15,7 @@ use covey_state::{
 use covey_types::{Name, certificate::Role, lease::LockKey, scope::ReplicationScope};
 use serde_json::{Value, json};
 
-use super::{Site, alone, join, refused, start, until};
+use super::{Site, expect_error, join, lone_node, start, until};
 use crate::control::{
     ApiError, COMMANDS, Control, ErrorCode, InviteLink, caller::Caller, commands::dispatch_for,
 };
@@ -28,8 +28,9 @@ async fn insufficient_role_is_refused_before_any_effect() {
     join(&observer, &host, "observer").await;
 
     for entry in COMMANDS.iter().filter(|entry| entry.role > Role::Observer) {
-        // The role is checked before the arguments, and the command has no effect without them.
-        let refusal = refused(&observer, entry.name, json!({ "no_such": 1 })).await;
+        // The invalid argument keeps the command from taking effect. The role is checked before the
+        // arguments, so the error is still `Forbidden`.
+        let refusal = expect_error(&observer, entry.name, json!({ "no_such": 1 })).await;
 
         assert_eq!(refusal, ErrorCode::Forbidden { required_role: entry.role }, "{}", entry.name);
     }
@@ -43,24 +44,24 @@ async fn worker_may_cancel_its_work_and_not_revoke_leases() {
     let worker = site.start("heron").await;
     join(&worker, &host, "worker").await;
     let task = json!({ "capabilities": ["dig"], "method": "dig" });
-    let submitted = worker.call("task.submit", json!({ "tasks": [&task] })).await.unwrap();
+    let submission = worker.call("task.submit", json!({ "tasks": [&task] })).await.unwrap();
     let workflow = json!({ "name": "garden", "steps": { "dig": { "task": task } } });
     worker.call("workflow.start", workflow).await.unwrap();
 
-    let cancelled = worker.call("task.cancel", json!({ "tasks": submitted["tasks"] })).await;
+    let cancellation = worker.call("task.cancel", json!({ "tasks": submission["tasks"] })).await;
     worker.call("workflow.cancel", json!({ "name": "garden" })).await.unwrap();
     let revoke = json!({ "lock": door_lock(), "token": 1 });
-    let refusal = refused(&worker, "lease.revoke", revoke).await;
+    let refusal = expect_error(&worker, "lease.revoke", revoke).await;
 
-    assert_eq!(cancelled.unwrap()["tasks"], submitted["tasks"]);
+    assert_eq!(cancellation.unwrap()["tasks"], submission["tasks"]);
     assert_eq!(refusal, ErrorCode::Forbidden { required_role: Role::Operator });
 }
 
 #[tokio::test]
 async fn unknown_argument_is_refused_and_not_ignored() {
-    let (_site, control) = alone().await;
+    let (_site, control) = lone_node().await;
     for entry in COMMANDS {
-        let refusal = refused(&control, entry.name, json!({ "no_such": 1 })).await;
+        let refusal = expect_error(&control, entry.name, json!({ "no_such": 1 })).await;
 
         let ErrorCode::BadArguments { reason } = refusal else { panic!("{refusal:?}") };
         assert!(reason.starts_with("unknown field `no_such`"), "{}: {reason}", entry.name);
@@ -68,7 +69,7 @@ async fn unknown_argument_is_refused_and_not_ignored() {
 }
 
 #[test]
-fn names_of_commands_are_unique_and_explained() {
+fn commands_have_unique_names_and_descriptions() {
     let mut names: Vec<_> = COMMANDS.iter().map(|entry| entry.name).collect();
     names.sort_unstable();
     names.dedup();
@@ -89,17 +90,17 @@ fn every_command_has_a_command_line() {
 
 #[tokio::test]
 async fn agents_act_under_their_own_names_and_as_workers() {
-    let (_site, control) = alone().await;
-    let agent = agent(&control, "me");
+    let (_site, control) = lone_node().await;
+    let agent = agent_caller(&control, "me");
     let name = |text: &str| Some(Name::new(text).unwrap());
 
-    assert_eq!(agent.name(None).unwrap(), name("me"));
-    assert_eq!(agent.name(name("me")).unwrap(), name("me"));
-    assert!(agent.name(name("you")).is_err());
-    assert_eq!(control.caller.name(name("you")).unwrap(), name("you"));
+    assert_eq!(agent.acting_name(None).unwrap(), name("me"));
+    assert_eq!(agent.acting_name(name("me")).unwrap(), name("me"));
+    assert!(agent.acting_name(name("you")).is_err());
+    assert_eq!(control.caller.acting_name(name("you")).unwrap(), name("you"));
     for entry in COMMANDS {
-        let answer = dispatch_for(&agent, entry.name, json!({ "no_such": 1 })).await;
-        assert!(answer == Ok(None) || entry.role <= Role::Worker, "{}: {answer:?}", entry.name);
+        let result = dispatch_for(&agent, entry.name, json!({ "no_such": 1 })).await;
+        assert!(result == Ok(None) || entry.role <= Role::Worker, "{}: {result:?}", entry.name);
     }
     let lock = json!({ "lock": door_lock(), "session": "you" });
     let refusal = dispatch_for(&agent, "lease.acquire", lock).await.unwrap_err();
@@ -111,37 +112,37 @@ async fn agents_act_under_their_own_names_and_as_workers() {
 }
 
 #[tokio::test]
-async fn only_one_open_invite_admits_an_admin_unless_chosen() {
-    let (_site, control) = alone().await;
-    let invited =
-        async |chosen| control.call("invite.create", chosen).await.unwrap()["role"].clone();
+async fn default_role_is_admin_for_only_one_open_invite() {
+    let (_site, control) = lone_node().await;
+    let invite_role =
+        async |arguments| control.call("invite.create", arguments).await.unwrap()["role"].clone();
 
-    assert_eq!(invited(json!({})).await, "admin");
-    assert_eq!(invited(json!({})).await, "operator");
-    assert_eq!(invited(json!({ "role": "admin" })).await, "admin");
+    assert_eq!(invite_role(json!({})).await, "admin");
+    assert_eq!(invite_role(json!({})).await, "operator");
+    assert_eq!(invite_role(json!({ "role": "admin" })).await, "admin");
 }
 
 #[tokio::test]
 async fn join_waits_until_the_host_of_the_invite_is_nearby() {
     // Each node uses a separate discovery folder.
-    let (_site, host) = alone().await;
-    let (_other, joiner) = alone().await;
-    let begun = clock::wall().0;
-    let made = host.call("invite.create", json!({ "ttl_ms": 60_000 })).await.unwrap();
+    let (_site, host) = lone_node().await;
+    let (_other_site, joiner) = lone_node().await;
+    let start_ms = clock::wall().0;
+    let invite = host.call("invite.create", json!({ "ttl_ms": 60_000 })).await.unwrap();
     assert!(joiner.view_now().await.unwrap().pairing.nearby.is_empty());
 
-    joiner.call("cluster.join", json!({ "link": made["link"] })).await.unwrap();
+    joiner.call("cluster.join", json!({ "link": invite["link"] })).await.unwrap();
 
     until(&joiner, |views| views.status.nodes_alive == 2).await;
-    let link: InviteLink = made["link"].as_str().unwrap().parse().unwrap();
+    let link: InviteLink = invite["link"].as_str().unwrap().parse().unwrap();
     assert_eq!(link.host, host.node.id());
-    let expires = made["expires"].as_u64().unwrap() - 60_000;
-    assert!((begun..=clock::wall().0).contains(&expires), "{expires}");
+    let created_ms = invite["expires"].as_u64().unwrap() - 60_000;
+    assert!((start_ms..=clock::wall().0).contains(&created_ms), "{created_ms}");
 }
 
 #[tokio::test]
 async fn values_out_of_bounds_are_refused_by_name() {
-    let (_site, control) = alone().await;
+    let (_site, control) = lone_node().await;
     let name = "adder";
     for (command, arguments, field) in [
         ("agent.call", json!({ "name": name, "method": "m", "timeout_ms": 0 }), "timeout_ms"),
@@ -156,18 +157,18 @@ async fn values_out_of_bounds_are_refused_by_name() {
         ("counter.add", json!({ "counter": "c", "by": 1, "key": long_key() }), "key"),
         ("counter.add", json!({ "counter": "c", "by": 1, "scope": "local" }), "scope"),
     ] {
-        let refusal = refused(&control, command, arguments).await;
+        let refusal = expect_error(&control, command, arguments).await;
 
-        let ErrorCode::BadValue { field: refused, .. } = refusal else {
+        let ErrorCode::BadValue { field: refused_field, .. } = refusal else {
             panic!("{command}: {refusal:?}")
         };
-        assert_eq!(refused, field);
+        assert_eq!(refused_field, field);
     }
 }
 
 #[tokio::test]
 async fn unknown_event_kind_is_refused_with_the_known_kinds() {
-    let (_site, control) = alone().await;
+    let (_site, control) = lone_node().await;
     let query = json!({ "kinds": ["agent_strated"] });
 
     let refusal = control.call("event.query", query).await.unwrap_err();
@@ -177,7 +178,7 @@ async fn unknown_event_kind_is_refused_with_the_known_kinds() {
 
 #[tokio::test]
 async fn refusal_of_the_node_reaches_the_caller() {
-    let (_site, control) = alone().await;
+    let (_site, control) = lone_node().await;
 
     let refusal = control.call("agent.stop", json!({ "name": "nobody" })).await;
 
@@ -186,25 +187,24 @@ async fn refusal_of_the_node_reaches_the_caller() {
 }
 
 #[tokio::test]
-async fn names_for_an_agent_are_registered_for_it() {
-    let (_site, control) = alone().await;
+async fn name_can_be_registered_with_an_agent_as_holder() {
+    let (_site, control) = lone_node().await;
     start(&control, "adder", "counter").await;
     let request = json!({ "names": [{ "name": "queue" }], "holder": "adder" });
 
     control.call("name.register", request).await.unwrap();
 
-    let held = json!({ "terms": [{ "term": "holder", "agent": "adder" }] });
-    let names = control.call("name.search", held).await.unwrap();
+    let query = json!({ "terms": [{ "term": "holder", "agent": "adder" }] });
+    let names = control.call("name.search", query).await.unwrap();
     assert_eq!(names["names"][0]["id"], "queue");
 }
 
-/// Releasing by pattern requires at least one search term.
 #[tokio::test]
 async fn release_by_pattern_requires_a_search_term() {
-    let (_site, control) = alone().await;
+    let (_site, control) = lone_node().await;
     control.call("name.register", json!({ "names": [{ "name": "a" }] })).await.unwrap();
 
-    let refusal = refused(&control, "name.deregister_matching", json!({ "terms": [] })).await;
+    let refusal = expect_error(&control, "name.deregister_matching", json!({ "terms": [] })).await;
 
     assert!(matches!(refusal, ErrorCode::BadValue { .. }));
     assert_ne!(control.call("name.lookup", json!({ "name": "a" })).await.unwrap(), Value::Null);
@@ -213,60 +213,64 @@ async fn release_by_pattern_requires_a_search_term() {
 /// A counter may exceed JavaScript's safe integers, and a lease has a default duration.
 #[tokio::test]
 async fn large_counter_is_a_string_and_lease_has_a_default() {
-    let (_site, control) = alone().await;
-    let ask = async |command, arguments| control.call(command, arguments).await.unwrap();
+    let (_site, control) = lone_node().await;
+    let call = async |command, arguments| control.call(command, arguments).await.unwrap();
 
-    ask("counter.add", json!({ "counter": "hits", "by": i64::MAX })).await;
-    ask("lease.acquire", json!({ "lock": door_lock() })).await;
+    call("counter.add", json!({ "counter": "hits", "by": i64::MAX })).await;
+    call("lease.acquire", json!({ "lock": door_lock() })).await;
 
-    let counter = ask("counter.get", json!({ "counter": "hits" })).await;
+    let counter = call("counter.get", json!({ "counter": "hits" })).await;
     assert_eq!(counter["found"]["value"], i64::MAX.to_string());
     assert!(counter["index"].is_u64(), "{counter}");
-    let lock = ask("lease.watch", json!({ "lock": door_lock() })).await;
+    let lock = call("lease.watch", json!({ "lock": door_lock() })).await;
     assert_eq!(lock["found"]["leases"][0]["lease_ms"], 30_000);
-    assert_eq!(ask("variable.get", json!({ "variable": "mode" })).await["found"], Value::Null);
+    assert_eq!(call("variable.get", json!({ "variable": "mode" })).await["found"], Value::Null);
 }
 
-/// A name has one kind, and cannot be used as another.
+/// A name has one scope, and cannot be used in another.
 #[tokio::test]
 async fn omitted_scope_defaults_to_that_of_the_existing_name() {
-    let (_site, control) = alone().await;
-    let ask = async |command, arguments| control.call(command, arguments).await.unwrap();
+    let (_site, control) = lone_node().await;
+    let call = async |command, arguments| control.call(command, arguments).await.unwrap();
     let name = |text| Name::new(text).unwrap();
-    scopes(&control).await;
+    create_global_and_local_names(&control).await;
     // Simulates the two sides of a partition, each of which uses another scope.
     let primitives = &control.caller.primitives;
     let counter = name("split");
-    let alone = CrdtCommand::Count { counter: counter.clone(), by: 1 };
-    primitives.change(alone).await.unwrap();
+    let crdt_add = CrdtCommand::Count { counter: counter.clone(), by: 1 };
+    primitives.change(crdt_add).await.unwrap();
     primitives.consensus.propose(CoordinationCommand::Add { counter, by: 1 }, None).await.unwrap();
 
-    let here = ask("counter.get", json!({ "counter": "visits" })).await;
-    let note = ask("variable.set", json!({ "variable": "note", "value": "a" })).await;
-    let other = json!({ "counter": "visits", "by": 1, "scope": "cluster" });
-    let other = refused(&control, "counter.add", other).await;
-    let both = refused(&control, "counter.add", json!({ "counter": "split", "by": 1 })).await;
+    let visits_reply = call("counter.get", json!({ "counter": "visits" })).await;
+    let note = call("variable.set", json!({ "variable": "note", "value": "a" })).await;
+    let cluster_add = json!({ "counter": "visits", "by": 1, "scope": "cluster" });
+    let scope_error = expect_error(&control, "counter.add", cluster_add).await;
+    let ambiguous_error =
+        expect_error(&control, "counter.add", json!({ "counter": "split", "by": 1 })).await;
 
-    assert_eq!((&here["found"]["value"], &here["index"]), (&json!("9"), &Value::Null));
-    assert_eq!(here["found"]["scope"], "global");
-    let read = ask("variable.get", json!({ "variable": "note" })).await;
     assert_eq!(
-        (&read["found"]["version"], &read["found"]["scope"]),
+        (&visits_reply["found"]["value"], &visits_reply["index"]),
+        (&json!("9"), &Value::Null)
+    );
+    assert_eq!(visits_reply["found"]["scope"], "global");
+    let note_reply = call("variable.get", json!({ "variable": "note" })).await;
+    assert_eq!(
+        (&note_reply["found"]["version"], &note_reply["found"]["scope"]),
         (&note["version"], &json!("local"))
     );
     let visits = name("visits");
     let scope = ReplicationScope::Global;
     let reason = Box::new(CoordinationError::OtherScope { name: visits, scope });
-    assert_eq!(other, ErrorCode::CoordinationRejected { reason });
+    assert_eq!(scope_error, ErrorCode::CoordinationRejected { reason });
     let reason = Box::new(CoordinationError::Ambiguous { name: name("split") });
-    assert_eq!(both, ErrorCode::CoordinationRejected { reason });
+    assert_eq!(ambiguous_error, ErrorCode::CoordinationRejected { reason });
 }
 
 /// Options that need consensus are refused in other scopes, not ignored.
 #[tokio::test]
 async fn guarantees_that_need_a_majority_are_refused_in_other_scopes() {
-    let (_site, control) = alone().await;
-    scopes(&control).await;
+    let (_site, control) = lone_node().await;
+    create_global_and_local_names(&control).await;
     let fence = json!({ "lock": door_lock(), "token": 3 });
 
     for (command, arguments) in [
@@ -276,12 +280,12 @@ async fn guarantees_that_need_a_majority_are_refused_in_other_scopes() {
         ("variable.set", json!({ "variable": "note", "value": "a", "key": "k" })),
         ("variable.watch", json!({ "variable": "note", "wait_ms": 0 })),
     ] {
-        let found = refused(&control, command, arguments).await;
-        let unagreed = |reason: &CoordinationError| {
+        let refusal = expect_error(&control, command, arguments).await;
+        let requires_consensus = |reason: &CoordinationError| {
             matches!(reason, CoordinationError::RequiresConsensus { .. })
         };
         assert!(
-            matches!(found, ErrorCode::CoordinationRejected { reason } if unagreed(&reason)),
+            matches!(refusal, ErrorCode::CoordinationRejected { reason } if requires_consensus(&reason)),
             "{command}"
         );
     }
@@ -290,9 +294,9 @@ async fn guarantees_that_need_a_majority_are_refused_in_other_scopes() {
     {
         let request =
             json!({ "variable": "v", "value": "1", "scope": scope, "strategy": strategy });
-        let found = refused(&control, "variable.register", request).await;
+        let refusal = expect_error(&control, "variable.register", request).await;
         assert!(
-            matches!(found, ErrorCode::BadValue { field, .. } if field == "strategy"),
+            matches!(refusal, ErrorCode::BadValue { field, .. } if field == "strategy"),
             "{scope}"
         );
     }
@@ -300,36 +304,40 @@ async fn guarantees_that_need_a_majority_are_refused_in_other_scopes() {
 
 #[tokio::test]
 async fn raft_errors_keep_their_causes() {
-    let (_site, control) = alone().await;
+    let (_site, control) = lone_node().await;
 
-    let fenced = refused(&control, "lease.renew", json!({ "lock": door_lock(), "token": 7 })).await;
+    let renew_error =
+        expect_error(&control, "lease.renew", json!({ "lock": door_lock(), "token": 7 })).await;
 
     let lock = LockKey::lock(Name::new("door").unwrap());
     let reason = Box::new(CoordinationError::Fenced { lock, token: 7 });
-    assert_eq!(fenced, ErrorCode::CoordinationRejected { reason });
-    // No role may do so.
+    assert_eq!(renew_error, ErrorCode::CoordinationRejected { reason });
+    // The lease of an agent is managed by nodes only: no role may revoke it.
     let agent = json!({ "kind": "agent", "name": "adder" });
-    let refusal = refused(&control, "lease.revoke", json!({ "lock": agent, "token": 7 })).await;
+    let refusal =
+        expect_error(&control, "lease.revoke", json!({ "lock": agent, "token": 7 })).await;
     let lock = LockKey::agent(Name::new("adder").unwrap());
     let reason = Box::new(CoordinationError::NodeOnly { lock });
     assert_eq!(refusal, ErrorCode::CoordinationRejected { reason });
 }
 
-/// The error names why a value is invalid, and nothing changes.
+/// Also checks that an invalid value is refused with its reason, and changes nothing.
 #[tokio::test]
 async fn settings_are_changed_compared_and_rolled_back() {
-    let (_site, control) = alone().await;
-    let ask = async |command, arguments| control.call(command, arguments).await.unwrap();
+    let (_site, control) = lone_node().await;
+    let call = async |command, arguments| control.call(command, arguments).await.unwrap();
     let change = |value| json!({ "changes": [{ "key": "locks.lease", "value": value }] });
     let node = json!({ "node": control.node.id() });
-    let one = json!([{ "key": "logs.lines", "target": node, "value": "50" }]);
+    let node_changes = json!([{ "key": "logs.lines", "target": node, "value": "50" }]);
 
-    let first = ask("setting.change", change("1m")).await["version"].clone();
-    let second = ask("setting.change", json!({ "changes": one })).await["version"].clone();
-    let problem = refused(&control, "setting.change", change("soon")).await;
-    let edits = ask("setting.diff", json!({ "from": first, "to": second })).await;
-    let back = ask("setting.roll_back", json!({ "to": first, "expected": second })).await;
-    let history = ask("setting.history", json!({ "after": first })).await;
+    let first_version = call("setting.change", change("1m")).await["version"].clone();
+    let second_version =
+        call("setting.change", json!({ "changes": node_changes })).await["version"].clone();
+    let problem = expect_error(&control, "setting.change", change("soon")).await;
+    let edits = call("setting.diff", json!({ "from": first_version, "to": second_version })).await;
+    let rollback =
+        call("setting.roll_back", json!({ "to": first_version, "expected": second_version })).await;
+    let history = call("setting.history", json!({ "after": first_version })).await;
 
     let key = Name::new("locks.lease").unwrap();
     let value = "soon".to_owned();
@@ -337,11 +345,11 @@ async fn settings_are_changed_compared_and_rolled_back() {
     assert_eq!(problem, ErrorCode::SettingsRejected { reason: Box::new(reason) });
     let edit = json!([{ "key": "logs.lines", "target": node, "old": null, "new": "50" }]);
     assert_eq!(edits, edit);
-    assert_eq!((&back["outcome"], &back["changed"]), (&json!("committed"), &json!(1)));
-    assert_eq!(history[1]["version"], back["version"]);
-    assert_eq!(history[1]["how"], json!({ "rolled_back": { "to": first } }));
-    let list = ask("setting.list", json!({})).await;
-    let lease = |there: &&Value| there["key"] == "locks.lease";
+    assert_eq!((&rollback["outcome"], &rollback["changed"]), (&json!("committed"), &json!(1)));
+    assert_eq!(history[1]["version"], rollback["version"]);
+    assert_eq!(history[1]["how"], json!({ "rolled_back": { "to": first_version } }));
+    let list = call("setting.list", json!({})).await;
+    let lease = |setting: &&Value| setting["key"] == "locks.lease";
     let lease = list["settings"].as_array().unwrap().iter().find(lease).unwrap();
     assert_eq!([&lease["value"], &lease["layer"]], ["1m", "cluster"]);
 }
@@ -349,15 +357,14 @@ async fn settings_are_changed_compared_and_rolled_back() {
 /// A rate-limited caller is refused before any effect, but can still read and change the rule.
 #[tokio::test]
 async fn rate_limit_spares_only_settings_and_guard_commands() {
-    let (_site, control) = alone().await;
+    let (_site, control) = lone_node().await;
     let rules = "lease.acquire 1/h; guard.get 1/h; setting.list 1/h";
     let rules = json!({ "changes": [{ "key": "rates.rules", "value": rules }] });
     control.call("setting.change", rules).await.unwrap();
-    let eager =
-        |place: &str| json!({ "lock": { "kind": "lock", "name": place }, "session": "eager" });
-    control.call("lease.acquire", eager("door")).await.unwrap();
+    let lock_request = |lock_name: &str| json!({ "lock": { "kind": "lock", "name": lock_name }, "session": "eager" });
+    control.call("lease.acquire", lock_request("door")).await.unwrap();
 
-    let refusal = refused(&control, "lease.acquire", eager("window")).await;
+    let refusal = expect_error(&control, "lease.acquire", lock_request("window")).await;
 
     let ErrorCode::GuardRejected { reason } = refusal else { panic!("{refusal:?}") };
     let GuardError::Rate { actor, operation, shortage, .. } = *reason else { panic!("{reason:?}") };
@@ -371,7 +378,7 @@ async fn rate_limit_spares_only_settings_and_guard_commands() {
 
 #[tokio::test]
 async fn agent_that_is_removed_leaves_its_credits_to_its_owner() {
-    let (_site, control) = alone().await;
+    let (_site, control) = lone_node().await;
     start(&control, "adder", "counter").await;
     control.call("ledger.issue", json!({ "to": "agent/adder", "amount": 500 })).await.unwrap();
 
@@ -388,24 +395,24 @@ async fn agent_that_is_removed_leaves_its_credits_to_its_owner() {
 
 #[tokio::test]
 async fn list_commands_return_the_views() {
-    let (_site, control) = alone().await;
+    let (_site, control) = lone_node().await;
     start(&control, "adder", "counter").await;
-    let running = until(&control, |views| views.status.agents_running == 1).await;
+    let current_views = until(&control, |views| views.status.agents_running == 1).await;
 
     let agents = control.call("agent.list", Value::Null).await.unwrap();
 
-    assert_eq!(agents, crate::control::to_json(&running.agents));
+    assert_eq!(agents, crate::control::to_json(&current_views.agents));
 }
 
 #[tokio::test]
 async fn agent_sees_no_command_and_no_variables_of_others() {
-    let (_site, control) = alone().await;
+    let (_site, control) = lone_node().await;
     let command = ["serve", "--token=1"];
     let runtime = json!({ "kind": "program", "command": command, "env": { "KEY": "2" } });
     let spec = json!({ "name": "site", "runtime": runtime, "placement": { "os": ["none"] } });
     control.call("agent.start", json!({ "spec": spec })).await.unwrap();
 
-    let reader = agent(&control, "reader");
+    let reader = agent_caller(&control, "reader");
     let agents = dispatch_for(&reader, "agent.list", json!({})).await.unwrap().unwrap();
 
     let runtime = &agents[0]["runtime"];
@@ -420,14 +427,14 @@ fn long_key() -> String {
     "k".repeat(IdempotencyKey::MAX_LEN + 1)
 }
 
-fn agent(control: &Control, name: &str) -> Caller {
+fn agent_caller(control: &Control, name: &str) -> Caller {
     let name = Name::new(name).unwrap();
     let capabilities = Arc::default();
     control.caller.for_agent(AgentIdentity { name, epoch: covey_types::Epoch(1), capabilities })
 }
 
 /// Creates the global counter `visits` and the local variable `note`.
-async fn scopes(control: &Control) {
+async fn create_global_and_local_names(control: &Control) {
     let visits = json!({ "counter": "visits", "by": 9, "scope": "global" });
     control.call("counter.add", visits).await.unwrap();
     let note = json!({ "variable": "note", "value": "", "scope": "local" });

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use super::{
     Site,
     endpoints::{open, post},
-    eventually, refused,
+    eventually, expect_error,
 };
 use crate::control::{COMMANDS, Control, ErrorCode, http::HttpEndpoint};
 
@@ -20,16 +20,17 @@ use crate::control::{COMMANDS, Control, ErrorCode, http::HttpEndpoint};
 struct Person<'a> {
     control: Control,
     endpoint: HttpEndpoint,
-    done: &'a RefCell<BTreeSet<String>>,
+    /// Names of the commands that any `Person` of the test has executed.
+    executed: &'a RefCell<BTreeSet<String>>,
 }
 
 #[tokio::test]
-async fn every_command_does_what_its_name_says() {
+async fn every_command_has_its_documented_effect() {
     let site = Site::new();
-    let done = RefCell::default();
+    let executed = RefCell::default();
     let person = async |name| {
         let control = site.start(name).await;
-        Person { endpoint: open(&control).await, control, done: &done }
+        Person { endpoint: open(&control).await, control, executed: &executed }
     };
     let [otter, heron, wren] = [person("otter").await, person("heron").await, person("wren").await];
 
@@ -52,66 +53,73 @@ async fn every_command_does_what_its_name_says() {
     cluster::names(&otter).await;
     cluster::groups(&otter).await;
     cluster::events(&otter).await;
-    cluster::measures(&otter).await;
+    cluster::metrics(&otter).await;
     cluster::traces(&otter).await;
     cluster::alerts(&otter).await;
     cluster::nodes(&otter).await;
     cluster::members([&otter, &heron, &wren]).await;
     otter.run("agent.remove", json!({ "name": "adder" })).await;
-    otter.lacks("agent.list", "id", "adder").await;
+    otter.await_no_row("agent.list", "id", "adder").await;
     otter.run("node.stop", json!({})).await;
     otter.control.stop_requested().await;
 
-    let done = done.take();
-    let all = COMMANDS.iter().map(|entry| entry.name);
-    assert_eq!(all.filter(|name| !done.contains(*name)).collect::<Vec<_>>(), [""; 0]);
+    let executed = executed.take();
+    let names = COMMANDS.iter().map(|entry| entry.name);
+    assert_eq!(names.filter(|name| !executed.contains(*name)).collect::<Vec<_>>(), [""; 0]);
 }
 
 impl Person<'_> {
     async fn run(&self, command: &str, arguments: Value) -> Value {
-        self.done.borrow_mut().insert(command.to_owned());
+        self.executed.borrow_mut().insert(command.to_owned());
         let (status, reply) = post(&self.endpoint, command, &arguments).await;
         assert_eq!(status, 200, "{command}: {reply}");
         reply
     }
 
     /// Executes a command that must be refused on a healthy node.
-    async fn refuses(&self, command: &str, arguments: Value) -> ErrorCode {
-        self.done.borrow_mut().insert(command.to_owned());
-        refused(&self.control, command, arguments).await
+    async fn expect_error(&self, command: &str, arguments: Value) -> ErrorCode {
+        self.executed.borrow_mut().insert(command.to_owned());
+        expect_error(&self.control, command, arguments).await
     }
 
-    /// Waits until the reply of a command has the value at the place.
-    async fn sees(&self, (command, arguments): (&str, Value), at: &str, value: impl Into<Value>) {
+    /// Repeats a command until its reply has `value` at the JSON pointer `pointer`.
+    async fn await_value(
+        &self,
+        (command, arguments): (&str, Value),
+        pointer: &str,
+        value: impl Into<Value>,
+    ) {
         let value = value.into();
-        self.finds((command, arguments), |reply| reply.pointer(at) == Some(&value)).await;
+        self.await_reply((command, arguments), |reply| reply.pointer(pointer) == Some(&value))
+            .await;
     }
 
     /// Waits until a list has a row whose field has the value, and returns the row.
-    async fn lists(&self, command: &str, field: &str, value: &str) -> Value {
+    async fn await_row(&self, command: &str, field: &str, value: &str) -> Value {
         let row = |reply: &Value| {
             reply.as_array().unwrap().iter().find(|row| row[field] == value).cloned()
         };
-        row(&self.finds((command, json!({})), |reply| row(reply).is_some()).await).unwrap()
+        row(&self.await_reply((command, json!({})), |reply| row(reply).is_some()).await).unwrap()
     }
 
-    /// Waits until a list has no such row.
-    async fn lacks(&self, command: &str, field: &str, value: &str) {
-        let lacks = |reply: &Value| reply.as_array().unwrap().iter().all(|row| row[field] != value);
-        self.finds((command, json!({})), lacks).await;
+    /// Waits until a list has no row whose field has the value.
+    async fn await_no_row(&self, command: &str, field: &str, value: &str) {
+        let is_absent =
+            |reply: &Value| reply.as_array().unwrap().iter().all(|row| row[field] != value);
+        self.await_reply((command, json!({})), is_absent).await;
     }
 
-    /// Waits until the reply of a command is as wanted.
-    async fn finds(
+    /// Repeats a command until its reply meets `condition`, and returns that reply.
+    async fn await_reply(
         &self,
         (command, arguments): (&str, Value),
-        wanted: impl Fn(&Value) -> bool,
+        condition: impl Fn(&Value) -> bool,
     ) -> Value {
-        let ask = async || Some(self.run(command, arguments.clone()).await).filter(&wanted);
-        eventually(&self.control, ask).await
+        let poll = async || Some(self.run(command, arguments.clone()).await).filter(&condition);
+        eventually(&self.control, poll).await
     }
 
-    fn me(&self) -> String {
+    fn id(&self) -> String {
         self.control.node.id().to_string()
     }
 }

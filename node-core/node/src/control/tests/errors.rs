@@ -12,11 +12,13 @@ use crate::control::{ApiError, bindings::generate};
 /// Declarations of the types in TypeScript, by name, as tokens.
 type Types = BTreeMap<String, Vec<String>>;
 
-/// Makes values of a type: one for each of its variants.
-struct Maker<'a> {
+/// Recursive-descent parser of a TypeScript type, which generates one sample value for each
+/// variant.
+struct SampleGenerator<'a> {
     types: &'a Types,
+    /// Tokens that are not parsed yet.
     rest: &'a [String],
-    /// The field that the values are for.
+    /// Name of the field whose values are generated.
     field: &'a str,
 }
 
@@ -25,28 +27,30 @@ fn errors_round_trip() {
     let types = types();
     let mut codes = BTreeSet::new();
 
-    for made in (Maker { types: &types, rest: &types["ApiError"], field: "" }).any() {
-        let read: ApiError =
-            serde_json::from_value(made.clone()).unwrap_or_else(|error| panic!("{error}: {made}"));
-        let written = ApiError::from(read.cause);
-        codes.insert(made["code"].to_string());
+    for sample in
+        (SampleGenerator { types: &types, rest: &types["ApiError"], field: "" }).parse_union()
+    {
+        let decoded: ApiError = serde_json::from_value(sample.clone())
+            .unwrap_or_else(|error| panic!("{error}: {sample}"));
+        let original = ApiError::from(decoded.cause);
+        codes.insert(sample["code"].to_string());
 
-        let text = serde_json::to_string(&written).unwrap();
+        let text = serde_json::to_string(&original).unwrap();
 
-        let read = serde_json::from_str::<ApiError>(&text);
-        assert_eq!(read.unwrap_or_else(|error| panic!("{error}: {text}")), written);
+        let decoded = serde_json::from_str::<ApiError>(&text);
+        assert_eq!(decoded.unwrap_or_else(|error| panic!("{error}: {text}")), original);
     }
     assert!(codes.len() > 60, "{codes:?}");
 }
 
 fn types() -> Types {
     let text = generate();
-    let declared = text.split("export type ").skip(1).filter_map(|declaration| {
+    let declarations = text.split("export type ").skip(1).filter_map(|declaration| {
         let (name, rest) = declaration.split_once(" = ")?;
         let (tokens, _) = rest.split_once(";\n\n")?;
         Some((name.to_owned(), tokenise(tokens)))
     });
-    declared.collect()
+    declarations.collect()
 }
 
 /// Splits into whole words, whole strings and single other characters, without comments.
@@ -68,49 +72,51 @@ fn tokenise(text: &str) -> Vec<String> {
     tokens
 }
 
-impl<'a> Maker<'a> {
-    /// `a | b`
-    fn any(&mut self) -> Vec<Value> {
+impl<'a> SampleGenerator<'a> {
+    /// Parses a union, `a | b`, and returns the samples of all its alternatives.
+    fn parse_union(&mut self) -> Vec<Value> {
         self.skip("|");
-        let mut all = self.both();
+        let mut samples = self.parse_intersection();
         while self.skip("|") {
-            all.extend(self.both());
+            samples.extend(self.parse_intersection());
         }
-        all
+        samples
     }
 
-    /// `a & b`
-    fn both(&mut self) -> Vec<Value> {
-        let mut all = self.one();
+    /// Parses an intersection, `a & b`, and returns each sample of `a` merged with each sample of
+    /// `b`.
+    fn parse_intersection(&mut self) -> Vec<Value> {
+        let mut samples = self.parse_primary();
         while self.skip("&") {
-            let others = self.one();
-            let with = |one: &Value| {
-                let one = one.as_object().unwrap().clone();
-                let join = move |other: &Value| {
-                    one.clone().into_iter().chain(other.as_object().unwrap().clone())
+            let right_samples = self.parse_primary();
+            let merge_with_each = |left: &Value| {
+                let left = left.as_object().unwrap().clone();
+                let join = move |right: &Value| {
+                    left.clone().into_iter().chain(right.as_object().unwrap().clone())
                 };
-                others.iter().map(move |other| join(other).collect()).collect::<Vec<Value>>()
+                right_samples.iter().map(move |right| join(right).collect()).collect::<Vec<Value>>()
             };
-            all = all.iter().flat_map(with).collect();
+            samples = samples.iter().flat_map(merge_with_each).collect();
         }
-        all
+        samples
     }
 
-    fn one(&mut self) -> Vec<Value> {
-        let mut all = match self.next() {
+    /// Parses a type without a top-level `|` or `&`, and returns its samples.
+    fn parse_primary(&mut self) -> Vec<Value> {
+        let mut samples = match self.next_token() {
             "(" => {
-                let all = self.any();
+                let samples = self.parse_union();
                 assert!(self.skip(")"));
-                all
+                samples
             }
-            "{" => self.object(),
+            "{" => self.parse_object(),
             "Array" => {
                 assert!(self.skip("<"));
-                let all = self.any();
+                let samples = self.parse_union();
                 assert!(self.skip(">"));
-                vec![Value::Array(all)]
+                vec![Value::Array(samples)]
             }
-            "string" => vec![text(self.field).into()],
+            "string" => vec![sample_text(self.field).into()],
             "number" => vec![json!(1)],
             "boolean" => vec![json!(true)],
             "null" => vec![Value::Null],
@@ -118,49 +124,51 @@ impl<'a> Maker<'a> {
             literal if literal.starts_with('"') => vec![Value::from_str(literal).unwrap()],
             name => {
                 let rest = self.types.get(name).unwrap_or_else(|| panic!("no type {name}"));
-                Maker { types: self.types, rest, field: self.field }.any()
+                SampleGenerator { types: self.types, rest, field: self.field }.parse_union()
             }
         };
         if self.skip("[") {
             assert!(self.skip("]"));
-            all = vec![Value::Array(all)];
+            samples = vec![Value::Array(samples)];
         }
-        all
+        samples
     }
 
     /// Returns one object with the first value of each field, and one more for each other value.
-    fn object(&mut self) -> Vec<Value> {
-        let mut all = vec![Map::new()];
+    fn parse_object(&mut self) -> Vec<Value> {
+        let mut objects = vec![Map::new()];
         while !self.skip("}") {
-            let field = self.next().trim_matches('"');
+            let field = self.next_token().trim_matches('"');
             self.skip("?");
             assert!(self.skip(":"), "{field}");
-            let values = Maker { types: self.types, rest: self.rest, field };
+            let values = SampleGenerator { types: self.types, rest: self.rest, field };
             let (values, rest) = values.finish();
             self.rest = rest;
             self.skip(",");
-            let first = all[0].clone();
-            all.iter_mut()
+            let first = objects[0].clone();
+            objects
+                .iter_mut()
                 .for_each(|object| drop(object.insert(field.to_owned(), values[0].clone())));
-            all.extend(values[1..].iter().map(|value| {
+            objects.extend(values[1..].iter().map(|value| {
                 let mut object = first.clone();
                 object.insert(field.to_owned(), value.clone());
                 object
             }));
         }
-        all.into_iter().map(Value::Object).collect()
+        objects.into_iter().map(Value::Object).collect()
     }
 
     fn finish(mut self) -> (Vec<Value>, &'a [String]) {
-        (self.any(), self.rest)
+        (self.parse_union(), self.rest)
     }
 
-    fn next(&mut self) -> &'a str {
+    fn next_token(&mut self) -> &'a str {
         let (first, rest) = self.rest.split_first().unwrap();
         self.rest = rest;
         first
     }
 
+    /// Consumes the next token if it equals `token`, and returns `true` in that case.
     fn skip(&mut self, token: &str) -> bool {
         let is_next = self.rest.first().is_some_and(|next| next == token);
         if is_next {
@@ -172,7 +180,7 @@ impl<'a> Maker<'a> {
 
 /// Returns a valid text for the field. Most fields are names or node ids, and these digits are
 /// valid as both.
-fn text(field: &str) -> String {
+fn sample_text(field: &str) -> String {
     let id = "ab".repeat(32);
     match field {
         "parent" => format!("{id}/1"),

@@ -2,34 +2,34 @@
 
 use serde_json::{Value, json};
 
-use super::{alone, refused, start};
+use super::{expect_error, lone_node, start};
 use crate::control::{ErrorCode, message::CallAgent};
 
 #[tokio::test]
-async fn methods_of_nodes_are_refused() {
-    let (_site, control) = alone().await;
+async fn methods_reserved_for_nodes_are_refused() {
+    let (_site, control) = lone_node().await;
     let call = json!({ "name": "adder", "method": "topic.message" });
     let task = json!({ "capabilities": ["add"], "method": "session.vote" });
 
-    for (command, asked) in [
+    for (command, arguments) in [
         ("agent.call", call.clone()),
         ("agent.notify", call.clone()),
         ("agent.submit", json!({ "call": call })),
         ("agent.broadcast", json!({ "names": ["adder"], "method": "covey/restore" })),
         ("task.submit", json!({ "tasks": [task] })),
     ] {
-        let refusal = control.call(command, asked).await.unwrap_err();
+        let refusal = control.call(command, arguments).await.unwrap_err();
         assert!(refusal.why.contains("only nodes send"), "{command}: {refusal}");
     }
 }
 
 /// An agent could otherwise run programs on every node.
 #[tokio::test]
-async fn task_runs_no_command() {
-    let (_site, control) = alone().await;
+async fn task_for_the_job_queue_is_refused() {
+    let (_site, control) = lone_node().await;
     let task = json!({ "capabilities": ["covey-run"], "method": "run" });
 
-    let refusal = refused(&control, "task.submit", json!({ "tasks": [task] })).await;
+    let refusal = expect_error(&control, "task.submit", json!({ "tasks": [task] })).await;
 
     let ErrorCode::BadArguments { reason } = refusal else { panic!("{refusal:?}") };
     assert!(reason.contains("job.run"), "{reason}");
@@ -37,27 +37,27 @@ async fn task_runs_no_command() {
 
 #[tokio::test]
 async fn absent_parameters_are_sent_as_empty() {
-    let (_site, control) = alone().await;
+    let (_site, control) = lone_node().await;
 
-    let params = [json!({}), json!({ "params": null }), json!({ "params": {} })].map(|asked| {
-        let mut asked = asked;
-        asked["name"] = json!("adder");
-        asked["method"] = json!("x");
-        let asked: CallAgent = serde_json::from_value(asked).unwrap();
-        asked.into_rpc_call(&control.caller).unwrap().params
+    let params = [json!({}), json!({ "params": null }), json!({ "params": {} })].map(|arguments| {
+        let mut arguments = arguments;
+        arguments["name"] = json!("adder");
+        arguments["method"] = json!("x");
+        let arguments: CallAgent = serde_json::from_value(arguments).unwrap();
+        arguments.into_rpc_call(&control.caller).unwrap().params
     });
 
     assert_eq!(params, [&b""[..], b"", b"{}"]);
 }
 
 #[tokio::test]
-async fn each_of_many_agents_has_an_outcome_of_its_own() {
-    let (_site, control) = alone().await;
+async fn broadcast_returns_one_outcome_per_agent() {
+    let (_site, control) = lone_node().await;
     start(&control, "adder", "counter").await;
     start(&control, "parrot", "echo").await;
-    let asked = json!({ "names": ["parrot", "adder", "adder"], "method": "get" });
+    let arguments = json!({ "names": ["parrot", "adder", "adder"], "method": "get" });
 
-    let outcomes = control.call("agent.broadcast", asked).await.unwrap();
+    let outcomes = control.call("agent.broadcast", arguments).await.unwrap();
 
     let outcomes = outcomes.as_array().unwrap();
     assert_eq!(outcomes.len(), 2, "each once");
@@ -69,63 +69,64 @@ async fn each_of_many_agents_has_an_outcome_of_its_own() {
 
 #[tokio::test]
 async fn recipients_are_selected_by_name_or_capability() {
-    let (_site, control) = alone().await;
+    let (_site, control) = lone_node().await;
 
     for extra in [json!({}), json!({ "names": ["a"], "capabilities": ["b"] })] {
-        let mut asked = extra;
-        asked["method"] = json!("add");
-        let refusal = refused(&control, "agent.broadcast", asked).await;
+        let mut arguments = extra;
+        arguments["method"] = json!("add");
+        let refusal = expect_error(&control, "agent.broadcast", arguments).await;
         assert!(matches!(refusal, ErrorCode::BadArguments { .. }), "{refusal:?}");
     }
 }
 
 #[tokio::test]
 async fn too_many_recipients_are_refused() {
-    let (_site, control) = alone().await;
+    let (_site, control) = lone_node().await;
     let names: Vec<_> = (0..=10_000).map(|number| format!("a{number}")).collect();
 
-    let asked = json!({ "names": names, "method": "add" });
-    let refusal = refused(&control, "agent.broadcast", asked).await;
+    let arguments = json!({ "names": names, "method": "add" });
+    let refusal = expect_error(&control, "agent.broadcast", arguments).await;
 
     assert!(matches!(refusal, ErrorCode::TooManyRequests { .. }), "{refusal:?}");
 }
 
-/// An open breaker keeps the publication from `late`. The node itself receives no messages.
+/// An open circuit breaker makes the delivery to `slow_call` fail. The node itself also joins the
+/// topic's group, but is no recipient.
 #[tokio::test]
 async fn failed_deliveries_of_a_publication_are_reported() {
-    let (_site, control) = alone().await;
-    let ask = async |command, arguments| control.call(command, arguments).await.unwrap();
+    let (_site, control) = lone_node().await;
+    let call = async |command, arguments| control.call(command, arguments).await.unwrap();
     for name in ["adder", "late"] {
         start(&control, name, "echo").await;
-        ask("topic.subscribe", json!({ "topic": "news", "agent": name })).await;
+        call("topic.subscribe", json!({ "topic": "news", "agent": name })).await;
     }
-    ask("group.join", json!({ "group": "topic/news" })).await;
-    let fragile = json!({ "key": "breakers.failures", "value": "1" });
-    ask("setting.change", json!({ "changes": [fragile] })).await;
+    call("group.join", json!({ "group": "topic/news" })).await;
+    let breaker_setting = json!({ "key": "breakers.failures", "value": "1" });
+    call("setting.change", json!({ "changes": [breaker_setting] })).await;
     let sleep = json!({ "ms": 600_000 });
-    let late = json!({ "name": "late", "method": "sleep", "params": sleep, "timeout_ms": 20 });
-    assert_eq!(refused(&control, "agent.call", late).await, ErrorCode::NoAnswer);
+    let slow_call = json!({ "name": "late", "method": "sleep", "params": sleep, "timeout_ms": 20 });
+    assert_eq!(expect_error(&control, "agent.call", slow_call).await, ErrorCode::NoAnswer);
 
-    let published = ask("topic.publish", json!({ "topic": "news", "body": 1 })).await;
+    let report = call("topic.publish", json!({ "topic": "news", "body": 1 })).await;
 
-    assert_eq!(published["delivered"], 1);
-    let failed: &Value = &published["failed"];
-    assert_eq!((failed.as_array().unwrap().len(), &failed[0]["name"]), (1, &json!("late")));
+    assert_eq!(report["delivered"], 1);
+    let failures: &Value = &report["failed"];
+    assert_eq!((failures.as_array().unwrap().len(), &failures[0]["name"]), (1, &json!("late")));
 }
 
 #[tokio::test]
 async fn topic_with_a_namespace_is_refused() {
-    let (_site, control) = alone().await;
+    let (_site, control) = lone_node().await;
 
-    let asked = json!({ "topic": "a/b", "agent": "adder" });
-    let refusal = refused(&control, "topic.subscribe", asked).await;
+    let arguments = json!({ "topic": "a/b", "agent": "adder" });
+    let refusal = expect_error(&control, "topic.subscribe", arguments).await;
 
     assert!(matches!(refusal, ErrorCode::BadValue { .. }), "{refusal:?}");
 }
 
 #[tokio::test]
 async fn response_can_be_fetched_later() {
-    let (_site, control) = alone().await;
+    let (_site, control) = lone_node().await;
     start(&control, "parrot", "echo").await;
     let submit = async |method: &str, params: Value| {
         let call = json!({ "name": "parrot", "method": method, "params": params });
@@ -135,11 +136,11 @@ async fn response_can_be_fetched_later() {
         control.call("agent.result", json!({ "handle": handle, "wait_ms": wait_ms })).await
     };
 
-    let asleep = submit("sleep", json!({ "ms": 600_000 })).await;
-    let awake = submit("echo", json!([7])).await;
+    let pending_handle = submit("sleep", json!({ "ms": 600_000 })).await;
+    let answered_handle = submit("echo", json!([7])).await;
 
-    assert_eq!(result(asleep, 0).await.unwrap(), json!({ "pending": true }));
-    assert_eq!(result(awake, 30_000).await.unwrap()["answer"]["value"], json!([7]));
-    let unknown = result(json!("0000000000000000"), 0).await.unwrap_err();
-    assert!(matches!(unknown.cause, ErrorCode::UnknownCall { .. }), "{unknown}");
+    assert_eq!(result(pending_handle, 0).await.unwrap(), json!({ "pending": true }));
+    assert_eq!(result(answered_handle, 30_000).await.unwrap()["answer"]["value"], json!([7]));
+    let error = result(json!("0000000000000000"), 0).await.unwrap_err();
+    assert!(matches!(error.cause, ErrorCode::UnknownCall { .. }), "{error}");
 }

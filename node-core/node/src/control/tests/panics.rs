@@ -6,7 +6,7 @@ use covey_core::problems::ProblemKind;
 use serde_json::json;
 use tokio::time::{sleep, timeout};
 
-use super::{PATIENCE, alone, builtin, eventually, until};
+use super::{TEST_TIMEOUT, builtin, eventually, lone_node, until};
 use crate::{Views, control::Control, driver::StopCause};
 
 /// Tasks of a new node that are not restarted.
@@ -14,7 +14,7 @@ const CRITICAL: [&str; 1] = ["job runner"];
 
 #[tokio::test]
 async fn each_task_restarts_after_a_panic_and_is_listed_as_a_problem() {
-    let (_site, control) = alone().await;
+    let (_site, control) = lone_node().await;
     let mut tasks = control.node.parts.supervisor.faults.running();
     tasks.retain(|task| !CRITICAL.contains(task));
     assert!(tasks.contains(&"schedule steward") && tasks.len() >= 18, "{tasks:?}");
@@ -27,14 +27,14 @@ async fn each_task_restarts_after_a_panic_and_is_listed_as_a_problem() {
     for task in &tasks {
         wait_for_restart(&control, task).await;
     }
-    let names_all = |text: String| tasks.iter().all(|task| text.contains(task));
-    until(&control, |views| internal_error(views).is_some_and(names_all)).await;
+    let lists_all_tasks = |text: String| tasks.iter().all(|task| text.contains(task));
+    until(&control, |views| internal_error(views).is_some_and(lists_all_tasks)).await;
     assert_eq!(*control.node.kill().await, StopCause::Killed);
 }
 
 #[tokio::test]
 async fn schedules_run_again_after_a_panic_of_their_steward() {
-    let (_site, control) = alone().await;
+    let (_site, control) = lone_node().await;
     let mut adder = builtin("adder", "counter");
     adder["spec"]["capabilities"] = json!(["add"]);
     control.call("agent.start", adder).await.unwrap();
@@ -59,7 +59,7 @@ async fn schedules_run_again_after_a_panic_of_their_steward() {
 #[tokio::test]
 async fn panic_of_a_task_without_a_restart_stops_the_node() {
     for task in CRITICAL {
-        let (_site, control) = alone().await;
+        let (_site, control) = lone_node().await;
 
         control.node.parts.supervisor.faults.plant_panic(task);
 
@@ -69,10 +69,10 @@ async fn panic_of_a_task_without_a_restart_stops_the_node() {
 
 #[tokio::test]
 async fn panic_in_a_lower_crate_stops_the_node() {
-    let (_site, sample) = alone().await;
+    let (_site, sample) = lone_node().await;
     let count = sample.node.parts.critical_tasks().len();
     let stops = (0..count).map(async |index| {
-        let (_site, control) = alone().await;
+        let (_site, control) = lone_node().await;
 
         let tasks = &control.node.parts.critical_tasks()[index];
         tasks.spawn_critical("writer", async { panic!("planted") });
@@ -83,18 +83,18 @@ async fn panic_in_a_lower_crate_stops_the_node() {
 }
 
 async fn assert_stops(control: &Control, task: &str) {
-    let cause = timeout(PATIENCE, control.node.stopped()).await.unwrap();
+    let cause = timeout(TEST_TIMEOUT, control.node.stopped()).await.unwrap();
     let message = format!("the task \"{task}\" panicked: planted");
     assert_eq!(*cause, StopCause::Broken { message });
 }
 
 async fn wait_for_restart(control: &Control, task: &str) {
-    let restarted = async {
+    let restart = async {
         while !control.node.parts.supervisor.faults.running().contains(&task) {
             sleep(Duration::from_millis(10)).await;
         }
     };
-    assert!(timeout(PATIENCE, restarted).await.is_ok(), "{task} was not restarted");
+    assert!(timeout(TEST_TIMEOUT, restart).await.is_ok(), "{task} was not restarted");
 }
 
 /// Returns the node's problem about panics, as text.

@@ -23,9 +23,9 @@ const THIS: NodeId = NodeId([1; 32]);
 const OTHER: NodeId = NodeId([2; 32]);
 
 /// Views that the test publishes.
-pub(super) struct Published(pub(super) watch::Sender<Arc<Views>>);
+pub(super) struct FakeViews(pub(super) watch::Sender<Arc<Views>>);
 
-impl Published {
+impl FakeViews {
     pub(super) fn new() -> Self {
         Self(watch::Sender::new(Arc::new(views())))
     }

@@ -36,47 +36,49 @@ impl AuctionBidder {
         Self { market, host, tasks: BTreeMap::new(), running: JoinSet::new() }
     }
 
-    /// Starts tasks for auctions that ask for bids, and aborts those of auctions that have moved
-    /// on.
+    /// Starts a task for each auction that solicits bids, and aborts the tasks of auctions whose
+    /// phase has ended.
     pub(super) fn update_rounds(&mut self) {
         reap(&mut self.running);
-        let wanted =
+        let soliciting =
             self.market.read_local(|economics, _| economics.auctions().soliciting().clone());
-        let Some(wanted) = wanted else { return };
-        let before = self.tasks.len();
+        let Some(soliciting) = soliciting else { return };
+        let count_before = self.tasks.len();
         self.tasks.retain(|key, task| {
-            // A task ends early without a Raft group.
-            let stays = wanted.contains(key) && !task.is_finished();
-            if !stays {
+            // A task ends early if there is no Raft group. Removing it lets the loop below start it
+            // again.
+            let is_needed = soliciting.contains(key) && !task.is_finished();
+            if !is_needed {
                 task.abort();
             }
-            stays
+            is_needed
         });
-        if self.tasks.len() < before {
-            self.forget();
+        if self.tasks.len() < count_before {
+            self.delete_closed_openings();
         }
-        for key in wanted {
+        for key in soliciting {
             if self.tasks.len() >= Self::MAX_CONCURRENT {
                 return;
             }
-            self.tasks
-                .entry(key)
-                .or_insert_with(|| begin(&mut self.running, &self.market, &self.host, key));
+            self.tasks.entry(key).or_insert_with(|| {
+                spawn_phase_task(&mut self.running, &self.market, &self.host, key)
+            });
         }
     }
 
     /// Deletes the sealed openings of closed auctions.
-    fn forget(&self) {
+    fn delete_closed_openings(&self) {
         let Some(cluster) = self.market.cluster() else { return };
         let has_closed = |auction| {
-            let closed = |economics: &Economics, _| economics.auctions().has_closed(auction);
-            self.market.read_local(closed) == Some(true)
+            let is_closed = |economics: &Economics, _| economics.auctions().has_closed(auction);
+            self.market.read_local(is_closed) == Some(true)
         };
-        self.market.sealed_bids().forget(cluster, has_closed);
+        self.market.sealed_bids().delete_where(cluster, has_closed);
     }
 }
 
-fn begin(
+/// Spawns the task for one phase of an auction.
+fn spawn_phase_task(
     tasks: &mut JoinSet<()>,
     market: &Market,
     host: &Host,
@@ -85,7 +87,7 @@ fn begin(
     let market = market.clone();
     let host = host.clone();
     if phase == AuctionPhase::Revealing {
-        return tasks.spawn(opening::open_all(market, host, auction));
+        return tasks.spawn(opening::reveal_all(market, host, auction));
     }
     tasks.spawn(round::bid(market, host, auction))
 }

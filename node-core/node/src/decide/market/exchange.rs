@@ -58,7 +58,7 @@ impl TradingParty {
         match self {
             Self::Owner => false,
             Self::Agent(agent) => {
-                agent.capabilities.iter().any(|has| has.as_str() == capability.as_str())
+                agent.capabilities.iter().any(|candidate| candidate.as_str() == capability.as_str())
             }
         }
     }
@@ -92,10 +92,10 @@ impl Market {
         key: Option<IdempotencyKey>,
     ) -> Result<EconomicsResponse, ProposeError> {
         let group = self.primitives.open_group().await?;
-        let limit = PROPOSE_TIMEOUT;
-        let granted = group.propose(command.into(), key, limit).await?;
-        if let ApplyResponse::Economics(done) = granted {
-            Ok(done)
+        let timeout = PROPOSE_TIMEOUT;
+        let response = group.propose(command.into(), key, timeout).await?;
+        if let ApplyResponse::Economics(economics_response) = response {
+            Ok(economics_response)
         } else {
             Err(ProposeError::Unknown)
         }
@@ -109,27 +109,27 @@ impl Market {
     pub async fn read<T>(
         &self,
         freshness: Freshness,
-        look: impl FnOnce(&Economics, u64) -> T,
+        read: impl FnOnce(&Economics, u64) -> T,
     ) -> Result<T, ProposeError> {
-        self.read_all(freshness, |state, clock| look(state.economics(), clock)).await
+        self.read_all(freshness, |state, clock| read(state.economics(), clock)).await
     }
 
     /// Reads the full replicated state and the Raft clock.
     pub(crate) async fn read_all<T>(
         &self,
         freshness: Freshness,
-        look: impl FnOnce(&ClusterState, u64) -> T,
+        read: impl FnOnce(&ClusterState, u64) -> T,
     ) -> Result<T, ProposeError> {
         let clock = self.primitives.open_group().await?.raft_clock();
-        let look = |state: &ClusterState| look(state, clock.max(state.clock()));
-        Ok(self.primitives.read_all(freshness, look).await?.0)
+        let read = |state: &ClusterState| read(state, clock.max(state.clock()));
+        Ok(self.primitives.read_all(freshness, read).await?.0)
     }
 
     /// Reads the local replica; returns `None` without a Raft group.
-    pub(super) fn read_local<T>(&self, look: impl FnOnce(&Economics, u64) -> T) -> Option<T> {
+    pub(super) fn read_local<T>(&self, read: impl FnOnce(&Economics, u64) -> T) -> Option<T> {
         let group = self.primitives.group().ok()?;
         let clock = group.raft_clock();
-        Some(group.read_local(|state| look(state.economics(), clock.max(state.clock()))).0)
+        Some(group.read_local(|state| read(state.economics(), clock.max(state.clock()))).0)
     }
 
     /// Subscribes to applied market entries; returns `None` without a Raft group.
@@ -154,11 +154,11 @@ impl Market {
         offer: AuctionOffer,
         key: Option<IdempotencyKey>,
     ) -> Result<OfferTaken, MarketError> {
-        self.may_offer(party, number, &offer)?;
+        self.check_offer(party, number, &offer)?;
         let offers = vec![(party.party(), offer)];
-        let done =
+        let response =
             self.propose(auction::AuctionCommand::Offer { auction: number, offers }, key).await?;
-        let EconomicsResponse::Auction(auction::AuctionResponse::Offered(mut results)) = done
+        let EconomicsResponse::Auction(auction::AuctionResponse::Offered(mut results)) = response
         else {
             return Err(ProposeError::Unknown.into());
         };
@@ -181,25 +181,29 @@ impl Market {
         self.offer(party, number, AuctionOffer::Commit(commitment), key).await
     }
 
-    fn may_offer(
+    /// Rejects an offer of a party without the required capability, and a reveal during the open
+    /// phase.
+    fn check_offer(
         &self,
         party: &TradingParty,
         number: u64,
         offer: &AuctionOffer,
     ) -> Result<(), MarketError> {
-        let refused = self.read_local(|economics, _| {
+        let rejection = self.read_local(|economics, _| {
             let auction = economics.auctions().get(number)?;
             let capability = auction.qualification.capability.as_ref();
-            if let Some(capability) = capability.filter(|it| !party.is_capable(it)) {
+            if let Some(capability) =
+                capability.filter(|capability_name| !party.is_capable(capability_name))
+            {
                 let account: Account = party.party().account(self.node());
                 let capability = capability.clone();
                 return Some(auction::AuctionError::NotCapable { account, capability });
             }
-            let early = auction.phase == auction::AuctionPhase::Open;
-            let reveals = matches!(offer, AuctionOffer::Reveal { .. });
-            (early && reveals)
+            let is_open = auction.phase == auction::AuctionPhase::Open;
+            let is_reveal = matches!(offer, AuctionOffer::Reveal { .. });
+            (is_open && is_reveal)
                 .then_some(auction::AuctionError::RevealNotStarted { auction: number })
         });
-        refused.flatten().map_or(Ok(()), |refused| Err(refused.into()))
+        rejection.flatten().map_or(Ok(()), |error| Err(error.into()))
     }
 }

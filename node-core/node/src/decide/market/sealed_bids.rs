@@ -58,15 +58,15 @@ impl SealedBidStore {
         serde_json::from_slice(&bytes).ok()
     }
 
-    /// Deletes the openings of the auctions of `cluster` that satisfy `over`.
-    pub(super) fn forget(&self, cluster: ClusterId, over: impl Fn(u64) -> bool) {
-        let start = format!("{}-", hex(&cluster.0));
+    /// Deletes the openings of the auctions of `cluster` that satisfy `is_closed`.
+    pub(super) fn delete_where(&self, cluster: ClusterId, is_closed: impl Fn(u64) -> bool) {
+        let prefix = format!("{}-", hex(&cluster.0));
         let Ok(files) = fs::read_dir(&self.folder) else { return };
         for file in files.flatten() {
             let name = file.file_name();
-            let rest = name.to_str().and_then(|name| name.strip_prefix(&start));
+            let rest = name.to_str().and_then(|name| name.strip_prefix(&prefix));
             let auction = rest.and_then(|rest| rest.split('-').next()?.parse().ok());
-            if auction.is_some_and(&over)
+            if auction.is_some_and(&is_closed)
                 && let Err(error) = fs::remove_file(file.path())
             {
                 tracing::warn!(%error, "cannot delete the opening of a closed auction");

@@ -22,7 +22,7 @@ use crate::base::{Base, stewardship::Stewardship};
 /// Delay that batches further changes into one check.
 const BATCH_DELAY: Duration = Duration::from_millis(5);
 /// Pause before a failed proposal is repeated.
-const RETRY: Duration = Duration::from_millis(100);
+const RETRY_DELAY: Duration = Duration::from_millis(100);
 /// Maximum number of concurrent proposals, which can share a commit.
 const MAX_CONCURRENT: usize = 64;
 
@@ -38,14 +38,14 @@ pub(crate) fn start(base: &Base, sealed_bids: SealedBidStore) {
 async fn run(mut stewardship: Stewardship, market: Market, host: Host) {
     let mut bidders = AuctionBidder::new(market, host);
     loop {
-        let looked = Instant::now();
+        let checked_at = Instant::now();
         bidders.update_rounds();
-        let next = propose_due(&stewardship).await;
-        // A burst of changes takes a single check.
-        sleep_until(looked + BATCH_DELAY).await;
+        let next_check_in = propose_due(&stewardship).await;
+        // Waits briefly, so that a burst of changes causes only one check.
+        sleep_until(checked_at + BATCH_DELAY).await;
         tokio::select! {
-            runs = stewardship.changed() => if !runs { return },
-            () = sleep_until(looked + next) => {}
+            is_running = stewardship.changed() => if !is_running { return },
+            () = sleep_until(checked_at + next_check_in) => {}
         }
     }
 }
@@ -57,14 +57,14 @@ async fn propose_due(stewardship: &Stewardship) -> Duration {
 
     let clock = stewardship.clock();
     let due = stewardship.read_local(|state| state.economics().due(clock)).unwrap_or_default();
-    let mine = due.acts.into_iter().filter(|(key, _)| stewardship.is_steward(key));
-    let failed = stream::iter(mine)
+    let own_actions = due.proposals.into_iter().filter(|(key, _)| stewardship.is_steward(key));
+    let failed = stream::iter(own_actions)
         .map(|(_, command)| propose(stewardship, command))
         .buffer_unordered(MAX_CONCURRENT)
-        .any(|answer| async move { !answer })
+        .any(|is_settled| async move { !is_settled })
         .await;
     if failed {
-        return RETRY;
+        return RETRY_DELAY;
     }
     due.next.map_or(MAX_CHECK_INTERVAL, |at| {
         Duration::from_nanos(at.saturating_sub(clock)).min(MAX_CHECK_INTERVAL)

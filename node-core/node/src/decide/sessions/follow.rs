@@ -22,7 +22,7 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Steward task of a session.
 struct SessionJob {
-    /// Number of the last proposal that changed the session.
+    /// Revision of the last change of the session; an update wakes the task.
     step: watch::Sender<u64>,
     task: AbortHandle,
 }
@@ -38,7 +38,7 @@ pub(crate) fn start(base: &Base, rpc: NodeRpc) {
 async fn follow(stewardship: Stewardship, rpc: NodeRpc) {
     let jobs = BTreeMap::new();
     let running = false;
-    let mut follow = SessionFollower {
+    let mut follower = SessionFollower {
         stewardship,
         rpc,
         jobs,
@@ -48,19 +48,20 @@ async fn follow(stewardship: Stewardship, rpc: NodeRpc) {
         running,
     };
     loop {
-        follow.update_stewards();
-        let changed = follow.stewardship.changed();
-        let goes_on = if follow.running {
+        follower.update_stewards();
+        let changed = follower.stewardship.changed();
+        let is_node_running = if follower.running {
             timeout(CHECK_INTERVAL, changed).await.unwrap_or(true)
         } else {
             changed.await
         };
-        if !goes_on {
+        if !is_node_running {
             return;
         }
     }
 }
 
+/// State of the task that starts and stops the stewards of sessions.
 struct SessionFollower {
     stewardship: Stewardship,
     rpc: NodeRpc,
@@ -68,9 +69,9 @@ struct SessionFollower {
     /// Owner of the tasks in `jobs`.
     tasks: JoinSet<()>,
     group: Option<Arc<RaftGroup>>,
-    /// Last observed change of sessions, and the time of the last stewardship check.
+    /// Revision of the sessions at the last stewardship check, and the time of that check.
     last_check: Option<(u64, Instant)>,
-    /// `true` while any session runs, on whichever steward.
+    /// `true` while any session runs, whichever node is its steward.
     running: bool,
 }
 
@@ -80,36 +81,39 @@ impl SessionFollower {
         reap(&mut self.tasks);
         let group = self.stewardship.group();
         if group.as_ref().map(Arc::as_ptr) != self.group.as_ref().map(Arc::as_ptr) {
-            self.end_all();
+            self.abort_all();
             (self.last_check, self.running) = (None, false);
             self.group = group;
         }
         let Some(group) = self.group.clone() else { return };
-        let (step, _) = group.read_local(|state| state.sessions().revision());
-        let fresh = |(seen, at): (u64, Instant)| seen == step && at.elapsed() < CHECK_INTERVAL;
-        if self.last_check.is_some_and(fresh) {
+        let (revision, _) = group.read_local(|state| state.sessions().revision());
+        let is_fresh = |(checked_revision, at): (u64, Instant)| {
+            checked_revision == revision && at.elapsed() < CHECK_INTERVAL
+        };
+        if self.last_check.is_some_and(is_fresh) {
             return;
         }
-        self.last_check = Some((step, Instant::now()));
-        let steps = |session: &Session| (session.id, session.step);
+        self.last_check = Some((revision, Instant::now()));
+        let id_and_step = |session: &Session| (session.id, session.step);
         let (running, _): (BTreeMap<u64, u64>, _) =
-            group.read_local(|state| state.sessions().iter_running().map(steps).collect());
+            group.read_local(|state| state.sessions().iter_running().map(id_and_step).collect());
         self.jobs.retain(|id, job| {
-            // The steward of a finished session ends after it has notified the participants.
-            job.step.send_if_modified(|now| match running.get(id) {
-                Some(step) => std::mem::replace(now, *step) != *step,
-                None => std::mem::replace(now, step) != step,
+            // The task of a finished session is woken too, and keeps running until it has notified
+            // the participants.
+            job.step.send_if_modified(|last_step| match running.get(id) {
+                Some(step) => std::mem::replace(last_step, *step) != *step,
+                None => std::mem::replace(last_step, revision) != revision,
             });
-            let mine = !running.contains_key(id)
+            let should_run = !running.contains_key(id)
                 || self.stewardship.is_steward(&Session::steward_key(*id));
-            if !mine {
+            if !should_run {
                 job.task.abort();
             }
-            mine && !job.task.is_finished()
+            should_run && !job.task.is_finished()
         });
         for (id, step) in &running {
-            let mine = || self.stewardship.is_steward(&Session::steward_key(*id));
-            if !self.jobs.contains_key(id) && mine() {
+            let is_steward = || self.stewardship.is_steward(&Session::steward_key(*id));
+            if !self.jobs.contains_key(id) && is_steward() {
                 let (sender, changes) = watch::channel(*step);
                 let group = Arc::clone(&group);
                 let rpc = self.rpc.clone();
@@ -121,7 +125,7 @@ impl SessionFollower {
         self.running = !running.is_empty();
     }
 
-    fn end_all(&mut self) {
+    fn abort_all(&mut self) {
         for job in std::mem::take(&mut self.jobs).into_values() {
             job.task.abort();
         }

@@ -25,19 +25,19 @@ use tokio::{
 use super::follow::pause;
 use crate::rpc::{AgentCallError, CallReply, NodeRpc, RpcCall};
 
-/// Delay that batches further responses into one proposal: a remote agent responds within half of
-/// it, and a commit takes as long.
+/// Time for which further responses are collected into one proposal. A remote agent responds in
+/// about half of this time, and a commit takes about as long.
 const BATCH_DELAY: Duration = Duration::from_millis(1);
 /// Pause before a participant is called again.
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
-/// Time allowed for an unknown agent to be announced by gossip.
-const UNKNOWN_FOR: Duration = Duration::from_secs(1);
+/// Time for which an unknown agent is called again, because gossip may still announce it.
+const UNKNOWN_AGENT_TIMEOUT: Duration = Duration::from_secs(1);
 /// Timeout for notifying the participants of the result.
 const NOTIFY_TIMEOUT: Duration = Duration::from_secs(5);
 /// Maximum length of a stored agent error, in bytes.
-const MAX_MESSAGE: usize = 200;
+const MAX_ERROR_LEN: usize = 200;
 
-/// Context for a session.
+/// Id of a session, with the handles that its steward needs.
 pub(super) struct SessionContext {
     pub(super) group: Arc<RaftGroup>,
     pub(super) rpc: NodeRpc,
@@ -54,52 +54,54 @@ struct SessionProgress {
     has_budget: bool,
     method: &'static str,
     params: serde_json::Value,
-    left: Duration,
+    /// Time until the deadline of the round.
+    remaining: Duration,
     /// Maximum length of a response in bytes.
-    max_answer: usize,
+    max_answer_len: usize,
     is_over: bool,
 }
 
+/// Call of a participant in progress; resolves to the round of the call and the response.
 type PendingQuestion = BoxFuture<'static, (u32, ParticipantResponse)>;
 
 /// Runs a session from its current state to the end.
 pub(super) async fn run_session(context: SessionContext, mut changes: watch::Receiver<u64>) {
     let mut calls: FuturesUnordered<PendingQuestion> = FuturesUnordered::new();
-    let mut asked = BTreeSet::new();
+    let mut called_agents = BTreeSet::new();
     let mut round = 0;
-    let mut heard = Vec::new();
+    let mut responses = Vec::new();
     loop {
         changes.mark_unchanged();
-        let Some(stand) = context.progress() else { return };
-        if stand.is_over {
+        let Some(progress) = context.progress() else { return };
+        if progress.is_over {
             return context.notify_participants().await;
         }
-        if round != stand.round {
+        if round != progress.round {
             calls.clear();
-            heard.clear();
-            round = stand.round;
+            responses.clear();
+            round = progress.round;
         }
-        let until = Instant::now() + stand.left;
-        for (agent, latest) in &stand.pending {
-            if asked.insert((round, agent.clone())) {
-                calls.push(context.call_participant(&stand, agent.clone(), *latest, until));
+        let deadline = Instant::now() + progress.remaining;
+        for (agent, latest) in &progress.pending {
+            if called_agents.insert((round, agent.clone())) {
+                calls.push(context.call_participant(&progress, agent.clone(), *latest, deadline));
             }
         }
         tokio::select! {
             changed = changes.changed() => if changed.is_err() { return },
-            Some((of, one)) = calls.next() => {
-                if of == round {
-                    heard.push(one);
+            Some((call_round, response)) = calls.next() => {
+                if call_round == round {
+                    responses.push(response);
                 }
-                collect_responses(&mut calls, round, &mut heard).await;
-                if !context.submit_responses(round, &mut heard).await {
+                collect_responses(&mut calls, round, &mut responses).await;
+                if !context.submit_responses(round, &mut responses).await {
                     pause().await;
                 }
             }
-            () = sleep_until(until) => context.time(round).await,
-            () = pause(), if !heard.is_empty() => {}
+            () = sleep_until(deadline) => context.propose_round_end(round).await,
+            () = pause(), if !responses.is_empty() => {}
         }
-        if !heard.is_empty() && !context.submit_responses(round, &mut heard).await {
+        if !responses.is_empty() && !context.submit_responses(round, &mut responses).await {
             pause().await;
         }
     }
@@ -112,9 +114,9 @@ async fn collect_responses(
     responses: &mut Vec<ParticipantResponse>,
 ) {
     let end = Instant::now() + BATCH_DELAY;
-    while let Ok(Some((of, one))) = timeout_at(end, calls.next()).await {
-        if of == round {
-            responses.push(one);
+    while let Ok(Some((call_round, response))) = timeout_at(end, calls.next()).await {
+        if call_round == round {
+            responses.push(response);
         }
     }
 }
@@ -123,12 +125,14 @@ impl SessionContext {
     /// Returns the local state of the session; `None` for an unknown session.
     fn progress(&self) -> Option<SessionProgress> {
         let clock = self.group.raft_clock();
-        let look = |session: &Session| {
+        let to_progress = |session: &Session| {
             let (method, params) = session.question();
             let has_budget = session.plan.has_budget();
-            let pending = session.pending_participants().map(|place| {
-                let known = place.seat.filter(|_| has_budget);
-                (place.agent.clone(), known.map(|instance| instance.epoch))
+            let pending = session.pending_participants().map(|participant| {
+                // With a budget, a later instance must not get the question: it would spend the
+                // budget again.
+                let pinned_instance = participant.seat.filter(|_| has_budget);
+                (participant.agent.clone(), pinned_instance.map(|instance| instance.epoch))
             });
             SessionProgress {
                 round: session.round,
@@ -137,12 +141,12 @@ impl SessionContext {
                 has_budget,
                 method,
                 params,
-                left: Duration::from_nanos(session.round_deadline.saturating_sub(clock)),
-                max_answer: session.max_answer(),
+                remaining: Duration::from_nanos(session.round_deadline.saturating_sub(clock)),
+                max_answer_len: session.max_answer(),
                 is_over: session.end.is_some(),
             }
         };
-        self.group.read_local(|state| state.sessions().get(self.id).map(look)).0
+        self.group.read_local(|state| state.sessions().get(self.id).map(to_progress)).0
     }
 
     fn call_participant(
@@ -150,21 +154,21 @@ impl SessionContext {
         progress: &SessionProgress,
         agent: Name,
         latest: Option<Epoch>,
-        until: Instant,
+        deadline: Instant,
     ) -> PendingQuestion {
-        let asking = RepeatedCall {
+        let call = RepeatedCall {
             rpc: self.rpc.clone(),
             key: Arc::clone(&progress.key),
             method: progress.method,
             params: progress.params.to_string().into(),
-            max_answer: progress.max_answer,
+            max_answer_len: progress.max_answer_len,
             latest,
             has_budget: progress.has_budget,
-            until,
+            deadline,
         };
         let round = progress.round;
         Box::pin(async move {
-            let answer = asking.answer(&agent).await;
+            let answer = call.answer(&agent).await;
             (round, ParticipantResponse { agent, answer })
         })
     }
@@ -177,12 +181,12 @@ impl SessionContext {
         }
         match self.propose_answers(round, responses.clone()).await {
             Ok(()) => responses.clear(),
-            // The leader may not know the node of one of the agents yet, which delays no other
-            // response.
+            // The leader rejects the whole batch if it does not know the node of one of the agents
+            // yet. Proposing the responses one by one keeps that agent from delaying the others.
             Err(ProposeError::Forbidden) if responses.len() > 1 => {
-                for one in std::mem::take(responses) {
-                    if self.propose_answers(round, vec![one.clone()]).await.is_err() {
-                        responses.push(one);
+                for response in std::mem::take(responses) {
+                    if self.propose_answers(round, vec![response.clone()]).await.is_err() {
+                        responses.push(response);
                     }
                 }
             }
@@ -207,9 +211,9 @@ impl SessionContext {
     }
 
     /// Proposes the end of a round. The leader may refuse, since its clock decides.
-    async fn time(&self, round: u32) {
-        let proposal = self.propose(SessionCommand::Time { session: self.id, round }).await;
-        match proposal {
+    async fn propose_round_end(&self, round: u32) {
+        let result = self.propose(SessionCommand::Time { session: self.id, round }).await;
+        match result {
             Ok(_) => {}
             Err(ProposeError::Refused(ApplyError::Sessions(SessionError::TooEarly))) => {
                 pause().await;
@@ -228,8 +232,8 @@ impl SessionContext {
     /// Notifies the participants of the result, if the protocol requires it. Delivery is best
     /// effort.
     async fn notify_participants(&self) {
-        let look = |session: &Session| {
-            let described = protocol(&session.plan.protocol)?;
+        let to_notification = |session: &Session| {
+            let description = protocol(&session.plan.protocol)?;
             let Some(SessionEnd::Finished { settled, summary, result }) = &session.end else {
                 return None;
             };
@@ -238,19 +242,20 @@ impl SessionContext {
                 "session": session.id, "protocol": session.plan.protocol,
                 "settled": settled, "summary": summary, "result": result,
             });
-            let names: Vec<_> = session.places.iter().map(|place| place.agent.clone()).collect();
-            described.tells.then(|| (names, params.to_string(), session.call_key("end")))
+            let names: Vec<_> =
+                session.places.iter().map(|participant| participant.agent.clone()).collect();
+            description.notifies.then(|| (names, params.to_string(), session.call_key("end")))
         };
-        let (notified, _) =
-            self.group.read_local(|state| state.sessions().get(self.id).and_then(look));
-        let Some((names, params, key)) = notified else { return };
+        let (notification, _) =
+            self.group.read_local(|state| state.sessions().get(self.id).and_then(to_notification));
+        let Some((names, params, key)) = notification else { return };
         let key: Arc<str> = key.into();
-        let notice = |name: Name| {
+        let notify = |name: Name| {
             let call = RpcCall::new(name, "session.ended", params.clone().into(), NOTIFY_TIMEOUT);
             self.rpc.call(RpcCall { key: Some(Arc::clone(&key)), answered: false, ..call })
         };
-        let notified = join_all(names.into_iter().map(notice)).await;
-        let lost = notified.iter().filter(|notified| notified.is_err()).count();
+        let results = join_all(names.into_iter().map(notify)).await;
+        let lost = results.iter().filter(|result| result.is_err()).count();
         if lost > 0 {
             tracing::debug!(session = self.id, lost, "participants not told what came out");
         }
@@ -263,30 +268,30 @@ struct RepeatedCall {
     key: Arc<str>,
     method: &'static str,
     params: bytes::Bytes,
-    max_answer: usize,
+    max_answer_len: usize,
     /// Latest instance that may get the call; `None`: any.
     latest: Option<Epoch>,
     /// `true` if no agent may handle the call a second time.
     has_budget: bool,
-    until: Instant,
+    deadline: Instant,
 }
 
 impl RepeatedCall {
     /// Returns the response; pending forever after the deadline, since the end of the round records
     /// missing responses.
     async fn answer(&self, agent: &Name) -> ParticipantAnswer {
-        let began = Instant::now();
+        let started_at = Instant::now();
         loop {
-            let left = self.until.saturating_duration_since(Instant::now());
-            if left.is_zero() {
+            let remaining = self.deadline.saturating_duration_since(Instant::now());
+            if remaining.is_zero() {
                 return pending().await;
             }
             let key = Some(Arc::clone(&self.key));
             let signed = true;
-            let call = RpcCall::new(agent.clone(), self.method, self.params.clone(), left);
+            let call = RpcCall::new(agent.clone(), self.method, self.params.clone(), remaining);
             match self.rpc.call(RpcCall { key, signed, latest: self.latest, ..call }).await {
-                Ok(reply) if reply.value.len() > self.max_answer => {
-                    let problem = InvalidOption::TooLong { max: self.max_answer };
+                Ok(reply) if reply.value.len() > self.max_answer_len => {
+                    let problem = InvalidOption::TooLong { max: self.max_answer_len };
                     return ParticipantAnswer::Nothing(ParticipantFailure::Malformed { problem });
                 }
                 Ok(reply) => {
@@ -295,13 +300,14 @@ impl RepeatedCall {
                     return ParticipantAnswer::Word { epoch, node, word, seal };
                 }
                 Err(AgentCallError::Agent { mut message, .. }) => {
-                    message.truncate(message.floor_char_boundary(MAX_MESSAGE));
+                    message.truncate(message.floor_char_boundary(MAX_ERROR_LEN));
                     return ParticipantAnswer::Nothing(ParticipantFailure::Declined { message });
                 }
                 Err(AgentCallError::Stopped { .. }) => {
                     return ParticipantAnswer::Nothing(ParticipantFailure::Gone);
                 }
-                // The agent may have used its part of the budget.
+                // The call is not repeated, because the agent may have spent its part of the budget
+                // already.
                 Err(AgentCallError::TimedOut { .. }) if self.has_budget => {
                     return ParticipantAnswer::Nothing(ParticipantFailure::Silent);
                 }
@@ -312,14 +318,16 @@ impl RepeatedCall {
                 Err(AgentCallError::Lost { .. }) if self.has_budget && self.latest.is_none() => {
                     return ParticipantAnswer::Nothing(ParticipantFailure::Gone);
                 }
-                Err(AgentCallError::Unknown { .. }) if began.elapsed() > UNKNOWN_FOR => {
+                Err(AgentCallError::Unknown { .. })
+                    if started_at.elapsed() > UNKNOWN_AGENT_TIMEOUT =>
+                {
                     return ParticipantAnswer::Nothing(ParticipantFailure::Gone);
                 }
                 Err(error) => {
                     tracing::debug!(%agent, %error, "participant is asked again");
                 }
             }
-            sleep(RETRY_PAUSE.min(left)).await;
+            sleep(RETRY_PAUSE.min(remaining)).await;
         }
     }
 }

@@ -15,7 +15,7 @@ pub(super) fn problems(me: NodeId, parts: &NodeParts) -> Vec<ProblemView> {
     let problem = |kind, text: String| ProblemView::new(kind, Subject::Node(me), text);
     let database = parts.store.path();
     let store = parts.store.fault().map(|fault| match fault {
-        StoreFault::Refused(refusal) => refused(me, database, refusal),
+        StoreFault::Refused(refusal) => write_problem(me, database, refusal),
         StoreFault::Damaged { reason } => {
             let text = format!("Damaged database {}: {reason}", database.display());
             problem(ProblemKind::StoreDamaged, text)
@@ -55,12 +55,12 @@ pub(super) fn problems(me: NodeId, parts: &NodeParts) -> Vec<ProblemView> {
                 .detail(detail)
                 .remedy(Remedy::view_consensus())
         }
-        RaftStoreFault::Stopped { path, refusal } => refused(me, &path, refusal),
+        RaftStoreFault::Stopped { path, refusal } => write_problem(me, &path, refusal),
     });
-    let mut found: Vec<ProblemView> = store.into_iter().chain(group).collect();
-    // Both stores are on one disk.
-    found.dedup_by_key(|problem| problem.kind);
-    found
+    let mut problems: Vec<ProblemView> = store.into_iter().chain(group).collect();
+    // Both stores are on the same disk, so a fault of that disk is reported only once.
+    problems.dedup_by_key(|problem| problem.kind);
+    problems
 }
 
 /// Returns the state of the disk that a problem stands for.
@@ -76,7 +76,8 @@ pub(super) fn state(kind: ProblemKind) -> DiskState {
     }
 }
 
-fn refused(me: NodeId, path: &Path, refusal: VolumeRefusal) -> ProblemView {
+/// Returns the problem for a disk that rejects writes to `path`.
+fn write_problem(me: NodeId, path: &Path, refusal: VolumeRefusal) -> ProblemView {
     let path = path.display();
     let (kind, text, advice) = match refusal {
         VolumeRefusal::Full { free_bytes } => {

@@ -11,9 +11,9 @@ use tokio::time::Instant;
 #[derive(Debug, Default)]
 pub(super) struct LeaderWatch {
     /// Term that has a leader, and the time at which that leader was first seen.
-    led: Option<(u64, Instant)>,
+    leader_since: Option<(u64, Instant)>,
     /// Start of the time without a lasting leader.
-    unled: Option<Instant>,
+    unstable_since: Option<Instant>,
 }
 
 impl LeaderWatch {
@@ -25,16 +25,18 @@ impl LeaderWatch {
 
     /// Records the present state of the group, and returns the problem, if any.
     pub(super) fn problem(&mut self, now: Instant, group: &GroupView) -> Option<ProblemView> {
-        self.led = group
-            .leader
-            .map(|_| self.led.filter(|(term, _)| *term == group.term).unwrap_or((group.term, now)));
-        let is_lasting = self.led.is_some_and(|(_, since)| now - since >= Self::STABLE_AFTER);
-        // A lost majority and a stopped store are problems of their own.
+        self.leader_since = group.leader.map(|_| {
+            self.leader_since.filter(|(term, _)| *term == group.term).unwrap_or((group.term, now))
+        });
+        let is_lasting =
+            self.leader_since.is_some_and(|(_, since)| now - since >= Self::STABLE_AFTER);
+        // A lost majority and a stopped store are reported as separate problems.
         let could_elect = group.role != RaftRole::Outside
             && group.stopped.is_none()
             && group.voters_reachable >= group.voters_needed;
-        self.unled = (could_elect && !is_lasting).then(|| self.unled.unwrap_or(now));
-        self.unled.filter(|since| now - *since >= Self::UNSTABLE_TIMEOUT)?;
+        self.unstable_since =
+            (could_elect && !is_lasting).then(|| self.unstable_since.unwrap_or(now));
+        self.unstable_since.filter(|since| now - *since >= Self::UNSTABLE_TIMEOUT)?;
         let text = "No Raft leader: the voters are reachable, but elect none that lasts";
         let problem =
             ProblemView::new(ProblemKind::NoLeader, Subject::Cluster(group.cluster), text).detail(
@@ -53,24 +55,25 @@ mod tests {
 
     #[test]
     fn unstable_leadership_is_a_problem_until_a_leader_lasts() {
-        let open = seconds_open(|second| GroupView { term: second.min(60) / 2, ..led() });
+        let seconds =
+            seconds_open(|second| GroupView { term: second.min(60) / 2, ..healthy_group() });
 
-        assert_eq!(open, (30..70).collect::<Vec<_>>());
+        assert_eq!(seconds, (30..70).collect::<Vec<_>>());
     }
 
     #[test]
-    fn one_election_and_a_lost_majority_are_not_this_problem() {
+    fn single_election_or_lost_majority_is_not_unstable_leadership() {
         let election = |second| match second {
-            ..40 => led(),
-            40..45 => GroupView { leader: None, term: 2, ..led() },
-            _ => GroupView { term: 2, ..led() },
+            ..40 => healthy_group(),
+            40..45 => GroupView { leader: None, term: 2, ..healthy_group() },
+            _ => GroupView { term: 2, ..healthy_group() },
         };
-        let minority = |_| GroupView { leader: None, voters_reachable: 1, ..led() };
+        let minority = |_| GroupView { leader: None, voters_reachable: 1, ..healthy_group() };
 
         assert_eq!((seconds_open(election), seconds_open(minority)), (vec![], vec![]));
     }
 
-    /// Returns the seconds of a hundred in which the problem is open.
+    /// Simulates 100 seconds, and returns those in which the problem is open.
     fn seconds_open(group_at: impl Fn(u64) -> GroupView) -> Vec<u64> {
         let mut watch = LeaderWatch::default();
         let start = Instant::now();
@@ -80,7 +83,7 @@ mod tests {
         (0..100).filter(is_open).collect()
     }
 
-    fn led() -> GroupView {
+    fn healthy_group() -> GroupView {
         GroupView {
             cluster: ClusterId([1; 32]),
             role: RaftRole::Voter,

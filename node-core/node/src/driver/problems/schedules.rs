@@ -8,7 +8,8 @@ use covey_types::{Name, alert::Subject};
 
 /// Number of planned times that a run may outlast. A frequent schedule overlaps occasionally.
 const TOLERATED_OVERLAPS: u32 = 2;
-/// Duration from which a run hangs if it outlasts a single planned time, in milliseconds.
+/// Duration in milliseconds. A run counts as hung if it overlaps a planned time that is at least
+/// this much later than its own.
 const LONG_RUN_MS: u64 = 3_600_000;
 
 /// Returns the problem of a schedule with these runs, oldest first.
@@ -18,11 +19,12 @@ pub(super) fn problem(name: &Name, runs: &VecDeque<ScheduledRun>) -> Option<Prob
             .since(run.planned)
             .remedy(Remedy::view_runs(name))
     };
-    if let Some(run) = hung(runs) {
-        let mut hung = problem(ProblemKind::ScheduleHung, format!("Schedule {name} hangs"), run)
-            .detail("Its run does not end, so later runs do not start.");
-        hung.remedies.extend(run.task.map(Remedy::cancel_run));
-        return Some(hung);
+    if let Some(run) = hung_run(runs) {
+        let mut hung_problem =
+            problem(ProblemKind::ScheduleHung, format!("Schedule {name} hangs"), run)
+                .detail("Its run does not end, so later runs do not start.");
+        hung_problem.remedies.extend(run.task.map(Remedy::cancel_run));
+        return Some(hung_problem);
     }
     let is_open = runs.iter().any(|run| run.state == RunState::Running);
     let is_concluded = |run: &&ScheduledRun| {
@@ -43,12 +45,12 @@ pub(super) fn problem(name: &Name, runs: &VecDeque<ScheduledRun>) -> Option<Prob
 }
 
 /// Returns the open run if it has outlasted too many planned times.
-fn hung(runs: &VecDeque<ScheduledRun>) -> Option<&ScheduledRun> {
-    let mut later = runs.iter().skip_while(|run| run.state != RunState::Running);
-    let open = later.next()?;
-    let overlaps: u32 = later.map(|run| run.count).fold(0, u32::saturating_add);
-    let outlasted_ms = runs.back()?.planned.0.saturating_sub(open.planned.0);
-    (overlaps > TOLERATED_OVERLAPS || outlasted_ms >= LONG_RUN_MS).then_some(open)
+fn hung_run(runs: &VecDeque<ScheduledRun>) -> Option<&ScheduledRun> {
+    let mut later_runs = runs.iter().skip_while(|run| run.state != RunState::Running);
+    let open_run = later_runs.next()?;
+    let overlaps: u32 = later_runs.map(|run| run.count).fold(0, u32::saturating_add);
+    let outlasted_ms = runs.back()?.planned.0.saturating_sub(open_run.planned.0);
+    (overlaps > TOLERATED_OVERLAPS || outlasted_ms >= LONG_RUN_MS).then_some(open_run)
 }
 
 #[cfg(test)]

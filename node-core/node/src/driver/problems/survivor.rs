@@ -16,18 +16,20 @@ pub(super) struct SurvivorWatch {
 }
 
 impl SurvivorWatch {
-    /// Absence after which a recovery is offered. An update or a power cut ends sooner.
+    /// Time alone after which a recovery is offered. An update or a power cut of the other computer
+    /// usually ends sooner.
     const RECOVERY_OFFER_DELAY: Duration = Duration::from_hours(1);
 
-    /// Records the cluster in which this node continues alone, and returns the problem, if any.
+    /// Updates the time alone, and returns the problem, if any. `alone_in` is the cluster in which
+    /// this node continues alone, or `None` if it is not alone.
     pub(super) fn problem(
         &mut self,
         now: Instant,
-        alone: Option<ClusterId>,
+        alone_in: Option<ClusterId>,
     ) -> Option<ProblemView> {
-        self.since = alone.map(|_| self.since.unwrap_or(now));
+        self.since = alone_in.map(|_| self.since.unwrap_or(now));
         let text = "Jobs and schedules continue on this computer";
-        let problem = ProblemView::new(ProblemKind::NoQuorum, Subject::Cluster(alone?), text);
+        let problem = ProblemView::new(ProblemKind::NoQuorum, Subject::Cluster(alone_in?), text);
         let waiting =
             "Locks, exclusive agents, payments, sessions and settings wait for the other computer.";
         if now - self.since? < Self::RECOVERY_OFFER_DELAY {
@@ -50,14 +52,15 @@ mod tests {
         let start = Instant::now();
         let alone = Some(ClusterId([1; 32]));
 
-        let seen =
-            [(0, alone), (59, alone), (60, alone), (61, None), (62, alone)].map(|(at, alone)| {
-                let problem = watch.problem(start + Duration::from_mins(at), alone)?;
+        let results = [(0, alone), (59, alone), (60, alone), (61, None), (62, alone)].map(
+            |(minute, alone)| {
+                let problem = watch.problem(start + Duration::from_mins(minute), alone)?;
                 Some((problem.is_notice(), problem.remedies.len()))
-            });
+            },
+        );
 
-        let calm = Some((true, 0));
-        let offered = Some((false, 1));
-        assert_eq!(seen, [calm, calm, offered, None, calm]);
+        let notice = Some((true, 0));
+        let recovery_offer = Some((false, 1));
+        assert_eq!(results, [notice, notice, recovery_offer, None, notice]);
     }
 }

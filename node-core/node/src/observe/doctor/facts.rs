@@ -43,41 +43,51 @@ impl DoctorFacts<'_> {
     /// Reports the state of each discovery source, and of the join key among nearby nodes.
     pub(super) fn sources(&self) -> Vec<SourceReport> {
         let mut sources = self.evidence.sources.clone();
-        let same = |key: &KeyMatch| *key == KeyMatch::Same;
-        let found = self.views.pairing.nearby.iter().filter(|near| same(&near.join_key)).count();
+        let is_same = |key: &KeyMatch| *key == KeyMatch::Same;
+        let match_count =
+            self.views.pairing.nearby.iter().filter(|near| is_same(&near.join_key)).count();
         sources.push(SourceReport {
             kind: SourceKind::JoinKey,
             target: String::new(),
-            state: match (self.config.join_key, found) {
+            state: match (self.config.join_key, match_count) {
                 (false, _) => SourceState::Off,
                 (true, 0) => SourceState::NoneFound,
                 (true, _) => SourceState::Found,
             },
             tried_ms_ago: None,
-            found: u32::try_from(found).unwrap_or(u32::MAX),
+            found: u32::try_from(match_count).unwrap_or(u32::MAX),
             error: None,
         });
         sources
     }
 
-    /// Returns the network or address of this machine that `peer` sees, and the address to add to
-    /// `listen`; `None` if this node listens there, as far as known.
-    pub(super) fn left_out(&self, peer: IpAddr) -> Option<(String, IpAddr)> {
+    /// Checks if `listen` excludes the address at which `peer` reaches this machine.
+    ///
+    /// Returns the excluded address or address family as text, and the address to add to `listen`.
+    /// Returns `None` if this node listens there, as far as known.
+    pub(super) fn excluded_address(&self, peer: IpAddr) -> Option<(String, IpAddr)> {
         let listen = &self.config.listen;
-        if !listen.is_empty() && !listen.iter().any(|own| own.is_ipv4() == peer.is_ipv4()) {
+        if !listen.is_empty() && !listen.iter().any(|local_ip| local_ip.is_ipv4() == peer.is_ipv4())
+        {
             return Some(match peer {
                 IpAddr::V4(_) => ("IPv4".to_owned(), Ipv4Addr::UNSPECIFIED.into()),
                 IpAddr::V6(_) => ("IPv6".to_owned(), Ipv6Addr::UNSPECIFIED.into()),
             });
         }
-        let own = self.machine.sources.get(&peer).copied().filter(|own| !self.listens_on(*own))?;
-        Some((own.to_string(), own))
+        let local_ip = self
+            .machine
+            .sources
+            .get(&peer)
+            .copied()
+            .filter(|local_ip| !self.listens_on(*local_ip))?;
+        Some((local_ip.to_string(), local_ip))
     }
 
     /// Returns `true` if this node listens on `ip`, an address of this machine.
     pub(super) fn listens_on(&self, ip: IpAddr) -> bool {
-        let covers =
-            |own: &IpAddr| *own == ip || own.is_unspecified() && own.is_ipv4() == ip.is_ipv4();
+        let covers = |listen_ip: &IpAddr| {
+            *listen_ip == ip || listen_ip.is_unspecified() && listen_ip.is_ipv4() == ip.is_ipv4()
+        };
         self.config.listen.is_empty() || self.config.listen.iter().any(covers)
     }
 
@@ -90,19 +100,22 @@ impl DoctorFacts<'_> {
 
     /// Formats the commands that open ports in this machine's firewall.
     pub(super) fn firewall_commands(&self, protocol: &str, ports: &str) -> String {
-        let each = |order: &dyn Fn(&str) -> String| {
-            let orders: Vec<_> = ports.split(" and ").map(order).collect();
-            orders.join(" and ")
+        let for_each_port = |command: &dyn Fn(&str) -> String| {
+            let commands: Vec<_> = ports.split(" and ").map(command).collect();
+            commands.join(" and ")
         };
         match self.machine.firewall {
             Some(Firewall::Ufw) => {
-                format!(": {}", each(&|port| format!("`sudo ufw allow {port}/{protocol}`")))
+                format!(
+                    ": {}",
+                    for_each_port(&|port| format!("`sudo ufw allow {port}/{protocol}`"))
+                )
             }
             Some(Firewall::Firewalld) => {
-                let order = |port: &str| {
+                let command = |port: &str| {
                     format!("`sudo firewall-cmd --permanent --add-port={port}/{protocol}`")
                 };
-                format!(": {}, then `sudo firewall-cmd --reload`", each(&order))
+                format!(": {}, then `sudo firewall-cmd --reload`", for_each_port(&command))
             }
             None => String::new(),
         }

@@ -27,19 +27,21 @@ pub(crate) struct MachineEvidence {
     pub(crate) holders: Vec<(u16, String)>,
     /// Program that holds the multicast port exclusively, if visible.
     pub(crate) multicast_holder: Option<String>,
-    /// Addresses of this machine in packets to other nodes, by the address of the node.
+    /// Source address that this machine uses in packets to another node, by the address of that
+    /// node.
     pub(crate) sources: BTreeMap<IpAddr, IpAddr>,
 }
 
-/// Collects the evidence; reads files, so it must not run on a runtime thread. `cannot_receive`: another
-/// program holds the multicast port.
+/// Collects the evidence. Reads files, so it must not run on a runtime thread.
+///
+/// `cannot_receive` is `true` if another program holds the multicast port.
 pub(crate) fn collect_evidence(
     ports: &[PortReport],
     peers: &[IpAddr],
     cannot_receive: bool,
 ) -> MachineEvidence {
-    let taken = ports.iter().filter(|port| port.wanted != 0 && port.has != Some(port.wanted));
-    let holders = taken.filter_map(|port| Some((port.wanted, holder(TCP, port.wanted)?)));
+    let taken_ports = ports.iter().filter(|port| port.wanted != 0 && port.has != Some(port.wanted));
+    let holders = taken_ports.filter_map(|port| Some((port.wanted, holder(TCP, port.wanted)?)));
     let holders = holders.collect();
     let multicast_holder = if cannot_receive { holder(UDP, MULTICAST_PORT) } else { None };
     let sources = peers.iter().filter_map(|peer| Some((*peer, source(*peer)?))).collect();
@@ -52,11 +54,11 @@ fn source(peer: IpAddr) -> Option<IpAddr> {
     /// Any port: the route does not depend on it.
     const PORT: u16 = 9;
 
-    let any: IpAddr = match peer {
+    let unspecified: IpAddr = match peer {
         IpAddr::V4(_) => Ipv4Addr::UNSPECIFIED.into(),
         IpAddr::V6(_) => Ipv6Addr::UNSPECIFIED.into(),
     };
-    let socket = UdpSocket::bind((any, 0)).ok()?;
+    let socket = UdpSocket::bind((unspecified, 0)).ok()?;
     socket.connect((peer, PORT)).ok()?;
     Some(socket.local_addr().ok()?.ip())
 }
@@ -75,15 +77,17 @@ struct PortTables {
 const TCP: PortTables = PortTables { tables: ["/proc/net/tcp", "/proc/net/tcp6"], state: "0A" };
 const UDP: PortTables = PortTables { tables: ["/proc/net/udp", "/proc/net/udp6"], state: "07" };
 
-/// Returns the sockets that listen at `ports`, as their inodes. `None` on other systems than Linux,
-/// which cannot tell without a connection.
+/// Returns the inode of the listening socket at each of `ports` that has one.
+///
+/// Returns `None` on systems other than Linux, where only a connection attempt could reveal a
+/// listener.
 pub(crate) fn tcp_listeners(ports: &[u16]) -> Option<BTreeMap<u16, u64>> {
     let PortTables { tables, state } = TCP;
     let tables: Vec<String> =
         tables.into_iter().filter_map(|table| fs::read_to_string(table).ok()).collect();
     let inode = |port: u16| tables.iter().find_map(|table| listener(table, port, state));
-    let found = ports.iter().filter_map(|port| Some((*port, inode(*port)?)));
-    (!tables.is_empty()).then(|| found.collect())
+    let inodes = ports.iter().filter_map(|port| Some((*port, inode(*port)?)));
+    (!tables.is_empty()).then(|| inodes.collect())
 }
 
 /// Detects the firewall by its configuration or runtime files; the rules are readable only by root.
@@ -117,14 +121,14 @@ fn holder(PortTables { tables, state }: PortTables, port: u16) -> Option<String>
 }
 
 /// Returns the inode of the socket with this port and state.
-fn listener(table: &str, port: u16, listen: &str) -> Option<u64> {
+fn listener(table: &str, port: u16, listen_state: &str) -> Option<u64> {
     let suffix = format!(":{port:04X}");
-    let listens = |line: &&str| {
+    let is_listener = |line: &&str| {
         let mut fields = line.split_whitespace().skip(1);
         fields.next().is_some_and(|local| local.ends_with(&suffix))
-            && fields.nth(1).is_some_and(|state| state == listen)
+            && fields.nth(1).is_some_and(|state| state == listen_state)
     };
-    table.lines().find(listens)?.split_whitespace().nth(9)?.parse().ok()
+    table.lines().find(is_listener)?.split_whitespace().nth(9)?.parse().ok()
 }
 
 #[cfg(test)]
@@ -143,16 +147,16 @@ mod tests {
 
     #[test]
     fn packets_to_this_machine_come_from_its_own_address() {
-        let here = IpAddr::from(Ipv4Addr::LOCALHOST);
+        let loopback = IpAddr::from(Ipv4Addr::LOCALHOST);
 
-        assert_eq!(source(here), Some(here));
+        assert_eq!(source(loopback), Some(loopback));
     }
 
     #[cfg(target_os = "linux")]
     #[test]
     fn holder_of_a_port_is_named() {
-        let taken = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        let port = taken.local_addr().unwrap().port();
+        let socket = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let port = socket.local_addr().unwrap().port();
 
         let holder = holder(TCP, port).unwrap();
 

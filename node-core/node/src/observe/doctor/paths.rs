@@ -16,9 +16,9 @@ pub(super) fn interfaces(facts: &DoctorFacts<'_>) -> CheckView {
     let (up, down): (Vec<_>, Vec<_>) =
         facts.evidence.interfaces.iter().partition(|address| address.up);
     if up.is_empty() {
-        let unplugged =
+        let down_lines =
             down.iter().map(|address| format!("{} is down or unplugged.", address.interface));
-        let mut evidence: Vec<_> = unplugged.collect();
+        let mut evidence: Vec<_> = down_lines.collect();
         evidence.dedup();
         if evidence.is_empty() {
             evidence.push("No interface but loopback has an address.".to_owned());
@@ -30,38 +30,39 @@ pub(super) fn interfaces(facts: &DoctorFacts<'_>) -> CheckView {
                  restart.",
             );
     }
-    let has = up.iter().map(|address| format!("{} has {}.", address.interface, address.ip));
+    let address_lines =
+        up.iter().map(|address| format!("{} has {}.", address.interface, address.ip));
     let status = &facts.views.status;
     let witness = format!("Witness of a failover: {}.", status.witness.description());
     CheckView::new(kind, Verdict::Ok, "Connected to a network")
-        .with_evidence(has.chain((status.nodes_known > 1).then_some(witness)))
+        .with_evidence(address_lines.chain((status.nodes_known > 1).then_some(witness)))
 }
 
 /// Checks multicast on every interface.
 pub(super) fn multicast(facts: &DoctorFacts<'_>) -> CheckView {
     let kind = CheckKind::Multicast;
-    let Some(checks) = &facts.evidence.multicast else { return multicast_off(facts) };
-    let way_round = "Connecting by address always works: `covey join ADDRESS`, or `peers` in \
+    let Some(checks) = &facts.evidence.multicast else { return check_disabled_multicast(facts) };
+    let workaround = "Connecting by address always works: `covey join ADDRESS`, or `peers` in \
                      covey.toml.";
     // One working address family is enough for an interface.
     let passes = |check: &MulticastCheck| {
-        checks.iter().any(|other| other.interface == check.interface && other.received)
+        checks.iter().any(|candidate| candidate.interface == check.interface && candidate.received)
     };
     let (passing, blocked): (Vec<_>, Vec<_>) = checks.iter().partition(|check| passes(check));
     if !blocked.is_empty() {
         let verdict = if passing.is_empty() { Verdict::Fail } else { Verdict::Warn };
-        let taken =
+        let is_port_taken =
             |check: &&MulticastCheck| check.receive_error == Some(MulticastFailure::PortTaken);
-        let (title, fix) = if blocked.iter().any(taken) {
+        let (title, fix) = if blocked.iter().any(is_port_taken) {
             let title = "Another program blocks the multicast port";
             let fix = "Stop it, or let it share UDP port 5353; Covey retries automatically.";
             (title, fix.to_owned())
         } else {
-            let opening = facts.firewall_commands("udp", "5353");
+            let commands = facts.firewall_commands("udp", "5353");
             let groups: BTreeSet<_> = blocked.iter().map(|check| check.group).collect();
             let groups: Vec<_> = groups.iter().map(IpAddr::to_string).collect();
             let fix = format!(
-                "Let UDP port 5353 from and to {} pass this machine's firewall{opening}.",
+                "Let UDP port 5353 from and to {} pass this machine's firewall{commands}.",
                 groups.join(" and ")
             );
             ("Multicast is blocked on this machine", fix)
@@ -70,7 +71,7 @@ pub(super) fn multicast(facts: &DoctorFacts<'_>) -> CheckView {
             .with_evidence(
                 blocked.into_iter().map(|check| describe_multicast_failure(check, facts)),
             )
-            .with_fix(format!("{fix} {way_round}"));
+            .with_fix(format!("{fix} {workaround}"));
     }
     let count = count_unannounced(facts);
     if count > 0 {
@@ -82,18 +83,18 @@ pub(super) fn multicast(facts: &DoctorFacts<'_>) -> CheckView {
             .with_fix(format!(
                 "Disable client isolation at the access point or switch, unless those nodes have \
                  `mdns = false`, leave an address family out of `listen`, or are on another \
-                 network. {way_round}"
+                 network. {workaround}"
             ));
     }
     if checks.is_empty() {
         return CheckView::new(kind, Verdict::Unknown, "Multicast was not checked")
             .with_evidence(["No interface is up.".to_owned()]);
     }
-    let heard = passing
+    let evidence = passing
         .iter()
         .filter(|check| check.received)
         .map(|check| format!("{} ({}): test message received.", check.interface, check.ip));
-    CheckView::new(kind, Verdict::Ok, "Multicast works").with_evidence(heard)
+    CheckView::new(kind, Verdict::Ok, "Multicast works").with_evidence(evidence)
 }
 
 /// Returns the number of reachable nodes on other machines if no node was announced by multicast.
@@ -102,23 +103,24 @@ fn count_unannounced(facts: &DoctorFacts<'_>) -> usize {
     if peers.iter().any(|peer| peer.announced.is_some()) {
         return 0;
     }
-    let elsewhere = peers.iter().filter(|peer| is_elsewhere(peer) && peer.result.is_ok());
+    let remote_peers = peers.iter().filter(|peer| is_remote(peer) && peer.result.is_ok());
     // This node asks for announcements only where others can reach it.
-    let reachable = |ip: IpAddr| facts.left_out(ip).is_none();
-    elsewhere.filter(|peer| peer.address.is_some_and(reachable)).count()
+    let listens_for = |ip: IpAddr| facts.excluded_address(ip).is_none();
+    remote_peers.filter(|peer| peer.address.is_some_and(listens_for)).count()
 }
 
-/// Judges disabled multicast: a fault only if no configured place replaces it.
-fn multicast_off(facts: &DoctorFacts<'_>) -> CheckView {
-    let by_hand = facts.evidence.sources.iter().any(|source| {
+/// Checks a node with multicast disabled. That is a fault only if no configured address or DNS name
+/// replaces multicast.
+fn check_disabled_multicast(facts: &DoctorFacts<'_>) -> CheckView {
+    let has_configured_peers = facts.evidence.sources.iter().any(|source| {
         matches!(source.kind, SourceKind::Address | SourceKind::Dns)
             && source.state != SourceState::Failing
     });
-    let verdict = if by_hand { Verdict::Unknown } else { Verdict::Warn };
-    let seen = "The settings say `mdns = false`, or the node runs with `--no-mdns`.";
+    let verdict = if has_configured_peers { Verdict::Unknown } else { Verdict::Warn };
+    let evidence = "The settings say `mdns = false`, or the node runs with `--no-mdns`.";
     let check = CheckView::new(CheckKind::Multicast, verdict, "Multicast is off")
-        .with_evidence([seen.to_owned()]);
-    if by_hand {
+        .with_evidence([evidence.to_owned()]);
+    if has_configured_peers {
         return check;
     }
     check.with_fix(
@@ -129,8 +131,8 @@ fn multicast_off(facts: &DoctorFacts<'_>) -> CheckView {
 
 /// Describes the failure of multicast on an interface.
 fn describe_multicast_failure(check: &MulticastCheck, facts: &DoctorFacts<'_>) -> String {
-    let MulticastCheck { interface, ip, group, send_error: unsent, receive_error, .. } = check;
-    let reason = match (receive_error, unsent) {
+    let MulticastCheck { interface, ip, group, send_error, receive_error, .. } = check;
+    let reason = match (receive_error, send_error) {
         (Some(MulticastFailure::PortTaken), _) => {
             let holder = facts.machine.multicast_holder.as_deref().unwrap_or("another program");
             format!("{holder} holds UDP port 5353 and does not share it")
@@ -144,87 +146,88 @@ fn describe_multicast_failure(check: &MulticastCheck, facts: &DoctorFacts<'_>) -
     format!("{interface} ({ip}): {reason}.")
 }
 
-fn is_elsewhere(peer: &PeerCheck) -> bool {
+fn is_remote(peer: &PeerCheck) -> bool {
     peer.address.is_some_and(|ip| !ip.is_loopback())
 }
 
 /// Checks for ports of this machine that other nodes cannot reach.
 pub(super) fn firewall(facts: &DoctorFacts<'_>) -> CheckView {
     let kind = CheckKind::Firewall;
-    let mut blocked = Vec::new();
-    let mut open = Vec::new();
-    let mut untried = Vec::new();
-    for peer in facts.evidence.peers.iter().filter(|peer| is_elsewhere(peer)) {
+    let mut blocked_lines = Vec::new();
+    let mut open_lines = Vec::new();
+    let mut unchecked_lines = Vec::new();
+    for peer in facts.evidence.peers.iter().filter(|peer| is_remote(peer)) {
         let Ok(answer) = &peer.result else { continue };
         let name = facts.name(peer.node);
-        if let Some((network, ip)) = peer.address.and_then(|ip| facts.left_out(ip)) {
-            untried.push(format!(
+        if let Some((network, ip)) = peer.address.and_then(|ip| facts.excluded_address(ip)) {
+            unchecked_lines.push(format!(
                 "{name} is connected by {network}, where this node does not listen: add `{ip}` to \
                  `listen` in covey.toml, or to the command line as `--listen {ip}`."
             ));
             continue;
         }
         let Some((lobby, fabric)) = answer.reached else {
-            untried.push(format!("{name} responds, but did not check the ports."));
+            unchecked_lines.push(format!("{name} responds, but did not check the ports."));
             continue;
         };
-        let mut shut = Vec::new();
-        for (port, reached) in facts.evidence.ports.iter().zip([lobby, fabric]) {
+        let mut peer_lines = Vec::new();
+        for (port, probe) in facts.evidence.ports.iter().zip([lobby, fabric]) {
             let number = port.has.unwrap_or(port.wanted);
-            match reached {
+            match probe {
                 ProbeResult::Open => {}
                 ProbeResult::Refused => {
-                    shut.push(format!(
+                    peer_lines.push(format!(
                         "{name} was refused at TCP port {number} ({}).",
                         port.network
                     ));
                 }
                 ProbeResult::Silent => {
                     let network = port.network;
-                    shut.push(format!("{name} got no answer from TCP port {number} ({network})."));
+                    peer_lines
+                        .push(format!("{name} got no answer from TCP port {number} ({network})."));
                 }
             }
         }
-        if shut.is_empty() {
-            open.push(format!("{name} reached both ports of this machine."));
+        if peer_lines.is_empty() {
+            open_lines.push(format!("{name} reached both ports of this machine."));
         }
-        blocked.extend(shut);
+        blocked_lines.extend(peer_lines);
     }
-    if !blocked.is_empty() {
+    if !blocked_lines.is_empty() {
         let ports = facts.ports();
-        let verdict = if open.is_empty() { Verdict::Fail } else { Verdict::Warn };
-        let opening = facts.firewall_commands("tcp", &ports);
+        let verdict = if open_lines.is_empty() { Verdict::Fail } else { Verdict::Warn };
+        let commands = facts.firewall_commands("tcp", &ports);
         return CheckView::new(kind, verdict, "Other computers cannot reach this one")
-            .with_evidence(blocked.into_iter().chain(open))
+            .with_evidence(blocked_lines.into_iter().chain(open_lines))
             .with_fix(format!(
-                "Let TCP ports {ports} pass this machine's firewall{opening}. If they do, look at the \
+                "Let TCP ports {ports} pass this machine's firewall{commands}. If they do, look at the \
                  firewall of the other machine."
             ));
     }
-    if open.is_empty() {
-        if untried.is_empty() {
-            untried.push("No other computer responds.".to_owned());
+    if open_lines.is_empty() {
+        if unchecked_lines.is_empty() {
+            unchecked_lines.push("No other computer responds.".to_owned());
         }
         return CheckView::new(
             kind,
             Verdict::Unknown,
             "The ports of this computer were not checked",
         )
-        .with_evidence(untried);
+        .with_evidence(unchecked_lines);
     }
-    CheckView::new(kind, Verdict::Ok, "Other computers reach this one").with_evidence(open)
+    CheckView::new(kind, Verdict::Ok, "Other computers reach this one").with_evidence(open_lines)
 }
 
 /// Checks for nodes that are announced but unreachable.
 pub(super) fn one_way(facts: &DoctorFacts<'_>) -> CheckView {
     let kind = CheckKind::OneWay;
-    let mut lost = Vec::new();
-    let mut untried = Vec::new();
-    let mut reached = 0;
+    let mut unreachable_lines = Vec::new();
+    let mut unchecked_lines = Vec::new();
+    let mut reachable_count = 0;
     for peer in &facts.evidence.peers {
         let failure = match &peer.result {
             Ok(_) => {
-                reached += 1;
+                reachable_count += 1;
                 continue;
             }
             Err(CheckFailure::Unreachable) => "but unreachable",
@@ -233,34 +236,35 @@ pub(super) fn one_way(facts: &DoctorFacts<'_>) -> CheckView {
             Err(CheckFailure::Version) => continue,
         };
         // Without an announcement the node is currently offline.
-        let Some(at) = peer.announced else { continue };
-        let announced = format!("{} is announced by multicast at {at}", facts.name(peer.node));
+        let Some(announced_ip) = peer.announced else { continue };
+        let announcement =
+            format!("{} is announced by multicast at {announced_ip}", facts.name(peer.node));
         if peer.was_asked_as_announced() {
-            lost.push(format!("{announced}, {failure}."));
+            unreachable_lines.push(format!("{announcement}, {failure}."));
         } else {
-            untried.push(format!("{announced}, and was not checked there yet."));
+            unchecked_lines.push(format!("{announcement}, and was not checked there yet."));
         }
     }
-    if !lost.is_empty() {
-        let verdict = if reached == 0 { Verdict::Fail } else { Verdict::Warn };
+    if !unreachable_lines.is_empty() {
+        let verdict = if reachable_count == 0 { Verdict::Fail } else { Verdict::Warn };
         return CheckView::new(kind, verdict, "Some computers are found but unreachable")
-            .with_evidence(lost)
+            .with_evidence(unreachable_lines)
             .with_fix(
                 "Let TCP ports 4700 and 4701 pass the firewall of that machine, or the ports that \
                  `covey doctor` names there.",
             );
     }
-    if !untried.is_empty() {
+    if !unchecked_lines.is_empty() {
         let title = "Some computers are found but not checked yet";
-        return CheckView::new(kind, Verdict::Unknown, title).with_evidence(untried);
+        return CheckView::new(kind, Verdict::Unknown, title).with_evidence(unchecked_lines);
     }
-    match reached {
+    match reachable_count {
         0 => CheckView::new(kind, Verdict::Unknown, "No other computers found")
             .with_evidence(["No node is announced, and none responds.".to_owned()]),
         1 => CheckView::new(kind, Verdict::Ok, "All found computers are reachable")
             .with_evidence(["1 node responds.".to_owned()]),
-        more => CheckView::new(kind, Verdict::Ok, "All found computers are reachable")
-            .with_evidence([format!("{more} nodes respond.")]),
+        count => CheckView::new(kind, Verdict::Ok, "All found computers are reachable")
+            .with_evidence([format!("{count} nodes respond.")]),
     }
 }
 
@@ -272,58 +276,59 @@ pub(super) fn members(facts: &DoctorFacts<'_>) -> CheckView {
         return CheckView::new(kind, Verdict::Unknown, "This cluster has no other members")
             .with_evidence(["There are no connections to check.".to_owned()]);
     }
-    let check = |node: NodeId, holds: fn(&PeerCheck) -> bool| {
-        facts.evidence.peers.iter().any(|peer| peer.node == node && holds(peer))
+    let any_check = |node: NodeId, condition: fn(&PeerCheck) -> bool| {
+        facts.evidence.peers.iter().any(|peer| peer.node == node && condition(peer))
     };
-    let answers = |node| check(node, |peer| peer.result.is_ok());
-    let mut shut = Vec::new();
-    let mut gone = Vec::new();
-    let mut connected = 0;
+    let responds = |node| any_check(node, |peer| peer.result.is_ok());
+    let mut blocked_lines = Vec::new();
+    let mut offline_lines = Vec::new();
+    let mut connected_count = 0;
     for row in &others {
         let name = facts.name(row.id);
         match row.state {
-            NodeState::Alive => connected += 1,
+            NodeState::Alive => connected_count += 1,
             // A graceful leave or an announced sleep is not a fault.
             NodeState::Left | NodeState::Sleeping => {}
-            NodeState::Resuming => gone.push(format!("{name} is syncing after sleep.")),
-            NodeState::Suspect | NodeState::Down | NodeState::Unseen if answers(row.id) => {
-                shut.push(format!(
+            NodeState::Resuming => offline_lines.push(format!("{name} is syncing after sleep.")),
+            NodeState::Suspect | NodeState::Down | NodeState::Unseen if responds(row.id) => {
+                blocked_lines.push(format!(
                     "{name} responds in the lobby, but members cannot connect to it."
                 ));
             }
             NodeState::Suspect | NodeState::Down | NodeState::Unseen
-                if check(row.id, PeerCheck::was_asked_as_announced) =>
+                if any_check(row.id, PeerCheck::was_asked_as_announced) =>
             {
-                shut.push(format!("{name} is announced, but unreachable."));
+                blocked_lines.push(format!("{name} is announced, but unreachable."));
             }
             NodeState::Suspect | NodeState::Down | NodeState::Unseen
-                if check(row.id, |peer| peer.announced.is_some()) =>
+                if any_check(row.id, |peer| peer.announced.is_some()) =>
             {
-                gone.push(format!("{name} is announced at an address that was not checked yet."));
+                offline_lines
+                    .push(format!("{name} is announced at an address that was not checked yet."));
             }
-            NodeState::Suspect => gone.push(format!("{name} does not respond.")),
-            NodeState::Down => gone.push(format!("{name} is offline.")),
+            NodeState::Suspect => offline_lines.push(format!("{name} does not respond.")),
+            NodeState::Down => offline_lines.push(format!("{name} is offline.")),
             NodeState::Unseen => {
-                gone.push(format!("{name} has not connected since this node started."));
+                offline_lines.push(format!("{name} has not connected since this node started."));
             }
         }
     }
-    if !shut.is_empty() {
+    if !blocked_lines.is_empty() {
         return CheckView::new(kind, Verdict::Fail, "A member is online but unreachable")
-            .with_evidence(shut.into_iter().chain(gone))
+            .with_evidence(blocked_lines.into_iter().chain(offline_lines))
             .with_fix(
                 "Let its fabric port pass the firewalls of both machines: TCP port 4701, or the one \
                  that `covey doctor` names there.",
             );
     }
-    if !gone.is_empty() {
+    if !offline_lines.is_empty() {
         return CheckView::new(kind, Verdict::Warn, "Some members are offline")
-            .with_evidence(gone)
+            .with_evidence(offline_lines)
             .with_fix(
                 "Start Covey there, or check the network. Remove a computer that is gone for good: \
                  `covey node revoke NAME`.",
             );
     }
     CheckView::new(kind, Verdict::Ok, "All members are connected")
-        .with_evidence([format!("{connected} of {} other members are online.", others.len())])
+        .with_evidence([format!("{connected_count} of {} other members are online.", others.len())])
 }

@@ -8,14 +8,15 @@ use super::{CheckKind, CheckView, DoctorFacts, Verdict};
 pub(super) fn ports(facts: &DoctorFacts<'_>) -> CheckView {
     let kind = CheckKind::Port;
     let up = facts.evidence.interfaces.iter().filter(|address| address.up);
-    let (open, closed): (Vec<_>, Vec<_>) = up.partition(|address| facts.listens_on(address.ip));
-    if open.is_empty() && !closed.is_empty() {
+    let (listened, excluded): (Vec<_>, Vec<_>) =
+        up.partition(|address| facts.listens_on(address.ip));
+    if listened.is_empty() && !excluded.is_empty() {
         let title = "This node listens on no network of this machine";
-        let seen = |address: &InterfaceAddress| {
+        let describe = |address: &InterfaceAddress| {
             format!("{} has {}, which `listen` leaves out.", address.interface, address.ip)
         };
         return CheckView::new(kind, Verdict::Fail, title)
-            .with_evidence(closed.into_iter().map(seen))
+            .with_evidence(excluded.into_iter().map(describe))
             .with_fix(
                 "Start the node without `listen` in covey.toml and without `--listen`, or with an \
                  address of this machine.",
@@ -26,7 +27,7 @@ pub(super) fn ports(facts: &DoctorFacts<'_>) -> CheckView {
     let mut fix = None;
     for port in &facts.evidence.ports {
         let network = port.network;
-        let Some(has) = port.has else {
+        let Some(bound_port) = port.has else {
             verdict = Verdict::Fail;
             evidence.push(format!("The {network} has no port."));
             fix = Some(
@@ -36,16 +37,18 @@ pub(super) fn ports(facts: &DoctorFacts<'_>) -> CheckView {
             );
             continue;
         };
-        if port.wanted == 0 || port.wanted == has {
-            evidence.push(format!("The {network} listens on port {has}."));
+        if port.wanted == 0 || port.wanted == bound_port {
+            evidence.push(format!("The {network} listens on port {bound_port}."));
             continue;
         }
         verdict = verdict.max(Verdict::Warn);
-        let holder = facts.machine.holders.iter().find(|(taken, _)| *taken == port.wanted);
+        let holder =
+            facts.machine.holders.iter().find(|(taken_port, _)| *taken_port == port.wanted);
         let by = holder.map_or_else(String::new, |(_, holder)| format!(" by {holder}"));
-        let wanted = port.wanted;
-        evidence
-            .push(format!("Port {wanted} is taken{by}, so the {network} listens on port {has}."));
+        let configured_port = port.wanted;
+        evidence.push(format!(
+            "Port {configured_port} is taken{by}, so the {network} listens on port {bound_port}."
+        ));
         let key = match network {
             Network::Lobby => "lobby_port",
             Network::Fabric => "fabric_port",
@@ -54,7 +57,7 @@ pub(super) fn ports(facts: &DoctorFacts<'_>) -> CheckView {
             format!(
                 "Stop the other program, or choose a fixed port with `{key}` in covey.toml and open \
                  it in the firewall. Until then, the address of this computer needs the port: \
-                 `ADDRESS:{has}`."
+                 `ADDRESS:{bound_port}`."
             )
         });
     }
@@ -77,11 +80,11 @@ pub(super) fn settings(facts: &DoctorFacts<'_>) -> CheckView {
     if unusable.is_empty() {
         return CheckView::new(kind, Verdict::Ok, "The settings are valid");
     }
-    let left_out = unusable
+    let evidence = unusable
         .iter()
         .map(|setting| format!("`{}` was left out: {}.", setting.key, setting.reason));
     CheckView::new(kind, Verdict::Warn, "Some settings are invalid")
-        .with_evidence(left_out)
+        .with_evidence(evidence)
         .with_fix("Correct them in covey.toml in the data folder, and restart the node.")
 }
 
@@ -89,38 +92,39 @@ pub(super) fn settings(facts: &DoctorFacts<'_>) -> CheckView {
 pub(super) fn sources(facts: &DoctorFacts<'_>) -> CheckView {
     let kind = CheckKind::Source;
     let sources = &facts.evidence.sources;
-    let failing = |kinds: &[SourceKind]| {
-        let failing = sources.iter().filter(|source| source.state == SourceState::Failing);
-        let of_kind = failing.filter(|source| kinds.contains(&source.kind));
-        let seen = |source: &SourceReport| {
+    let describe_failures = |kinds: &[SourceKind]| {
+        let failing_sources = sources.iter().filter(|source| source.state == SourceState::Failing);
+        let of_kind = failing_sources.filter(|source| kinds.contains(&source.kind));
+        let describe = |source: &SourceReport| {
             let error = source.error.as_deref().unwrap_or("it does not work");
             format!("{}: {error}.", source.target)
         };
-        of_kind.map(seen).collect::<Vec<_>>()
+        of_kind.map(describe).collect::<Vec<_>>()
     };
-    let places = failing(&[SourceKind::Address, SourceKind::Dns]);
-    let folder = failing(&[SourceKind::SameMachine]);
-    let found = sources.iter().any(|source| source.state == SourceState::Found);
-    if !places.is_empty() {
-        let verdict = if found { Verdict::Warn } else { Verdict::Fail };
+    let address_failures = describe_failures(&[SourceKind::Address, SourceKind::Dns]);
+    let folder_failures = describe_failures(&[SourceKind::SameMachine]);
+    let has_found_node = sources.iter().any(|source| source.state == SourceState::Found);
+    if !address_failures.is_empty() {
+        let verdict = if has_found_node { Verdict::Warn } else { Verdict::Fail };
         return CheckView::new(kind, verdict, "Some configured addresses do not respond")
-            .with_evidence(places.into_iter().chain(folder))
+            .with_evidence(address_failures.into_iter().chain(folder_failures))
             .with_fix(
                 "Start the node at that address; Covey retries automatically. Or correct the \
                  address under `peers` or `dns` in covey.toml, or as `--peer` or `--dns`, and \
                  restart this node.",
             );
     }
-    if !folder.is_empty() {
+    if !folder_failures.is_empty() {
         let title = "Other instances on this computer cannot be found";
-        return CheckView::new(kind, Verdict::Warn, title).with_evidence(folder).with_fix(
+        return CheckView::new(kind, Verdict::Warn, title).with_evidence(folder_failures).with_fix(
             "Remove what is there if it is not needed, or name another folder with \
              `same_machine = \"PATH\"` in covey.toml and start the node again. The folder is tried \
              again all the time.",
         );
     }
-    let looks = |state: SourceState| !matches!(state, SourceState::Off | SourceState::Failing);
-    if !sources.iter().any(|source| looks(source.state)) {
+    let is_searching =
+        |state: SourceState| !matches!(state, SourceState::Off | SourceState::Failing);
+    if !sources.iter().any(|source| is_searching(source.state)) {
         return CheckView::new(kind, Verdict::Fail, "Discovery is off")
             .with_evidence(["Every discovery source is off.".to_owned()])
             .with_fix(
@@ -128,7 +132,9 @@ pub(super) fn sources(facts: &DoctorFacts<'_>) -> CheckView {
                  node under `peers` or `dns`.",
             );
     }
-    let shows = sources.iter().filter(|source| source.found > 0).count();
-    CheckView::new(kind, Verdict::Ok, "Discovery is on")
-        .with_evidence([format!("{shows} of {} discovery sources find a node.", sources.len())])
+    let finding_count = sources.iter().filter(|source| source.found > 0).count();
+    CheckView::new(kind, Verdict::Ok, "Discovery is on").with_evidence([format!(
+        "{finding_count} of {} discovery sources find a node.",
+        sources.len()
+    )])
 }

@@ -1,4 +1,4 @@
-//! Each cause is named, and no check passes without evidence.
+//! Tests that the doctor names each cause, and that no check passes without evidence.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
@@ -24,26 +24,26 @@ const LAN: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 1);
 struct Case {
     evidence: Evidence,
     views: Views,
-    asked: DoctorConfig,
+    config: DoctorConfig,
     machine: MachineEvidence,
 }
 
 impl Case {
     fn examine(&self) -> DoctorReport {
-        let Self { evidence, views, asked, machine } = self;
-        examine(&DoctorFacts { evidence, views, config: asked, machine })
+        let Self { evidence, views, config, machine } = self;
+        examine(&DoctorFacts { evidence, views, config, machine })
     }
 
     /// Returns the check that must report the fault. All other checks must be unchanged.
     #[track_caller]
-    fn only(&self, kind: CheckKind, verdict: Verdict) -> CheckView {
+    fn assert_only(&self, kind: CheckKind, verdict: Verdict) -> CheckView {
         let report = self.examine();
         // Duplicate identities are detected by multicast.
-        let deaf = !self.evidence.multicast.iter().flatten().any(|check| check.received);
+        let lacks_multicast = !self.evidence.multicast.iter().flatten().any(|check| check.received);
         for check in &report.checks {
             let expected = if check.kind == kind {
                 verdict
-            } else if deaf && check.kind == CheckKind::Identity {
+            } else if lacks_multicast && check.kind == CheckKind::Identity {
                 Verdict::Unknown
             } else {
                 Verdict::Ok
@@ -51,9 +51,9 @@ impl Case {
             assert_eq!(check.verdict, expected, "{check:#?}");
         }
         let check = report.checks.into_iter().find(|check| check.kind == kind).unwrap();
-        let bad = verdict > Verdict::Ok;
-        assert_eq!(check.fix.is_some(), bad, "what is wrong can be mended: {check:#?}");
-        assert!(!bad || !check.evidence.is_empty(), "and was seen: {check:#?}");
+        let is_fault = verdict > Verdict::Ok;
+        assert_eq!(check.fix.is_some(), is_fault, "what is wrong can be mended: {check:#?}");
+        assert!(!is_fault || !check.evidence.is_empty(), "and was seen: {check:#?}");
         check.fix.iter().for_each(|fix| assert_usable(fix));
         assert_eq!(report.verdict, verdict.max(Verdict::Ok));
         check
@@ -110,7 +110,7 @@ fn unplugged_cable_is_named() {
     let mut case = healthy();
     case.evidence.interfaces[0].up = false;
 
-    let check = case.only(CheckKind::Interface, Verdict::Fail);
+    let check = case.assert_only(CheckKind::Interface, Verdict::Fail);
 
     assert_eq!(check.evidence, ["eth0 is down or unplugged."]);
 }
@@ -118,34 +118,37 @@ fn unplugged_cable_is_named() {
 #[test]
 fn blocked_multicast_is_named_with_its_interface() {
     let mut case = healthy();
-    let other = MulticastCheck {
+    let wlan = MulticastCheck {
         interface: "wlan0".to_owned(),
         received: false,
         send_error: Some("operation not permitted".to_owned()),
         ..multicast()
     };
-    case.evidence.multicast.as_mut().unwrap().push(other);
+    case.evidence.multicast.as_mut().unwrap().push(wlan);
 
-    let some = case.only(CheckKind::Multicast, Verdict::Warn);
+    let partly_blocked = case.assert_only(CheckKind::Multicast, Verdict::Warn);
     case.evidence.multicast.as_mut().unwrap().remove(0);
-    let all = case.only(CheckKind::Multicast, Verdict::Fail);
+    let fully_blocked = case.assert_only(CheckKind::Multicast, Verdict::Fail);
 
-    assert!(some.evidence[0].contains("wlan0") && some.evidence[0].contains("not permitted"));
-    assert_eq!(some.evidence, all.evidence);
+    assert!(
+        partly_blocked.evidence[0].contains("wlan0")
+            && partly_blocked.evidence[0].contains("not permitted")
+    );
+    assert_eq!(partly_blocked.evidence, fully_blocked.evidence);
 }
 
 #[test]
 fn program_that_monopolizes_multicast_is_blamed_instead_of_a_firewall() {
     let mut case = healthy();
-    let deaf = MulticastCheck {
+    let blocked_check = MulticastCheck {
         received: false,
         receive_error: Some(MulticastFailure::PortTaken),
         ..multicast()
     };
-    case.evidence.multicast = Some(vec![deaf]);
+    case.evidence.multicast = Some(vec![blocked_check]);
     case.machine.multicast_holder = Some("mdnsd (process 12)".to_owned());
 
-    let check = case.only(CheckKind::Multicast, Verdict::Fail);
+    let check = case.assert_only(CheckKind::Multicast, Verdict::Fail);
 
     let text = "eth0 (10.0.0.1): mdnsd (process 12) holds UDP port 5353 and does not share it.";
     assert_eq!(check.evidence, [text]);
@@ -158,7 +161,7 @@ fn interface_with_one_working_address_family_is_healthy() {
     let v6 = MulticastCheck { ip: "fe80::1".parse().unwrap(), received: false, ..multicast() };
     case.evidence.multicast.as_mut().unwrap().push(v6);
 
-    case.only(CheckKind::Multicast, Verdict::Ok);
+    case.assert_only(CheckKind::Multicast, Verdict::Ok);
 }
 
 #[test]
@@ -166,7 +169,7 @@ fn missing_incoming_multicast_is_reported() {
     let mut case = healthy();
     case.peer().announced = None;
 
-    let check = case.only(CheckKind::Multicast, Verdict::Warn);
+    let check = case.assert_only(CheckKind::Multicast, Verdict::Warn);
 
     assert!(check.fix.unwrap().contains("isolation"));
 }
@@ -175,11 +178,11 @@ fn missing_incoming_multicast_is_reported() {
 fn disabled_multicast_is_a_fault_only_without_other_discovery() {
     let mut case = healthy();
     case.evidence.multicast = None;
-    case.only(CheckKind::Multicast, Verdict::Warn);
+    case.assert_only(CheckKind::Multicast, Verdict::Warn);
 
     case.evidence.sources.push(source(SourceKind::Dns, "nodes.lan", SourceState::Found));
 
-    case.only(CheckKind::Multicast, Verdict::Unknown);
+    case.assert_only(CheckKind::Multicast, Verdict::Unknown);
 }
 
 #[test]
@@ -188,7 +191,7 @@ fn taken_port_is_named_with_its_holder() {
     case.evidence.ports[0].has = Some(40_000);
     case.machine.holders = vec![(4_700, "nginx (process 12)".to_owned())];
 
-    let check = case.only(CheckKind::Port, Verdict::Warn);
+    let check = case.assert_only(CheckKind::Port, Verdict::Warn);
 
     assert_eq!(
         check.evidence[0],
@@ -202,14 +205,14 @@ fn local_firewall_is_reported_with_the_command_that_opens_it() {
     case.answer().reached = Some((ProbeResult::Open, ProbeResult::Silent));
     case.machine.firewall = Some(Firewall::Ufw);
 
-    let check = case.only(CheckKind::Firewall, Verdict::Fail);
+    let check = case.assert_only(CheckKind::Firewall, Verdict::Fail);
 
     assert_eq!(check.evidence, ["“heron” got no answer from TCP port 4701 (fabric)."]);
     assert!(check.fix.unwrap().contains("`sudo ufw allow 4701/tcp`"));
     case.machine.firewall = Some(Firewall::Firewalld);
-    let check = case.only(CheckKind::Firewall, Verdict::Fail);
-    let order = "`sudo firewall-cmd --permanent --add-port=4701/tcp`";
-    assert!(check.fix.as_ref().unwrap().contains(order), "{check:?}");
+    let check = case.assert_only(CheckKind::Firewall, Verdict::Fail);
+    let command = "`sudo firewall-cmd --permanent --add-port=4701/tcp`";
+    assert!(check.fix.as_ref().unwrap().contains(command), "{check:?}");
 }
 
 #[test]
@@ -238,10 +241,10 @@ fn silent_member_is_reported_as_gone_and_not_as_firewalled() {
 
         let report = case.examine();
 
-        let worse: Vec<_> =
+        let findings: Vec<_> =
             report.checks.iter().filter(|check| check.verdict > Verdict::Ok).collect();
-        assert_eq!(worse.len(), 1, "{worse:#?}");
-        assert_eq!(worse[0].evidence, ["“heron” is offline."]);
+        assert_eq!(findings.len(), 1, "{findings:#?}");
+        assert_eq!(findings[0].evidence, ["“heron” is offline."]);
     }
 }
 
@@ -269,11 +272,11 @@ fn node_dialled_only_at_other_addresses_is_not_reported_as_firewalled() {
 
         let report = case.examine();
 
-        let blaming = |check: &&CheckView| {
+        let blames_firewall = |check: &&CheckView| {
             check.fix.as_ref().is_some_and(|fix| fix.contains("firewall"))
                 || check.verdict == Verdict::Fail
         };
-        assert_eq!(report.checks.iter().find(blaming), None);
+        assert_eq!(report.checks.iter().find(blames_firewall), None);
         let check = report.checks.iter().find(|check| check.kind == CheckKind::OneWay).unwrap();
         assert_eq!(check.verdict, Verdict::Unknown);
         let text = "“heron” is announced by multicast at 10.0.0.2, and was not checked there yet.";
@@ -285,38 +288,38 @@ fn node_dialled_only_at_other_addresses_is_not_reported_as_firewalled() {
 #[test]
 fn address_family_left_out_of_listen_is_named_and_neither_firewall_nor_access_point_blamed() {
     let mut case = healthy();
-    case.asked.listen = vec![Ipv6Addr::UNSPECIFIED.into()];
+    case.config.listen = vec![Ipv6Addr::UNSPECIFIED.into()];
     let v6 =
         InterfaceAddress { ip: "fe80::1".parse().unwrap(), ..case.evidence.interfaces[0].clone() };
     case.evidence.interfaces.push(v6);
     case.answer().reached = Some((ProbeResult::Refused, ProbeResult::Refused));
     case.peer().announced = None;
 
-    let check = case.only(CheckKind::Firewall, Verdict::Unknown);
+    let check = case.assert_only(CheckKind::Firewall, Verdict::Unknown);
 
     assert!(check.evidence[0].contains("`--listen 0.0.0.0`"), "{check:?}");
-    case.asked.listen.push(Ipv4Addr::UNSPECIFIED.into());
+    case.config.listen.push(Ipv4Addr::UNSPECIFIED.into());
     let report = case.examine();
     let check = report.checks.iter().find(|check| check.kind == CheckKind::Firewall).unwrap();
     assert_eq!(check.verdict, Verdict::Fail);
 }
 
-/// A machine on two networks, which listens on the other one.
+/// The machine is on two networks, and listens only on the one that the peer is not on.
 #[test]
 fn network_left_out_of_listen_is_named_and_neither_firewall_nor_access_point_blamed() {
     let mut case = healthy();
-    let other = InterfaceAddress {
+    let second_interface = InterfaceAddress {
         interface: "eth1".to_owned(),
         ip: IpAddr::from([192, 168, 0, 5]),
         up: true,
     };
-    case.asked.listen = vec![other.ip];
-    case.evidence.interfaces.push(other);
+    case.config.listen = vec![second_interface.ip];
+    case.evidence.interfaces.push(second_interface);
     case.machine.sources.insert(IpAddr::from([10, 0, 0, 2]), LAN.into());
     case.answer().reached = Some((ProbeResult::Refused, ProbeResult::Refused));
     case.peer().announced = None;
 
-    let check = case.only(CheckKind::Firewall, Verdict::Unknown);
+    let check = case.assert_only(CheckKind::Firewall, Verdict::Unknown);
 
     assert!(check.evidence[0].contains("`--listen 10.0.0.1`"), "{check:?}");
 }
@@ -325,7 +328,7 @@ fn network_left_out_of_listen_is_named_and_neither_firewall_nor_access_point_bla
 #[test]
 fn node_that_listens_on_no_local_network_is_pointed_to_the_setting() {
     let mut case = healthy();
-    case.asked.listen = vec![Ipv6Addr::UNSPECIFIED.into()];
+    case.config.listen = vec![Ipv6Addr::UNSPECIFIED.into()];
     case.evidence.peers.clear();
     case.views.nodes.truncate(1);
 
@@ -342,7 +345,7 @@ fn member_behind_a_closed_fabric_port_is_named() {
     let mut case = healthy();
     case.views.nodes[1].state = NodeState::Down;
 
-    let check = case.only(CheckKind::Members, Verdict::Fail);
+    let check = case.assert_only(CheckKind::Members, Verdict::Fail);
 
     assert!(check.evidence[0].contains("“heron” responds in the lobby"));
 }
@@ -352,17 +355,17 @@ fn member_behind_a_closed_fabric_port_is_named() {
 fn other_clusters_and_other_keys_are_named() {
     let mut case = healthy();
     case.views.pairing.nearby.push(nearby(KeyMatch::None));
-    case.only(CheckKind::OtherCluster, Verdict::Ok);
+    case.assert_only(CheckKind::OtherCluster, Verdict::Ok);
     case.views.pairing.nearby.push(nearby(KeyMatch::Other));
 
-    let check = case.only(CheckKind::OtherCluster, Verdict::Warn);
+    let check = case.assert_only(CheckKind::OtherCluster, Verdict::Warn);
 
     assert!(check.evidence[1].contains("join key differs"), "{check:?}");
 }
 
-/// Only a node without other members may ask.
+/// Only a node without other members may request to join.
 #[test]
-fn node_with_another_key_is_asked_from_the_side_that_can_join() {
+fn fix_for_another_join_key_names_the_node_that_can_join() {
     let advice = |this_alone: bool, members| {
         let mut case = healthy();
         if this_alone {
@@ -399,24 +402,24 @@ fn different_and_incompatible_versions_are_distinguished() {
     let mut case = healthy();
     case.answer().version = "0.9.0".to_owned();
     case.views.nodes[1].version = "0.9.0".to_owned();
-    case.only(CheckKind::Version, Verdict::Warn);
+    case.assert_only(CheckKind::Version, Verdict::Warn);
 
     case.evidence.other_versions.push(OTHER);
 
-    case.only(CheckKind::Version, Verdict::Fail);
+    case.assert_only(CheckKind::Version, Verdict::Fail);
 }
 
 #[test]
 fn clock_skew_blames_the_local_clock_if_all_peers_agree() {
     let mut case = healthy();
     case.answer().clock_ms = -8_000;
-    let check = case.only(CheckKind::Clock, Verdict::Warn);
+    let check = case.assert_only(CheckKind::Clock, Verdict::Warn);
     assert_eq!(check.evidence, ["The clock of “heron” is 8 s behind this one."]);
 
     case.answer().clock_ms = 300_000;
     let second = case.evidence.peers[0].clone();
     case.evidence.peers.push(PeerCheck { node: NodeId([3; 32]), ..second });
-    let check = case.only(CheckKind::Clock, Verdict::Fail);
+    let check = case.assert_only(CheckKind::Clock, Verdict::Fail);
 
     assert_eq!(check.title, "The clock of this machine is wrong");
 }
@@ -428,7 +431,7 @@ fn node_whose_events_are_dated_ahead_is_named() {
     let problem = ProblemView::new(ProblemKind::ClockAhead, subject, "Clock out of sync");
     case.views.status.problems.push(problem);
 
-    case.only(CheckKind::Clock, Verdict::Fail);
+    case.assert_only(CheckKind::Clock, Verdict::Fail);
 }
 
 #[test]
@@ -437,7 +440,7 @@ fn second_machine_with_our_identity_is_named() {
     let address = "10.0.0.9:4700".to_owned();
     case.evidence.duplicate = Some(DuplicateIdentity { address, up_ms: 600_000, later: false });
 
-    let check = case.only(CheckKind::Identity, Verdict::Fail);
+    let check = case.assert_only(CheckKind::Identity, Verdict::Fail);
 
     assert!(check.evidence[0].contains("10.0.0.9:4700") && check.evidence[0].contains("10 min"));
 }
@@ -447,12 +450,11 @@ fn ignored_setting_is_reported() {
     let mut case = healthy();
     let key = "peers".to_owned();
     let reason = "it is no list".to_owned();
-    case.asked.unusable.push(UnusableSetting { key, reason });
+    case.config.unusable.push(UnusableSetting { key, reason });
 
-    case.only(CheckKind::Settings, Verdict::Warn);
+    case.assert_only(CheckKind::Settings, Verdict::Warn);
 }
 
-/// An unreachable seed is reported.
 #[test]
 fn unreachable_seed_is_reported() {
     let mut case = healthy();
@@ -460,7 +462,7 @@ fn unreachable_seed_is_reported() {
     seed.error = Some("the name is not known".to_owned());
     case.evidence.sources.push(seed);
 
-    let check = case.only(CheckKind::Source, Verdict::Warn);
+    let check = case.assert_only(CheckKind::Source, Verdict::Warn);
 
     assert_eq!(check.evidence, ["nowhere.lan: the name is not known."]);
 }
@@ -472,7 +474,7 @@ fn folder_of_this_machine_that_cannot_be_used_is_named() {
     folder.error = Some("it is not a folder".to_owned());
     case.evidence.sources.push(folder);
 
-    let check = case.only(CheckKind::Source, Verdict::Warn);
+    let check = case.assert_only(CheckKind::Source, Verdict::Warn);
 
     assert_eq!(check.evidence, ["/tmp/covey-1: it is not a folder."]);
 }
@@ -482,13 +484,13 @@ fn node_without_discovery_is_reported() {
     let mut case = healthy();
     case.evidence.sources[0].state = SourceState::Off;
 
-    case.only(CheckKind::Source, Verdict::Fail);
+    case.assert_only(CheckKind::Source, Verdict::Fail);
 }
 
 #[test]
 fn join_key_is_listed_among_the_sources() {
     let mut case = healthy();
-    case.asked.join_key = true;
+    case.config.join_key = true;
     case.views.pairing.nearby.push(nearby(KeyMatch::Same));
 
     let sources = case.examine().sources;
@@ -531,7 +533,7 @@ fn healthy() -> Case {
         traffic: Vec::new(),
         alerts: Vec::new(),
     };
-    Case { evidence, views, asked: DoctorConfig::default(), machine: MachineEvidence::default() }
+    Case { evidence, views, config: DoctorConfig::default(), machine: MachineEvidence::default() }
 }
 
 fn multicast() -> MulticastCheck {

@@ -29,24 +29,27 @@ impl PeerQuery for ClockQuery {
 
 /// Returns the median offset of the other clocks in milliseconds; positive if they are ahead, and
 /// `None` without a response.
-pub(super) async fn offset(rpc: &NodeRpc, turn: usize) -> Option<i64> {
+///
+/// `rotation` rotates the selection of the peers that are queried.
+pub(super) async fn offset(rpc: &NodeRpc, rotation: usize) -> Option<i64> {
     let peers = rpc.peers();
-    let some = peers.iter().cycle().skip(turn).take(MAX_PARALLEL_QUERIES.min(peers.len()));
-    let asked = some.map(|peer| measure_offset(rpc, *peer));
-    let mut offsets: Vec<i64> = join_all(asked).await.into_iter().flatten().collect();
+    let selected_peers =
+        peers.iter().cycle().skip(rotation).take(MAX_PARALLEL_QUERIES.min(peers.len()));
+    let queries = selected_peers.map(|peer| measure_offset(rpc, *peer));
+    let mut offsets: Vec<i64> = join_all(queries).await.into_iter().flatten().collect();
     median(&mut offsets)
 }
 
 async fn measure_offset(rpc: &NodeRpc, peer: NodeId) -> Option<i64> {
-    let began = Instant::now();
-    let wall = clock::wall();
-    let theirs = rpc.query(peer, &ClockQuery).await?;
-    Some(offset_of(theirs, wall, began.elapsed()))
+    let started_at = Instant::now();
+    let sent_at = clock::wall();
+    let peer_time = rpc.query(peer, &ClockQuery).await?;
+    Some(offset_of(peer_time, sent_at, started_at.elapsed()))
 }
 
-fn offset_of(theirs: Wall, began: Wall, took: Duration) -> i64 {
-    let half = i64::try_from(took.as_millis() / 2).unwrap_or(i64::MAX);
-    theirs.0.cast_signed().saturating_sub(began.0.cast_signed()).saturating_sub(half)
+fn offset_of(peer_time: Wall, sent_at: Wall, round_trip: Duration) -> i64 {
+    let half = i64::try_from(round_trip.as_millis() / 2).unwrap_or(i64::MAX);
+    peer_time.0.cast_signed().saturating_sub(sent_at.0.cast_signed()).saturating_sub(half)
 }
 
 /// Returns the median. Of two middle values, the one nearer zero is chosen, since either may be
@@ -72,10 +75,10 @@ mod tests {
 
     #[test]
     fn clock_is_compared_with_half_the_round_trip() {
-        let took = Duration::from_millis(40);
+        let round_trip = Duration::from_millis(40);
 
-        assert_eq!(offset_of(Wall(5_020), Wall(5_000), took), 0);
-        assert_eq!(offset_of(Wall(2_020), Wall(5_000), took), -3_000);
+        assert_eq!(offset_of(Wall(5_020), Wall(5_000), round_trip), 0);
+        assert_eq!(offset_of(Wall(2_020), Wall(5_000), round_trip), -3_000);
     }
 
     #[test]

@@ -39,14 +39,14 @@ pub(crate) async fn deliver(
     message: &AlertMessage,
 ) -> Result<(), DeliveryError> {
     let key = ("Idempotency-Key", message.id.as_str());
-    let sending = async {
+    let attempt = async {
         match target {
             AlertTarget::Webhook(url) => {
                 let headers = [key, ("Content-Type", "application/json")];
                 post(url, &headers, message.details.to_string()).await
             }
             AlertTarget::Ntfy(url) => {
-                let (priority, tag) = message.level.of_ntfy();
+                let (priority, tag) = message.level.ntfy_priority_and_tag();
                 let title = ("Title", message.level.title());
                 let headers = [key, title, ("Priority", priority), ("Tags", tag)];
                 post(url, &headers, message.text.clone()).await
@@ -54,7 +54,7 @@ pub(crate) async fn deliver(
             AlertTarget::Mail(address) => Ok(mail::send(mail_server, address, message).await?),
         }
     };
-    timeout(TIMEOUT, sending).await.unwrap_or(Err(DeliveryError::TimedOut))
+    timeout(TIMEOUT, attempt).await.unwrap_or(Err(DeliveryError::TimedOut))
 }
 
 async fn post(url: &str, headers: &[(&str, &str)], body: String) -> Result<(), DeliveryError> {

@@ -18,7 +18,8 @@ pub(super) struct MetricsCollector {
     sampler: Sampler,
     folder: PathBuf,
     host: Host,
-    before: Option<PreviousCounters>,
+    previous: Option<PreviousCounters>,
+    /// Number of collections so far; one runs each second.
     seconds: u64,
 }
 
@@ -44,54 +45,64 @@ impl MetricsCollector {
     const LATENCY_SECONDS: u64 = 10;
 
     pub(super) fn new(me: NodeId, sampler: Sampler, folder: PathBuf, host: Host) -> Self {
-        Self { me, sampler, folder, host, before: None, seconds: 0 }
+        Self { me, sampler, folder, host, previous: None, seconds: 0 }
     }
 
-    /// Collects metrics, except of the agents in `off`, which count only toward the node. Blocks
-    /// for some milliseconds to read system files.
-    pub(super) fn gather(&mut self, clock_offset: Option<i64>, off: &Names) -> CollectedMetrics {
+    /// Collects the metrics. Agents in `excluded` get no samples of their own, and count only toward the
+    /// node. Blocks for some milliseconds to read system files.
+    pub(super) fn gather(
+        &mut self,
+        clock_offset: Option<i64>,
+        excluded: &Names,
+    ) -> CollectedMetrics {
         self.seconds += 1;
         let machine = self.sampler.sample(&self.folder);
         let agents = self.host.measure(self.seconds.is_multiple_of(Self::LATENCY_SECONDS));
         let now = Instant::now();
-        let before = self.before.take();
-        let span = before.as_ref().map(|before| now - before.at);
-        let past = before.as_ref().zip(span);
+        let previous = self.previous.take();
+        let span = previous.as_ref().map(|previous| now - previous.at);
+        let baseline = previous.as_ref().zip(span);
 
         let mut samples: Vec<Sample> = Vec::with_capacity(agents.len() + 1);
         let mut totals = AgentTotals::default();
         for agent in &agents {
-            let held = past.and_then(|(before, span)| {
-                let (epoch, held) = before.agents.get(&agent.name)?;
-                (*epoch == agent.epoch).then_some((held, span))
+            let agent_baseline = baseline.and_then(|(previous, span)| {
+                let (epoch, agent_baseline) = previous.agents.get(&agent.name)?;
+                (*epoch == agent.epoch).then_some((agent_baseline, span))
             });
-            let sample = totals.sample(agent, held);
-            samples.extend((!off.has(&agent.name)).then_some(sample));
+            let sample = totals.sample(agent, agent_baseline);
+            samples.extend((!excluded.has(&agent.name)).then_some(sample));
         }
-        let mut values = of_machine(&machine, past.map(|(before, span)| (&before.machine, span)));
-        values.push((Metric::Agents, count(agents.len() as u64)));
+        let mut values =
+            machine_metrics(&machine, baseline.map(|(previous, span)| (&previous.machine, span)));
+        values.push((Metric::Agents, to_f32(agents.len() as u64)));
         if span.is_some() {
             values.push((Metric::Messages, totals.messages));
             values.push((Metric::Errors, totals.errors));
         }
         let offset = clock_offset.map(millis);
         values.extend(offset.map(|offset| (Metric::ClockOffset, offset)));
-        let of = |wanted: Metric| {
-            values.iter().find(|(metric, _)| *metric == wanted).map(|(_, value)| *value)
+        let value_of = |target_metric: Metric| {
+            values.iter().find(|(metric, _)| *metric == target_metric).map(|(_, value)| *value)
         };
         let vitals = Vitals {
-            cpu: of(Metric::Cpu),
-            memory: of(Metric::MemoryShare),
-            disk: of(Metric::DiskShare),
+            cpu: value_of(Metric::Cpu),
+            memory: value_of(Metric::MemoryShare),
+            disk: value_of(Metric::DiskShare),
             clock_offset: offset,
-            agents: agents.iter().filter(|agent| !off.has(&agent.name)).map(vitals_of).collect(),
+            agents: agents
+                .iter()
+                .filter(|agent| !excluded.has(&agent.name))
+                .map(vitals_of)
+                .collect(),
             readings: Vec::new(),
         };
         let latency = (!totals.latency.is_empty()).then_some(totals.latency);
         samples.push(Sample { subject: Subject::Node(self.me), values, latency });
-        let kept = agents.iter().map(|agent| (agent.name.clone(), (agent.epoch, agent.clone())));
-        self.before = Some(PreviousCounters { at: now, machine, agents: kept.collect() });
-        let agents = agents.into_iter().filter(|agent| !off.has(&agent.name)).collect();
+        let counters =
+            agents.iter().map(|agent| (agent.name.clone(), (agent.epoch, agent.clone())));
+        self.previous = Some(PreviousCounters { at: now, machine, agents: counters.collect() });
+        let agents = agents.into_iter().filter(|agent| !excluded.has(&agent.name)).collect();
         CollectedMetrics { load: machine.load, samples, vitals, agents }
     }
 }
@@ -106,24 +117,29 @@ struct AgentTotals {
 
 impl AgentTotals {
     /// Returns the sample of an agent, given the previous counters of the same instance.
-    fn sample(&mut self, agent: &AgentMeasure, past: Option<(&AgentMeasure, Duration)>) -> Sample {
+    fn sample(
+        &mut self,
+        agent: &AgentMeasure,
+        baseline: Option<(&AgentMeasure, Duration)>,
+    ) -> Sample {
         let mut values = vec![
-            (Metric::AgentMailbox, count(agent.mailbox.0.into())),
-            (Metric::AgentRestarts, count(agent.ended)),
+            (Metric::AgentMailbox, to_f32(agent.mailbox.0.into())),
+            (Metric::AgentRestarts, to_f32(agent.ended)),
         ];
         if let Some(kib) = agent.memory_kib {
-            values.push((Metric::AgentMemory, count(kib.saturating_mul(1_024))));
+            values.push((Metric::AgentMemory, to_f32(kib.saturating_mul(1_024))));
         }
         // Rates need previous counters of the same instance.
-        if let Some((held, span)) = past {
-            let messages = rate(agent.calls, held.calls, span);
-            let errors = rate(agent.failed, held.failed, span);
+        if let Some((old_measure, span)) = baseline {
+            let messages = rate(agent.calls, old_measure.calls, span);
+            let errors = rate(agent.failed, old_measure.failed, span);
             values.push((Metric::AgentMessages, messages));
             values.push((Metric::AgentErrors, errors));
             self.messages += messages;
             self.errors += errors;
-            if let Some((now, then)) = agent.cpu_ms.zip(held.cpu_ms) {
-                values.push((Metric::AgentCpu, rate(now, then, span) / 10.0));
+            if let Some((cpu_ms, old_cpu_ms)) = agent.cpu_ms.zip(old_measure.cpu_ms) {
+                // Milliseconds of CPU time per second, divided by 10, are percent of one CPU.
+                values.push((Metric::AgentCpu, rate(cpu_ms, old_cpu_ms, span) / 10.0));
             }
         }
         if let Some(latency) = &agent.latency {
@@ -134,38 +150,38 @@ impl AgentTotals {
     }
 }
 
-fn of_machine(
+fn machine_metrics(
     machine: &MachineMeasure,
-    past: Option<(&MachineMeasure, Duration)>,
+    baseline: Option<(&MachineMeasure, Duration)>,
 ) -> Vec<(Metric, f32)> {
-    let (used, all) = machine.memory;
-    let mut values = vec![(Metric::Memory, count(used))];
-    values.extend(share(used, all).map(|share| (Metric::MemoryShare, share)));
-    if let Some((free, all)) = machine.volume {
-        values.push((Metric::DiskFree, count(free)));
-        let taken = share(all.saturating_sub(free), all);
-        values.extend(taken.map(|share| (Metric::DiskShare, share)));
+    let (used, total) = machine.memory;
+    let mut values = vec![(Metric::Memory, to_f32(used))];
+    values.extend(percent(used, total).map(|share| (Metric::MemoryShare, share)));
+    if let Some((free, total)) = machine.volume {
+        values.push((Metric::DiskFree, to_f32(free)));
+        let used_share = percent(total.saturating_sub(free), total);
+        values.extend(used_share.map(|share| (Metric::DiskShare, share)));
     }
-    if let Some((_, kib)) = machine.own {
-        values.push((Metric::ProcessMemory, count(kib.saturating_mul(1_024))));
+    if let Some((_, kib)) = machine.own_usage {
+        values.push((Metric::ProcessMemory, to_f32(kib.saturating_mul(1_024))));
     }
-    let Some((before, span)) = past else { return values };
+    let Some((previous, span)) = baseline else { return values };
     // CPU usage needs a previous sample.
-    values.push((Metric::Cpu, machine.busy / count(machine.cpus.max(1) as u64)));
-    if let Some(((now, _), (then, _))) = machine.own.zip(before.own) {
-        let now = now.as_millis();
-        let then = then.as_millis();
-        let ms = u64::try_from(now.saturating_sub(then)).unwrap_or(0);
+    values.push((Metric::Cpu, machine.busy / to_f32(machine.cpus.max(1) as u64)));
+    if let Some(((new, _), (old, _))) = machine.own_usage.zip(previous.own_usage) {
+        let new = new.as_millis();
+        let old = old.as_millis();
+        let ms = u64::try_from(new.saturating_sub(old)).unwrap_or(0);
         values.push((Metric::ProcessCpu, rate(ms, 0, span) / 10.0));
     }
     let pairs = [
-        (machine.disks.zip(before.disks), [Metric::DiskRead, Metric::DiskWrite]),
-        (machine.network.zip(before.network), [Metric::NetworkIn, Metric::NetworkOut]),
+        (machine.disks.zip(previous.disks), [Metric::DiskRead, Metric::DiskWrite]),
+        (machine.network.zip(previous.network), [Metric::NetworkIn, Metric::NetworkOut]),
     ];
-    for (both, [first, second]) in pairs {
-        if let Some((now, then)) = both {
-            values.push((first, rate(now.0, then.0, span)));
-            values.push((second, rate(now.1, then.1, span)));
+    for (counters, [first, second]) in pairs {
+        if let Some((new, old)) = counters {
+            values.push((first, rate(new.0, old.0, span)));
+            values.push((second, rate(new.1, old.1, span)));
         }
     }
     values
@@ -181,16 +197,16 @@ fn vitals_of(agent: &AgentMeasure) -> AgentVitals {
 }
 
 /// Returns the rate per second; zero after a counter reset.
-fn rate(now: u64, then: u64, span: Duration) -> f32 {
-    count(now.saturating_sub(then)) / span.as_secs_f32().max(0.001)
+fn rate(count_now: u64, count_before: u64, span: Duration) -> f32 {
+    to_f32(count_now.saturating_sub(count_before)) / span.as_secs_f32().max(0.001)
 }
 
-fn share(part: u64, all: u64) -> Option<f32> {
-    (all > 0).then(|| count(part) / count(all) * 100.0)
+fn percent(part: u64, total: u64) -> Option<f32> {
+    (total > 0).then(|| to_f32(part) / to_f32(total) * 100.0)
 }
 
 #[expect(clippy::cast_precision_loss, reason = "seven digits are kept of every measure")]
-fn count(value: u64) -> f32 {
+fn to_f32(value: u64) -> f32 {
     value as f32
 }
 

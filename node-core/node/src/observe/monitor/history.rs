@@ -22,9 +22,9 @@ pub const MAX_LEN: u64 = 256 << 20;
 
 const MAGIC: &[u8; 8] = b"covey-m3";
 /// Number of hours kept besides the current one.
-const HOURS: u64 = 24;
+const RETAINED_HOURS: u64 = 24;
 /// Maximum length of a record in bytes, enough for more than 100,000 agents.
-const MAX_MINUTE: usize = 64 << 20;
+const MAX_RECORD_LEN: usize = 64 << 20;
 
 /// Hourly files in a folder.
 #[derive(Clone, Debug)]
@@ -56,17 +56,17 @@ impl MetricHistory {
         let path = self.path(minute.at / 60);
         let mut frame = Vec::with_capacity(body.len() + 16);
         if !path.exists() {
-            self.forget(minute.at / 60)?;
+            self.delete_old_files(minute.at / 60)?;
             frame.extend_from_slice(MAGIC);
         }
         frame.extend_from_slice(&len.to_le_bytes());
-        frame.extend_from_slice(&sum(&body));
+        frame.extend_from_slice(&checksum(&body));
         frame.extend_from_slice(&body);
         fs::OpenOptions::new().append(true).create(true).open(path)?.write_all(&frame)
     }
 
     /// Returns the stored minutes in the range `from..to`, in order, with only the subjects
-    /// selected by `wanted` to save memory.
+    /// selected by `is_selected` to save memory.
     ///
     /// # Errors
     ///
@@ -75,14 +75,14 @@ impl MetricHistory {
         &self,
         from: u64,
         to: u64,
-        wanted: impl Fn(&Subject) -> bool,
+        is_selected: impl Fn(&Subject) -> bool,
     ) -> io::Result<Vec<NodeMinute>> {
         let mut minutes = Vec::new();
         for (hour, path) in self.files()? {
             if hour * 60 < to && (hour + 1) * 60 > from {
                 for_each_minute(&fs::read(path)?, |mut minute| {
                     if (from..to).contains(&minute.at) {
-                        minute.of.retain(|of| wanted(&of.subject));
+                        minute.of.retain(|entry| is_selected(&entry.subject));
                         minutes.push(minute);
                     }
                 });
@@ -92,19 +92,24 @@ impl MetricHistory {
         Ok(minutes)
     }
 
-    fn forget(&self, hour: u64) -> io::Result<()> {
+    /// Deletes files beyond the limits, before the file of `hour` is created.
+    fn delete_old_files(&self, hour: u64) -> io::Result<()> {
         let mut files = self.files()?;
         files.sort_unstable();
-        let sizes = |files: &[(u64, PathBuf)]| -> u64 {
+        let total_len = |files: &[(u64, PathBuf)]| -> u64 {
             files.iter().filter_map(|(_, path)| Some(path.metadata().ok()?.len())).sum()
         };
-        // By number and not by age, so that a wrong clock costs one hour at most.
-        while !files.is_empty() && (files.len() as u64 > HOURS || sizes(&files) >= self.max_len) {
+        // Files are deleted by their count and not by their age, so that a wrong clock deletes at
+        // most one hour.
+        while !files.is_empty()
+            && (files.len() as u64 > RETAINED_HOURS || total_len(&files) >= self.max_len)
+        {
             // A clock that was ahead left files of future hours. They are deleted first, but only
             // after the corrected clock has also written the previous hour.
-            let is_steady = files.iter().any(|(other, _)| other + 1 == hour);
-            let future = files.iter().rposition(|(other, _)| is_steady && *other > hour + 1);
-            fs::remove_file(files.remove(future.unwrap_or(0)).1)?;
+            let has_previous_hour = files.iter().any(|(file_hour, _)| file_hour + 1 == hour);
+            let future_index =
+                files.iter().rposition(|(file_hour, _)| has_previous_hour && *file_hour > hour + 1);
+            fs::remove_file(files.remove(future_index.unwrap_or(0)).1)?;
         }
         Ok(())
     }
@@ -114,9 +119,9 @@ impl MetricHistory {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
             entries => entries?,
         };
-        let hour = |path: PathBuf| Some((path.file_stem()?.to_str()?.parse().ok()?, path));
+        let with_hour = |path: PathBuf| Some((path.file_stem()?.to_str()?.parse().ok()?, path));
         let files = entries.flatten().map(|entry| entry.path());
-        Ok(files.filter(|path| is_ours(path)).filter_map(hour).collect())
+        Ok(files.filter(|path| is_hour_file(path)).filter_map(with_hour).collect())
     }
 
     fn path(&self, hour: u64) -> PathBuf {
@@ -124,29 +129,32 @@ impl MetricHistory {
     }
 }
 
-fn is_ours(path: &Path) -> bool {
+fn is_hour_file(path: &Path) -> bool {
     path.extension().is_some_and(|extension| extension == "hour")
 }
 
-fn for_each_minute(bytes: &[u8], mut take: impl FnMut(NodeMinute)) {
+fn for_each_minute(bytes: &[u8], mut visit: impl FnMut(NodeMinute)) {
     // Files of other format versions are ignored.
     let Some(mut rest) = bytes.strip_prefix(MAGIC) else { return };
-    while let Some((minute, after)) = next(rest) {
-        take(minute);
-        rest = after;
+    while let Some((minute, remainder)) = decode_record(rest) {
+        visit(minute);
+        rest = remainder;
     }
 }
 
-fn next(bytes: &[u8]) -> Option<(NodeMinute, &[u8])> {
+/// Decodes the first record, and returns its minute and the remaining bytes; `None` if the record
+/// is torn or damaged.
+fn decode_record(bytes: &[u8]) -> Option<(NodeMinute, &[u8])> {
     let (len, rest) = bytes.split_first_chunk::<4>()?;
-    let (kept, rest) = rest.split_first_chunk::<4>()?;
-    let len = usize::try_from(u32::from_le_bytes(*len)).ok().filter(|len| *len <= MAX_MINUTE)?;
+    let (stored_checksum, rest) = rest.split_first_chunk::<4>()?;
+    let len =
+        usize::try_from(u32::from_le_bytes(*len)).ok().filter(|len| *len <= MAX_RECORD_LEN)?;
     let (body, rest) = rest.split_at_checked(len)?;
-    (sum(body) == *kept).then_some(())?;
+    (checksum(body) == *stored_checksum).then_some(())?;
     Some((wire::from_bytes(body).ok()?, rest))
 }
 
-fn sum(body: &[u8]) -> [u8; 4] {
+fn checksum(body: &[u8]) -> [u8; 4] {
     let hash = blake3::hash(body);
     hash.as_bytes().first_chunk().copied().unwrap_or_default()
 }

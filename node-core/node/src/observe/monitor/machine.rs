@@ -57,8 +57,8 @@ struct MonitorInner {
     history: MetricHistory,
     /// Median offset of the other clocks in milliseconds, or [`UNKNOWN`].
     clock_offset: AtomicI64,
-    /// Median time of the other clocks at the last comparison, and the moment.
-    compared: Mutex<Option<(Wall, std::time::Instant)>>,
+    /// Median time of the other clocks at the last comparison, and the instant of that comparison.
+    last_comparison: Mutex<Option<(Wall, std::time::Instant)>>,
     metrics: Mutex<MetricsState>,
     /// Zero of the monotonic clock by which alert rules are evaluated.
     started: std::time::Instant,
@@ -68,15 +68,16 @@ struct MonitorInner {
 struct MetricsState {
     recorder: Recorder,
     reported: ReportedMetrics,
-    judge: AlertEvaluator,
+    evaluator: AlertEvaluator,
     load: Option<MachineLoad>,
     breaches: Vec<Breach>,
     /// Response times since the start of the node.
     latency: BTreeMap<Name, Histogram>,
     /// Latest agent counters, for Prometheus.
-    counted: Vec<covey_host::AgentMeasure>,
+    agent_counters: Vec<covey_host::AgentMeasure>,
 }
 
+/// Value of `clock_offset` while no offset is known.
 const UNKNOWN: i64 = i64::MIN;
 /// Collection interval.
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -86,21 +87,21 @@ const CLOCK_INTERVAL: Duration = Duration::from_secs(10);
 impl Monitor {
     /// Creates a monitor that stores minutes in `folder`.
     pub(crate) fn new(me: NodeId, folder: PathBuf) -> Self {
-        let kept = MetricsState {
+        let state = MetricsState {
             recorder: Recorder::default(),
             reported: ReportedMetrics::default(),
-            judge: AlertEvaluator::new(me),
+            evaluator: AlertEvaluator::new(me),
             load: None,
             breaches: Vec::new(),
             latency: BTreeMap::new(),
-            counted: Vec::new(),
+            agent_counters: Vec::new(),
         };
         Self(Arc::new(MonitorInner {
             me,
             history: MetricHistory::new(folder),
             clock_offset: AtomicI64::new(UNKNOWN),
-            compared: Mutex::default(),
-            metrics: Mutex::new(kept),
+            last_comparison: Mutex::default(),
+            metrics: Mutex::new(state),
             started: std::time::Instant::now(),
         }))
     }
@@ -115,7 +116,8 @@ impl Monitor {
         self.0.metrics.lock().breaches.clone()
     }
 
-    /// Takes the value of a metric that an agent reports itself; the newest one of a second counts.
+    /// Records the value of a metric that an agent reports itself. Of several values within one
+    /// second, the newest counts.
     pub(crate) fn report(
         &self,
         agent: &Name,
@@ -128,9 +130,9 @@ impl Monitor {
 
     /// Returns the metrics of this node in the text format of Prometheus.
     pub(crate) fn prometheus(&self) -> String {
-        let kept = self.0.metrics.lock();
-        let latest = latest(&kept.recorder);
-        prometheus::text(self.0.me, &latest, &kept.counted, &kept.latency)
+        let state = self.0.metrics.lock();
+        let latest = latest(&state.recorder);
+        prometheus::text(self.0.me, &latest, &state.agent_counters, &state.latency)
     }
 
     /// Answers a query. Files are read on a blocking thread.
@@ -143,46 +145,55 @@ impl Monitor {
             MetricQuery::Averages(seconds) => {
                 Ok(MetricResponse::Averages(averages(&monitor.0.metrics.lock().recorder, seconds)))
             }
-            MetricQuery::Series(which, read) => monitor.series(&which, &read),
+            MetricQuery::Series(selection, series_query) => {
+                monitor.series(&selection, &series_query)
+            }
         });
         response.await.map_err(io::Error::other)?
     }
 
-    fn series(&self, which: &SeriesSubjects, read: &SeriesQuery) -> io::Result<MetricResponse> {
+    fn series(
+        &self,
+        selection: &SeriesSubjects,
+        query: &SeriesQuery,
+    ) -> io::Result<MetricResponse> {
         // Steps of whole minutes are always read from the minute files.
-        let live = !u64::from(read.step).is_multiple_of(SubjectMinute::SECONDS);
-        let each = u64::from(read.count).saturating_mul(read.metrics.len() as u64);
-        let here = self.subjects(&self.0.metrics.lock().recorder, which, &[]).len();
-        if let Some(refusal) = refusal(each, here) {
-            return Ok(refusal);
+        let is_in_memory = !u64::from(query.step).is_multiple_of(SubjectMinute::SECONDS);
+        let points_per_subject = u64::from(query.count).saturating_mul(query.metrics.len() as u64);
+        let live_subject_count =
+            self.subjects(&self.0.metrics.lock().recorder, selection, &[]).len();
+        if let Some(error) = size_error(points_per_subject, live_subject_count) {
+            return Ok(error);
         }
-        let minutes = if live {
+        let minutes = if is_in_memory {
             Vec::new()
         } else {
-            let from = read.from / SubjectMinute::SECONDS;
-            let to = read.until().div_ceil(SubjectMinute::SECONDS);
-            self.0.history.read(from, to, |subject| self.is_of(which, subject))?
+            let from = query.from / SubjectMinute::SECONDS;
+            let to = query.until().div_ceil(SubjectMinute::SECONDS);
+            self.0.history.read(from, to, |subject| self.is_selected(selection, subject))?
         };
-        let kept = self.0.metrics.lock();
-        let subjects = self.subjects(&kept.recorder, which, &minutes);
-        if let Some(refusal) = refusal(each, subjects.len()) {
-            return Ok(refusal);
+        let state = self.0.metrics.lock();
+        let subjects = self.subjects(&state.recorder, selection, &minutes);
+        if let Some(error) = size_error(points_per_subject, subjects.len()) {
+            return Ok(error);
         }
-        let of = |subject: &Subject| -> Option<SubjectSeries> {
-            if live {
-                kept.recorder.read(subject, read)
+        let read_series = |subject: &Subject| -> Option<SubjectSeries> {
+            if is_in_memory {
+                state.recorder.read(subject, query)
             } else {
-                read.from_minutes(subject, &minutes)
+                query.from_minutes(subject, &minutes)
             }
         };
-        let found: Vec<SubjectSeries> = subjects.iter().filter_map(of).collect();
-        // Metrics that agents report themselves are known only now.
-        let series = found.iter().map(|of| of.series.len()).sum();
-        Ok(refusal(read.count.into(), series).unwrap_or(MetricResponse::Series(found)))
+        let subject_series: Vec<SubjectSeries> = subjects.iter().filter_map(read_series).collect();
+        // The limit is checked again, because the number of metrics that agents report themselves
+        // is known only now.
+        let series_count = subject_series.iter().map(|entry| entry.series.len()).sum();
+        Ok(size_error(query.count.into(), series_count)
+            .unwrap_or(MetricResponse::Series(subject_series)))
     }
 
-    fn is_of(&self, which: &SeriesSubjects, subject: &Subject) -> bool {
-        match which {
+    fn is_selected(&self, selection: &SeriesSubjects, subject: &Subject) -> bool {
+        match selection {
             SeriesSubjects::Node => subject.node() == Some(self.0.me),
             SeriesSubjects::Agent(name) => subject.agent() == Some(name),
             SeriesSubjects::Agents => subject.agent().is_some(),
@@ -192,45 +203,47 @@ impl Monitor {
     fn subjects(
         &self,
         recorder: &Recorder,
-        which: &SeriesSubjects,
+        selection: &SeriesSubjects,
         minutes: &[NodeMinute],
     ) -> Vec<Subject> {
-        match which {
+        match selection {
             SeriesSubjects::Node => vec![Subject::Node(self.0.me)],
             SeriesSubjects::Agent(name) => vec![Subject::Agent(name.clone())],
             SeriesSubjects::Agents => {
-                let kept = minutes.iter().flat_map(|minute| &minute.of).map(|of| &of.subject);
-                let all: BTreeSet<&Subject> = recorder.subjects().chain(kept).collect();
-                let agents = all.into_iter().filter(|subject| subject.agent().is_some());
+                let stored_subjects =
+                    minutes.iter().flat_map(|minute| &minute.of).map(|entry| &entry.subject);
+                let all_subjects: BTreeSet<&Subject> =
+                    recorder.subjects().chain(stored_subjects).collect();
+                let agents = all_subjects.into_iter().filter(|subject| subject.agent().is_some());
                 agents.cloned().collect()
             }
         }
     }
 
     /// Stores and evaluates the metrics of one second.
-    fn store(&self, gathered: CollectedMetrics, now: Now, values: &Values) {
-        let CollectedMetrics { load, mut samples, mut vitals, agents } = gathered;
-        let mut kept = self.0.metrics.lock();
+    fn store(&self, collected: CollectedMetrics, now: Now, values: &Values) {
+        let CollectedMetrics { load, mut samples, mut vitals, agents } = collected;
+        let mut state = self.0.metrics.lock();
         let at = std::time::Instant::now();
-        kept.reported.forget(at);
+        state.reported.remove_expired(at);
         // The samples of agents come first, in the order of their counters.
         for (sample, agent) in samples.iter_mut().zip(&agents) {
-            sample.values.extend(kept.reported.values(&agent.name, agent.epoch, at));
+            sample.values.extend(state.reported.values(&agent.name, agent.epoch, at));
         }
-        let over = kept.recorder.record(now.wall.0 / 1_000, samples);
-        vitals.readings = kept.recorder.readings(&values.alert_rules);
-        kept.load = Some(load);
-        kept.breaches = kept.judge.judge(now, &vitals, values);
+        let completed_minute = state.recorder.record(now.wall.0 / 1_000, samples);
+        vitals.readings = state.recorder.readings(&values.alert_rules);
+        state.load = Some(load);
+        state.breaches = state.evaluator.judge(now, &vitals, values);
         for agent in &agents {
             if let Some(latency) = &agent.latency {
-                kept.latency.entry(agent.name.clone()).or_default().merge(latency);
+                state.latency.entry(agent.name.clone()).or_default().merge(latency);
             }
         }
-        let here: BTreeSet<&Name> = agents.iter().map(|agent| &agent.name).collect();
-        kept.latency.retain(|name, _| here.contains(name));
-        kept.counted = agents;
-        drop(kept);
-        if let Some(minute) = over
+        let running_agents: BTreeSet<&Name> = agents.iter().map(|agent| &agent.name).collect();
+        state.latency.retain(|name, _| running_agents.contains(name));
+        state.agent_counters = agents;
+        drop(state);
+        if let Some(minute) = completed_minute
             && let Err(error) = self.0.history.append(&minute)
         {
             tracing::warn!(%error, "a minute of measures is not kept");
@@ -242,16 +255,16 @@ impl Monitor {
         Some(self.0.clock_offset.load(Ordering::Relaxed)).filter(|offset| *offset != UNKNOWN)
     }
 
-    /// Returns the median time of the other clocks, if known. Unlike the offset, it stays right when
-    /// this clock is set.
+    /// Returns the median time of the other clocks, if known. Unlike the offset, this time stays
+    /// correct if the local clock is changed.
     pub(crate) fn time_of_others(&self) -> Option<Wall> {
-        self.0.compared.lock().map(|(wall, at)| wall + at.elapsed())
+        self.0.last_comparison.lock().map(|(wall, at)| wall + at.elapsed())
     }
 
     #[cfg(test)]
     pub(super) fn record(&self, second: u64, samples: Vec<covey_core::monitor::Sample>) {
-        let over = self.0.metrics.lock().recorder.record(second, samples);
-        over.map(|minute| self.0.history.append(&minute)).transpose().unwrap();
+        let completed_minute = self.0.metrics.lock().recorder.record(second, samples);
+        completed_minute.map(|minute| self.0.history.append(&minute)).transpose().unwrap();
     }
 }
 
@@ -265,23 +278,23 @@ pub(crate) fn start(
     sampler: Sampler,
 ) -> Monitor {
     let monitor = Monitor::new(base.id, data_dir.join("measures"));
-    let queried = monitor.clone();
+    let query_monitor = monitor.clone();
     rpc.register(move |_, query: MetricQuery| {
-        let monitor = queried.clone();
+        let monitor = query_monitor.clone();
         async move { monitor.answer(query).await.ok() }
     });
     rpc.register(|_, ClockQuery| ready(Some(clock::wall())));
     let collector = MetricsCollector::new(base.id, sampler, data_dir, base.host.clone());
     let collector = Arc::new(Mutex::new(collector));
-    let collected = monitor.clone();
+    let collector_monitor = monitor.clone();
     let values = settings.changes();
     base.supervise("metrics", move |_| {
-        collect(collected.clone(), Arc::clone(&collector), values.clone())
+        collect(collector_monitor.clone(), Arc::clone(&collector), values.clone())
     });
-    let compared = monitor.clone();
+    let clock_monitor = monitor.clone();
     let rpc = rpc.clone();
     base.supervise("clock comparison", move |base| {
-        compare_clocks(base, compared.clone(), rpc.clone())
+        compare_clocks(base, clock_monitor.clone(), rpc.clone())
     });
     base.supervise_with("alert notifications", settings.changes(), |base, values| {
         notify(base.requests, base.inputs, values)
@@ -304,11 +317,12 @@ async fn collect(
         let collector = Arc::clone(&collector);
         let measure = move || {
             let started = std::time::Instant::now();
-            let gathered = collector.lock().gather(monitor.clock_offset(), &values.monitor_exclude);
+            let collected =
+                collector.lock().gather(monitor.clock_offset(), &values.monitor_exclude);
             let now =
                 Now { at: Instant::default() + monitor.0.started.elapsed(), wall: clock::wall() };
-            let agents = gathered.agents.len();
-            monitor.store(gathered, now, &values);
+            let agents = collected.agents.len();
+            monitor.store(collected, now, &values);
             tracing::trace!(agents, took_us = started.elapsed().as_micros(), "measured");
         };
         propagate_panic(spawn_blocking(measure).await);
@@ -318,58 +332,60 @@ async fn collect(
 /// Compares this clock with those of other members, until the node stops.
 async fn compare_clocks(base: Base, monitor: Monitor, rpc: NodeRpc) {
     let mut ticks = Ticks::new(CLOCK_INTERVAL, &base.inputs);
-    let mut turn = 0_usize;
+    let mut rotation = 0_usize;
     while ticks.next().await {
         let wall = clock::wall();
         let at = std::time::Instant::now();
-        let offset = clocks::offset(&rpc, turn).await;
+        let offset = clocks::offset(&rpc, rotation).await;
         monitor.0.clock_offset.store(offset.unwrap_or(UNKNOWN), Ordering::Relaxed);
-        *monitor.0.compared.lock() =
+        *monitor.0.last_comparison.lock() =
             offset.map(|offset| (Wall(wall.0.saturating_add_signed(offset)), at));
-        turn += 1;
+        rotation += 1;
     }
 }
 
-/// Returns an error response if the query exceeds the maximum number of points.
-fn refusal(each: u64, count: usize) -> Option<MetricResponse> {
-    let points = each.saturating_mul(count as u64);
+/// Returns an error response if `count` series of `points_each` points exceed the maximum number of
+/// points.
+fn size_error(points_each: u64, count: usize) -> Option<MetricResponse> {
+    let points = points_each.saturating_mul(count as u64);
     (points > MetricResponse::MAX_POINTS)
         .then_some(MetricResponse::TooMuch { points, max: MetricResponse::MAX_POINTS })
 }
 
 fn latest(recorder: &Recorder) -> Vec<(Subject, Vec<(Metric, f32)>)> {
-    let of = |subject: &Subject| {
+    let latest_of = |subject: &Subject| {
         let values = recorder.metrics(subject);
         let values = values
             .filter_map(|metric| Some((metric, recorder.latest(subject, metric)?)))
             .collect::<Vec<_>>();
         (!values.is_empty()).then(|| (subject.clone(), values))
     };
-    recorder.subjects().filter_map(of).collect()
+    recorder.subjects().filter_map(latest_of).collect()
 }
 
-/// Returns the averages of the last `seconds`, with the change since as many seconds before, of all
-/// metrics with a current value.
+/// Returns the average over the last `seconds` of each metric that has a current value, and its
+/// change from the average over the `seconds` before.
 fn averages(recorder: &Recorder, seconds: u32) -> Vec<(Subject, Vec<MetricValue>)> {
     let Some(last) = recorder.last() else { return Vec::new() };
     let from = (last + 1).saturating_sub(2 * u64::from(seconds));
-    let of = |subject: &Subject| {
-        let current = |metric: &Metric| recorder.latest(subject, *metric).is_some();
-        let metrics = recorder.metrics(subject).filter(current).collect();
-        let read = SeriesQuery { from, step: seconds, count: 2, metrics, own: false };
+    let averages_of = |subject: &Subject| {
+        let has_current_value = |metric: &Metric| recorder.latest(subject, *metric).is_some();
+        let metrics = recorder.metrics(subject).filter(has_current_value).collect();
+        let query = SeriesQuery { from, step: seconds, count: 2, metrics, own: false };
         let average = |(metric, points): (Metric, Vec<Option<Point>>)| {
-            let &[before, now] = points.as_slice() else { return None };
-            // Crashes are counted since the start of the node.
+            let &[earlier, recent] = points.as_slice() else { return None };
+            // The restart count is cumulative since the start of the node, so its last value
+            // replaces the mean.
             let value = |point: Point| {
                 if metric == Metric::AgentRestarts { point.last } else { point.mean }
             };
-            let now = now.map(value)?;
-            let change = before.map(|before| now - value(before));
-            Some(MetricValue { metric, value: now, change })
+            let recent = recent.map(value)?;
+            let change = earlier.map(|earlier| recent - value(earlier));
+            Some(MetricValue { metric, value: recent, change })
         };
         let values: Vec<_> =
-            recorder.read(subject, &read)?.series.into_iter().filter_map(average).collect();
+            recorder.read(subject, &query)?.series.into_iter().filter_map(average).collect();
         (!values.is_empty()).then(|| (subject.clone(), values))
     };
-    recorder.subjects().filter_map(of).collect()
+    recorder.subjects().filter_map(averages_of).collect()
 }

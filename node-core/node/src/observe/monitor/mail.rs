@@ -26,7 +26,7 @@ pub(crate) enum MailError {
     /// The email cannot be encoded.
     #[error("the email is invalid: {0}")]
     Message(#[from] lettre::error::Error),
-    /// The certificate of the server was refused; the server has not got the password.
+    /// The certificate of the server was refused; the password was not sent.
     #[error(transparent)]
     Certificate(CertificateError),
     /// The server is unreachable, offers no TLS, or has rejected the login or the email.

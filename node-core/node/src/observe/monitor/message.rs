@@ -43,7 +43,7 @@ impl MessageLevel {
     }
 
     /// Returns the priority and the tag for ntfy.
-    pub(super) fn of_ntfy(self) -> (&'static str, &'static str) {
+    pub(super) fn ntfy_priority_and_tag(self) -> (&'static str, &'static str) {
         match self {
             Self::Critical => ("urgent", "rotating_light"),
             Self::Warning => ("high", "warning"),
@@ -54,7 +54,8 @@ impl MessageLevel {
 }
 
 impl AlertMessage {
-    /// Describes a change of an alert whose subject has this name; `problems` are the open ones.
+    /// Creates the message about a change of an alert. `name` is the display name of the alert's
+    /// subject. If one of the open `problems` belongs to the alert, its text is used.
     pub(super) fn new(notice: &AlertNotice, name: &str, problems: &[ProblemView]) -> Self {
         let AlertView { rule, subject, severity, value, raised, cleared, .. } = &notice.alert;
         let id = id_of(notice);
@@ -69,8 +70,8 @@ impl AlertMessage {
                     Severity::Critical => MessageLevel::Critical,
                     Severity::Warning => MessageLevel::Warning,
                 };
-                let of_rule = || alert_raised(*rule, subject, *value).to_text(node_name);
-                (level, problem.map_or_else(of_rule, |problem| problem.text.clone()))
+                let rule_text = || alert_raised(*rule, subject, *value).to_text(node_name);
+                (level, problem.map_or_else(rule_text, |problem| problem.text.clone()))
             }
         };
         // Names and reasons come from other nodes, and a line break would add a header to an email.
@@ -78,14 +79,14 @@ impl AlertMessage {
         let subject_kind = subject.kind();
         let value = value.map(|value| rule.amount(value));
         let details = json!({
-            "id": id, "change": word(notice.change), "text": text, "rule": rule.name(),
+            "id": id, "change": change_name(notice.change), "text": text, "rule": rule.name(),
             "severity": severity, "subject_kind": subject_kind, "subject": name, "value": value,
             "raised": raised, "cleared": cleared,
         });
         Self { id, level, text, details }
     }
 
-    /// Creates a test from a node with this name.
+    /// Creates a test notification from the node called `name`.
     pub(crate) fn test(now: Wall, name: &str) -> Self {
         let id = format!("test/{}", now.0);
         let text = format!("Test from {name}");
@@ -94,14 +95,22 @@ impl AlertMessage {
     }
 }
 
-/// Returns the id of a notification, which is the same on every node. A node that is lost twice
-/// within one run has one episode, and receivers drop a second message with the same id.
+/// Returns the id of a notification, which is the same on every node.
+///
+/// The id contains the time of raising and not the episode: a node that is lost twice within one
+/// run has only one episode, and receivers would drop the second message.
 pub(super) fn id_of(notice: &AlertNotice) -> String {
     let AlertView { rule, subject, raised, .. } = &notice.alert;
-    format!("{}/{}/{subject}/{}/{}", rule.name(), subject.kind(), raised.0, word(notice.change))
+    format!(
+        "{}/{}/{subject}/{}/{}",
+        rule.name(),
+        subject.kind(),
+        raised.0,
+        change_name(notice.change)
+    )
 }
 
-fn word(change: AlertChange) -> &'static str {
+fn change_name(change: AlertChange) -> &'static str {
     match change {
         AlertChange::Raised => "raised",
         AlertChange::Cleared => "cleared",
@@ -134,23 +143,23 @@ mod tests {
         };
         let notice = |change| AlertNotice { alert: alert.clone(), change, episode: 5 };
 
-        let raised = AlertMessage::new(&notice(AlertChange::Raised), "worker", &[]);
-        let cleared = AlertMessage::new(&notice(AlertChange::Cleared), "worker", &[]);
+        let raised_message = AlertMessage::new(&notice(AlertChange::Raised), "worker", &[]);
+        let cleared_message = AlertMessage::new(&notice(AlertChange::Cleared), "worker", &[]);
 
-        assert_eq!(raised.text, "late on worker: 200.5");
-        assert_eq!(raised.id, "late/agent/worker/7/raised");
+        assert_eq!(raised_message.text, "late on worker: 200.5");
+        assert_eq!(raised_message.id, "late/agent/worker/7/raised");
         assert_eq!(
-            (&raised.details["value"], &raised.details["raised"]),
+            (&raised_message.details["value"], &raised_message.details["raised"]),
             (&json!(200.5), &json!(7))
         );
-        assert_eq!(cleared.text, "Resolved: late on worker");
-        assert_ne!(cleared.id, raised.id);
-        let again = AlertView { raised: Wall(9), ..alert.clone() };
-        let again = AlertNotice { alert: again, ..notice(AlertChange::Raised) };
-        assert_ne!(id_of(&again), raised.id, "the same episode is raised again");
-        let of_node = AlertView { subject: Subject::Node(NodeId([1; 32])), ..alert.clone() };
-        let of_node = AlertNotice { alert: of_node, ..notice(AlertChange::Raised) };
-        let forged = AlertMessage::new(&of_node, "attic\nBcc: ann@example.org", &[]);
+        assert_eq!(cleared_message.text, "Resolved: late on worker");
+        assert_ne!(cleared_message.id, raised_message.id);
+        let second_raise = AlertView { raised: Wall(9), ..alert.clone() };
+        let second_raise = AlertNotice { alert: second_raise, ..notice(AlertChange::Raised) };
+        assert_ne!(id_of(&second_raise), raised_message.id, "the same episode is raised again");
+        let node_alert = AlertView { subject: Subject::Node(NodeId([1; 32])), ..alert.clone() };
+        let node_alert = AlertNotice { alert: node_alert, ..notice(AlertChange::Raised) };
+        let forged = AlertMessage::new(&node_alert, "attic\nBcc: ann@example.org", &[]);
         assert!(!forged.text.contains('\n'), "{}", forged.text);
     }
 }

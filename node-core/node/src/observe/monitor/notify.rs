@@ -19,19 +19,20 @@ use super::{
 };
 use crate::{Views, base::requests::RequestQueue};
 
-/// Interval between two looks at the alerts, which change as often as nodes measure.
+/// Interval between two checks of the alerts; equal to the interval at which nodes measure.
 const INTERVAL: Duration = Duration::from_secs(1);
-/// Maximum number of notifications that are sent at a time; further ones wait for the next look.
+/// Maximum number of notifications that are sent at a time; further ones wait for the next check.
 const MAX_CONCURRENT: usize = 64;
-/// Attempts to reach a destination. The pauses double from [`FIRST_PAUSE`] and take nine minutes in
-/// all, in which a server can restart.
+/// Number of attempts to reach a destination. The pauses double from [`FIRST_PAUSE`] and add up to
+/// about nine minutes, which is enough for a server to restart.
 const ATTEMPTS: u32 = 10;
 const FIRST_PAUSE: Duration = Duration::from_secs(1);
 
 /// Sends due notifications until the node stops.
 ///
-/// The node records each of them once the destinations have it, or after the last attempt. A crash
-/// before that lets the next steward send the notification again, under the same id.
+/// The node records a notification once all destinations have confirmed it, or after the last
+/// attempt. After a crash before that, the next steward sends the notification again, under the
+/// same id.
 pub(super) async fn notify(
     requests: RequestQueue,
     inputs: mpsc::Sender<Input>,
@@ -44,26 +45,27 @@ pub(super) async fn notify(
     while !inputs.is_closed() {
         ticks.tick().await;
         reap(&mut deliveries);
-        let current = Arc::clone(&values.borrow());
-        if current.alert_targets.as_slice().is_empty() {
+        let current_values = Arc::clone(&values.borrow());
+        if current_values.alert_targets.as_slice().is_empty() {
             continue;
         }
-        let Ok(due) = requests.read(Node::alert_notices).await else { return };
-        let due = due.into_iter().map(|notice| (message::id_of(&notice), notice));
-        let mut due: BTreeMap<String, AlertNotice> = due.collect();
-        // The record of a finished notification may still be on its way.
-        running.retain(|id, task| !task.is_finished() || due.contains_key(id));
-        due.retain(|id, _| !running.contains_key(id));
-        if due.is_empty() {
+        let Ok(due_notices) = requests.read(Node::alert_notices).await else { return };
+        let due_notices = due_notices.into_iter().map(|notice| (message::id_of(&notice), notice));
+        let mut due_notices: BTreeMap<String, AlertNotice> = due_notices.collect();
+        // A finished task stays listed while its notice is still due, because the node may not have
+        // recorded the notification yet. This prevents a second delivery.
+        running.retain(|id, task| !task.is_finished() || due_notices.contains_key(id));
+        due_notices.retain(|id, _| !running.contains_key(id));
+        if due_notices.is_empty() {
             continue;
         }
         let Ok(views) = requests.view_now().await else { return };
-        let room = MAX_CONCURRENT.saturating_sub(running.len());
-        for (id, notice) in due.into_iter().take(room) {
+        let free_slots = MAX_CONCURRENT.saturating_sub(running.len());
+        for (id, notice) in due_notices.into_iter().take(free_slots) {
             let name = name_of(&notice.alert.subject, &views);
             let message = AlertMessage::new(&notice, &name, &views.status.problems);
-            let sending = send(notice, message, Arc::clone(&current), inputs.clone());
-            running.insert(id, deliveries.spawn(sending));
+            let delivery = send(notice, message, Arc::clone(&current_values), inputs.clone());
+            running.insert(id, deliveries.spawn(delivery));
         }
     }
 }
@@ -88,6 +90,7 @@ async fn send(
     let targets = values.alert_targets.as_slice().iter();
     tokio::select! {
         _ = join_all(targets.map(|target| deliver_or_warn(target, &values.mail_server, &message))) => {
+            // A closed queue means that the node has stopped.
             drop(inputs.send(Input::AlertNotified(notice)).await);
         }
         // The node has stopped, and the next steward sends the notification.

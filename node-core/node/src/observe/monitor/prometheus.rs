@@ -16,7 +16,7 @@ use covey_types::{
 const EDGES_MS: [f64; 14] =
     [0.01, 0.1, 0.5, 1.0, 2.5, 5.0, 10.0, 25.0, 50.0, 100.0, 250.0, 1_000.0, 5_000.0, 30_000.0];
 
-/// Counter: name, description and source.
+/// Counter: its name, its description, and the function that reads its value.
 type PrometheusCounter = (&'static str, &'static str, fn(&AgentMeasure) -> u64);
 
 /// Formats the latest metrics, and the counters since the start of the node.
@@ -35,9 +35,11 @@ pub(super) fn text(
         let (name, scale) = name_of(metric);
         let values: Vec<(&Subject, f32)> = latest
             .iter()
-            .flat_map(|(of, values)| values.iter().map(move |(held, value)| (of, *held, *value)))
-            .filter(|(_, held, _)| *held == metric)
-            .map(|(of, _, value)| (of, value))
+            .flat_map(|(subject, values)| {
+                values.iter().map(move |(sample_metric, value)| (subject, *sample_metric, *value))
+            })
+            .filter(|(_, sample_metric, _)| *sample_metric == metric)
+            .map(|(subject, _, value)| (subject, value))
             .collect();
         if values.is_empty() {
             continue;
@@ -51,19 +53,19 @@ pub(super) fn text(
     }
     text.own_metrics(latest);
     let counters: [PrometheusCounter; 3] = [
-        ("covey_agent_messages_total", "Messages of this life of the agent.", |it| it.calls),
-        ("covey_agent_failures_total", "Those of them that failed.", |it| it.failed),
-        ("covey_agent_ends_total", "How often the agent ended unasked here.", |it| it.ended),
+        ("covey_agent_messages_total", "Messages of this life of the agent.", |agent| agent.calls),
+        ("covey_agent_failures_total", "Those of them that failed.", |agent| agent.failed),
+        ("covey_agent_ends_total", "How often the agent ended unasked here.", |agent| agent.ended),
     ];
-    for (name, doc, of) in counters {
+    for (name, doc, read_value) in counters {
         if !agents.is_empty() {
             text.head(name, doc, "counter");
         }
         for agent in agents {
-            text.line(name, &[("agent", agent.name.as_str())], float(of(agent)));
+            text.line(name, &[("agent", agent.name.as_str())], float(read_value(agent)));
         }
     }
-    text.times(latency);
+    text.latency_histograms(latency);
     text.0
 }
 
@@ -77,26 +79,28 @@ fn name_of(metric: Metric) -> (String, f64) {
         MetricUnit::Count => ("", 1.0),
         MetricUnit::Milliseconds => ("_seconds", 0.001),
     };
-    let of = match metric.of() {
+    let prefix = match metric.subject_kind() {
         MetricSubject::Node => "node_",
         MetricSubject::Agent => "",
     };
-    (format!("covey_{of}{}{unit}", metric.name()), scale)
+    (format!("covey_{prefix}{}{unit}", metric.name()), scale)
 }
 
 #[derive(Debug, Default)]
 pub(crate) struct PrometheusText(pub(crate) String);
 
 impl PrometheusText {
+    /// Writes the `HELP` and `TYPE` lines of a metric.
     pub(crate) fn head(&mut self, name: &str, doc: &str, kind: &str) {
         self.write(format_args!("# HELP {name} {}\n# TYPE {name} {kind}\n", escaped(doc, false)));
     }
 
+    /// Writes one sample.
     pub(crate) fn line(&mut self, name: &str, labels: &[(&str, &str)], value: f64) {
         self.write(format_args!("{name}"));
-        for (place, (label, pairs)) in labels.iter().enumerate() {
-            let open = if place == 0 { '{' } else { ',' };
-            self.write(format_args!("{open}{label}=\"{}\"", escaped(pairs, true)));
+        for (index, (label, label_value)) in labels.iter().enumerate() {
+            let open = if index == 0 { '{' } else { ',' };
+            self.write(format_args!("{open}{label}=\"{}\"", escaped(label_value, true)));
         }
         let close = if labels.is_empty() { "" } else { "}" };
         self.write(format_args!("{close} {value}\n"));
@@ -106,11 +110,13 @@ impl PrometheusText {
     fn own_metrics(&mut self, latest: &[(Subject, Vec<(Metric, f32)>)]) {
         const NAME: &str = "covey_agent_metric";
         let values = latest.iter().flat_map(|(subject, values)| {
-            let own = values.iter().filter(|(metric, _)| matches!(metric, Metric::Own(_)));
-            own.filter_map(move |(metric, value)| Some((subject.agent()?, metric, *value)))
+            let custom_values =
+                values.iter().filter(|(metric, _)| matches!(metric, Metric::Own(_)));
+            custom_values
+                .filter_map(move |(metric, value)| Some((subject.agent()?, metric, *value)))
         });
-        for (place, (agent, metric, value)) in values.enumerate() {
-            if place == 0 {
+        for (index, (agent, metric, value)) in values.enumerate() {
+            if index == 0 {
                 self.head(NAME, "Metrics that agents report themselves.", "gauge");
             }
             let labels = [("agent", agent.as_str()), ("name", metric.name())];
@@ -118,7 +124,7 @@ impl PrometheusText {
         }
     }
 
-    fn times(&mut self, latency: &BTreeMap<Name, Histogram>) {
+    fn latency_histograms(&mut self, latency: &BTreeMap<Name, Histogram>) {
         const NAME: &str = "covey_agent_answer_seconds";
         if latency.is_empty() {
             return;
@@ -143,15 +149,15 @@ impl PrometheusText {
         }
     }
 
-    fn write(&mut self, what: fmt::Arguments<'_>) {
+    fn write(&mut self, arguments: fmt::Arguments<'_>) {
         // Writing to a string cannot fail.
-        let _written = self.0.write_fmt(what);
+        let _result = self.0.write_fmt(arguments);
     }
 }
 
-fn escaped(text: &str, quotes: bool) -> String {
+fn escaped(text: &str, escape_quotes: bool) -> String {
     let text = text.replace('\\', "\\\\").replace('\n', "\\n");
-    if quotes { text.replace('"', "\\\"") } else { text }
+    if escape_quotes { text.replace('"', "\\\"") } else { text }
 }
 
 #[expect(clippy::cast_precision_loss, reason = "Prometheus counts in floats")]

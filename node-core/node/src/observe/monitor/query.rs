@@ -70,11 +70,12 @@ impl MetricResponse {
     /// Maximum number of points in a response: seventeen bytes each, in a frame of one mebibyte.
     pub const MAX_POINTS: u64 = 50_000;
     /// Maximum encoded size of a point.
-    const POINT: usize = size_of::<Point>() + 1;
+    const MAX_POINT_LEN: usize = size_of::<Point>() + 1;
 }
 
-const _: () =
-    assert!(MetricResponse::POINT as u64 * MetricResponse::MAX_POINTS < MAX_BODY_LEN as u64);
+const _: () = assert!(
+    MetricResponse::MAX_POINT_LEN as u64 * MetricResponse::MAX_POINTS < MAX_BODY_LEN as u64
+);
 
 #[cfg(test)]
 mod tests {

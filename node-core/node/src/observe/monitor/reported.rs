@@ -26,12 +26,14 @@ struct MetricReport {
 pub(crate) struct TooManyMetrics;
 
 impl ReportedMetrics {
-    /// Maximum number of metrics of an agent: as many as measured ones, and some for a new version.
+    /// Maximum number of metrics of an agent. It is about the number of built-in metrics, with room
+    /// for new names after an update of the agent.
     const MAX_METRICS: usize = 16;
     /// Time for which a value stays valid without a further report. A program that hangs should
     /// show no metrics.
     const VALIDITY: Duration = Duration::from_mins(1);
-    /// Time that a name counts toward the maximum: as long as its series stays in memory.
+    /// Time for which a name counts toward the maximum, which is as long as its series stays in
+    /// memory.
     const RETENTION: Duration = Duration::from_secs(Recorder::LIVE_SECONDS);
 
     /// Replaces the value of a metric.
@@ -66,7 +68,7 @@ impl ReportedMetrics {
     }
 
     /// Drops names whose series have ended.
-    pub(super) fn forget(&mut self, now: Instant) {
+    pub(super) fn remove_expired(&mut self, now: Instant) {
         self.0.retain(|_, reports| {
             reports.retain(|_, report| now.duration_since(report.at) < Self::RETENTION);
             !reports.is_empty()
@@ -98,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn names_make_room_for_others_once_their_series_have_ended() {
+    fn expired_metric_names_no_longer_count_toward_the_limit() {
         let mut reported = ReportedMetrics::default();
         let agent = "worker".parse().unwrap();
         let start = Instant::now();
@@ -110,7 +112,7 @@ mod tests {
         assert_eq!(report(start), Err(TooManyMetrics));
 
         let later = start + ReportedMetrics::RETENTION;
-        reported.forget(later);
+        reported.remove_expired(later);
 
         assert_eq!(reported.report(&agent, Epoch(2), metric(99), 1.0, later), Ok(()));
     }

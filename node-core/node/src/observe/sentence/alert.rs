@@ -32,8 +32,8 @@ pub(super) fn alert_title(rule: AlertRule, subject: &Subject) -> Sentence {
     if rule == AlertRule::NodeLost {
         return sentence![subject, " is offline"];
     }
-    let link = if matches!(rule, AlertRule::Problem(_)) { ": " } else { " on " };
-    sentence![title, link, subject]
+    let separator = if matches!(rule, AlertRule::Problem(_)) { ": " } else { " on " };
+    sentence![title, separator, subject]
 }
 
 /// Describes when a built-in rule raises and resolves its alerts.

@@ -19,11 +19,11 @@ use super::{
     SentencePart::{Auction, Schedule, Session},
     agent,
     alert::{alert_raised, alert_resolved, alert_title},
-    counted, duration,
+    count_noun, duration,
 };
 
-/// Describes the repeats of an event that stands for several, or the delay of a single occurrence
-/// that was recorded late.
+/// Describes how often a coalesced event occurred, or how much earlier a single event occurred that
+/// was recorded late. Returns `None` for all other events.
 pub(crate) fn describe_repeats(event: &EventRecord) -> Option<String> {
     let Repeats { times, since, names } = event.fact.repeats()?;
     let span = duration(event.stamp.wall.0.saturating_sub(since.0));
@@ -91,13 +91,13 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
             sentence![origin, " created an invite for one ", role_name(*role)]
         }
         EventKind::ClusterEntered { from, agents } => {
-            let with = match agents {
+            let with_agents = match agents {
                 0 => String::new(),
-                _ => format!(" with {}", counted(*agents, "agent")),
+                _ => format!(" with {}", count_noun(*agents, "agent")),
             };
             sentence![
                 origin,
-                format!(" joined from the cluster {from}{with}; other data is archived")
+                format!(" joined from the cluster {from}{with_agents}; other data is archived")
             ]
         }
         EventKind::AgentConflicted { name } => {
@@ -145,8 +145,8 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
                 Precedence::Earlier => "claimed first",
                 Precedence::SmallerId => "claimed at the same time, lower key",
             };
-            let stopped = sentence![origin, " stopped its duplicate of ", agent(name)];
-            sentence![stopped, ", which stays on ", winner, detail(reason)]
+            let prefix = sentence![origin, " stopped its duplicate of ", agent(name)];
+            sentence![prefix, ", which stays on ", winner, detail(reason)]
         }
         EventKind::BreakerChanged { name, to } => {
             let verb = match to {
@@ -163,12 +163,12 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
             sentence![agent(name), " continues on ", origin, data, ", from a snapshot of ", node]
         }
         EventKind::DataConflicted { name, snapshot } => {
-            let kept = format!(" keeps them as the snapshot {}", snapshot.short());
-            sentence![agent(name), " continued without some changes: ", origin, kept]
+            let conflict_text = format!(" keeps them as the snapshot {}", snapshot.short());
+            sentence![agent(name), " continued without some changes: ", origin, conflict_text]
         }
         EventKind::DataDiscarded { name, snapshot } => {
-            let discarded = format!(" discarded the snapshot {} of ", snapshot.short());
-            sentence![origin, discarded, agent(name)]
+            let discard_text = format!(" discarded the snapshot {} of ", snapshot.short());
+            sentence![origin, discard_text, agent(name)]
         }
         EventKind::DataLossAccepted { name, node } => {
             sentence![origin, " let ", agent(name), " continue without the data on ", node]
@@ -182,7 +182,7 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
             sentence![origin, " started to drain ", node, ", deadline ", until]
         }
         EventKind::Drained { moved } => {
-            sentence![origin, " drained: ", counted(*moved, "agent"), " moved"]
+            sentence![origin, " drained: ", count_noun(*moved, "agent"), " moved"]
         }
         EventKind::RebalanceSet { phase, moves } => {
             let verb = match phase {
@@ -190,7 +190,7 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
                 PlanPhase::Paused => "paused",
                 PlanPhase::Aborted => "stopped",
             };
-            sentence![origin, format!(" {verb} a rebalance of "), counted(*moves, "move")]
+            sentence![origin, format!(" {verb} a rebalance of "), count_noun(*moves, "move")]
         }
         EventKind::PlacementFrozen { frozen: true } => {
             sentence![origin, " froze the placement of agents"]
@@ -246,13 +246,13 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
             sentence![origin, format!(" lost its disk and its unreplicated events {from} to {to}")]
         }
         EventKind::GroupRecovered { revision } => {
-            sentence![origin, " forced a recovery with ", counted(*revision, "change")]
+            sentence![origin, " forced a recovery with ", count_noun(*revision, "change")]
         }
         EventKind::EventsOmitted { name, count } => {
-            sentence![origin, " omitted ", omitted("event", name.as_ref(), *count)]
+            sentence![origin, " omitted ", describe_omitted("event", name.as_ref(), *count)]
         }
         EventKind::ChangesOmitted { name, count } => {
-            sentence!["Omitted ", omitted("change", name.as_ref(), *count)]
+            sentence!["Omitted ", describe_omitted("change", name.as_ref(), *count)]
         }
 
         EventKind::LeaseGranted { lock, holder, token } if lock.kind == LockKind::Election => {
@@ -289,11 +289,11 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
             sentence![origin, format!(" added {by} to {counter} (now {value})")]
         }
         EventKind::VariableChanged { variable, old, new: None, .. } => {
-            sentence![format!("Variable {variable} removed"), former(old.as_ref())]
+            sentence![format!("Variable {variable} removed"), old_value_suffix(old.as_ref())]
         }
         EventKind::VariableChanged { variable, old, new: Some(new), version, .. } => {
             let change = format!("Variable {variable} set to {}", new.as_str());
-            sentence![change, former(old.as_ref()), format!(", version {version}")]
+            sentence![change, old_value_suffix(old.as_ref()), format!(", version {version}")]
         }
         EventKind::VariableWritten {
             variable, scope: ReplicationScope::Local, removed, ..
@@ -302,22 +302,26 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
             sentence![origin, format!(" {verb} its local variable {variable}")]
         }
         EventKind::VariableWritten { variable, old, removed: true, .. } => {
-            sentence![origin, format!(" removed the variable {variable}"), former(old.as_ref())]
+            sentence![
+                origin,
+                format!(" removed the variable {variable}"),
+                old_value_suffix(old.as_ref())
+            ]
         }
         EventKind::VariableWritten { variable, old, new, .. } => {
             let value = new.as_ref().map_or("conflicting values", Excerpt::as_str);
             let change = format!(" set the variable {variable} to {value}");
-            sentence![origin, change, former(old.as_ref())]
+            sentence![origin, change, old_value_suffix(old.as_ref())]
         }
         EventKind::QuestionSettled { question, answer } => {
             sentence![format!("Decision on {question}: {}", answer.as_str())]
         }
         EventKind::QuestionReopened { question, answer } => {
-            sentence![format!("Decision on {question} reopened"), former(Some(answer))]
+            sentence![format!("Decision on {question} reopened"), old_value_suffix(Some(answer))]
         }
 
         EventKind::CreditsIssued { to, amount } => {
-            sentence![account(to), " received ", counted(amount.get(), "credit")]
+            sentence![account(to), " received ", count_noun(amount.get(), "credit")]
         }
         EventKind::AuctionOpened { auction, auction_kind, lot, seller } => {
             let lot = format!("{} ({})", lot.as_str(), auction_kind.replace('_', " "));
@@ -327,19 +331,19 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
             sentence!["Auction ", Auction(*auction), " ended: ", lot.as_str(), " not sold"]
         }
         EventKind::AuctionClosed { auction, lot, winner: Some(winner), price, seller, .. } => {
-            let price = counted(price.unwrap_or_default().get(), "credit");
+            let price = count_noun(price.unwrap_or_default().get(), "credit");
             let sale = format!(" bought {} for {price} from ", lot.as_str());
             sentence!["Auction ", Auction(*auction), ": ", account(winner), sale, account(seller)]
         }
         EventKind::AuctionCancelled { auction, lot, reason, .. } => {
-            let cancelled = format!(" of {} cancelled", lot.as_str());
-            sentence!["Auction ", Auction(*auction), cancelled, detail(reason.as_str())]
+            let cancel_text = format!(" of {} cancelled", lot.as_str());
+            sentence!["Auction ", Auction(*auction), cancel_text, detail(reason.as_str())]
         }
 
         EventKind::SessionStarted { session, protocol, participants, subject } => {
-            let agents = counted(*participants, "agent");
-            let started = format!(" started, {} with {agents}", protocol.replace('_', " "));
-            sentence!["Session ", Session(*session), started, detail(subject.as_str())]
+            let agents = count_noun(*participants, "agent");
+            let start_text = format!(" started, {} with {agents}", protocol.replace('_', " "));
+            sentence!["Session ", Session(*session), start_text, detail(subject.as_str())]
         }
         EventKind::SessionEnded { session, outcome, summary, .. } => {
             let outcome = match outcome {
@@ -369,8 +373,8 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
             sentence![run, task, " failed", detail(reason.as_str())]
         }
         EventKind::ScheduleMissed { schedule, planned, count } => {
-            let missed = format!(": {} missed, the latest at ", counted(*count, "run"));
-            sentence!["Schedule ", Schedule(schedule.clone()), missed, planned]
+            let missed_text = format!(": {} missed, the latest at ", count_noun(*count, "run"));
+            sentence!["Schedule ", Schedule(schedule.clone()), missed_text, planned]
         }
         EventKind::WorkflowDone { workflow } => sentence![format!("Workflow {workflow} is done")],
         EventKind::WorkflowFailed { workflow, reason } => {
@@ -402,7 +406,8 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
 
 /// Describes the cause of an exit and its consequence.
 fn agent_exited(name: &Name, node: &NodeId, reason: &ExitReason, next: AgentPhase) -> Sentence {
-    // A remedy may follow the cause after a semicolon; the page of the agent shows it.
+    // The text may hold a remedy after a semicolon. The remedy is cut off here, and shown on the
+    // agent's page.
     let cause = |text: &str| detail(text.split_once("; ").map_or(text, |(cause, _)| cause));
     if let ExitReason::CannotRun { error } = reason {
         return sentence![agent(name), " cannot run on ", node, cause(error)];
@@ -455,17 +460,17 @@ fn role_name(role: Role) -> &'static str {
     }
 }
 
-/// Names what a rate limit dropped; `count` is `None` until the minute has ended.
-fn omitted(noun: &str, name: Option<&Name>, count: Option<u64>) -> String {
+/// Describes the events that a rate limit dropped; `count` is `None` until the minute has ended.
+fn describe_omitted(noun: &str, name: Option<&Name>, count: Option<u64>) -> String {
     let of_name = name.map(|name| format!(" of {name}")).unwrap_or_default();
     match count {
-        Some(count) => format!("{}{of_name} within a minute", counted(count, noun)),
+        Some(count) => format!("{}{of_name} within a minute", count_noun(count, noun)),
         None => format!("further {noun}s{of_name} in this minute: there are too many"),
     }
 }
 
 /// Formats the value that a change replaced.
-fn former(value: Option<&Excerpt>) -> String {
+fn old_value_suffix(value: Option<&Excerpt>) -> String {
     value.map_or_else(|| " (new)".to_owned(), |value| format!(" (was {})", value.as_str()))
 }
 

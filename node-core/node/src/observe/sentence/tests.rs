@@ -30,35 +30,41 @@ fn references_are_objects_between_plain_text() {
 
 #[test]
 fn time_is_left_to_the_client_and_is_utc_in_plain_text() {
-    let missed =
+    let missed_event =
         json!({ "kind": "schedule_missed", "schedule": "backup", "planned": 1_000, "count": 1 });
 
-    assert_eq!(describe_event(&event(&missed)).0.last(), Some(&SentencePart::Time(Wall(1_000))));
-    assert_eq!(text(&missed), "Schedule backup: 1 run missed, the latest at 1970-01-01T00:00:01Z");
+    assert_eq!(
+        describe_event(&event(&missed_event)).0.last(),
+        Some(&SentencePart::Time(Wall(1_000)))
+    );
+    assert_eq!(
+        text(&missed_event),
+        "Schedule backup: 1 run missed, the latest at 1970-01-01T00:00:01Z"
+    );
 }
 
 #[test]
 fn exit_names_cause_and_consequence_without_the_remedy() {
-    let exited = |reason: Value| {
+    let exit_text = |reason: Value| {
         text(&json!({ "kind": "agent_exited", "name": "web", "reason": reason, "next": "failed" }))
     };
 
     assert_eq!(
-        exited(json!({ "kind": "exited", "code": 1 })),
+        exit_text(json!({ "kind": "exited", "code": 1 })),
         "web stopped on studio: exited with code 1, restart limit reached"
     );
     assert_eq!(
-        exited(json!({ "kind": "cannot_run", "error": "port 5432 is in use; end the program" })),
+        exit_text(json!({ "kind": "cannot_run", "error": "port 5432 is in use; end the program" })),
         "web cannot run on studio: port 5432 is in use"
     );
 }
 
 #[test]
 fn repeated_event_states_its_count_and_its_agents() {
-    let started = |times: u64, names: &[&str]| json!({ "kind": "agent_started", "name": "b", "times": times, "since": 52_000, "names": names });
-    let repeats = |times, names| describe_repeats(&event(&started(times, names))).unwrap();
+    let started_event = |times: u64, names: &[&str]| json!({ "kind": "agent_started", "name": "b", "times": times, "since": 52_000, "names": names });
+    let repeats = |times, names| describe_repeats(&event(&started_event(times, names))).unwrap();
 
-    assert_eq!(text(&started(12, &[])), "b runs on studio");
+    assert_eq!(text(&started_event(12, &[])), "b runs on studio");
     assert_eq!(repeats(12, &[]), "12 times in 8 s");
     assert_eq!(repeats(3, &["a", "b"]), "3 times in 8 s, 2 agents");
     assert_eq!(repeats(1, &[]), "8 s earlier");
@@ -75,15 +81,21 @@ fn event_of_a_later_version_is_shown_verbatim() {
 
 #[test]
 fn alert_is_named_after_its_rule_or_its_problem() {
-    let raised = |rule, subject, value| alert_raised(rule, &subject, value).to_text(studio);
+    let alert_text = |rule, subject, value| alert_raised(rule, &subject, value).to_text(studio);
     let name = |text| Name::new(text).unwrap();
-    let late = AlertRule::Own("late".parse().unwrap());
-    let failed = AlertRule::Problem(ProblemKind::ScheduleFailed);
+    let custom_rule = AlertRule::Own("late".parse().unwrap());
+    let problem_rule = AlertRule::Problem(ProblemKind::ScheduleFailed);
 
-    assert_eq!(raised(AlertRule::Cpu, Subject::Node(ORIGIN), Some(97)), "High CPU on studio: 97 %");
-    assert_eq!(raised(AlertRule::NodeLost, Subject::Node(ORIGIN), None), "studio is offline");
-    assert_eq!(raised(late, Subject::Agent(name("worker")), None), "late on worker");
-    assert_eq!(raised(failed, Subject::Schedule(name("backup")), None), "Schedule failed: backup");
+    assert_eq!(
+        alert_text(AlertRule::Cpu, Subject::Node(ORIGIN), Some(97)),
+        "High CPU on studio: 97 %"
+    );
+    assert_eq!(alert_text(AlertRule::NodeLost, Subject::Node(ORIGIN), None), "studio is offline");
+    assert_eq!(alert_text(custom_rule, Subject::Agent(name("worker")), None), "late on worker");
+    assert_eq!(
+        alert_text(problem_rule, Subject::Schedule(name("backup")), None),
+        "Schedule failed: backup"
+    );
 }
 
 #[test]

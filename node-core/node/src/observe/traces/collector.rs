@@ -15,7 +15,8 @@ use tokio::{
 use super::{TraceSpan, Traces, otlp, recorder::OutgoingSpans};
 use crate::base::requests::RequestQueue;
 
-/// Time between two requests: people look for a trace some seconds after its end.
+/// Interval between two requests. People look for a trace some seconds after its end, so one second
+/// is soon enough.
 const INTERVAL: Duration = Duration::from_secs(1);
 /// Timeout of a request; the default of OpenTelemetry.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -38,7 +39,7 @@ pub(crate) async fn export(
     loop {
         let collector = values.borrow_and_update().trace_endpoint.clone();
         traces.set_exported(collector.origin().is_some());
-        let due = async {
+        let next_export = async {
             match collector.origin() {
                 Some(origin) => {
                     sleep(INTERVAL).await;
@@ -50,9 +51,9 @@ pub(crate) async fn export(
         tokio::select! {
             () = inputs.closed() => return,
             changed = values.changed() => if changed.is_err() { return },
-            origin = due => {
+            origin = next_export => {
                 if spans.is_empty() {
-                    spans = take(&traces);
+                    spans = take_spans(&traces);
                 }
                 if !spans.is_empty() && send(origin, &spans, &requests).await {
                     spans.clear();
@@ -62,7 +63,7 @@ pub(crate) async fn export(
     }
 }
 
-fn take(traces: &Traces) -> Vec<(TraceId, TraceSpan)> {
+fn take_spans(traces: &Traces) -> Vec<(TraceId, TraceSpan)> {
     let OutgoingSpans { spans, dropped } = traces.take_outgoing();
     if dropped > 0 {
         tracing::warn!(dropped, "spans exceed the capacity of the collector");
@@ -73,7 +74,7 @@ fn take(traces: &Traces) -> Vec<(TraceId, TraceSpan)> {
 /// Sends spans to a collector; returns `false` if they have to be sent again.
 async fn send(origin: &str, spans: &[(TraceId, TraceSpan)], requests: &RequestQueue) -> bool {
     let names = |node: &Node| node.nodes().into_iter().map(|node| (node.id, node.name)).collect();
-    // A stopping node has no names, and ids suffice.
+    // The read fails only while the node stops. The ids then stand in for the names.
     let names: BTreeMap<NodeId, String> = requests.read(names).await.unwrap_or_default();
     let url = format!("{origin}/v1/traces");
     let headers = [("Content-Type", "application/json")];

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::{TraceSpan, TraceSummary, Traces};
 use crate::rpc::{NodeRpc, PeerQuery, RoundTrip};
 
-/// Timeout for traces, which a node has in memory.
+/// Timeout of both queries; short, because a node answers them from memory.
 const TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Query for the newest traces.
@@ -55,8 +55,9 @@ impl<T> TraceResponse<T> {
         Self { clock_us: clock::wall_micros(), items }
     }
 
+    /// Converts the start times of the items from the responding node's clock to this node's clock.
     fn correct(&mut self, round_trip: RoundTrip, start_of: fn(&mut T) -> &mut u64) {
-        let offset = offset_us(self.clock_us, round_trip.sent_us, round_trip.took);
+        let offset = offset_us(self.clock_us, round_trip.sent_us, round_trip.elapsed);
         for start_us in self.items.iter_mut().map(start_of) {
             *start_us = start_us.saturating_add_signed(offset.saturating_neg());
         }
@@ -65,8 +66,8 @@ impl<T> TraceResponse<T> {
 
 /// Answers the queries from `traces`.
 pub(super) fn register(rpc: &NodeRpc, traces: &Traces) {
-    let listed = traces.clone();
-    rpc.register(move |_, TracesQuery| ready(Some(TraceResponse::new(listed.newest()))));
+    let list_traces = traces.clone();
+    rpc.register(move |_, TracesQuery| ready(Some(TraceResponse::new(list_traces.newest()))));
     let traces = traces.clone();
     rpc.register(move |_, SpansQuery { trace }| {
         ready(Some(TraceResponse::new(traces.spans(trace))))
@@ -75,9 +76,9 @@ pub(super) fn register(rpc: &NodeRpc, traces: &Traces) {
 
 /// Returns the offset of another clock in microseconds; zero if the round trip explains the
 /// difference.
-fn offset_us(theirs: u64, began: u64, took: Duration) -> i64 {
-    let half = i64::try_from(took.as_micros() / 2).unwrap_or(i64::MAX);
-    let offset = theirs.cast_signed().saturating_sub(began.cast_signed()).saturating_sub(half);
+fn offset_us(peer_us: u64, sent_us: u64, round_trip: Duration) -> i64 {
+    let half = i64::try_from(round_trip.as_micros() / 2).unwrap_or(i64::MAX);
+    let offset = peer_us.cast_signed().saturating_sub(sent_us.cast_signed()).saturating_sub(half);
     if offset.saturating_abs() > half { offset } else { 0 }
 }
 
@@ -87,10 +88,10 @@ mod tests {
 
     #[test]
     fn difference_that_the_round_trip_explains_is_no_offset() {
-        let took = Duration::from_micros(40);
+        let round_trip = Duration::from_micros(40);
 
-        assert_eq!(offset_us(5_039, 5_000, took), 0);
-        assert_eq!(offset_us(2_020, 5_000, took), -3_000);
+        assert_eq!(offset_us(5_039, 5_000, round_trip), 0);
+        assert_eq!(offset_us(2_020, 5_000, round_trip), -3_000);
     }
 
     #[test]

@@ -31,8 +31,8 @@ const SPAN_OVERHEAD: usize = 200;
 const MAX_SUMMARIES: usize = 200;
 /// Maximum number of spans that wait for the collector; the default of OpenTelemetry.
 const MAX_OUTGOING: usize = 2_048;
-/// Maximum rate of new traces for requests without a context. It samples every kind of request, and
-/// costs little under load.
+/// Maximum rate of new traces for requests without a context. The rate is high enough to sample
+/// every kind of request, and low enough to cost little under load.
 const NEW_TRACES: Quota = Quota { count: 10, per: Duration::from_secs(1), burst: 10 };
 
 // The spans of a trace travel in one frame.
@@ -77,18 +77,18 @@ pub(crate) struct OpenSpan {
     pub(crate) context: TraceContext,
     parent: Option<SpanId>,
     start_us: u64,
-    began: Instant,
+    started_at: Instant,
 }
 
 impl OpenSpan {
-    /// Begins a span below that of `parent`; `None` if the trace is not recorded.
-    pub(crate) fn below(parent: TraceContext) -> Option<Self> {
+    /// Begins a child span of `parent`; `None` if the trace is not recorded.
+    pub(crate) fn child_of(parent: TraceContext) -> Option<Self> {
         if parent.sampled { Self::begin(parent.trace, Some(parent.span)) } else { None }
     }
 
     fn begin(trace: TraceId, parent: Option<SpanId>) -> Option<Self> {
         let context = TraceContext { trace, span: SpanId(entropy::bytes().ok()?), sampled: true };
-        Some(Self { context, parent, start_us: clock::wall_micros(), began: Instant::now() })
+        Some(Self { context, parent, start_us: clock::wall_micros(), started_at: Instant::now() })
     }
 }
 
@@ -113,7 +113,7 @@ impl Traces {
         node: NodeId,
         error: Option<String>,
     ) {
-        let OpenSpan { context, parent, start_us, began } = span;
+        let OpenSpan { context, parent, start_us, started_at } = span;
         let span = TraceSpan {
             id: context.span,
             parent,
@@ -121,7 +121,7 @@ impl Traces {
             agent,
             node,
             start_us,
-            duration_us: began.elapsed().saturating_micros(),
+            duration_us: started_at.elapsed().saturating_micros(),
             error: error.map(shorten),
         };
         self.0.state.lock().store(context.trace, span);
@@ -132,7 +132,7 @@ impl Traces {
         let state = self.0.state.lock();
         let summary = |trace: &TraceId| {
             let spans = state.traces.get(trace)?.iter();
-            spans.map(|span| TraceSummary::of(*trace, span)).reduce(TraceSummary::merged)
+            spans.map(|span| TraceSummary::from_span(*trace, span)).reduce(TraceSummary::merged)
         };
         state.order.iter().rev().take(MAX_SUMMARIES).filter_map(summary).collect()
     }
@@ -142,11 +142,11 @@ impl Traces {
         self.0.state.lock().traces.get(&trace).cloned().unwrap_or_default()
     }
 
-    /// Keeps further spans for a collector, or drops those that wait.
+    /// Turns the queue of spans for the collector on or off. Turning it off drops the queued spans.
     pub(super) fn set_exported(&self, is_exported: bool) {
         let mut state = self.0.state.lock();
-        let waiting = state.outgoing.take().unwrap_or_default();
-        state.outgoing = is_exported.then_some(waiting);
+        let queued_spans = state.outgoing.take().unwrap_or_default();
+        state.outgoing = is_exported.then_some(queued_spans);
     }
 
     /// Takes the spans that wait for the collector.
@@ -156,7 +156,7 @@ impl Traces {
 }
 
 impl TracesState {
-    /// Stores a span. Beyond the capacity, the oldest trace goes as a whole.
+    /// Stores a span. Beyond the capacity, the oldest trace is evicted as a whole.
     fn store(&mut self, trace: TraceId, span: TraceSpan) {
         match &mut self.outgoing {
             Some(OutgoingSpans { spans, .. }) if spans.len() < MAX_OUTGOING => {
@@ -211,17 +211,17 @@ mod tests {
     fn requests_beyond_the_rate_begin_no_trace() {
         let traces = Traces::new();
 
-        let begun = (0..1_000).filter(|_| traces.begin().is_some()).count();
+        let trace_count = (0..1_000).filter(|_| traces.begin().is_some()).count();
 
-        assert!((10..1_000).contains(&begun), "{begun}");
+        assert!((10..1_000).contains(&trace_count), "{trace_count}");
     }
 
     #[test]
     fn trace_that_is_not_recorded_has_no_spans() {
         let parent = OpenSpan::begin(TraceId([1; 16]), None).unwrap().context;
 
-        assert!(OpenSpan::below(TraceContext { sampled: false, ..parent }).is_none());
-        let child = OpenSpan::below(parent).unwrap();
+        assert!(OpenSpan::child_of(TraceContext { sampled: false, ..parent }).is_none());
+        let child = OpenSpan::child_of(parent).unwrap();
         assert_eq!((child.context.trace, child.parent), (parent.trace, Some(parent.span)));
     }
 

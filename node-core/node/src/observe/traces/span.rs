@@ -44,7 +44,7 @@ pub struct TraceSummary {
 
 impl TraceSummary {
     /// Summarizes a single span.
-    pub(super) fn of(trace: TraceId, span: &TraceSpan) -> Self {
+    pub(super) fn from_span(trace: TraceId, span: &TraceSpan) -> Self {
         let TraceSpan { start_us, duration_us, .. } = *span;
         let errors = span.error.is_some().into();
         Self { trace, name: span.name.clone(), start_us, duration_us, spans: 1, errors }
@@ -52,8 +52,8 @@ impl TraceSummary {
 
     /// Combines two summaries of different spans of a trace.
     pub(crate) fn merged(self, other: Self) -> Self {
-        let end = |summary: &Self| summary.start_us.saturating_add(summary.duration_us);
-        let end = end(&self).max(end(&other));
+        let end_of = |summary: &Self| summary.start_us.saturating_add(summary.duration_us);
+        let end = end_of(&self).max(end_of(&other));
         let spans = self.spans.saturating_add(other.spans);
         let errors = self.errors.saturating_add(other.errors);
         let first = if other.start_us < self.start_us { other } else { self };

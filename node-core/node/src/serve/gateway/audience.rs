@@ -1,4 +1,5 @@
-//! HTTP endpoints beyond loopback: they serve agents alone, each to its own audience.
+//! HTTP endpoints beyond loopback. They serve only agents, and each accepts one audience: the
+//! containers of this node, or the devices on a home network.
 
 use std::{
     collections::BTreeSet,
@@ -28,7 +29,7 @@ use tokio::{
 
 use super::{
     Downstream, Gateway, MAX_STREAMS, agent_of,
-    headers::{name_in, without_port},
+    headers::{strip_domain, without_port},
     serve,
 };
 
@@ -49,57 +50,65 @@ pub(super) struct LanAccess {
 }
 
 impl LanAccess {
-    /// Returns `true` if this machine's address `own` lies in one of the networks. `present` is read for
-    /// each connection: a computer that wakes in a café accepts one before its node has noticed.
-    fn admits(&self, own: IpAddr, present: &[NetworkId]) -> bool {
-        let IpAddr::V4(own) = own else { return false };
-        let mut around = present.iter().filter(|network| network.contains(own)).peekable();
-        around.peek().is_some() && around.all(|network| self.networks.contains(network))
+    /// Returns `true` if this machine's address `local_ip` lies in an admitted network, and in no
+    /// other.
+    ///
+    /// The caller reads `current_networks` for each connection, because a computer that resumes in
+    /// a foreign network accepts connections before its node notices the change.
+    fn admits(&self, local_ip: IpAddr, current_networks: &[NetworkId]) -> bool {
+        let IpAddr::V4(local_ip) = local_ip else { return false };
+        let mut matching_networks =
+            current_networks.iter().filter(|network| network.contains(local_ip)).peekable();
+        matching_networks.peek().is_some()
+            && matching_networks.all(|network| self.networks.contains(network))
     }
 }
 
-/// Listener that accepts connections of its audience alone.
+/// Listener that accepts only the connections of its audience.
 #[derive(Debug)]
 pub(super) struct AudienceListener {
     pub(super) listener: TcpListener,
     pub(super) audience: Audience,
 }
 
-/// Listener of an HTTP endpoint, with places for a limited number of clients.
+/// Listener of an HTTP endpoint, which accepts at most `MAX_CLIENTS` clients at a time.
 #[derive(Debug)]
 struct HttpListener {
     listener: AudienceListener,
-    places: Arc<Semaphore>,
+    permits: Arc<Semaphore>,
 }
 
-/// Connection that holds a place.
+/// Client connection, which counts against `MAX_CLIENTS` until it is dropped.
 #[derive(Debug)]
 struct HttpClient {
     stream: TcpStream,
-    _place: Option<OwnedSemaphorePermit>,
+    _permit: Option<OwnedSemaphorePermit>,
 }
 
-/// Maximum number of clients of an endpoint, as for the TCP ports of agents. Further ones wait in
-/// the system, so that no device takes the descriptors that the node needs for its files.
+/// Maximum number of clients of an endpoint, as for the TCP ports of agents.
+///
+/// Further clients wait in the listen backlog, so that no device can exhaust the node's file
+/// descriptors.
 const MAX_CLIENTS: usize = 1_024;
-/// Time without traffic after which the system checks whether a client is still there.
+/// Idle time after which TCP keepalive probes check that a client is still connected.
 const KEEPALIVE_TIME: Duration = Duration::from_mins(1);
 
 impl Gateway {
-    /// Serves the agents that requests name as their host, until the future is dropped.
+    /// Forwards each request to the agent that its `Host` header names, until the future is
+    /// dropped.
     pub(super) async fn serve_audience(&self, listener: AudienceListener) {
-        let streams = listener.audience.max_streams();
+        let max_streams = listener.audience.max_streams();
         let state = Arc::new((self.clone(), listener.audience.clone()));
-        let listener = HttpListener { listener, places: Arc::new(Semaphore::new(MAX_CLIENTS)) };
+        let listener = HttpListener { listener, permits: Arc::new(Semaphore::new(MAX_CLIENTS)) };
         let listener = listener.tap_io(|client| {
-            // The client may have gone already.
+            // Fails if the client has disconnected already.
             drop(set_options(&client.stream));
         });
-        let answer = move |request, client: Arc<Downstream>| {
+        let handler = move |request, client: Arc<Downstream>| {
             let state = Arc::clone(&state);
             async move { state.0.serve_host(&state.1, request, &client).await }
         };
-        serve(listener, &self.tasks, streams, pending(), answer).await;
+        serve(listener, &self.tasks, max_streams, pending(), handler).await;
     }
 
     async fn serve_host(
@@ -120,21 +129,23 @@ impl Gateway {
 }
 
 fn set_options(client: &TcpStream) -> io::Result<()> {
-    // Without the option, the parts of a streamed response wait for acknowledgements.
+    // Without `TCP_NODELAY`, the parts of a streamed response wait for acknowledgements.
     client.set_nodelay(true)?;
-    // A phone that leaves the network closes no connection, and would keep its place for ever.
+    // A phone that leaves the network does not close its connection. Without keepalive, it would
+    // hold its permit forever.
     SockRef::from(client).set_tcp_keepalive(&TcpKeepalive::new().with_time(KEEPALIVE_TIME))
 }
 
 impl Audience {
-    /// Returns `true` if the client at `peer`, connected to the address `own`, is one of the
+    /// Returns `true` if the client at `peer`, connected to the address `local_ip`, belongs to the
     /// audience.
-    fn admits(&self, own: IpAddr, peer: IpAddr) -> bool {
+    fn admits(&self, local_ip: IpAddr, peer: IpAddr) -> bool {
         match self {
             Self::Containers(network) => network.is_container(peer),
             Self::Lan(access) => {
-                let present = covey_net::local_networks();
-                covey_net::is_on_link(own, peer) && access.borrow().admits(own, &present)
+                let current_networks = covey_net::local_networks();
+                covey_net::is_on_link(local_ip, peer)
+                    && access.borrow().admits(local_ip, &current_networks)
             }
         }
     }
@@ -144,8 +155,10 @@ impl Audience {
         matches!(self, Self::Containers(_))
     }
 
-    /// Returns the maximum number of open requests on an HTTP/2 connection. Each may take a descriptor, so
-    /// strangers have one, as in HTTP/1.1.
+    /// Returns the maximum number of open requests on an HTTP/2 connection.
+    ///
+    /// Each request may take a file descriptor, so the untrusted devices on the LAN get only one,
+    /// as in HTTP/1.1.
     fn max_streams(&self) -> u32 {
         match self {
             Self::Containers(_) => MAX_STREAMS,
@@ -162,10 +175,10 @@ impl Audience {
     }
 }
 
-/// Returns the agent behind `NAME.local`, or behind the address of this machine if there is a
-/// single one.
+/// Returns the agent that `host` names as `NAME.local`. If `host` is an IP address and exactly one
+/// agent is served, returns that agent.
 fn lan_agent(host: &str, agents: &BTreeSet<Name>) -> Option<Name> {
-    if let Some(name) = name_in(host, ".local") {
+    if let Some(name) = strip_domain(host, ".local") {
         return agents.iter().find(|agent| agent.as_str().eq_ignore_ascii_case(name)).cloned();
     }
     let is_address = without_port(host).parse::<IpAddr>().is_ok();
@@ -179,8 +192,8 @@ impl Listener for AudienceListener {
     async fn accept(&mut self) -> (TcpStream, SocketAddr) {
         loop {
             let (client, peer) = Listener::accept(&mut self.listener).await;
-            if let Ok(own) = client.local_addr()
-                && self.audience.admits(own.ip(), peer.ip())
+            if let Ok(local_addr) = client.local_addr()
+                && self.audience.admits(local_addr.ip(), peer.ip())
             {
                 return (client, peer);
             }
@@ -198,9 +211,9 @@ impl Listener for HttpListener {
 
     async fn accept(&mut self) -> (HttpClient, SocketAddr) {
         // The semaphore is never closed.
-        let place = Arc::clone(&self.places).acquire_owned().await.ok();
+        let permit = Arc::clone(&self.permits).acquire_owned().await.ok();
         let (stream, peer) = Listener::accept(&mut self.listener).await;
-        (HttpClient { stream, _place: place }, peer)
+        (HttpClient { stream, _permit: permit }, peer)
     }
 
     fn local_addr(&self) -> io::Result<SocketAddr> {
@@ -253,7 +266,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn clients_that_vanish_are_noticed() {
+    async fn client_sockets_have_keepalive() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
 
@@ -264,30 +277,30 @@ mod tests {
 
     #[test]
     fn same_subnet_behind_another_router_is_not_admitted() {
-        let own = [192, 168, 1, 20].into();
-        let [home, cafe] = [1, 2].map(|router| NetworkId::new(own, 24, Some([router; 6])));
+        let local_ip = [192, 168, 1, 20].into();
+        let [home, cafe] = [1, 2].map(|router| NetworkId::new(local_ip, 24, Some([router; 6])));
         let access = LanAccess { agents: BTreeSet::new(), networks: vec![home] };
 
-        assert!(access.admits(own.into(), &[home]));
-        assert!(!access.admits(own.into(), &[cafe]));
-        assert!(!access.admits(own.into(), &[]), "the router is not resolved yet");
+        assert!(access.admits(local_ip.into(), &[home]));
+        assert!(!access.admits(local_ip.into(), &[cafe]));
+        assert!(!access.admits(local_ip.into(), &[]), "the router is not resolved yet");
     }
 
     #[test]
-    fn devices_on_the_lan_reach_shared_agents_alone() {
+    fn lan_devices_reach_only_shared_agents() {
         let agents = |names: &[&str]| -> BTreeSet<Name> {
             names.iter().map(|name| Name::new(name).unwrap()).collect()
         };
-        let one = agents(&["photos"]);
-        let two = agents(&["films", "photos"]);
+        let one_agent = agents(&["photos"]);
+        let two_agents = agents(&["films", "photos"]);
         let photos = Name::new("photos").ok();
 
-        assert_eq!(lan_agent("photos.local:4703", &two), photos);
-        assert_eq!(lan_agent("Photos.local.", &two), photos);
-        assert_eq!(lan_agent("192.168.1.7:4703", &one), photos);
-        assert_eq!(lan_agent("192.168.1.7:4703", &two), None);
+        assert_eq!(lan_agent("photos.local:4703", &two_agents), photos);
+        assert_eq!(lan_agent("Photos.local.", &two_agents), photos);
+        assert_eq!(lan_agent("192.168.1.7:4703", &one_agent), photos);
+        assert_eq!(lan_agent("192.168.1.7:4703", &two_agents), None);
         for host in ["notes.local", "photos.localhost", "photos", "example.org", ""] {
-            assert_eq!(lan_agent(host, &one), None, "{host}");
+            assert_eq!(lan_agent(host, &one_agent), None, "{host}");
         }
     }
 }

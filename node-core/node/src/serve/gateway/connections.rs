@@ -1,4 +1,4 @@
-//! Load of the instances of agents, and HTTP connections that wait for the next request.
+//! Load counts of agent instances, and the pool of idle HTTP connections.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -17,7 +17,7 @@ use tokio::time::{Instant, sleep};
 /// Lifetime of a pooled connection. It is long enough for a page or a burst, and short because some
 /// servers accept only one connection at a time.
 const LIFETIME: Duration = Duration::from_secs(1);
-/// Maximum number of waiting connections: a quarter of the tunnels that a node may open.
+/// Maximum number of idle connections: a quarter of the tunnels that a node may open.
 const MAX_IDLE: usize = 256;
 
 /// Name of an instance, and the route to it.
@@ -29,13 +29,14 @@ pub(super) struct Connections(Arc<Mutex<ConnectionTable>>);
 
 #[derive(Debug, Default)]
 struct ConnectionTable {
-    /// Number of requests so far, which selects among instances with equal load.
-    turn: usize,
+    /// Number of requests so far; the round-robin offset among instances with equal load.
+    round_robin: usize,
     /// Requests and open TCP connections of each instance.
     in_flight: BTreeMap<Name, usize>,
-    /// Waiting connections. Some are still busy with the end of a response.
+    /// Pooled connections, oldest first. Some still transfer the end of a response.
     idle: VecDeque<HttpConnection>,
-    /// Task that closes waiting connections at the end of their lifetime, while there are any.
+    /// Task that closes pooled connections at the end of their lifetime; `None` once the pool is
+    /// empty.
     expiry: Option<Task>,
 }
 
@@ -48,28 +49,28 @@ pub(super) struct HttpConnection {
 }
 
 impl Connections {
-    /// Sorts instances by load; of equal ones, those on the node `own` are first, and the others
-    /// take turns.
-    pub(super) fn sort(&self, instances: &mut [Instance], own: NodeId) {
+    /// Sorts instances by load, the least busy first. Among instances with equal load, those on the
+    /// node `own_id` come first, and the others rotate round-robin.
+    pub(super) fn sort(&self, instances: &mut [Instance], own_id: NodeId) {
         let table = self.0.lock();
-        if let Some(next) = table.turn.checked_rem(instances.len()) {
-            instances.rotate_left(next);
+        if let Some(offset) = table.round_robin.checked_rem(instances.len()) {
+            instances.rotate_left(offset);
         }
         instances.sort_by_key(|(name, route)| {
-            (table.in_flight.get(name).copied().unwrap_or_default(), route.node != own)
+            (table.in_flight.get(name).copied().unwrap_or_default(), route.node != own_id)
         });
     }
 
     /// Counts a request or a TCP connection until the returned value is dropped.
     pub(super) fn begin(&self, instance: &Name) -> InFlight {
         let mut table = self.0.lock();
-        table.turn = table.turn.wrapping_add(1);
+        table.round_robin = table.round_robin.wrapping_add(1);
         *table.in_flight.entry(instance.clone()).or_default() += 1;
         InFlight { connections: self.clone(), instance: instance.clone() }
     }
 
-    /// Keeps a connection for the next request, also while the end of a response is still on its
-    /// way.
+    /// Adds a connection to the pool, even if it still transfers the end of a response. A
+    /// connection that is older than `LIFETIME` is dropped instead.
     pub(super) fn keep(&self, connection: HttpConnection) {
         if connection.opened.elapsed() >= LIFETIME {
             return;
@@ -82,15 +83,15 @@ impl Connections {
         table.expiry.get_or_insert_with(|| Task::spawn(self.clone().expire()));
     }
 
-    /// Returns a connection to the instance that is ready for a request.
+    /// Removes from the pool the newest connection to `instance` that is ready for a request.
     pub(super) fn take(&self, instance: &Instance) -> Option<HttpConnection> {
         let mut table = self.0.lock();
         let is_ready = |idle: &HttpConnection| idle.instance == *instance && idle.sender.is_ready();
-        let newest = table.idle.iter().rposition(is_ready)?;
-        table.idle.remove(newest)
+        let index = table.idle.iter().rposition(is_ready)?;
+        table.idle.remove(index)
     }
 
-    /// Closes connections at the end of their lifetime, until none waits.
+    /// Closes pooled connections at the end of their lifetime, until the pool is empty.
     async fn expire(self) {
         loop {
             sleep(LIFETIME).await;
@@ -132,7 +133,7 @@ mod tests {
 
     use super::*;
 
-    const OWN: NodeId = NodeId([1; 32]);
+    const OWN_ID: NodeId = NodeId([1; 32]);
 
     fn instance(name: &str, node: u8, epoch: u64) -> Instance {
         let route = Route { node: NodeId([node; 32]), epoch: Epoch(epoch), token: None };
@@ -161,20 +162,21 @@ mod tests {
     #[test]
     fn request_goes_to_the_least_busy_replica_and_first_to_the_own_node() {
         let connections = Connections::default();
-        let first = || {
+        let least_busy = || {
             let replicas = [("photos.1", 2), ("photos.2", 1), ("photos.3", 3)];
             let mut replicas = replicas.map(|(name, node)| instance(name, node, 1));
-            connections.sort(&mut replicas, OWN);
+            connections.sort(&mut replicas, OWN_ID);
             replicas[0].0.clone()
         };
 
-        let requests: Vec<_> = (0..3).map(|_| (first(), connections.begin(&first()))).collect();
+        let requests: Vec<_> =
+            (0..3).map(|_| (least_busy(), connections.begin(&least_busy()))).collect();
         let mut names: Vec<_> = requests.iter().map(|(name, _)| name.as_str()).collect();
         assert_eq!(names[0], "photos.2");
         names.sort_unstable();
         assert_eq!(names, ["photos.1", "photos.2", "photos.3"]);
 
         drop(requests);
-        assert_eq!(first().as_str(), "photos.2");
+        assert_eq!(least_busy().as_str(), "photos.2");
     }
 }

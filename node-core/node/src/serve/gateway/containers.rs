@@ -1,5 +1,5 @@
-//! Listeners for the containers of this node, at the gateway of their network: containers do not
-//! reach loopback.
+//! Listeners for the containers of this node. They bind the gateway address of the container
+//! network, because containers cannot reach the host's loopback.
 
 use std::{future::pending, io};
 
@@ -13,21 +13,23 @@ use super::{
     listeners::BIND_INTERVAL,
 };
 
-/// Maximum number of connections that wait in the system: the default of Tokio.
+/// Length of the listen backlog: the default of Tokio.
 const BACKLOG: u32 = 1_024;
 
 impl Gateway {
     /// Accepts connections of containers to the TCP port `number` of an agent, until the future is
     /// dropped.
     pub(super) async fn listen_for_containers(&self, number: u16, agent: &Name) {
-        self.at_container_network(|network| self.listen_at_gateway(network, number, agent)).await;
+        self.run_on_container_network(|network| self.listen_at_gateway(network, number, agent))
+            .await;
     }
 
     async fn listen_at_gateway(&self, network: ContainerNetwork, number: u16, agent: &Name) {
         loop {
             match bind(network, number) {
                 Ok(listener) => return self.accept_clients(listener, number, agent).await,
-                // A program that runs here may listen at all addresses.
+                // An agent that runs on this node may have bound the port on all addresses.
+                // Containers then reach the agent directly.
                 Err(_) if self.runs_here(agent) => return,
                 Err(_) => sleep(BIND_INTERVAL).await,
             }
@@ -49,11 +51,12 @@ impl Gateway {
                 }
             }
         };
-        self.at_container_network(serve).await;
+        self.run_on_container_network(serve).await;
     }
 
-    /// Runs `listen` in the network of the containers, again whenever the engine has a new one.
-    async fn at_container_network<F>(&self, listen: impl Fn(ContainerNetwork) -> F)
+    /// Runs `listen` for the container network, and restarts it whenever the container engine
+    /// reports a different network.
+    async fn run_on_container_network<F>(&self, listen: impl Fn(ContainerNetwork) -> F)
     where
         F: Future<Output = ()>,
     {
@@ -68,15 +71,17 @@ impl Gateway {
             };
             tokio::select! {
                 () = listening => {}
-                // Fails only after the end of the host.
+                // `changed` fails only after the host has shut down.
                 Ok(()) = networks.changed() => {}
             }
         }
     }
 }
 
-/// Listens at a port of the gateway. Podman creates the interface with the first container, which
-/// may connect at once.
+/// Listens at a port of the network's gateway address.
+///
+/// The socket binds before the address exists (`IP_FREEBIND`), because Podman creates the interface
+/// only with the first container, which may connect at once.
 fn bind(network: ContainerNetwork, port: u16) -> io::Result<AudienceListener> {
     let socket = TcpSocket::new_v4()?;
     socket.set_reuseaddr(true)?;

@@ -37,29 +37,34 @@ pub(super) struct GrpcConnections(Mutex<GrpcTable>);
 #[derive(Debug, Default)]
 struct GrpcTable {
     open: BTreeMap<Name, (Route, SendRequest<Body>)>,
-    /// Time at which a call last passed over the open connections, for a less busy instance.
-    spread: Option<Instant>,
+    /// Last time at which a call skipped the open connections to try a less busy instance.
+    last_rebalance: Option<Instant>,
 }
 
 impl GrpcConnections {
-    /// Returns the first of `instances` that is connected, with its connection; `None` if the caller has to
-    /// open one. An instance before it may refuse connections, so one call in [`RETRY_INTERVAL`] tries.
+    /// Returns the first of `instances` that has an open connection, with that connection; `None`
+    /// if the caller has to open one.
+    ///
+    /// An earlier, less busy instance without a connection may be refusing connections. Only one
+    /// call per [`RETRY_INTERVAL`] therefore gets `None` in order to try it.
     fn choose(&self, instances: Vec<Instance>) -> Option<(Name, SendRequest<Body>)> {
         let mut table = self.0.lock();
         table.open.retain(|_, (_, sender)| !sender.is_closed());
-        let (place, chosen) =
-            instances.into_iter().enumerate().find_map(|(place, (name, route))| {
-                let (_, sender) = table.open.get(&name).filter(|(open, _)| *open == route)?;
-                Some((place, (name, sender.clone())))
+        let (index, connection) =
+            instances.into_iter().enumerate().find_map(|(index, (name, route))| {
+                let (_, sender) =
+                    table.open.get(&name).filter(|(open_route, _)| *open_route == route)?;
+                Some((index, (name, sender.clone())))
             })?;
-        if place > 0 && table.spread.is_none_or(|time| time.elapsed() >= RETRY_INTERVAL) {
-            table.spread = Some(Instant::now());
+        if index > 0 && table.last_rebalance.is_none_or(|time| time.elapsed() >= RETRY_INTERVAL) {
+            table.last_rebalance = Some(Instant::now());
             return None;
         }
-        Some(chosen)
+        Some(connection)
     }
 
-    /// Keeps a connection. An earlier one to the same instance closes after its last call.
+    /// Stores a connection for later calls. An earlier connection to the same instance closes after
+    /// its last call.
     fn keep(&self, (name, route): Instance, sender: SendRequest<Body>) {
         self.0.lock().open.insert(name, (route, sender));
     }
@@ -67,8 +72,8 @@ impl GrpcConnections {
 
 /// Returns `true` for a gRPC call, but not for gRPC-Web.
 pub(super) fn is_grpc(request: &Request) -> bool {
-    let is_grpc_type = |kind: &HeaderValue| {
-        let rest = kind.as_bytes().strip_prefix(b"application/grpc");
+    let is_grpc_type = |content_type: &HeaderValue| {
+        let rest = content_type.as_bytes().strip_prefix(b"application/grpc");
         matches!(rest, Some([] | [b'+' | b';', ..]))
     };
     request.version() == Version::HTTP_2
@@ -76,8 +81,8 @@ pub(super) fn is_grpc(request: &Request) -> bool {
 }
 
 impl Gateway {
-    /// Sends a call, and waits for the head of its response. A call is sent again only if the agent
-    /// had closed the connection before.
+    /// Sends a call, and waits for the head of its response. A call is retried only if it was never
+    /// sent, because the agent had closed the connection.
     pub(super) async fn forward_grpc(
         &self,
         agent: &Name,
@@ -93,16 +98,16 @@ impl Gateway {
             attempts += 1;
             let (mut sender, in_flight) = self.grpc_connection(agent, client, deadline).await?;
             match sender.try_send_request(request).await {
-                Ok(answer) => return Ok((answer, in_flight)),
+                Ok(response) => return Ok((response, in_flight)),
                 Err(mut failure) => match failure.take_message() {
-                    Some(unsent) if attempts < MAX_ATTEMPTS => request = unsent,
+                    Some(unsent_request) if attempts < MAX_ATTEMPTS => request = unsent_request,
                     Some(_) | None => return Err(failure.into_error().into()),
                 },
             }
         }
     }
 
-    /// Returns the client's connection to the least busy instance, which is opened if there is none.
+    /// Returns the client's connection to the least busy instance, and opens one if necessary.
     async fn grpc_connection(
         &self,
         agent: &Name,
@@ -121,15 +126,15 @@ impl Gateway {
         builder.initial_stream_window_size(STREAM_WINDOW);
         builder.initial_connection_window_size(MAX_STREAMS * STREAM_WINDOW);
         let (sender, connection) = builder.handshake(TokioIo::new(tunnel)).await?;
-        // Ends with the last sender, or with the tasks of the executor.
+        // The task ends when the last sender is dropped, or when the tasks of the executor end.
         self.tasks.spawn(connection.map(drop));
         client.grpc.keep(instance, sender.clone());
         Ok((sender, in_flight))
     }
 }
 
-/// Runs the tasks of a connection until its instance is lost. hyper keeps the tunnel in one of them, so
-/// dropping the connection would end no open call.
+/// Executor that cancels the tasks of a connection when its instance is lost. hyper keeps the
+/// tunnel in one of these tasks, so dropping the connection alone would not end the open calls.
 #[derive(Clone)]
 struct InstanceExecutor {
     gateway: Gateway,
@@ -176,19 +181,20 @@ mod tests {
         let (sender, _connection) = builder.handshake(TokioIo::new(client)).await.unwrap();
         let connections = GrpcConnections::default();
         connections.keep(instance("api.2", 1), sender);
-        let reuses =
+        let is_reused =
             || connections.choose(vec![instance("api.1", 1), instance("api.2", 1)]).is_some();
 
-        assert_eq!([reuses(), reuses(), reuses()], [false, true, true]);
+        assert_eq!([is_reused(), is_reused(), is_reused()], [false, true, true]);
         advance(RETRY_INTERVAL).await;
-        assert_eq!([reuses(), reuses()], [false, true]);
+        assert_eq!([is_reused(), is_reused()], [false, true]);
         assert!(connections.choose(vec![instance("api.2", 2)]).is_none(), "a later instance");
     }
 
     #[test]
     fn call_is_recognized_by_version_and_content_type() {
-        let is_call = |version, kind| {
-            let request = Request::builder().version(version).header(header::CONTENT_TYPE, kind);
+        let is_call = |version, content_type| {
+            let request =
+                Request::builder().version(version).header(header::CONTENT_TYPE, content_type);
             is_grpc(&request.body(Body::empty()).unwrap())
         };
 

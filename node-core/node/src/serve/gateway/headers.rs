@@ -10,7 +10,7 @@ use hyper::body::Body as _;
 
 use super::Downstream;
 
-/// Headers that concern one connection alone (RFC 9110, section 7.6.1).
+/// Hop-by-hop headers, which apply to a single connection (RFC 9110, section 7.6.1).
 const HOP_BY_HOP: [HeaderName; 6] = [
     header::CONNECTION,
     header::UPGRADE,
@@ -20,14 +20,14 @@ const HOP_BY_HOP: [HeaderName; 6] = [
     HeaderName::from_static("keep-alive"),
 ];
 
-/// Headers that tell an agent about its client. As constants, their names are neither parsed nor copied
-/// for a request.
+/// Headers that describe the client to an agent. They are constants, so that their names are not
+/// parsed or copied for each request.
 const FORWARDED_HOST: HeaderName = HeaderName::from_static("x-forwarded-host");
 const FORWARDED_FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
 const FORWARDED_PROTO: HeaderName = HeaderName::from_static("x-forwarded-proto");
 
-/// Headers by which a client could state another address than its own.
-const STATED_BY_CLIENT: [HeaderName; 3] =
+/// Headers by which a client could spoof its address.
+const SPOOFABLE_HEADERS: [HeaderName; 3] =
     [header::FORWARDED, FORWARDED_HOST, HeaderName::from_static("x-real-ip")];
 
 /// Headers in which a browser describes the cause of a request (W3C, Fetch Metadata).
@@ -38,15 +38,16 @@ const FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
 /// Returns the agent that the `Host` header names: `NAME.localhost`, with any port (RFC 6761,
 /// section 6.3).
 pub(crate) fn agent_of(host: &str) -> Option<&str> {
-    name_in(host, ".localhost")
+    strip_domain(host, ".localhost")
 }
 
-/// Returns the part of a `Host` header before the end `domain`, without the port.
-pub(super) fn name_in<'h>(host: &'h str, domain: &str) -> Option<&'h str> {
+/// Returns the name in a `Host` header without the port and the suffix `domain`; `None` if the name
+/// does not end in `domain`.
+pub(super) fn strip_domain<'h>(host: &'h str, domain: &str) -> Option<&'h str> {
     let name = without_port(host);
     let name = name.strip_suffix('.').unwrap_or(name);
-    let (agent, end) = name.split_at_checked(name.len().checked_sub(domain.len())?)?;
-    (end.eq_ignore_ascii_case(domain) && !agent.is_empty()).then_some(agent)
+    let (agent, suffix) = name.split_at_checked(name.len().checked_sub(domain.len())?)?;
+    (suffix.eq_ignore_ascii_case(domain) && !agent.is_empty()).then_some(agent)
 }
 
 /// Returns the name or IPv4 address in a `Host` header.
@@ -54,22 +55,24 @@ pub(super) fn without_port(host: &str) -> &str {
     host.rsplit_once(':').map_or(host, |(name, _port)| name)
 }
 
-/// Returns `true` for a request of another protocol, such as a WebSocket. An upgrade to HTTP/2 is ignored:
-/// further requests would pass without a check, and clients in Java prefer it for each.
+/// Returns `true` for a request to upgrade to another protocol, such as a WebSocket.
+///
+/// An upgrade to HTTP/2 (`h2c`), which Java clients offer with every request, is ignored: later
+/// requests on the upgraded connection would bypass the gateway's checks.
 pub(super) fn is_upgrade(headers: &HeaderMap) -> bool {
     let protocol = headers.get(header::UPGRADE);
     protocol.is_some_and(|protocol| !protocol.as_bytes().eq_ignore_ascii_case(b"h2c"))
 }
 
 /// Rewrites a request for the connection to the agent.
-pub(super) fn prepare(parts: &mut Parts, client: &Downstream, upgrades: bool) {
-    let upgrade = parts.headers.get(header::UPGRADE).filter(|_| upgrades).cloned();
+pub(super) fn prepare(parts: &mut Parts, client: &Downstream, wants_upgrade: bool) {
+    let upgrade = parts.headers.get(header::UPGRADE).filter(|_| wants_upgrade).cloned();
     remove_hop_by_hop(&mut parts.headers);
     if let Some(protocol) = upgrade {
         parts.headers.insert(header::UPGRADE, protocol);
         parts.headers.insert(header::CONNECTION, HeaderValue::from_static("upgrade"));
     }
-    for name in STATED_BY_CLIENT {
+    for name in SPOOFABLE_HEADERS {
         parts.headers.remove(name);
     }
     if let Some(host) = parts.headers.get(header::HOST).cloned() {
@@ -80,7 +83,7 @@ pub(super) fn prepare(parts: &mut Parts, client: &Downstream, upgrades: bool) {
     if parts.version == Version::HTTP_2 {
         join_cookies(&mut parts.headers);
     }
-    // A server expects the path alone (RFC 9112, section 3.2.1).
+    // An origin server expects only the path, not an absolute URI (RFC 9112, section 3.2.1).
     if parts.uri.authority().is_some() {
         let path = parts.uri.path_and_query().map_or("/", |path| path.as_str());
         if let Ok(path) = path.parse() {
@@ -100,9 +103,11 @@ fn join_cookies(headers: &mut HeaderMap) {
     }
 }
 
-/// States the framing of a body where hyper would not: it drops the chunks of a GET request, and strict
-/// servers refuse a POST request without a length (RFC 9110, section 8.6).
-pub(super) fn state_framing(parts: &mut Parts, body: &Body) {
+/// Sets the framing headers of a body where hyper would omit them.
+///
+/// hyper drops the chunked body of a GET request, and strict servers refuse a POST request without
+/// `Content-Length` (RFC 9110, section 8.6).
+pub(super) fn set_framing_headers(parts: &mut Parts, body: &Body) {
     match body.size_hint().exact() {
         None => {
             parts.headers.insert(header::TRANSFER_ENCODING, HeaderValue::from_static("chunked"));
@@ -114,20 +119,21 @@ pub(super) fn state_framing(parts: &mut Parts, body: &Body) {
     }
 }
 
-/// Removes the headers that concern one connection alone.
+/// Removes the hop-by-hop headers, including those that `Connection` lists.
 pub(super) fn remove_hop_by_hop(headers: &mut HeaderMap) {
-    // The length beside chunks is void (RFC 9112, section 6.3), and would count without them.
+    // `Transfer-Encoding` overrides `Content-Length` (RFC 9112, section 6.3). The length has to go
+    // too, or it would take effect once `Transfer-Encoding` is removed.
     if headers.contains_key(header::TRANSFER_ENCODING) {
         headers.remove(header::CONTENT_LENGTH);
     }
-    let named: Vec<HeaderName> = headers
+    let listed_names: Vec<HeaderName> = headers
         .get_all(header::CONNECTION)
         .iter()
         .filter_map(|value| value.to_str().ok())
         .flat_map(|value| value.split(','))
         .filter_map(|name| name.trim().parse().ok())
         .collect();
-    for name in HOP_BY_HOP.into_iter().chain(named) {
+    for name in HOP_BY_HOP.into_iter().chain(listed_names) {
         headers.remove(name);
     }
 }
@@ -136,24 +142,24 @@ pub(super) fn remove_hop_by_hop(headers: &mut HeaderMap) {
 /// otherwise read or control what the agents serve. Frames count too, since they enable
 /// clickjacking.
 pub(super) fn is_from_another_site(method: &Method, headers: &HeaderMap) -> bool {
-    let text = |name: HeaderName| headers.get(name).and_then(|value| value.to_str().ok());
+    let header_text = |name: HeaderName| headers.get(name).and_then(|value| value.to_str().ok());
     let is_link = || {
         *method == Method::GET
-            && text(FETCH_MODE) == Some("navigate")
-            && text(FETCH_DEST).is_none_or(|place| place == "document")
+            && header_text(FETCH_MODE) == Some("navigate")
+            && header_text(FETCH_DEST).is_none_or(|destination| destination == "document")
     };
-    let host = text(header::HOST);
-    // Browsers mark a request as a link only if it goes to this machine. For other hosts the
-    // referer is ignored, since every link to them would otherwise be refused.
-    let referer = || text(header::REFERER).filter(|_| host.is_none_or(is_local));
-    let is_foreign = match text(header::ORIGIN).or_else(referer).map(host_of) {
+    let host = header_text(header::HOST);
+    // Browsers send the `Sec-Fetch-*` headers that identify a link only to loopback hosts. For
+    // other hosts the referer is ignored, since every link to them would otherwise be refused.
+    let referer = || header_text(header::REFERER).filter(|_| host.is_none_or(is_local));
+    let is_foreign = match header_text(header::ORIGIN).or_else(referer).map(host_of) {
         Some(page) => !is_local(page) && Some(page) != host,
-        None => text(FETCH_SITE) == Some("cross-site"),
+        None => header_text(FETCH_SITE) == Some("cross-site"),
     };
     is_foreign && !is_link()
 }
 
-/// Returns the host and the port in an address; empty if there is no host.
+/// Returns the host and the port of a URL; empty if there is no host.
 fn host_of(url: &str) -> &str {
     let rest = url.split_once("://").map_or("", |(_, rest)| rest);
     rest.split('/').next().unwrap_or_default()
@@ -181,18 +187,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn agent_gets_the_path_alone_and_the_address_of_its_client() {
-        let prepared = |uri: &str, client: &str| {
+    fn agent_gets_only_the_path_and_the_client_address() {
+        let uri_and_client = |uri: &str, client: &str| {
             let (mut parts, ()) = Request::get(uri).body(()).unwrap().into_parts();
             prepare(&mut parts, &Downstream::new(client.parse().unwrap()), false);
             (parts.uri.to_string(), parts.headers[FORWARDED_FOR].to_str().unwrap().to_owned())
         };
         let path = "/a?b=c".to_owned();
-        let own = "127.0.0.1".to_owned();
+        let loopback = "127.0.0.1".to_owned();
 
-        assert_eq!(prepared("/a?b=c", "127.0.0.1"), (path.clone(), own.clone()));
-        assert_eq!(prepared("http://photos.localhost/a?b=c", "::1"), (path, own));
-        let (_, client) = prepared("/", "192.168.1.7");
+        assert_eq!(uri_and_client("/a?b=c", "127.0.0.1"), (path.clone(), loopback.clone()));
+        assert_eq!(uri_and_client("http://photos.localhost/a?b=c", "::1"), (path, loopback));
+        let (_, client) = uri_and_client("/", "192.168.1.7");
         assert_eq!(client, "192.168.1.7");
     }
 
@@ -221,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn http_2_is_no_upgrade() {
+    fn h2c_is_not_treated_as_an_upgrade() {
         let upgrades = |protocol: &'static str| {
             let protocol = HeaderValue::from_static(protocol);
             is_upgrade(&HeaderMap::from_iter([(header::UPGRADE, protocol)]))
@@ -233,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn length_beside_chunks_is_removed() {
+    fn content_length_of_a_chunked_message_is_removed() {
         let mut headers = HeaderMap::new();
         headers.insert(header::CONTENT_LENGTH, HeaderValue::from_static("5"));
         remove_hop_by_hop(&mut headers);
@@ -262,19 +268,19 @@ mod tests {
 
     #[test]
     fn cross_site_request_is_refused_except_for_navigation() {
-        let is_refused = |method: Method, named: &[(&'static str, &'static str)]| {
-            let pairs = named.iter().map(|(name, value)| {
+        let is_refused = |method: Method, headers: &[(&'static str, &'static str)]| {
+            let pairs = headers.iter().map(|(name, value)| {
                 (HeaderName::from_static(name), HeaderValue::from_static(value))
             });
             is_from_another_site(&method, &pairs.collect())
         };
-        let foreign = ("origin", "http://example.org");
+        let foreign_origin = ("origin", "http://example.org");
         let page = ("referer", "http://example.org/page");
         let link = ("sec-fetch-mode", "navigate");
 
-        assert!(is_refused(Method::GET, &[foreign]));
+        assert!(is_refused(Method::GET, &[foreign_origin]));
         assert!(is_refused(Method::GET, &[page]));
-        assert!(is_refused(Method::POST, &[foreign, link]));
+        assert!(is_refused(Method::POST, &[foreign_origin, link]));
         assert!(is_refused(Method::GET, &[("origin", "null")]));
         assert!(is_refused(Method::GET, &[("sec-fetch-site", "cross-site")]));
         assert!(!is_refused(Method::GET, &[page, link]));
@@ -283,10 +289,10 @@ mod tests {
         assert!(!is_refused(Method::POST, &[("origin", "http://shop.localhost:4702")]));
         assert!(!is_refused(Method::POST, &[("origin", "http://127.0.0.1:3000")]));
         assert!(!is_refused(Method::POST, &[]));
-        let own = ("origin", "http://photos.local:4703");
-        let on_lan = ("host", "photos.local:4703");
-        assert!(!is_refused(Method::POST, &[own, on_lan]));
-        assert!(is_refused(Method::POST, &[foreign, on_lan]));
-        assert!(!is_refused(Method::GET, &[page, on_lan]), "a link");
+        let own_origin = ("origin", "http://photos.local:4703");
+        let lan_host = ("host", "photos.local:4703");
+        assert!(!is_refused(Method::POST, &[own_origin, lan_host]));
+        assert!(is_refused(Method::POST, &[foreign_origin, lan_host]));
+        assert!(!is_refused(Method::GET, &[page, lan_host]), "a link");
     }
 }

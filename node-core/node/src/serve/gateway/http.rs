@@ -31,30 +31,30 @@ use super::{
     AgentPort, CONNECT_TIMEOUT, ConnectError, Downstream, Gateway, NewConnection,
     connections::{HttpConnection, InFlight, Instance},
     grpc::is_grpc,
-    headers::{is_from_another_site, is_upgrade, prepare, remove_hop_by_hop, state_framing},
+    headers::{is_from_another_site, is_upgrade, prepare, remove_hop_by_hop, set_framing_headers},
 };
 use crate::rpc::{AgentCallError, Routes};
 
 /// Maximum number of attempts of an idempotent request. A request that crashes its agent must not
 /// crash every following instance too.
 pub(super) const MAX_ATTEMPTS: u32 = 3;
-/// Interval at which a request without a response checks the route: far below the seconds of
-/// silence after which a node is down.
-const ROUTE_INTERVAL: Duration = Duration::from_millis(250);
+/// Interval at which a pending request checks the route to its instance. It is far shorter than the
+/// seconds of silence after which a node counts as down.
+const ROUTE_CHECK_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Interval of checks for lost instances. An instance that moves or stops has five seconds to
 /// finish its responses, and is killed within two more.
-const LOSS_INTERVAL: Duration = Duration::from_secs(8);
+const LOSS_CHECK_INTERVAL: Duration = Duration::from_secs(8);
 
 /// Body of an agent's response. The request is in flight until the body is dropped.
-struct AnswerBody {
-    /// Part that was read ahead.
+struct AgentResponseBody {
+    /// First frame of the body, if it was read ahead.
     first: Option<Frame<Bytes>>,
     rest: Incoming,
     in_flight: InFlight,
 }
 
-impl hyper::body::Body for AnswerBody {
+impl hyper::body::Body for AgentResponseBody {
     type Data = Bytes;
     type Error = hyper::Error;
 
@@ -74,7 +74,7 @@ impl hyper::body::Body for AnswerBody {
 }
 
 impl Gateway {
-    /// Passes a request on to an agent, and its response back.
+    /// Forwards a request to an agent, and returns the agent's response.
     pub(crate) async fn serve(
         &self,
         agent: &Name,
@@ -87,23 +87,25 @@ impl Gateway {
         }
         let span = self.begin_span(&mut request);
         let upgrade = is_upgrade(request.headers()).then(|| hyper::upgrade::on(&mut request));
-        // Rare paths are boxed: the future is copied for each request.
-        let answer = if is_grpc(&request) {
-            let answer = Box::pin(self.forward_grpc(agent, request, client)).await;
-            answer.map(|(answer, in_flight)| {
-                answer.map(|rest| AnswerBody { first: None, rest, in_flight })
+        // Rare paths are boxed to keep this future small, because it is moved for each request.
+        let response = if is_grpc(&request) {
+            let response = Box::pin(self.forward_grpc(agent, request, client)).await;
+            response.map(|(response, in_flight)| {
+                response.map(|rest| AgentResponseBody { first: None, rest, in_flight })
             })
         } else {
             self.forward(agent, request, client, upgrade.is_some()).await
         };
-        let (instance, answer) = match answer {
-            Ok(answer) => (answer.body().in_flight.instance.clone(), self.pass_on(answer, upgrade)),
+        let (instance, response) = match response {
+            Ok(response) => {
+                (response.body().in_flight.instance.clone(), self.relay_response(response, upgrade))
+            }
             Err(error) => (agent.clone(), error.into_response()),
         };
         if let Some(span) = span {
-            self.end_span(span, agent, &instance, answer.status());
+            self.end_span(span, agent, &instance, response.status());
         }
-        answer
+        response
     }
 
     /// Sends the request. An idempotent request is retried if its connection breaks, or its
@@ -113,72 +115,75 @@ impl Gateway {
         agent: &Name,
         request: Request,
         client: &Downstream,
-        upgrades: bool,
-    ) -> Result<hyper::Response<AnswerBody>, GatewayError> {
+        wants_upgrade: bool,
+    ) -> Result<hyper::Response<AgentResponseBody>, GatewayError> {
         let (mut parts, mut body) = request.into_parts();
-        prepare(&mut parts, client, upgrades);
-        state_framing(&mut parts, &body);
+        prepare(&mut parts, client, wants_upgrade);
+        set_framing_headers(&mut parts, &body);
         let is_repeatable = parts.method.is_safe() && body.is_end_stream();
         let deadline = Instant::now() + CONNECT_TIMEOUT;
         // Only idempotent requests reuse an idle connection, since the server may close it at any
-        // moment. Other requests close it first, because single-threaded servers accept one
-        // connection at a time.
-        let waiting = self.waiting(agent);
-        let mut waiting = waiting.filter(|_| is_repeatable && !upgrades);
+        // moment. Other requests still take it from the pool and close it, because single-threaded
+        // servers accept one connection at a time.
+        let idle = self.take_idle_connection(agent);
+        let mut idle = idle.filter(|_| is_repeatable && !wants_upgrade);
         let mut attempts = 0;
         loop {
             attempts += 1;
-            let (mut connection, in_flight) = match waiting.take() {
-                Some(waiting) => waiting,
-                None => Box::pin(self.open_http(agent, upgrades, deadline)).await?,
+            let (mut connection, in_flight) = match idle.take() {
+                Some(idle) => idle,
+                None => Box::pin(self.open_http(agent, wants_upgrade, deadline)).await?,
             };
             let mut request = Request::new(mem::take(&mut body));
             *request.method_mut() = parts.method.clone();
             *request.uri_mut() = parts.uri.clone();
             *request.headers_mut() = parts.headers.clone();
-            let is_last = !is_repeatable || attempts == MAX_ATTEMPTS;
-            let answer = begun(connection.sender.send_request(request), in_flight);
-            // A node that lost its power or its cable closes no connection.
-            let answer = tokio::select! {
+            let is_last_attempt = !is_repeatable || attempts == MAX_ATTEMPTS;
+            let response = read_response_start(connection.sender.send_request(request), in_flight);
+            // A node that loses its power or its cable does not close the connection, so the
+            // request also watches the route.
+            let response = tokio::select! {
                 biased;
-                answer = answer => answer,
-                () = self.end_of_route(&connection.instance), if !is_last => continue,
+                response = response => response,
+                () = self.wait_for_route_loss(&connection.instance), if !is_last_attempt => continue,
             };
-            match answer {
-                Err(broken) if !is_last && !broken.is_parse() => {}
-                answer => {
-                    let answer = answer?;
-                    if !upgrades {
+            match response {
+                Err(error) if !is_last_attempt && !error.is_parse() => {}
+                response => {
+                    let response = response?;
+                    if !wants_upgrade {
                         self.connections.keep(connection);
                     }
-                    return Ok(answer);
+                    return Ok(response);
                 }
             }
         }
     }
 
-    /// Passes a response on. The request is in flight until the end of the body, or of the upgraded
-    /// connection.
-    fn pass_on(
+    /// Converts an agent's response into the response for the client. The request is in flight
+    /// until the end of the body, or of the upgraded connection.
+    fn relay_response(
         &self,
-        mut answer: hyper::Response<AnswerBody>,
-        client: Option<OnUpgrade>,
+        mut response: hyper::Response<AgentResponseBody>,
+        client_upgrade: Option<OnUpgrade>,
     ) -> Response {
-        if answer.status() != StatusCode::SWITCHING_PROTOCOLS {
-            remove_hop_by_hop(answer.headers_mut());
-            // The version concerns one connection alone (RFC 9110, section 2.5).
-            *answer.version_mut() = Version::HTTP_11;
-            return answer.map(Body::new);
+        if response.status() != StatusCode::SWITCHING_PROTOCOLS {
+            remove_hop_by_hop(response.headers_mut());
+            // The HTTP version is hop-by-hop (RFC 9110, section 2.5).
+            *response.version_mut() = Version::HTTP_11;
+            return response.map(Body::new);
         }
-        let server = hyper::upgrade::on(&mut answer);
-        let (head, AnswerBody { in_flight, .. }) = answer.into_parts();
-        if let Some(client) = client
+        let server_upgrade = hyper::upgrade::on(&mut response);
+        let (head, AgentResponseBody { in_flight, .. }) = response.into_parts();
+        if let Some(client_upgrade) = client_upgrade
             && let Some(route) = self.rpc.routes().get(&in_flight.instance)
         {
             let gateway = self.clone();
             self.tasks.spawn(async move {
                 let instance = (in_flight.instance.clone(), route);
-                gateway.run_connection(&instance, join(client, server)).await;
+                gateway
+                    .run_connection(&instance, relay_upgraded(client_upgrade, server_upgrade))
+                    .await;
                 drop(in_flight);
             });
         }
@@ -186,23 +191,23 @@ impl Gateway {
     }
 
     /// Waits until the route to an instance is gone: its node is down, or the agent moved or ended.
-    pub(super) async fn end_of_route(&self, (name, route): &Instance) {
+    pub(super) async fn wait_for_route_loss(&self, (name, route): &Instance) {
         while self.rpc.routes().get(name) == Some(*route) {
-            sleep(ROUTE_INTERVAL).await;
+            sleep(ROUTE_CHECK_INTERVAL).await;
         }
     }
 
-    /// Runs a connection to an instance until it ends, or the instance is lost: a node that lost its
-    /// power or its cable closes no connection.
+    /// Runs a connection to an instance until it ends, or the instance is lost. The second check is
+    /// needed because a node that loses its power or its cable does not close the connection.
     pub(super) async fn run_connection(&self, instance: &Instance, connection: impl Future) {
         tokio::select! {
             _ = connection => {}
-            () = loss(self.rpc.routes(), instance) => {}
+            () = wait_for_instance_loss(self.rpc.routes(), instance) => {}
         }
     }
 
-    /// Returns the connection that waits for a request to the least busy instance.
-    fn waiting(&self, agent: &Name) -> Option<(HttpConnection, InFlight)> {
+    /// Takes a pooled connection to the least busy instance of `agent`, if there is one.
+    fn take_idle_connection(&self, agent: &Name) -> Option<(HttpConnection, InFlight)> {
         let instance = self.instances(agent).into_iter().next()?;
         let connection = self.connections.take(&instance).filter(|_| self.rpc.may_call())?;
         Some((connection, self.connections.begin(&instance.0)))
@@ -211,13 +216,13 @@ impl Gateway {
     async fn open_http(
         &self,
         agent: &Name,
-        upgrades: bool,
+        wants_upgrade: bool,
         deadline: Instant,
     ) -> Result<(HttpConnection, InFlight), GatewayError> {
         let NewConnection { tunnel, instance, in_flight } =
             self.connect(agent, AgentPort::Http, deadline).await?;
         let (sender, connection) = http1::handshake(TokioIo::new(tunnel)).await?;
-        let connection = if upgrades {
+        let connection = if wants_upgrade {
             connection.with_upgrades().map(drop).boxed()
         } else {
             // Dropping an open tunnel resets the other end, which stops the response to a client
@@ -225,40 +230,41 @@ impl Gateway {
             connection.without_shutdown().map(drop).boxed()
         };
         let gateway = self.clone();
-        let to = instance.clone();
-        self.tasks.spawn(async move { gateway.run_connection(&to, connection).await });
+        let target = instance.clone();
+        self.tasks.spawn(async move { gateway.run_connection(&target, connection).await });
         Ok((HttpConnection { instance, opened: Instant::now(), sender }, in_flight))
     }
 }
 
 /// Waits until an instance has had no route at two checks in a row.
-async fn loss(routes: &Routes, (name, route): &Instance) {
-    let mut missed = 0;
-    while missed < 2 {
-        sleep(LOSS_INTERVAL).await;
-        missed = if routes.get(name) == Some(*route) { 0 } else { missed + 1 };
+async fn wait_for_instance_loss(routes: &Routes, (name, route): &Instance) {
+    let mut missed_checks = 0;
+    while missed_checks < 2 {
+        sleep(LOSS_CHECK_INTERVAL).await;
+        missed_checks = if routes.get(name) == Some(*route) { 0 } else { missed_checks + 1 };
     }
 }
 
-/// Waits for a response, and for the first bytes of a body of known length, which follow the head
-/// at once. Until then, the client has nothing, and the request can be repeated.
-async fn begun(
-    answer: impl Future<Output = hyper::Result<hyper::Response<Incoming>>>,
+/// Waits for the head of a response, and for the first frame of a body of known length.
+///
+/// That frame follows the head at once. Until it arrives, nothing is sent to the client, so the
+/// request can still be retried.
+async fn read_response_start(
+    response: impl Future<Output = hyper::Result<hyper::Response<Incoming>>>,
     in_flight: InFlight,
-) -> hyper::Result<hyper::Response<AnswerBody>> {
-    let mut answer = answer.await?;
-    let has_length = answer.body().size_hint().exact().is_some_and(|length| length > 0);
-    let first = if has_length { answer.body_mut().frame().await.transpose()? } else { None };
-    Ok(answer.map(|rest| AnswerBody { first, rest, in_flight }))
+) -> hyper::Result<hyper::Response<AgentResponseBody>> {
+    let mut response = response.await?;
+    let has_length = response.body().size_hint().exact().is_some_and(|length| length > 0);
+    let first = if has_length { response.body_mut().frame().await.transpose()? } else { None };
+    Ok(response.map(|rest| AgentResponseBody { first, rest, in_flight }))
 }
 
-/// Reason why a request got no response of an agent.
+/// Reason why a request got no response from an agent.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum GatewayError {
     #[error(transparent)]
     Connect(#[from] ConnectError),
-    /// The agent closed the connection before its response, which was no valid HTTP, or did not
-    /// begin.
+    /// The connection broke before the response began, or the response was not valid HTTP.
     #[error("the connection to the agent broke before its answer: {0}")]
     Broken(#[from] hyper::Error),
 }
@@ -279,7 +285,7 @@ impl GatewayError {
 }
 
 /// Connects the two sides of an upgraded connection, such as a WebSocket.
-async fn join(client: OnUpgrade, server: OnUpgrade) -> io::Result<()> {
+async fn relay_upgraded(client: OnUpgrade, server: OnUpgrade) -> io::Result<()> {
     let client = client.await.map_err(io::Error::other)?;
     let server = server.await.map_err(io::Error::other)?;
     copy_bidirectional(&mut TokioIo::new(client), &mut TokioIo::new(server)).await?;
@@ -303,7 +309,7 @@ mod tests {
         let route = Route { node: NodeId([1; 32]), epoch: Epoch(1), token: None };
         let routes = Routes::default();
         let name = Name::new("photos").unwrap();
-        let begun = Instant::now();
+        let start = Instant::now();
         let changes = async {
             for (seconds, route) in [(0, Some(route)), (12, None), (8, Some(route)), (8, None)] {
                 sleep(Duration::from_secs(seconds)).await;
@@ -312,9 +318,9 @@ mod tests {
         };
 
         let instance = (name.clone(), route);
-        tokio::join!(changes, loss(&routes, &instance));
+        tokio::join!(changes, wait_for_instance_loss(&routes, &instance));
 
-        assert_eq!(begun.elapsed().as_secs(), 40, "it had a route at the third check");
+        assert_eq!(start.elapsed().as_secs(), 40, "it had a route at the third check");
     }
 
     #[tokio::test]
@@ -324,7 +330,7 @@ mod tests {
         drop(tokio::spawn(connection));
         let body = Body::from_stream(stream::iter([Ok::<_, io::Error>("query")]));
         let (mut parts, body) = Request::new(body).into_parts();
-        state_framing(&mut parts, &body);
+        set_framing_headers(&mut parts, &body);
         let request = Request::from_parts(parts, body);
 
         let mut received = Vec::<u8>::new();
@@ -334,7 +340,7 @@ mod tests {
             }
         };
         tokio::select! {
-            answer = sender.send_request(request) => panic!("{answer:?}"),
+            response = sender.send_request(request) => panic!("{response:?}"),
             () = receive => {}
         }
 
@@ -353,10 +359,10 @@ mod tests {
             assert_ne!(server.read(&mut [0; 256]).await.unwrap(), 0);
             server.write_all(b"HTTP/1.1 200 OK\r\n\r\n").await.unwrap();
         };
-        let (answer, ()) = tokio::join!(sender.send_request(request), serve);
+        let (response, ()) = tokio::join!(sender.send_request(request), serve);
         let in_flight = Connections::default().begin(&Name::new("photos").unwrap());
-        let answer = begun(ready(answer), in_flight).await.unwrap();
+        let response = read_response_start(ready(response), in_flight).await.unwrap();
 
-        assert_eq!(answer.body().size_hint().exact(), None);
+        assert_eq!(response.body().size_hint().exact(), None);
     }
 }

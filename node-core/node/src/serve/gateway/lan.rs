@@ -1,7 +1,7 @@
 //! Agents on the local network, for devices without Covey: `http://NAME.local:4703`.
 //!
-//! The node that runs the agent serves it, so no other computer opens a port. It does so in home
-//! networks alone.
+//! Only the node that runs the agent serves it, so no other computer opens a port. The node serves
+//! only in home networks.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -21,39 +21,45 @@ use super::{
 /// Interval between attempts to listen while another program uses the port.
 const BIND_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Agents that this node serves to the local network. The port is open while there is one, and a
-/// home network.
+/// Agents that this node serves to the local network. The port is open while there is at least one
+/// such agent and one home network.
 #[derive(Debug)]
 pub(crate) struct LanServices {
     gateway: Gateway,
     /// Agents that are served if there is a home network.
-    wanted: BTreeSet<Name>,
+    shared_agents: BTreeSet<Name>,
     access: watch::Sender<LanAccess>,
     server: Option<Task>,
-    /// Tasks that announce the names.
-    names: BTreeMap<Name, Task>,
+    /// Task for each agent that announces its `NAME.local`.
+    announcers: BTreeMap<Name, Task>,
 }
 
 impl LanServices {
     pub(crate) fn new(gateway: Gateway) -> Self {
         let access = watch::Sender::new(LanAccess::default());
-        Self { gateway, wanted: BTreeSet::new(), access, server: None, names: BTreeMap::new() }
+        Self {
+            gateway,
+            shared_agents: BTreeSet::new(),
+            access,
+            server: None,
+            announcers: BTreeMap::new(),
+        }
     }
 
-    /// Serves exactly these agents.
+    /// Replaces the set of agents to serve.
     pub(crate) fn set(&mut self, agents: BTreeSet<Name>) {
-        self.wanted = agents;
+        self.shared_agents = agents;
         let networks = self.access.borrow().networks.clone();
         self.admit(networks);
     }
 
-    /// Serves the agents to exactly these networks.
+    /// Replaces the set of admitted networks, and starts or stops the server and the announcements.
     pub(crate) fn admit(&mut self, networks: Vec<NetworkId>) {
-        let agents = if networks.is_empty() { BTreeSet::new() } else { self.wanted.clone() };
-        self.names.retain(|agent, _| agents.contains(agent));
+        let agents = if networks.is_empty() { BTreeSet::new() } else { self.shared_agents.clone() };
+        self.announcers.retain(|agent, _| agents.contains(agent));
         let supervisor = &self.gateway.supervisor;
         for agent in &agents {
-            self.names.entry(agent.clone()).or_insert_with(|| {
+            self.announcers.entry(agent.clone()).or_insert_with(|| {
                 let gateway = self.gateway.clone();
                 let agent = agent.clone();
                 let announce = move || gateway.clone().announce(agent.clone());

@@ -1,5 +1,5 @@
-//! Listeners at the TCP ports of agents: on loopback for those that run on other nodes, and for
-//! containers.
+//! Listeners at the TCP ports of agents: on loopback for agents that run on other nodes, and in the
+//! container network for containers.
 
 use std::{
     collections::{BTreeMap, btree_map::Entry},
@@ -17,17 +17,17 @@ use tokio::{
     time::{Instant, sleep},
 };
 
-use super::{AgentPort, CONNECT_TIMEOUT, Gateway, tunnel::pass_bytes};
+use super::{AgentPort, CONNECT_TIMEOUT, Gateway, tunnel::relay_bytes};
 
 /// Interval between attempts to listen at a port that is in use.
 pub(super) const BIND_INTERVAL: Duration = Duration::from_millis(200);
-/// Number of failed attempts before a warning. Killed processes of an agent that ran here close
-/// their sockets a moment after its end.
-const SILENT_FAILURES: u32 = 5;
+/// Number of failed attempts before a warning. The killed processes of an agent that ran on this
+/// node close their sockets shortly after the agent ends.
+const FAILURES_BEFORE_WARNING: u32 = 5;
 
-/// Places for clients: as many as for tunnels. Further ones wait in the system, so that no user of the
-/// computer takes the descriptors that the node needs for its files.
-static PLACES: Semaphore = Semaphore::const_new(1_024);
+/// Limit on concurrent clients, equal to the limit on tunnels. Further clients wait in the listen
+/// backlog, so that no user of the computer can exhaust the node's file descriptors.
+static CLIENT_PERMITS: Semaphore = Semaphore::const_new(1_024);
 
 /// Clients that connect to agents by the numbers of their TCP ports.
 #[derive(Clone, Copy, Debug)]
@@ -43,6 +43,7 @@ pub(crate) enum PortClients {
 pub(crate) struct TcpListeners {
     gateway: Gateway,
     clients: PortClients,
+    /// Agent and listener task of each open port.
     open: BTreeMap<u16, (Name, Task)>,
 }
 
@@ -51,23 +52,24 @@ impl TcpListeners {
         Self { gateway, clients, open: BTreeMap::new() }
     }
 
-    /// Listens at exactly these ports. Returns once all further ports are closed, so that a program
-    /// can listen there; accepted connections stay open.
+    /// Listens at exactly these ports. Returns once all other ports are closed, so that a program
+    /// can bind them. Accepted connections stay open.
     pub(crate) async fn set(&mut self, ports: BTreeMap<u16, Name>) {
-        let surplus = self.open.extract_if(.., |at, (agent, _)| ports.get(at) != Some(&*agent));
-        for (_, (_, task)) in surplus.collect::<Vec<_>>() {
+        let obsolete_listeners =
+            self.open.extract_if(.., |port, (agent, _)| ports.get(port) != Some(&*agent));
+        for (_, (_, task)) in obsolete_listeners.collect::<Vec<_>>() {
             task.abort();
-            // The task was aborted.
+            // Waits until the task has dropped its socket. The result only reports the abort.
             drop(task.await);
         }
         for (number, agent) in ports {
-            if let Entry::Vacant(place) = self.open.entry(number) {
+            if let Entry::Vacant(entry) = self.open.entry(number) {
                 let gateway = self.gateway.clone();
                 let clients = self.clients;
                 let target = agent.clone();
                 let listen = move || gateway.clone().listen(clients, number, target.clone());
                 let task = Task::spawn(self.gateway.supervisor.supervise("TCP listener", listen));
-                place.insert((agent, task));
+                entry.insert((agent, task));
             }
         }
     }
@@ -93,7 +95,7 @@ impl Gateway {
         }
     }
 
-    /// Passes the clients of a listener on to the TCP port `number` of an agent.
+    /// Accepts the clients of a listener, and connects each to the TCP port `number` of an agent.
     pub(super) async fn accept_clients(
         &self,
         mut listener: impl Listener<Io = TcpStream>,
@@ -103,26 +105,27 @@ impl Gateway {
         loop {
             let (client, _) = Listener::accept(&mut listener).await;
             // The semaphore is never closed.
-            let Ok(place) = PLACES.acquire().await else { return };
-            self.tasks.spawn(self.clone().serve_client(client, place, agent.clone(), number));
+            let Ok(permit) = CLIENT_PERMITS.acquire().await else { return };
+            self.tasks.spawn(self.clone().serve_client(client, permit, agent.clone(), number));
         }
     }
 
-    /// Passes the bytes of a client on to an agent, and back, until both sides have closed.
+    /// Copies bytes between a client and an agent in both directions, until both sides have closed.
     async fn serve_client(
         self,
         mut client: TcpStream,
-        _place: SemaphorePermit<'static>,
+        _permit: SemaphorePermit<'static>,
         agent: Name,
         port: u16,
     ) {
-        // Without the option, small messages wait for an acknowledgement.
-        let _gone_already = client.set_nodelay(true);
+        // Without `TCP_NODELAY`, small messages wait for an acknowledgement. The call fails if the
+        // client has disconnected already.
+        let _result = client.set_nodelay(true);
         let deadline = Instant::now() + CONNECT_TIMEOUT;
         match self.connect(&agent, AgentPort::Tcp(port), deadline).await {
-            Ok(mut agent) => {
-                let passing = pass_bytes(&mut client, &mut agent.tunnel);
-                self.run_connection(&agent.instance, passing).await;
+            Ok(mut connection) => {
+                let relay = relay_bytes(&mut client, &mut connection.tunnel);
+                self.run_connection(&connection.instance, relay).await;
             }
             Err(error) => tracing::debug!(%agent, port, %error, "client is disconnected"),
         }
@@ -136,7 +139,7 @@ async fn bind(address: SocketAddr, agent: &Name) -> Option<TcpListener> {
         match TcpListener::bind(address).await {
             Ok(listener) => return Some(listener),
             Err(error) if address.is_ipv6() && error.kind() != ErrorKind::AddrInUse => return None,
-            Err(error) if failures == SILENT_FAILURES => {
+            Err(error) if failures == FAILURES_BEFORE_WARNING => {
                 tracing::warn!(%agent, %address, %error, "port of an agent is not available here");
             }
             Err(_) => {}

@@ -1,4 +1,4 @@
-//! Requests to the MCP servers of agents, which the nodes of the agents serve.
+//! Connections to the MCP servers of agents, through the node that runs each agent.
 
 use std::time::Duration;
 
@@ -14,10 +14,10 @@ use super::{
     connections::{InFlight, Instance},
 };
 
-/// Time after the end of a route in which a response may still arrive: a server that is stopped has
-/// five seconds to finish.
-const GRACE: Duration = Duration::from_secs(6);
-/// Maximum length of a line in bytes: more than the longest message that the node of a server passes on.
+/// Time after the loss of a route in which a response may still arrive. A server that is being
+/// stopped has five seconds to finish.
+const GRACE_PERIOD: Duration = Duration::from_secs(6);
+/// Maximum length of a line in bytes; more than the longest message that a server's node forwards.
 const MAX_LINE_LEN: u64 = 16 << 20;
 
 /// Connection to the MCP server of an agent, for one request; see [`AgentPort::Mcp`].
@@ -33,8 +33,8 @@ impl Gateway {
     /// moving or restarting.
     pub(crate) async fn connect_mcp(&self, agent: &Name) -> Result<McpConnection, ConnectError> {
         let deadline = Instant::now() + CONNECT_TIMEOUT;
-        let connected = self.connect(agent, AgentPort::Mcp, deadline).await?;
-        let NewConnection { tunnel, instance, in_flight } = connected;
+        let connection = self.connect(agent, AgentPort::Mcp, deadline).await?;
+        let NewConnection { tunnel, instance, in_flight } = connection;
         let stream = BufReader::new(tunnel);
         Ok(McpConnection { gateway: self.clone(), stream, instance, _in_flight: in_flight })
     }
@@ -48,22 +48,22 @@ impl McpConnection {
         self.stream.flush().await.ok()
     }
 
-    /// Returns the next message; `None` if the server is lost. The connection cannot be used after
-    /// the future was dropped.
+    /// Returns the next message; `None` if the server is lost. Not cancel-safe: the connection
+    /// cannot be used after the future was dropped.
     pub(crate) async fn next(&mut self) -> Option<String> {
         let Self { gateway, stream, instance, .. } = self;
         let mut stream = stream.take(MAX_LINE_LEN);
         let mut line = Vec::new();
-        // A node that lost its power closes no connection.
-        let end = async {
-            gateway.end_of_route(instance).await;
-            sleep(GRACE).await;
+        // A node that loses its power does not close the connection, so the route is watched too.
+        let route_loss = async {
+            gateway.wait_for_route_loss(instance).await;
+            sleep(GRACE_PERIOD).await;
         };
         let length = tokio::select! {
             read = stream.read_until(b'\n', &mut line) => read.ok()?,
-            () = end => return None,
+            () = route_loss => return None,
         };
-        let is_whole = length > 0 && line.pop() == Some(b'\n');
-        String::from_utf8(line).ok().filter(|_| is_whole)
+        let is_complete = length > 0 && line.pop() == Some(b'\n');
+        String::from_utf8(line).ok().filter(|_| is_complete)
     }
 }

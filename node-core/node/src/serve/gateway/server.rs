@@ -1,6 +1,6 @@
 //! Server for HTTP/1.1, and for HTTP/2 with prior knowledge (RFC 9113, section 3.3).
 //!
-//! Requests to agents pass no router: its layers would cost a fifth of the rate.
+//! Requests to agents bypass the router, whose layers would cost a fifth of the throughput.
 
 use std::{
     convert::Infallible,
@@ -38,7 +38,7 @@ pub(super) const STREAM_WINDOW: u32 = 256 << 10;
 /// Connection of a client.
 #[derive(Debug)]
 pub(crate) struct Downstream {
-    /// Address of the client, as agents get it.
+    /// Address of the client, as agents get it in `X-Forwarded-For`.
     pub(super) address: HeaderValue,
     pub(super) grpc: GrpcConnections,
 }
@@ -49,64 +49,69 @@ impl Downstream {
         Self::new(Ipv4Addr::LOCALHOST.into())
     }
 
-    /// Creates the state of a client at `ip`. Agents get one address for all of loopback.
+    /// Creates the state of a client at `ip`. Every loopback address is reported as `127.0.0.1`.
     pub(super) fn new(ip: IpAddr) -> Self {
         let address = if ip.is_loopback() {
             HeaderValue::from_static("127.0.0.1")
         } else {
-            // RFC 7239, section 6.2.
+            // `unknown` is the placeholder of RFC 7239, section 6.2.
             HeaderValue::try_from(ip.to_string()).unwrap_or(HeaderValue::from_static("unknown"))
         };
         Self { address, grpc: GrpcConnections::default() }
     }
 }
 
-/// Answers the requests of a listener's clients until `closed` is ready, then waits for the
+/// Answers the requests of a listener's clients until `shutdown` is ready, then waits for the
 /// responses that have begun. If the future is dropped, these responses are finished by `tasks`.
 ///
-/// `streams` is the maximum number of open requests on an HTTP/2 connection.
+/// `max_streams` is the maximum number of open requests on an HTTP/2 connection.
 pub(crate) async fn serve<F>(
     mut listener: impl Listener<Addr = SocketAddr>,
     tasks: &TaskSet,
-    streams: u32,
-    closed: impl Future<Output = ()>,
-    answer: impl Fn(Request, Arc<Downstream>) -> F + Clone + Send + Sync + 'static,
+    max_streams: u32,
+    shutdown: impl Future<Output = ()>,
+    handler: impl Fn(Request, Arc<Downstream>) -> F + Clone + Send + Sync + 'static,
 ) where
     F: Future<Output = Response> + Send + 'static,
 {
     let mut builder = Builder::new(TokioExecutor::new());
     builder
         .http2()
-        .max_concurrent_streams(streams)
+        .max_concurrent_streams(max_streams)
         .initial_stream_window_size(STREAM_WINDOW)
-        .initial_connection_window_size(streams * STREAM_WINDOW);
+        .initial_connection_window_size(max_streams * STREAM_WINDOW);
     let connections = GracefulShutdown::new();
-    let mut closed = pin!(closed);
+    let mut shutdown = pin!(shutdown);
     loop {
         let (stream, peer) = tokio::select! {
             client = listener.accept() => client,
-            () = &mut closed => break,
+            () = &mut shutdown => break,
         };
-        let answer = answer.clone();
+        let handler = handler.clone();
         let downstream = Arc::new(Downstream::new(peer.ip()));
         let service = service_fn(move |request: Request<Incoming>| {
-            // hyper omits the body in HTTP/1.1 alone.
+            // hyper omits the body of a response to `HEAD` only in HTTP/1.1.
             let omits_body =
                 request.method() == Method::HEAD && request.version() == Version::HTTP_2;
-            answer(normalized(request), Arc::clone(&downstream)).map(move |answer| {
-                Ok::<_, Infallible>(if omits_body { answer.map(|_| Body::empty()) } else { answer })
+            handler(normalize_request(request), Arc::clone(&downstream)).map(move |response| {
+                Ok::<_, Infallible>(if omits_body {
+                    response.map(|_| Body::empty())
+                } else {
+                    response
+                })
             })
         });
         let connection = builder.serve_connection_with_upgrades(TokioIo::new(stream), service);
-        // An error concerns the one client, which may leave at any time.
+        // Errors are dropped: each concerns only this client, which may disconnect at any time.
         tasks.spawn(connections.watch(connection.into_owned()).map(drop));
     }
     drop(listener);
     connections.shutdown().await;
 }
 
-/// Returns a request that names its host in the header `Host`, also in HTTP/2 (RFC 9113, section 8.3.1).
-fn normalized(mut request: Request<Incoming>) -> Request {
+/// Converts a request for the handlers. In HTTP/2, copies the authority into the `Host` header (RFC
+/// 9113, section 8.3.1).
+fn normalize_request(mut request: Request<Incoming>) -> Request {
     if request.version() == Version::HTTP_2
         && let Some(authority) = request.uri().authority()
         && let Ok(host) = HeaderValue::from_str(authority.as_str())

@@ -22,9 +22,9 @@ impl Gateway {
     /// service. The context of a trace that is not recorded passes unchanged.
     pub(super) fn begin_span(&self, request: &mut Request) -> Option<RequestSpan> {
         let headers = request.headers_mut();
-        let stated = headers.get(TRACEPARENT).and_then(|value| value.to_str().ok());
-        let span = match stated.and_then(|text| text.parse::<TraceContext>().ok()) {
-            Some(parent) => OpenSpan::below(parent)?,
+        let traceparent = headers.get(TRACEPARENT).and_then(|value| value.to_str().ok());
+        let span = match traceparent.and_then(|text| text.parse::<TraceContext>().ok()) {
+            Some(parent) => OpenSpan::child_of(parent)?,
             None => {
                 headers.remove(TRACEPARENT);
                 headers.remove(TRACESTATE);
@@ -32,7 +32,7 @@ impl Gateway {
             }
         };
         headers.insert(TRACEPARENT, span.context.to_string().parse().ok()?);
-        // The query may contain secrets.
+        // The span's name omits the query string, which may contain secrets.
         Some((span, format!("{} {}", request.method(), request.uri().path())))
     }
 

@@ -1,7 +1,7 @@
 //! Tunnels to agents on other nodes.
 //!
-//! The node of the client opens the tunnel and requests a port; the agent's node answers, and both
-//! pass on the bytes that follow.
+//! The node of the client opens the tunnel and requests a port. The agent's node responds, and then
+//! both nodes relay the bytes of the connection.
 
 use std::{net::Ipv4Addr, time::Duration};
 
@@ -42,12 +42,13 @@ enum TunnelAnswer {
     NoPort,
 }
 
-/// Timeout for the response: a connection within one machine, and a round trip.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
+/// Timeout for the response to a `PortRequest`. It covers a round trip, and the connection from the
+/// agent's node to the agent.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Timeout of one connection within this machine, which takes some microseconds.
-const CONNECT_TIMEOUT: Duration = Duration::from_millis(40);
-/// Attempts within [`ANSWER_TIMEOUT`].
+const LOCAL_CONNECT_TIMEOUT: Duration = Duration::from_millis(40);
+/// Number of attempts to connect to a local port; together they fit into [`RESPONSE_TIMEOUT`].
 const CONNECT_ATTEMPTS: u32 = 40;
 /// Buffer for each direction of a connection in bytes, which holds two tunnel frames. A smaller
 /// buffer would shrink the frames of large bodies. At this size, a thousand connections already
@@ -63,7 +64,7 @@ impl Gateway {
         route: Route,
     ) -> Result<Tunnel, ConnectFailure> {
         if route.node == self.net.node() {
-            return match local(&self.host, agent, route.epoch, port).await {
+            return match connect_local(&self.host, agent, route.epoch, port).await {
                 Ok(stream) => Ok(stream),
                 Err(TunnelAnswer::NoPort) => Err(ConnectFailure::NoPort),
                 Err(TunnelAnswer::Connected | TunnelAnswer::NotHere) => {
@@ -71,13 +72,13 @@ impl Gateway {
                 }
             };
         }
-        let opening = async {
+        let handshake = async {
             let request = PortRequest { agent: agent.clone(), epoch: route.epoch, port };
             let mut tunnel = open(&self.net, route.node, &request).await.ok()?;
-            let answer = read(&mut tunnel).await.ok()?;
-            Some((tunnel, answer))
+            let response = read(&mut tunnel).await.ok()?;
+            Some((tunnel, response))
         };
-        match timeout(ANSWER_TIMEOUT, opening).await.ok().flatten() {
+        match timeout(RESPONSE_TIMEOUT, handshake).await.ok().flatten() {
             Some((tunnel, TunnelAnswer::Connected)) => Ok(tunnel),
             Some((_, TunnelAnswer::NotHere)) => Err(ConnectFailure::NotHere),
             Some((_, TunnelAnswer::NoPort)) => Err(ConnectFailure::NoPort),
@@ -89,26 +90,26 @@ impl Gateway {
 /// Connects a tunnel that a member opened to a port of an instance, until either side closes it.
 pub(super) async fn accept(host: Host, request: PortRequest, mut tunnel: Tunnel) {
     let PortRequest { agent, epoch, port } = request;
-    let connected = local(&host, &agent, epoch, port).await;
-    let answer = connected.as_ref().err().copied().unwrap_or(TunnelAnswer::Connected);
-    if write(&mut tunnel, &answer).await.is_ok()
-        && let Ok(mut stream) = connected
+    let result = connect_local(&host, &agent, epoch, port).await;
+    let response = result.as_ref().err().copied().unwrap_or(TunnelAnswer::Connected);
+    if write(&mut tunnel, &response).await.is_ok()
+        && let Ok(mut stream) = result
     {
-        pass_bytes(&mut tunnel, &mut stream).await;
+        relay_bytes(&mut tunnel, &mut stream).await;
     }
 }
 
-/// Passes on the bytes of each side to the other, until both have closed.
-pub(super) async fn pass_bytes(
+/// Copies the bytes of each side to the other, until both have closed.
+pub(super) async fn relay_bytes(
     client: &mut (impl AsyncRead + AsyncWrite + Unpin),
     agent: &mut Tunnel,
 ) {
-    // Either end may close at any time.
-    let _closed = copy_bidirectional_with_sizes(client, agent, BUFFER_LEN, BUFFER_LEN).await;
+    // Errors are ignored, because either side may close at any time.
+    let _result = copy_bidirectional_with_sizes(client, agent, BUFFER_LEN, BUFFER_LEN).await;
 }
 
 /// Connects to an instance on this node.
-async fn local(
+async fn connect_local(
     host: &Host,
     agent: &Name,
     epoch: Epoch,
@@ -121,32 +122,35 @@ async fn local(
     }
     let ports = host.ports(agent, epoch).ok_or(TunnelAnswer::NotHere)?;
     host.mark_served(agent, epoch);
-    let requested = match port {
-        AgentPort::Http | AgentPort::Models => ports.iter().find(|(_, speaks)| speaks.is_http()),
-        AgentPort::Tcp(tcp) => {
-            ports.iter().find(|(number, speaks)| *number == tcp && !speaks.is_http())
+    let matching_port = match port {
+        AgentPort::Http | AgentPort::Models => {
+            ports.iter().find(|(_, protocol)| protocol.is_http())
+        }
+        AgentPort::Tcp(tcp_port) => {
+            ports.iter().find(|(number, protocol)| *number == tcp_port && !protocol.is_http())
         }
         AgentPort::Mcp => {
             let stream = host.connect_mcp(agent, epoch).ok_or(TunnelAnswer::NoPort)?;
             return Ok(Box::new(stream));
         }
     };
-    let (number, _) = *requested.ok_or(TunnelAnswer::NoPort)?;
+    let (number, _) = *matching_port.ok_or(TunnelAnswer::NoPort)?;
     let stream = connect(number).await.ok_or(TunnelAnswer::NotHere)?;
-    // Without the option, small messages wait for an acknowledgement.
+    // Without `TCP_NODELAY`, small messages wait for an acknowledgement.
     stream.set_nodelay(true).map_err(|_| TunnelAnswer::NotHere)?;
     Ok(Box::new(stream))
 }
 
 /// Connects to a port of this node.
 ///
-/// A program that has started a moment ago gets all waiting requests at once. Linux drops those
-/// beyond its queue of connections, and repeats them after a second; a new attempt is sooner.
+/// A program that has newly started gets all waiting requests at once. Linux drops the connections
+/// that exceed the listen backlog, and retransmits only after a second. Short attempts succeed
+/// sooner.
 async fn connect(number: u16) -> Option<TcpStream> {
     for _ in 0..CONNECT_ATTEMPTS {
         let attempt = TcpStream::connect((Ipv4Addr::LOCALHOST, number));
-        if let Ok(connected) = timeout(CONNECT_TIMEOUT, attempt).await {
-            return connected.ok();
+        if let Ok(result) = timeout(LOCAL_CONNECT_TIMEOUT, attempt).await {
+            return result.ok();
         }
     }
     None

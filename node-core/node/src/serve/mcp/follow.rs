@@ -1,4 +1,4 @@
-//! Follows the MCP servers of the cluster, and keeps their lists.
+//! Task that follows the MCP servers of the cluster, and caches their lists.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -19,7 +19,7 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use super::{McpEntry, McpError, McpList, McpServers, unusable};
+use super::{McpEntry, McpError, McpList, McpServers, malformed_response};
 use crate::{base::Base, serve::gateway::Gateway};
 
 /// Minimum interval between two searches for servers: names of agents change in bursts.
@@ -27,12 +27,14 @@ const SEARCH_INTERVAL: Duration = Duration::from_secs(1);
 /// Interval at which lists are polled, because not every server sends notifications. Also the
 /// timeout of a poll, so that an unanswered request does not keep the lists stale forever.
 const REFRESH_INTERVAL: Duration = Duration::from_mins(1);
-/// Pause after a failure and between two polls. Some servers send a notification whenever their
-/// lists are read, which would otherwise cause a loop. A connection waits for a server that starts
-/// or moves.
-const PAUSE: Duration = Duration::from_secs(1);
+/// Pause after a failure and between two polls.
+///
+/// Some servers send a notification whenever their lists are read, which would cause a busy loop
+/// without the pause. The pause can be short, because `connect` itself waits for a server that
+/// starts or moves.
+const POLL_PAUSE: Duration = Duration::from_secs(1);
 
-/// Members of the description of a server that the node uses.
+/// Part of a server's description that the node uses.
 #[derive(Default, Deserialize)]
 struct McpDescription {
     #[serde(default)]
@@ -42,8 +44,8 @@ struct McpDescription {
 /// Starts to follow the MCP servers of the cluster. `names` changes when an agent starts or ends.
 pub(crate) fn start(base: &Base, gateway: Gateway, names: watch::Receiver<u64>) -> McpServers {
     let servers = McpServers::new(gateway);
-    let followed = servers.clone();
-    base.supervise("MCP servers", move |base| followed.clone().follow(base, names.clone()));
+    let follower = servers.clone();
+    base.supervise("MCP servers", move |base| follower.clone().follow(base, names.clone()));
     servers
 }
 
@@ -51,12 +53,12 @@ impl McpServers {
     /// Follows the servers of all agents that should run, until the node stops.
     async fn follow(self, base: Base, mut names: watch::Receiver<u64>) {
         let mut followers: BTreeMap<Name, Task> = BTreeMap::new();
-        while let Ok(servers) = base.requests.read(servers).await {
+        while let Ok(servers) = base.requests.read(mcp_agents).await {
             followers.retain(|agent, _| servers.contains(agent));
             self.lists.send_if_modified(|lists| {
-                let before = lists.len();
+                let previous_len = lists.len();
                 lists.retain(|agent, _| servers.contains(agent));
-                lists.len() < before
+                lists.len() < previous_len
             });
             for agent in servers {
                 followers.entry(agent.clone()).or_insert_with(|| {
@@ -72,31 +74,34 @@ impl McpServers {
         }
     }
 
-    /// Reads the lists of a server at each of its starts and changes, until the task is aborted.
+    /// Reads the lists of a server whenever it starts or reports a change, until the task is
+    /// aborted.
     async fn follow_server(self, agent: Name) {
         loop {
             if let Ok(Some((mut connection, description))) = self.connect(&agent).await {
                 let description = serde_json::from_str(description.get()).unwrap_or_default();
-                let read = timeout(REFRESH_INTERVAL, self.read_lists(&agent, description)).await;
-                let late = |_| Err(McpError::failed("the server does not answer".to_owned()));
-                match read.unwrap_or_else(late) {
-                    Ok(lists) => self.set(&agent, lists),
+                let result = timeout(REFRESH_INTERVAL, self.read_lists(&agent, description)).await;
+                let timeout_error =
+                    |_| Err(McpError::failed("the server does not answer".to_owned()));
+                match result.unwrap_or_else(timeout_error) {
+                    Ok(lists) => self.set_lists(&agent, lists),
                     Err(error) => {
                         tracing::debug!(%agent, error = %error.message, "lists of a server are old");
                     }
                 }
-                // A notification, or the end of the server.
-                let _refreshed = timeout(REFRESH_INTERVAL, connection.next()).await;
+                // Waits for a notification or for the end of the server, but at most until the next
+                // poll.
+                let _message = timeout(REFRESH_INTERVAL, connection.next()).await;
             }
-            sleep(PAUSE).await;
+            sleep(POLL_PAUSE).await;
         }
     }
 
-    fn set(&self, agent: &Name, new: BTreeMap<McpList, Vec<McpEntry>>) {
+    fn set_lists(&self, agent: &Name, new_lists: BTreeMap<McpList, Vec<McpEntry>>) {
         self.lists.send_if_modified(|lists| {
-            let is_new = lists.get(agent).is_none_or(|old| **old != new);
+            let is_new = lists.get(agent).is_none_or(|old_lists| **old_lists != new_lists);
             if is_new {
-                lists.insert(agent.clone(), Arc::new(new));
+                lists.insert(agent.clone(), Arc::new(new_lists));
             }
             is_new
         });
@@ -122,19 +127,20 @@ impl McpServers {
     }
 
     async fn read_list(&self, agent: &Name, list: McpList) -> Result<Vec<McpEntry>, McpError> {
-        let unheard = mpsc::channel(1).0;
+        // The receiver is dropped at once, so that progress notifications are discarded.
+        let notifications = mpsc::channel(1).0;
         let mut entries = Vec::new();
         let mut cursor = None;
         for _ in 0..MAX_PAGES {
             let params: Members =
                 cursor.map(|cursor| ("cursor".to_owned(), cursor)).into_iter().collect();
-            let page = self.request(agent, list.method(), &params, &unheard).await?;
-            let unusable = |_| unusable(page.get());
-            let mut page: Members = serde_json::from_str(page.get()).map_err(unusable)?;
-            if let Some(found) = page.remove(list.member()) {
-                let found: Vec<Box<RawValue>> =
-                    serde_json::from_str(found.get()).map_err(unusable)?;
-                entries.extend(found.iter().map(|entry| entry.get().to_owned()));
+            let page = self.request(agent, list.method(), &params, &notifications).await?;
+            let to_error = |_| malformed_response(page.get());
+            let mut page: Members = serde_json::from_str(page.get()).map_err(to_error)?;
+            if let Some(array) = page.remove(list.member()) {
+                let page_entries: Vec<Box<RawValue>> =
+                    serde_json::from_str(array.get()).map_err(to_error)?;
+                entries.extend(page_entries.iter().map(|entry| entry.get().to_owned()));
             }
             cursor = page.remove("nextCursor").filter(|cursor| cursor.get() != "null");
             if cursor.is_none() {
@@ -146,12 +152,12 @@ impl McpServers {
 }
 
 /// Returns the agents with an MCP server that should run.
-fn servers(node: &Node) -> BTreeSet<Name> {
+fn mcp_agents(node: &Node) -> BTreeSet<Name> {
     let should_run = |name: Name| node.agent(&name).is_some_and(|agent| agent.should_run);
-    let server = |value: &SharedValue| {
+    let mcp_agent = |value: &SharedValue| {
         let SharedValue::Spec(spec) = value else { return None };
-        let serves = spec.runtime.serves_mcp(&spec.ports) && spec.instances().any(should_run);
-        serves.then(|| spec.name.clone())
+        let is_server = spec.runtime.serves_mcp(&spec.ports) && spec.instances().any(should_run);
+        is_server.then(|| spec.name.clone())
     };
-    node.shared().iter().filter_map(|(_, value)| server(value)).collect()
+    node.shared().iter().filter_map(|(_, value)| mcp_agent(value)).collect()
 }

@@ -19,18 +19,18 @@ pub(crate) struct McpTool {
     pub(crate) input_schema: Box<RawValue>,
 }
 
-/// Returns the beginning of the names that tools and prompts of an agent have in the cluster; no tool of
-/// another agent has a name that begins so.
+/// Returns the prefix of the cluster-wide names of an agent's tools and prompts. No tool of another
+/// agent has a name with this prefix.
 ///
-/// Models accept letters, digits, `_` and `-` in the name of a tool. Names of agents have no capitals,
-/// which therefore mark replaced characters.
+/// Models accept only letters, digits, `_` and `-` in the name of a tool. Agent names have no
+/// capital letters, so capitals can mark the escaped characters.
 pub(crate) fn prefix(agent: &Name) -> String {
     let mut text = String::new();
     let mut characters = agent.as_str().chars().peekable();
     while let Some(character) = characters.next() {
         match character {
             '.' => text.push_str("-DOT-"),
-            // Two in a row end the name of the agent.
+            // `__` ends the prefix, so an underscore before another one, or at the end, is escaped.
             '_' if characters.peek().is_none_or(|next| *next == '_') => text.push_str("_U"),
             other => text.push(other),
         }
@@ -43,16 +43,17 @@ pub(crate) fn prefix(agent: &Name) -> String {
 pub(crate) fn find_tools<T>(tools: Vec<(T, McpTool)>, query: &str) -> Vec<(T, McpTool)> {
     let query = query.to_lowercase();
     let words: Vec<&str> = query.split_whitespace().collect();
-    let matches = |tool: &McpTool| {
+    let count_matches = |tool: &McpTool| {
         let texts = [Some(&tool.name), tool.title.as_ref(), tool.description.as_ref()];
         let texts: Vec<String> =
             texts.into_iter().flatten().map(|text| text.to_lowercase()).collect();
         words.iter().filter(|word| texts.iter().any(|text| text.contains(**word))).count()
     };
-    let tools = tools.into_iter().map(|(tag, tool)| (matches(&tool), (tag, tool)));
-    let mut found: Vec<_> = tools.filter(|(count, _)| *count > 0 || words.is_empty()).collect();
-    found.sort_by_key(|(count, _)| Reverse(*count));
-    found.into_iter().map(|(_, tool)| tool).collect()
+    let tools = tools.into_iter().map(|(tag, tool)| (count_matches(&tool), (tag, tool)));
+    let mut ranked_tools: Vec<_> =
+        tools.filter(|(count, _)| *count > 0 || words.is_empty()).collect();
+    ranked_tools.sort_by_key(|(count, _)| Reverse(*count));
+    ranked_tools.into_iter().map(|(_, tool)| tool).collect()
 }
 
 #[cfg(test)]
@@ -67,8 +68,8 @@ mod tests {
         };
         let names = |query| {
             let tools = vec![tool("read", "Read a file"), tool("list", "List files of a folder")];
-            let found = find_tools(tools, query).into_iter();
-            found.map(|((), tool)| tool.name).collect::<Vec<_>>()
+            let results = find_tools(tools, query).into_iter();
+            results.map(|((), tool)| tool.name).collect::<Vec<_>>()
         };
 
         assert_eq!(names("Folder file"), ["list", "read"]);
@@ -77,7 +78,7 @@ mod tests {
     }
 
     #[test]
-    fn names_of_tools_begin_with_the_agent_alone() {
+    fn prefix_is_unique_to_each_agent() {
         let prefix = |agent: &str| prefix(&Name::new(agent).unwrap());
 
         assert_eq!(prefix("my_notes-home"), "my_notes-home__");

@@ -1,4 +1,4 @@
-//! Responses of model servers: passed on unchanged, while their tokens are counted.
+//! Responses of model servers, which are forwarded unchanged while their tokens are counted.
 
 use std::{
     error::Error,
@@ -18,18 +18,18 @@ use tokio::time::Instant;
 
 use super::{ModelError, ModelRequest};
 
-/// Body of a response.
+/// Body of a model server's response. Counts the tokens, and records them when it is dropped.
 #[derive(Debug)]
-pub(crate) struct ModelAnswer<B> {
+pub(crate) struct MeteredBody<B> {
     /// Body as the server sends it; `None` after the end.
     body: Option<B>,
     /// `true` for a stream of events.
     is_stream: bool,
-    /// `true` if HTTP marks the end of the body. Without the mark, as in HTTP/1.0, the body of a lost
-    /// server ends like a complete one.
-    has_mark: bool,
-    /// Start of the output; `None` until a stream begins.
-    since: Option<Instant>,
+    /// `true` if the response has `Content-Length` or `Transfer-Encoding`. Without either, as in
+    /// HTTP/1.0, a body that is cut off looks like a complete one.
+    has_framing: bool,
+    /// Start of the output, for measuring the speed; `None` until the first frame of a stream.
+    output_start: Option<Instant>,
     meter: TokenMeter,
     request: ModelRequest,
 }
@@ -37,38 +37,54 @@ pub(crate) struct ModelAnswer<B> {
 /// Counts the tokens of a response.
 #[derive(Debug, Default)]
 struct TokenMeter {
-    /// End of the response, where servers state the usage.
+    /// Last bytes of the response, where servers report the usage.
     tail: Vec<u8>,
-    /// Complete events of a stream.
+    /// Number of complete server-sent events.
     events: u64,
+    /// `true` at the start of a line. A line break there ends an event.
     is_line_empty: bool,
 }
 
 /// Token usage as servers report it, with the field names of the chat API or of the responses API.
 #[derive(Clone, Copy, Debug, Deserialize)]
-struct StatedUsage {
+struct ReportedUsage {
     prompt_tokens: Option<u64>,
     completion_tokens: Option<u64>,
     input_tokens: Option<u64>,
     output_tokens: Option<u64>,
 }
 
-/// Length of the end in which the usage is searched, in bytes: only a few fields may follow it.
+/// Number of bytes at the end of a response in which the usage is searched. Only a few fields
+/// follow the usage.
 const TAIL_LEN: usize = 4 << 10;
 
-impl<B> ModelAnswer<B> {
-    /// Passes `body` on, which followed `headers`. The server got the request at `sent`.
-    pub(crate) fn new(body: B, headers: &HeaderMap, request: ModelRequest, sent: Instant) -> Self {
-        let kind = headers.get(header::CONTENT_TYPE).and_then(|kind| kind.to_str().ok());
-        let is_stream = kind.is_some_and(|kind| kind.starts_with("text/event-stream"));
-        let marks = [header::CONTENT_LENGTH, header::TRANSFER_ENCODING];
-        let has_mark = marks.iter().any(|mark| headers.contains_key(mark));
-        let since = Some(sent).filter(|_| !is_stream);
-        Self { body: Some(body), is_stream, has_mark, since, meter: TokenMeter::default(), request }
+impl<B> MeteredBody<B> {
+    /// Wraps the `body` of a response with these `headers`. The request was sent at `sent_at`.
+    pub(crate) fn new(
+        body: B,
+        headers: &HeaderMap,
+        request: ModelRequest,
+        sent_at: Instant,
+    ) -> Self {
+        let content_type =
+            headers.get(header::CONTENT_TYPE).and_then(|content_type| content_type.to_str().ok());
+        let is_stream =
+            content_type.is_some_and(|content_type| content_type.starts_with("text/event-stream"));
+        let framing_headers = [header::CONTENT_LENGTH, header::TRANSFER_ENCODING];
+        let has_framing = framing_headers.iter().any(|name| headers.contains_key(name));
+        let output_start = Some(sent_at).filter(|_| !is_stream);
+        Self {
+            body: Some(body),
+            is_stream,
+            has_framing,
+            output_start,
+            meter: TokenMeter::default(),
+            request,
+        }
     }
 }
 
-impl<B> Body for ModelAnswer<B>
+impl<B> Body for MeteredBody<B>
 where
     B: Body<Data = Bytes> + Unpin,
     B::Error: Error,
@@ -85,18 +101,18 @@ where
         let frame = ready!(Pin::new(body).poll_frame(context));
         match &frame {
             Some(Ok(frame)) => {
-                this.since.get_or_insert_with(Instant::now);
+                this.output_start.get_or_insert_with(Instant::now);
                 if let Some(data) = frame.data_ref() {
                     this.meter.read(data);
                 }
             }
             Some(Err(error)) if this.is_stream => {
                 this.body = None;
-                return Poll::Ready(Some(Ok(Frame::data(lost_server(error)))));
+                return Poll::Ready(Some(Ok(Frame::data(server_lost_event(error)))));
             }
-            None if this.is_stream && !this.has_mark && this.meter.lacks_last_event() => {
+            None if this.is_stream && !this.has_framing && this.meter.lacks_last_event() => {
                 this.body = None;
-                let event = lost_server(&"the connection ended");
+                let event = server_lost_event(&"the connection ended");
                 return Poll::Ready(Some(Ok(Frame::data(event))));
             }
             Some(Err(_)) | None => this.body = None,
@@ -105,16 +121,17 @@ where
     }
 }
 
-impl<B> Drop for ModelAnswer<B> {
+impl<B> Drop for MeteredBody<B> {
     fn drop(&mut self) {
         let (input, output) = self.meter.tokens();
-        let took = self.since.map(|since| since.elapsed()).unwrap_or_default();
-        self.request.count(input, output, took);
+        let duration =
+            self.output_start.map(|output_start| output_start.elapsed()).unwrap_or_default();
+        self.request.record_response(input, output, duration);
     }
 }
 
-/// Event that tells the client why a stream ends early.
-fn lost_server(reason: &dyn Display) -> Bytes {
+/// Returns the event that tells the client why a stream ends early.
+fn server_lost_event(reason: &dyn Display) -> Bytes {
     let message = format!("the model server was lost within its answer: {reason}");
     format!("data: {}\n\n", ModelError::Lost(message).body()).into()
 }
@@ -139,29 +156,33 @@ impl TokenMeter {
         }
     }
 
-    /// Returns the tokens of the request and of the response. A stream without a statement has
-    /// about as many tokens as events.
+    /// Returns the numbers of input and output tokens. If the server reports no usage, each event
+    /// of a stream counts as one output token.
     fn tokens(&self) -> (u64, u64) {
-        match self.stated() {
-            Some(stated) => (
-                stated.prompt_tokens.or(stated.input_tokens).unwrap_or_default(),
-                stated.completion_tokens.or(stated.output_tokens).unwrap_or_default(),
+        match self.reported_usage() {
+            Some(usage) => (
+                usage.prompt_tokens.or(usage.input_tokens).unwrap_or_default(),
+                usage.completion_tokens.or(usage.output_tokens).unwrap_or_default(),
             ),
             None => (0, self.events),
         }
     }
 
-    /// Returns `true` if a chat or a completion, whose events have `choices`, lacks its last event.
+    /// Returns `true` if the stream of a chat or a completion, whose events have `choices`, lacks
+    /// the final event `[DONE]`.
     fn lacks_last_event(&self) -> bool {
         let text = String::from_utf8_lossy(&self.tail);
         text.contains("\"choices\"") && !text.contains("[DONE]")
     }
 
-    fn stated(&self) -> Option<StatedUsage> {
+    fn reported_usage(&self) -> Option<ReportedUsage> {
         let text = String::from_utf8_lossy(&self.tail);
         let (_, rest) = text.rsplit_once("\"usage\"")?;
         let rest = rest.trim_start().strip_prefix(':')?;
-        serde_json::Deserializer::from_str(rest).into_iter::<Option<StatedUsage>>().next()?.ok()?
+        serde_json::Deserializer::from_str(rest)
+            .into_iter::<Option<ReportedUsage>>()
+            .next()?
+            .ok()?
     }
 }
 
@@ -176,9 +197,9 @@ mod tests {
     use super::*;
     use crate::serve::models::Models;
 
-    fn tokens(answer: &str) -> (u64, u64) {
+    fn tokens(response: &str) -> (u64, u64) {
         let mut meter = TokenMeter::default();
-        answer.as_bytes().chunks(7).for_each(|part| meter.read(part));
+        response.as_bytes().chunks(7).for_each(|part| meter.read(part));
         meter.tokens()
     }
 
@@ -196,21 +217,21 @@ mod tests {
         assert_eq!(tokens(r#"{"error":"no"}"#), (0, 0));
     }
 
-    /// Returns the answer that a client gets to a request whose server sends `parts`.
-    async fn answer(
-        kind: &'static str,
+    /// Returns the body that a client gets if the server sends `parts`.
+    async fn client_body(
+        content_type: &'static str,
         parts: Vec<io::Result<&'static str>>,
     ) -> io::Result<String> {
         let frames = parts.into_iter().map(|part| part.map(|text| Frame::data(Bytes::from(text))));
-        let headers = [(header::CONTENT_TYPE, HeaderValue::from_static(kind))];
+        let headers = [(header::CONTENT_TYPE, HeaderValue::from_static(content_type))];
         let request = Models::default().begin(&"ollama".parse().unwrap(), "m", "curl");
-        let answer = ModelAnswer::new(
+        let body = MeteredBody::new(
             StreamBody::new(stream::iter(frames)),
             &headers.into_iter().collect(),
             request,
             Instant::now(),
         );
-        let text = answer.collect().await?.to_bytes();
+        let text = body.collect().await?.to_bytes();
         Ok(String::from_utf8(text.to_vec()).unwrap())
     }
 
@@ -220,13 +241,13 @@ mod tests {
         let broken = || Err(io::Error::other("gone"));
 
         for parts in [vec![Ok(EVENT), broken()], vec![Ok(EVENT)]] {
-            let text = answer("text/event-stream", parts).await.unwrap();
+            let text = client_body("text/event-stream", parts).await.unwrap();
             assert!(text.starts_with(&format!("{EVENT}data: {{\"error\":{{")), "{text}");
             assert!(text.contains("server_lost") && text.ends_with("\n\n"), "{text}");
         }
-        let complete = vec![Ok(EVENT), Ok("data: [DONE]\n\n")];
-        let complete = answer("text/event-stream", complete).await.unwrap();
-        assert!(complete.ends_with("[DONE]\n\n"), "{complete}");
-        assert!(answer("application/json", vec![Ok("{"), broken()]).await.is_err());
+        let parts = vec![Ok(EVENT), Ok("data: [DONE]\n\n")];
+        let text = client_body("text/event-stream", parts).await.unwrap();
+        assert!(text.ends_with("[DONE]\n\n"), "{text}");
+        assert!(client_body("application/json", vec![Ok("{"), broken()]).await.is_err());
     }
 }

@@ -6,10 +6,12 @@ use covey_types::Name;
 
 use super::ModelUsage;
 
-/// Number of requests by which a server may exceed the least busy one before a conversation leaves
-/// it. Staying reuses the server's cache of the earlier messages, but a longer queue would cost
-/// more than that saves.
-const MAX_LEAD: u32 = 2;
+/// Maximum number of requests in flight by which a conversation's server may exceed the least busy
+/// one.
+///
+/// Staying on a server reuses its cache of the earlier messages, but a longer queue would cost more
+/// than the cache saves.
+const MAX_EXTRA_LOAD: u32 = 2;
 
 /// Server that has the requested model.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -19,18 +21,19 @@ pub(super) struct ModelHost {
     pub(super) is_silent: bool,
     /// Requests in flight for all models of the server.
     pub(super) in_flight: u32,
-    /// Usage of the model there.
+    /// Usage of the requested model on this server.
     pub(super) usage: ModelUsage,
 }
 
 /// Sorts servers by preference: the one that served the conversation before, then the least busy,
 /// then the fastest. A server without a measured speed comes first, so that it gets measured.
-pub(super) fn sort(hosts: &mut [ModelHost], last: Option<&Name>) {
-    let least = hosts.iter().map(|host| host.in_flight).min().unwrap_or_default();
+pub(super) fn sort(hosts: &mut [ModelHost], previous_server: Option<&Name>) {
+    let min_in_flight = hosts.iter().map(|host| host.in_flight).min().unwrap_or_default();
     hosts.sort_by_key(|host| {
-        let stays = last == Some(&host.agent) && host.in_flight <= least.saturating_add(MAX_LEAD);
+        let is_sticky = previous_server == Some(&host.agent)
+            && host.in_flight <= min_in_flight.saturating_add(MAX_EXTRA_LOAD);
         let speed = host.usage.tokens_per_s().unwrap_or(u64::MAX);
-        (host.is_silent, !stays, host.in_flight, Reverse(speed))
+        (host.is_silent, !is_sticky, host.in_flight, Reverse(speed))
     });
 }
 
@@ -44,9 +47,9 @@ mod tests {
         ModelHost { agent: Name::new(name).unwrap(), is_silent: false, in_flight, usage }
     }
 
-    fn sorted(mut hosts: Vec<ModelHost>, last: Option<&str>) -> Vec<String> {
-        let last = last.map(|name| Name::new(name).unwrap());
-        sort(&mut hosts, last.as_ref());
+    fn sorted(mut hosts: Vec<ModelHost>, previous_server: Option<&str>) -> Vec<String> {
+        let previous_server = previous_server.map(|name| Name::new(name).unwrap());
+        sort(&mut hosts, previous_server.as_ref());
         hosts.iter().map(|host| host.agent.to_string()).collect()
     }
 
@@ -61,10 +64,10 @@ mod tests {
 
     #[test]
     fn conversation_stays_with_its_server_unless_that_is_much_busier() {
-        let at = |in_flight| vec![host("fast", 0, 30), host("slow", in_flight, 9)];
+        let hosts_with_load = |in_flight| vec![host("fast", 0, 30), host("slow", in_flight, 9)];
 
-        assert_eq!(sorted(at(MAX_LEAD), Some("slow")), ["slow", "fast"]);
-        assert_eq!(sorted(at(MAX_LEAD + 1), Some("slow")), ["fast", "slow"]);
-        assert_eq!(sorted(at(0), Some("gone")), ["fast", "slow"]);
+        assert_eq!(sorted(hosts_with_load(MAX_EXTRA_LOAD), Some("slow")), ["slow", "fast"]);
+        assert_eq!(sorted(hosts_with_load(MAX_EXTRA_LOAD + 1), Some("slow")), ["fast", "slow"]);
+        assert_eq!(sorted(hosts_with_load(0), Some("gone")), ["fast", "slow"]);
     }
 }

@@ -17,38 +17,39 @@ pub struct DailyTokens {
     entries: BTreeMap<(Name, WriterKey), u64>,
 }
 
-/// Random number of a node's start.
+/// Random id of a writer, which is new after each start of a node.
 pub(super) type WriterKey = [u8; 8];
 
 /// Length of a day in milliseconds.
-const DAY: u64 = 86_400_000;
+const DAY_MS: u64 = 86_400_000;
 
 impl DailyTokens {
     /// Adds tokens of this node.
     pub(super) fn add(&mut self, agent: &Name, writer: WriterKey, tokens: u64) {
-        self.forget_past(today());
+        self.reset_on_new_day(today());
         let sum = self.entries.entry((agent.clone(), writer)).or_default();
         *sum = sum.saturating_add(tokens);
     }
 
     /// Merges the entries of another member, unless its clock shows another day.
     pub(super) fn merge(&mut self, other: &Self) {
-        self.forget_past(today());
+        self.reset_on_new_day(today());
         if other.day == self.day {
             for (key, tokens) in &other.entries {
-                let known = self.entries.entry(key.clone()).or_default();
-                *known = (*known).max(*tokens);
+                let count = self.entries.entry(key.clone()).or_default();
+                *count = (*count).max(*tokens);
             }
         }
     }
 
-    /// Returns the tokens that a server gave today.
-    pub(super) fn of(&self, agent: &Name) -> u64 {
-        let entries = self.entries.iter().filter(|((of, _), _)| of == agent && self.day == today());
+    /// Returns the tokens that all members used on a server today.
+    pub(super) fn used_by(&self, agent: &Name) -> u64 {
+        let entries =
+            self.entries.iter().filter(|((name, _), _)| name == agent && self.day == today());
         entries.fold(0_u64, |sum, (_, tokens)| sum.saturating_add(*tokens))
     }
 
-    fn forget_past(&mut self, today: u64) {
+    fn reset_on_new_day(&mut self, today: u64) {
         if self.day != today {
             *self = Self { day: today, entries: BTreeMap::new() };
         }
@@ -56,7 +57,7 @@ impl DailyTokens {
 }
 
 fn today() -> u64 {
-    clock::wall().0 / DAY
+    clock::wall().0 / DAY_MS
 }
 
 #[cfg(test)]
@@ -66,18 +67,18 @@ mod tests {
     #[test]
     fn tokens_of_all_members_count_once_and_only_today() {
         let agent = Name::new("ollama").unwrap();
-        let mut one = DailyTokens::default();
-        let mut other = DailyTokens::default();
-        one.add(&agent, [1; 8], 5);
-        other.add(&agent, [2; 8], 7);
+        let mut first = DailyTokens::default();
+        let mut second = DailyTokens::default();
+        first.add(&agent, [1; 8], 5);
+        second.add(&agent, [2; 8], 7);
 
-        one.merge(&other);
-        one.merge(&other);
-        assert_eq!(one.of(&agent), 12);
+        first.merge(&second);
+        first.merge(&second);
+        assert_eq!(first.used_by(&agent), 12);
 
-        one.day -= 1;
-        assert_eq!(one.of(&agent), 0);
-        other.merge(&one);
-        assert_eq!(other.of(&agent), 7);
+        first.day -= 1;
+        assert_eq!(first.used_by(&agent), 0);
+        second.merge(&first);
+        assert_eq!(second.used_by(&agent), 7);
     }
 }

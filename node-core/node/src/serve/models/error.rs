@@ -1,4 +1,4 @@
-//! Errors in the form of the API for models.
+//! Errors of requests to models, in the format of the OpenAI API.
 
 use hyper::StatusCode;
 use serde_json::{Value, json};
@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 /// Reason why a request to a model has no response.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum ModelError {
-    /// Request of a page of another site.
+    /// The request comes from a page of another site.
     #[error("pages of other sites have no access to the models of this cluster")]
     ForeignPage,
     /// This node is an observer, which may not call agents.
@@ -21,7 +21,7 @@ pub(crate) enum ModelError {
     /// The body names no model.
     #[error("the request has to be a JSON object with the field `model`")]
     NoModel,
-    /// No address of the API.
+    /// The path or the method is not part of the API.
     #[error("there is no {path}: Covey passes on POST requests that name a `model`")]
     UnknownPath { path: String },
     /// No server has the model.
@@ -45,7 +45,7 @@ pub(crate) enum ModelError {
 }
 
 /// Type and code of the error for a budget that is used up. Clients do not repeat such a request.
-const QUOTA: &str = "insufficient_quota";
+const INSUFFICIENT_QUOTA: &str = "insufficient_quota";
 
 impl ModelError {
     /// Returns the status of the response.
@@ -75,11 +75,11 @@ impl ModelError {
             Self::UnknownModel { .. } => ("model_not_found", Some("model")),
             Self::Away { .. } => ("server_away", None),
             Self::Asleep { .. } => ("server_asleep", None),
-            Self::UsedUp { .. } => (QUOTA, None),
+            Self::UsedUp { .. } => (INSUFFICIENT_QUOTA, None),
             Self::Lost(_) => ("server_lost", None),
         };
-        let kind = if code == QUOTA {
-            QUOTA
+        let kind = if code == INSUFFICIENT_QUOTA {
+            INSUFFICIENT_QUOTA
         } else if self.status().is_client_error() {
             "invalid_request_error"
         } else {
@@ -95,7 +95,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn error_has_the_form_that_clients_know() {
+    fn error_has_the_format_of_the_openai_api() {
         let unknown = ModelError::UnknownModel { model: "gpt-5".to_owned() };
 
         assert_eq!(unknown.status(), StatusCode::NOT_FOUND);

@@ -1,4 +1,4 @@
-//! Keeps the known models current.
+//! Task that keeps the table of models up to date.
 
 use std::{collections::BTreeMap, future::ready, time::Duration};
 
@@ -12,20 +12,22 @@ use crate::{
     rpc::{NodeRpc, PeerQuery},
 };
 
-/// Interval between two reports of a member: the choice of a server depends on the requests in flight.
-const INTERVAL: Duration = Duration::from_secs(1);
-/// Number of reports between two looks at the servers of the agents on this node.
+/// Interval between two reports of a member. It is short, because the choice of a server depends on
+/// the requests in flight.
+const REPORT_INTERVAL: Duration = Duration::from_secs(1);
+/// Number of reports between two probes of the model servers on this node.
 const REPORTS_PER_PROBE: usize = 3;
-/// Members that are asked for a report at a time. In a larger cluster, members take turns.
+/// Maximum number of members that are polled in one round. In a larger cluster, the rounds rotate
+/// through the members.
 const MAX_POLLED_MEMBERS: usize = 32;
 
-/// Query for the models of a node's servers, and for its requests to all servers.
+/// Query for a member's `ModelReport`.
 #[derive(Debug, Serialize, Deserialize)]
 struct ModelsQuery;
 
 impl PeerQuery for ModelsQuery {
     const NAME: &'static str = "models";
-    /// A silent member delays the reports of the others for this long.
+    /// Short, because a silent member delays the reports of the others for this long.
     const TIMEOUT: Duration = Duration::from_millis(500);
     type Response = ModelReport;
 }
@@ -33,10 +35,10 @@ impl PeerQuery for ModelsQuery {
 /// Starts the search for models, and answers the queries of members.
 pub(crate) fn start(base: &Base, rpc: NodeRpc) -> Models {
     let models = Models::default();
-    let queried = models.clone();
-    rpc.register(move |_, ModelsQuery| ready(Some(queried.report())));
-    let followed = models.clone();
-    base.supervise("models", move |base| follow(base, followed.clone(), rpc.clone()));
+    let query_models = models.clone();
+    rpc.register(move |_, ModelsQuery| ready(Some(query_models.report())));
+    let task_models = models.clone();
+    base.supervise("models", move |base| follow(base, task_models.clone(), rpc.clone()));
     models
 }
 
@@ -45,21 +47,21 @@ pub(crate) fn start(base: &Base, rpc: NodeRpc) -> Models {
 async fn follow(base: Base, models: Models, rpc: NodeRpc) {
     let Base { host, requests, inputs, .. } = base;
     let mut servers = LocalServers::default();
-    let mut turn = 0_usize;
-    let mut is_shared = false;
-    let mut ticks = Ticks::new(INTERVAL, &inputs);
+    let mut round = 0_usize;
+    let mut has_servers = false;
+    let mut ticks = Ticks::new(REPORT_INTERVAL, &inputs);
     while ticks.next().await {
-        if turn.is_multiple_of(REPORTS_PER_PROBE) {
+        if round.is_multiple_of(REPORTS_PER_PROBE) {
             let Ok(budgets) = requests.read(budgets_of_servers).await else { return };
-            is_shared = !budgets.is_empty();
-            let limited = budgets.into_iter().filter_map(|(agent, tokens)| Some((agent, tokens?)));
-            models.set_budgets(limited.collect());
-            models.set_local(servers.look(&host).await);
+            has_servers = !budgets.is_empty();
+            let limits = budgets.into_iter().filter_map(|(agent, tokens)| Some((agent, tokens?)));
+            models.set_budgets(limits.collect());
+            models.set_local(servers.probe(&host).await);
         }
-        if is_shared {
-            exchange(&models, &rpc, turn).await;
+        if has_servers {
+            poll_members(&models, &rpc, round).await;
         }
-        turn = turn.wrapping_add(1);
+        round = round.wrapping_add(1);
     }
 }
 
@@ -76,17 +78,18 @@ fn budgets_of_servers(node: &Node) -> BTreeMap<Name, Option<u64>> {
 }
 
 /// Requests the reports of some members.
-async fn exchange(models: &Models, rpc: &NodeRpc, turn: usize) {
+async fn poll_members(models: &Models, rpc: &NodeRpc, round: usize) {
     let peers = rpc.peers();
-    let first = turn.wrapping_mul(MAX_POLLED_MEMBERS).checked_rem(peers.len()).unwrap_or_default();
-    let asked: Vec<NodeId> = peers
+    let offset =
+        round.wrapping_mul(MAX_POLLED_MEMBERS).checked_rem(peers.len()).unwrap_or_default();
+    let polled_peers: Vec<NodeId> = peers
         .iter()
         .copied()
         .cycle()
-        .skip(first)
+        .skip(offset)
         .take(MAX_POLLED_MEMBERS.min(peers.len()))
         .collect();
-    for (peer, report) in rpc.query_all(&asked, &ModelsQuery).await {
+    for (peer, report) in rpc.query_all(&polled_peers, &ModelsQuery).await {
         if let Some(report) = report {
             models.set_report(peer, report);
         }

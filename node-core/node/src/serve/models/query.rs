@@ -1,4 +1,4 @@
-//! Parts of a request that decide on its server.
+//! Parts of a request that determine its server.
 
 use std::hash::{DefaultHasher, Hasher as _};
 
@@ -9,12 +9,12 @@ use serde_json::value::RawValue;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ModelQuery {
     pub(crate) model: String,
-    /// Hash of the messages up to the first of the user, which every later request repeats; `None`
-    /// for a request without messages.
+    /// Hash of the messages up to the user's first one, which every later request of the
+    /// conversation repeats; `None` for a request without messages.
     pub(super) conversation: Option<u64>,
 }
 
-/// Fields of a request body. All others concern the server alone.
+/// Fields of a request body that the gateway reads; it ignores all others.
 #[derive(Debug, Deserialize)]
 struct RequestFields<'a> {
     model: String,
@@ -32,15 +32,16 @@ struct MessageRole {
 }
 
 impl ModelQuery {
-    /// Reads the body of a request; `None` if the body is no JSON object with a `model`.
+    /// Parses the body of a request; `None` if the body is not a JSON object with a `model`.
     pub(crate) fn read(body: &[u8]) -> Option<Self> {
         let RequestFields { model, messages, input } = serde_json::from_slice(body).ok()?;
-        let conversation = messages.or(input).and_then(|messages| conversation(&model, messages));
+        let conversation =
+            messages.or(input).and_then(|messages| conversation_hash(&model, messages));
         Some(Self { model, conversation })
     }
 }
 
-fn conversation(model: &str, messages: &RawValue) -> Option<u64> {
+fn conversation_hash(model: &str, messages: &RawValue) -> Option<u64> {
     let messages: Vec<&RawValue> = serde_json::from_str(messages.get()).ok()?;
     let mut hasher = DefaultHasher::new();
     hasher.write(model.as_bytes());
@@ -63,16 +64,17 @@ mod tests {
     #[test]
     fn conversation_is_identified_by_its_first_messages() {
         let read = |body: Value| ModelQuery::read(body.to_string().as_bytes()).unwrap();
-        let of = |messages: Value| read(json!({ "model": "m", "messages": messages })).conversation;
-        let [system, question, answer, other] =
+        let conversation_of =
+            |messages: Value| read(json!({ "model": "m", "messages": messages })).conversation;
+        let [system, question, answer, other_question] =
             [("system", "Rhyme."), ("user", "Hi"), ("assistant", "Why?"), ("user", "Bye")]
                 .map(|(role, content)| json!({ "role": role, "content": content }));
 
-        let first = of(json!([system, question]));
+        let first = conversation_of(json!([system, question]));
 
         assert!(first.is_some());
-        assert_eq!(of(json!([system, question, answer, other])), first);
-        assert_ne!(of(json!([system, other])), first);
+        assert_eq!(conversation_of(json!([system, question, answer, other_question])), first);
+        assert_ne!(conversation_of(json!([system, other_question])), first);
         assert_eq!(read(json!({ "model": "m", "input": ["a", "b"] })).conversation, None);
         assert_eq!(read(json!({ "model": "m", "prompt": "a" })).model, "m");
         assert!(ModelQuery::read(b"{}").is_none() && ModelQuery::read(b"--part").is_none());

@@ -26,7 +26,7 @@ pub struct ModelServer {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ServedModel {
     pub id: String,
-    /// Time in seconds since 1970 that the server states; 0 without a statement.
+    /// Creation time that the server reports, in seconds since 1970; 0 if it reports none.
     pub created: u64,
 }
 

@@ -29,38 +29,38 @@ pub(crate) struct FoundServer {
     pub(crate) models: Vec<ServedModel>,
 }
 
-/// Responses of the servers of the agents on this node, by their ports.
+/// Latest probes of the model servers that agents on this node run, by port.
 #[derive(Debug, Default)]
-pub(super) struct LocalServers(BTreeMap<u16, PortAnswer>);
+pub(super) struct LocalServers(BTreeMap<u16, PortResponse>);
 
-/// Responses of other programs, at the ports where model servers usually listen.
+/// Latest probes of other programs, at the ports where model servers usually listen.
 ///
-/// They are asked only while a person looks for servers: some programs, such as `nc`, end with the first
-/// connection.
+/// These programs are probed only while a person looks for servers, because some of them, such as
+/// `nc`, exit after their first connection.
 #[derive(Debug, Default)]
-pub(super) struct ForeignServers(BTreeMap<u16, ForeignAnswer>);
+pub(super) struct ForeignServers(BTreeMap<u16, ForeignProbe>);
 
 #[derive(Clone, Debug)]
-struct ForeignAnswer {
+struct ForeignProbe {
     /// Inode of the listening socket, if known.
     socket: Option<u64>,
-    answer: Option<PortAnswer>,
-    asked: Instant,
+    response: Option<PortResponse>,
+    probed_at: Instant,
 }
 
 #[derive(Clone, Debug)]
-struct PortAnswer {
-    /// `None` for a program that is no model server.
+struct PortResponse {
+    /// `None` for a program that is not a model server.
     models: Option<Vec<ServedModel>>,
-    at: Instant,
+    received_at: Instant,
 }
 
 /// List of models, as servers send it.
 #[derive(Debug, Deserialize)]
 struct ModelList {
-    /// `list`; OpenRouter states none.
+    /// Type of the object, which should be `list`; OpenRouter omits it.
     object: Option<String>,
-    /// Ollama without models states `null`.
+    /// Models; Ollama sends `null` if it has none.
     data: Option<Vec<ListedModel>>,
 }
 
@@ -72,142 +72,155 @@ struct ListedModel {
 }
 
 /// Ports at which common model servers listen.
-const COMMON: [(&str, u16); 4] =
+const COMMON_PORTS: [(&str, u16); 4] =
     [("ollama", 11_434), ("lm-studio", 1_234), ("llama-cpp", 8_080), ("vllm", 8_000)];
 /// Interval at which a server's models are polled. A newly added model appears within this time,
 /// and the server logs few requests.
-const REFRESH: Duration = Duration::from_secs(15);
+const REFRESH_INTERVAL: Duration = Duration::from_secs(15);
 /// Timeout for a response from this machine, which takes milliseconds.
-const TIMEOUT: Duration = Duration::from_secs(1);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 /// Maximum length of a list of models, in bytes: thousands of models.
 const MAX_LIST_LEN: usize = 1 << 20;
-/// Maximum number of models of a server: a report has room for a dozen such servers.
+/// Maximum number of models of a server. A report then has room for a dozen full servers.
 const MAX_MODELS: usize = 500;
-/// Maximum length of the id of a model, in bytes: some are paths.
+/// Maximum length of a model's id, in bytes. Some ids are file paths.
 const MAX_ID_LEN: usize = 256;
 
 impl LocalServers {
     /// Returns the servers of the agents on this node.
-    pub(super) async fn look(&mut self, host: &Host) -> Vec<ModelServer> {
-        let shared = ports_of_agents(host).into_iter();
-        let shared: BTreeMap<u16, Name> =
-            shared.filter_map(|(port, agent)| Some((port, agent?))).collect();
-        let looks = shared.keys().map(|port| {
-            // A server that starts may answer anything. It is asked again, unlike a foreign program.
-            let is_usable =
-                |last: &&PortAnswer| last.models.is_some() || last.at.elapsed() < REFRESH;
+    pub(super) async fn probe(&mut self, host: &Host) -> Vec<ModelServer> {
+        let agent_ports = ports_of_agents(host).into_iter();
+        let agent_ports: BTreeMap<u16, Name> =
+            agent_ports.filter_map(|(port, agent)| Some((port, agent?))).collect();
+        let probes = agent_ports.keys().map(|port| {
+            // A server that is starting may respond with anything, so it is probed again after
+            // `REFRESH_INTERVAL`, unlike a foreign program.
+            let is_usable = |last: &&PortResponse| {
+                last.models.is_some() || last.received_at.elapsed() < REFRESH_INTERVAL
+            };
             let last = self.0.get(port).filter(is_usable);
-            look_at(*port, last.cloned())
+            probe_port(*port, last.cloned())
         });
-        let answers = shared.keys().copied().zip(join_all(looks).await);
-        self.0 = answers.filter_map(|(port, answer)| Some((port, answer?))).collect();
+        let responses = agent_ports.keys().copied().zip(join_all(probes).await);
+        self.0 = responses.filter_map(|(port, response)| Some((port, response?))).collect();
         let server = |(port, agent): (u16, Name)| {
             Some(ModelServer { agent, models: self.0.get(&port)?.models.clone()? })
         };
-        shared.into_iter().filter_map(server).chain(behind_urls(host)).collect()
+        agent_ports.into_iter().filter_map(server).chain(url_servers(host)).collect()
     }
 }
 
 impl ForeignServers {
-    /// Returns the model servers at `ports`, which have the names of the usual programs.
-    pub(super) async fn look(&mut self, ports: &[(&'static str, u16)]) -> Vec<FoundServer> {
+    /// Returns the model servers at `ports`. Each port comes with the name of the program that
+    /// usually listens there.
+    pub(super) async fn probe(&mut self, ports: &[(&'static str, u16)]) -> Vec<FoundServer> {
         let numbers: Vec<u16> = ports.iter().map(|(_, port)| *port).collect();
         let listeners = spawn_blocking(move || tcp_listeners(&numbers)).await.ok().flatten();
-        let listens = |port: u16| listeners.as_ref().is_none_or(|open| open.contains_key(&port));
-        let open = ports.iter().map(|(_, port)| *port).filter(|port| listens(*port));
-        let looks = open.map(|port| {
-            let socket = listeners.as_ref().and_then(|open| open.get(&port).copied());
+        let is_listening =
+            |port: u16| listeners.as_ref().is_none_or(|sockets| sockets.contains_key(&port));
+        let open_ports = ports.iter().map(|(_, port)| *port).filter(|port| is_listening(*port));
+        let probes = open_ports.map(|port| {
+            let socket = listeners.as_ref().and_then(|sockets| sockets.get(&port).copied());
             let last = self.0.get(&port).filter(|last| last.socket == socket).cloned();
-            async move { (port, ForeignAnswer::look_at(port, socket, last).await) }
+            async move { (port, ForeignProbe::probe_port(port, socket, last).await) }
         });
-        let answers = join_all(looks).await;
-        self.0 = answers.into_iter().collect();
-        let found = ports.iter().filter_map(|(software, port)| {
-            let models = self.0.get(port)?.answer.as_ref()?.models.clone()?;
+        let responses = join_all(probes).await;
+        self.0 = responses.into_iter().collect();
+        let servers = ports.iter().filter_map(|(software, port)| {
+            let models = self.0.get(port)?.response.as_ref()?.models.clone()?;
             Some(FoundServer { software, port: *port, models })
         });
-        found.collect()
+        servers.collect()
     }
 }
 
-impl ForeignAnswer {
-    async fn look_at(port: u16, socket: Option<u64>, last: Option<Self>) -> Self {
+impl ForeignProbe {
+    async fn probe_port(port: u16, socket: Option<u64>, last: Option<Self>) -> Self {
         match last {
             Some(last) if last.is_valid() => last,
             last => {
-                let answer = look_at(port, last.and_then(|last| last.answer)).await;
-                Self { socket, answer, asked: Instant::now() }
+                let response = probe_port(port, last.and_then(|last| last.response)).await;
+                Self { socket, response, probed_at: Instant::now() }
             }
         }
     }
 
-    /// Returns `true` if the program need not be asked again: a program that serves no models keeps its
-    /// socket.
+    /// Returns `true` if the program need not be probed again: the probe is recent, or the same
+    /// socket still belongs to a program that serves no models.
     fn is_valid(&self) -> bool {
-        let serves_none = self.answer.as_ref().is_some_and(|answer| answer.models.is_none());
-        self.asked.elapsed() < REFRESH || self.socket.is_some() && serves_none
+        let serves_none = self.response.as_ref().is_some_and(|response| response.models.is_none());
+        self.probed_at.elapsed() < REFRESH_INTERVAL || self.socket.is_some() && serves_none
     }
 }
 
 /// Returns the ports where model servers usually listen, with their programs, except those of agents.
 pub(super) fn common_ports(host: &Host) -> Vec<(&'static str, u16)> {
-    let used = ports_of_agents(host);
-    COMMON.into_iter().filter(|(_, port)| !used.contains_key(port)).collect()
+    let agent_ports = ports_of_agents(host);
+    COMMON_PORTS.into_iter().filter(|(_, port)| !agent_ports.contains_key(port)).collect()
 }
 
 /// Returns the ports of the agents on this node, with the agent if it serves models there.
 fn ports_of_agents(host: &Host) -> BTreeMap<u16, Option<Name>> {
-    let of = |AgentIdentity { name, epoch, .. }: AgentIdentity| {
+    let agent_ports = |AgentIdentity { name, epoch, .. }: AgentIdentity| {
         let ports = host.ports(&name, epoch).unwrap_or_default();
-        ports.into_iter().map(move |(number, speaks)| {
-            (number, (speaks == PortProtocol::Openai).then(|| name.clone()))
+        ports.into_iter().map(move |(number, protocol)| {
+            (number, (protocol == PortProtocol::Openai).then(|| name.clone()))
         })
     };
-    host.residents().into_iter().flat_map(of).collect()
+    host.residents().into_iter().flat_map(agent_ports).collect()
 }
 
-/// Returns the APIs at URLs that agents on this node stand for. The host asks them for their models.
-fn behind_urls(host: &Host) -> Vec<ModelServer> {
+/// Returns the servers of the agents on this node that stand for an API at a URL. The host fetches
+/// their lists of models.
+fn url_servers(host: &Host) -> Vec<ModelServer> {
     let server = |AgentIdentity { name, epoch, .. }: AgentIdentity| {
-        let models = models_in(&host.models_of_api(&name, epoch)?)?;
+        let models = parse_models(&host.models_of_api(&name, epoch)?)?;
         Some(ModelServer { agent: name, models })
     };
     host.residents().into_iter().filter_map(server).collect()
 }
 
-/// Returns the response of the program at a port; `None` while nothing listens there. A program
-/// that serves no models gets a single request, and then only connections until it ends.
-async fn look_at(port: u16, last: Option<PortAnswer>) -> Option<PortAnswer> {
-    let is_valid = |last: &PortAnswer| last.models.is_none() || last.at.elapsed() < REFRESH;
+/// Returns the response of the program at a port; `None` while nothing listens there.
+///
+/// A program that serves no models gets a single request. Later probes only connect, to check that
+/// it still listens.
+async fn probe_port(port: u16, last: Option<PortResponse>) -> Option<PortResponse> {
+    let is_valid = |last: &PortResponse| {
+        last.models.is_none() || last.received_at.elapsed() < REFRESH_INTERVAL
+    };
     if last.as_ref().is_some_and(is_valid) {
         let connecting = TcpStream::connect((Ipv4Addr::LOCALHOST, port));
-        let is_open = matches!(timeout(TIMEOUT, connecting).await, Ok(Ok(_)));
+        let is_open = matches!(timeout(PROBE_TIMEOUT, connecting).await, Ok(Ok(_)));
         return last.filter(|_| is_open);
     }
     let url = format!("http://{}:{port}/v1/models", Ipv4Addr::LOCALHOST);
-    let models =
-        match timeout(TIMEOUT, http_client::get(&url, HeaderMap::new(), MAX_LIST_LEN)).await {
-            Ok(Ok((status, body))) if status.is_success() => models_in(&body),
-            // The server loads a model, or is busy.
-            Ok(Ok((status, _))) if status.is_server_error() => return last,
-            Err(_) => return last,
-            Ok(Err(HttpClientError::Connect(_))) => return None,
-            Ok(Ok(_) | Err(_)) => None,
-        };
-    Some(PortAnswer { models, at: Instant::now() })
+    let models = match timeout(
+        PROBE_TIMEOUT,
+        http_client::get(&url, HeaderMap::new(), MAX_LIST_LEN),
+    )
+    .await
+    {
+        Ok(Ok((status, body))) if status.is_success() => parse_models(&body),
+        // The server loads a model, or is busy.
+        Ok(Ok((status, _))) if status.is_server_error() => return last,
+        Err(_) => return last,
+        Ok(Err(HttpClientError::Connect(_))) => return None,
+        Ok(Ok(_) | Err(_)) => None,
+    };
+    Some(PortResponse { models, received_at: Instant::now() })
 }
 
-/// Returns the models in a response; `None` if the response is no list of models.
-fn models_in(body: &[u8]) -> Option<Vec<ServedModel>> {
+/// Returns the models in a response; `None` if the response is not a list of models.
+fn parse_models(body: &[u8]) -> Option<Vec<ServedModel>> {
     let list: ModelList = serde_json::from_slice(body).ok()?;
     let is_list = list.object.map_or(list.data.is_some(), |object| object == "list");
     let models = list.data.unwrap_or_default().into_iter();
     let models = models.filter(|model| model.id.len() <= MAX_ID_LEN).take(MAX_MODELS);
-    let served = |ListedModel { id, created }| {
+    let to_model = |ListedModel { id, created }| {
         let created = created.as_u64().unwrap_or_default();
         ServedModel { id, created }
     };
-    is_list.then(|| models.map(served).collect())
+    is_list.then(|| models.map(to_model).collect())
 }
 
 #[cfg(test)]
@@ -225,19 +238,19 @@ mod tests {
     async fn program_that_serves_no_models_gets_one_connection() {
         let program = TcpListener::bind("127.0.0.1:0").unwrap();
         let ports = [("other", program.local_addr().unwrap().port())];
-        let answering = program.try_clone().unwrap();
-        let answered = spawn_blocking(move || {
-            let (mut stream, _) = answering.accept().unwrap();
+        let listener = program.try_clone().unwrap();
+        let server_task = spawn_blocking(move || {
+            let (mut stream, _) = listener.accept().unwrap();
             assert_ne!(stream.read(&mut [0; 1_024]).unwrap(), 0);
             stream.write_all(b"HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n").unwrap();
         });
         let mut servers = ForeignServers::default();
 
-        assert_eq!(servers.look(&ports).await, []);
-        answered.await.unwrap();
+        assert_eq!(servers.probe(&ports).await, []);
+        server_task.await.unwrap();
         // Waits longer than a list of models would stay valid.
-        servers.0.values_mut().for_each(|answer| answer.asked -= REFRESH);
-        assert_eq!(servers.look(&ports).await, []);
+        servers.0.values_mut().for_each(|probe| probe.probed_at -= REFRESH_INTERVAL);
+        assert_eq!(servers.probe(&ports).await, []);
 
         program.set_nonblocking(true).unwrap();
         assert_eq!(program.accept().unwrap_err().kind(), ErrorKind::WouldBlock);
@@ -246,7 +259,7 @@ mod tests {
     #[test]
     fn models_are_read_from_the_answers_of_common_servers() {
         let ids = |body: &str| {
-            let models = models_in(body.as_bytes())?.into_iter();
+            let models = parse_models(body.as_bytes())?.into_iter();
             Some(models.map(|model| (model.id, model.created)).collect::<Vec<_>>())
         };
         let ollama = r#"{"object":"list","data":[{"id":"llama3.2:latest","object":"model","created":1727000000,"owned_by":"library"}]}"#;

@@ -19,12 +19,13 @@ async fn change_of_each_setting_has_an_effect_without_a_restart() {
     node.node.stop("test").await;
 }
 
-/// Delivery through real servers: `tests/cluster/tls.rs`.
-async fn mail_needs_a_server(node: &TestNode, key: &str) {
-    let error = async || node.ask("alert.test", json!({})).await.unwrap()[0]["error"].to_string();
+/// Checks that email is sent to the configured server. `tests/cluster/tls.rs` covers the delivery
+/// through real servers.
+async fn check_smtp_server(node: &TestNode, key: &str) {
+    let error = async || node.call("alert.test", json!({})).await.unwrap()[0]["error"].to_string();
     node.set("alerts.notify", "mailto:ann@example.org").await;
     assert!(error().await.contains("no mail server is set"));
-    // Nothing listens there.
+    // No server listens at this port.
     node.set(key, "smtp://127.0.0.1:1").await;
     assert!(error().await.contains("did not accept the email"));
     node.change(json!([{ "key": "alerts.notify", "value": null }])).await;
@@ -33,64 +34,65 @@ async fn mail_needs_a_server(node: &TestNode, key: &str) {
 /// Changes one setting, and checks its effect.
 async fn observe(node: &TestNode, key: &str) {
     match key {
-        "calls.timeout" => call_ends_in_time(node).await,
-        "drains.deadline" => drain_ends_in_time(node).await,
+        "calls.timeout" => check_call_timeout(node).await,
+        "drains.deadline" => check_drain_deadline(node).await,
         // `covey_core::event_store::tests` covers the effect of the age.
         "events.age" => {
             node.set(key, "1h").await;
-            assert_eq!(kept(node).await["max_age_ms"], 3_600_000);
+            assert_eq!(event_statistics(node).await["max_age_ms"], 3_600_000);
         }
-        "events.size" => oldest_go(node, key).await,
+        "events.size" => check_event_size_limit(node, key).await,
         "invites.age" => {
             node.set(key, "2m").await;
-            let made = invite(node, json!({})).await.unwrap();
+            let new_invite = invite(node, json!({})).await.unwrap();
 let now = covey_os::clock::wall();
-            let left = made["expires"].as_u64().unwrap() - now.0;
-            assert!((110_000..=120_000).contains(&left), "{left} ms are left of two minutes");
+            let remaining_ms = new_invite["expires"].as_u64().unwrap() - now.0;
+            assert!((110_000..=120_000).contains(&remaining_ms), "{remaining_ms} ms are left of two minutes");
         }
         "invites.max_age" => {
-            let hours = json!({ "ttl_ms": 7_200_000 });
-            invite(node, hours.clone()).await.unwrap();
+            let two_hours = json!({ "ttl_ms": 7_200_000 });
+            invite(node, two_hours.clone()).await.unwrap();
             node.set(key, "1h").await;
-            let refused = invite(node, hours).await.unwrap_err();
-            assert!(matches!(refused, ErrorCode::BadValue { .. }), "{refused:?}");
+            let error = invite(node, two_hours).await.unwrap_err();
+            assert!(matches!(error, ErrorCode::BadValue { .. }), "{error:?}");
         }
         "locks.lease" => {
             node.set(key, "90s").await;
-            let place = json!({ "kind": "lock", "name": "door" });
-            node.ask("lease.acquire", json!({ "lock": place })).await.unwrap();
-            let settings_state = node.ask("coordination.get", json!({})).await.unwrap();
-            assert_eq!(settings_state["locks"][0]["leases"][0]["lease_ms"], 90_000);
+            let lock = json!({ "kind": "lock", "name": "door" });
+            node.call("lease.acquire", json!({ "lock": lock })).await.unwrap();
+            let coordination = node.call("coordination.get", json!({})).await.unwrap();
+            assert_eq!(coordination["locks"][0]["leases"][0]["lease_ms"], 90_000);
         }
         "alerts.notify" => {
             // No server listens at this port.
             node.set(key, "http://127.0.0.1:1/hook").await;
-            let outcomes = node.ask("alert.test", json!({})).await.unwrap();
+            let outcomes = node.call("alert.test", json!({})).await.unwrap();
             assert_eq!(outcomes[0]["target"], "http://127.0.0.1:1/hook");
             assert!(outcomes[0]["error"].is_string(), "{outcomes}");
             node.change(json!([{ "key": key, "value": null }])).await;
         }
-        "alerts.smtp" => mail_needs_a_server(node, key).await,
-        "alerts.rules" => rule_of_a_user_raises(node, key).await,
-        alert if alert.starts_with("alerts.") => rule_follows(node, alert).await,
+        "alerts.smtp" => check_smtp_server(node, key).await,
+        "alerts.rules" => check_user_rule(node, key).await,
+        alert if alert.starts_with("alerts.") => check_alert_threshold(node, alert).await,
         guard if Box::pin(guards::observe(node, guard)).await => {}
-        "monitor.exclude" => agent_is_not_measured(node).await,
-        "placement.max_agents" => agents_wait(node).await,
+        "monitor.exclude" => check_monitor_exclusion(node).await,
+        "placement.max_agents" => check_max_agents(node).await,
         "rebalance.interval" => {
             node.set(key, "3s").await;
-            let me = node.node.id();
-            let moved = json!({ "name": "nobody", "from": me, "to": me, "reason": "a try" });
-            node.ask("rebalance.start", json!({ "moves": [moved] })).await.unwrap();
-            let plan = node.ask("rebalance.get", json!({})).await.unwrap();
+            let own_id = node.node.id();
+            let planned_move = json!({ "name": "nobody", "from": own_id, "to": own_id, "reason": "a try" });
+            node.call("rebalance.start", json!({ "moves": [planned_move] })).await.unwrap();
+            let plan = node.call("rebalance.get", json!({})).await.unwrap();
             assert_eq!(plan["interval_ms"], 3_000);
         }
-        "market.ask" => ask_follows(node, key).await,
-        "content.quota" => unused_files_go(node, key).await,
+        "market.ask" => check_market_ask(node, key).await,
+        "content.quota" => check_content_quota(node, key).await,
         "tasks.in_flight" => {
             node.set(key, "3").await;
-            let shown = node.ask("balancer.get", json!({})).await.unwrap();
-            assert_eq!(shown["max_in_flight"], 3);
+            let balancer = node.call("balancer.get", json!({})).await.unwrap();
+            assert_eq!(balancer["max_in_flight"], 3);
         }
+        // These settings are tested elsewhere. The first two:
         // `covey_state::balancer::tests::strategies`.
         "tasks.cpu" | "tasks.memory" |
         // `covey_core::node::tests::settings`.
@@ -106,21 +108,23 @@ let now = covey_os::clock::wall();
     }
 }
 
-/// The measured CPU and memory load raise the price by at most three halves.
-async fn ask_follows(node: &TestNode, key: &str) {
-    let asks = async || {
-        let nodes = node.ask("node.list", json!({})).await.unwrap();
+/// Checks the node's asking price. The measured CPU and memory load add at most 150 % to the
+/// configured price.
+async fn check_market_ask(node: &TestNode, key: &str) {
+    let current_ask = async || {
+        let nodes = node.call("node.list", json!({})).await.unwrap();
         nodes[0].get("ask").map(|ask| ask.as_u64().unwrap())
     };
     node.set(key, "250").await;
-    let asked = async || asks().await.filter(|ask| (250..=625).contains(ask));
-    eventually("it asks for so much", asked).await;
+    let ask_in_range = async || current_ask().await.filter(|ask| (250..=625).contains(ask));
+    eventually("it asks for so much", ask_in_range).await;
     node.set(key, "0").await;
-    eventually("it takes no work", async || asks().await.is_none().then_some(())).await;
+    eventually("it takes no work", async || current_ask().await.is_none().then_some(())).await;
 }
 
-/// `covey_core::monitor::tests::judge` and the test below cover the effect of thresholds.
-async fn rule_follows(node: &TestNode, key: &str) {
+/// Checks that a setting reaches its alert rule. `covey_core::monitor::tests::judge` and the test
+/// below cover the effect of thresholds.
+async fn check_alert_threshold(node: &TestNode, key: &str) {
     let (value, rule, field, expected) = match key {
         "alerts.after" => ("45s", "cpu", "raise_after_ms", 45_000.0),
         "alerts.clear_after" => ("50s", "cpu", "clear_after_ms", 50_000.0),
@@ -131,7 +135,7 @@ async fn rule_follows(node: &TestNode, key: &str) {
     };
     node.set(key, value).await;
 
-    let rules = node.ask("alert.rules", json!({})).await.unwrap();
+    let rules = node.call("alert.rules", json!({})).await.unwrap();
 
     let rules = rules.as_array().unwrap();
     let row = rules.iter().find(|row| row["rule"] == rule).unwrap();
@@ -139,18 +143,18 @@ async fn rule_follows(node: &TestNode, key: &str) {
     node.change(json!([{ "key": key, "value": null }])).await;
 }
 
-/// Relies on every machine using some memory.
-async fn rule_of_a_user_raises(node: &TestNode, key: &str) {
-    let named = |rows: &Value| {
+/// Checks that a user's rule raises an alert. Relies on every machine using some memory.
+async fn check_user_rule(node: &TestNode, key: &str) {
+    let find_rule = |rows: &Value| {
         rows.as_array().unwrap().iter().find(|row| row["rule"]["own"] == "used").cloned()
     };
     node.set(key, "used: node * memory_share > 0 for 1s").await;
-    let rules = node.ask("alert.rules", json!({})).await.unwrap();
-    let definition = named(&rules).unwrap()["definition"].clone();
+    let rules = node.call("alert.rules", json!({})).await.unwrap();
+    let definition = find_rule(&rules).unwrap()["definition"].clone();
     assert_eq!(definition, "used: node * memory_share > 0 for 1s");
 
-    let raised = async || named(&node.ask("alert.list", json!({})).await.unwrap());
-    let alert = eventually("it is raised", raised).await;
+    let find_alert = async || find_rule(&node.call("alert.list", json!({})).await.unwrap());
+    let alert = eventually("it is raised", find_alert).await;
 
     assert!(alert["value"].as_u64().is_some_and(|value| value > 0), "{alert}");
     node.change(json!([{ "key": key, "value": null }])).await;
@@ -161,7 +165,7 @@ async fn rule_of_a_user_raises(node: &TestNode, key: &str) {
 async fn alert_of_this_machine_is_raised_and_cleared() {
     let node = TestNode::start().await;
     let state = async || {
-        let alerts = node.ask("alert.list", json!({})).await.unwrap();
+        let alerts = node.call("alert.list", json!({})).await.unwrap();
         let alerts = alerts.as_array().unwrap().clone();
         alerts
             .into_iter()
@@ -180,84 +184,86 @@ async fn alert_of_this_machine_is_raised_and_cleared() {
 
     eventually("it is over", async || (state().await == Some(json!("cleared"))).then_some(()))
         .await;
-    let past = node.ask("alert.history", json!({})).await.unwrap();
-    let of_memory = past.as_array().unwrap().iter().filter(|alert| alert["rule"] == "memory");
-    assert_eq!(of_memory.count(), 1, "{past}");
-    let now = node.ask("metrics.now", json!({})).await.unwrap();
-    assert!(now[0]["values"].as_array().is_some_and(|values| values.len() > 5), "{now}");
+    let history = node.call("alert.history", json!({})).await.unwrap();
+    let memory_alerts =
+        history.as_array().unwrap().iter().filter(|alert| alert["rule"] == "memory");
+    assert_eq!(memory_alerts.count(), 1, "{history}");
+    let metrics = node.call("metrics.now", json!({})).await.unwrap();
+    assert!(metrics[0]["values"].as_array().is_some_and(|values| values.len() > 5), "{metrics}");
     node.node.stop("test").await;
 }
 
-async fn agent_is_not_measured(node: &TestNode) {
-    let measured = async || -> Vec<String> {
-        let now = node.ask("metrics.now", json!({})).await.unwrap();
+async fn check_monitor_exclusion(node: &TestNode) {
+    let measured_agents = async || -> Vec<String> {
+        let metrics = node.call("metrics.now", json!({})).await.unwrap();
         let names =
-            now.as_array().unwrap().iter().filter_map(|row| row["subject"]["agent"].as_str());
+            metrics.as_array().unwrap().iter().filter_map(|row| row["subject"]["agent"].as_str());
         names.filter(|name| ["loud", "quiet"].contains(name)).map(str::to_owned).collect()
     };
     for name in ["loud", "quiet"] {
-        node.ask("agent.start", echo(name)).await.unwrap();
+        node.call("agent.start", echo_spec(name)).await.unwrap();
     }
-    let all = async |wanted: &[&str]| (measured().await == wanted).then_some(());
-    eventually("both are measured", async || all(&["loud", "quiet"]).await).await;
+    let measures_exactly =
+        async |expected: &[&str]| (measured_agents().await == expected).then_some(());
+    eventually("both are measured", async || measures_exactly(&["loud", "quiet"]).await).await;
 
     node.set("monitor.exclude", "qui*").await;
 
-    eventually("one is", async || all(&["loud"]).await).await;
+    eventually("one is", async || measures_exactly(&["loud"]).await).await;
     for name in ["loud", "quiet"] {
-        node.ask("agent.stop", json!({ "name": name })).await.unwrap();
+        node.call("agent.stop", json!({ "name": name })).await.unwrap();
     }
 }
 
-async fn call_ends_in_time(node: &TestNode) {
-    node.ask("agent.start", echo("sleeper")).await.unwrap();
+async fn check_call_timeout(node: &TestNode) {
+    node.call("agent.start", echo_spec("sleeper")).await.unwrap();
     let sleep = |ms: u64| json!({ "name": "sleeper", "method": "sleep", "params": { "ms": ms } });
-    node.ask("agent.call", sleep(1)).await.unwrap();
+    node.call("agent.call", sleep(1)).await.unwrap();
 
     node.set("calls.timeout", "200ms").await;
-    let begun = Instant::now();
-    let late = node.ask("agent.call", sleep(20_000)).await.unwrap_err().cause;
+    let start = Instant::now();
+    let cause = node.call("agent.call", sleep(20_000)).await.unwrap_err().cause;
 
-    assert_eq!(late, ErrorCode::NoAnswer);
-    assert!(begun.elapsed().as_secs() < 10, "{:?}", begun.elapsed());
+    assert_eq!(cause, ErrorCode::NoAnswer);
+    assert!(start.elapsed().as_secs() < 10, "{:?}", start.elapsed());
 }
 
-async fn drain_ends_in_time(node: &TestNode) {
+async fn check_drain_deadline(node: &TestNode) {
     node.set("drains.deadline", "5m").await;
     let before = covey_os::clock::wall().0;
 
-    node.ask("node.drain", json!({ "node": node.node.id() })).await.unwrap();
+    node.call("node.drain", json!({ "node": node.node.id() })).await.unwrap();
 
     let query = json!({ "kinds": ["drain_requested"] });
-    let events = node.ask("event.query", query).await.unwrap();
+    let events = node.call("event.query", query).await.unwrap();
     let until = events["events"][0]["fact"]["until"].as_u64().unwrap();
     assert!((290_000..=310_000).contains(&(until - before)), "{} ms", until - before);
-    node.ask("node.cordon", json!({ "node": node.node.id(), "on": false })).await.unwrap();
+    node.call("node.cordon", json!({ "node": node.node.id(), "on": false })).await.unwrap();
 }
 
-async fn agents_wait(node: &TestNode) {
+async fn check_max_agents(node: &TestNode) {
     let phase = async |name: &str| {
-        let agents = node.ask("agent.list", json!({})).await.unwrap();
+        let agents = node.call("agent.list", json!({})).await.unwrap();
         let agents = agents.as_array().unwrap().clone();
         agents.into_iter().find(|agent| agent["id"] == name).map(|agent| agent["phase"].clone())
     };
     node.set("placement.max_agents", "0").await;
 
-    node.ask("agent.start", echo("late")).await.unwrap();
-    let waits = phase("late").await;
+    node.call("agent.start", echo_spec("late")).await.unwrap();
+    let initial_phase = phase("late").await;
     node.change(json!([{ "key": "placement.max_agents", "value": null }])).await;
 
-    assert_eq!(waits, Some(Value::Null));
+    assert_eq!(initial_phase, Some(Value::Null));
     eventually("it runs", async || (phase("late").await == Some(json!("running"))).then_some(()))
         .await;
 }
 
-async fn oldest_go(node: &TestNode, key: &str) {
+async fn check_event_size_limit(node: &TestNode, key: &str) {
     let event = json!({ "type": "shop.order", "body": { "text": "x".repeat(60_000) } });
     for _ in 0..4 {
-        node.ask("event.append", json!({ "events": vec![event.clone(); 10] })).await.unwrap();
+        node.call("event.append", json!({ "events": vec![event.clone(); 10] })).await.unwrap();
     }
-    let bytes = async || kept(node).await["bytes"].as_u64().unwrap();
+    let bytes = async || event_statistics(node).await["bytes"].as_u64().unwrap();
     assert!(bytes().await > 2 << 20);
 
     node.set(key, "1").await;
@@ -265,7 +271,7 @@ async fn oldest_go(node: &TestNode, key: &str) {
     eventually("the oldest go", async || (bytes().await <= 1 << 20).then_some(())).await;
 }
 
-async fn unused_files_go(node: &TestNode, key: &str) {
+async fn check_content_quota(node: &TestNode, key: &str) {
     let store = node.node.parts.content.store();
     // Two mebibytes without repetitions.
     let bytes: Vec<u8> = (0..1_u32 << 19).flat_map(u32::to_le_bytes).collect();
@@ -279,14 +285,14 @@ async fn unused_files_go(node: &TestNode, key: &str) {
     node.change(json!([{ "key": key, "value": null }])).await;
 }
 
-async fn kept(node: &TestNode) -> Value {
-    node.ask("event.statistics", json!({})).await.unwrap()
+async fn event_statistics(node: &TestNode) -> Value {
+    node.call("event.statistics", json!({})).await.unwrap()
 }
 
 async fn invite(node: &TestNode, arguments: Value) -> Result<Value, ErrorCode> {
-    node.ask("invite.create", arguments).await.map_err(|error| error.cause)
+    node.call("invite.create", arguments).await.map_err(|error| error.cause)
 }
 
-pub(super) fn echo(name: &str) -> Value {
+pub(super) fn echo_spec(name: &str) -> Value {
     json!({ "spec": { "name": name, "runtime": { "kind": "builtin", "agent": "echo" } } })
 }

@@ -2,95 +2,97 @@
 
 use serde_json::{Value, json};
 
-use super::{TestNode, effects::echo, eventually};
+use super::{TestNode, effects::echo_spec, eventually};
 use crate::control::{ApiError, ErrorCode};
 
 /// Changes a guard setting, and checks its effect. Returns `false` for other settings.
 pub(super) async fn observe(node: &TestNode, key: &str) -> bool {
     if !["breakers.", "calls.concurrency", "calls.queue", "rates."]
         .iter()
-        .any(|start| key.starts_with(start))
+        .any(|prefix| key.starts_with(prefix))
     {
         return false;
     }
     let agent = &key.replace(['.', '_'], "-");
-    node.ask("agent.start", echo(agent)).await.unwrap();
+    node.call("agent.start", echo_spec(agent)).await.unwrap();
     let case = Case { node, agent };
-    case.well().await.unwrap();
-    let changed = match key {
+    case.call_echo().await.unwrap();
+    let changed_keys = match key {
         "breakers.failures" => case.failures().await,
         "breakers.percent" => case.percent().await,
         "breakers.probes" => case.probes().await,
         "breakers.recovery" => case.recovery().await,
         "breakers.successes" => case.successes().await,
         "breakers.window" => case.window().await,
-        "calls.concurrency" => case.at_once().await,
+        "calls.concurrency" => case.concurrency().await,
         "calls.queue" => case.queue().await,
         "calls.queue_wait" => case.queue_wait().await,
         "rates.rules" => case.rates().await,
         other => panic!("no test shows what {other} does"),
     };
-    let unset: Vec<_> = changed.iter().map(|key| json!({ "key": key, "value": null })).collect();
-    node.change(json!(unset)).await;
+    let resets: Vec<_> =
+        changed_keys.iter().map(|key| json!({ "key": key, "value": null })).collect();
+    node.change(json!(resets)).await;
     true
 }
 
 /// Keys that a case changed.
-type Changed = &'static [&'static str];
+type ChangedKeys = &'static [&'static str];
 
-/// Agent that responds at once, late or never, on request.
+/// Test case with an echo agent, which responds at once or sleeps on request. Each method that
+/// returns `ChangedKeys` checks one setting.
 struct Case<'a> {
     node: &'a TestNode,
     agent: &'a str,
 }
 
 impl Case<'_> {
-    async fn failures(&self) -> Changed {
+    async fn failures(&self) -> ChangedKeys {
         for _ in 0..3 {
-            self.fail().await;
+            self.call_and_time_out().await;
         }
         self.node.set("breakers.failures", "4").await;
 
-        self.fail().await;
+        self.call_and_time_out().await;
 
-        assert_eq!(self.refused().await, "breaker");
+        assert_eq!(self.refusing_guard().await, "breaker");
         &["breakers.failures"]
     }
 
     /// One of two calls fails, which is below 100 %.
-    async fn percent(&self) -> Changed {
+    async fn percent(&self) -> ChangedKeys {
         self.node.set("breakers.failures", "1").await;
         self.node.set("breakers.percent", "100").await;
-        self.fail().await;
-        self.well().await.unwrap();
+        self.call_and_time_out().await;
+        self.call_echo().await.unwrap();
 
         self.node.set("breakers.percent", "50").await;
-        self.fail().await;
+        self.call_and_time_out().await;
 
-        assert_eq!(self.refused().await, "breaker");
+        assert_eq!(self.refusing_guard().await, "breaker");
         &["breakers.failures", "breakers.percent"]
     }
 
-    async fn window(&self) -> Changed {
+    async fn window(&self) -> ChangedKeys {
         self.node.set("breakers.failures", "2").await;
         self.node.set("breakers.window", "1s").await;
-        self.fail().await;
+        self.call_and_time_out().await;
 
         // A guard without state is not listed.
-        let forgotten =
+        let failure_expired =
             async || (self.gate().await["failed"].as_u64().unwrap_or(0) == 0).then_some(());
-        eventually("the failure is out of the window", forgotten).await;
-        self.fail().await;
+        eventually("the failure is out of the window", failure_expired).await;
+        self.call_and_time_out().await;
 
-        self.well().await.unwrap();
+        self.call_echo().await.unwrap();
         &["breakers.failures", "breakers.window"]
     }
 
-    async fn recovery(&self) -> Changed {
+    async fn recovery(&self) -> ChangedKeys {
         self.node.set("breakers.failures", "1").await;
         self.node.set("breakers.recovery", "1h").await;
 
-        self.fail().await;
+        self.call_and_time_out().await;
 
         let gate = self.gate().await;
         let retry = gate["breaker"]["retry_ms"].as_u64().unwrap();
@@ -98,32 +100,32 @@ impl Case<'_> {
         &["breakers.failures", "breakers.recovery"]
     }
 
-    async fn probes(&self) -> Changed {
-        self.trial().await;
+    async fn probes(&self) -> ChangedKeys {
+        self.enter_half_open().await;
         self.node.set("breakers.probes", "2").await;
 
-        let slow = || self.sleep(600_000, 10_000);
-        let look = async {
-            let both = async || (self.gate().await["running"] == 2).then_some(());
-            eventually("two probes go on", both).await;
-            self.refused().await
+        let slow_call = || self.sleep(600_000, 10_000);
+        let third_call = async {
+            let two_running = async || (self.gate().await["running"] == 2).then_some(());
+            eventually("two probes go on", two_running).await;
+            self.refusing_guard().await
         };
-        let refused = tokio::select! {
-            _ = futures::future::join(slow(), slow()) => panic!("they sleep"),
-            refused = look => refused,
+        let guard = tokio::select! {
+            _ = futures::future::join(slow_call(), slow_call()) => panic!("they sleep"),
+            guard = third_call => guard,
         };
 
-        assert_eq!(refused, "breaker");
+        assert_eq!(guard, "breaker");
         &["breakers.failures", "breakers.recovery", "breakers.probes"]
     }
 
-    async fn successes(&self) -> Changed {
-        self.trial().await;
+    async fn successes(&self) -> ChangedKeys {
+        self.enter_half_open().await;
         self.node.set("breakers.successes", "3").await;
 
         let mut phases = Vec::new();
         for _ in 0..3 {
-            self.well().await.unwrap();
+            self.call_echo().await.unwrap();
             // A closed breaker without counted calls is not listed.
             let phase = self.gate().await["breaker"]["phase"].clone();
             phases.push(phase.as_str().unwrap_or("closed").to_owned());
@@ -133,85 +135,86 @@ impl Case<'_> {
         &["breakers.failures", "breakers.recovery", "breakers.successes"]
     }
 
-    async fn at_once(&self) -> Changed {
+    async fn concurrency(&self) -> ChangedKeys {
         self.node.set("calls.queue", "0").await;
         self.node.set("calls.concurrency", "1").await;
 
-        assert_eq!(self.beside_one(self.refused()).await, "bulkhead");
+        assert_eq!(self.with_call_in_flight(self.refusing_guard()).await, "bulkhead");
         &["calls.queue", "calls.concurrency"]
     }
 
     /// One call is queued, and the next is refused.
-    async fn queue(&self) -> Changed {
+    async fn queue(&self) -> ChangedKeys {
         self.node.set("calls.concurrency", "1").await;
         self.node.set("calls.queue", "1").await;
 
-        let refused = self.beside_one(async {
-            let look = async {
-                let waits = async || (self.gate().await["queued"] == 1).then_some(());
-                eventually("one waits", waits).await;
-                self.refused().await
+        let refusal = self.with_call_in_flight(async {
+            let next_call = async {
+                let one_queued = async || (self.gate().await["queued"] == 1).then_some(());
+                eventually("one waits", one_queued).await;
+                self.refusing_guard().await
             };
             tokio::select! {
                 _ = self.sleep(600_000, 10_000) => panic!("it waits"),
-                refused = look => refused,
+                guard = next_call => guard,
             }
         });
 
-        assert_eq!(refused.await, "bulkhead");
+        assert_eq!(refusal.await, "bulkhead");
         &["calls.concurrency", "calls.queue"]
     }
 
-    async fn queue_wait(&self) -> Changed {
+    async fn queue_wait(&self) -> ChangedKeys {
         self.node.set("calls.concurrency", "1").await;
         self.node.set("calls.queue_wait", "120ms").await;
 
-        let refused = self.beside_one(self.well()).await.unwrap_err();
+        let error = self.with_call_in_flight(self.call_echo()).await.unwrap_err();
 
-        let reason = json!(refused)["reason"].clone();
-        let waited = reason["waited_ms"].as_u64().unwrap();
-        assert!((120..5_000).contains(&waited), "{reason}");
+        let reason = json!(error)["reason"].clone();
+        let waited_ms = reason["waited_ms"].as_u64().unwrap();
+        assert!((120..5_000).contains(&waited_ms), "{reason}");
         &["calls.concurrency", "calls.queue_wait"]
     }
 
-    async fn rates(&self) -> Changed {
+    async fn rates(&self) -> ChangedKeys {
         self.node.set("rates.rules", "agent.call:* 1/h").await;
 
-        self.well().await.unwrap();
+        self.call_echo().await.unwrap();
 
-        assert_eq!(self.refused().await, "rate");
+        assert_eq!(self.refusing_guard().await, "rate");
         &["rates.rules"]
     }
 
     /// Opens the breaker, and lets it admit probes.
-    async fn trial(&self) {
+    async fn enter_half_open(&self) {
         self.node.set("breakers.failures", "1").await;
         self.node.set("breakers.recovery", "100ms").await;
-        self.fail().await;
-        let half = async || (self.gate().await["breaker"]["phase"] == "half_open").then_some(());
-        eventually("its time is over", half).await;
+        self.call_and_time_out().await;
+        let is_half_open =
+            async || (self.gate().await["breaker"]["phase"] == "half_open").then_some(());
+        eventually("its time is over", is_half_open).await;
     }
 
     /// Runs a future while one call is in flight.
-    async fn beside_one<T>(&self, what: impl Future<Output = T>) -> T {
-        let look = async {
-            let runs = async || (self.gate().await["running"] == 1).then_some(());
-            eventually("one goes on", runs).await;
-            what.await
+    async fn with_call_in_flight<T>(&self, future: impl Future<Output = T>) -> T {
+        let check = async {
+            let one_running = async || (self.gate().await["running"] == 1).then_some(());
+            eventually("one goes on", one_running).await;
+            future.await
         };
         tokio::select! {
             _ = self.sleep(600_000, 10_000) => panic!("it sleeps"),
-            seen = look => seen,
+            output = check => output,
         }
     }
 
-    async fn well(&self) -> Result<Value, ApiError> {
+    async fn call_echo(&self) -> Result<Value, ApiError> {
         let call = json!({ "name": self.agent, "method": "echo" });
-        self.node.ask("agent.call", call).await
+        self.node.call("agent.call", call).await
     }
 
     /// Makes a call that times out.
-    async fn fail(&self) {
+    async fn call_and_time_out(&self) {
         assert_eq!(self.sleep(600_000, 20).await.unwrap_err().cause, ErrorCode::NoAnswer);
     }
 
@@ -220,18 +223,18 @@ impl Case<'_> {
         let call = json!({
             "name": self.agent, "method": "sleep", "params": params, "timeout_ms": timeout_ms,
         });
-        self.node.ask("agent.call", call).await
+        self.node.call("agent.call", call).await
     }
 
-    /// The guard that refuses a call.
-    async fn refused(&self) -> String {
-        let refused = json!(self.well().await.unwrap_err());
-        refused["reason"]["guard"].as_str().unwrap_or_else(|| panic!("{refused}")).to_owned()
+    /// Makes a call that must be refused, and returns the name of the guard that refused it.
+    async fn refusing_guard(&self) -> String {
+        let error = json!(self.call_echo().await.unwrap_err());
+        error["reason"]["guard"].as_str().unwrap_or_else(|| panic!("{error}")).to_owned()
     }
 
     /// Returns the guard state of the agent.
     async fn gate(&self) -> Value {
-        let view = self.node.ask("guard.get", json!({})).await.unwrap();
+        let view = self.node.call("guard.get", json!({})).await.unwrap();
         let gates = view["gates"].as_array().unwrap();
         gates.iter().find(|gate| gate["name"] == self.agent).cloned().unwrap_or_default()
     }

@@ -20,29 +20,29 @@ use crate::{
 async fn cluster_setting_survives_a_restart_and_local_override_does_not() {
     let node = TestNode::start().await;
     node.set("locks.lease", "1m").await;
-    let here = json!({ "changes": [{ "key": "locks.lease", "value": "5s" }] });
-    node.ask("setting.override", here).await.unwrap();
-    let there = node.setting("locks.lease").await;
-    assert_eq!([&there["value"], &there["layer"]], ["5s", "runtime"]);
+    let arguments = json!({ "changes": [{ "key": "locks.lease", "value": "5s" }] });
+    node.call("setting.override", arguments).await.unwrap();
+    let setting = node.setting("locks.lease").await;
+    assert_eq!([&setting["value"], &setting["layer"]], ["5s", "runtime"]);
 
     let node = node.restart().await;
 
     // Reads at once, without waiting for the Raft group.
-    let there = node.setting("locks.lease").await;
-    assert_eq!([&there["value"], &there["layer"]], ["1m", "cluster"]);
+    let setting = node.setting("locks.lease").await;
+    assert_eq!([&setting["value"], &setting["layer"]], ["1m", "cluster"]);
     node.node.stop("test").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn cluster_layer_overrides_the_file() {
-    let stated = |options: &mut crate::StartOptions| {
+    let configure = |options: &mut crate::StartOptions| {
         options.settings.insert("logs.lines".parse().unwrap(), "50".to_owned());
         options.weight = std::num::NonZeroU8::new(20).unwrap();
     };
-    let node = TestNode::start_with(stated).await;
+    let node = TestNode::start_with(configure).await;
     let value = async |key| {
-        let there = node.setting(key).await;
-        [there["value"].clone(), there["layer"].clone()]
+        let setting = node.setting(key).await;
+        [setting["value"].clone(), setting["layer"].clone()]
     };
 
     assert_eq!(value("logs.lines").await, ["50", "file"]);
@@ -56,15 +56,15 @@ async fn cluster_layer_overrides_the_file() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn each_change_is_one_event() {
     let node = TestNode::start().await;
-    let first = node.set("locks.lease", "1m").await["version"].as_u64().unwrap();
-    let this = json!({ "node": node.node.id() });
-    let two = json!([
+    let first_version = node.set("locks.lease", "1m").await["version"].as_u64().unwrap();
+    let node_target = json!({ "node": node.node.id() });
+    let changes = json!([
         { "key": "locks.lease", "value": null },
-        { "key": "logs.lines", "target": this, "value": "20" },
+        { "key": "logs.lines", "target": node_target, "value": "20" },
     ]);
-    let second = node.change(two).await["version"].as_u64().unwrap();
-    let here = json!({ "changes": [{ "key": "logs.lines", "value": "30" }] });
-    node.ask("setting.override", here).await.unwrap();
+    let second_version = node.change(changes).await["version"].as_u64().unwrap();
+    let arguments = json!({ "changes": [{ "key": "logs.lines", "value": "30" }] });
+    node.call("setting.override", arguments).await.unwrap();
 
     let events = eventually("all is logged", async || {
         let events = node.events().await;
@@ -73,7 +73,7 @@ async fn each_change_is_one_event() {
     .await;
 
     let me = node.node.id();
-    let kind = |key: &str, (layer, node), (old, new): (Option<&str>, Option<&str>), version| {
+    let event = |key: &str, (layer, node), (old, new): (Option<&str>, Option<&str>), version| {
         EventKind::SettingChanged {
             key: key.parse().unwrap(),
             layer,
@@ -84,10 +84,25 @@ async fn each_change_is_one_event() {
         }
     };
     let expected = [
-        kind("locks.lease", (SettingLayer::Cluster, None), (None, Some("1m")), Some(first)),
-        kind("locks.lease", (SettingLayer::Cluster, None), (Some("1m"), None), Some(second)),
-        kind("logs.lines", (SettingLayer::Node, Some(me)), (None, Some("20")), Some(second)),
-        kind("logs.lines", (SettingLayer::Runtime, Some(me)), (None, Some("30")), None),
+        event(
+            "locks.lease",
+            (SettingLayer::Cluster, None),
+            (None, Some("1m")),
+            Some(first_version),
+        ),
+        event(
+            "locks.lease",
+            (SettingLayer::Cluster, None),
+            (Some("1m"), None),
+            Some(second_version),
+        ),
+        event(
+            "logs.lines",
+            (SettingLayer::Node, Some(me)),
+            (None, Some("20")),
+            Some(second_version),
+        ),
+        event("logs.lines", (SettingLayer::Runtime, Some(me)), (None, Some("30")), None),
     ];
     assert_eq!(events, expected);
     let node = node.restart().await;
@@ -99,23 +114,23 @@ async fn each_change_is_one_event() {
 async fn invalid_change_is_refused_with_its_reason_and_changes_nothing() {
     let node = TestNode::start().await;
     let version = node.set("locks.lease", "1m").await["version"].clone();
-    let refused = async |changes: Value| {
-        let asked = json!({ "changes": changes, "queue": true });
-        let error = node.ask("setting.change", asked).await.unwrap_err();
+    let rejection_reason = async |changes: Value| {
+        let arguments = json!({ "changes": changes, "queue": true });
+        let error = node.call("setting.change", arguments).await.unwrap_err();
         let ErrorCode::SettingsRejected { reason } = error.cause else { panic!("{error}") };
         reason.to_string()
     };
 
-    let unknown = refused(json!([{ "key": "no.such", "value": "1" }])).await;
-    let long = refused(json!([
+    let unknown_key = rejection_reason(json!([{ "key": "no.such", "value": "1" }])).await;
+    let too_long = rejection_reason(json!([
         { "key": "logs.lines", "value": "20" },
         { "key": "locks.lease", "value": "13h" },
     ]))
     .await;
 
-    assert_eq!(unknown, "there is no setting no.such");
-    assert_eq!(long, "the value \"13h\" of locks.lease is invalid: expected 1s to 12h");
-    assert_eq!(node.ask("setting.list", json!({})).await.unwrap()["version"], version);
+    assert_eq!(unknown_key, "there is no setting no.such");
+    assert_eq!(too_long, "the value \"13h\" of locks.lease is invalid: expected 1s to 12h");
+    assert_eq!(node.call("setting.list", json!({})).await.unwrap()["version"], version);
     node.node.stop("test").await;
 }
 
@@ -125,8 +140,8 @@ async fn pending_changes_survive_a_restart_in_order() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("settings");
     let open = || {
-        let opened = SettingsFile::open(path.clone()).unwrap();
-        NodeSettings::new(NodeId([1; 32]), Default::default(), opened)
+        let (file, stored) = SettingsFile::open(path.clone()).unwrap();
+        NodeSettings::new(NodeId([1; 32]), Default::default(), file, stored)
     };
     let command = |to| SettingsCommand::RollBack { to, expected: None };
     let settings = open();
@@ -135,50 +150,50 @@ async fn pending_changes_survive_a_restart_in_order() {
     }
     assert!(settings.queue(command(0), None).await.is_err());
 
-    let waiting = open().view().pending;
+    let pending = open().view().pending;
 
-    assert_eq!(waiting.len(), PendingChange::CAPACITY);
+    assert_eq!(pending.len(), PendingChange::CAPACITY);
     let expected: Vec<_> = (0..3).map(|to| format!("roll back to version {to}")).collect();
-    let changes: Vec<_> = waiting.iter().take(3).map(|there| there.change.clone()).collect();
+    let changes: Vec<_> = pending.iter().take(3).map(|view| view.change.clone()).collect();
     assert_eq!(changes, expected);
     let age = u64::try_from(PendingChange::MAX_AGE.as_millis()).unwrap();
-    assert_eq!(waiting[0].expires, Wall(waiting[0].requested.0 + age));
-    assert!(settings.withdraw(&waiting[0].id).await.unwrap());
-    assert!(!settings.withdraw(&waiting[0].id).await.unwrap());
+    assert_eq!(pending[0].expires, Wall(pending[0].requested.0 + age));
+    assert!(settings.withdraw(&pending[0].id).await.unwrap());
+    assert!(!settings.withdraw(&pending[0].id).await.unwrap());
     assert_eq!(open().view().pending.len(), PendingChange::CAPACITY - 1);
 }
 
 #[tokio::test]
 async fn request_that_is_repeated_under_its_key_is_queued_once() {
     let folder = tempfile::tempdir().unwrap();
-    let opened = SettingsFile::open(folder.path().join("settings")).unwrap();
-    let settings = NodeSettings::new(NodeId([1; 32]), Default::default(), opened);
+    let (file, stored) = SettingsFile::open(folder.path().join("settings")).unwrap();
+    let settings = NodeSettings::new(NodeId([1; 32]), Default::default(), file, stored);
     let queue = async |to| {
         let command = SettingsCommand::RollBack { to, expected: None };
         settings.queue(command, IdempotencyKey::new("deploy-7")).await
     };
 
     let first = queue(1).await.unwrap();
-    let again = queue(1).await.unwrap();
-    let other = queue(2).await;
+    let retry = queue(1).await.unwrap();
+    let reused_key = queue(2).await;
 
-    assert_eq!(again, first);
-    assert!(matches!(other, Err(LocalSettingsError::KeyReused { .. })), "{other:?}");
+    assert_eq!(retry, first);
+    assert!(matches!(reused_key, Err(LocalSettingsError::KeyReused { .. })), "{reused_key:?}");
     assert_eq!(settings.view().pending, [first]);
     assert_eq!(settings.pending_events().len(), 1);
-    let proposed = settings.next_pending().unwrap().proposal_key();
-    assert_eq!(proposed, IdempotencyKey::new("deploy-7"));
+    let proposal_key = settings.next_pending().unwrap().proposal_key();
+    assert_eq!(proposal_key, IdempotencyKey::new("deploy-7"));
 }
 
 #[tokio::test]
 async fn change_that_cannot_be_saved_is_not_queued() {
     let folder = tempfile::tempdir().unwrap();
-    let opened = SettingsFile::open(folder.path().join("gone").join("settings")).unwrap();
-    let settings = NodeSettings::new(NodeId([1; 32]), Default::default(), opened);
+    let (file, stored) = SettingsFile::open(folder.path().join("gone").join("settings")).unwrap();
+    let settings = NodeSettings::new(NodeId([1; 32]), Default::default(), file, stored);
 
-    let refused = settings.queue(SettingsCommand::Reset { expected: None }, None).await;
+    let result = settings.queue(SettingsCommand::Reset { expected: None }, None).await;
 
-    assert!(matches!(refused, Err(LocalSettingsError::Disk(_))), "{refused:?}");
+    assert!(matches!(result, Err(LocalSettingsError::Disk(_))), "{result:?}");
     assert_eq!((settings.view().pending, settings.pending_events()), (vec![], vec![]));
 }
 
@@ -188,9 +203,9 @@ async fn unreadable_file_is_quarantined() {
     let path = folder.path().join("settings");
     std::fs::write(&path, b"garbled").unwrap();
 
-    let (_, kept) = SettingsFile::open(path.clone()).unwrap();
+    let (_, stored) = SettingsFile::open(path.clone()).unwrap();
 
-    assert_eq!(kept, Default::default());
+    assert_eq!(stored, Default::default());
     assert_eq!(std::fs::read(path.with_extension("damaged")).unwrap(), b"garbled");
     assert!(!path.exists());
 }
@@ -201,27 +216,27 @@ async fn unreadable_file_is_quarantined() {
 async fn node_that_joins_another_cluster_adopts_its_settings() {
     let me = NodeId([1; 32]);
     let folder = tempfile::tempdir().unwrap();
-    let opened = SettingsFile::open(folder.path().join("settings")).unwrap();
-    let settings = NodeSettings::new(me, Default::default(), opened);
+    let (file, stored) = SettingsFile::open(folder.path().join("settings")).unwrap();
+    let settings = NodeSettings::new(me, Default::default(), file, stored);
     settings.queue(SettingsCommand::Reset { expected: None }, None).await.unwrap();
 
     settings.adopt(ClusterId([1; 32]), cluster_settings(7));
-    let first = (settings.values().log_lines, settings.view().pending.len());
+    let in_first_cluster = (settings.values().log_lines, settings.view().pending.len());
     settings.adopt(ClusterId([2; 32]), Settings::default());
 
-    assert_eq!(first, (20, 1));
+    assert_eq!(in_first_cluster, (20, 1));
     assert_eq!((settings.values().log_lines, settings.view().pending.len()), (1_000, 0));
     assert_eq!(*settings.version().borrow(), 0);
     let events = settings.pending_events();
     assert!(matches!(events.last(), Some(EventKind::SettingsDropped { .. })), "{events:?}");
 }
 
-/// The log of a reopened group proves nothing without a majority.
+/// After a restart, the Raft group reports old settings until a majority confirms its log.
 #[tokio::test]
 async fn cached_settings_apply_until_the_log_catches_up() {
     let folder = tempfile::tempdir().unwrap();
-    let opened = SettingsFile::open(folder.path().join("settings")).unwrap();
-    let settings = NodeSettings::new(NodeId([1; 32]), Default::default(), opened);
+    let (file, stored) = SettingsFile::open(folder.path().join("settings")).unwrap();
+    let settings = NodeSettings::new(NodeId([1; 32]), Default::default(), file, stored);
     let cluster = ClusterId([1; 32]);
 
     settings.adopt(cluster, cluster_settings(7));
@@ -230,13 +245,13 @@ async fn cached_settings_apply_until_the_log_catches_up() {
     assert_eq!(settings.values().log_lines, 20);
 }
 
-/// Returns settings in which another node has set the log to twenty lines.
+/// Returns settings in which another node has set `logs.lines` to 20.
 fn cluster_settings(version: u64) -> Settings {
-    let mut settings_state = Settings::default();
+    let mut settings = Settings::default();
     let key = "logs.lines".parse().unwrap();
     let changes =
         vec![SettingChange { key, target: SettingTarget::Cluster, value: Some("20".to_owned()) }];
-    let mark = ChangeOrigin { version, by: NodeId([2; 32]), at: Wall(7) };
-    settings_state.apply(mark, SettingsCommand::Change { changes, expected: None }).unwrap();
-    settings_state
+    let origin = ChangeOrigin { version, by: NodeId([2; 32]), at: Wall(7) };
+    settings.apply(origin, SettingsCommand::Change { changes, expected: None }).unwrap();
+    settings
 }

@@ -5,14 +5,14 @@ use std::time::Duration;
 use covey_state::balancer::{AttemptEnd, Settlement, TaskCall, TaskValue};
 use covey_types::DurationExt as _;
 
-use super::Check;
+use super::SchemaValidator;
 use crate::{
     rpc::{AgentCallError, CallReply, RpcCall},
     work::messages::Messages,
 };
 
-/// Maximum time for the agent to begin an attempt. Afterwards another agent may be free, and the
-/// attempt does not count.
+/// Maximum time for the agent to begin an attempt. Afterwards the task returns to its queue, since
+/// another agent may be free by then, and the attempt does not count.
 const BEGIN_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Calls the agent, and returns the result of the attempt; `None` if this node stops, since the
@@ -24,29 +24,30 @@ pub(super) async fn run(messages: Messages, task_call: TaskCall) -> Option<Settl
     let call = RpcCall::new(agent.clone(), method, params.into_bytes().into(), BEGIN_TIMEOUT);
     let call = RpcCall { key: Some(key.into()), handling, priority, trace, ..call };
     let result = messages.call_named(call, |_| format!("task {task}")).await;
-    let end = checked(end(result)?, check).await.bounded();
+    let end = apply_schema(attempt_end(result)?, check).await.bounded();
     Some(Settlement { task, attempt, agent, end })
 }
 
 /// Turns a result that does not match the schema of the task into a failure.
-async fn checked(end: AttemptEnd, check: Option<String>) -> AttemptEnd {
+async fn apply_schema(end: AttemptEnd, check: Option<String>) -> AttemptEnd {
     let (AttemptEnd::Done { value: TaskValue::Response(value), .. }, Some(check)) = (&end, check)
     else {
         return end;
     };
     let value = value.clone();
     // Schema compilation and validation of large results may block.
-    let fits = tokio::task::spawn_blocking(move || {
+    let validation = tokio::task::spawn_blocking(move || {
         let schema = serde_json::from_str(&check).map_err(|error| error.to_string())?;
-        Check::new(&schema)?.fits(&value)
+        SchemaValidator::new(&schema)?.validate(&value)
     });
-    match fits.await.unwrap_or_else(|error| Err(error.to_string())) {
+    match validation.await.unwrap_or_else(|error| Err(error.to_string())) {
         Ok(()) => end,
         Err(error) => AttemptEnd::Misfit { reason: format!("the answer does not fit: {error}") },
     }
 }
 
-fn end(result: Result<CallReply, AgentCallError>) -> Option<AttemptEnd> {
+/// Converts the result of a call into the end of its attempt; `None` if this node is stopping.
+fn attempt_end(result: Result<CallReply, AgentCallError>) -> Option<AttemptEnd> {
     let error = match result {
         Ok(CallReply { value, took, .. }) => {
             let took_us = took.saturating_micros();
@@ -93,26 +94,27 @@ mod tests {
         };
         let check = || Some(r#"{"const": 42}"#.to_owned());
 
-        assert_eq!(checked(done("42"), check()).await, done("42"));
-        assert_eq!(checked(done("41"), None).await, done("41"));
-        let misfit = checked(done("41"), check()).await;
-        assert!(matches!(misfit, AttemptEnd::Misfit { .. }), "{misfit:?}");
+        assert_eq!(apply_schema(done("42"), check()).await, done("42"));
+        assert_eq!(apply_schema(done("41"), None).await, done("41"));
+        let mismatch = apply_schema(done("41"), check()).await;
+        assert!(matches!(mismatch, AttemptEnd::Misfit { .. }), "{mismatch:?}");
     }
 
     #[test]
     fn only_a_possibly_executed_delivery_counts_as_an_attempt() {
         let name = Name::new("a").unwrap();
         let node = NodeId([1; 32]);
-        let untaken = |error| matches!(end(Err(error)), Some(AttemptEnd::Untaken { .. }));
-        let lost = |error| matches!(end(Err(error)), Some(AttemptEnd::Lost { .. }));
-        let late = |error| matches!(end(Err(error)), Some(AttemptEnd::Late { .. }));
+        let is_untaken =
+            |error| matches!(attempt_end(Err(error)), Some(AttemptEnd::Untaken { .. }));
+        let is_lost = |error| matches!(attempt_end(Err(error)), Some(AttemptEnd::Lost { .. }));
+        let is_late = |error| matches!(attempt_end(Err(error)), Some(AttemptEnd::Late { .. }));
 
-        assert!(untaken(AgentCallError::Busy { name: name.clone() }));
-        assert!(untaken(AgentCallError::Unreachable { name: name.clone(), node: None }));
-        assert!(lost(AgentCallError::Crashed { name: name.clone(), node }));
-        assert!(late(AgentCallError::TimedOut { name, node }));
-        assert!(late(AgentCallError::Lost { node }));
-        assert_eq!(end(Err(AgentCallError::AnswerTooBig)), Some(AttemptEnd::TooLong));
-        assert_eq!(end(Err(AgentCallError::NodeStopped)), None);
+        assert!(is_untaken(AgentCallError::Busy { name: name.clone() }));
+        assert!(is_untaken(AgentCallError::Unreachable { name: name.clone(), node: None }));
+        assert!(is_lost(AgentCallError::Crashed { name: name.clone(), node }));
+        assert!(is_late(AgentCallError::TimedOut { name, node }));
+        assert!(is_late(AgentCallError::Lost { node }));
+        assert_eq!(attempt_end(Err(AgentCallError::AnswerTooBig)), Some(AttemptEnd::TooLong));
+        assert_eq!(attempt_end(Err(AgentCallError::NodeStopped)), None);
     }
 }

@@ -3,20 +3,21 @@
 use jsonschema::{PatternOptions, Validator};
 use serde_json::Value;
 
-/// JSON Schema for task results. References are rejected, so the validation time grows only with
-/// the size of the schema and the result: branching references can exceed any timeout, and circular
-/// references never end.
+/// Compiled JSON Schema for task results.
+///
+/// References are rejected, so the validation time grows only with the size of the schema and the
+/// result. Branching references could exceed any timeout, and circular references never end.
 #[derive(Debug)]
-pub(crate) struct Check(Validator);
+pub(crate) struct SchemaValidator(Validator);
 
-impl Check {
+impl SchemaValidator {
     /// Compiles a schema.
     ///
     /// # Errors
     ///
     /// A description of the invalid schema.
     pub(crate) fn new(schema: &Value) -> Result<Self, String> {
-        if let Some(reference) = reference(schema) {
+        if let Some(reference) = find_reference(schema) {
             return Err(format!("it refers to something, by {reference}"));
         }
         // The submitter supplies the patterns, so matching must take linear time.
@@ -29,21 +30,21 @@ impl Check {
     /// # Errors
     ///
     /// A description of the mismatch.
-    pub(crate) fn fits(&self, answer: &str) -> Result<(), String> {
-        let answer: Value = serde_json::from_str(answer).map_err(|error| error.to_string())?;
-        self.0.validate(&answer).map_err(|error| error.to_string())
+    pub(crate) fn validate(&self, json: &str) -> Result<(), String> {
+        let json: Value = serde_json::from_str(json).map_err(|error| error.to_string())?;
+        self.0.validate(&json).map_err(|error| error.to_string())
     }
 }
 
 /// Returns the first reference keyword in a schema.
-fn reference(schema: &Value) -> Option<&'static str> {
+fn find_reference(schema: &Value) -> Option<&'static str> {
     const REFERENCES: [&str; 3] = ["$ref", "$dynamicRef", "$recursiveRef"];
     match schema {
         Value::Object(fields) => REFERENCES
             .into_iter()
             .find(|reference| fields.contains_key(*reference))
-            .or_else(|| fields.values().find_map(reference)),
-        Value::Array(parts) => parts.iter().find_map(reference),
+            .or_else(|| fields.values().find_map(find_reference)),
+        Value::Array(parts) => parts.iter().find_map(find_reference),
         Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => None,
     }
 }
@@ -56,12 +57,13 @@ mod tests {
 
     #[test]
     fn schema_check_passes_or_reports_the_reason() {
-        let check = Check::new(&json!({ "properties": { "page": { "const": 7 } } })).unwrap();
+        let validator =
+            SchemaValidator::new(&json!({ "properties": { "page": { "const": 7 } } })).unwrap();
 
-        assert_eq!(check.fits(r#"{"page": 7}"#), Ok(()));
-        let reason = check.fits(r#"{"page": 8}"#).unwrap_err();
+        assert_eq!(validator.validate(r#"{"page": 7}"#), Ok(()));
+        let reason = validator.validate(r#"{"page": 8}"#).unwrap_err();
         assert!(reason.contains('7'), "{reason}");
-        assert!(check.fits("no json").is_err());
+        assert!(validator.validate("no json").is_err());
     }
 
     #[test]
@@ -75,7 +77,7 @@ mod tests {
             json!({ "properties": { "next": { "$dynamicRef": "#node" } } }),
             json!(7),
         ] {
-            assert!(Check::new(&schema).is_err(), "{schema}");
+            assert!(SchemaValidator::new(&schema).is_err(), "{schema}");
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Task of the steward.
+//! Background task of the steward, which assigns tasks and calls their agents.
 
 use std::{
     collections::{BTreeMap, HashMap},
@@ -36,7 +36,8 @@ use crate::{
 const CANDIDATE_TTL: Duration = Duration::from_millis(100);
 /// Interval between checks while a task waits for an agent.
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
-/// Minimum pause: the leader may have to observe a deadline first.
+/// Minimum pause between two rounds. A deadline that has passed here may not have passed on the
+/// leader's clock yet.
 const MIN_PAUSE: Duration = Duration::from_millis(10);
 /// Pause after a failed proposal.
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
@@ -57,9 +58,10 @@ struct StewardHandles {
 struct TaskSteward {
     handles: StewardHandles,
     dispatcher: Dispatcher,
+    /// Cached candidates of each queue, with the time of the search.
     candidates: BTreeMap<Queue, (Instant, Vec<TaskCandidate>)>,
     calls: HashMap<u64, AbortHandle>,
-    /// Owner of the calls.
+    /// Owner of the tasks that run the calls.
     tasks: JoinSet<()>,
     results: mpsc::Sender<Settlement>,
 }
@@ -77,19 +79,19 @@ pub(crate) fn start(base: &Base, messages: Messages, settings: NodeSettings) {
 }
 
 /// Runs until the node stops.
-async fn follow(reach: StewardHandles) {
+async fn follow(handles: StewardHandles) {
     // Randomness spreads the assignments; without entropy, a constant seed is sufficient.
     let seed = entropy::bytes().map_or(0, u64::from_be_bytes);
-    let (ends, results) = mpsc::channel(RESULT_CAPACITY);
+    let (result_sender, results) = mpsc::channel(RESULT_CAPACITY);
     let mut proposer =
-        Task::spawn(propose_results(reach.consensus.clone(), results, Duration::ZERO));
+        Task::spawn(propose_results(handles.consensus.clone(), results, Duration::ZERO));
     let mut steward = TaskSteward {
-        handles: reach,
+        handles,
         dispatcher: Dispatcher::new(seed),
         candidates: BTreeMap::new(),
         calls: HashMap::new(),
         tasks: JoinSet::new(),
-        results: ends,
+        results: result_sender,
     };
     loop {
         reap(&mut steward.tasks);
@@ -101,9 +103,9 @@ async fn follow(reach: StewardHandles) {
             }
         };
         tokio::select! {
-            runs = steward.handles.stewardship.changed() => if !runs { return },
+            is_running = steward.handles.stewardship.changed() => if !is_running { return },
             () = pause => {}
-            ended = &mut proposer => return propagate_panic(ended).unwrap_or_default(),
+            outcome = &mut proposer => return propagate_panic(outcome).unwrap_or_default(),
         }
     }
 }
@@ -115,74 +117,80 @@ impl TaskSteward {
         if queues.is_empty() && self.dispatcher.active_attempts() == 0 {
             return None;
         }
-        let lost = self.lost_jobs(&queues);
+        let lost_attempts = self.lost_jobs(&queues);
         let mut candidates = self.candidates(queues).await;
         if self.handles.stewardship.has_overlay() {
-            let me = self.handles.stewardship.node();
+            let own_id = self.handles.stewardship.node();
             for candidates in candidates.values_mut() {
-                candidates.retain(|candidate| candidate.node == me);
+                candidates.retain(|candidate| candidate.node == own_id);
             }
         }
         let clock = self.handles.stewardship.clock();
         let limits = LoadLimits::from(&*self.handles.settings.values());
         let dispatcher = &mut self.dispatcher;
-        let round =
+        let dispatch =
             |state: &ClusterState| dispatcher.round(state.tasks(), clock, &candidates, limits);
-        let round = self.handles.stewardship.read_local(round)?;
-        let waits = !round.stuck.is_empty();
-        let until = round.again.map(|at| Duration::from_nanos(at.saturating_sub(clock)));
-        if !self.execute(round, lost, limits).await {
+        let round = self.handles.stewardship.read_local(dispatch)?;
+        let has_stuck_tasks = !round.stuck.is_empty();
+        let until_next_round =
+            round.next_round_at.map(|at| Duration::from_nanos(at.saturating_sub(clock)));
+        if !self.execute(round, lost_attempts, limits).await {
             return Some(RETRY_INTERVAL);
         }
-        let look = waits.then_some(CHECK_INTERVAL);
-        until.into_iter().chain(look).min().map(|pause| pause.max(MIN_PAUSE))
+        let until_check = has_stuck_tasks.then_some(CHECK_INTERVAL);
+        until_next_round.into_iter().chain(until_check).min().map(|pause| pause.max(MIN_PAUSE))
     }
 
     /// Returns the queues with open tasks of which this node is the steward.
     fn queues(&self) -> Vec<Queue> {
         let stewardship = &self.handles.stewardship;
-        let mine = |queue: &&Queue| stewardship.is_steward(&format!("tasks/{queue}"));
-        let lines = |state: &ClusterState| {
-            state.tasks().lines().map(|(queue, _)| queue).filter(mine).cloned().collect()
+        let is_own = |queue: &&Queue| stewardship.is_steward(&format!("tasks/{queue}"));
+        let own_queues = |state: &ClusterState| {
+            state.tasks().open_queues().map(|(queue, _)| queue).filter(is_own).cloned().collect()
         };
-        stewardship.read_local(lines).unwrap_or_default()
+        stewardship.read_local(own_queues).unwrap_or_default()
     }
 
-    /// Returns the attempts of jobs whose nodes are down, or observers now, which report no ends. A
-    /// node that was down may return, and still run them.
+    /// Returns settlements for the running jobs whose node is down or has become an observer, since
+    /// such a node reports no result. A node that was down may return, and still run these jobs.
     fn lost_jobs(&self, queues: &[Queue]) -> Vec<Settlement> {
         let stewardship = &self.handles.stewardship;
-        let lost = |state: &ClusterState| {
+        let find_lost = |state: &ClusterState| {
             let tasks = state.tasks();
             let queues = queues.iter().filter(|queue| queue.is_job());
-            let jobs = queues.filter_map(|queue| tasks.line(queue)).flat_map(OpenTasks::running);
-            let end = |id| {
+            let jobs =
+                queues.filter_map(|queue| tasks.open_tasks_of(queue)).flat_map(OpenTasks::running);
+            let settle_if_lost = |id| {
                 let task = tasks.get(id)?;
                 let TaskState::Running { agent, .. } = &task.state else { return None };
                 let node = agent.as_str().parse::<NodeId>().ok()?;
-                if stewardship.is_able(node) {
+                if stewardship.can_run_programs(node) {
                     return None;
                 }
                 let end = AttemptEnd::Late { reason: "its computer was lost".to_owned() };
                 Some(Settlement { task: id, attempt: task.attempt, agent: agent.clone(), end })
             };
-            jobs.filter_map(end).take(Tasks::MAX_SUBMISSION).collect()
+            jobs.filter_map(settle_if_lost).take(Tasks::MAX_SUBMISSION).collect()
         };
-        stewardship.read_local(lost).unwrap_or_default()
+        stewardship.read_local(find_lost).unwrap_or_default()
     }
 
     /// Returns the candidates for each queue.
     async fn candidates(&mut self, queues: Vec<Queue>) -> BTreeMap<Queue, Vec<TaskCandidate>> {
         let now = Instant::now();
         self.candidates.retain(|queue, _| queues.contains(queue));
-        let fresh = |at: Instant| now.duration_since(at) < CANDIDATE_TTL;
-        let old = |queue: &Queue| self.candidates.get(queue).is_none_or(|(at, _)| !fresh(*at));
-        let asked: Vec<Queue> = queues.iter().filter(|queue| old(queue)).cloned().collect();
-        if !asked.is_empty() {
+        let is_fresh = |at: Instant| now.duration_since(at) < CANDIDATE_TTL;
+        let is_stale =
+            |queue: &Queue| self.candidates.get(queue).is_none_or(|(at, _)| !is_fresh(*at));
+        let stale_queues: Vec<Queue> =
+            queues.iter().filter(|queue| is_stale(queue)).cloned().collect();
+        if !stale_queues.is_empty() {
             // A stopping node returns no candidates.
-            let found = self.handles.messages.task_candidates(asked).await.unwrap_or_default();
-            self.candidates
-                .extend(found.into_iter().map(|(queue, candidates)| (queue, (now, candidates))));
+            let new_candidates =
+                self.handles.messages.task_candidates(stale_queues).await.unwrap_or_default();
+            self.candidates.extend(
+                new_candidates.into_iter().map(|(queue, candidates)| (queue, (now, candidates))),
+            );
         }
         self.candidates
             .iter()
@@ -195,7 +203,7 @@ impl TaskSteward {
     async fn execute(
         &mut self,
         round: DispatchRound,
-        lost: Vec<Settlement>,
+        lost_attempts: Vec<Settlement>,
         limits: LoadLimits,
     ) -> bool {
         let DispatchRound { calls, dropped, choices, expired, .. } = round;
@@ -206,12 +214,12 @@ impl TaskSteward {
         }
         for call in calls {
             let messages = self.handles.messages.clone();
-            let ends = self.results.clone();
+            let results = self.results.clone();
             let task = call.task;
             let call = self.tasks.spawn(async move {
-                if let Some(end) = attempt::run(messages, call).await {
+                if let Some(settlement) = attempt::run(messages, call).await {
                     // The channel is closed when the node stops.
-                    drop(ends.send(end).await);
+                    drop(results.send(settlement).await);
                 }
             });
             self.calls.insert(task, call);
@@ -223,8 +231,8 @@ impl TaskSteward {
         if !expired.is_empty() {
             commands.push(TaskCommand::Expire(expired));
         }
-        if !lost.is_empty() {
-            commands.push(TaskCommand::Settle(lost));
+        if !lost_attempts.is_empty() {
+            commands.push(TaskCommand::Settle(lost_attempts));
         }
         for command in commands {
             if let Err(error) = self.handles.stewardship.propose(command, None).await {

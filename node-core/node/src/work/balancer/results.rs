@@ -18,43 +18,46 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 /// Maximum pause between two proposals of a former steward.
 const MAX_RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Proposes a batch per `interval` at most, until the channel of results is closed.
+/// Proposes the results from the channel in batches, at most one batch per `interval`, until the
+/// channel is closed.
 pub(crate) async fn propose_results(
     consensus: ConsensusHandle,
-    mut ends: mpsc::Receiver<Settlement>,
+    mut settlements: mpsc::Receiver<Settlement>,
     interval: Duration,
 ) {
-    let mut next = None;
-    // Reports for queues that may have another steward by now. They are aborted when the node
-    // stops.
-    let mut former = JoinSet::new();
+    let mut carry_over = None;
+    // Tasks that propose results for queues that may have another steward by now. They are aborted
+    // when the node stops.
+    let mut former_steward_tasks = JoinSet::new();
     loop {
-        let first = match next.take() {
+        let first = match carry_over.take() {
             Some(first) => first,
-            None => match ends.recv().await {
+            None => match settlements.recv().await {
                 Some(first) => first,
                 None => return,
             },
         };
         let next_at = Instant::now() + interval;
-        let mut bytes = size(&first);
+        let mut bytes = estimated_size(&first);
         let mut batch = vec![first];
         while batch.len() < Tasks::MAX_SUBMISSION {
-            let Ok(end) = ends.try_recv() else { break };
-            bytes += size(&end);
+            let Ok(settlement) = settlements.try_recv() else { break };
+            bytes += estimated_size(&settlement);
             if bytes > Tasks::MAX_ENTRY {
-                next = Some(end);
+                carry_over = Some(settlement);
                 break;
             }
-            batch.push(end);
+            batch.push(settlement);
         }
-        while former.try_join_next().is_some() {}
-        if let Err(ProposeError::Forbidden) = propose_batch(&consensus, &batch, &ends).await {
-            for ends in by_queue(batch, |task| queue_of(&consensus, task)) {
-                former.spawn(propose_as_former_steward(consensus.clone(), ends));
+        while former_steward_tasks.try_join_next().is_some() {}
+        if let Err(ProposeError::Forbidden) = propose_batch(&consensus, &batch, &settlements).await
+        {
+            for settlements in group_by_queue(batch, |task| queue_of(&consensus, task)) {
+                former_steward_tasks
+                    .spawn(propose_as_former_steward(consensus.clone(), settlements));
             }
         }
-        // A pause of zero would take a millisecond.
+        // Skips the timer if no pause is needed, because even a sleep of zero takes a millisecond.
         if Instant::now() < next_at {
             sleep_until(next_at).await;
         }
@@ -69,10 +72,10 @@ pub(crate) async fn propose_results(
 async fn propose_batch(
     consensus: &ConsensusHandle,
     batch: &[Settlement],
-    ends: &mpsc::Receiver<Settlement>,
+    receiver: &mpsc::Receiver<Settlement>,
 ) -> Result<(), ProposeError> {
     // After the node stops, the next steward resumes the calls.
-    while !ends.is_closed() {
+    while !receiver.is_closed() {
         match propose(consensus, batch).await {
             Ok(()) => return Ok(()),
             Err(ProposeError::Forbidden) => return Err(ProposeError::Forbidden),
@@ -83,26 +86,30 @@ async fn propose_batch(
     Ok(())
 }
 
-/// Proposes the ends of one queue while any of them counts. Another steward resumes the calls; if
-/// that node is lost, this one may be the steward again, and does not repeat them.
-async fn propose_as_former_steward(consensus: ConsensusHandle, ends: Vec<Settlement>) {
-    let began = Instant::now();
-    while propose(&consensus, &ends).await.is_err() {
-        let counts = |state: &ClusterState| ends.iter().any(|end| is_pending(state.tasks(), end));
-        if consensus.group().is_some_and(|group| !group.read_tasks(counts)) {
+/// Proposes the results of one queue until they are committed, or none of them is needed any more.
+///
+/// Another steward normally resumes the calls. If that node is lost, this node may become the
+/// steward again, and it does not repeat calls that it has completed.
+async fn propose_as_former_steward(consensus: ConsensusHandle, settlements: Vec<Settlement>) {
+    let start = Instant::now();
+    while propose(&consensus, &settlements).await.is_err() {
+        let is_any_pending = |state: &ClusterState| {
+            settlements.iter().any(|settlement| is_pending(state.tasks(), settlement))
+        };
+        if consensus.group().is_some_and(|group| !group.read_tasks(is_any_pending)) {
             return;
         }
-        sleep((began.elapsed() / 10).clamp(RETRY_INTERVAL, MAX_RETRY_INTERVAL)).await;
+        sleep((start.elapsed() / 10).clamp(RETRY_INTERVAL, MAX_RETRY_INTERVAL)).await;
     }
 }
 
-/// Returns `true` if the cluster state would accept the report. It accepts any end of the running
-/// attempt, and the result of an earlier one.
-fn is_pending(tasks: &Tasks, end: &Settlement) -> bool {
-    tasks.get(end.task).is_some_and(|task| {
+/// Returns `true` if the cluster state would accept `settlement`: any end of the running attempt,
+/// or a successful result of an earlier attempt.
+fn is_pending(tasks: &Tasks, settlement: &Settlement) -> bool {
+    tasks.get(settlement.task).is_some_and(|task| {
         let is_running = matches!(task.state, TaskState::Running { .. });
-        let is_done = matches!(end.end, AttemptEnd::Done { .. });
-        is_running && task.attempt == end.attempt || is_done && !task.is_over()
+        let is_done = matches!(settlement.end, AttemptEnd::Done { .. });
+        is_running && task.attempt == settlement.attempt || is_done && !task.is_over()
     })
 }
 
@@ -118,14 +125,14 @@ async fn propose(consensus: &ConsensusHandle, batch: &[Settlement]) -> Result<()
     }
 }
 
-/// Groups ends by queue, so that a queue with another steward delays no other queue.
-fn by_queue(
+/// Groups settlements by queue, so that a queue with another steward delays no other queue.
+fn group_by_queue(
     batch: Vec<Settlement>,
     queue_of: impl Fn(u64) -> Option<Queue>,
 ) -> impl Iterator<Item = Vec<Settlement>> {
     let mut queues: BTreeMap<Option<Queue>, Vec<Settlement>> = BTreeMap::new();
-    for end in batch {
-        queues.entry(queue_of(end.task)).or_default().push(end);
+    for settlement in batch {
+        queues.entry(queue_of(settlement.task)).or_default().push(settlement);
     }
     queues.into_values()
 }
@@ -136,11 +143,11 @@ fn queue_of(consensus: &ConsensusHandle, task: u64) -> Option<Queue> {
 }
 
 /// Returns the approximate size in the log, in bytes.
-fn size(settlement: &Settlement) -> usize {
+fn estimated_size(settlement: &Settlement) -> usize {
     /// Size of the numbers and the agent name.
     const OVERHEAD_BYTES: usize = 96;
-    let text = match &settlement.end {
-        AttemptEnd::Done { value, .. } => value.size(),
+    let text_len = match &settlement.end {
+        AttemptEnd::Done { value, .. } => value.estimated_size(),
         AttemptEnd::TooLong => 0,
         AttemptEnd::Failed { reason: text }
         | AttemptEnd::Lost { reason: text }
@@ -149,7 +156,7 @@ fn size(settlement: &Settlement) -> usize {
         | AttemptEnd::Untaken { reason: text }
         | AttemptEnd::Unable { reason: text } => text.len(),
     };
-    text + OVERHEAD_BYTES
+    text_len + OVERHEAD_BYTES
 }
 
 #[cfg(test)]
@@ -161,8 +168,8 @@ mod tests {
 
     #[test]
     fn end_of_an_attempt_is_pending_until_another_steward_reports_it() {
-        let mark = ApplyContext { clock: 1, by: NodeId([1; 32]), at: Wall(1) };
-        let job = NewTask::job(&JobSpec::default(), mark.by).unwrap();
+        let context = ApplyContext { clock: 1, by: NodeId([1; 32]), at: Wall(1) };
+        let job = NewTask::job(&JobSpec::default(), context.by).unwrap();
         let end = |end| Settlement { task: 1, attempt: 1, agent: Name::new("a").unwrap(), end };
         let done = end(AttemptEnd::Done { value: TaskValue::Response("1".to_owned()), took_us: 1 });
         let lost = end(AttemptEnd::Lost { reason: String::new() });
@@ -176,7 +183,7 @@ mod tests {
             TaskCommand::Settle(vec![done.clone()]),
         ]
         .map(|command| {
-            tasks.apply(mark, command, &mut Vec::new()).unwrap();
+            tasks.apply(context, command, &mut Vec::new()).unwrap();
             (is_pending(&tasks, &done), is_pending(&tasks, &lost))
         });
 
@@ -193,7 +200,7 @@ mod tests {
         };
         let queue = |task: u64| Queue::of(&[if task.is_multiple_of(2) { "even" } else { "odd" }]);
 
-        let groups = by_queue((1..=4).map(end).collect(), |task| queue(task).ok());
+        let groups = group_by_queue((1..=4).map(end).collect(), |task| queue(task).ok());
 
         let tasks: Vec<Vec<u64>> =
             groups.map(|ends| ends.iter().map(|end| end.task).collect()).collect();

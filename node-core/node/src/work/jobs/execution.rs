@@ -31,10 +31,11 @@ use tokio::{
 use super::{Jobs, lease::RunLease};
 use crate::{base::requests::RequestQueue, content::ContentFetchError};
 
-/// Maximum time that a job waits for a CPU here. Afterwards another node may be free.
+/// Maximum time that a job waits for a CPU on this node. Afterwards the job returns to its queue,
+/// since another node may be free by then.
 const BEGIN_TIMEOUT: Duration = Duration::from_secs(10);
 /// Exit code of a shell for a program that it does not find.
-const NOT_FOUND: i32 = 127;
+const EXIT_NOT_FOUND: i32 = 127;
 
 /// Runs single jobs; cheap to clone.
 #[derive(Clone, Debug)]
@@ -51,10 +52,10 @@ pub(crate) struct JobExecution {
 /// Job that is ready to run.
 struct PreparedJob {
     /// Submitting node.
-    by: NodeId,
+    submitter: NodeId,
     spec: JobSpec,
     program: JobProgram,
-    /// `true` if another node may have the program, should it be missing here.
+    /// `true` if another node can be tried, should the program be missing on this one.
     has_alternative: bool,
     lease: Option<RunLease>,
     _processor: OwnedSemaphorePermit,
@@ -63,19 +64,19 @@ struct PreparedJob {
 /// Reason why a job did not begin, or has no result.
 #[derive(Debug, thiserror::Error)]
 enum ExecutionError {
-    /// The node does not begin the job: another may.
+    /// This node does not begin the job, but another node may.
     #[error("{0}")]
     NotBegun(&'static str),
-    /// The program does not run here: another node may have it.
+    /// The program cannot run on this node, but another node may have it.
     #[error(transparent)]
     CannotRun(JobError),
     /// The task is in a queue of jobs, but is a call.
     #[error("the task is no job")]
     NoJob,
-    /// The sent files are not available.
+    /// The input files of the job could not be fetched.
     #[error("its files did not arrive: {0}")]
     Files(#[from] ContentFetchError),
-    /// Several steps of a workflow, or one for several elements, pass on a file with the same name.
+    /// Two steps of a workflow, or two elements of one step, pass on files with the same name.
     #[error("earlier steps pass on several files named {0}: give each file another name")]
     SameName(String),
     /// The disk failed, or is full.
@@ -84,8 +85,10 @@ enum ExecutionError {
 }
 
 impl JobExecution {
-    /// Opens the folder of the jobs, and returns the jobs that had begun when this node ended the
-    /// last time, and whose ends were not reported; their files are deleted.
+    /// Opens the folder of the jobs.
+    ///
+    /// Also returns the ids of the interrupted jobs: those that had begun before the node's last
+    /// shutdown, and whose ends were not reported. Their files are deleted.
     pub(crate) fn open(
         folder: PathBuf,
         jobs: Jobs,
@@ -94,40 +97,40 @@ impl JobExecution {
         processors: u16,
     ) -> io::Result<(Self, BTreeSet<u64>)> {
         folder::create_private(&folder)?;
-        let interrupted = interrupted(&folder)?;
+        let interrupted = recover_interrupted(&folder)?;
         let processors = array::from_fn(|_| Arc::new(Semaphore::new(processors.into())));
         Ok((Self { jobs, host, requests, folder, processors }, interrupted))
     }
 
-    /// Runs a job until its end, or until `stopped` completes.
+    /// Runs a job until its end, or until `stop_signal` completes.
     pub(super) async fn run(
         &self,
         id: u64,
         task: &Task,
-        mut stopped: oneshot::Receiver<()>,
+        mut stop_signal: oneshot::Receiver<()>,
     ) -> AttemptEnd {
         let folder = self.folder.join(id.to_string());
-        let prepared = tokio::select! {
-            prepared = self.prepare(id, task, &folder) => prepared,
-            _ = &mut stopped => Err(ExecutionError::NotBegun("it was cancelled")),
+        let preparation = tokio::select! {
+            preparation = self.prepare(id, task, &folder) => preparation,
+            _ = &mut stop_signal => Err(ExecutionError::NotBegun("it was cancelled")),
         };
-        let end = match prepared {
+        let end = match preparation {
             Ok(job) => {
                 let limit = Duration::from_millis(task.wanted.timeout_ms);
-                let begun = Instant::now();
+                let start = Instant::now();
                 let lease = job.lease;
                 let expiry = async {
                     match lease {
-                        Some(lease) => lease.hold(|| self.confirms(id, task)).await,
+                        Some(lease) => lease.hold(|| self.confirm_lease(id, task)).await,
                         None => pending().await,
                     }
                 };
-                let mut is_late = false;
+                let mut has_timed_out = false;
                 let mut has_expired = false;
                 let stop = async {
                     tokio::select! {
-                        _ = &mut stopped => {}
-                        () = sleep(limit) => is_late = true,
+                        _ = &mut stop_signal => {}
+                        () = sleep(limit) => has_timed_out = true,
                         () = expiry => has_expired = true,
                     }
                 };
@@ -135,27 +138,28 @@ impl JobExecution {
                     _ if has_expired => {
                         AttemptEnd::Lost { reason: "its computer lost the others".to_owned() }
                     }
-                    Ok(result) if is_late => {
+                    Ok(result) if has_timed_out => {
                         let exit = JobExit::Timeout(task.wanted.timeout_ms);
-                        done(JobResult { exit, ..result }, begun.elapsed())
+                        success_end(JobResult { exit, ..result }, start.elapsed())
                     }
-                    Ok(result) => done(result, begun.elapsed()),
-                    Err(error) => failure(&error),
+                    Ok(result) => success_end(result, start.elapsed()),
+                    Err(error) => failure_end(&error),
                 }
             }
-            Err(error) => failure(&error),
+            Err(error) => failure_end(&error),
         };
         self.jobs.close_spool(id);
         let has_begun = !matches!(end, AttemptEnd::Untaken { .. } | AttemptEnd::Unable { .. });
-        let clear = move || if has_begun { keep_marker(&folder) } else { remove(&folder) };
-        if let Err(error) = spawn_blocking(clear).await {
+        let clean_up =
+            move || if has_begun { clear_but_keep_marker(&folder) } else { remove(&folder) };
+        if let Err(error) = spawn_blocking(clean_up).await {
             tracing::warn!(job = id, %error, "the files of a job stay");
         }
         end
     }
 
     /// Returns `true` if the run of a schedule is still assigned to this node.
-    async fn confirms(&self, id: u64, task: &Task) -> bool {
+    async fn confirm_lease(&self, id: u64, task: &Task) -> bool {
         let Some(group) = self.jobs.consensus.group() else { return false };
         group.confirms_run(id, &task.wanted.queue).await
     }
@@ -163,7 +167,7 @@ impl JobExecution {
     /// Deletes the marker of a job whose end is reported.
     pub(super) fn forget(&self, id: u64) {
         let folder = self.folder.join(id.to_string());
-        // Missing if the job did not begin.
+        // Errors are ignored: the folder is missing if the job did not begin.
         drop(spawn_blocking(move || fs::remove_dir(folder)));
     }
 
@@ -182,11 +186,14 @@ impl JobExecution {
         let queue = task.wanted.queue.clone();
         let unable = task.unable.clone();
         let candidates = self.requests.read(move |node| {
-            let (own, others): (Vec<_>, Vec<_>) = node
+            let (own_candidates, other_candidates): (Vec<_>, Vec<_>) = node
                 .task_candidates(&queue)
                 .into_iter()
                 .partition(|candidate| candidate.node == node.id());
-            (!own.is_empty(), others.iter().any(|other| !unable.contains(&other.agent)))
+            (
+                !own_candidates.is_empty(),
+                other_candidates.iter().any(|candidate| !unable.contains(&candidate.agent)),
+            )
         });
         let (is_permitted, has_alternative) = candidates.await.unwrap_or_default();
         if !is_permitted {
@@ -195,21 +202,22 @@ impl JobExecution {
         let spec = task.wanted.payload.job().ok_or(ExecutionError::NoJob)?.clone();
         let work = folder.join("work");
         let input = folder.join("input");
-        // The command has not begun: if the disk is full, another node may run it.
+        // `io::Error::other` hides the kind of the error. A full disk then does not fail the job:
+        // the command has not begun, so another node may run it.
         folder::create_private(&work).map_err(io::Error::other)?;
-        let mut sent: Vec<(ContentId, &PathBuf)> = Vec::new();
-        sent.extend(spec.send.iter().chain(&spec.inputs).map(|files| (*files, &work)));
-        sent.extend(spec.stdin.iter().chain(&spec.arguments).map(|files| (*files, &input)));
-        for (files, to) in sent {
-            let restored = self.jobs.content().restore(files, &[task.by], to.clone()).await;
-            restored.map_err(|error| match repeated_file(&error, to) {
+        let mut inputs: Vec<(ContentId, &PathBuf)> = Vec::new();
+        inputs.extend(spec.send.iter().chain(&spec.inputs).map(|files| (*files, &work)));
+        inputs.extend(spec.stdin.iter().chain(&spec.arguments).map(|files| (*files, &input)));
+        for (files, target) in inputs {
+            let result = self.jobs.content().restore(files, &[task.by], target.clone()).await;
+            result.map_err(|error| match duplicate_file_name(&error, target) {
                 Some(name) => ExecutionError::SameName(name),
                 None => error.into(),
             })?;
         }
         let program = Program {
             command: spec.command.clone(),
-            env: variables(&spec.env, id, self.jobs.node(), &work),
+            env: job_variables(&spec.env, id, self.jobs.node(), &work),
             files: Vec::new(),
             stdio: Stdio::Log,
             folder: Some(work.display().to_string()),
@@ -221,17 +229,18 @@ impl JobExecution {
             None => Vec::new(),
         };
         let program = JobProgram { program, secrets: spec.secrets.clone(), stdin, arguments };
-        // Other jobs may run twice, and a map has thousands.
+        // Makes the job's marker durable (J3). Jobs with several attempts may run twice anyway, and
+        // skip the sync, which would slow down a map with thousands of jobs.
         if task.wanted.attempts == 1 {
             let parent = self.folder.clone();
-            let synced = spawn_blocking(move || folder::sync(&parent)).await;
-            synced.map_err(io::Error::other)?.map_err(io::Error::other)?;
+            let sync_result = spawn_blocking(move || folder::sync(&parent)).await;
+            sync_result.map_err(io::Error::other)?.map_err(io::Error::other)?;
         }
         let mut lease = None;
         if task.wanted.queue.is_leased() {
-            lease = Some(RunLease::acquire(|| self.confirms(id, task)).await);
+            lease = Some(RunLease::acquire(|| self.confirm_lease(id, task)).await);
         }
-        Ok(PreparedJob { by: task.by, spec, program, has_alternative, lease, _processor })
+        Ok(PreparedJob { submitter: task.by, spec, program, has_alternative, lease, _processor })
     }
 
     /// Runs the program, and collects its output and the requested files.
@@ -243,7 +252,7 @@ impl JobExecution {
         stop: impl Future<Output = ()> + Send,
     ) -> Result<JobResult, ExecutionError> {
         let spool = self.jobs.open_spool(id, folder.join("spool"));
-        let begun = Instant::now();
+        let start = Instant::now();
         let exit = match self.host.run_job(job.program, &spool, stop).await {
             Ok(exit) => exit,
             Err(error @ (JobError::CannotRun(_) | JobError::Missing(_))) => {
@@ -252,25 +261,26 @@ impl JobExecution {
                 }
                 let text = format!("covey: {error}\n");
                 spool.append(JobStream::Stderr, text.as_bytes()).await?;
-                JobExit::Code(NOT_FOUND)
+                JobExit::Code(EXIT_NOT_FOUND)
             }
             Err(JobError::Io(error)) => return Err(error.into()),
         };
-        let took_ms = begun.elapsed().saturating_millis();
+        let took_ms = start.elapsed().saturating_millis();
         spool.complete();
-        let (stdout, stderr, out) = self.output(&spool, folder).await?;
+        let (stdout, stderr, out) = self.store_output(&spool, folder).await?;
         let fetched = self.collect(job.spec.fetch, folder).await?;
-        // A result whose files are here alone would be lost with this node.
-        for files in out.into_iter().chain(fetched).filter(|_| job.by != self.jobs.node()) {
-            if let Err(error) = self.jobs.content().send(files, job.by).await {
+        // Copies the result's files to the submitter, so that they survive the loss of this node.
+        for files in out.into_iter().chain(fetched).filter(|_| job.submitter != self.jobs.node()) {
+            if let Err(error) = self.jobs.content().send(files, job.submitter).await {
                 tracing::debug!(job = id, %error, "files of a job are on its node only");
             }
         }
         Ok(JobResult { exit, node: self.jobs.node(), took_ms, stdout, stderr, out, fetched })
     }
 
-    /// Returns short output itself, and longer output as stored files.
-    async fn output(
+    /// Returns standard output, standard error, and the id of stored output. Short output is
+    /// returned inline; longer output is stored as files, and the two inline parts are empty.
+    async fn store_output(
         &self,
         spool: &JobSpool,
         folder: &Path,
@@ -283,6 +293,7 @@ impl JobExecution {
         folder::create_private(&output)?;
         let files = [JobStream::Stdout, JobStream::Stderr].map(|stream| output.join(stream.name()));
         let [stdout, stderr] = &files;
+        // Closes the two files.
         drop(spool.separate(File::create(stdout).await?, File::create(stderr).await?).await?);
         let (stdout, stderr) = Default::default();
         Ok((stdout, stderr, Some(self.store(output).await?)))
@@ -300,8 +311,8 @@ impl JobExecution {
         let work = folder.join("work");
         let fetched = folder.join("fetched");
         let to = fetched.clone();
-        let moved = spawn_blocking(move || move_matching(&work, &patterns, &to));
-        if moved.await.map_err(io::Error::other)?? {
+        let move_task = spawn_blocking(move || move_matching(&work, &patterns, &to));
+        if move_task.await.map_err(io::Error::other)?? {
             Ok(Some(self.store(fetched).await?))
         } else {
             Ok(None)
@@ -310,32 +321,37 @@ impl JobExecution {
 
     async fn store(&self, folder: PathBuf) -> Result<ContentId, ExecutionError> {
         let content = self.jobs.content();
-        let stored = content.run(move |store| store.put_tree(&folder)).await;
-        let id = stored.map_err(unstored)?;
+        let result = content.run(move |store| store.put_tree(&folder)).await;
+        let id = result.map_err(store_error_to_io)?;
         content.provide(id);
         Ok(id)
     }
 }
 
-/// Returns the variables of a job: those of its specification, its identity, and its working folder
-/// `data` as `COVEY_DATA`. Without that variable, `rm -r "$COVEY_DATA"/*` would begin at the root.
-fn variables(
-    stated: &BTreeMap<String, String>,
+/// Returns the environment of a job: the variables of its specification, its identity, and its
+/// working folder `data` as `COVEY_DATA`.
+///
+/// Without that variable, `rm -r "$COVEY_DATA"/*` would delete from the root.
+fn job_variables(
+    spec_env: &BTreeMap<String, String>,
     job: u64,
     node: NodeId,
     data: &Path,
 ) -> BTreeMap<String, String> {
-    let own = |(name, value): (&str, String)| (name.to_owned(), value);
-    let mut variables = BTreeMap::from([own((DataFolder::VARIABLE, data.display().to_string()))]);
-    variables.extend(stated.clone());
+    let to_entry = |(name, value): (&str, String)| (name.to_owned(), value);
+    let mut variables =
+        BTreeMap::from([to_entry((DataFolder::VARIABLE, data.display().to_string()))]);
+    variables.extend(spec_env.clone());
     let identity = [("COVEY_NODE", node.to_string()), (JobSpec::VARIABLE, job.to_string())];
-    variables.extend(identity.map(own));
+    variables.extend(identity.map(to_entry));
     variables
 }
 
-/// Returns the error for files of a result that were not stored. Neither a file name that is not Unicode
-/// nor a full disk is a reason to repeat the job elsewhere.
-fn unstored(error: ContentError) -> io::Error {
+/// Converts the error of storing a result's files, and keeps the kinds that `failure_end` treats as
+/// final.
+///
+/// Neither a file name that is not Unicode nor a full disk is a reason to repeat the job elsewhere.
+fn store_error_to_io(error: ContentError) -> io::Error {
     let kind = if matches!(error, ContentError::Path { .. }) {
         ErrorKind::InvalidInput
     } else if error.is_full() {
@@ -346,15 +362,15 @@ fn unstored(error: ContentError) -> io::Error {
     io::Error::new(kind, error)
 }
 
-/// Returns the jobs with a folder below `parent`, and deletes their files. The empty folders show after
-/// further restarts that the jobs have begun.
-fn interrupted(parent: &Path) -> io::Result<BTreeSet<u64>> {
+/// Returns the jobs with a folder below `parent`, and deletes their files. The empty folders stay
+/// as markers, so that these jobs still count as begun after another restart.
+fn recover_interrupted(parent: &Path) -> io::Result<BTreeSet<u64>> {
     let folders: Vec<PathBuf> = fs::read_dir(parent)?.flatten().map(|job| job.path()).collect();
     let mut jobs = BTreeSet::new();
     for folder in folders {
         let name = folder.file_name().and_then(OsStr::to_str);
         if let Some(job) = name.and_then(|name| name.parse().ok()) {
-            keep_marker(&folder);
+            clear_but_keep_marker(&folder);
             jobs.insert(job);
         } else {
             remove(&folder);
@@ -363,18 +379,19 @@ fn interrupted(parent: &Path) -> io::Result<BTreeSet<u64>> {
     Ok(jobs)
 }
 
-/// Deletes the files of a job that has begun. Its folder is never absent: it marks the job as begun,
-/// until the end is reported (J3).
-fn keep_marker(folder: &Path) {
-    if let Err(error) = empty(folder)
+/// Deletes the files of a job that has begun, but keeps its folder. The folder marks the job as
+/// begun until its end is reported (J3).
+fn clear_but_keep_marker(folder: &Path) {
+    if let Err(error) = clear_folder(folder)
         && error.kind() != ErrorKind::NotFound
     {
         tracing::warn!(path = %folder.display(), %error, "the files of a job stay");
     }
 }
 
-/// Returns the path below `folder` of a file that was there already, if this is the reason of `error`.
-fn repeated_file(error: &ContentFetchError, folder: &Path) -> Option<String> {
+/// Returns the path of a file relative to `folder`, if `error` reports that this file exists
+/// already.
+fn duplicate_file_name(error: &ContentFetchError, folder: &Path) -> Option<String> {
     let ContentFetchError::Store(ContentError::Io(error)) = error else { return None };
     let text = error.to_string();
     let (path, _) = text.rsplit_once(": ").filter(|_| error.kind() == ErrorKind::AlreadyExists)?;
@@ -382,13 +399,13 @@ fn repeated_file(error: &ContentFetchError, folder: &Path) -> Option<String> {
 }
 
 /// Returns the end of an attempt with a result.
-fn done(result: JobResult, took: Duration) -> AttemptEnd {
+fn success_end(result: JobResult, took: Duration) -> AttemptEnd {
     let took_us = took.saturating_micros();
     AttemptEnd::Done { value: TaskValue::Job(Box::new(result)), took_us }
 }
 
 /// Returns the end of an attempt without a result. A job that fails on every node is not repeated.
-fn failure(error: &ExecutionError) -> AttemptEnd {
+fn failure_end(error: &ExecutionError) -> AttemptEnd {
     let reason = error.to_string();
     match error {
         ExecutionError::NotBegun(_) => AttemptEnd::Untaken { reason },
@@ -403,7 +420,7 @@ fn failure(error: &ExecutionError) -> AttemptEnd {
         {
             AttemptEnd::Failed { reason }
         }
-        // The command has run, and would have its effect twice.
+        // The command has run already, so a retry would repeat its effects.
         ExecutionError::Io(error)
             if matches!(error.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded) =>
         {
@@ -430,7 +447,8 @@ fn move_matching(from: &Path, patterns: &[String], to: &Path) -> io::Result<bool
     let patterns = patterns.iter().map(parse).collect::<io::Result<Vec<_>>>()?;
     let options =
         glob::MatchOptions { require_literal_separator: true, ..glob::MatchOptions::new() };
-    // The walk of `glob` leaves out names that are no UTF-8, and follows links out of the folder.
+    // Walks the tree by hand, because `glob` skips names that are not UTF-8, and follows links out
+    // of the folder.
     let mut folders = vec![PathBuf::new()];
     let mut has_moved = false;
     while let Some(folder) = folders.pop() {
@@ -454,7 +472,7 @@ fn move_matching(from: &Path, patterns: &[String], to: &Path) -> io::Result<bool
 }
 
 /// Deletes the files in the folder of a job.
-fn empty(folder: &Path) -> io::Result<()> {
+fn clear_folder(folder: &Path) -> io::Result<()> {
     for entry in fs::read_dir(folder)? {
         let entry = entry?;
         if entry.file_type()?.is_dir() {
@@ -466,14 +484,14 @@ fn empty(folder: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Deletes the folder of a job. It gets another name first: the preparation of a job that was
-/// cancelled may still write files, and finds no folder then.
+/// Deletes the folder of a job. Renames the folder first, because the preparation of a cancelled
+/// job may still be writing files into it.
 fn remove(folder: &Path) {
-    let renamed = folder.with_extension("removed");
-    let removed = folder::remove(&renamed)
-        .and_then(|()| fs::rename(folder, &renamed))
-        .and_then(|()| folder::remove(&renamed));
-    if let Err(error) = removed
+    let trash = folder.with_extension("removed");
+    let result = folder::remove(&trash)
+        .and_then(|()| fs::rename(folder, &trash))
+        .and_then(|()| folder::remove(&trash));
+    if let Err(error) = result
         && error.kind() != ErrorKind::NotFound
     {
         tracing::warn!(path = %folder.display(), %error, "the folder of a job stays");
@@ -505,7 +523,7 @@ mod tests {
         assert!(from.join("two.txt").exists() && !to.join("two.txt").exists());
         for invalid in ["../to/*", "["] {
             let error = move_matching(&from, &[invalid.to_owned()], &to).unwrap_err();
-            let end = failure(&error.into());
+            let end = failure_end(&error.into());
             assert!(matches!(end, AttemptEnd::Failed { .. }), "{invalid}: no node can do that");
         }
         assert!(to.join("one.png").exists());
@@ -540,26 +558,31 @@ mod tests {
 
         let error = store.restore(files, &work).unwrap_err();
 
-        assert_eq!(repeated_file(&error.into(), &work).as_deref(), Some("pages/index.html"));
+        assert_eq!(duplicate_file_name(&error.into(), &work).as_deref(), Some("pages/index.html"));
     }
 
     #[test]
     fn stated_variables_do_not_replace_the_identity_of_a_job() {
         let node = NodeId([1; 32]);
-        let stated = |name: &str| BTreeMap::from([(name.to_owned(), "stated".to_owned())]);
+        let spec_env = |name: &str| BTreeMap::from([(name.to_owned(), "stated".to_owned())]);
 
-        let own = variables(&stated("COVEY_JOB"), 17, node, Path::new("/srv/covey"));
+        let with_job_variable =
+            job_variables(&spec_env("COVEY_JOB"), 17, node, Path::new("/srv/covey"));
 
-        assert_eq!((&*own["COVEY_DATA"], &*own["COVEY_JOB"]), ("/srv/covey", "17"));
-        let other = variables(&stated("COVEY_DATA"), 17, node, Path::new("/srv/covey"));
-        assert_eq!(other["COVEY_DATA"], "stated");
+        assert_eq!(
+            (&*with_job_variable["COVEY_DATA"], &*with_job_variable["COVEY_JOB"]),
+            ("/srv/covey", "17")
+        );
+        let with_data_variable =
+            job_variables(&spec_env("COVEY_DATA"), 17, node, Path::new("/srv/covey"));
+        assert_eq!(with_data_variable["COVEY_DATA"], "stated");
     }
 
     #[test]
     fn job_with_an_invalid_file_name_in_its_result_is_not_repeated() {
         let path = "caf\u{fffd}".to_owned();
 
-        let end = failure(&unstored(ContentError::Path { path }).into());
+        let end = failure_end(&store_error_to_io(ContentError::Path { path }).into());
 
         assert!(matches!(end, AttemptEnd::Failed { .. }), "{end:?}");
     }
@@ -567,8 +590,8 @@ mod tests {
     #[test]
     fn job_without_room_for_its_output_is_not_repeated() {
         let no_space = ContentError::NoSpace { needed: 2, quota: 1 };
-        for error in [io::Error::from(ErrorKind::StorageFull), unstored(no_space)] {
-            let end = failure(&ExecutionError::Io(error));
+        for error in [io::Error::from(ErrorKind::StorageFull), store_error_to_io(no_space)] {
+            let end = failure_end(&ExecutionError::Io(error));
 
             let AttemptEnd::Failed { reason } = &end else { panic!("{end:?}") };
             assert!(reason.contains("has no room for its output"), "{reason}");
@@ -581,7 +604,7 @@ mod tests {
         fs::create_dir_all(root.path().join("17/work")).unwrap();
 
         for _restart in 0..2 {
-            assert_eq!(interrupted(root.path()).unwrap(), BTreeSet::from([17]));
+            assert_eq!(recover_interrupted(root.path()).unwrap(), BTreeSet::from([17]));
             assert!(!root.path().join("17/work").exists());
         }
     }
@@ -595,7 +618,7 @@ mod tests {
         fs::create_dir_all(root.path().join("17/work")).unwrap();
         let marker = fs::File::open(root.path().join("17")).unwrap();
 
-        interrupted(root.path()).unwrap();
+        recover_interrupted(root.path()).unwrap();
 
         assert_ne!(marker.metadata().unwrap().nlink(), 0, "the folder was deleted");
     }
@@ -609,7 +632,7 @@ mod tests {
             fs::write(job.join(file), file).unwrap();
         }
 
-        empty(&job).unwrap();
+        clear_folder(&job).unwrap();
 
         assert_eq!(fs::read_dir(job).unwrap().count(), 0);
     }

@@ -1,5 +1,5 @@
-//! Lease of the run of a schedule (J4): the steward gives the run of a lost node to another one only
-//! after [`Task::RUN_HOLD`], and the lost node has ended the program by then.
+//! Lease of a scheduled run (J4). The steward reassigns the run of a lost node only after
+//! [`Task::RUN_HOLD`]. By then the lease has expired, and the lost node has ended the program.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 /// Pause between two renewals: a small part of the lease.
 const RENEW_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Start of a lease: the moment before its confirmation was requested.
+/// Lease, represented by its start: the moment before its confirmation was requested.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct RunLease {
     at: Instant,
@@ -24,9 +24,9 @@ impl RunLease {
     /// Waits until `confirm` grants a lease.
     pub(super) async fn acquire<F: Future<Output = bool>>(confirm: impl Fn() -> F) -> Self {
         loop {
-            let requested = Self::now();
-            if confirm().await && requested.age() < Task::RUN_LEASE {
-                return requested;
+            let lease = Self::now();
+            if confirm().await && lease.age() < Task::RUN_LEASE {
+                return lease;
             }
             sleep(CHECK_INTERVAL).await;
         }
@@ -41,13 +41,13 @@ impl RunLease {
             };
             self = tokio::select! {
                 biased;
-                () = self.expiry() => return,
-                renewed = renewal => renewed,
+                () = self.wait_for_expiry() => return,
+                lease = renewal => lease,
             };
         }
     }
 
-    async fn expiry(self) {
+    async fn wait_for_expiry(self) {
         while self.age() < Task::RUN_LEASE {
             sleep(CHECK_INTERVAL).await;
         }

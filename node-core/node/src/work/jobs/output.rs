@@ -34,7 +34,7 @@ pub(crate) struct Jobs {
     net: Net,
     pub(super) consensus: ConsensusHandle,
     content: Content,
-    /// Output of the jobs that run here.
+    /// Spools with the output of the jobs that run on this node.
     spools: Arc<Mutex<BTreeMap<u64, JobSpool>>>,
     /// Owner of the tasks that serve readers on this node.
     tasks: TaskSet,
@@ -80,11 +80,11 @@ pub(crate) enum JobOutputError {
 struct OutputPosition {
     node: Option<NodeId>,
     offset: u64,
-    /// Bytes read of standard output and of standard error.
-    read: [usize; 2],
+    /// Bytes read so far of standard output and of standard error.
+    bytes_read: [usize; 2],
 }
 
-/// Time until another request to a node that has not begun a job yet.
+/// Pause before the next request to a node that has not begun the job yet.
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 /// Number of last chunks that hold at least [`JobSpool::END_LEN`] bytes. Every chunk except the
 /// last has 16 KiB or more.
@@ -119,8 +119,8 @@ impl Jobs {
         spool
     }
 
-    /// Removes the output of a job that has ended here. Readers of an attempt without a result turn
-    /// to the next attempt.
+    /// Removes the spool of a job that has ended on this node. If the attempt has no result, its
+    /// readers continue with the next attempt.
     pub(super) fn close_spool(&self, job: u64) {
         let spool = self.spools.lock().remove(&job);
         if let Some(spool) = spool {
@@ -134,27 +134,28 @@ impl Jobs {
         let JobOutputRequest { job, offset, part } = request;
         let Some(spool) = self.spools.lock().get(&job).cloned() else { return };
         let offset = if part == OutputPart::End { spool.end().await } else { offset };
-        let (mut closed, mut to) = split(tunnel);
+        let (mut reader, mut writer) = split(tunnel);
         let copy = async {
-            spool.copy(offset, part == OutputPart::Whole, &mut to).await?;
-            to.shutdown().await
+            spool.copy(offset, part == OutputPart::Whole, &mut writer).await?;
+            writer.shutdown().await
         };
         tokio::select! {
-            copied = copy => if let Err(error) = copied {
+            result = copy => if let Err(error) = result {
                 tracing::debug!(job, %error, "output of a job was not sent");
             },
-            _ = closed.read_u8() => {}
+            // The reader sends nothing, so this read ends only when it closes the tunnel.
+            _ = reader.read_u8() => {}
         }
     }
 
-    /// Sends a part of the output of a job to `to`.
+    /// Sends a part of the output of a job to `sink`.
     pub(crate) async fn read(
         &self,
         job: u64,
         part: OutputPart,
-        to: &mpsc::Sender<OutputFrame>,
+        sink: &mpsc::Sender<OutputFrame>,
     ) -> Result<(), JobOutputError> {
-        let follows = part == OutputPart::Whole;
+        let should_follow = part == OutputPart::Whole;
         let group = self.consensus.open_group().await?;
         group.follow_tasks(&[job]).await?;
         let mut changes = group.follow(StatePart::Tasks);
@@ -167,40 +168,40 @@ impl Jobs {
             });
             let view = view.map_err(|error| ProposeError::Refused(error.into()))?;
             let node = view.agent.and_then(|agent| agent.as_str().parse::<NodeId>().ok());
-            let changed = match (view.state, node) {
+            let wait_result = match (view.state, node) {
                 (TaskPhase::Running, Some(node)) => {
-                    if self.read_at(node, job, part, &mut position, to).await || !follows {
+                    if self.read_at(node, job, part, &mut position, sink).await || !should_follow {
                         return Ok(());
                     }
                     timeout(RETRY_INTERVAL, changes.changed()).await.unwrap_or(Ok(()))
                 }
-                (TaskPhase::Queued, _) if follows => changes.changed().await,
+                (TaskPhase::Queued, _) if should_follow => changes.changed().await,
                 (TaskPhase::Queued | TaskPhase::Running, _) => return Ok(()),
                 (
                     TaskPhase::Done | TaskPhase::Failed | TaskPhase::Expired | TaskPhase::Cancelled,
                     _,
                 ) => {
                     return match result {
-                        Some(result) => self.read_result(&result, part, &position, to).await,
+                        Some(result) => self.read_result(&result, part, &position, sink).await,
                         None => Ok(()),
                     };
                 }
             };
-            if changed.is_err() {
+            if wait_result.is_err() {
                 return Err(ProposeError::NoLeader.into());
             }
         }
     }
 
-    /// Sends the output of a job that runs at `node`; returns `false` if the job has not begun
-    /// there, or if the connection was lost.
+    /// Sends the output of a job that runs on `node` to `sink`. Returns `false` if the job has not
+    /// begun there, or if the connection was lost.
     async fn read_at(
         &self,
         node: NodeId,
         job: u64,
         part: OutputPart,
         position: &mut OutputPosition,
-        to: &mpsc::Sender<OutputFrame>,
+        sink: &mpsc::Sender<OutputFrame>,
     ) -> bool {
         if position.node != Some(node) {
             *position = OutputPosition { node: Some(node), ..OutputPosition::default() };
@@ -211,7 +212,7 @@ impl Jobs {
             match OutputFrame::read(&mut tunnel).await {
                 Ok(Some(frame)) => {
                     position.add(&frame);
-                    if to.send(frame).await.is_err() {
+                    if sink.send(frame).await.is_err() {
                         return true;
                     }
                 }
@@ -223,54 +224,54 @@ impl Jobs {
 
     async fn open(&self, node: NodeId, request: JobOutputRequest) -> Option<Tunnel> {
         if node == self.node() {
-            let (near, far) = duplex(BUFFER_SIZE);
-            self.tasks.spawn(self.clone().serve(request, Box::new(far)));
-            return Some(Box::new(near));
+            let (client, server) = duplex(BUFFER_SIZE);
+            self.tasks.spawn(self.clone().serve(request, Box::new(server)));
+            return Some(Box::new(client));
         }
         tunnel::open(&self.net, node, &request).await.ok()
     }
 
-    /// Sends the output in a result from `position` on.
+    /// Sends the output of a finished job from its result, and skips the bytes before `position`.
     async fn read_result(
         &self,
         result: &JobResult,
         part: OutputPart,
         position: &OutputPosition,
-        to: &mpsc::Sender<OutputFrame>,
+        sink: &mpsc::Sender<OutputFrame>,
     ) -> Result<(), JobOutputError> {
-        let is_same = position.node == Some(result.node);
-        let [stdout, stderr] = if is_same { position.read } else { [0; 2] };
+        let is_same_node = position.node == Some(result.node);
+        let [stdout_skip, stderr_skip] = if is_same_node { position.bytes_read } else { [0; 2] };
         if let Some(out) = result.out {
             if part == OutputPart::End {
-                let missing = move |store: &ContentStore| missing_end(store, out);
+                let missing = move |store: &ContentStore| missing_end_objects(store, out);
                 self.content.fetch_objects(out, &[result.node], missing).await?;
             } else {
                 self.content.fetch(out, &[result.node]).await?;
             }
-            self.read_stored(out, part, JobStream::Stdout, stdout, to).await?;
-            return self.read_stored(out, part, JobStream::Stderr, stderr, to).await;
+            self.read_stored(out, part, JobStream::Stdout, stdout_skip, sink).await?;
+            return self.read_stored(out, part, JobStream::Stderr, stderr_skip, sink).await;
         }
-        for (stream, output, read) in [
-            (JobStream::Stdout, &result.stdout, stdout),
-            (JobStream::Stderr, &result.stderr, stderr),
+        for (stream, output, skip) in [
+            (JobStream::Stdout, &result.stdout, stdout_skip),
+            (JobStream::Stderr, &result.stderr, stderr_skip),
         ] {
-            let bytes = output.as_bytes().get(read..).unwrap_or_default().to_vec();
+            let bytes = output.as_bytes().get(skip..).unwrap_or_default().to_vec();
             if !bytes.is_empty() {
-                // The reader may have gone.
-                drop(to.send(OutputFrame { stream, bytes }).await);
+                // Fails only if the reader has gone.
+                drop(sink.send(OutputFrame { stream, bytes }).await);
             }
         }
         Ok(())
     }
 
-    /// Sends one stream of stored output, without its first `read` bytes.
+    /// Sends one stream of stored output, without its first `skip` bytes.
     async fn read_stored(
         &self,
         out: ContentId,
         part: OutputPart,
         stream: JobStream,
-        mut read: usize,
-        to: &mpsc::Sender<OutputFrame>,
+        mut skip: usize,
+        sink: &mpsc::Sender<OutputFrame>,
     ) -> Result<(), JobOutputError> {
         let chunks = self.content.run(move |store| store.file_chunks(out, stream.name().as_ref()));
         let chunks = chunks.await.map_err(ContentFetchError::from)?;
@@ -282,9 +283,9 @@ impl Jobs {
             };
             let bytes = bytes.map_err(ContentFetchError::from)?;
             let bytes = bytes.ok_or(ContentFetchError::NoHolder(out))?;
-            let rest = bytes.get(read..).unwrap_or_default().to_vec();
-            read = read.saturating_sub(bytes.len());
-            if !rest.is_empty() && to.send(OutputFrame { stream, bytes: rest }).await.is_err() {
+            let rest = bytes.get(skip..).unwrap_or_default().to_vec();
+            skip = skip.saturating_sub(bytes.len());
+            if !rest.is_empty() && sink.send(OutputFrame { stream, bytes: rest }).await.is_err() {
                 break;
             }
         }
@@ -292,8 +293,11 @@ impl Jobs {
     }
 }
 
-/// Returns the missing objects at the ends of stored files.
-fn missing_end(store: &ContentStore, files: ContentId) -> Result<Vec<ObjectId>, ContentError> {
+/// Returns the objects that `store` lacks for reading the last chunks of both output streams.
+fn missing_end_objects(
+    store: &ContentStore,
+    files: ContentId,
+) -> Result<Vec<ObjectId>, ContentError> {
     let mut missing = store.missing_pages(files)?;
     if !missing.is_empty() {
         return Ok(missing);
@@ -318,7 +322,7 @@ impl OutputPosition {
     fn add(&mut self, frame: &OutputFrame) {
         let length = frame.bytes.len();
         self.offset += OutputFrame::HEAD_LEN + length as u64;
-        let [stdout, stderr] = &mut self.read;
+        let [stdout, stderr] = &mut self.bytes_read;
         *match frame.stream {
             JobStream::Stdout => stdout,
             JobStream::Stderr => stderr,

@@ -12,45 +12,46 @@ use super::Jobs;
 struct ResultFiles {
     job: u64,
     id: ContentId,
-    /// Nodes that have had the files: those that ran and that submitted the job.
+    /// Nodes that may have the files: the one that ran the job, and the one that submitted it.
     nodes: [NodeId; 2],
 }
 
 /// Number of trees in one request to a node. Their ids take 32 KiB, half the maximum size of a
 /// message.
-const BATCH: usize = 1_000;
+const BATCH_SIZE: usize = 1_000;
 /// Number of concurrent requests, so that an unreachable node hardly delays the others.
-const MAX_CONCURRENT: usize = 16;
+const MAX_CONCURRENT_REQUESTS: usize = 16;
 
 impl Jobs {
-    /// Returns the jobs whose result files are gone both from this node and from the nodes that ran
-    /// them.
+    /// Returns the jobs whose result files are gone from this node, and from the nodes that ran and
+    /// submitted them.
     pub(crate) async fn without_files(&self, jobs: Vec<u64>) -> BTreeSet<u64> {
         let Some(group) = self.consensus.group() else { return BTreeSet::new() };
         let mut files = group.read_tasks(|state| result_files(state, jobs));
         let ids: BTreeSet<ContentId> = files.iter().map(|file| file.id).collect();
-        let here = self.find(self.node(), ids).await;
-        files.retain(|file| !here.contains(&file.id));
-        let mut elsewhere = BTreeMap::<NodeId, BTreeSet<ContentId>>::new();
+        let local_ids = self.find(self.node(), ids).await;
+        files.retain(|file| !local_ids.contains(&file.id));
+        let mut ids_by_node = BTreeMap::<NodeId, BTreeSet<ContentId>>::new();
         for ResultFiles { id, nodes, .. } in &files {
             for node in nodes.iter().filter(|node| **node != self.node()) {
-                elsewhere.entry(*node).or_default().insert(*id);
+                ids_by_node.entry(*node).or_default().insert(*id);
             }
         }
-        let found = stream::iter(elsewhere).map(|(node, ids)| self.find(node, ids));
-        let found: Vec<BTreeSet<ContentId>> =
-            found.buffer_unordered(MAX_CONCURRENT).collect().await;
-        files.retain(|file| !found.iter().any(|ids| ids.contains(&file.id)));
+        let requests = stream::iter(ids_by_node).map(|(node, ids)| self.find(node, ids));
+        let remote_ids: Vec<BTreeSet<ContentId>> =
+            requests.buffer_unordered(MAX_CONCURRENT_REQUESTS).collect().await;
+        files.retain(|file| !remote_ids.iter().any(|ids| ids.contains(&file.id)));
         files.into_iter().map(|file| file.job).collect()
     }
 
+    /// Returns those of `ids` that `node` has.
     async fn find(&self, node: NodeId, ids: BTreeSet<ContentId>) -> BTreeSet<ContentId> {
         let ids: Vec<ContentId> = ids.into_iter().collect();
-        let mut found = BTreeSet::new();
-        for ids in ids.chunks(BATCH) {
-            found.extend(self.content().find(node, ids.to_vec()).await);
+        let mut present_ids = BTreeSet::new();
+        for ids in ids.chunks(BATCH_SIZE) {
+            present_ids.extend(self.content().find(node, ids.to_vec()).await);
         }
-        found
+        present_ids
     }
 }
 

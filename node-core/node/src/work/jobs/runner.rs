@@ -20,8 +20,8 @@ use tokio::{
 use super::execution::JobExecution;
 use crate::{base::stewardship::Stewardship, work::balancer::propose_results};
 
-/// Capacity of the queue of ends: a burst of short jobs.
-const EXIT_CAPACITY: usize = 1_024;
+/// Capacity of the channel for the results of jobs, enough for a burst of short jobs.
+const RESULT_CAPACITY: usize = 1_024;
 /// Minimum interval between two proposals of results, so that many short jobs share a log entry.
 /// The node does not idle meanwhile, because the steward assigns enough short jobs for 250 ms.
 const REPORT_INTERVAL: Duration = Duration::from_millis(20);
@@ -32,13 +32,13 @@ pub(crate) struct JobRunner {
     /// Name under which jobs are assigned to this node.
     name: Name,
     execution: JobExecution,
-    cluster: Stewardship,
+    stewardship: Stewardship,
     jobs: BTreeMap<u64, AssignedJob>,
     running: JoinSet<(u64, AttemptEnd)>,
-    /// Jobs that had begun when this node ended the last time, without a reported end.
+    /// Jobs that had begun before the node's last shutdown, and whose ends were not reported.
     interrupted: BTreeSet<u64>,
-    ends: mpsc::Sender<Settlement>,
-    /// Task that proposes the ends.
+    results: mpsc::Sender<Settlement>,
+    /// Task that proposes the results.
     proposer: Task,
 }
 
@@ -60,46 +60,48 @@ enum JobPhase {
 }
 
 impl JobRunner {
-    /// Creates the runner of the node named `name`. `interrupted` are jobs that it did not end.
+    /// Creates the runner of the node named `name`. `interrupted` are the jobs that were running at
+    /// the node's last shutdown.
     pub(crate) fn new(
         name: Name,
-        (execution, interrupted): (JobExecution, BTreeSet<u64>),
-        cluster: Stewardship,
+        execution: JobExecution,
+        interrupted: BTreeSet<u64>,
+        stewardship: Stewardship,
         consensus: ConsensusHandle,
     ) -> Self {
-        let (ends, reported) = mpsc::channel(EXIT_CAPACITY);
-        let proposer = Task::spawn(propose_results(consensus, reported, REPORT_INTERVAL));
+        let (results, receiver) = mpsc::channel(RESULT_CAPACITY);
+        let proposer = Task::spawn(propose_results(consensus, receiver, REPORT_INTERVAL));
         let (jobs, running) = Default::default();
-        Self { name, execution, cluster, jobs, running, interrupted, ends, proposer }
+        Self { name, execution, stewardship, jobs, running, interrupted, results, proposer }
     }
 
     /// Runs until the node stops.
     pub(crate) async fn run(mut self) {
-        let mut is_due = true;
+        let mut needs_reconcile = true;
         loop {
-            if is_due {
+            if needs_reconcile {
                 self.reconcile().await;
             }
-            is_due = tokio::select! {
-                runs = self.cluster.changed() => {
-                    if !runs {
+            needs_reconcile = tokio::select! {
+                is_running = self.stewardship.changed() => {
+                    if !is_running {
                         return;
                     }
                     true
                 }
-                Some(ended) = self.running.join_next() => match propagate_panic(ended) {
+                Some(outcome) = self.running.join_next() => match propagate_panic(outcome) {
                     Some((id, end)) => self.on_end(id, end).await,
                     None => false,
                 },
-                ended = &mut self.proposer => return propagate_panic(ended).unwrap_or_default(),
+                outcome = &mut self.proposer => return propagate_panic(outcome).unwrap_or_default(),
             };
         }
     }
 
     /// Starts, ends and reports jobs as the cluster state requires (J1).
     async fn reconcile(&mut self) {
-        // Without a current state, jobs continue (J3).
-        let Some(assigned) = self.assigned() else { return };
+        // Without a current cluster state, running jobs continue, and no job begins (J3).
+        let Some(assigned) = self.assigned_jobs() else { return };
         for (id, job) in &mut self.jobs {
             if !assigned.contains_key(id) && matches!(job.phase, JobPhase::Running { .. }) {
                 job.phase = JobPhase::Stopping;
@@ -117,12 +119,14 @@ impl JobRunner {
                 self.start(id, attempt);
                 continue;
             };
+            // A different attempt means that the steward has assigned the job to this node again.
             if job.attempt == attempt {
                 continue;
             }
             match &job.phase {
                 // The job continues, or starts again once it has ended.
                 JobPhase::Running { .. } | JobPhase::Stopping => job.attempt = attempt,
+                // The job has a final result already, which is reported for the new attempt.
                 JobPhase::Ended(
                     end @ (AttemptEnd::Done { .. }
                     | AttemptEnd::TooLong
@@ -144,36 +148,37 @@ impl JobRunner {
         }
         let is_over = |state: &ClusterState, id: u64| match state.tasks().get(id) {
             Some(task) => task.is_over(),
-            // Evicted, unless the state of this node is old.
+            // The task was evicted, unless this node's state is too old to contain it yet.
             None => state.tasks().was_accepted(id),
         };
-        let look = |state: &ClusterState| -> Vec<u64> {
+        let find_finished = |state: &ClusterState| -> Vec<u64> {
             self.interrupted.iter().copied().filter(|id| is_over(state, *id)).collect()
         };
-        for id in self.cluster.read_local(look).unwrap_or_default() {
+        for id in self.stewardship.read_local(find_finished).unwrap_or_default() {
             self.interrupted.remove(&id);
             self.execution.forget(id);
         }
     }
 
     /// Returns the jobs of this node with their attempts; `None` without a Raft group.
-    fn assigned(&self) -> Option<BTreeMap<u64, u32>> {
-        let assigned = |state: &ClusterState| {
+    fn assigned_jobs(&self) -> Option<BTreeMap<u64, u32>> {
+        let read_assigned = |state: &ClusterState| {
             let tasks = state.tasks();
-            let queues = tasks.lines().filter(|(queue, _)| queue.is_job());
+            let queues = tasks.open_queues().filter(|(queue, _)| queue.is_job());
             let running = queues.flat_map(|(_, jobs)| jobs.running());
             let attempt = |id| {
                 let task = tasks.get(id).filter(|task| task.is_at(&self.name))?;
                 Some((id, task.attempt))
             };
-            // A job that may get its next attempt here is not among the running ones.
+            // Also checks the jobs that the runner knows: one that waits for its next attempt on
+            // this node is not listed as running.
             running.chain(self.jobs.keys().copied()).filter_map(attempt).collect()
         };
-        self.cluster.read_local(assigned)
+        self.stewardship.read_local(read_assigned)
     }
 
     fn start(&mut self, id: u64, attempt: u32) {
-        let Some(group) = self.cluster.group() else { return };
+        let Some(group) = self.stewardship.group() else { return };
         let Some(task) = group.read_tasks(|state| state.tasks().get(id).cloned()) else { return };
         if group.withholds(id) && !self.interrupted.contains(&id) {
             return;
@@ -191,7 +196,8 @@ impl JobRunner {
         self.jobs.insert(id, AssignedJob { attempt, phase: JobPhase::Running { _stop: stop } });
     }
 
-    /// Records and reports the end of a job. Returns `true` if this node may have got the job again.
+    /// Records and reports the end of a job. Returns `true` if the runner has to reconcile, because
+    /// a job that it stopped may have been assigned to this node again.
     async fn on_end(&mut self, id: u64, end: AttemptEnd) -> bool {
         let Some(job) = self.jobs.get_mut(&id) else { return false };
         if matches!(job.phase, JobPhase::Stopping) {
@@ -208,6 +214,6 @@ impl JobRunner {
     async fn report(&self, task: u64, attempt: u32, end: AttemptEnd) {
         let settlement = Settlement { task, attempt, agent: self.name.clone(), end: end.bounded() };
         // The channel is closed when the node stops.
-        drop(self.ends.send(settlement).await);
+        drop(self.results.send(settlement).await);
     }
 }

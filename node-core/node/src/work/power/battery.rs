@@ -7,14 +7,16 @@ pub(crate) fn has_battery() -> bool {
     has_battery_in(Path::new("/sys/class/power_supply"))
 }
 
-/// Mice and headsets have the scope `Device`, and an uninterruptible power supply has the type `UPS`
-/// or that scope. The battery of a laptop has the scope `System`, or none.
+/// Returns `true` if `supplies` lists a battery of the system itself.
+///
+/// Mice and headsets have the scope `Device`, and an uninterruptible power supply has the type
+/// `UPS` or that scope. The battery of a laptop has the scope `System`, or none.
 fn has_battery_in(supplies: &Path) -> bool {
     fs::read_dir(supplies).into_iter().flatten().flatten().any(|supply| {
-        let is = |attribute: &str, value: &str| {
-            fs::read_to_string(supply.path().join(attribute)).is_ok_and(|it| it.trim() == value)
+        let has = |attribute: &str, value: &str| {
+            fs::read_to_string(supply.path().join(attribute)).is_ok_and(|text| text.trim() == value)
         };
-        is("type", "Battery") && !is("scope", "Device") && !is("present", "0")
+        has("type", "Battery") && !has("scope", "Device") && !has("present", "0")
     })
 }
 

@@ -17,13 +17,13 @@ use crate::{
 
 /// Delay that logind grants unless `InhibitDelayMaxSec` is set.
 const DEFAULT_DELAY: Duration = Duration::from_secs(5);
-/// Timeout of a hand-over, even if logind would wait longer. A closed laptop may be about to go
-/// into a bag.
+/// Timeout of a hand-over, even if logind would wait longer. A laptop whose lid was closed may be
+/// about to go into a bag, and must not keep running there.
 const MAX_DELAY: Duration = Duration::from_secs(30);
 /// Part of the delay that remains after the hand-over, for the last messages.
-const RESERVE: Duration = Duration::from_millis(500);
-/// Time for the announcement of the sleep to reach the network.
-const FLUSH_TIME: Duration = Duration::from_millis(100);
+const DELAY_RESERVE: Duration = Duration::from_millis(500);
+/// Time for this node's announcement of its sleep to reach the other members.
+const FLUSH_DELAY: Duration = Duration::from_millis(100);
 /// Interval between two checks for running jobs; a computer is idle for minutes before it sleeps.
 const JOB_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -34,8 +34,10 @@ struct Logind {
     jobs: Jobs,
 }
 
-/// Follows logind until the task is aborted, which releases all locks. Without logind, a node notices
-/// a sleep at the resume, and a shutdown by its signal.
+/// Follows logind until the task is aborted, which releases all locks.
+///
+/// Without logind, a node notices a sleep only after it has resumed, and a shutdown by the
+/// termination signal.
 pub(super) async fn follow(base: Base, jobs: Jobs) {
     let run = async {
         let bus = Connection::system().await?;
@@ -44,9 +46,9 @@ pub(super) async fn follow(base: Base, jobs: Jobs) {
         let manager = Proxy::new(&bus, name, path, "org.freedesktop.login1.Manager").await?;
         let logind = Logind { manager, base, jobs };
         tokio::select! {
-            ended = logind.follow_sleep() => ended,
-            ended = logind.follow_shutdown() => ended,
-            ended = logind.follow_jobs() => ended,
+            result = logind.follow_sleep() => result,
+            result = logind.follow_shutdown() => result,
+            result = logind.follow_jobs() => result,
         }
     };
     if let Err(error) = Box::pin(run).await {
@@ -55,6 +57,7 @@ pub(super) async fn follow(base: Base, jobs: Jobs) {
 }
 
 impl Logind {
+    /// Hands the agents over before each sleep, and reports the sleep and the resume to the node.
     async fn follow_sleep(&self) -> zbus::Result<()> {
         let mut signals = self.manager.receive_signal("PrepareForSleep").await?;
         loop {
@@ -64,19 +67,20 @@ impl Logind {
             let prepare = async {
                 self.hand_over().await;
                 self.report(Input::Suspending).await;
-                sleep(FLUSH_TIME).await;
+                sleep(FLUSH_DELAY).await;
                 drop(lock);
                 pending::<()>().await;
             };
             tokio::select! {
-                ended = wait_for(&mut signals, Stage::Ends) => ended?,
+                result = wait_for(&mut signals, Stage::Ends) => result?,
                 () = prepare => {}
             }
             self.report(Input::Resumed).await;
         }
     }
 
-    /// Stops the node when the shutdown begins: the network may be down before its signal arrives.
+    /// Stops the node as soon as the shutdown begins, because the network may be down by the time
+    /// the termination signal arrives.
     async fn follow_shutdown(&self) -> zbus::Result<()> {
         let mut signals = self.manager.receive_signal("PrepareForShutdown").await?;
         let _lock = self.inhibit("shutdown", "delay", "Hands agents over").await;
@@ -87,11 +91,12 @@ impl Logind {
         pending().await
     }
 
-    /// Keeps the computer from sleeping for lack of input while it runs a job.
+    /// Prevents the idle sleep of the computer while it runs a job.
     async fn follow_jobs(&self) -> zbus::Result<()> {
         let mut checks = interval(JOB_CHECK_INTERVAL);
         checks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        // A refused lock is not requested again until the jobs have ended.
+        // `Some(None)` marks a refused lock, which is not requested again until the jobs have
+        // ended.
         let mut lock: Option<Option<OwnedFd>> = None;
         loop {
             checks.tick().await;
@@ -103,22 +108,25 @@ impl Logind {
         }
     }
 
-    /// Hands the agents and the vote over, within the delay that logind grants.
+    /// Hands over the agents and the Raft vote of this node, within the delay that logind grants.
     async fn hand_over(&self) {
-        let granted = self.manager.get_property::<u64>("InhibitDelayMaxUSec").await;
-        let granted = granted.map_or(DEFAULT_DELAY, Duration::from_micros);
-        let limit = granted.min(MAX_DELAY).saturating_sub(RESERVE);
-        let Base { id: me, requests, consensus, .. } = &self.base;
+        let delay_us = self.manager.get_property::<u64>("InhibitDelayMaxUSec").await;
+        let delay = delay_us.map_or(DEFAULT_DELAY, Duration::from_micros);
+        let limit = delay.min(MAX_DELAY).saturating_sub(DELAY_RESERVE);
+        let Base { id: own_id, requests, consensus, .. } = &self.base;
         let command = Command::HandOver { before: HandOverReason::Sleep, limit };
-        let agents =
-            requests.request(|reply| DriverRequest::Command { actor: *me, command, reply });
-        let vote = async {
+        let agent_hand_over =
+            requests.request(|reply| DriverRequest::Command { actor: *own_id, command, reply });
+        let vote_hand_over = async {
             if let Some(group) = consensus.group() {
                 group.leave_for_a_while(limit).await;
             }
         };
-        // The sleep does not depend on the outcome: agents that remain are taken over as usual.
-        drop(tokio::time::timeout(limit, futures::future::join(agents, vote)).await);
+        // The computer sleeps whatever the outcome. Agents that remain fail over as usual.
+        drop(
+            tokio::time::timeout(limit, futures::future::join(agent_hand_over, vote_hand_over))
+                .await,
+        );
     }
 
     async fn report(&self, input: Input) {
@@ -133,7 +141,7 @@ impl Logind {
     }
 }
 
-/// Argument of an announcement.
+/// Stage that a `PrepareForSleep` or `PrepareForShutdown` signal announces.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Stage {
     Begins,
@@ -142,9 +150,9 @@ enum Stage {
 }
 
 async fn wait_for(signals: &mut SignalStream<'_>, stage: Stage) -> zbus::Result<()> {
-    let begins = |signal: Message| signal.body().deserialize::<bool>();
+    let is_beginning = |signal: Message| signal.body().deserialize::<bool>();
     while let Some(signal) = signals.next().await {
-        if begins(signal)? == (stage == Stage::Begins) {
+        if is_beginning(signal)? == (stage == Stage::Begins) {
             return Ok(());
         }
     }

@@ -11,20 +11,23 @@ use croner::{
     parser::{CronParser, FixedTimeRule, Year},
 };
 
-/// Delay after which a run counts as missed. The restart of a node, a new steward and a new leader
-/// take less.
+/// Delay after which a run counts as missed. Restarting a node, replacing a steward and electing a
+/// leader all take less time.
 const MISSED_AFTER: Duration = Duration::from_mins(2);
-/// Lead of the latest decided time over the clocks that a schedule waits out. Stewards whose clocks
-/// differ by less repeat no planned time.
+/// Maximum time by which a schedule's latest decided time may be ahead of the clock without a
+/// realignment.
+///
+/// Stewards whose clocks differ by less therefore repeat no planned time.
 const MAX_LEAD: Duration = Duration::from_secs(30);
-/// Maximum number of missed runs that are counted: a schedule by the second has 86,400 a day.
-const MAX_COUNTED: usize = 1_000;
+/// Maximum number of missed runs that are counted. A schedule that runs every second has 86,400
+/// runs a day.
+const MAX_MISSED_COUNT: usize = 1_000;
 
 /// Planned times of a cron line in a time zone.
 ///
-/// As in Vixie cron, a time of day that the change to summer time omits runs when the clock has
-/// changed, and a time of day that occurs twice runs once. Lines with `*` or `/` in the time of day
-/// follow the clock in both cases.
+/// As in Vixie cron, a run at a time of day that the change to summer time skips starts right after
+/// the change, and a run at a time of day that occurs twice starts once. Lines with `*` or `/` in
+/// the time of day follow the clock in both cases.
 #[derive(Debug)]
 pub(crate) struct Calendar {
     cron: Cron,
@@ -38,7 +41,7 @@ pub(crate) enum CalendarError {
     #[error(
         "{}; expected minute, hour, day of the month, month and day of the week, such as \
          '0 2 * * *'",
-        sentence(.0)
+        without_full_stop(.0)
     )]
     Line(CronError),
     /// No date matches the cron line.
@@ -50,15 +53,15 @@ pub(crate) enum CalendarError {
 }
 
 /// Returns the text of an error without the full stop.
-fn sentence(error: &CronError) -> String {
+fn without_full_stop(error: &CronError) -> String {
     error.to_string().trim_end_matches('.').to_owned()
 }
 
 impl Calendar {
     /// Parses a cron line and the name of a time zone.
     pub(crate) fn new(line: &str, zone: &str) -> Result<Self, CalendarError> {
-        let known: Option<Tz> = zone.parse().ok();
-        let zone = known.ok_or_else(|| CalendarError::Zone(zone.to_owned()))?;
+        let parsed_zone: Option<Tz> = zone.parse().ok();
+        let zone = parsed_zone.ok_or_else(|| CalendarError::Zone(zone.to_owned()))?;
         let parser = CronParser::builder().year(Year::Disallowed);
         let parser = parser.fixed_time_rule(FixedTimeRule::NoWildcard).build();
         let cron = parser.parse(line).map_err(CalendarError::Line)?;
@@ -71,9 +74,9 @@ impl Calendar {
     ///
     /// [`CalendarError::Never`].
     pub(crate) fn next(&self, time: Wall) -> Result<Wall, CalendarError> {
-        let next = self.local(time).and_then(|time| {
+        let next = self.to_local(time).and_then(|time| {
             let next = self.cron.find_next_occurrence(&time, false).ok()?;
-            wall(&next)
+            to_wall(&next)
         });
         next.ok_or(CalendarError::Never)
     }
@@ -90,23 +93,24 @@ impl Calendar {
         last: Wall,
         now: Wall,
     ) -> Result<Due, CalendarError> {
-        let is_open = |planned: &Wall| *planned > last;
-        let Some(latest) = self.previous(now, true).filter(is_open) else {
+        let is_undecided = |planned: &Wall| *planned > last;
+        let Some(latest) = self.previous(now, true).filter(is_undecided) else {
             return self.next(now.max(last)).map(Due::Later);
         };
         let is_late = Duration::from_millis(now.0.saturating_sub(latest.0)) > MISSED_AFTER;
         let missed = if is_late && rule == MissedRule::Skip {
             Some(latest)
         } else {
-            self.previous(latest, false).filter(is_open)
+            self.previous(latest, false).filter(is_undecided)
         };
         Ok(match missed {
-            Some(planned) => Due::Missed { planned, count: self.count(last, planned) },
+            Some(planned) => Due::Missed { planned, count: self.count_planned(last, planned) },
             None => Due::Run(latest),
         })
     }
 
-    /// Returns the corrected latest decided time, if the one in `schedule` came from a wrong clock.
+    /// Returns a corrected value for `schedule.last`, the latest decided time, if a wrong clock has
+    /// set it; `None` if no correction is needed.
     pub(super) fn realigned(&self, schedule: &Schedule, now: Wall) -> Option<Wall> {
         let last = schedule.last;
         if !now.is_set() {
@@ -115,34 +119,36 @@ impl Calendar {
         if !last.is_set() || last.since(now) > MAX_LEAD {
             return Some(now);
         }
-        // If the clock that set the schedule back was the wrong one, it leaps over recorded runs.
-        let recorded = schedule.runs.iter().map(|run| run.planned);
-        let passed = recorded.filter(|time| last < *time && *time <= now);
-        let passed = passed.filter(|time| self.previous(*time, true) == Some(*time)).max()?;
-        (now.since(self.next(last).ok()?) > MISSED_AFTER).then_some(passed)
+        // A slow clock may have set `last` back. Once the clock is right again, `last` moves
+        // forward past the runs that are recorded already, so that they are not repeated.
+        let recorded_times = schedule.runs.iter().map(|run| run.planned);
+        let past_times = recorded_times.filter(|time| last < *time && *time <= now);
+        let latest_run =
+            past_times.filter(|time| self.previous(*time, true) == Some(*time)).max()?;
+        (now.since(self.next(last).ok()?) > MISSED_AFTER).then_some(latest_run)
     }
 
     /// Returns the latest planned time before `time`, or `time` itself if `inclusive`.
     pub(super) fn previous(&self, time: Wall, inclusive: bool) -> Option<Wall> {
-        let previous = self.cron.find_previous_occurrence(&self.local(time)?, inclusive);
-        wall(&previous.ok()?)
+        let previous = self.cron.find_previous_occurrence(&self.to_local(time)?, inclusive);
+        to_wall(&previous.ok()?)
     }
 
     /// Counts the planned times after `after` and up to `until`.
-    fn count(&self, after: Wall, until: Wall) -> u32 {
-        let Some(after) = self.local(after) else { return 0 };
-        let times = self.cron.iter_after(after).map_while(|time| wall(&time));
-        let passed = times.take_while(|time| *time <= until).take(MAX_COUNTED).count();
-        u32::try_from(passed).unwrap_or(u32::MAX)
+    fn count_planned(&self, after: Wall, until: Wall) -> u32 {
+        let Some(after) = self.to_local(after) else { return 0 };
+        let times = self.cron.iter_after(after).map_while(|time| to_wall(&time));
+        let count = times.take_while(|time| *time <= until).take(MAX_MISSED_COUNT).count();
+        u32::try_from(count).unwrap_or(u32::MAX)
     }
 
-    fn local(&self, time: Wall) -> Option<DateTime<Tz>> {
+    fn to_local(&self, time: Wall) -> Option<DateTime<Tz>> {
         let time = DateTime::from_timestamp_millis(i64::try_from(time.0).ok()?)?;
         Some(time.with_timezone(&self.zone))
     }
 }
 
-fn wall(time: &DateTime<Tz>) -> Option<Wall> {
+fn to_wall(time: &DateTime<Tz>) -> Option<Wall> {
     u64::try_from(time.timestamp_millis()).ok().map(Wall)
 }
 
@@ -151,7 +157,7 @@ fn wall(time: &DateTime<Tz>) -> Option<Wall> {
 pub(super) enum Due {
     /// The run that was planned for this time is due.
     Run(Wall),
-    /// Planned times passed without a run: `count` of them, `planned` is the latest.
+    /// `count` planned times passed without a run; `planned` is the latest of them.
     Missed { planned: Wall, count: u32 },
     /// The next run is planned for this time.
     Later(Wall),

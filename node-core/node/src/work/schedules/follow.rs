@@ -1,4 +1,4 @@
-//! Task of the steward.
+//! Background task of the steward of schedules.
 
 use std::time::Duration;
 
@@ -32,32 +32,33 @@ pub(crate) fn start(base: &Base, monitor: Monitor, rpc: NodeRpc) {
 
 /// Runs until the node stops.
 async fn follow(mut stewardship: Stewardship, monitor: Monitor, rpc: NodeRpc) {
-    let mut seen = None;
-    let mut next = Instant::now();
+    let mut last_change_count = None;
+    let mut next_round_at = Instant::now();
     loop {
         let changes = stewardship.read_local(|state| state.schedules().changes());
-        let state = changes.filter(|_| stewardship.is_steward(Schedules::STEWARD_KEY));
-        if state != seen || next <= Instant::now() {
-            seen = state;
-            let began = Instant::now();
-            let pause = match state {
+        // `None` unless this node is the steward.
+        let change_count = changes.filter(|_| stewardship.is_steward(Schedules::STEWARD_KEY));
+        if change_count != last_change_count || next_round_at <= Instant::now() {
+            last_change_count = change_count;
+            let start = Instant::now();
+            let pause = match change_count {
                 Some(_) => {
                     realign(&stewardship, &monitor).await;
                     run_round(&stewardship, majority_clock(&monitor, &rpc)).await
                 }
                 None => CHECK_INTERVAL,
             };
-            next = began + pause;
+            next_round_at = start + pause;
         }
         tokio::select! {
-            runs = stewardship.changed() => if !runs { return },
-            () = sleep_until(next) => {}
+            is_running = stewardship.changed() => if !is_running { return },
+            () = sleep_until(next_round_at) => {}
         }
     }
 }
 
-/// Corrects the schedules that a wrong clock has moved. The later of this clock and the peers'
-/// clock counts, because a planned time may have passed as long as either says so.
+/// Corrects the schedules that a wrong clock has moved. Uses the later of this node's time and the
+/// peers' time, because a planned time may have passed if either clock is past it.
 async fn realign(stewardship: &Stewardship, monitor: &Monitor) {
     let now = clock::wall().max(monitor.time_of_others().unwrap_or_default());
     let correction = |(name, schedule): (&Name, &Schedule)| {
@@ -65,10 +66,10 @@ async fn realign(stewardship: &Stewardship, monitor: &Monitor) {
         let last = calendar.realigned(schedule, now)?;
         Some(ScheduleCommand::Realign { name: name.clone(), after: schedule.last, last })
     };
-    let corrections = |state: &ClusterState| -> Vec<ScheduleCommand> {
+    let read_corrections = |state: &ClusterState| -> Vec<ScheduleCommand> {
         state.schedules().iter().filter_map(correction).collect()
     };
-    let corrections = stewardship.read_local(corrections).unwrap_or_default();
+    let corrections = stewardship.read_local(read_corrections).unwrap_or_default();
     for result in
         join_all(corrections.into_iter().map(|command| stewardship.propose(command, None))).await
     {
@@ -80,7 +81,7 @@ async fn realign(stewardship: &Stewardship, monitor: &Monitor) {
 
 /// Proposes what is due at `now`, and returns the time from `now` to the next round.
 async fn run_round(stewardship: &Stewardship, now: Wall) -> Duration {
-    let steps = |state: &ClusterState| -> Vec<(Name, Wall, Due)> {
+    let read_steps = |state: &ClusterState| -> Vec<(Name, Wall, Due)> {
         let step = |(name, schedule): (&Name, &Schedule)| {
             let plan = &schedule.plan;
             let last = schedule.last;
@@ -93,7 +94,7 @@ async fn run_round(stewardship: &Stewardship, now: Wall) -> Duration {
     };
     let mut pause = CHECK_INTERVAL;
     let mut proposals = Vec::new();
-    for (name, after, due) in stewardship.read_local(steps).unwrap_or_default() {
+    for (name, after, due) in stewardship.read_local(read_steps).unwrap_or_default() {
         let command = match due {
             Due::Run(planned) => ScheduleCommand::Run { name: name.clone(), after, planned },
             Due::Missed { planned, count } => {
@@ -111,7 +112,8 @@ async fn run_round(stewardship: &Stewardship, now: Wall) -> Duration {
     pause
 }
 
-/// Proposes the decision on a planned time, unless the other member of two may make it.
+/// Proposes the decision on a planned time. In a cluster of two, does nothing if the other member
+/// may be starting runs on its own.
 async fn propose(stewardship: &Stewardship, name: Name, command: ScheduleCommand) {
     let Some(group) = stewardship.group() else { return };
     let plan = group.read_tasks(|state| Some(state.schedules().get(&name)?.plan.clone()));

@@ -1,4 +1,5 @@
-//! File of an overlay: its state, followed by the entries since. Every write is synced.
+//! Journal file of an overlay: a snapshot of its state, followed by the entries applied since.
+//! Every write is synced.
 
 use std::{
     fs::{self, File, OpenOptions},
@@ -11,9 +12,9 @@ use covey_state::cluster_state::{Overlay, ProposalEntry};
 use covey_types::wire;
 use serde::{Serialize, de::DeserializeOwned};
 
-/// Journal size in bytes below which no compaction happens. It holds a day of a schedule that runs
-/// every minute.
-const SHORT: u64 = 1 << 20;
+/// Size of the entries in bytes below which the journal is never compacted. This size holds a day
+/// of a schedule that runs every minute.
+const MIN_COMPACTION_BYTES: u64 = 1 << 20;
 
 /// Journal of an overlay; by default a closed one.
 #[derive(Debug, Default)]
@@ -27,8 +28,8 @@ pub(super) struct Journal {
 }
 
 impl Journal {
-    /// Opens a journal, and returns its overlay. A record that a power cut has torn was never
-    /// acknowledged, and is dropped. A file with an unreadable state is quarantined.
+    /// Opens a journal, and returns its overlay, if any. A record that was torn by a power cut was
+    /// never acknowledged, and is dropped. A file with an unreadable state is quarantined.
     pub(super) fn open(path: &Path) -> io::Result<(Self, Option<Overlay>)> {
         let bytes = fs::read(path);
         let empty = Self { path: Some(path.to_owned()), ..Self::default() };
@@ -37,28 +38,30 @@ impl Journal {
             bytes => bytes?,
         };
         let mut rest = bytes.as_slice();
-        let Some(mut overlay) = read::<Overlay>(&mut rest) else {
+        let Some(mut overlay) = take_record::<Overlay>(&mut rest) else {
             let quarantine_path = path.with_extension(format!("damaged-{}", clock::wall().0));
             fs::rename(path, &quarantine_path)?;
             tracing::error!(path = %quarantine_path.display(), "records of jobs are damaged");
             return Ok((empty, None));
         };
         let state_len = (bytes.len() - rest.len()) as u64;
-        while let Some(entry) = read::<ProposalEntry>(&mut rest) {
-            // The response has no recipient.
+        while let Some(entry) = take_record::<ProposalEntry>(&mut rest) {
+            // The outcome was returned when the entry was first applied; the replay only restores
+            // the state.
             drop(overlay.apply(entry));
         }
         Ok((Self { state_len, len: (bytes.len() - rest.len()) as u64, ..empty }, Some(overlay)))
     }
 
-    /// Appends an entry, in place of the remains of an earlier write that failed.
+    /// Appends an entry, and overwrites any partial record that a failed write left behind.
     pub(super) fn append(&mut self, entry: &ProposalEntry) -> io::Result<()> {
-        let record = record(entry)?;
+        let record = encode_record(entry)?;
         let mut file = OpenOptions::new().write(true).open(self.path()?)?;
         file.set_len(self.len)?;
         file.seek(SeekFrom::End(0))?;
         if let Err(error) = file.write_all(&record).and_then(|()| file.sync_data()) {
-            // The caller learns that nothing changed.
+            // Removes the partial record, because the caller takes an error to mean that nothing
+            // changed.
             return file.set_len(self.len).and(Err(error));
         }
         self.len += record.len() as u64;
@@ -66,14 +69,14 @@ impl Journal {
     }
 
     /// Returns `true` if the entries take more room than a new state would.
-    pub(super) fn is_long(&self) -> bool {
-        self.len - self.state_len > self.state_len.max(SHORT)
+    pub(super) fn needs_compaction(&self) -> bool {
+        self.len - self.state_len > self.state_len.max(MIN_COMPACTION_BYTES)
     }
 
     /// Replaces all content by a state, atomically.
     pub(super) fn replace(&mut self, overlay: &Overlay) -> io::Result<()> {
         let path = self.path()?.clone();
-        let record = record(overlay)?;
+        let record = encode_record(overlay)?;
         let draft = path.with_extension("draft");
         let mut file = File::create(&draft)?;
         file.write_all(&record)?;
@@ -90,7 +93,7 @@ impl Journal {
         path.parent().map_or(Ok(()), folder::sync)
     }
 
-    /// Makes all further writes fail: the next Raft group of the cluster opens the file.
+    /// Makes all further writes fail, so that the next Raft group of the cluster can open the file.
     pub(super) fn close(&mut self) {
         self.path = None;
     }
@@ -100,15 +103,15 @@ impl Journal {
     }
 }
 
-/// Encodes a value behind its length and its hash.
-fn record(value: &impl Serialize) -> io::Result<Vec<u8>> {
+/// Encodes a value as a record: length, hash, and the encoded value.
+fn encode_record(value: &impl Serialize) -> io::Result<Vec<u8>> {
     let bytes = wire::to_bytes(value).map_err(io::Error::other)?;
     let len = u32::try_from(bytes.len()).map_err(io::Error::other)?;
     Ok([&len.to_le_bytes()[..], blake3::hash(&bytes).as_bytes(), &bytes].concat())
 }
 
 /// Takes a record from the start of `bytes`; `None` unless it is intact.
-fn read<T: DeserializeOwned>(bytes: &mut &[u8]) -> Option<T> {
+fn take_record<T: DeserializeOwned>(bytes: &mut &[u8]) -> Option<T> {
     let (len, rest) = bytes.split_first_chunk()?;
     let (hash, rest) = rest.split_first_chunk::<{ blake3::OUT_LEN }>()?;
     let (value, rest) = rest.split_at_checked(usize::try_from(u32::from_le_bytes(*len)).ok()?)?;
@@ -138,11 +141,11 @@ mod tests {
         let (mut journal, _) = Journal::open(&path).unwrap();
         journal.replace(&Overlay::new(NODE, ClusterState::default())).unwrap();
         journal.append(&entry).unwrap();
-        let first = usize::try_from(journal.len).unwrap();
+        let first_end = usize::try_from(journal.len).unwrap();
         journal.append(&entry).unwrap();
         let bytes = fs::read(&path).unwrap();
 
-        for cut in [first + 1, first + 20, bytes.len() - 1] {
+        for cut in [first_end + 1, first_end + 20, bytes.len() - 1] {
             fs::write(&path, &bytes[..cut]).unwrap();
             Journal::open(&path).unwrap().0.append(&entry).unwrap();
 
@@ -152,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn damaged_file_is_kept() {
+    fn damaged_journal_is_quarantined() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("overlay");
         fs::write(&path, "damaged").unwrap();

@@ -35,7 +35,9 @@ pub(super) struct Client {
     pub(super) history: Shared<History>,
     pub(super) planted: Option<Planted>,
     pub(super) requests: u64,
+    /// Last fencing token that the client received, by object.
     pub(super) tokens: BTreeMap<u8, u64>,
+    /// Last version of a variable that the client saw, by object.
     pub(super) versions: BTreeMap<u8, u64>,
 }
 
@@ -45,14 +47,14 @@ pub(super) const OBJECTS: u8 = 2;
 impl Client {
     /// Duration of a lease: the minimum, so that some expire.
     const LEASE: Duration = Duration::from_secs(1);
-    /// Pause between two requests, in milliseconds.
-    const PAUSE: (u64, u64) = (5, 400);
+    /// Range of the pause between two requests, in milliseconds.
+    const PAUSE_RANGE_MS: (u64, u64) = (5, 400);
     /// Retries of a request under its key while its outcome is unknown.
-    const REPEATS: u32 = 2;
+    const MAX_RETRIES: u32 = 2;
 
     pub(super) async fn run(mut self) {
         loop {
-            let pause = self.rng.micros(Self::PAUSE.0, Self::PAUSE.1);
+            let pause = self.rng.micros(Self::PAUSE_RANGE_MS.0, Self::PAUSE_RANGE_MS.1);
             tokio::time::sleep(Duration::from_millis(pause)).await;
             let object = u8::try_from(self.rng.below(OBJECTS.into())).unwrap();
             let operation = match self.rng.below(3) {
@@ -60,16 +62,16 @@ impl Client {
                 1 => Operation::Counter(self.counter_op()),
                 _ => Operation::Variable(self.variable_op(object)),
             };
-            self.ask(object, &operation).await;
+            self.execute(object, &operation).await;
         }
     }
 
-    /// Reads everything, once each.
+    /// Reads every lock, counter and variable once.
     pub(super) async fn read_all(mut self) {
         for object in 0..OBJECTS {
-            self.ask(object, &Operation::Lock(LockOp::Look)).await;
-            self.ask(object, &Operation::Counter(CounterOp::Read)).await;
-            self.ask(object, &Operation::Variable(VariableOp::Read)).await;
+            self.execute(object, &Operation::Lock(LockOp::Look)).await;
+            self.execute(object, &Operation::Counter(CounterOp::Read)).await;
+            self.execute(object, &Operation::Variable(VariableOp::Read)).await;
         }
     }
 
@@ -90,8 +92,8 @@ impl Client {
     }
 
     fn variable_op(&mut self, object: u8) -> VariableOp {
-        let seen = self.versions.get(&object).copied().unwrap_or(0);
-        let expected = self.rng.chance(600).then_some(seen);
+        let last_version = self.versions.get(&object).copied().unwrap_or(0);
+        let expected = self.rng.chance(600).then_some(last_version);
         self.requests += 1;
         let value = (self.incarnation << 32) + self.requests;
         match self.rng.below(10) {
@@ -101,20 +103,22 @@ impl Client {
         }
     }
 
-    async fn ask(&mut self, object: u8, operation: &Operation) {
+    /// Executes an operation, and records it in the history.
+    async fn execute(&mut self, object: u8, operation: &Operation) {
         let timeout = Duration::from_millis(self.rng.micros(200, 3_000));
         let name = name_of(object);
-        let place = self.history.lock().begin(self.clock.now(), &name.to_string(), operation);
+        let call = self.history.lock().begin(self.clock.now(), &name.to_string(), operation);
         let result = match self.command_for(&name, operation) {
             Some(command) => self.propose(operation, command, timeout).await,
-            None => self.look(&name, operation, timeout).await,
+            None => self.read(&name, operation, timeout).await,
         };
         if let Some(result) = result {
-            self.learn(object, &result);
-            self.history.lock().end(self.clock.now(), &place, operation, result);
+            self.remember(object, &result);
+            self.history.lock().end(self.clock.now(), &call, operation, result);
         }
     }
 
+    /// Returns the command for an operation; `None` for a read.
     fn command_for(&self, name: &Name, operation: &Operation) -> Option<CoordinationCommand> {
         let lock = lock(name);
         let counter = name.clone();
@@ -160,7 +164,7 @@ impl Client {
     ) -> Option<OpResult> {
         self.requests += 1;
         let key = IdempotencyKey::new(&format!("{}-{}", self.incarnation, self.requests));
-        let repeats = if self.rng.chance(500) { Self::REPEATS } else { 0 };
+        let repeats = if self.rng.chance(500) { Self::MAX_RETRIES } else { 0 };
         let mut was_submitted = false;
         for _ in 0..=repeats {
             match self.group.propose(command.clone(), key.clone(), timeout).await {
@@ -170,12 +174,14 @@ impl Client {
                 ))) if matches!(operation, Operation::Lock(LockOp::Acquire { .. })) => {
                     return None;
                 }
-                Ok(ApplyResponse::Coordination(done)) => return Some(granted(operation, &done)),
+                Ok(ApplyResponse::Coordination(response)) => {
+                    return Some(result_of_response(operation, &response));
+                }
                 Ok(other) => panic!("{operation:?}: {other:?}"),
                 // An earlier attempt may still be applied.
                 Err(ProposeError::Refused(_)) if was_submitted => return None,
-                Err(ProposeError::Refused(ApplyError::Coordination(refused))) => {
-                    return Some(denied(operation, &refused));
+                Err(ProposeError::Refused(ApplyError::Coordination(error))) => {
+                    return Some(result_of_error(operation, &error));
                 }
                 Err(ProposeError::Unknown | ProposeError::Stopped { .. }) => was_submitted = true,
                 // Only this attempt failed. An earlier one may still be applied.
@@ -186,27 +192,28 @@ impl Client {
         None
     }
 
-    async fn look(
+    async fn read(
         &self,
         name: &Name,
         operation: &Operation,
         timeout: Duration,
     ) -> Option<OpResult> {
-        let see = |state: &Coordination| seen(name, operation, state);
-        let leads = self.group.view().role == RaftRole::Leader;
-        if self.planted == Some(Planted::StaleLeader) && leads {
+        let read_state = |state: &Coordination| result_of_read(name, operation, state);
+        let is_leader = self.group.view().role == RaftRole::Leader;
+        if self.planted == Some(Planted::StaleLeader) && is_leader {
             return Some(
-                self.group.read_local(|cluster_state| see(cluster_state.coordination())).0,
+                self.group.read_local(|cluster_state| read_state(cluster_state.coordination())).0,
             );
         }
-        let looked = self
+        let read_result = self
             .group
-            .read_linearizable(timeout, |cluster_state| see(cluster_state.coordination()))
+            .read_linearizable(timeout, |cluster_state| read_state(cluster_state.coordination()))
             .await;
-        Some(looked.map_or(OpResult::Undone, |(result, _)| result))
+        Some(read_result.map_or(OpResult::Undone, |(result, _)| result))
     }
 
-    fn learn(&mut self, object: u8, result: &OpResult) {
+    /// Remembers the token or the version in a result for later requests.
+    fn remember(&mut self, object: u8, result: &OpResult) {
         match result {
             OpResult::Lock(LockRet::Held(token)) => drop(self.tokens.insert(object, *token)),
             // Sometimes reuses an expired token, which must always be refused.
@@ -224,8 +231,8 @@ impl Client {
     }
 }
 
-fn granted(operation: &Operation, done: &CoordinationResponse) -> OpResult {
-    match (operation, done) {
+fn result_of_response(operation: &Operation, response: &CoordinationResponse) -> OpResult {
+    match (operation, response) {
         (Operation::Lock(_), CoordinationResponse::Held { token }) => {
             OpResult::Lock(LockRet::Held(*token))
         }
@@ -243,8 +250,8 @@ fn granted(operation: &Operation, done: &CoordinationResponse) -> OpResult {
     }
 }
 
-fn denied(operation: &Operation, refused: &CoordinationError) -> OpResult {
-    match (operation, refused) {
+fn result_of_error(operation: &Operation, error: &CoordinationError) -> OpResult {
+    match (operation, error) {
         (Operation::Lock(_), CoordinationError::Held { holder, .. }) => {
             OpResult::Lock(LockRet::Taken { by: number(holder.node).try_into().unwrap() })
         }
@@ -256,18 +263,20 @@ fn denied(operation: &Operation, refused: &CoordinationError) -> OpResult {
     }
 }
 
-fn seen(name: &Name, operation: &Operation, state: &Coordination) -> OpResult {
+fn result_of_read(name: &Name, operation: &Operation, state: &Coordination) -> OpResult {
     match operation {
         Operation::Lock(_) => {
-            let hold = state.lock_state(&lock(name)).and_then(|seats| seats.leases.first());
-            let hold = hold.map(|hold| (number(hold.holder.node).try_into().unwrap(), hold.token));
-            OpResult::Lock(LockRet::Was(hold))
+            let lease =
+                state.lock_state(&lock(name)).and_then(|lock_state| lock_state.leases.first());
+            let holder =
+                lease.map(|lease| (number(lease.holder.node).try_into().unwrap(), lease.token));
+            OpResult::Lock(LockRet::Was(holder))
         }
         Operation::Counter(_) => OpResult::Counter(state.counter(name).value),
         Operation::Variable(_) => {
-            let there = state.variable(name).map(|variable| &variable.last);
-            let there = there.map(|last| (last.value.parse().unwrap(), last.version));
-            OpResult::Variable(VariableRet::Was(there))
+            let current = state.variable(name).map(|variable| &variable.last);
+            let current = current.map(|last| (last.value.parse().unwrap(), last.version));
+            OpResult::Variable(VariableRet::Was(current))
         }
     }
 }

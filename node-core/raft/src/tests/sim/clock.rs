@@ -1,4 +1,5 @@
-//! World time as seen by a machine: the last synchronization plus the time of its runtime.
+//! World time as seen by a machine: the time of the last synchronization, plus the time that has
+//! passed in its runtime since.
 
 use std::{
     sync::{Arc, Mutex},

@@ -8,62 +8,65 @@ use covey_sim::rng::SimRng;
 #[derive(Debug)]
 pub(super) struct Detector {
     rng: SimRng,
+    /// Views by observing machine and observed machine.
     views: BTreeMap<(usize, usize), PeerView>,
 }
 
 #[derive(Debug, Default)]
 struct PeerView {
-    up: bool,
-    /// Time at which the view changes.
-    turns: Option<u64>,
+    is_up: bool,
+    /// Time at which `is_up` flips, if the view differs from the true reachability.
+    flips_at: Option<u64>,
 }
 
 /// Reachability of one machine from another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Reach {
-    Whole,
-    /// Its kernel refuses.
+    Connected,
+    /// The machine is off, and connections to it are refused.
     Refused,
     /// Messages are dropped without an error.
     Silent,
 }
 
 impl Detector {
-    /// Bounds of `docs/internals/membership.md`, in microseconds.
-    const UP: (u64, u64) = (500_000, 1_500_000);
-    const REFUSED: (u64, u64) = (200_000, 3_000_000);
-    const SILENT: (u64, u64) = (7_000_000, 9_000_000);
+    /// Ranges of the detection delay in microseconds, from `docs/internals/membership.md`.
+    const UP_DELAY: (u64, u64) = (500_000, 1_500_000);
+    const REFUSED_DELAY: (u64, u64) = (200_000, 3_000_000);
+    const SILENT_DELAY: (u64, u64) = (7_000_000, 9_000_000);
 
     pub(super) fn new(rng: SimRng) -> Self {
         Self { rng, views: BTreeMap::new() }
     }
 
     /// Updates one machine's view of another from their actual reachability.
-    pub(super) fn look(&mut self, now: u64, pair: (usize, usize), reach: Reach) {
+    pub(super) fn observe(&mut self, now: u64, pair: (usize, usize), reach: Reach) {
         let view = self.views.entry(pair).or_default();
-        if view.up == (reach == Reach::Whole) {
-            view.turns = None;
+        if view.is_up == (reach == Reach::Connected) {
+            view.flips_at = None;
             return;
         }
-        let (least, most) = match reach {
-            Reach::Whole => Self::UP,
-            Reach::Refused => Self::REFUSED,
-            Reach::Silent => Self::SILENT,
+        let (min_delay, max_delay) = match reach {
+            Reach::Connected => Self::UP_DELAY,
+            Reach::Refused => Self::REFUSED_DELAY,
+            Reach::Silent => Self::SILENT_DELAY,
         };
-        let turns = *view.turns.get_or_insert_with(|| now + self.rng.micros(least, most));
-        if turns <= now {
-            *view = PeerView { up: !view.up, turns: None };
+        let flips_at =
+            *view.flips_at.get_or_insert_with(|| now + self.rng.micros(min_delay, max_delay));
+        if flips_at <= now {
+            *view = PeerView { is_up: !view.is_up, flips_at: None };
         }
     }
 
     /// Resets the view of a starting machine, which sees no peers.
     pub(super) fn forget(&mut self, machine: usize) {
-        self.views.retain(|(one, _), _| *one != machine);
+        self.views.retain(|(observer, _), _| *observer != machine);
     }
 
     /// Returns the peers that a machine considers alive.
     pub(super) fn alive(&self, machine: usize) -> BTreeSet<usize> {
-        let up = self.views.iter().filter(|((one, _), view)| *one == machine && view.up);
-        up.map(|((_, other), _)| *other).collect()
+        let live_views =
+            self.views.iter().filter(|((observer, _), view)| *observer == machine && view.is_up);
+        live_views.map(|((_, peer), _)| *peer).collect()
     }
 }

@@ -17,14 +17,14 @@ use super::{
     rules::{Rules, Shared},
 };
 use crate::{
-    disk::{LoadedLog, LogDisk, LogJob, LogWrite, Medium},
+    disk::{CommitTarget, LoadedLog, LogDisk, LogJob, LogWrite},
     types::{LogEntry, RaftId},
 };
 
 /// Durable content and pending writes of a machine's disk. Clones share the disk.
 #[derive(Clone, Debug)]
 pub(super) struct SimDisk {
-    kept: Arc<Mutex<DiskState>>,
+    state: Arc<Mutex<DiskState>>,
     pub(super) machine: usize,
     pub(super) clock: Clock,
     rules: Shared<Rules>,
@@ -39,8 +39,8 @@ struct DiskState {
     in_flight: Vec<(u64, Vec<LogWrite>)>,
     rng: SimRng,
     /// Extra latency of every write.
-    slow: Duration,
-    /// Rejects all writes.
+    extra_latency: Duration,
+    /// Set while the disk rejects all writes.
     refuses: bool,
 }
 
@@ -52,39 +52,39 @@ impl SimDisk {
         rules: Shared<Rules>,
         planted: Option<Planted>,
     ) -> Self {
-        let (entries, metadata, in_flight, slow, refuses) = Default::default();
-        let kept = DiskState { entries, metadata, in_flight, rng, slow, refuses };
-        Self { kept: Arc::new(Mutex::new(kept)), machine, clock, rules, planted }
+        let (entries, metadata, in_flight, extra_latency, refuses) = Default::default();
+        let state = DiskState { entries, metadata, in_flight, rng, extra_latency, refuses };
+        Self { state: Arc::new(Mutex::new(state)), machine, clock, rules, planted }
     }
 
     /// Cuts the power. A prefix of the unacknowledged writes survives.
     pub(super) fn cut(&self, now: u64) {
-        self.settle(now);
-        let in_flight = std::mem::take(&mut self.kept().in_flight);
-        let stays = self.kept().rng.index(in_flight.len() + 1);
-        for (_, writes) in in_flight.into_iter().take(stays) {
+        self.complete_due_writes(now);
+        let in_flight = std::mem::take(&mut self.state().in_flight);
+        let surviving_count = self.state().rng.index(in_flight.len() + 1);
+        for (_, writes) in in_flight.into_iter().take(surviving_count) {
             self.persist(writes);
         }
     }
 
-    pub(super) fn slow_by(&self, more: Duration) {
-        self.kept().slow = more;
+    pub(super) fn slow_by(&self, extra_latency: Duration) {
+        self.state().extra_latency = extra_latency;
     }
 
     /// Starts or stops rejecting writes.
     pub(super) fn refuse(&self, refuses: bool) {
-        self.kept().refuses = refuses;
+        self.state().refuses = refuses;
     }
 
     /// Returns the content as a store would load it.
     pub(super) fn load(&self, id: RaftId) -> LoadedLog {
-        let kept = self.kept();
-        let read_metadata = |key| kept.metadata.get(key).map(Vec::as_slice);
+        let state = self.state();
+        let read_metadata = |key| state.metadata.get(key).map(Vec::as_slice);
         LoadedLog {
             id,
             vote: read_metadata(LogDisk::VOTE).map(|bytes| wire::from_bytes(bytes).unwrap()),
             purged: read_metadata(LogDisk::PURGED).map(|bytes| wire::from_bytes(bytes).unwrap()),
-            entries: kept
+            entries: state
                 .entries
                 .iter()
                 .map(|(index, bytes)| (*index, wire::from_bytes(bytes).unwrap()))
@@ -94,66 +94,67 @@ impl SimDisk {
         }
     }
 
-    fn kept(&self) -> MutexGuard<'_, DiskState> {
-        self.kept.lock().unwrap()
+    fn state(&self) -> MutexGuard<'_, DiskState> {
+        self.state.lock().unwrap()
     }
 
     /// Completes the writes that are due.
-    fn settle(&self, now: u64) {
+    fn complete_due_writes(&self, now: u64) {
         let (due, in_flight): (Vec<_>, Vec<_>) =
-            std::mem::take(&mut self.kept().in_flight).into_iter().partition(|(at, _)| *at <= now);
-        self.kept().in_flight = in_flight;
+            std::mem::take(&mut self.state().in_flight).into_iter().partition(|(at, _)| *at <= now);
+        self.state().in_flight = in_flight;
         for (_, writes) in due {
             self.persist(writes);
         }
     }
 
     fn persist(&self, writes: Vec<LogWrite>) {
-        let mut kept = self.kept();
+        let mut state = self.state();
         let mut rules = self.rules.lock();
         for write in writes {
             match &write {
                 LogWrite::Entry(index, bytes) => {
                     let entry: LogEntry = wire::from_bytes(bytes).unwrap();
-                    rules.wrote(self.machine, entry.log_id, bytes);
+                    rules.on_entry_written(self.machine, entry.log_id, bytes);
                     index.hash(&mut rules.trace);
                 }
                 LogWrite::Truncate(from) => {
-                    rules.truncated(self.machine, kept.entries.range(from..));
+                    rules.on_truncate(self.machine, state.entries.range(from..));
                 }
                 LogWrite::Meta(key, bytes) if *key == LogDisk::VOTE => {
-                    rules.voted(self.machine, wire::from_bytes(bytes).unwrap());
+                    rules.on_vote(self.machine, wire::from_bytes(bytes).unwrap());
                 }
                 LogWrite::Purge(_) | LogWrite::Meta(..) => {}
             }
-            kept.write(write);
+            state.write(write);
         }
     }
 }
 
-impl Medium for SimDisk {
+impl CommitTarget for SimDisk {
     async fn commit(&mut self, batch: &[LogJob]) -> io::Result<()> {
         let now = self.clock.now();
         self.rules.lock().trace.write_u64(now);
-        self.settle(now);
+        self.complete_due_writes(now);
         let wait = {
-            let mut kept = self.kept();
-            if kept.refuses {
+            let mut state = self.state();
+            if state.refuses {
                 return Err(io::ErrorKind::StorageFull.into());
             }
-            let usual = kept.rng.duration(Duration::from_millis(1), Duration::from_millis(4));
-            let stall = kept.rng.chance(10);
-            let stall = if stall { kept.rng.below(400) } else { 0 };
-            let wait = usual + Duration::from_millis(stall) + kept.slow;
-            let early = self.planted == Some(Planted::EarlyAcknowledgement);
-            let late = if early { 20 * wait } else { wait };
-            let due = now + u64::try_from(late.as_micros()).unwrap();
-            kept.in_flight.extend(batch.iter().map(|job| (due, job.writes.clone())));
-            if early { Duration::ZERO } else { wait }
+            let base_latency =
+                state.rng.duration(Duration::from_millis(1), Duration::from_millis(4));
+            let stalls = state.rng.chance(10);
+            let stall = if stalls { state.rng.below(400) } else { 0 };
+            let wait = base_latency + Duration::from_millis(stall) + state.extra_latency;
+            let acks_early = self.planted == Some(Planted::EarlyAcknowledgement);
+            let time_to_durable = if acks_early { 20 * wait } else { wait };
+            let due = now + u64::try_from(time_to_durable.as_micros()).unwrap();
+            state.in_flight.extend(batch.iter().map(|job| (due, job.writes.clone())));
+            if acks_early { Duration::ZERO } else { wait }
         };
         if !wait.is_zero() {
             tokio::time::sleep(wait).await;
-            self.settle(u64::MAX);
+            self.complete_due_writes(u64::MAX);
         }
         Ok(())
     }

@@ -54,7 +54,11 @@ impl Fault {
     }
 
     /// Returns a write failure of a disk, half of the time that of the leader.
-    pub(super) fn of_a_disk(rng: &mut SimRng, machines: usize, leader: Option<usize>) -> Self {
+    pub(super) fn draw_disk_failure(
+        rng: &mut SimRng,
+        machines: usize,
+        leader: Option<usize>,
+    ) -> Self {
         let machine = leader.filter(|_| rng.chance(500)).unwrap_or(rng.index(machines));
         Self::Refuse { machine, span: rng.duration(Duration::ZERO, Duration::from_secs(5)) }
     }

@@ -43,8 +43,10 @@ pub(super) struct Caller {
     pub(super) granted: Shared<BTreeMap<usize, Request>>,
     pub(super) planted: Option<Planted>,
     pub(super) sessions: u64,
-    pub(super) held: BTreeMap<usize, (u64, Request)>,
-    pub(super) seen: BTreeMap<usize, Lease>,
+    /// Token and request of each lease that this client believes to hold, by primitive.
+    pub(super) own_leases: BTreeMap<usize, (u64, Request)>,
+    /// Last lease that this client has read, by primitive.
+    pub(super) observed_leases: BTreeMap<usize, Lease>,
 }
 
 /// A request for a lease.
@@ -55,43 +57,43 @@ pub(super) struct Request {
     wait: Duration,
 }
 
-type Answer = Result<LockRet, ProposeError>;
+type LockResult = Result<LockRet, ProposeError>;
 
 impl Caller {
     /// Duration of a lease: the minimum, so that some expire.
     const LEASE: Duration = Duration::from_secs(1);
-    /// Between two commands, in milliseconds.
-    const PAUSE: (u64, u64) = (20, 800);
+    /// Range of the pause between two commands, in milliseconds.
+    const PAUSE_RANGE_MS: (u64, u64) = (20, 800);
     /// Retries of a request under its key while its outcome is unknown.
-    const REPEATS: u32 = 3;
-    /// A lock, an election and a semaphore of two permits.
-    const PLACES: usize = 3;
+    const MAX_RETRIES: u32 = 3;
+    /// Number of primitives: a lock, an election and a semaphore of two permits.
+    const PRIMITIVES: usize = 3;
 
     pub(super) async fn run(mut self) {
         loop {
-            let pause = self.rng.micros(Self::PAUSE.0, Self::PAUSE.1);
+            let pause = self.rng.micros(Self::PAUSE_RANGE_MS.0, Self::PAUSE_RANGE_MS.1);
             tokio::time::sleep(Duration::from_millis(pause)).await;
-            let at = self.rng.index(Self::PLACES);
-            let held = self.held.get(&at).cloned();
-            match (held, self.rng.below(12)) {
-                (_, 0..=1) => self.look(at).await,
-                (_, 2) => self.use_foreign_lease(at).await,
-                (_, 3) => self.take_for_its_own(at).await,
-                (Some((token, request)), 4) => self.repeat(at, token, request).await,
-                (Some((token, _)), 5..=7) => self.renew(at, token).await,
-                (Some((token, _)), 8..=10) => self.release(at, token).await,
-                _ => self.acquire(at).await,
+            let primitive = self.rng.index(Self::PRIMITIVES);
+            let own_lease = self.own_leases.get(&primitive).cloned();
+            match (own_lease, self.rng.below(12)) {
+                (_, 0..=1) => self.read_lease(primitive).await,
+                (_, 2) => self.use_foreign_lease(primitive).await,
+                (_, 3) => self.use_foreign_key(primitive).await,
+                (Some((token, request)), 4) => self.repeat(primitive, token, request).await,
+                (Some((token, _)), 5..=7) => self.renew(primitive, token).await,
+                (Some((token, _)), 8..=10) => self.release(primitive, token).await,
+                _ => self.acquire(primitive).await,
             }
         }
     }
 
-    pub(super) async fn look_at_all(mut self) {
-        for at in 0..Self::PLACES {
-            self.look(at).await;
+    pub(super) async fn read_all(mut self) {
+        for primitive in 0..Self::PRIMITIVES {
+            self.read_lease(primitive).await;
         }
     }
 
-    async fn acquire(&mut self, at: usize) {
+    async fn acquire(&mut self, primitive: usize) {
         self.sessions += 1;
         let session = if self.is_agent { number_of_agent(self.node) } else { self.session() };
         let key = self
@@ -100,156 +102,171 @@ impl Caller {
             .then(|| IdempotencyKey::new(&format!("k{}", self.session())).unwrap());
         let wait = if self.rng.chance(500) { self.rng.micros(100, 2_000) } else { 0 };
         let request = Request { session, key, wait: Duration::from_millis(wait) };
-        let operation = self.op_of(at, &request);
-        let mut answer = self.begin(at, operation);
-        for _ in 0..=Self::REPEATS {
-            let acquired = self.within(self.ask_for(at, &request)).await;
-            let unknown = matches!(acquired, Err(ProposeError::Unknown));
-            answer.add(acquired);
-            if request.key.is_none() || !unknown {
+        let operation = self.acquire_op(primitive, &request);
+        let mut pending = self.begin(primitive, operation);
+        for _ in 0..=Self::MAX_RETRIES {
+            let result = self.with_timeout(self.request_lease(primitive, &request)).await;
+            let is_unknown = matches!(result, Err(ProposeError::Unknown));
+            pending.add(result);
+            if request.key.is_none() || !is_unknown {
                 break;
             }
         }
-        if let Some(LockRet::Held(token)) = self.end(answer) {
+        if let Some(LockRet::Held(token)) = self.end(pending) {
             if request.key.is_some() {
-                self.granted.lock().insert(at, request.clone());
+                self.granted.lock().insert(primitive, request.clone());
             }
-            self.held.insert(at, (token, request));
+            self.own_leases.insert(primitive, (token, request));
         }
     }
 
-    /// Retries late under its own key. Only a lease that is still valid is renewed.
-    async fn repeat(&mut self, at: usize, token: u64, request: Request) {
+    /// Repeats an earlier granted request under its key, which may only renew a lease that is still
+    /// valid.
+    async fn repeat(&mut self, primitive: usize, token: u64, request: Request) {
         if request.key.is_none() {
             return;
         }
-        let mut answer = self.begin(at, LockOp::Renew { token, lease: lease() });
-        answer.add(self.within(self.ask_for(at, &request)).await);
-        self.end(answer);
+        let mut pending = self.begin(primitive, LockOp::Renew { token, lease: lease_micros() });
+        pending.add(self.with_timeout(self.request_lease(primitive, &request)).await);
+        self.end(pending);
     }
 
     /// Sends a request under the key of another client.
-    async fn take_for_its_own(&mut self, at: usize) {
-        let Some(other) = self.granted.lock().get(&at).cloned() else { return };
+    async fn use_foreign_key(&mut self, primitive: usize) {
+        let Some(foreign_request) = self.granted.lock().get(&primitive).cloned() else { return };
         let session = if self.is_agent { number_of_agent(self.node) } else { self.session() };
-        if other.session == session {
+        if foreign_request.session == session {
             return;
         }
-        let request = Request { session, ..other };
-        let operation = self.op_of(at, &request);
-        let mut answer = self.begin(at, operation);
-        answer.add(self.within(self.ask_for(at, &request)).await);
-        self.end(answer);
+        let request = Request { session, ..foreign_request };
+        let operation = self.acquire_op(primitive, &request);
+        let mut pending = self.begin(primitive, operation);
+        pending.add(self.with_timeout(self.request_lease(primitive, &request)).await);
+        self.end(pending);
     }
 
-    async fn renew(&mut self, at: usize, token: u64) {
-        let mut answer = self.begin(at, LockOp::Renew { token, lease: lease() });
-        answer.add(
-            self.within(self.commit(CoordinationCommand::Renew { lock: place(at), token })).await,
+    async fn renew(&mut self, primitive: usize, token: u64) {
+        let mut pending = self.begin(primitive, LockOp::Renew { token, lease: lease_micros() });
+        pending.add(
+            self.with_timeout(
+                self.commit(CoordinationCommand::Renew { lock: lock_key(primitive), token }),
+            )
+            .await,
         );
-        self.forget_at(at, answer);
+        self.end_and_forget(primitive, pending);
     }
 
-    async fn release(&mut self, at: usize, token: u64) {
-        let mut answer = self.begin(at, LockOp::Release { token });
-        answer.add(
-            self.within(self.commit(CoordinationCommand::Release { lock: place(at), token })).await,
+    async fn release(&mut self, primitive: usize, token: u64) {
+        let mut pending = self.begin(primitive, LockOp::Release { token });
+        pending.add(
+            self.with_timeout(
+                self.commit(CoordinationCommand::Release { lock: lock_key(primitive), token }),
+            )
+            .await,
         );
-        self.forget_at(at, answer);
+        self.end_and_forget(primitive, pending);
     }
 
     /// Tries to renew or release the lease of another holder.
-    async fn use_foreign_lease(&mut self, at: usize) {
-        let Some(Lease { holder, token, .. }) = self.seen.get(&at).cloned() else { return };
+    async fn use_foreign_lease(&mut self, primitive: usize) {
+        let Some(Lease { holder, token, .. }) = self.observed_leases.get(&primitive).cloned()
+        else {
+            return;
+        };
         // All shells of a node belong to one user, so the token alone identifies the holder.
         if holder.node == id(self.node) && holder.agent == self.is_agent {
             return;
         }
-        let lock = place(at);
+        let lock = lock_key(primitive);
         let renews = self.rng.chance(500);
         let command = if renews {
             CoordinationCommand::Renew { lock, token }
         } else {
             CoordinationCommand::Release { lock, token }
         };
-        let mut answer = self.begin(at, LockOp::Meddle { token });
-        answer.add(self.within(self.commit(command)).await);
-        self.end(answer);
+        let mut pending = self.begin(primitive, LockOp::Meddle { token });
+        pending.add(self.with_timeout(self.commit(command)).await);
+        self.end(pending);
     }
 
-    async fn look(&mut self, at: usize) {
-        let mut answer = self.begin(at, LockOp::Look);
-        let lock = place(at);
-        let seen = self.primitives.lock_state(&lock, Freshness::Linearizable);
-        let hold = self
-            .within(async { Ok(seen.await?.0.and_then(|seats| seats.leases.first().cloned())) });
-        let hold = hold.await;
-        answer.add(
-            hold.clone()
-                .map(|hold| LockRet::Was(hold.map(|hold| (number_of(&hold.holder), hold.token)))),
-        );
-        self.end(answer);
-        if let Ok(Some(hold)) = hold {
-            self.seen.insert(at, hold);
+    async fn read_lease(&mut self, primitive: usize) {
+        let mut pending = self.begin(primitive, LockOp::Look);
+        let lock = lock_key(primitive);
+        let read = self.primitives.lock_state(&lock, Freshness::Linearizable);
+        let result = self.with_timeout(async {
+            Ok(read.await?.0.and_then(|lock_state| lock_state.leases.first().cloned()))
+        });
+        let result = result.await;
+        pending.add(result.clone().map(|first| {
+            LockRet::Was(first.map(|lease| (holder_number(&lease.holder), lease.token)))
+        }));
+        self.end(pending);
+        if let Ok(Some(lease)) = result {
+            self.observed_leases.insert(primitive, lease);
         }
     }
 
-    async fn ask_for(&self, at: usize, request: &Request) -> Answer {
+    async fn request_lease(&self, primitive: usize, request: &Request) -> LockResult {
         let Request { session, key, wait } = request.clone();
         let session = Name::new(&format!("s{session}")).unwrap();
-        let all_are_one = self.planted == Some(Planted::OneSession);
-        let session = if all_are_one { Name::new("s9").unwrap() } else { session };
-        let lock = place(at);
-        let permits = u32::try_from(permits(at)).unwrap();
+        let shares_session = self.planted == Some(Planted::OneSession);
+        let session = if shares_session { Name::new("s9").unwrap() } else { session };
+        let lock = lock_key(primitive);
+        let permits = u32::try_from(permits(primitive)).unwrap();
         let operation = Acquire { lock, session, permits, lease: Self::LEASE, wait, key };
         self.primitives.acquire(operation).await.map(LockRet::Held)
     }
 
-    async fn commit(&self, command: CoordinationCommand) -> Answer {
-        let done = self.primitives.propose(command, None).await?;
-        if let CoordinationResponse::Held { token } = done {
+    async fn commit(&self, command: CoordinationCommand) -> LockResult {
+        let response = self.primitives.propose(command, None).await?;
+        if let CoordinationResponse::Held { token } = response {
             return Ok(LockRet::Held(token));
         }
-        assert_eq!(done, CoordinationResponse::Free, "an answer to something else");
+        assert_eq!(response, CoordinationResponse::Free, "an answer to something else");
         Ok(LockRet::Freed)
     }
 
     /// Runs a command with a timeout, as a client may cancel its wait.
-    async fn within<T>(
+    async fn with_timeout<T>(
         &self,
         operation: impl Future<Output = Result<T, ProposeError>>,
     ) -> Result<T, ProposeError> {
-        let patience = Duration::from_millis(
+        let limit = Duration::from_millis(
             SimRng::new(self.incarnation, self.clock.now()).micros(200, 9_000),
         );
-        timeout(patience, operation).await.unwrap_or(Err(ProposeError::Unknown))
+        timeout(limit, operation).await.unwrap_or(Err(ProposeError::Unknown))
     }
 
-    fn begin(&self, at: usize, op: LockOp) -> Pending {
+    fn begin(&self, primitive: usize, op: LockOp) -> Pending {
         let operation = Operation::Lock(op);
-        let place = self.history.lock().begin(self.clock.now(), &place(at).to_string(), &operation);
-        Pending { operation, place, result: None, open: false }
+        let handle = self.history.lock().begin(
+            self.clock.now(),
+            &lock_key(primitive).to_string(),
+            &operation,
+        );
+        Pending { operation, handle, result: None, may_still_apply: false }
     }
 
     /// Records the outcome; `None` if it is unknown.
     fn end(&self, pending: Pending) -> Option<LockRet> {
-        let Pending { operation, place, result, .. } = pending;
+        let Pending { operation, handle, result, .. } = pending;
         let result = result?;
-        self.history.lock().end(self.clock.now(), &place, &operation, result.clone());
+        self.history.lock().end(self.clock.now(), &handle, &operation, result.clone());
         if let OpResult::Lock(ret) = result { Some(ret) } else { None }
     }
 
-    fn forget_at(&mut self, at: usize, pending: Pending) {
-        let over = matches!(self.end(pending), Some(LockRet::Freed | LockRet::Fenced));
+    /// Records the outcome, and usually forgets the lease if it has ended.
+    fn end_and_forget(&mut self, primitive: usize, pending: Pending) {
+        let has_ended = matches!(self.end(pending), Some(LockRet::Freed | LockRet::Fenced));
         // Sometimes reuses an expired token, which must always be refused.
-        if over && self.rng.chance(700) {
-            self.held.remove(&at);
+        if has_ended && self.rng.chance(700) {
+            self.own_leases.remove(&primitive);
         }
     }
 
-    fn op_of(&self, at: usize, request: &Request) -> LockOp {
+    fn acquire_op(&self, primitive: usize, request: &Request) -> LockOp {
         let holder = if self.is_agent { number_of_agent(self.node) } else { request.session };
-        LockOp::Acquire { holder, lease: lease(), permits: permits(at) }
+        LockOp::Acquire { holder, lease: lease_micros(), permits: permits(primitive) }
     }
 
     /// Returns a unique session.
@@ -261,23 +278,23 @@ impl Caller {
 /// A call that is not answered yet.
 struct Pending {
     operation: Operation,
-    place: covey_sim::linear::CallHandle,
+    handle: covey_sim::linear::CallHandle,
     result: Option<OpResult>,
     /// Set while an earlier attempt may still be applied.
-    open: bool,
+    may_still_apply: bool,
 }
 
 impl Pending {
     /// Records the result of one attempt.
-    fn add(&mut self, answer: Answer) {
+    fn add(&mut self, result: LockResult) {
         let acquires = matches!(self.operation, Operation::Lock(LockOp::Acquire { .. }));
-        self.result = match answer {
+        self.result = match result {
             Ok(ret) => Some(OpResult::Lock(ret)),
-            Err(_) if self.open => None,
-            Err(ProposeError::Refused(ApplyError::Coordination(refused))) => {
-                match (refused, acquires) {
+            Err(_) if self.may_still_apply => None,
+            Err(ProposeError::Refused(ApplyError::Coordination(error))) => {
+                match (error, acquires) {
                     (CoordinationError::Held { holder, .. }, _) => {
-                        Some(OpResult::Lock(LockRet::Taken { by: number_of(&holder) }))
+                        Some(OpResult::Lock(LockRet::Taken { by: holder_number(&holder) }))
                     }
                     (CoordinationError::NotHolder { .. }, _) => {
                         Some(OpResult::Lock(LockRet::NotHolder))
@@ -291,7 +308,7 @@ impl Pending {
                 }
             }
             Err(ProposeError::Unknown | ProposeError::Stopped { .. }) => {
-                self.open = true;
+                self.may_still_apply = true;
                 None
             }
             Err(_) => Some(OpResult::Undone),
@@ -299,28 +316,30 @@ impl Pending {
     }
 }
 
-fn place(at: usize) -> LockKey {
+fn lock_key(primitive: usize) -> LockKey {
     let name = Name::new("it").unwrap();
-    [LockKey::lock(name.clone()), LockKey::election(name.clone()), LockKey::semaphore(name)][at]
+    [LockKey::lock(name.clone()), LockKey::election(name.clone()), LockKey::semaphore(name)]
+        [primitive]
         .clone()
 }
 
-fn permits(at: usize) -> usize {
-    [1, 1, 2][at]
+fn permits(primitive: usize) -> usize {
+    [1, 1, 2][primitive]
 }
 
-fn lease() -> u64 {
+fn lease_micros() -> u64 {
     u64::try_from(Caller::LEASE.as_micros()).unwrap()
 }
 
-fn number_of(holder: &LeaseHolder) -> u64 {
+fn holder_number(holder: &LeaseHolder) -> u64 {
     if holder.agent {
         return number_of_agent(number(holder.node));
     }
     holder.session.as_str().trim_start_matches('s').parse().unwrap()
 }
 
-/// All agents have the same name, so their nodes identify them.
+/// Returns the holder number of an agent. All agents have the same name, so their nodes identify
+/// them.
 fn number_of_agent(node: usize) -> u64 {
     node.try_into().unwrap()
 }

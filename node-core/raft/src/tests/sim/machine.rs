@@ -49,6 +49,7 @@ pub(super) struct Machine {
     boots: u64,
     pub(super) running: Option<Running>,
     pub(super) frozen: Option<Frozen>,
+    /// World time until which the machine counts as resuming from sleep.
     pub(super) waking_until: u64,
 }
 
@@ -56,9 +57,9 @@ pub(super) struct Machine {
 pub(super) struct Running {
     runtime: Runtime,
     pub(super) group: Arc<RaftGroup>,
-    pub(super) around: watch::Sender<MembershipSnapshot>,
+    pub(super) membership_sender: watch::Sender<MembershipSnapshot>,
     /// Last observed index of the machine's applied entries.
-    seen: u64,
+    checked_index: u64,
 }
 
 /// State of a frozen machine.
@@ -76,23 +77,23 @@ impl Machine {
         let raft_id = SimRng::new(site.seed, stream).bits();
         let clock = Clock::default();
         let rules = site.rules.clone();
-        let disk = SimRng::new(site.seed, stream + 1);
-        let drive = SimDisk::new(number, disk, clock.clone(), rules, site.planted);
+        let disk_rng = SimRng::new(site.seed, stream + 1);
+        let disk = SimDisk::new(number, disk_rng, clock.clone(), rules, site.planted);
         let (boots, running, frozen, waking_until) = Default::default();
-        Self { number, raft_id, disk: drive, clock, site, boots, running, frozen, waking_until }
+        Self { number, raft_id, disk, clock, site, boots, running, frozen, waking_until }
     }
 
     /// Switches the machine's clients to locks, elections and semaphores only.
-    pub(super) fn hold_places(&mut self, granted: Shared<BTreeMap<usize, Request>>) {
+    pub(super) fn use_lease_clients(&mut self, granted: Shared<BTreeMap<usize, Request>>) {
         self.site.holders = Some(granted);
     }
 
-    /// Power comes.
+    /// Powers the machine on: loads its disk, and starts a Raft member.
     pub(super) fn start(&mut self, now: u64) {
         self.boots += 1;
         let mut runtime = Builder::new_current_thread();
         let runtime = runtime.enable_time().start_paused(true).build().unwrap();
-        let (around, membership) = watch::channel(MembershipSnapshot::default());
+        let (membership_sender, membership) = watch::channel(MembershipSnapshot::default());
         let mut loaded = self.disk.load(self.raft_id);
         let port: Arc<dyn RaftTransport> = Arc::new(Port {
             machine: self.number,
@@ -121,17 +122,17 @@ impl Machine {
                 .await
                 .unwrap()
         });
-        let seen = group.applied();
-        self.running = Some(Running { runtime, group, around, seen });
+        let checked_index = group.applied();
+        self.running = Some(Running { runtime, group, membership_sender, checked_index });
     }
 
     /// Returns the product's configuration, with the limits that keep a run short.
     fn config(&self) -> Config {
-        let (after, kept) =
+        let (snapshot_interval, entries_to_keep) =
             if self.site.seed.is_multiple_of(2) { (40, 10) } else { (5_000, 1_000) };
         Config {
-            snapshot_policy: SnapshotPolicy::LogsSinceLast(after),
-            max_in_snapshot_log_to_keep: kept,
+            snapshot_policy: SnapshotPolicy::LogsSinceLast(snapshot_interval),
+            max_in_snapshot_log_to_keep: entries_to_keep,
             ..RaftGroup::config()
         }
     }
@@ -155,12 +156,12 @@ impl Machine {
         })
     }
 
-    /// Two shells and an agent of this node.
+    /// Returns two shells and an agent of this node; none if the run has no such clients.
     fn callers(&self, stream: u64) -> Vec<Caller> {
         let (Some(running), Some(granted)) = (&self.running, &self.site.holders) else {
             return Vec::new();
         };
-        let consensus = ConsensusHandle::of(Arc::clone(&running.group));
+        let consensus = ConsensusHandle::from_group(Arc::clone(&running.group));
         let primitives = Primitives::new(id(self.number), consensus);
         let caller = |number: u64| {
             let node = u64::try_from(self.number).unwrap();
@@ -178,8 +179,8 @@ impl Machine {
                 granted: granted.clone(),
                 planted: self.site.planted,
                 sessions: 0,
-                held: BTreeMap::new(),
-                seen: BTreeMap::new(),
+                own_leases: BTreeMap::new(),
+                observed_leases: BTreeMap::new(),
             }
         };
         (0..3).map(caller).collect()
@@ -200,17 +201,21 @@ impl Machine {
         }
     }
 
-    /// Adds to a counter and reads it, again and again, with the timeout of the product.
-    pub(super) fn count_up(&self, served: Shared<BTreeMap<usize, Vec<Result<(), ProposeError>>>>) {
+    /// Starts a task that keeps adding to a counter and reading it, with the product's timeout.
+    /// Records the outcomes in `outcomes`, by machine.
+    pub(super) fn count_up(
+        &self,
+        outcomes: Shared<BTreeMap<usize, Vec<Result<(), ProposeError>>>>,
+    ) {
         let running = self.running.as_ref().unwrap();
         let group = Arc::clone(&running.group);
         let number = self.number;
         drop(running.runtime.spawn(async move {
             loop {
                 let add = CoordinationCommand::Add { counter: Name::new("hits").unwrap(), by: 1 };
-                let added = group.propose(add, None, PROPOSE_TIMEOUT).await.map(drop);
-                let read = group.read_linearizable(PROPOSE_TIMEOUT, |_| ()).await.map(drop);
-                served.lock().entry(number).or_default().extend([added, read]);
+                let add_result = group.propose(add, None, PROPOSE_TIMEOUT).await.map(drop);
+                let read_result = group.read_linearizable(PROPOSE_TIMEOUT, |_| ()).await.map(drop);
+                outcomes.lock().entry(number).or_default().extend([add_result, read_result]);
                 tokio::time::sleep(Duration::from_secs(1)).await;
             }
         }));
@@ -220,7 +225,7 @@ impl Machine {
         if let Some(caller) = self.callers(stream).pop()
             && let Some(running) = &self.running
         {
-            drop(running.runtime.spawn(caller.look_at_all()));
+            drop(running.runtime.spawn(caller.read_all()));
             return;
         }
         if let Some(client) = self.client(stream)
@@ -230,7 +235,7 @@ impl Machine {
         }
     }
 
-    /// Power goes.
+    /// Cuts the power, which drops the runtime with all its tasks.
     pub(super) fn cut(&mut self, now: u64) {
         self.running = None;
         self.frozen = None;
@@ -248,32 +253,32 @@ impl Machine {
         let arrivals = self.site.network.lock().arrivals(self.number, end);
         running.runtime.block_on(async {
             self.clock.set(now);
-            let begun = tokio::time::Instant::now();
+            let started_at = tokio::time::Instant::now();
             for (due, Message { from, bytes, .. }) in arrivals {
-                let after = due.saturating_sub(now);
-                if after > 0 {
-                    sleep_until(begun + Duration::from_micros(after)).await;
+                let delay = due.saturating_sub(now);
+                if delay > 0 {
+                    sleep_until(started_at + Duration::from_micros(delay)).await;
                 }
                 running.group.on_message(id(from), &bytes);
             }
-            sleep_until(begun + span).await;
+            sleep_until(started_at + span).await;
         });
     }
 
     /// Resumes a frozen machine.
     pub(super) fn thaw(&mut self, now: u64) {
         let Some(frozen) = self.frozen.take() else { return };
-        let paused = Duration::from_micros(now - frozen.since);
+        let pause = Duration::from_micros(now - frozen.since);
         // Same threshold as in the node's `membership`.
-        if paused >= Duration::from_millis(5_500) {
+        if pause >= Duration::from_millis(5_500) {
             self.waking_until = now + 7_000_000;
         }
         if frozen.clock_runs {
-            self.leap(now, paused);
+            self.leap(now, pause);
         }
     }
 
-    /// Its monotonic clock leaps.
+    /// Moves the machine's monotonic clock ahead, while the world time stands still.
     pub(super) fn leap(&mut self, now: u64, ahead: Duration) {
         let Some(running) = &self.running else { return };
         running.runtime.block_on(async {
@@ -284,13 +289,13 @@ impl Machine {
     }
 
     /// Checks the safety rules against the entries that this node applied.
-    pub(super) fn judge(&mut self) {
+    pub(super) fn check_rules(&mut self) {
         let number = self.number;
         let Some(running) = &mut self.running else { return };
         let (state, index) = running.group.state.copy();
-        if index > running.seen {
-            let indices = running.seen + 1..=index;
-            running.seen = index;
+        if index > running.checked_index {
+            let indices = running.checked_index + 1..=index;
+            running.checked_index = index;
             let bytes = || wire::to_bytes(&state).unwrap();
             self.site.rules.lock().on_apply(number, indices, bytes);
         }

@@ -28,14 +28,14 @@ pub(super) struct Network {
     rng: SimRng,
     /// Messages by arrival time and send order.
     in_flight: BTreeMap<(u64, u64), Message>,
-    sent: u64,
-    /// From whom nothing reaches whom.
+    sent_count: u64,
+    /// Cut links, as pairs of sender and receiver.
     cut: BTreeSet<(usize, usize)>,
     /// Machines without power.
     off: BTreeSet<usize>,
-    /// Random message loss.
+    /// Share of messages that are lost, per thousand.
     pub(super) loss: u32,
-    /// Additional time of every message, in microseconds.
+    /// Additional delay of every message, in microseconds.
     pub(super) delay: u64,
 }
 
@@ -50,12 +50,12 @@ impl Network {
     /// Message loss without faults: one percent.
     pub(super) const LOSS: u32 = 10;
     /// Share of messages that are delayed or duplicated, per thousand.
-    const LATE: u32 = 30;
-    const TWICE: u32 = 20;
+    const DELAYED_PERMILLE: u32 = 30;
+    const DUPLICATED_PERMILLE: u32 = 20;
 
     pub(super) fn new(rng: SimRng) -> Self {
-        let (in_flight, sent, cut, off) = Default::default();
-        Self { rng, in_flight, sent, cut, off, loss: 0, delay: 0 }
+        let (in_flight, sent_count, cut, off) = Default::default();
+        Self { rng, in_flight, sent_count, cut, off, loss: 0, delay: 0 }
     }
 
     /// Sends a message. Returns `true` if the receiver is connected.
@@ -67,18 +67,19 @@ impl Network {
         if self.cut.contains(&(from, to)) || self.rng.chance(self.loss) {
             return true;
         }
-        for _ in 0..=u32::from(self.rng.chance(Self::TWICE)) {
+        for _ in 0..=u32::from(self.rng.chance(Self::DUPLICATED_PERMILLE)) {
             self.deliver(now, from, to, bytes);
         }
         true
     }
 
     fn deliver(&mut self, now: u64, from: usize, to: usize, bytes: &Bytes) {
-        let most = if self.rng.chance(Self::LATE) { 40 * STEP } else { 2 * STEP };
+        let max_latency =
+            if self.rng.chance(Self::DELAYED_PERMILLE) { 40 * STEP } else { 2 * STEP };
         // The message arrives no earlier than the receiver's next step.
-        let due = now + self.delay + self.rng.micros(STEP, most);
-        self.sent += 1;
-        self.in_flight.insert((due, self.sent), Message { from, to, bytes: bytes.clone() });
+        let due = now + self.delay + self.rng.micros(STEP, max_latency);
+        self.sent_count += 1;
+        self.in_flight.insert((due, self.sent_count), Message { from, to, bytes: bytes.clone() });
     }
 
     /// Returns the messages that arrive at a machine before `end`, in order.
@@ -113,9 +114,9 @@ impl Network {
     }
 
     /// Returns `true` if heartbeats between the two machines would pass.
-    pub(super) fn joins(&self, one: usize, other: usize) -> bool {
+    pub(super) fn connects(&self, first: usize, second: usize) -> bool {
         let cut = |from, to| self.cut.contains(&(from, to));
-        !cut(one, other) && !cut(other, one)
+        !cut(first, second) && !cut(second, first)
     }
 }
 
@@ -145,16 +146,16 @@ impl RaftTransport for Port {
             _ => None,
         };
         if let Some((_, append)) = &append {
-            self.rules.lock().leads(from, append.vote);
+            self.rules.lock().on_leader_message(from, append.vote);
         }
         let mut network = self.network.lock();
         if let Some((id, _)) = append
             && self.planted == Some(Planted::LeaderAlone)
-            && !network.joins(from, to)
+            && !network.connects(from, to)
         {
-            let answer = RaftResponse::Append(Ok(AppendEntriesResponse::Success));
-            let forged = (RaftPacket::Answer { id, answer }).encode().unwrap();
-            network.deliver(now, to, from, &forged);
+            let response = RaftResponse::Append(Ok(AppendEntriesResponse::Success));
+            let forged_packet = (RaftPacket::Answer { id, answer: response }).encode().unwrap();
+            network.deliver(now, to, from, &forged_packet);
         }
         network.send(now, from, to, &message)
     }

@@ -1,6 +1,7 @@
-//! Bugs planted around the group: the checks must find each.
+//! Bugs that are deliberately planted in the group's environment. The checks must detect each of
+//! them.
 
-/// A bug.
+/// Deliberate bug.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::tests) enum Planted {
     /// The disk acknowledges a write before it is durable.

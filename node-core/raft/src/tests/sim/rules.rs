@@ -45,22 +45,24 @@ type Leader = (u64, u64);
 /// Observations so far, and the first violation.
 #[derive(Debug, Default)]
 pub(super) struct Rules {
-    /// A hash of all that happened.
+    /// Hash of all events so far, by which two runs are compared.
     pub(super) trace: DefaultHasher,
-    /// Leaders that sent something.
+    /// Leaders that have sent an append request.
     leaders: BTreeSet<Leader>,
-    /// Entries that leaders wrote, by leader and index.
+    /// Hash of each entry that was written, by leader and index.
     written: BTreeMap<(Leader, u64), u64>,
-    /// Entries applied on any machine, by index, each with the committing leader or a later one.
+    /// Entries applied on any machine, by index: the hash of the entry, and the leader that
+    /// committed it or a later leader.
     applied: BTreeMap<u64, (u64, Leader)>,
-    /// Resulting states, by index.
+    /// Hash of the state after each applied index.
     states: BTreeMap<u64, u64>,
     /// The last vote of each machine.
     votes: BTreeMap<usize, Vote>,
-    /// The log of each machine that runs.
+    /// Log of each running machine.
     pub(super) logs: BTreeMap<usize, RaftLog>,
-    pub(super) broken: Option<String>,
-    /// Prints a trace.
+    /// First violation of a rule.
+    pub(super) violation: Option<String>,
+    /// Set to print each event.
     verbose: bool,
 }
 
@@ -75,61 +77,64 @@ impl Rules {
         }
     }
 
-    fn demand(&mut self, holds: bool, what: impl FnOnce() -> String) {
-        if !holds && self.broken.is_none() {
-            self.broken = Some(what());
+    fn require(&mut self, holds: bool, what: impl FnOnce() -> String) {
+        if !holds && self.violation.is_none() {
+            self.violation = Some(what());
         }
     }
 
     /// Log matching: an entry of one leader and index is equal on all machines.
-    pub(super) fn wrote(&mut self, machine: usize, id: LogId, bytes: &[u8]) {
+    pub(super) fn on_entry_written(&mut self, machine: usize, id: LogId, bytes: &[u8]) {
         self.trace(|| format!("n{machine} has {id}"));
         let leader = (id.leader_id.term, id.leader_id.node_id);
         let hash = hash(bytes);
         let first = *self.written.entry((leader, id.index)).or_insert(hash);
-        self.demand(first == hash, || format!("log matching: {id} differs on n{machine}"));
+        self.require(first == hash, || format!("log matching: {id} differs on n{machine}"));
     }
 
     /// An entry that any machine applied is never truncated.
-    pub(super) fn truncated<'a>(
+    pub(super) fn on_truncate<'a>(
         &mut self,
         machine: usize,
         entries: impl Iterator<Item = (&'a u64, &'a Vec<u8>)>,
     ) {
         for (index, bytes) in entries {
-            let good = self.applied.get(index).is_none_or(|(kept, _)| *kept != hash(bytes));
-            self.demand(good, || format!("durability: n{machine} takes {index} back"));
+            let is_uncommitted = self
+                .applied
+                .get(index)
+                .is_none_or(|(applied_hash, _)| *applied_hash != hash(bytes));
+            self.require(is_uncommitted, || format!("durability: n{machine} takes {index} back"));
         }
     }
 
     /// A vote is durable, and never decreases.
-    pub(super) fn voted(&mut self, machine: usize, vote: Vote) {
+    pub(super) fn on_vote(&mut self, machine: usize, vote: Vote) {
         self.trace(|| format!("n{machine} votes {vote}"));
         let last = self.votes.insert(machine, vote);
         let grows = last.is_none_or(|last| vote >= last);
-        self.demand(grows, || format!("n{machine} voted {vote} after {last:?}"));
+        self.require(grows, || format!("n{machine} voted {vote} after {last:?}"));
     }
 
     /// Leader completeness: a leader has all entries that earlier leaders committed.
-    pub(super) fn leads(&mut self, machine: usize, vote: Vote) {
+    pub(super) fn on_leader_message(&mut self, machine: usize, vote: Vote) {
         let leader = (vote.leader_id.term, vote.leader_id.node_id);
         if !self.leaders.insert(leader) {
             return;
         }
         self.trace(|| format!("n{machine} leads as {vote}"));
         let Some(log) = self.logs.get(&machine).cloned() else { return };
-        let has: BTreeMap<u64, u64> = read(&log, 0..=u64::MAX)
+        let log_hashes: BTreeMap<u64, u64> = read(&log, 0..=u64::MAX)
             .iter()
-            .map(|entry| (entry.log_id.index, hashed(entry)))
+            .map(|entry| (entry.log_id.index, hash_entry(entry)))
             .collect();
         // Entries before its first one are in its snapshot.
-        let first = has.first_key_value().map_or(u64::MAX, |(index, _)| *index);
-        let lacks = self.applied.range(first..).find(|(index, (hash, by))| {
-            *by < leader && has.get(index).is_none_or(|has| has != hash)
+        let first = log_hashes.first_key_value().map_or(u64::MAX, |(index, _)| *index);
+        let missing_entry = self.applied.range(first..).find(|(index, (hash, committer))| {
+            *committer < leader && log_hashes.get(index).is_none_or(|own_hash| own_hash != hash)
         });
-        let lacks = lacks.map(|(index, _)| *index);
-        self.demand(lacks.is_none(), || {
-            format!("leader completeness: n{machine} leads as {vote} without {lacks:?}")
+        let missing_entry = missing_entry.map(|(index, _)| *index);
+        self.require(missing_entry.is_none(), || {
+            format!("leader completeness: n{machine} leads as {vote} without {missing_entry:?}")
         });
     }
 
@@ -144,16 +149,17 @@ impl Rules {
         self.trace(|| format!("n{machine} took in {indices:?}"));
         let last = *indices.end();
         let entries = read(&log, indices);
-        let Some(by) = entries.last().map(|entry| entry.log_id.leader_id) else { return };
+        let Some(committer) = entries.last().map(|entry| entry.log_id.leader_id) else { return };
         for entry in &entries {
             let index = entry.log_id.index;
-            let hash = hashed(entry);
-            let (first, _) = *self.applied.entry(index).or_insert((hash, (by.term, by.node_id)));
-            self.demand(first == hash, || format!("n{machine} took in another entry {index}"));
+            let hash = hash_entry(entry);
+            let (first, _) =
+                *self.applied.entry(index).or_insert((hash, (committer.term, committer.node_id)));
+            self.require(first == hash, || format!("n{machine} took in another entry {index}"));
         }
         let hash = hash(&state());
         let first = *self.states.entry(last).or_insert(hash);
-        self.demand(first == hash, || format!("n{machine} holds another state at {last}"));
+        self.require(first == hash, || format!("n{machine} holds another state at {last}"));
     }
 }
 
@@ -161,7 +167,7 @@ fn read(log: &RaftLog, indices: RangeInclusive<u64>) -> Vec<LogEntry> {
     log.clone().try_get_log_entries(indices).now_or_never().unwrap().unwrap()
 }
 
-fn hashed(entry: &LogEntry) -> u64 {
+fn hash_entry(entry: &LogEntry) -> u64 {
     hash(&wire::to_bytes(entry).unwrap())
 }
 

@@ -18,7 +18,7 @@ use crate::{
 };
 
 pub(super) const CLUSTER: RaftGroupId = RaftGroupId { cluster: ClusterId([9; 32]), number: 0 };
-/// Time slice of each machine: the minimum latency of a message.
+/// Time slice of each machine in microseconds, which is also the minimum latency of a message.
 pub(super) const STEP: u64 = 5_000;
 
 /// A group and its clients.
@@ -33,14 +33,14 @@ pub(in crate::tests) struct World {
     /// End of the write failure of each affected disk.
     refusing: BTreeMap<usize, u64>,
     disks: Disks,
-    /// Set if the monotonic clocks ran at different rates.
-    early: bool,
+    /// Set if a fault has skewed a monotonic clock, so that a lease may end early.
+    has_clock_skew: bool,
     verbose: bool,
-    /// Timeout of a wait for a condition.
-    patience: u64,
+    /// Timeout of a wait for a condition, in microseconds.
+    wait_timeout: u64,
 }
 
-/// Adds temporary write failures of disks to the other faults.
+/// Selects whether temporary write failures of disks are added to the other faults.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Disks {
     #[default]
@@ -51,7 +51,7 @@ enum Disks {
 /// Result of a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(in crate::tests) struct Report {
-    /// A hash of all that happened.
+    /// Hash of all events of the run.
     pub(in crate::tests) trace: u64,
     /// Calls that were answered.
     pub(in crate::tests) answered: usize,
@@ -60,21 +60,22 @@ pub(in crate::tests) struct Report {
 }
 
 impl World {
-    /// Duration of the fault phase.
+    /// Duration of the fault phase, in microseconds.
     const FAULT_PHASE: u64 = 20_000_000;
-    /// Timeout of the recovery after the faults. It covers the longest detector delay, a resuming
-    /// node, and a few elections.
-    const PATIENCE: u64 = 40_000_000;
-    const JUDGE_INTERVAL: u64 = 50_000;
+    /// Timeout of the recovery after the faults, in microseconds. It covers the longest detector
+    /// delay, a resuming node, and a few elections.
+    const RECOVERY_TIMEOUT: u64 = 40_000_000;
+    /// Interval between two checks of the applied entries, in microseconds.
+    const CHECK_INTERVAL: u64 = 50_000;
 
     /// Runs one seed, and returns its report or the violation.
     pub(in crate::tests) fn run(seed: u64, planted: Option<Planted>) -> Result<Report, String> {
-        Self::new(seed, planted).live()
+        Self::new(seed, planted).run_phases()
     }
 
     /// Runs one seed with temporary write failures of disks as well.
     pub(in crate::tests) fn run_on_bad_disks(seed: u64) -> Result<Report, String> {
-        Self { disks: Disks::Bad, ..Self::new(seed, None) }.live()
+        Self { disks: Disks::Bad, ..Self::new(seed, None) }.run_phases()
     }
 
     /// Runs one seed in which shells and agents contend for locks, elections and permits.
@@ -85,10 +86,10 @@ impl World {
         let mut world = Self::new(seed, planted);
         let granted = Shared::new(BTreeMap::new());
         for machine in &mut world.machines {
-            machine.hold_places(granted.clone());
+            machine.use_lease_clients(granted.clone());
         }
         world.site.holders = Some(granted);
-        world.live()
+        world.run_phases()
     }
 
     /// Forms the group with round trips of a second, while each machine stalls for up to 0.8 s
@@ -96,37 +97,38 @@ impl World {
     pub(in crate::tests) fn run_slowly(seed: u64) -> Result<(), String> {
         let mut world = Self::new(seed, None);
         world.site.network.lock().delay = 500_000;
-        world.patience = 3 * Self::PATIENCE;
+        world.wait_timeout = 3 * Self::RECOVERY_TIMEOUT;
         world.form()?;
         world.stall_for(20_000_000)?;
         let leadership = |world: &Self| -> Vec<_> {
             world.views().flatten().map(|view| (view.leader, view.term)).collect()
         };
         let before = leadership(&world);
-        let served = Shared::new(BTreeMap::new());
+        let outcomes_by_machine = Shared::new(BTreeMap::new());
         for machine in &world.machines {
-            machine.count_up(served.clone());
+            machine.count_up(outcomes_by_machine.clone());
         }
         world.stall_for(90_000_000)?;
         let after = leadership(&world);
-        let served = served.lock();
-        let is_served = served.len() == world.machines.len()
-            && served.values().all(|outcomes| outcomes.iter().all(Result::is_ok));
+        let outcomes_by_machine = outcomes_by_machine.lock();
+        let is_served = outcomes_by_machine.len() == world.machines.len()
+            && outcomes_by_machine.values().all(|outcomes| outcomes.iter().all(Result::is_ok));
         if before == after && is_served {
             return Ok(());
         }
-        Err(format!("from {before:?} to {after:?}: {:?}", *served))
+        Err(format!("from {before:?} to {after:?}: {:?}", *outcomes_by_machine))
     }
 
     /// Returns the time from the leader's freeze to a successor, on a fast network, in microseconds.
     pub(in crate::tests) fn fail_over(seed: u64) -> Result<u64, String> {
         let mut world = Self::new(seed, None);
         world.form()?;
-        world.until("one leads", |world| world.leader().is_some())?;
+        world.wait_until("one leads", |world| world.leader().is_some())?;
         let machine = world.leader().unwrap();
         let since = world.now;
-        world.strike(Fault::Stop { machine, span: Duration::from_mins(1) });
-        world.until("another leads", |world| {
+        world.inject(Fault::Stop { machine, span: Duration::from_mins(1) });
+        world.wait_until("another leads", |world| {
+            // The frozen leader still reports itself as the leader.
             world.views().flatten().filter(|view| view.role == RaftRole::Leader).count() == 2
         })?;
         Ok(world.now - since)
@@ -137,7 +139,7 @@ impl World {
         while self.now < end {
             let machine = self.faults.index(self.machines.len());
             let span = self.faults.duration(Duration::from_millis(50), Duration::from_millis(800));
-            self.strike(Fault::Stop { machine, span });
+            self.inject(Fault::Stop { machine, span });
             for _ in 0..1_000_000 / STEP {
                 self.step()?;
             }
@@ -145,7 +147,8 @@ impl World {
         Ok(())
     }
 
-    fn live(mut self) -> Result<Report, String> {
+    /// Runs all phases: formation of the group, faults, and recovery.
+    fn run_phases(mut self) -> Result<Report, String> {
         self.form()?;
         self.run_faults()?;
         self.recover()
@@ -165,8 +168,8 @@ impl World {
         };
         let machines = (0..count).map(|number| Machine::new(number, site.clone())).collect();
         let detector = Detector::new(SimRng::new(seed, 3));
-        let (now, power, refusing, disks, early) = Default::default();
-        let patience = Self::PATIENCE;
+        let (now, power, refusing, disks, has_clock_skew) = Default::default();
+        let wait_timeout = Self::RECOVERY_TIMEOUT;
         Self {
             now,
             machines,
@@ -176,9 +179,9 @@ impl World {
             power,
             refusing,
             disks,
-            early,
+            has_clock_skew,
             verbose,
-            patience,
+            wait_timeout,
         }
     }
 
@@ -188,8 +191,8 @@ impl World {
             self.start(machine);
         }
         let voters = voters_for(self.machines.len());
-        self.until("the group is formed", |world| {
-            world.views().all(|view| view.is_some_and(|view| votes(&view) == voters))
+        self.wait_until("the group is formed", |world| {
+            world.views().all(|view| view.is_some_and(|view| voter_count(&view) == voters))
         })
     }
 
@@ -208,11 +211,11 @@ impl World {
                 let count = self.machines.len();
                 let fault = if self.disks == Disks::Bad && self.faults.chance(400) {
                     let leader = self.leader();
-                    Fault::of_a_disk(&mut self.faults, count, leader)
+                    Fault::draw_disk_failure(&mut self.faults, count, leader)
                 } else {
                     Fault::draw(&mut self.faults, count)
                 };
-                self.strike(fault);
+                self.inject(fault);
                 next = self.now + self.faults.log_micros(50_000, 3_000_000);
             }
             self.step()?;
@@ -222,7 +225,7 @@ impl World {
 
     /// Ends all faults, and checks that the group serves requests and all machines converge.
     fn recover(mut self) -> Result<Report, String> {
-        self.strike(Fault::Heal);
+        self.inject(Fault::Heal);
         self.site.network.lock().loss = 0;
         let now = self.now;
         self.power.values_mut().for_each(|at| *at = now);
@@ -234,24 +237,25 @@ impl World {
             }
         }
         let voters = voters_for(self.machines.len());
-        self.until("the group is whole", |world| {
-            let led = |view: &GroupView| view.leader.is_some() && votes(view) == voters;
-            world.views().all(|view| view.is_some_and(|view| led(&view)))
+        self.wait_until("the group is whole", |world| {
+            let is_complete =
+                |view: &GroupView| view.leader.is_some() && voter_count(view) == voters;
+            world.views().all(|view| view.is_some_and(|view| is_complete(&view)))
         })?;
         let answered = self.site.history.lock().answered();
-        let enough = 10 * self.machines.len();
-        self.until("clients are answered", |world| {
-            world.site.history.lock().answered() >= answered + enough
+        let min_new_answers = 10 * self.machines.len();
+        self.wait_until("clients are answered", |world| {
+            world.site.history.lock().answered() >= answered + min_new_answers
         })?;
         for machine in &mut self.machines {
             machine.read_all(2);
         }
-        let rest = self.now + 3_000_000;
-        while self.now < rest {
+        let settled_at = self.now + 3_000_000;
+        while self.now < settled_at {
             self.step()?;
         }
         let history = self.site.history.lock();
-        history.check(self.early)?;
+        history.check(self.has_clock_skew)?;
         let mut trace = self.site.rules.lock().trace.clone();
         history.add_to(&mut trace);
         let answered = history.answered();
@@ -259,8 +263,8 @@ impl World {
         Ok(Report { trace: trace.finish(), answered, undone })
     }
 
-    fn until(&mut self, what: &str, holds: impl Fn(&Self) -> bool) -> Result<(), String> {
-        let end = self.now + self.patience;
+    fn wait_until(&mut self, what: &str, holds: impl Fn(&Self) -> bool) -> Result<(), String> {
+        let end = self.now + self.wait_timeout;
         while !holds(self) {
             if end <= self.now {
                 let views: Vec<_> = self.views().collect();
@@ -292,13 +296,13 @@ impl World {
                 machine.thaw(now);
             }
             machine.run(now, Duration::from_micros(STEP));
-            if now.is_multiple_of(Self::JUDGE_INTERVAL) {
-                machine.judge();
+            if now.is_multiple_of(Self::CHECK_INTERVAL) {
+                machine.check_rules();
             }
         }
         self.now += STEP;
-        match self.site.rules.lock().broken.take() {
-            Some(broken) => Err(broken),
+        match self.site.rules.lock().violation.take() {
+            Some(violation) => Err(violation),
             None => Ok(()),
         }
     }
@@ -332,14 +336,14 @@ impl World {
         self.update_membership();
     }
 
-    fn strike(&mut self, fault: Fault) {
+    fn inject(&mut self, fault: Fault) {
         if self.verbose {
             println!("{:>7} ms {fault:?}", self.now / 1_000);
         }
         let now = self.now;
         let count = self.machines.len();
-        self.early |= fault.skews_clocks();
-        let on = |machine: &Machine| machine.running.is_some() && machine.frozen.is_none();
+        self.has_clock_skew |= fault.skews_clocks();
+        let is_active = |machine: &Machine| machine.running.is_some() && machine.frozen.is_none();
         let freeze = |span: Duration, clock_runs| {
             let until = now + u64::try_from(span.as_micros()).unwrap();
             Some(Frozen { since: now, until, clock_runs })
@@ -352,21 +356,23 @@ impl World {
                     self.cut(machine, off);
                 }
             }
-            Fault::Stop { machine, span } if on(&self.machines[machine]) => {
+            Fault::Stop { machine, span } if is_active(&self.machines[machine]) => {
                 self.machines[machine].frozen = freeze(span, true);
             }
-            Fault::Sleep { machine, span } if on(&self.machines[machine]) => {
+            Fault::Sleep { machine, span } if is_active(&self.machines[machine]) => {
                 self.machines[machine].frozen = freeze(span, false);
             }
-            Fault::Leap { machine, ahead } if on(&self.machines[machine]) => {
+            Fault::Leap { machine, ahead } if is_active(&self.machines[machine]) => {
                 self.machines[machine].leap(now, ahead);
             }
             Fault::Stop { .. } | Fault::Sleep { .. } | Fault::Leap { .. } => {}
             Fault::Isolate { machine } => {
-                self.part(|from, to| (from == machine) != (to == machine));
+                self.partition(|from, to| (from == machine) != (to == machine));
             }
-            Fault::OneWay { from, to } => self.part(|one, other| (one, other) == (from, to)),
-            Fault::Split { at } => self.part(|from, to| (from < at) != (to < at)),
+            Fault::OneWay { from, to } => {
+                self.partition(|sender, receiver| (sender, receiver) == (from, to))
+            }
+            Fault::Split { at } => self.partition(|from, to| (from < at) != (to < at)),
             Fault::Loss { permille } => self.site.network.lock().loss = permille,
             Fault::Slow { machine, by } => self.machines[machine].disk.slow_by(by),
             Fault::Refuse { machine, span } => {
@@ -388,7 +394,8 @@ impl World {
         self.power.insert(machine, self.now + off);
     }
 
-    fn part(&self, cut: impl Fn(usize, usize) -> bool) {
+    /// Cuts each link for which `cut` returns `true`, given sender and receiver.
+    fn partition(&self, cut: impl Fn(usize, usize) -> bool) {
         let mut network = self.site.network.lock();
         for from in 0..self.machines.len() {
             for to in (0..self.machines.len()).filter(|to| cut(from, *to)) {
@@ -400,36 +407,36 @@ impl World {
     /// Delivers each machine's detector view.
     fn update_membership(&mut self) {
         let now = self.now;
-        for one in 0..self.machines.len() {
-            for other in (0..self.machines.len()).filter(|other| *other != one) {
-                let reach = if !self.site.network.lock().joins(one, other) {
+        for observer in 0..self.machines.len() {
+            for peer in (0..self.machines.len()).filter(|peer| *peer != observer) {
+                let reach = if !self.site.network.lock().connects(observer, peer) {
                     Reach::Silent
-                } else if self.machines[other].running.is_none() {
+                } else if self.machines[peer].running.is_none() {
                     Reach::Refused
-                } else if self.machines[other].frozen.is_some() {
+                } else if self.machines[peer].frozen.is_some() {
                     Reach::Silent
                 } else {
-                    Reach::Whole
+                    Reach::Connected
                 };
-                self.detector.look(now, (one, other), reach);
+                self.detector.observe(now, (observer, peer), reach);
             }
-            let machine = &self.machines[one];
+            let machine = &self.machines[observer];
             let (Some(running), None) = (&machine.running, machine.frozen) else { continue };
             let members = (0..self.machines.len()).map(|node| (id(node), Role::Worker)).collect();
-            let alive = self.detector.alive(one).into_iter().map(id).collect();
-            let waking = now < machine.waking_until;
+            let alive = self.detector.alive(observer).into_iter().map(id).collect();
+            let is_resuming = now < machine.waking_until;
             let next = MembershipSnapshot {
                 members,
                 alive,
                 portable: std::collections::BTreeSet::new(),
-                founder: one == 0,
-                progress: if waking { PeerProgress::Waking } else { PeerProgress::Compared },
+                founder: observer == 0,
+                progress: if is_resuming { PeerProgress::Waking } else { PeerProgress::Compared },
                 ..MembershipSnapshot::default()
             };
-            running.around.send_if_modified(|around| {
-                let differs = *around != next;
-                *around = next;
-                differs
+            running.membership_sender.send_if_modified(|membership| {
+                let is_changed = *membership != next;
+                *membership = next;
+                is_changed
             });
         }
     }
@@ -441,9 +448,9 @@ impl World {
     }
 }
 
-fn votes(view: &GroupView) -> usize {
-    let votes = |standing| matches!(standing, RaftRole::Voter | RaftRole::Leader);
-    view.members.iter().filter(|member| votes(member.role)).count()
+fn voter_count(view: &GroupView) -> usize {
+    let is_voter = |role| matches!(role, RaftRole::Voter | RaftRole::Leader);
+    view.members.iter().filter(|member| is_voter(member.role)).count()
 }
 
 pub(super) fn id(machine: usize) -> NodeId {

@@ -1,4 +1,4 @@
-//! Fewest other capabilities first.
+//! Strategy that selects the agent with the fewest other capabilities.
 
 use super::{super::ranked::RankedSlots, CandidateState, PoolSlot, RandomSource, TaskStrategy};
 
@@ -7,12 +7,13 @@ pub(super) const ABOUT: &str =
 
 #[derive(Debug, Default)]
 pub(super) struct Chooser {
+    /// Agents ranked by their number of other capabilities, then tasks in flight, then last choice.
     order: RankedSlots<(u32, u32, u64)>,
 }
 
 impl TaskStrategy for Chooser {
     fn offer(&mut self, slot: PoolSlot, CandidateState { worker, turn, .. }: CandidateState<'_>) {
-        self.order.set(slot, (worker.extra, worker.in_flight, turn));
+        self.order.set(slot, (worker.extra_capabilities, worker.in_flight, turn));
     }
 
     fn withdraw(&mut self, slot: PoolSlot) {

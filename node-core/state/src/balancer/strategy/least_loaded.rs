@@ -1,4 +1,4 @@
-//! Least load first.
+//! Strategy that selects the agent with the least load.
 
 use super::{super::ranked::RankedSlots, CandidateState, PoolSlot, RandomSource, TaskStrategy};
 
@@ -6,24 +6,25 @@ pub(super) const ABOUT: &str =
     "Picks the agent with the fewest running tasks; load of its node counts as well.";
 
 /// Weight of one task in flight.
-const TASK: u64 = 100;
+const TASK_WEIGHT: u64 = 100;
 /// Weight of one percent of CPU usage: full usage counts like four tasks.
-const CPU_PERCENT: u64 = 4;
+const CPU_PERCENT_WEIGHT: u64 = 4;
 /// Weight of one percent of memory usage: full usage counts like two tasks. Memory pressure slows
 /// an agent later than CPU load, and changes more slowly.
-const MEMORY_PERCENT: u64 = 2;
+const MEMORY_PERCENT_WEIGHT: u64 = 2;
 
 #[derive(Debug, Default)]
 pub(super) struct Chooser {
+    /// Agents ranked by weighted load, then by last choice.
     order: RankedSlots<(u64, u64)>,
 }
 
 impl TaskStrategy for Chooser {
     fn offer(&mut self, slot: PoolSlot, CandidateState { worker, turn, .. }: CandidateState<'_>) {
         let node_load = worker.node_load.unwrap_or_default();
-        let load = u64::from(worker.in_flight) * TASK
-            + u64::from(node_load.cpu_percent) * CPU_PERCENT
-            + u64::from(node_load.memory_percent) * MEMORY_PERCENT;
+        let load = u64::from(worker.in_flight) * TASK_WEIGHT
+            + u64::from(node_load.cpu_percent) * CPU_PERCENT_WEIGHT
+            + u64::from(node_load.memory_percent) * MEMORY_PERCENT_WEIGHT;
         self.order.set(slot, (load, turn));
     }
 

@@ -1,4 +1,4 @@
-//! Shares in proportion to speed.
+//! Strategy that distributes tasks in proportion to the speed of the agents.
 //!
 //! Stride scheduling (Waldspurger, Weihl, 1995, section 2): each task advances the pass of its
 //! agent by the latency of the agent, and the agent with the lowest pass is next. Each share is
@@ -11,14 +11,15 @@ pub(super) const ABOUT: &str =
 
 #[derive(Debug, Default)]
 pub(super) struct Chooser {
-    /// Order: agents on trial last, then by pass, then by last choice.
+    /// Agents ranked by pass, then by last choice. Agents whose first task has not ended come last.
     order: RankedSlots<(bool, u64, u64)>,
     /// Measured latencies in microseconds.
     latencies: RankedSlots<u64>,
     /// Pass of each agent in microseconds of work; kept while the agent takes no tasks.
     passes: Vec<u64>,
-    /// Pass of the last chosen agent: a new agent starts there, so it does not catch up.
-    now: u64,
+    /// Pass of the last chosen agent. A new agent starts with this pass, so that it does not get
+    /// all tasks until it has caught up.
+    global_pass: u64,
 }
 
 impl TaskStrategy for Chooser {
@@ -27,17 +28,17 @@ impl TaskStrategy for Chooser {
             Some(latency) => self.latencies.set(slot, latency.max(1)),
             None => self.latencies.remove(slot),
         }
-        let untried = worker.latency_us.is_none() && worker.in_flight > 0;
-        let waited_for = untried && !self.latencies.is_empty();
+        let is_on_first_task = worker.latency_us.is_none() && worker.in_flight > 0;
+        let is_ranked_last = is_on_first_task && !self.latencies.is_empty();
         if self.passes.len() <= slot.0 {
             self.passes.resize(slot.0 + 1, 0);
         }
-        let came = self.order.rank(slot).is_none();
+        let is_new = self.order.rank(slot).is_none();
         if let Some(pass) = self.passes.get_mut(slot.0) {
-            if came {
-                *pass = self.now.max(*pass);
+            if is_new {
+                *pass = self.global_pass.max(*pass);
             }
-            self.order.set(slot, (waited_for, *pass, turn));
+            self.order.set(slot, (is_ranked_last, *pass, turn));
         }
     }
 
@@ -48,11 +49,11 @@ impl TaskStrategy for Chooser {
 
     fn choose(&mut self, _random: &mut RandomSource) -> Option<PoolSlot> {
         let ((_, pass, _), slot) = self.order.first()?;
-        self.now = self.now.max(pass);
-        let slowest = self.latencies.last().map_or(1, |(latency, _)| latency);
-        let stride = self.latencies.rank(slot).unwrap_or(slowest);
-        if let Some(place) = self.passes.get_mut(slot.0) {
-            *place = pass.saturating_add(stride);
+        self.global_pass = self.global_pass.max(pass);
+        let max_latency = self.latencies.last().map_or(1, |(latency, _)| latency);
+        let stride = self.latencies.rank(slot).unwrap_or(max_latency);
+        if let Some(next_pass) = self.passes.get_mut(slot.0) {
+            *next_pass = pass.saturating_add(stride);
         }
         Some(slot)
     }

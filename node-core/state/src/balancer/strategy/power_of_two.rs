@@ -1,4 +1,4 @@
-//! Better of two random agents.
+//! Strategy that selects the less loaded of two random agents.
 //!
 //! Mitzenmacher, *The power of two choices in randomized load balancing* (2001), section 2; the
 //! cost is latency times tasks in flight, as in Finagle's balancer with peak EWMA.
@@ -17,9 +17,9 @@ const UNMEASURED_COST: u64 = u64::MAX / (1 << 24);
 #[derive(Debug, Default)]
 pub(super) struct Chooser {
     /// Available agents, unordered.
-    here: Vec<PoolSlot>,
-    /// Index in `here`, and rank, of each slot.
-    known: Vec<Option<(usize, LoadRank)>>,
+    available: Vec<PoolSlot>,
+    /// Index in `available` and rank of each slot; `None` if the agent is not available.
+    entries: Vec<Option<(usize, LoadRank)>>,
     deck: Vec<PoolSlot>,
 }
 
@@ -29,67 +29,67 @@ type LoadRank = (u64, u64, u64);
 impl TaskStrategy for Chooser {
     fn offer(&mut self, slot: PoolSlot, candidate: CandidateState<'_>) {
         let CandidateState { worker, assigned, turn, .. } = candidate;
-        let waiting = u64::from(worker.in_flight);
+        let in_flight = u64::from(worker.in_flight);
         let cost = match worker.latency_us {
-            Some(latency) => latency.saturating_mul(waiting + 1),
-            None if waiting == 0 => 0,
-            None => UNMEASURED_COST.saturating_add(waiting),
+            Some(latency) => latency.saturating_mul(in_flight + 1),
+            None if in_flight == 0 => 0,
+            None => UNMEASURED_COST.saturating_add(in_flight),
         };
         let rank = (cost, assigned, turn);
-        if self.known.len() <= slot.0 {
-            self.known.resize(slot.0 + 1, None);
+        if self.entries.len() <= slot.0 {
+            self.entries.resize(slot.0 + 1, None);
         }
-        match self.known.get_mut(slot.0) {
-            Some(Some((_, known))) => *known = rank,
-            Some(none) => {
-                *none = Some((self.here.len(), rank));
-                self.here.push(slot);
+        match self.entries.get_mut(slot.0) {
+            Some(Some((_, stored_rank))) => *stored_rank = rank,
+            Some(vacant_entry) => {
+                *vacant_entry = Some((self.available.len(), rank));
+                self.available.push(slot);
             }
             None => {}
         }
     }
 
     fn withdraw(&mut self, slot: PoolSlot) {
-        let Some((place, _)) = self.known.get_mut(slot.0).and_then(Option::take) else { return };
-        self.here.swap_remove(place);
-        if let Some(moved) = self.here.get(place).copied()
-            && let Some(Some((at, _))) = self.known.get_mut(moved.0)
+        let Some((index, _)) = self.entries.get_mut(slot.0).and_then(Option::take) else { return };
+        self.available.swap_remove(index);
+        if let Some(moved_slot) = self.available.get(index).copied()
+            && let Some(Some((moved_index, _))) = self.entries.get_mut(moved_slot.0)
         {
-            *at = place;
+            *moved_index = index;
         }
     }
 
     fn choose(&mut self, random: &mut RandomSource) -> Option<PoolSlot> {
-        let one = self.draw_available(random)?;
-        let other = self.draw_other(one, random).unwrap_or(one);
-        let rank = |slot: PoolSlot| self.known.get(slot.0).copied().flatten().map(|(_, rank)| rank);
-        Some(if rank(other) < rank(one) { other } else { one })
+        let first = self.draw_available(random)?;
+        let second = self.draw_other(first, random).unwrap_or(first);
+        let rank = |slot: PoolSlot| self.entries.get(slot.0).copied().flatten().map(|(_, rank)| rank);
+        Some(if rank(second) < rank(first) { second } else { first })
     }
 }
 
 impl Chooser {
-    /// Draws the next candidate other than `one`.
-    fn draw_other(&mut self, one: PoolSlot, random: &mut RandomSource) -> Option<PoolSlot> {
-        if self.here.len() < 2 {
+    /// Draws the next candidate other than `excluded_slot`.
+    fn draw_other(&mut self, excluded_slot: PoolSlot, random: &mut RandomSource) -> Option<PoolSlot> {
+        if self.available.len() < 2 {
             return None;
         }
         // The first card of a new deck may equal the last card of the previous deck.
-        let first = self.draw_available(random)?;
-        if first == one { self.draw_available(random) } else { Some(first) }
+        let drawn_slot = self.draw_available(random)?;
+        if drawn_slot == excluded_slot { self.draw_available(random) } else { Some(drawn_slot) }
     }
 
     /// Draws the next available agent.
     fn draw_available(&mut self, random: &mut RandomSource) -> Option<PoolSlot> {
-        if self.here.is_empty() {
+        if self.available.is_empty() {
             return None;
         }
         loop {
             while let Some(slot) = self.deck.pop() {
-                if self.known.get(slot.0).is_some_and(Option::is_some) {
+                if self.entries.get(slot.0).is_some_and(Option::is_some) {
                     return Some(slot);
                 }
             }
-            self.deck.clone_from(&self.here);
+            self.deck.clone_from(&self.available);
             // Fisher–Yates shuffle, as in Knuth, volume 2, section 3.4.2, algorithm P.
             for last in (1..self.deck.len()).rev() {
                 self.deck.swap(last, random.below(last + 1));

@@ -1,4 +1,4 @@
-//! Agents in turn, by name.
+//! Strategy that selects the agents in turn, in the order of their names.
 
 use std::{
     collections::{BTreeMap, btree_map::Entry},
@@ -15,7 +15,7 @@ pub(super) const ABOUT: &str = "Picks each agent in turn, by name.";
 /// every balancer continues from the same name.
 #[derive(Debug, Default)]
 pub(super) struct Chooser {
-    turns: BTreeMap<Name, PoolSlot>,
+    slots_by_name: BTreeMap<Name, PoolSlot>,
     names: BTreeMap<PoolSlot, Name>,
     last: Option<Name>,
 }
@@ -24,20 +24,20 @@ impl TaskStrategy for Chooser {
     fn offer(&mut self, slot: PoolSlot, candidate: CandidateState<'_>) {
         if let Entry::Vacant(vacant) = self.names.entry(slot) {
             vacant.insert(candidate.name.clone());
-            self.turns.insert(candidate.name.clone(), slot);
+            self.slots_by_name.insert(candidate.name.clone(), slot);
         }
     }
 
     fn withdraw(&mut self, slot: PoolSlot) {
         if let Some(name) = self.names.remove(&slot) {
-            self.turns.remove(&name);
+            self.slots_by_name.remove(&name);
         }
     }
 
     fn choose(&mut self, _random: &mut RandomSource) -> Option<PoolSlot> {
-        let after = self.last.as_ref().map_or(Unbounded, Excluded);
-        let next = self.turns.range::<Name, _>((after, Unbounded)).next();
-        let (name, slot) = next.or_else(|| self.turns.first_key_value())?;
+        let lower_bound = self.last.as_ref().map_or(Unbounded, Excluded);
+        let next = self.slots_by_name.range::<Name, _>((lower_bound, Unbounded)).next();
+        let (name, slot) = next.or_else(|| self.slots_by_name.first_key_value())?;
         self.last = Some(name.clone());
         Some(*slot)
     }

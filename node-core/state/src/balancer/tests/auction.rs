@@ -5,7 +5,7 @@ use covey_types::{
     ids::NodeId,
 };
 
-use super::{NODE, SECOND, agent, apply, mark, new_task, queue};
+use super::{NODE, SECOND, agent, apply, context_at, new_task, queue};
 use crate::balancer::{
     AgentWorker, Bid, CompletionInterval, DispatchRound, Dispatcher, LoadLimits, NewTask,
     NoCandidate, Pay, Pool, Price, StrategyKind, TaskAssignment, TaskCandidate, TaskCommand, Tasks,
@@ -28,22 +28,22 @@ fn second_price_comes_from_another_node() {
 }
 
 #[test]
-fn nobody_is_paid_more_than_the_task_pays() {
-    let mut alone = pool(&[(1, 1_000, 3)]);
-    assert_eq!(alone.award(credits(50)), Ok((agent(0), credits(50))), "there is no second");
+fn price_never_exceeds_the_maximum_of_the_task() {
+    let mut single_bidder = pool(&[(1, 1_000, 3)]);
+    assert_eq!(single_bidder.award(credits(50)), Ok((agent(0), credits(50))), "there is no second");
 
-    let mut two = pool(&[(1, 1_000, 3), (2, 1_000, 9)]);
-    assert_eq!(two.award(credits(5)), Ok((agent(0), credits(5))));
+    let mut two_bidders = pool(&[(1, 1_000, 3), (2, 1_000, 9)]);
+    assert_eq!(two_bidders.award(credits(5)), Ok((agent(0), credits(5))));
 }
 
 #[test]
 fn ask_above_the_payment_does_not_win() {
     let mut pool = pool(&[(1, 1_000, 3), (2, 1_000, 9)]);
 
-    let too_expensive = NoCandidate::TooDear { least: credits(3), most: credits(2) };
+    let too_expensive = NoCandidate::TooExpensive { least: credits(3), most: credits(2) };
     assert_eq!(pool.award(credits(2)), Err(too_expensive));
     pool.award(credits(3)).unwrap();
-    let too_expensive = NoCandidate::TooDear { least: credits(6), most: credits(3) };
+    let too_expensive = NoCandidate::TooExpensive { least: credits(6), most: credits(3) };
     assert_eq!(pool.award(credits(3)), Err(too_expensive), "each task in flight makes it dearer");
 }
 
@@ -68,7 +68,7 @@ fn node_without_an_ask_wins_nothing() {
     pool.set(&agent(1), AgentWorker { pace_us: Some(1), ..AgentWorker::default() });
 
     assert_eq!(pool.award(credits(50)), Err(NoCandidate::NoBids { agents: 1 }));
-    assert_eq!(pool.award(credits(50)).unwrap_err(), pool_choose(&mut pool));
+    assert_eq!(pool.award(credits(50)).unwrap_err(), choose_error(&mut pool));
 }
 
 #[test]
@@ -84,23 +84,25 @@ fn newcomer_is_tried_with_one_task_at_the_price_of_the_others() {
 fn underpaid_task_waits_and_blocks_no_other() {
     let mut tasks = Tasks::default();
     let by_auction = TaskCommand::Choose { queue: None, strategy: Some(StrategyKind::Auction) };
-    apply(&mut tasks, mark(0), by_auction).unwrap();
-    let paying =
-        |most| NewTask { pay: Some(Pay { max: credits(most), by: None }), ..new_task("a") };
+    apply(&mut tasks, context_at(0), by_auction).unwrap();
+    let paid_task = |max_price| NewTask {
+        pay: Some(Pay { max: credits(max_price), by: None }),
+        ..new_task("a")
+    };
     // The first task measures the agent's pace: two seconds per task.
-    let measured = super::accept(&mut tasks, vec![paying(50)])[0];
+    let first_task = super::accept(&mut tasks, vec![paid_task(50)])[0];
     let round = run_round(&tasks, 0);
     assert_eq!(round.choices[0].price, Some(price(50)));
     let choices = round.choices;
-    apply(&mut tasks, mark(0), TaskCommand::Assign { choices, most: 10 }).unwrap();
-    super::done(&mut tasks, 2 * SECOND, measured, 1);
+    apply(&mut tasks, context_at(0), TaskCommand::Assign { choices, most: 10 }).unwrap();
+    super::done(&mut tasks, 2 * SECOND, first_task, 1);
 
-    let ids = super::accept(&mut tasks, vec![paying(1), paying(2), new_task("a")]);
+    let ids = super::accept(&mut tasks, vec![paid_task(1), paid_task(2), new_task("a")]);
     let round = run_round(&tasks, 2 * SECOND);
 
     let choice = |task, price| TaskAssignment { task, attempt: 1, agent: agent(1), price };
     assert_eq!(round.choices, [choice(ids[1], Some(price(2))), choice(ids[2], None)]);
-    let too_expensive = NoCandidate::TooDear { least: credits(2), most: credits(1) };
+    let too_expensive = NoCandidate::TooExpensive { least: credits(2), most: credits(1) };
     assert_eq!(round.stuck.get(&queue("a")), Some(&too_expensive));
 }
 
@@ -110,45 +112,45 @@ fn pace_is_measured_between_completions_without_queueing() {
     assert_eq!(pace.value(0), None);
     // Ten concurrent tasks of ten milliseconds each, reported by two entries.
     for clock in [50, 100] {
-        (0..5).for_each(|_| pace.done(0, clock * MS));
+        (0..5).for_each(|_| pace.record_completion(0, clock * MS));
     }
     assert_eq!(pace.value(0), Some(10_000));
     // Idle time does not count.
-    pace.done(900 * MS, 910 * MS);
+    pace.record_completion(900 * MS, 910 * MS);
     assert_eq!(pace.value(0), Some(10_000));
 
-    (0..64).for_each(|number| pace.done(0, (1_000 + 20 * number) * MS));
+    (0..64).for_each(|number| pace.record_completion(0, (1_000 + 20 * number) * MS));
 
-    let after = pace.value(0).unwrap();
-    assert!((18_000..=21_000).contains(&after), "{after}");
-    assert_eq!(pace.value(60 * SECOND), Some(after / 2), "who had nothing for a minute");
+    let interval_us = pace.value(0).unwrap();
+    assert!((18_000..=21_000).contains(&interval_us), "{interval_us}");
+    assert_eq!(pace.value(60 * SECOND), Some(interval_us / 2), "who had nothing for a minute");
 }
 
 #[test]
-fn agent_that_loses_tasks_asks_for_more() {
+fn failed_attempts_lengthen_the_completion_interval() {
     let mut pace = CompletionInterval::default();
-    pace.done(0, 10 * MS);
+    pace.record_completion(0, 10 * MS);
 
-    pace.failed(10 * MS, 12 * MS, 100 * MS);
+    pace.record_failure(10 * MS, 12 * MS, 100 * MS);
 
     assert_eq!(pace.value(0), Some(112_000));
 }
 
-fn pool_choose(pool: &mut Pool) -> NoCandidate {
+fn choose_error(pool: &mut Pool) -> NoCandidate {
     pool.choose(&mut crate::balancer::RandomSource::new(1)).unwrap_err()
 }
 
 fn run_round(tasks: &Tasks, clock: u64) -> DispatchRound {
-    let able = TaskCandidate {
+    let candidate = TaskCandidate {
         agent: agent(1),
         node: NODE,
-        extra: 0,
+        extra_capabilities: 0,
         node_load: None,
         ask: Ask::new(1_000),
-        places: None,
+        concurrency: None,
     };
-    let mine = [(queue("a"), vec![able])].into_iter().collect();
-    Dispatcher::new(1).round(tasks, clock, &mine, LoadLimits::default())
+    let candidates = [(queue("a"), vec![candidate])].into_iter().collect();
+    Dispatcher::new(1).round(tasks, clock, &candidates, LoadLimits::default())
 }
 
 /// Returns a pool of agents, each given by its node, its price per second, and its seconds per
@@ -166,7 +168,7 @@ fn worker(node: u8, ask: u32, seconds: u64) -> AgentWorker {
     AgentWorker { pace_us: Some(seconds * 1_000_000), bid, ..AgentWorker::default() }
 }
 
-/// Payment to the only node.
+/// Returns a price payable to the only node.
 fn price(amount: u64) -> Price {
     Price { to: NODE, amount: credits(amount) }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use covey_types::{account::Account, credits::Credits, ids::Epoch};
 
-use super::{NODE, agent, mark, new_task, queue};
+use super::{NODE, agent, context_at, new_task, queue};
 use crate::{
     balancer::{
         AttemptEnd, NewTask, Pay, Price, RandomSource, Settlement, StrategyKind, Task,
@@ -24,20 +24,20 @@ fn task_invariants_hold_after_random_commands_for_every_seed() {
             state.apply(entry(0, Proposal::Economics(issue.into()))).unwrap();
         }
         let mut clock = 0;
-        let mut refused = 0;
-        let mut ended = BTreeMap::<u64, TaskState>::new();
+        let mut rejected_count = 0;
+        let mut ended_states = BTreeMap::<u64, TaskState>::new();
         for _ in 0..400 {
             clock += random.draw() % 200_000_000;
             let command = random_command(&mut random, state.tasks());
-            let before: BTreeMap<u64, Task> =
+            let previous_tasks: BTreeMap<u64, Task> =
                 state.tasks().iter().map(|(id, task)| (id, task.clone())).collect();
-            refused += u32::from(state.apply(entry(clock, command.into())).is_err());
-            check_steps(&before, state.tasks(), seed);
-            check(state.tasks(), &mut ended, seed);
+            rejected_count += u32::from(state.apply(entry(clock, command.into())).is_err());
+            check_steps(&previous_tasks, state.tasks(), seed);
+            check(state.tasks(), &mut ended_states, seed);
             check_ledger(&state, seed);
         }
         assert_eq!(state.audit().faults, [], "seed {seed}");
-        assert!(refused > 0, "seed {seed}");
+        assert!(rejected_count > 0, "seed {seed}");
     }
 }
 
@@ -65,10 +65,10 @@ fn random_command(random: &mut RandomSource, tasks: &Tasks) -> TaskCommand {
                     let task = id(random);
                     let attempt = attempt(random, task);
                     // Sometimes uses an invalid price.
-                    let paid = tasks.get(task).is_some_and(|task| task.wanted.pay.is_some());
+                    let is_paid = tasks.get(task).is_some_and(|task| task.wanted.pay.is_some());
                     let amount = credits(random.draw() % 9);
                     let price =
-                        (paid == (random.below(9) > 0)).then_some(Price { to: NODE, amount });
+                        (is_paid == (random.below(9) > 0)).then_some(Price { to: NODE, amount });
                     TaskAssignment { task, attempt, agent: agent(random.below(4)), price }
                 })
                 .collect(),
@@ -115,8 +115,8 @@ fn credits(amount: u64) -> Credits {
 }
 
 fn entry(clock: u64, proposal: Proposal) -> ProposalEntry {
-    let mark = mark(clock);
-    ProposalEntry { clock, ..ProposalEntry::new(mark.by, mark.at, proposal) }
+    let context = context_at(clock);
+    ProposalEntry { clock, ..ProposalEntry::new(context.by, context.at, proposal) }
 }
 
 /// Checks W6, and that credits are conserved.
@@ -125,70 +125,83 @@ fn check_ledger(state: &ClusterState, seed: u64) {
     assert_eq!(ledger.audit().faults, [], "seed {seed}");
     assert_eq!(ledger.audit_tasks(state.tasks().held_credits()), [], "seed {seed}");
     for (_, task) in state.tasks().iter() {
-        let paid = matches!(task.phase(), TaskPhase::Done) && task.wanted.pay.is_some();
-        let most = task.wanted.pay.as_ref().map_or(Credits::ZERO, |pay| pay.max);
-        assert!(task.price().is_none_or(|price| price <= most), "seed {seed}");
-        assert!(!task.is_over() || paid || task.price().is_none(), "seed {seed}");
+        let is_paid = matches!(task.phase(), TaskPhase::Done) && task.wanted.pay.is_some();
+        let max_price = task.wanted.pay.as_ref().map_or(Credits::ZERO, |pay| pay.max);
+        assert!(task.price().is_none_or(|price| price <= max_price), "seed {seed}");
+        assert!(!task.is_over() || is_paid || task.price().is_none(), "seed {seed}");
     }
     for queue in ["a", "b"].map(queue) {
         let by_auction = state.tasks().strategy(&queue) == StrategyKind::Auction;
-        let pays = |(_, task): (u64, &Task)| {
+        let is_open_and_paid = |(_, task): (u64, &Task)| {
             !task.is_over() && task.wanted.queue == queue && task.wanted.pay.is_some()
         };
-        assert!(by_auction || !state.tasks().iter().any(pays), "seed {seed}");
+        assert!(by_auction || !state.tasks().iter().any(is_open_and_paid), "seed {seed}");
     }
 }
 
 /// W2 and W3: a finished task stays finished, and attempts only grow.
-fn check_steps(before: &BTreeMap<u64, Task>, tasks: &Tasks, seed: u64) {
-    for (id, was) in before {
-        let Some(is) = tasks.get(*id) else { continue };
-        assert!(is.attempt >= was.attempt && is.failures >= was.failures, "seed {seed}: {id}");
-        assert!(is.failures <= is.wanted.attempts, "seed {seed}: {id}");
+fn check_steps(previous_tasks: &BTreeMap<u64, Task>, tasks: &Tasks, seed: u64) {
+    for (id, previous) in previous_tasks {
+        let Some(current) = tasks.get(*id) else { continue };
+        assert!(
+            current.attempt >= previous.attempt && current.failures >= previous.failures,
+            "seed {seed}: {id}"
+        );
+        assert!(current.failures <= current.wanted.attempts, "seed {seed}: {id}");
         if let (TaskState::Running { agent: old, .. }, TaskState::Running { agent: new, .. }) =
-            (&was.state, &is.state)
+            (&previous.state, &current.state)
         {
-            assert!(old == new && was.attempt == is.attempt, "seed {seed}: {id} went on elsewhere");
+            assert!(
+                old == new && previous.attempt == current.attempt,
+                "seed {seed}: {id} went on elsewhere"
+            );
         }
     }
 }
 
 /// W1, W4 and W5: the counters match the actual tasks.
-fn check(tasks: &Tasks, ended: &mut BTreeMap<u64, TaskState>, seed: u64) {
+fn check(tasks: &Tasks, ended_states: &mut BTreeMap<u64, TaskState>, seed: u64) {
     let mut in_flight = BTreeMap::new();
     let mut waiting = 0;
     let mut running = 0;
     let mut bytes = (0, 0);
     for (id, task) in tasks.iter() {
-        let line = tasks.line(&task.wanted.queue);
+        let open_tasks = tasks.open_tasks_of(&task.wanted.queue);
         match &task.state {
             TaskState::Queued { .. } => {
                 waiting += 1;
-                assert!(line.unwrap().waiting().any(|there| there == id), "seed {seed}");
+                assert!(
+                    open_tasks.unwrap().waiting().any(|queued_id| queued_id == id),
+                    "seed {seed}"
+                );
                 bytes.0 += task.size();
             }
             TaskState::Running { agent, .. } => {
                 running += 1;
-                assert!(line.unwrap().running().any(|there| there == id), "seed {seed}");
+                assert!(
+                    open_tasks.unwrap().running().any(|queued_id| queued_id == id),
+                    "seed {seed}"
+                );
                 *in_flight.entry(agent.clone()).or_insert(0) += 1;
                 bytes.0 += task.size();
             }
             TaskState::Over { .. } => {
-                let first = ended.entry(id).or_insert_with(|| task.state.clone());
-                assert_eq!(*first, task.state, "seed {seed}: {id} ended twice");
+                let first_state = ended_states.entry(id).or_insert_with(|| task.state.clone());
+                assert_eq!(*first_state, task.state, "seed {seed}: {id} ended twice");
                 bytes.1 += task.size();
             }
         }
     }
-    let lines: (usize, usize) = tasks.lines().fold((0, 0), |(waits, runs), (_, line)| {
-        (waits + line.waiting().len(), runs + line.running().len())
-    });
-    assert_eq!(lines, (waiting, running), "seed {seed}");
+    let queue_totals: (usize, usize) =
+        tasks.open_queues().fold((0, 0), |(waiting_sum, running_sum), (_, open_tasks)| {
+            (waiting_sum + open_tasks.waiting().len(), running_sum + open_tasks.running().len())
+        });
+    assert_eq!(queue_totals, (waiting, running), "seed {seed}");
     assert_eq!(tasks.open_count(), waiting + running, "seed {seed}");
     assert_eq!(tasks.bytes, bytes, "seed {seed}");
     for (name, record) in tasks.records() {
-        let has = in_flight.get(name).copied().unwrap_or(0);
-        assert_eq!(record.in_flight, has, "seed {seed}: {name}");
-        assert!(has <= 3, "seed {seed}: {name} has {has}");
+        let actual_in_flight = in_flight.get(name).copied().unwrap_or(0);
+        assert_eq!(record.in_flight, actual_in_flight, "seed {seed}: {name}");
+        assert!(actual_in_flight <= 3, "seed {seed}: {name} has {actual_in_flight}");
     }
 }

@@ -24,43 +24,46 @@ use crate::{
 
 const STEP: u64 = 50_000_000;
 const AGENTS: usize = 4;
-/// Balance of the submitter, and maximum price of a task.
+/// Initial balance of the submitter.
 const FUNDS: u64 = 1_000;
-const MOST: u64 = 5;
+/// Maximum price of a task.
+const MAX_PRICE: u64 = 5;
 
 #[test]
 fn every_task_ends_once_despite_crashes_for_every_seed() {
-    let mut doubled = 0;
+    let mut seeds_with_repeats = 0;
     for seed in 1..=500 {
         let mut world = World::new(seed);
 
-        world.inject_fault();
-        world.calm();
+        world.run_with_faults();
+        world.run_without_faults();
 
-        let kept = world.check(seed);
-        doubled += usize::from(world.begun.values().any(|times| *times > 1));
-        assert!(kept > 0, "seed {seed}");
+        let task_count = world.check(seed);
+        seeds_with_repeats += usize::from(world.start_counts.values().any(|times| *times > 1));
+        assert!(task_count > 0, "seed {seed}");
     }
     // Confirms that the faults matter: without the keys, effects would have been duplicated.
-    assert!(doubled > 50, "{doubled}");
+    assert!(seeds_with_repeats > 50, "{seeds_with_repeats}");
 }
 
 /// Node that may act as steward.
 struct Steward {
     dispatcher: Dispatcher,
-    /// Applied state, and the number of its entries.
+    /// Cluster state that this steward has applied.
     state: ClusterState,
-    known: usize,
-    believes: bool,
+    /// Number of log entries that this steward has applied.
+    applied_count: usize,
+    /// `true` if the node considers itself the steward of the queue.
+    is_active: bool,
     /// Calls whose responses the steward awaits.
-    waits: Vec<TaskCall>,
+    pending_calls: Vec<TaskCall>,
     /// Results that are not reported yet.
     ends: Vec<Settlement>,
 }
 
 /// A call that an agent remembers by its key.
 enum Call {
-    Runs { ends: u64 },
+    Running { ends: u64 },
     Answered(String),
 }
 
@@ -74,7 +77,7 @@ struct World {
     calls: BTreeMap<(Name, String), Call>,
     effects: BTreeMap<String, String>,
     /// Number of starts of each task.
-    begun: BTreeMap<String, u32>,
+    start_counts: BTreeMap<String, u32>,
     accepted: BTreeSet<u64>,
 }
 
@@ -88,7 +91,7 @@ impl World {
             stewards: Vec::new(),
             calls: BTreeMap::new(),
             effects: BTreeMap::new(),
-            begun: BTreeMap::new(),
+            start_counts: BTreeMap::new(),
             accepted: BTreeSet::new(),
         };
         let to = Account::Owner(NODE);
@@ -100,35 +103,35 @@ impl World {
         world
     }
 
-    fn inject_fault(&mut self) {
+    fn run_with_faults(&mut self) {
         for _ in 0..120 {
             if self.random.below(4) == 0 && self.accepted.len() < 40 {
                 self.submit();
             }
-            let one = self.random.below(3);
+            let steward_index = self.random.below(3);
             match self.random.below(12) {
                 // The steward is lost with its pending calls. Its successor knows only the log.
                 0 => {
                     let seed = self.random.draw();
-                    self.stewards[one] = Steward::new(seed);
+                    self.stewards[steward_index] = Steward::new(seed);
                 }
-                1 => self.stewards[one].believes ^= true,
+                1 => self.stewards[steward_index].is_active ^= true,
                 2 | 3 => self.kill_agent(),
                 _ => {}
             }
             for number in 0..3 {
-                let slow = self.random.below(3) == 0;
-                self.go(number, !slow);
+                let is_lagging = self.random.below(3) == 0;
+                self.run_steward(number, !is_lagging);
             }
             self.step();
         }
     }
 
-    fn calm(&mut self) {
+    fn run_without_faults(&mut self) {
         for _ in 0..3_000 {
             for number in 0..3 {
-                self.stewards[number].believes = number == 0;
-                self.go(number, true);
+                self.stewards[number].is_active = number == 0;
+                self.run_steward(number, true);
             }
             self.step();
             if self.committed.tasks().open_count() == 0 {
@@ -138,52 +141,54 @@ impl World {
     }
 
     fn submit(&mut self) {
-        let pay =
-            (self.random.below(3) > 0).then(|| Pay { max: Credits::new(MOST).unwrap(), by: None });
-        let new = NewTask { attempts: 100, pay, ..new_task("a") };
+        let pay = (self.random.below(3) > 0)
+            .then(|| Pay { max: Credits::new(MAX_PRICE).unwrap(), by: None });
+        let template = NewTask { attempts: 100, pay, ..new_task("a") };
         let count = 1 + self.random.below(4);
-        let done = self.propose(TaskCommand::Submit(vec![new; count]).into());
-        let ApplyResponse::Tasks(done) = done else { panic!("{done:?}") };
-        self.accepted.extend(done.ids());
+        let response = self.propose(TaskCommand::Submit(vec![template; count]).into());
+        let ApplyResponse::Tasks(response) = response else { panic!("{response:?}") };
+        self.accepted.extend(response.ids());
     }
 
-    /// After each entry the ledger is consistent, regardless of repeated proposals.
+    /// Appends a proposal to the log, and checks that the ledger is consistent, even after a
+    /// repeated proposal.
     fn propose(&mut self, proposal: Proposal) -> ApplyResponse {
         let at = Wall(self.log.len() as u64);
         let entry = ProposalEntry { clock: self.clock, ..ProposalEntry::new(NODE, at, proposal) };
-        let done = self.committed.apply(entry.clone()).unwrap();
+        let response = self.committed.apply(entry.clone()).unwrap();
         assert_eq!(self.committed.audit().faults, []);
         self.log.push(entry);
-        done
+        response
     }
 
     /// Lets a steward apply new entries, and act on them.
-    fn go(&mut self, number: usize, catches_up: bool) {
+    fn run_steward(&mut self, number: usize, catches_up: bool) {
         if catches_up {
-            let known = self.stewards[number].known;
-            for entry in &self.log[known..] {
+            let applied_count = self.stewards[number].applied_count;
+            for entry in &self.log[applied_count..] {
                 self.stewards[number].state.apply(entry.clone()).unwrap();
             }
-            self.stewards[number].known = self.log.len();
+            self.stewards[number].applied_count = self.log.len();
         }
-        self.listen(number);
-        let able = |number: usize| TaskCandidate {
+        self.collect_outcomes(number);
+        let candidate = |number: usize| TaskCandidate {
             agent: agent(number),
             node: owner(number),
-            extra: 0,
+            extra_capabilities: 0,
             node_load: None,
             ask: Ask::new(1_000 + 500 * u32::try_from(number).unwrap()),
-            places: None,
+            concurrency: None,
         };
-        let able: Vec<TaskCandidate> = (0..AGENTS).map(able).collect();
+        let agents: Vec<TaskCandidate> = (0..AGENTS).map(candidate).collect();
         let steward = &mut self.stewards[number];
-        let mine = steward.believes.then(|| (queue("a"), able)).into_iter().collect();
+        let own_queues = steward.is_active.then(|| (queue("a"), agents)).into_iter().collect();
         let limits = LoadLimits { in_flight: 3, ..LoadLimits::default() };
-        let round = steward.dispatcher.round(steward.state.tasks(), self.clock, &mine, limits);
-        steward.waits.retain(|task_call| !round.dropped.contains(&task_call.task));
+        let round =
+            steward.dispatcher.round(steward.state.tasks(), self.clock, &own_queues, limits);
+        steward.pending_calls.retain(|task_call| !round.dropped.contains(&task_call.task));
         for task_call in round.calls {
             self.call(&task_call);
-            self.stewards[number].waits.push(task_call);
+            self.stewards[number].pending_calls.push(task_call);
         }
         // A proposal may be lost, and is then repeated.
         if self.random.below(5) > 0 && !round.choices.is_empty() {
@@ -201,23 +206,23 @@ impl World {
         }
     }
 
-    /// The first call under a key is begun; others join it.
+    /// Starts the first call under a key; later calls under that key attach to it.
     fn call(&mut self, task_call: &TaskCall) {
         let id = (task_call.agent.clone(), task_call.key.clone());
         if !self.calls.contains_key(&id) {
-            *self.begun.entry(task_call.key.clone()).or_default() += 1;
+            *self.start_counts.entry(task_call.key.clone()).or_default() += 1;
             let ends = self.clock + STEP * (1 + self.random.draw() % 6);
-            self.calls.insert(id, Call::Runs { ends });
+            self.calls.insert(id, Call::Running { ends });
         }
     }
 
     /// Delivers the outcomes of a steward's calls.
-    fn listen(&mut self, number: usize) {
-        let waits = std::mem::take(&mut self.stewards[number].waits);
-        for task_call in waits {
+    fn collect_outcomes(&mut self, number: usize) {
+        let pending_calls = std::mem::take(&mut self.stewards[number].pending_calls);
+        for task_call in pending_calls {
             let end = match self.calls.get(&(task_call.agent.clone(), task_call.key.clone())) {
-                Some(Call::Runs { .. }) => {
-                    self.stewards[number].waits.push(task_call);
+                Some(Call::Running { .. }) => {
+                    self.stewards[number].pending_calls.push(task_call);
                     continue;
                 }
                 Some(Call::Answered(value)) => {
@@ -233,32 +238,36 @@ impl World {
     /// Kills and restarts an agent. Some of its tasks have had their effect.
     fn kill_agent(&mut self) {
         let name = agent(self.random.below(AGENTS));
-        let running = |((at, _), call): (&(Name, String), &Call)| {
-            *at == name && matches!(call, Call::Runs { .. })
+        let is_running = |((callee, _), call): (&(Name, String), &Call)| {
+            *callee == name && matches!(call, Call::Running { .. })
         };
-        let lost: Vec<_> =
-            self.calls.iter().filter(|entry| running(*entry)).map(|(id, _)| id.clone()).collect();
-        for id in lost {
+        let lost_calls: Vec<_> = self
+            .calls
+            .iter()
+            .filter(|entry| is_running(*entry))
+            .map(|(id, _)| id.clone())
+            .collect();
+        for id in lost_calls {
             if self.random.below(2) == 0 {
-                self.effect(&id);
+                self.store_effect(&id);
             }
             self.calls.remove(&id);
         }
     }
 
     /// Stores the effect under the key unless one exists, as `docs/tasks.md` requires of an agent.
-    fn effect(&mut self, (name, key): &(Name, String)) -> String {
+    fn store_effect(&mut self, (name, key): &(Name, String)) -> String {
         let effect = self.effects.entry(key.clone()).or_insert_with(|| format!("\"{name}\""));
         effect.clone()
     }
 
     fn step(&mut self) {
         self.clock += STEP;
-        let over = |call: &Call| matches!(call, Call::Runs { ends } if *ends <= self.clock);
-        let over: Vec<_> =
-            self.calls.iter().filter(|(_, call)| over(call)).map(|(id, _)| id.clone()).collect();
-        for id in over {
-            let effect = self.effect(&id);
+        let is_over = |call: &Call| matches!(call, Call::Running { ends } if *ends <= self.clock);
+        let ended_calls: Vec<_> =
+            self.calls.iter().filter(|(_, call)| is_over(call)).map(|(id, _)| id.clone()).collect();
+        for id in ended_calls {
+            let effect = self.store_effect(&id);
             self.calls.insert(id, Call::Answered(effect));
         }
     }
@@ -266,7 +275,7 @@ impl World {
     /// Checks that every task is done with its stored effect, and returns their number.
     fn check(&self, seed: u64) -> usize {
         let tasks = self.committed.tasks();
-        assert_eq!(tasks.open_count(), 0, "seed {seed}: {:?}", tasks.lines().next());
+        assert_eq!(tasks.open_count(), 0, "seed {seed}: {:?}", tasks.open_queues().next());
         for id in &self.accepted {
             let task = tasks.get(*id).unwrap_or_else(|| panic!("seed {seed}: {id} is lost"));
             let TaskState::Over { ending: TaskEnd::Done { value }, .. } = &task.state else {
@@ -283,26 +292,27 @@ impl World {
     /// Checks that every paid task was paid exactly its price, once, and that no hold remains.
     fn check_pay(&self, seed: u64) {
         let ledger = self.committed.economics().ledger();
-        let mut paid: BTreeMap<u64, (u32, Credits)> = BTreeMap::new();
+        let mut payments: BTreeMap<u64, (u32, Credits)> = BTreeMap::new();
         let mut spent = 0;
-        for posting in
-            ledger.postings().filter(|it| matches!(it.reason, ledger::PostingReason::Captured(_)))
+        for posting in ledger
+            .postings()
+            .filter(|posting| matches!(posting.reason, ledger::PostingReason::Captured(_)))
         {
-            let (times, sum) = paid.entry(posting.within.task.unwrap()).or_default();
+            let (times, sum) = payments.entry(posting.within.task.unwrap()).or_default();
             (*times, *sum) = (*times + 1, posting.amount);
-            let pays = posting.credit != Account::Owner(NODE);
-            spent += if pays { posting.amount.signed() } else { 0 };
+            let is_paid_to_other_node = posting.credit != Account::Owner(NODE);
+            spent += if is_paid_to_other_node { posting.amount.signed() } else { 0 };
         }
         for id in &self.accepted {
             let task = self.committed.tasks().get(*id).unwrap();
             let price = task.price().filter(|price| !price.is_zero());
-            assert_eq!(paid.remove(id), price.map(|price| (1, price)), "seed {seed}: {id}");
+            assert_eq!(payments.remove(id), price.map(|price| (1, price)), "seed {seed}: {id}");
             assert!(price.is_none() == task.wanted.pay.is_none(), "seed {seed}: {task:?}");
         }
-        assert!(paid.is_empty(), "seed {seed}: {paid:?}");
+        assert!(payments.is_empty(), "seed {seed}: {payments:?}");
         assert_eq!(ledger.balance(&Account::Escrow), 0, "seed {seed}");
-        let left = i64::try_from(FUNDS).unwrap() - spent;
-        assert_eq!(ledger.balance(&Account::Owner(NODE)), left, "seed {seed}");
+        let expected_balance = i64::try_from(FUNDS).unwrap() - spent;
+        assert_eq!(ledger.balance(&Account::Owner(NODE)), expected_balance, "seed {seed}");
     }
 }
 
@@ -311,9 +321,9 @@ impl Steward {
         Self {
             dispatcher: Dispatcher::new(seed),
             state: ClusterState::default(),
-            known: 0,
-            believes: seed.is_multiple_of(3),
-            waits: Vec::new(),
+            applied_count: 0,
+            is_active: seed.is_multiple_of(3),
+            pending_calls: Vec::new(),
             ends: Vec::new(),
         }
     }

@@ -9,7 +9,8 @@ use crate::balancer::{
     AgentWorker, Bid, LoadLimits, NoCandidate, NodeLoad, PeakEwma, Pool, RandomSource, StrategyKind,
 };
 
-const OPEN: LoadLimits = LoadLimits { in_flight: u32::MAX, cpu_percent: 100, memory_percent: 100 };
+const NO_LIMITS: LoadLimits =
+    LoadLimits { in_flight: u32::MAX, cpu_percent: 100, memory_percent: 100 };
 const SECOND: u64 = 1_000_000_000;
 
 /// Equal tasks in three patterns: all in flight at once, one at a time, or sixty at a time.
@@ -31,30 +32,35 @@ fn equal_tasks_are_spread_within_a_tenth_for_every_seed() {
 fn round_robin_is_even_under_churn() {
     for seed in 1..=40 {
         let mut random = RandomSource::new(seed);
-        let mut pool = Pool::new(StrategyKind::RoundRobin, OPEN);
-        let staying: Vec<Name> = (0..20).map(|number| named("stays", number)).collect();
-        let mut passing: Vec<Name> = Vec::new();
+        let mut pool = Pool::new(StrategyKind::RoundRobin, NO_LIMITS);
+        let permanent_agents: Vec<Name> =
+            (0..20).map(|number| agent_name("stays", number)).collect();
+        let mut transient_agents: Vec<Name> = Vec::new();
         let mut counts = BTreeMap::new();
         for step in 0..2_000 {
             match random.below(3) {
-                0 => passing.push(named("passes", step)),
-                1 if !passing.is_empty() => {
-                    drop(passing.swap_remove(random.below(passing.len())));
+                0 => transient_agents.push(agent_name("passes", step)),
+                1 if !transient_agents.is_empty() => {
+                    drop(transient_agents.swap_remove(random.below(transient_agents.len())));
                 }
                 _ => {}
             }
-            let there = |name: &Name| staying.contains(name) || passing.contains(name);
-            pool.retain(there);
-            for name in staying.iter().chain(&passing) {
+            let is_present =
+                |name: &Name| permanent_agents.contains(name) || transient_agents.contains(name);
+            pool.retain(is_present);
+            for name in permanent_agents.iter().chain(&transient_agents) {
                 pool.set(name, bidder());
             }
             *counts.entry(pool.choose(&mut random).unwrap()).or_insert(0) += 1;
         }
 
-        let of = |name: &Name| counts.get(name).copied().unwrap_or(0);
-        let least = staying.iter().map(of).min();
-        let most = staying.iter().map(of).max();
-        assert!(most.unwrap() - least.unwrap() <= 1, "seed {seed}: {least:?} to {most:?}");
+        let count_of = |name: &Name| counts.get(name).copied().unwrap_or(0);
+        let min_count = permanent_agents.iter().map(count_of).min();
+        let max_count = permanent_agents.iter().map(count_of).max();
+        assert!(
+            max_count.unwrap() - min_count.unwrap() <= 1,
+            "seed {seed}: {min_count:?} to {max_count:?}"
+        );
     }
 }
 
@@ -72,37 +78,43 @@ fn assigned_tasks_count_as_in_flight_before_they_start() {
 
 #[test]
 fn busy_node_gets_less_than_an_idle_one() {
-    let mut pool = Pool::new(StrategyKind::LeastLoaded, OPEN);
+    let mut pool = Pool::new(StrategyKind::LeastLoaded, NO_LIMITS);
     let node_load = |cpu_percent| Some(NodeLoad { cpu_percent, memory_percent: 0 });
-    pool.set(&named("busy", 0), AgentWorker { node_load: node_load(75), ..bidder() });
-    pool.set(&named("idle", 0), AgentWorker { node_load: node_load(0), ..bidder() });
+    pool.set(&agent_name("busy", 0), AgentWorker { node_load: node_load(75), ..bidder() });
+    pool.set(&agent_name("idle", 0), AgentWorker { node_load: node_load(0), ..bidder() });
     let mut random = RandomSource::new(1);
 
-    let first: Vec<Name> = (0..4).map(|_| pool.choose(&mut random).unwrap()).collect();
+    let first_choices: Vec<Name> = (0..4).map(|_| pool.choose(&mut random).unwrap()).collect();
 
-    assert_eq!(first[..3], [named("idle", 0), named("idle", 0), named("idle", 0)]);
-    assert_eq!(first[3], named("busy", 0));
+    assert_eq!(
+        first_choices[..3],
+        [agent_name("idle", 0), agent_name("idle", 0), agent_name("idle", 0)]
+    );
+    assert_eq!(first_choices[3], agent_name("busy", 0));
 }
 
 #[test]
 fn most_specialised_is_preferred_until_it_is_full() {
-    let limits = LoadLimits { in_flight: 2, ..OPEN };
+    let limits = LoadLimits { in_flight: 2, ..NO_LIMITS };
     let mut pool = Pool::new(StrategyKind::Capability, limits);
-    pool.set(&named("able", 0), AgentWorker { extra: 5, ..bidder() });
-    pool.set(&named("expert", 0), AgentWorker { extra: 0, ..bidder() });
+    pool.set(&agent_name("able", 0), AgentWorker { extra_capabilities: 5, ..bidder() });
+    pool.set(&agent_name("expert", 0), AgentWorker { extra_capabilities: 0, ..bidder() });
     let mut random = RandomSource::new(1);
 
-    let first: Vec<Name> = (0..3).map(|_| pool.choose(&mut random).unwrap()).collect();
+    let first_choices: Vec<Name> = (0..3).map(|_| pool.choose(&mut random).unwrap()).collect();
 
-    assert_eq!(first, [named("expert", 0), named("expert", 0), named("able", 0)]);
+    assert_eq!(
+        first_choices,
+        [agent_name("expert", 0), agent_name("expert", 0), agent_name("able", 0)]
+    );
 }
 
 #[test]
 fn shares_are_in_proportion_to_speed() {
-    let mut pool = Pool::new(StrategyKind::Performance, OPEN);
+    let mut pool = Pool::new(StrategyKind::Performance, NO_LIMITS);
     for (number, latency) in [10_000, 20_000, 40_000].into_iter().enumerate() {
         let worker = AgentWorker { latency_us: Some(latency), ..bidder() };
-        pool.set(&named("agent", number), worker);
+        pool.set(&agent_name("agent", number), worker);
     }
     let counts = choose(&mut pool, 700);
 
@@ -110,19 +122,19 @@ fn shares_are_in_proportion_to_speed() {
 }
 
 #[test]
-fn newcomer_is_tried_once_and_not_taken_for_the_fastest() {
+fn new_agent_gets_one_task_until_its_speed_is_measured() {
     for kind in [StrategyKind::Performance, StrategyKind::PowerOfTwo, StrategyKind::Auction] {
         let speed = Some(10_000);
-        let known = AgentWorker { latency_us: speed, pace_us: speed, ..bidder() };
-        let mut pool = pool(kind, 9, known);
-        pool.set(&named("newcomer", 0), bidder());
+        let measured_worker = AgentWorker { latency_us: speed, pace_us: speed, ..bidder() };
+        let mut pool = pool(kind, 9, measured_worker);
+        pool.set(&agent_name("newcomer", 0), bidder());
         let mut random = RandomSource::new(7);
 
         for _ in 0..500 {
             pool.choose(&mut random).unwrap();
         }
 
-        let newcomer = pool.workers().find(|(name, _)| **name == named("newcomer", 0));
+        let newcomer = pool.workers().find(|(name, _)| **name == agent_name("newcomer", 0));
         assert_eq!(newcomer.unwrap().1.in_flight, 1, "{kind}");
     }
 }
@@ -132,18 +144,18 @@ fn power_of_two_choices_avoids_a_slow_agent() {
     for seed in 1..=20 {
         let mut pool =
             pool(StrategyKind::PowerOfTwo, 9, AgentWorker { latency_us: Some(10_000), ..bidder() });
-        let slow = named("slow", 0);
+        let slow = agent_name("slow", 0);
         pool.set(&slow, AgentWorker { latency_us: Some(100_000), ..bidder() });
         let mut random = RandomSource::new(seed);
-        let mut had = 0;
+        let mut slow_count = 0;
 
         for _ in 0..1_000 {
             let name = pool.choose(&mut random).unwrap();
-            had += usize::from(name == slow);
+            slow_count += usize::from(name == slow);
             pool.on_task_end(&name);
         }
 
-        assert!(had < 10, "seed {seed}: {had} of 1,000");
+        assert!(slow_count < 10, "seed {seed}: {slow_count} of 1,000");
     }
 }
 
@@ -154,18 +166,18 @@ fn overloaded_is_distinguished_from_incapable() {
         let mut pool = Pool::new(*kind, limits);
         let mut random = RandomSource::new(1);
         assert_eq!(pool.choose(&mut random), Err(NoCandidate::NoSuitableAgent));
-        let hot = NodeLoad { cpu_percent: 91, memory_percent: 0 };
-        pool.set(&named("hot", 0), AgentWorker { node_load: Some(hot), ..bidder() });
-        let full = NodeLoad { cpu_percent: 0, memory_percent: 96 };
-        pool.set(&named("full", 0), AgentWorker { node_load: Some(full), ..bidder() });
-        pool.set(&named("one", 0), bidder());
+        let high_cpu = NodeLoad { cpu_percent: 91, memory_percent: 0 };
+        pool.set(&agent_name("hot", 0), AgentWorker { node_load: Some(high_cpu), ..bidder() });
+        let high_memory = NodeLoad { cpu_percent: 0, memory_percent: 96 };
+        pool.set(&agent_name("full", 0), AgentWorker { node_load: Some(high_memory), ..bidder() });
+        pool.set(&agent_name("one", 0), bidder());
 
-        assert_eq!(pool.choose(&mut random), Ok(named("one", 0)), "{kind}");
+        assert_eq!(pool.choose(&mut random), Ok(agent_name("one", 0)), "{kind}");
 
         let overloaded = NoCandidate::AllOverloaded { agents: 3 };
         assert_eq!(pool.choose(&mut random), Err(overloaded), "{kind}");
-        pool.on_task_end(&named("one", 0));
-        assert_eq!(pool.choose(&mut random), Ok(named("one", 0)), "{kind}");
+        pool.on_task_end(&agent_name("one", 0));
+        assert_eq!(pool.choose(&mut random), Ok(agent_name("one", 0)), "{kind}");
     }
 }
 
@@ -175,13 +187,17 @@ fn no_strategy_chooses_a_departed_agent() {
         for seed in 1..=20 {
             let mut pool = pool(*kind, 20, bidder());
             let mut random = RandomSource::new(seed);
-            let gone = named("agent", random.below(20));
+            let departed_agent = agent_name("agent", random.below(20));
             choose(&mut pool, random.below(100));
 
-            pool.retain(|name| *name != gone);
+            pool.retain(|name| *name != departed_agent);
 
             for _ in 0..200 {
-                assert_ne!(pool.choose(&mut random).unwrap(), gone, "{kind}, seed {seed}");
+                assert_ne!(
+                    pool.choose(&mut random).unwrap(),
+                    departed_agent,
+                    "{kind}, seed {seed}"
+                );
             }
         }
     }
@@ -194,13 +210,14 @@ fn latency_estimate_follows_a_peak_at_once_and_decays() {
     latency.observe(SECOND, 100_000);
     assert_eq!(latency.value(SECOND), 100_000);
     latency.observe(2 * SECOND, 10_000);
-    let after = latency.value(2 * SECOND);
-    assert!((90_000..100_000).contains(&after), "{after}");
+    let estimate_us = latency.value(2 * SECOND);
+    assert!((90_000..100_000).contains(&estimate_us), "{estimate_us}");
 
-    assert_eq!(latency.value(12 * SECOND), after / 2);
+    assert_eq!(latency.value(12 * SECOND), estimate_us / 2);
     assert!(latency.value(u64::MAX) >= 1);
 }
 
+/// Returns the number of tasks of the busiest agent relative to the mean.
 fn spread(kind: StrategyKind, seed: u64, at_once: usize, latency_us: Option<u64>) -> f64 {
     let agents = 50;
     let tasks = 1_000;
@@ -220,6 +237,7 @@ fn spread(kind: StrategyKind, seed: u64, at_once: usize, latency_us: Option<u64>
     f64::from(*counts.values().max().unwrap()) / (f64::from(tasks) / 50.0)
 }
 
+/// Selects an agent `times` times, and returns the number of choices of each chosen agent, by name.
 fn choose(pool: &mut Pool, times: usize) -> Vec<u32> {
     let mut random = RandomSource::new(5);
     let mut counts = BTreeMap::<Name, u32>::new();
@@ -230,8 +248,8 @@ fn choose(pool: &mut Pool, times: usize) -> Vec<u32> {
 }
 
 fn pool(kind: StrategyKind, agents: usize, worker: AgentWorker) -> Pool {
-    let mut pool = Pool::new(kind, OPEN);
-    (0..agents).for_each(|number| pool.set(&named("agent", number), worker));
+    let mut pool = Pool::new(kind, NO_LIMITS);
+    (0..agents).for_each(|number| pool.set(&agent_name("agent", number), worker));
     pool
 }
 
@@ -241,6 +259,6 @@ fn bidder() -> AgentWorker {
     AgentWorker { bid, ..AgentWorker::default() }
 }
 
-fn named(stem: &str, number: usize) -> Name {
+fn agent_name(stem: &str, number: usize) -> Name {
     Name::new(&format!("{stem}-{number}")).unwrap()
 }

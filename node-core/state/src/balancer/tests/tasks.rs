@@ -5,7 +5,9 @@ use covey_types::{
     ids::{Name, NodeId},
 };
 
-use super::{NODE, SECOND, accept, agent, apply, assign, done, mark, new_task, one, queue};
+use super::{
+    NODE, SECOND, accept, agent, apply, assign, context_at, done, new_task, queue, single_task,
+};
 use crate::balancer::{
     ApplyContext, AttemptEnd, Dispatcher, LoadLimits, NewTask, Settlement, StrategyKind,
     TaskCandidate, TaskCommand, TaskEnd, TaskError, TaskPayload, TaskPhase, TaskResponse,
@@ -14,7 +16,7 @@ use crate::balancer::{
 
 #[test]
 fn task_is_done_once() {
-    let (mut tasks, id) = one();
+    let (mut tasks, id) = single_task();
     assign(&mut tasks, SECOND, id, 1);
 
     assert_eq!(done(&mut tasks, 2 * SECOND, id, 1), 1);
@@ -22,15 +24,15 @@ fn task_is_done_once() {
 
     let task = tasks.get(id).unwrap();
     let ending = TaskEnd::Done { value: Some(TaskValue::Response("42".to_owned())) };
-    let over = TaskState::Over { ending, agent: Some(agent(1)), at: 2 * SECOND };
-    assert_eq!(task.state, over);
+    let expected_state = TaskState::Over { ending, agent: Some(agent(1)), at: 2 * SECOND };
+    assert_eq!(task.state, expected_state);
     let record = tasks.record(&agent(1));
     assert_eq!((record.in_flight, record.assigned, record.done), (0, 1, 1));
 }
 
 #[test]
 fn second_steward_assigns_nothing_that_the_first_did() {
-    let (mut tasks, id) = one();
+    let (mut tasks, id) = single_task();
 
     assert!(assign(&mut tasks, SECOND, id, 1));
     assert!(!assign(&mut tasks, SECOND, id, 2));
@@ -46,9 +48,9 @@ fn agent_at_its_limit_gets_no_task_of_any_queue() {
     let choice = |task: u64| vec![super::choice(task, 1, 1)];
 
     let first = TaskCommand::Assign { choices: choice(ids[0]), most: 1 };
-    assert_eq!(apply(&mut tasks, mark(SECOND), first), Ok(TaskResponse::Moved(1)));
+    assert_eq!(apply(&mut tasks, context_at(SECOND), first), Ok(TaskResponse::Moved(1)));
     let second = TaskCommand::Assign { choices: choice(ids[1]), most: 1 };
-    assert_eq!(apply(&mut tasks, mark(SECOND), second), Ok(TaskResponse::Moved(0)));
+    assert_eq!(apply(&mut tasks, context_at(SECOND), second), Ok(TaskResponse::Moved(0)));
 }
 
 #[test]
@@ -95,17 +97,17 @@ fn unaccepted_attempts_are_not_counted() {
 /// A steward abandoned the first attempt too early, so both agents respond.
 #[test]
 fn first_answer_of_two_attempts_is_the_result() {
-    let (mut tasks, id) = one();
+    let (mut tasks, id) = single_task();
     assign(&mut tasks, SECOND, id, 1);
     let lost = AttemptEnd::Lost { reason: "no answer".to_owned() };
     super::settle(&mut tasks, 2 * SECOND, id, 1, lost);
     assert!(super::assign_attempt(&mut tasks, 3 * SECOND, id, 2, 2));
 
     assert_eq!(done(&mut tasks, 4 * SECOND, id, 1), 1);
-    let late = AttemptEnd::Done { value: TaskValue::Response("2".to_owned()), took_us: 1 };
-    let late = Settlement { task: id, attempt: 2, agent: agent(2), end: late };
+    let second_result = AttemptEnd::Done { value: TaskValue::Response("2".to_owned()), took_us: 1 };
+    let second_result = Settlement { task: id, attempt: 2, agent: agent(2), end: second_result };
     assert_eq!(
-        apply(&mut tasks, mark(5 * SECOND), TaskCommand::Settle(vec![late])),
+        apply(&mut tasks, context_at(5 * SECOND), TaskCommand::Settle(vec![second_result])),
         Ok(TaskResponse::Moved(0))
     );
 
@@ -118,21 +120,21 @@ fn first_answer_of_two_attempts_is_the_result() {
 #[test]
 fn most_urgent_task_is_first_in_the_queue() {
     let mut tasks = Tasks::default();
-    let with = |priority, ttl_ms| NewTask { priority, ttl_ms, ..new_task("a") };
+    let task_with = |priority, ttl_ms| NewTask { priority, ttl_ms, ..new_task("a") };
     let ids = accept(
         &mut tasks,
         vec![
-            with(TaskPriority::Low, Some(1)),
-            with(TaskPriority::Normal, None),
-            with(TaskPriority::Normal, Some(9_000)),
-            with(TaskPriority::Normal, Some(5_000)),
-            with(TaskPriority::High, None),
+            task_with(TaskPriority::Low, Some(1)),
+            task_with(TaskPriority::Normal, None),
+            task_with(TaskPriority::Normal, Some(9_000)),
+            task_with(TaskPriority::Normal, Some(5_000)),
+            task_with(TaskPriority::High, None),
         ],
     );
 
-    let line: Vec<u64> = tasks.line(&queue("a")).unwrap().waiting().collect();
+    let waiting_ids: Vec<u64> = tasks.open_tasks_of(&queue("a")).unwrap().waiting().collect();
 
-    assert_eq!(line, [4, 3, 2, 1, 0].map(|place| ids[place]));
+    assert_eq!(waiting_ids, [4, 3, 2, 1, 0].map(|index| ids[index]));
 }
 
 #[test]
@@ -141,13 +143,13 @@ fn task_expires_at_its_time_and_not_before() {
     let id = accept(&mut tasks, vec![NewTask { ttl_ms: Some(1_000), ..new_task("a") }])[0];
 
     assert_eq!(
-        apply(&mut tasks, mark(SECOND - 1), TaskCommand::Expire(vec![id])),
+        apply(&mut tasks, context_at(SECOND - 1), TaskCommand::Expire(vec![id])),
         Ok(TaskResponse::Moved(0))
     );
     assert!(!assign(&mut tasks, SECOND, id, 1));
     assert_eq!(tasks.expired(SECOND).collect::<Vec<_>>(), [id]);
     assert_eq!(
-        apply(&mut tasks, mark(SECOND), TaskCommand::Expire(vec![id])),
+        apply(&mut tasks, context_at(SECOND), TaskCommand::Expire(vec![id])),
         Ok(TaskResponse::Moved(1))
     );
     assert_eq!(tasks.expiries().next(), None);
@@ -155,22 +157,22 @@ fn task_expires_at_its_time_and_not_before() {
 
 #[test]
 fn cancelled_task_takes_no_result() {
-    let (mut tasks, id) = one();
+    let (mut tasks, id) = single_task();
     assign(&mut tasks, SECOND, id, 1);
 
     assert_eq!(
-        apply(&mut tasks, mark(SECOND), TaskCommand::Cancel(vec![id])),
+        apply(&mut tasks, context_at(SECOND), TaskCommand::Cancel(vec![id])),
         Ok(TaskResponse::Cancelled(vec![id]))
     );
     assert_eq!(done(&mut tasks, 2 * SECOND, id, 1), 0);
 
     assert_eq!(tasks.record(&agent(1)).in_flight, 0);
     assert_eq!(
-        apply(&mut tasks, mark(SECOND), TaskCommand::Cancel(vec![id])),
+        apply(&mut tasks, context_at(SECOND), TaskCommand::Cancel(vec![id])),
         Ok(TaskResponse::Cancelled(vec![]))
     );
     assert_eq!(
-        apply(&mut tasks, mark(SECOND), TaskCommand::Cancel(vec![99])),
+        apply(&mut tasks, context_at(SECOND), TaskCommand::Cancel(vec![99])),
         Err(TaskError::UnknownTask { task: 99 })
     );
 }
@@ -178,19 +180,19 @@ fn cancelled_task_takes_no_result() {
 #[test]
 fn submission_is_accepted_whole_or_not_at_all() {
     let mut tasks = Tasks::default();
-    let bad = NewTask { timeout_ms: 0, ..new_task("a") };
+    let invalid_task = NewTask { timeout_ms: 0, ..new_task("a") };
     let many = |count| vec![new_task("a"); count];
     let call = |bytes| TaskPayload::Call { method: "do".to_owned(), params: "x".repeat(bytes) };
-    let long = NewTask { payload: call(Tasks::MAX_TEXT + 1), ..new_task("a") };
-    let large = NewTask { payload: call(Tasks::MAX_TEXT), ..new_task("a") };
+    let too_long_task = NewTask { payload: call(Tasks::MAX_TEXT + 1), ..new_task("a") };
+    let large_task = NewTask { payload: call(Tasks::MAX_TEXT), ..new_task("a") };
 
-    let unfit = |field: &str| Err(TaskError::InvalidField { field: field.to_owned() });
-    let mut submit = |wanted| apply(&mut tasks, mark(0), TaskCommand::Submit(wanted));
-    assert_eq!(submit(vec![new_task("a"), bad]), unfit("timeout_ms"));
-    assert_eq!(submit(vec![long]), unfit("params"));
+    let invalid_field = |field: &str| Err(TaskError::InvalidField { field: field.to_owned() });
+    let mut submit = |new_tasks| apply(&mut tasks, context_at(0), TaskCommand::Submit(new_tasks));
+    assert_eq!(submit(vec![new_task("a"), invalid_task]), invalid_field("timeout_ms"));
+    assert_eq!(submit(vec![too_long_task]), invalid_field("params"));
     assert!(matches!(submit(many(0)), Err(TaskError::Count { .. })));
     assert!(matches!(submit(many(Tasks::MAX_SUBMISSION + 1)), Err(TaskError::Count { .. })));
-    assert!(matches!(submit(vec![large; 3]), Err(TaskError::TooLarge { .. })));
+    assert!(matches!(submit(vec![large_task; 3]), Err(TaskError::TooLarge { .. })));
     for _ in 0..Tasks::MAX_OPEN / Tasks::MAX_SUBMISSION {
         submit(many(Tasks::MAX_SUBMISSION)).unwrap();
     }
@@ -205,8 +207,8 @@ fn finished_tasks_are_retained_for_a_while() {
     for _ in 0..=Tasks::MAX_ENDED / Tasks::MAX_SUBMISSION {
         ids.extend(accept(&mut tasks, vec![new_task("a"); Tasks::MAX_SUBMISSION]));
     }
-    for some in ids.chunks(Tasks::MAX_SUBMISSION) {
-        apply(&mut tasks, mark(0), TaskCommand::Cancel(some.to_vec())).unwrap();
+    for chunk in ids.chunks(Tasks::MAX_SUBMISSION) {
+        apply(&mut tasks, context_at(0), TaskCommand::Cancel(chunk.to_vec())).unwrap();
     }
 
     assert_eq!(tasks.iter().count(), Tasks::MAX_ENDED);
@@ -228,13 +230,14 @@ fn results_are_bounded_and_none_is_lost_to_another_queue() {
     }
 
     assert_eq!(tasks.view(first, 0).unwrap().value, Some(42.into()));
-    let waited = tasks.views(&batch, 0).unwrap();
-    assert_eq!((waited.tasks.len(), waited.evicted), (300, vec![]));
-    assert!(waited.tasks.iter().all(|task| task.state == TaskPhase::Done));
-    let gone = |task: &TaskView| task.reason.as_deref() == Some("its result is no longer kept");
-    let lost = waited.tasks.iter().filter(|task| gone(task)).count();
-    assert!((1..30).contains(&lost), "{lost}");
-    assert!(waited.tasks[..lost].iter().all(gone), "the oldest go first");
+    let views = tasks.views(&batch, 0).unwrap();
+    assert_eq!((views.tasks.len(), views.evicted), (300, vec![]));
+    assert!(views.tasks.iter().all(|task| task.state == TaskPhase::Done));
+    let is_evicted =
+        |task: &TaskView| task.reason.as_deref() == Some("its result is no longer kept");
+    let evicted_count = views.tasks.iter().filter(|task| is_evicted(task)).count();
+    assert!((1..30).contains(&evicted_count), "{evicted_count}");
+    assert!(views.tasks[..evicted_count].iter().all(is_evicted), "the oldest go first");
     assert_eq!(tasks.views(&[999], 0), Err(TaskError::UnknownTask { task: 999 }));
 }
 
@@ -246,7 +249,7 @@ fn small_batch_evicts_no_result_of_a_larger_queue() {
 
     let small = complete(&mut tasks, "b", 50, 20_000);
 
-    assert_eq!((results(&tasks, &large), results(&tasks, &small)), (270, 50));
+    assert_eq!((count_results(&tasks, &large), count_results(&tasks, &small)), (270, 50));
 }
 
 #[test]
@@ -257,13 +260,20 @@ fn thousand_large_results_evict_only_results_of_their_own_queue() {
 
     let batch = complete(&mut tasks, "c", 1_000, 20_000);
 
-    assert_eq!((results(&tasks, &large), results(&tasks, &small)), (270, 1));
-    let waited = tasks.views(&batch, 0).unwrap();
-    assert_eq!((waited.tasks.len(), waited.evicted), (1_000, vec![]));
-    assert!(waited.tasks.iter().all(|task| task.state == TaskPhase::Done));
-    let kept = results(&tasks, &batch);
-    assert!((400..=Tasks::KEPT_BYTES / 20_000).contains(&kept), "{kept}");
-    assert_eq!(results(&tasks, &batch[1_000 - kept..]), kept, "the latest stay");
+    assert_eq!((count_results(&tasks, &large), count_results(&tasks, &small)), (270, 1));
+    let views = tasks.views(&batch, 0).unwrap();
+    assert_eq!((views.tasks.len(), views.evicted), (1_000, vec![]));
+    assert!(views.tasks.iter().all(|task| task.state == TaskPhase::Done));
+    let retained_count = count_results(&tasks, &batch);
+    assert!(
+        (400..=Tasks::MAX_RETAINED_BYTES / 20_000).contains(&retained_count),
+        "{retained_count}"
+    );
+    assert_eq!(
+        count_results(&tasks, &batch[1_000 - retained_count..]),
+        retained_count,
+        "the latest stay"
+    );
 }
 
 #[test]
@@ -275,24 +285,24 @@ fn total_of_all_results_is_bounded_and_shared_equally() {
         .map(|queue| complete(&mut tasks, &format!("q{queue}"), 280, 30_000))
         .collect();
 
-    assert_eq!(results(&tasks, &small), 50, "less than an equal share");
-    let kept: Vec<usize> = queues.iter().map(|ids| results(&tasks, ids)).collect();
-    let least = kept.iter().min().unwrap();
-    let most = kept.iter().max().unwrap();
-    assert!(most - least <= 1, "{kept:?}");
-    let total = (50 + kept.iter().sum::<usize>()) * 30_000;
-    let bound = Tasks::FULL_QUEUES * Tasks::KEPT_BYTES;
+    assert_eq!(count_results(&tasks, &small), 50, "less than an equal share");
+    let retained_counts: Vec<usize> = queues.iter().map(|ids| count_results(&tasks, ids)).collect();
+    let min_count = retained_counts.iter().min().unwrap();
+    let max_count = retained_counts.iter().max().unwrap();
+    assert!(max_count - min_count <= 1, "{retained_counts:?}");
+    let total = (50 + retained_counts.iter().sum::<usize>()) * 30_000;
+    let bound = Tasks::FULL_QUEUES * Tasks::MAX_RETAINED_BYTES;
     assert!((bound - 100_000..=bound).contains(&total), "{total} of {bound}");
 }
 
 #[test]
 fn ended_tasks_evict_no_task_of_another_queue() {
     let mut tasks = Tasks::default();
-    let full = std::iter::repeat_n("a", Tasks::MAX_ENDED / Tasks::MAX_SUBMISSION);
+    let full_history = std::iter::repeat_n("a", Tasks::MAX_ENDED / Tasks::MAX_SUBMISSION);
 
-    for capability in full.chain(["b"]) {
+    for capability in full_history.chain(["b"]) {
         let ids = accept(&mut tasks, vec![new_task(capability); Tasks::MAX_SUBMISSION]);
-        apply(&mut tasks, mark(0), TaskCommand::Cancel(ids)).unwrap();
+        apply(&mut tasks, context_at(0), TaskCommand::Cancel(ids)).unwrap();
     }
 
     assert_eq!(tasks.iter().count(), Tasks::MAX_ENDED + Tasks::MAX_SUBMISSION);
@@ -310,83 +320,90 @@ fn complete(tasks: &mut Tasks, capability: &str, count: usize, bytes: usize) -> 
     ids
 }
 
-/// Number of these tasks whose result is retained.
-fn results(tasks: &Tasks, ids: &[u64]) -> usize {
-    let waited = tasks.views(ids, 0).unwrap();
-    waited.tasks.iter().filter(|task| task.value.is_some()).count()
+/// Returns the number of these tasks whose result is retained.
+fn count_results(tasks: &Tasks, ids: &[u64]) -> usize {
+    let views = tasks.views(ids, 0).unwrap();
+    views.tasks.iter().filter(|task| task.value.is_some()).count()
 }
 
 #[test]
 fn invalid_result_is_retried_under_a_new_key_on_another_agent() {
-    let (mut tasks, id) = one();
-    let first = tasks.get(id).unwrap().call_key(id);
+    let (mut tasks, id) = single_task();
+    let first_key = tasks.get(id).unwrap().call_key(id);
     assert!(assign(&mut tasks, SECOND, id, 1));
 
-    let misfit = AttemptEnd::Misfit { reason: "42 was expected".to_owned() };
-    assert_eq!(super::settle(&mut tasks, SECOND, id, 1, misfit), 1);
+    let schema_mismatch = AttemptEnd::Misfit { reason: "42 was expected".to_owned() };
+    assert_eq!(super::settle(&mut tasks, SECOND, id, 1, schema_mismatch), 1);
 
-    assert_ne!(tasks.get(id).unwrap().call_key(id), first);
-    assert_eq!(asked_next(&tasks, &[1, 2]), Some(agent(2)));
-    assert_eq!(asked_next(&tasks, &[1]), Some(agent(1)), "there is no other");
+    assert_ne!(tasks.get(id).unwrap().call_key(id), first_key);
+    assert_eq!(next_agent(&tasks, &[1, 2]), Some(agent(2)));
+    assert_eq!(next_agent(&tasks, &[1]), Some(agent(1)), "there is no other");
 }
 
 /// While an agent runs and may still handle a task, no other agent starts that task.
 #[test]
 fn late_task_stays_with_its_agent() {
-    let (mut tasks, id) = one();
+    let (mut tasks, id) = single_task();
     assert!(assign(&mut tasks, SECOND, id, 1));
     let key = tasks.get(id).unwrap().call_key(id);
 
     let late = AttemptEnd::Late { reason: "no answer".to_owned() };
     assert_eq!(super::settle(&mut tasks, SECOND, id, 1, late), 1);
 
-    assert_eq!(asked_next(&tasks, &[1, 2, 3]), Some(agent(1)));
-    assert_eq!(asked_next(&tasks, &[2]), Some(agent(2)), "the first is gone");
+    assert_eq!(next_agent(&tasks, &[1, 2, 3]), Some(agent(1)));
+    assert_eq!(next_agent(&tasks, &[2]), Some(agent(2)), "the first is gone");
     assert_eq!(tasks.get(id).unwrap().call_key(id), key, "it takes the call up");
 }
 
-/// The agent that a steward chooses next for the only task, of those that run.
-fn asked_next(tasks: &Tasks, running: &[usize]) -> Option<Name> {
-    let able = |number: &usize| TaskCandidate {
+/// Returns the agent that a steward chooses next for the only task, among the `running` agents.
+fn next_agent(tasks: &Tasks, running: &[usize]) -> Option<Name> {
+    let candidate = |number: &usize| TaskCandidate {
         agent: agent(*number),
         node: NODE,
-        extra: 0,
+        extra_capabilities: 0,
         node_load: None,
         ask: None,
-        places: Some(1),
+        concurrency: Some(1),
     };
-    let able = [(queue("a"), running.iter().map(able).collect())].into();
-    let round = Dispatcher::new(7).round(tasks, 60 * SECOND, &able, LoadLimits::default());
+    let candidates = [(queue("a"), running.iter().map(candidate).collect())].into();
+    let round = Dispatcher::new(7).round(tasks, 60 * SECOND, &candidates, LoadLimits::default());
     round.choices.first().map(|choice| choice.agent.clone())
 }
 
 #[test]
 fn node_cancels_only_its_own_tasks() {
-    let (mut tasks, id) = one();
-    let other = ApplyContext { by: NodeId([9; 32]), ..mark(0) };
+    let (mut tasks, id) = single_task();
+    let other_node = ApplyContext { by: NodeId([9; 32]), ..context_at(0) };
     let withdraw = |session: Option<&Name>| TaskCommand::Withdraw {
         tasks: vec![id],
         session: session.cloned(),
     };
 
-    let not_yours = Err(TaskError::NotSubmitter { task: id });
-    assert_eq!(apply(&mut tasks, other, withdraw(None)), not_yours);
-    assert_eq!(apply(&mut tasks, mark(0), withdraw(Some(&agent(1)))), not_yours);
-    assert_eq!(apply(&mut tasks, mark(0), withdraw(None)), Ok(TaskResponse::Cancelled(vec![id])));
+    let not_submitter = Err(TaskError::NotSubmitter { task: id });
+    assert_eq!(apply(&mut tasks, other_node, withdraw(None)), not_submitter);
+    assert_eq!(apply(&mut tasks, context_at(0), withdraw(Some(&agent(1)))), not_submitter);
+    assert_eq!(
+        apply(&mut tasks, context_at(0), withdraw(None)),
+        Ok(TaskResponse::Cancelled(vec![id]))
+    );
 }
 
 #[test]
 fn strategy_is_set_per_queue_or_as_the_default() {
     let mut tasks = Tasks::default();
     let mut choose =
-        |queue, strategy| apply(&mut tasks, mark(0), TaskCommand::Choose { queue, strategy });
+        |queue, strategy| apply(&mut tasks, context_at(0), TaskCommand::Choose { queue, strategy });
     choose(None, Some(StrategyKind::Capability)).unwrap();
     choose(Some(queue("a")), Some(StrategyKind::RoundRobin)).unwrap();
     assert_eq!(tasks.strategy(&queue("a")), StrategyKind::RoundRobin);
     assert_eq!(tasks.strategy(&queue("b")), StrategyKind::Capability);
 
-    apply(&mut tasks, mark(0), TaskCommand::Choose { queue: Some(queue("a")), strategy: None })
-        .unwrap();
+    apply(
+        &mut tasks,
+        context_at(0),
+        TaskCommand::Choose { queue: Some(queue("a")), strategy: None },
+    )
+    .unwrap();
 
     assert_eq!(tasks.strategy(&queue("a")), StrategyKind::Capability);
 }

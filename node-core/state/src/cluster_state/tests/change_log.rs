@@ -25,30 +25,38 @@ const SECOND: u64 = 1_000_000_000;
 #[test]
 fn lock_events_report_acquisition_and_each_kind_of_release() {
     let mut log = Log::default();
-    for who in ["a", "b", "c"] {
-        log.execute(acquire(who)).unwrap();
+    for session in ["a", "b", "c"] {
+        log.execute(acquire(session)).unwrap();
     }
     log.execute(CoordinationCommand::Release { lock: lock(), token: 1 }).unwrap();
     log.execute(CoordinationCommand::Renew { lock: lock(), token: 4 }).unwrap();
     log.execute(CoordinationCommand::Expire { lock: lock(), token: 4, renewed: 4 }).unwrap();
     log.execute(CoordinationCommand::Expire { lock: lock(), token: 4, renewed: 5 }).unwrap();
-    log.by(OTHER, CoordinationCommand::Revoke { lock: lock(), token: 7 }).unwrap();
+    log.execute_as(OTHER, CoordinationCommand::Revoke { lock: lock(), token: 7 }).unwrap();
     log.execute(CoordinationCommand::Revoke { lock: lock(), token: 7 }).unwrap_err();
 
-    let taken = |who, token| EventKind::LeaseGranted { lock: lock(), holder: holder(who), token };
-    let left =
-        |who, token, how| EventKind::LeaseEnded { lock: lock(), holder: holder(who), token, how };
+    let granted_event =
+        |session, token| EventKind::LeaseGranted { lock: lock(), holder: holder(session), token };
+    let ended_event = |session, token, how| EventKind::LeaseEnded {
+        lock: lock(),
+        holder: holder(session),
+        token,
+        how,
+    };
     let expected = [
-        taken("a", 1),
-        left("a", 1, ReleaseReason::Released),
-        taken("b", 4),
-        left("b", 4, ReleaseReason::Expired),
-        taken("c", 7),
-        left("c", 7, ReleaseReason::Revoked),
+        granted_event("a", 1),
+        ended_event("a", 1, ReleaseReason::Released),
+        granted_event("b", 4),
+        ended_event("b", 4, ReleaseReason::Expired),
+        granted_event("c", 7),
+        ended_event("c", 7, ReleaseReason::Revoked),
     ];
     assert_eq!(log.event_kinds(), expected);
-    let last = log.change_events().pop().unwrap();
-    assert_eq!((last.actor, last.correlation().as_deref()), (Some(OTHER), Some("lock")));
+    let last_event = log.change_events().pop().unwrap();
+    assert_eq!(
+        (last_event.actor, last_event.correlation().as_deref()),
+        (Some(OTHER), Some("lock"))
+    );
 }
 
 #[test]
@@ -58,25 +66,25 @@ fn variable_events_report_bounded_old_and_new_values() {
         let variable = name("mode");
         CoordinationCommand::Write { variable, value: value.to_owned(), expected }
     };
-    let long = "ä".repeat(4_000);
+    let long_value = "ä".repeat(4_000);
     log.execute(write("fast", None)).unwrap();
     log.execute(write("slow", Some(9))).unwrap_err();
-    let command = Box::new(write(&long, Some(1)));
+    let command = Box::new(write(&long_value, Some(1)));
     log.execute(acquire("a")).unwrap();
     log.execute(CoordinationCommand::Fenced { lock: lock(), token: 3, command }).unwrap();
     log.execute(CoordinationCommand::Erase { variable: name("mode"), expected: None }).unwrap();
 
-    let changed = |old: Option<&str>, new: Option<&str>, old_version, version| {
+    let changed_event = |old: Option<&str>, new: Option<&str>, old_version, version| {
         let old = old.map(Excerpt::of);
         let new = new.map(Excerpt::of);
         EventKind::VariableChanged { variable: name("mode"), old, new, old_version, version }
     };
     let events = log.event_kinds();
-    assert_eq!(events[0], changed(None, Some("fast"), 0, 1));
-    assert_eq!(events[2], changed(Some("fast"), Some(&long), 1, 4));
-    assert_eq!(events[3], changed(Some(&long), None, 4, 5));
-    let cut = Excerpt::of(&long);
-    assert!(cut.as_str().len() <= Excerpt::MAX_LEN && cut.as_str().ends_with('…'));
+    assert_eq!(events[0], changed_event(None, Some("fast"), 0, 1));
+    assert_eq!(events[2], changed_event(Some("fast"), Some(&long_value), 1, 4));
+    assert_eq!(events[3], changed_event(Some(&long_value), None, 4, 5));
+    let excerpt = Excerpt::of(&long_value);
+    assert!(excerpt.as_str().len() <= Excerpt::MAX_LEN && excerpt.as_str().ends_with('…'));
 }
 
 #[test]
@@ -93,9 +101,9 @@ fn counters_questions_and_barriers_report_their_start_and_end() {
     log.execute(decide("me")).unwrap();
     log.execute(decide("you")).unwrap();
     log.execute(CoordinationCommand::Reopen { question: name("who") }).unwrap();
-    let arrive = |who, parties| CoordinationCommand::Arrive {
+    let arrive = |session, parties| CoordinationCommand::Arrive {
         barrier: name("gate"),
-        party: holder(who),
+        party: holder(session),
         parties,
     };
     log.execute(arrive("a", 2)).unwrap();
@@ -103,18 +111,18 @@ fn counters_questions_and_barriers_report_their_start_and_end() {
     log.execute(arrive("a", 2)).unwrap();
     log.execute(CoordinationCommand::Depart { node: ONE, before: 9 }).unwrap();
 
-    let ended = |generation, outcome| {
+    let ended_event = |generation, outcome| {
         let barrier = name("gate");
         EventKind::BarrierEnded { barrier, generation, parties: 2, outcome }
     };
-    let lost = BarrierOutcome::Broken { by: holder("a"), cause: BarrierBreak::NodeLost };
+    let node_lost = BarrierOutcome::Broken { by: holder("a"), cause: BarrierBreak::NodeLost };
     let expected = [
         EventKind::CounterCreated { counter: name("hits") },
         EventKind::CounterRemoved { counter: name("hits"), value: "4".to_owned() },
         EventKind::QuestionSettled { question: name("who"), answer: Excerpt::of("me") },
         EventKind::QuestionReopened { question: name("who"), answer: Excerpt::of("me") },
-        ended(7, BarrierOutcome::Opened),
-        ended(9, lost),
+        ended_event(7, BarrierOutcome::Opened),
+        ended_event(9, node_lost),
     ];
     assert_eq!(log.event_kinds(), expected);
 }
@@ -122,40 +130,43 @@ fn counters_questions_and_barriers_report_their_start_and_end() {
 #[test]
 fn repeated_proposal_publishes_one_event() {
     let mut log = Log::default();
-    let act = || CoordinationCommand::Write {
+    let write_command = || CoordinationCommand::Write {
         variable: name("mode"),
         value: "a".to_owned(),
         expected: None,
     };
 
-    let answers = [log.keyed("key", act()), log.keyed("key", act())];
+    let responses = [
+        log.execute_with_key("key", write_command()),
+        log.execute_with_key("key", write_command()),
+    ];
 
-    assert_eq!(answers[0], answers[1]);
+    assert_eq!(responses[0], responses[1]);
     assert_eq!(log.event_kinds().len(), 1);
 }
 
 #[test]
 fn flood_of_one_name_is_cut_and_counted_and_hides_no_other() {
     let mut log = Log::default();
-    let most = u64::from(EventBudget::MAX_PER_NAME);
-    for number in 0..most + 40 {
+    let limit = u64::from(EventBudget::MAX_PER_NAME);
+    for number in 0..limit + 40 {
         log.write("busy", number);
     }
     log.write("calm", 1);
-    let expected = log.event_kinds();
-    assert_eq!(expected.len() as u64, most + 2);
-    assert_eq!(expected[expected.len() - 2], omitted(Some("busy"), None));
+    let events = log.event_kinds();
+    assert_eq!(events.len() as u64, limit + 2);
+    assert_eq!(events[events.len() - 2], omitted(Some("busy"), None));
     assert!(
-        matches!(&expected[expected.len() - 1], EventKind::VariableChanged { variable, .. } if *variable == name("calm"))
+        matches!(&events[events.len() - 1], EventKind::VariableChanged { variable, .. } if *variable == name("calm"))
     );
 
     log.clock += 60 * SECOND;
     log.write("busy", 1_000);
 
-    let expected = log.event_kinds();
-    assert_eq!(expected[expected.len() - 2], omitted(Some("busy"), Some(40)));
+    let events = log.event_kinds();
+    assert_eq!(events[events.len() - 2], omitted(Some("busy"), Some(40)));
     assert!(
-        matches!(expected[expected.len() - 1], EventKind::VariableChanged { .. }),
+        matches!(events[events.len() - 1], EventKind::VariableChanged { .. }),
         "a minute later"
     );
 }
@@ -163,17 +174,17 @@ fn flood_of_one_name_is_cut_and_counted_and_hides_no_other() {
 #[test]
 fn flood_of_many_names_is_cut_and_counted() {
     let mut log = Log::default();
-    let most = u64::from(EventBudget::MAX_EVENTS);
-    for number in 0..most + 7 {
+    let limit = u64::from(EventBudget::MAX_EVENTS);
+    for number in 0..limit + 7 {
         log.write(&format!("v{number}"), number);
     }
     log.clock += 60 * SECOND;
     log.execute(CoordinationCommand::Renew { lock: lock(), token: 1 }).unwrap_err();
 
-    let expected = log.event_kinds();
-    assert_eq!(expected.len(), ChangeLog::MAX_CHANGES, "the oldest are forgotten");
-    assert_eq!(expected[expected.len() - 2..], [omitted(None, None), omitted(None, Some(7))]);
-    assert_eq!(log.change_events().pop().unwrap().seq, most + 2);
+    let events = log.event_kinds();
+    assert_eq!(events.len(), ChangeLog::MAX_CHANGES, "the oldest are forgotten");
+    assert_eq!(events[events.len() - 2..], [omitted(None, None), omitted(None, Some(7))]);
+    assert_eq!(log.change_events().pop().unwrap().seq, limit + 2);
 }
 
 #[test]
@@ -183,25 +194,25 @@ fn changes_resume_at_the_reader_position_with_rising_stamps() {
         log.write("mode", number);
         log.at = if number == 2 { 1 } else { log.at + 3 };
     }
-    let all = log.change_events();
+    let all_events = log.change_events();
 
-    let later = log.value.change_log().after(3, ONE);
+    let later_events = log.state.change_log().after(3, ONE);
 
-    assert_eq!(later, all[3..]);
-    assert!(log.value.change_log().after(5, ONE).is_empty());
-    assert!(log.value.change_log().after(9, ONE).is_empty());
-    assert!(all.windows(2).all(|pair| pair[0].stamp < pair[1].stamp));
-    assert_eq!(all.iter().map(|event| event.seq).collect::<Vec<_>>(), [1, 2, 3, 4, 5]);
+    assert_eq!(later_events, all_events[3..]);
+    assert!(log.state.change_log().after(5, ONE).is_empty());
+    assert!(log.state.change_log().after(9, ONE).is_empty());
+    assert!(all_events.windows(2).all(|pair| pair[0].stamp < pair[1].stamp));
+    assert_eq!(all_events.iter().map(|event| event.seq).collect::<Vec<_>>(), [1, 2, 3, 4, 5]);
 }
 
 #[test]
 fn changes_survive_encoding_and_each_generation_has_its_own() {
     let mut log = Log::default();
     log.write("mode", 1);
-    let bytes = wire::to_bytes(&log.value).unwrap();
-    assert_eq!(wire::from_bytes::<ClusterState>(&bytes).unwrap(), log.value);
+    let bytes = wire::to_bytes(&log.state).unwrap();
+    assert_eq!(wire::from_bytes::<ClusterState>(&bytes).unwrap(), log.state);
 
-    log.value.begin_generation();
+    log.state.begin_generation();
     log.write("mode", 2);
 
     assert_eq!(log.change_events().iter().map(|event| event.seq).collect::<Vec<_>>(), [1]);
@@ -212,32 +223,32 @@ fn changes_survive_encoding_and_each_generation_has_its_own() {
 
 /// State after a log with one entry per millisecond.
 struct Log {
-    value: ClusterState,
+    state: ClusterState,
     clock: u64,
     at: u64,
 }
 
 impl Default for Log {
     fn default() -> Self {
-        Self { value: ClusterState::default(), clock: SECOND, at: 1_000 }
+        Self { state: ClusterState::default(), clock: SECOND, at: 1_000 }
     }
 }
 
 impl Log {
     fn execute(&mut self, command: CoordinationCommand) -> ApplyResult {
-        self.by(ONE, command)
+        self.execute_as(ONE, command)
     }
 
-    fn by(&mut self, actor: NodeId, command: CoordinationCommand) -> ApplyResult {
+    fn execute_as(&mut self, actor: NodeId, command: CoordinationCommand) -> ApplyResult {
         let entry = ProposalEntry::new(actor, Wall(self.at), command);
-        self.value.apply_checked(ProposalEntry { clock: self.clock, ..entry })
+        self.state.apply_checked(ProposalEntry { clock: self.clock, ..entry })
     }
 
-    fn keyed(&mut self, key: &str, command: CoordinationCommand) -> ApplyResult {
+    fn execute_with_key(&mut self, key: &str, command: CoordinationCommand) -> ApplyResult {
         let entry = ProposalEntry::new(ONE, Wall(self.at), command);
         let key =
             IdempotencyKey::new(key).map(|key| RequestKey::new(key, ONE, None, &entry.proposal));
-        self.value.apply_checked(ProposalEntry { clock: self.clock, key, ..entry })
+        self.state.apply_checked(ProposalEntry { clock: self.clock, key, ..entry })
     }
 
     fn write(&mut self, variable: &str, value: u64) {
@@ -247,7 +258,7 @@ impl Log {
     }
 
     fn change_events(&self) -> Vec<EventRecord> {
-        self.value.change_log().after(0, ONE)
+        self.state.change_log().after(0, ONE)
     }
 
     fn event_kinds(&self) -> Vec<EventKind> {
@@ -255,15 +266,15 @@ impl Log {
     }
 }
 
-fn omitted(of: Option<&str>, count: Option<u64>) -> EventKind {
-    EventKind::ChangesOmitted { name: of.map(name), count }
+fn omitted(variable: Option<&str>, count: Option<u64>) -> EventKind {
+    EventKind::ChangesOmitted { name: variable.map(name), count }
 }
 
-fn acquire(who: &str) -> CoordinationCommand {
+fn acquire(session: &str) -> CoordinationCommand {
     let lease = Duration::from_secs(10);
     CoordinationCommand::Acquire {
         lock: lock(),
-        holder: holder(who),
+        holder: holder(session),
         permits: 1,
         lease,
         wait: true,
@@ -274,8 +285,8 @@ fn lock() -> LockKey {
     LockKey::lock(name("lock"))
 }
 
-fn holder(who: &str) -> LeaseHolder {
-    LeaseHolder::session(ONE, name(who))
+fn holder(session: &str) -> LeaseHolder {
+    LeaseHolder::session(ONE, name(session))
 }
 
 fn name(text: &str) -> Name {

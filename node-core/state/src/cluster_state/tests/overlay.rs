@@ -18,31 +18,33 @@ use crate::{
 
 const VOTER: NodeId = NodeId([1; 32]);
 const SURVIVOR: NodeId = NodeId([2; 32]);
-const FIRST: u64 = 100_001;
+/// Id of the first task that an overlay accepts.
+const FIRST_OVERLAY_ID: u64 = 100_001;
 
 #[test]
 fn overlay_is_merged_once_wherever_the_merge_is_interrupted() {
     let log = log_with(AloneRule::Run);
     let mut overlay = Overlay::new(SURVIVOR, log.clone());
     overlay.submit(SURVIVOR, 1);
-    overlay.complete(SURVIVOR, FIRST);
-    overlay.decide(20);
-    overlay.complete(SURVIVOR, FIRST + 1);
-    overlay.decide(30);
-    assert!(overlay.assign(SURVIVOR, FIRST + 2));
-    overlay.decide(40);
+    overlay.complete(SURVIVOR, FIRST_OVERLAY_ID);
+    overlay.start_run(20);
+    overlay.complete(SURVIVOR, FIRST_OVERLAY_ID + 1);
+    overlay.start_run(30);
+    assert!(overlay.assign(SURVIVOR, FIRST_OVERLAY_ID + 2));
+    overlay.start_run(40);
     overlay.submit(SURVIVOR, 1);
 
-    for applied in 0..=overlay.clone().seal().len() {
+    for applied_count in 0..=overlay.clone().seal().len() {
         let mut log = log.clone();
         let mut overlay = overlay.clone();
-        enter(&mut log, &overlay.seal()[..applied]);
+        enter(&mut log, &overlay.seal()[..applied_count]);
         enter(&mut log, &overlay.seal());
 
         let done = TaskPhase::Done;
         let running = TaskPhase::Running;
         let queued = TaskPhase::Queued;
-        let ids = [FIRST, FIRST + 1, FIRST + 2, FIRST + 3];
+        let ids =
+            [FIRST_OVERLAY_ID, FIRST_OVERLAY_ID + 1, FIRST_OVERLAY_ID + 2, FIRST_OVERLAY_ID + 3];
         assert_eq!(
             log.jobs(),
             ids.into_iter().zip([done, done, running, queued]).collect::<Vec<_>>()
@@ -51,10 +53,10 @@ fn overlay_is_merged_once_wherever_the_merge_is_interrupted() {
             log.runs(),
             [(20, RunState::Done), (30, RunState::Running), (40, RunState::Skipped)]
         );
-        log.end(SURVIVOR, FIRST + 2, done_attempt());
+        log.end(SURVIVOR, FIRST_OVERLAY_ID + 2, done_attempt());
         assert_eq!(log.runs()[1], (30, RunState::Done));
         assert_eq!(log.tasks().record(&Name::of_node(SURVIVOR)).in_flight, 0);
-        assert_eq!(log.tasks().next_id(), FIRST + 4);
+        assert_eq!(log.tasks().next_id(), FIRST_OVERLAY_ID + 4);
     }
 }
 
@@ -69,8 +71,9 @@ fn job_with_one_attempt_starts_on_one_side_only() {
     overlay.seal();
     overlay.submit(SURVIVOR, 1);
 
-    let begun = [1, 2, FIRST, 2 * FIRST - 1].map(|job| overlay.assign(SURVIVOR, job));
-    assert_eq!(begun, [false, true, false, true]);
+    let is_started =
+        [1, 2, FIRST_OVERLAY_ID, 2 * FIRST_OVERLAY_ID - 1].map(|job| overlay.assign(SURVIVOR, job));
+    assert_eq!(is_started, [false, true, false, true]);
 }
 
 #[test]
@@ -94,7 +97,7 @@ fn each_node_reports_the_jobs_that_ran_there_before_the_loss() {
 #[test]
 fn run_that_the_survivor_took_over_continues_there() {
     let mut log = log_with(AloneRule::Run);
-    log.decide(20);
+    log.start_run(20);
     log.assign(VOTER, 1);
     let mut overlay = Overlay::new(SURVIVOR, log.clone());
     overlay.end(VOTER, 1, AttemptEnd::Lost { reason: String::new() });
@@ -107,14 +110,14 @@ fn run_that_the_survivor_took_over_continues_there() {
 }
 
 #[test]
-fn time_that_ran_on_both_sides_shows_both_runs() {
+fn planned_time_that_ran_on_both_sides_records_both_runs() {
     let mut log = log_with(AloneRule::Run);
     let mut overlay = Overlay::new(SURVIVOR, log.clone());
-    log.decide(20);
+    log.start_run(20);
     log.complete(VOTER, 1);
-    log.decide(30);
-    for (planned, job) in [(20, FIRST), (30, FIRST + 1)] {
-        overlay.decide(planned);
+    log.start_run(30);
+    for (planned, job) in [(20, FIRST_OVERLAY_ID), (30, FIRST_OVERLAY_ID + 1)] {
+        overlay.start_run(planned);
         overlay.complete(SURVIVOR, job);
     }
 
@@ -128,9 +131,9 @@ fn time_that_ran_on_both_sides_shows_both_runs() {
 fn run_that_the_survivor_could_not_begin_is_not_repeated() {
     let mut log = log_with(AloneRule::Run);
     let mut overlay = Overlay::new(SURVIVOR, log.clone());
-    log.decide(20);
+    log.start_run(20);
     log.complete(VOTER, 1);
-    overlay.decide(20);
+    overlay.start_run(20);
 
     enter(&mut log, &overlay.seal());
 
@@ -141,7 +144,7 @@ fn run_that_the_survivor_could_not_begin_is_not_repeated() {
 #[test]
 fn work_that_must_not_repeat_waits_for_the_majority() {
     let mut log = log_with(AloneRule::Wait);
-    log.decide(20);
+    log.start_run(20);
     let mut overlay = Overlay::new(SURVIVOR, log);
     let run = ScheduleCommand::Run { name: name(), after: Wall(20), planned: Wall(30) };
 
@@ -154,24 +157,24 @@ fn work_that_must_not_repeat_waits_for_the_majority() {
 fn schedules_are_added_and_removed_without_a_majority() {
     let mut log = log_with(AloneRule::Run);
     let mut overlay = Overlay::new(SURVIVOR, log.clone());
-    let other = Name::new("other").unwrap();
+    let other_name = Name::new("other").unwrap();
     let plan = plan(SURVIVOR, AloneRule::Run);
     overlay.propose(SURVIVOR, ScheduleCommand::Remove { name: name() }).unwrap();
-    let add = ScheduleCommand::Add { name: other.clone(), plan, after: Wall(15) };
+    let add = ScheduleCommand::Add { name: other_name.clone(), plan, after: Wall(15) };
     overlay.propose(SURVIVOR, add).unwrap();
 
     enter(&mut log, &overlay.seal());
 
     assert!(log.schedules().iter().eq(overlay.state().schedules().iter()));
-    assert_eq!(log.schedules().get(&other).unwrap().last, Wall(15));
+    assert_eq!(log.schedules().get(&other_name).unwrap().last, Wall(15));
 }
 
 #[test]
-fn number_assigned_on_both_sides_loses_no_record() {
+fn id_assigned_on_both_sides_keeps_both_tasks() {
     let mut log = log_with(AloneRule::Run);
     let mut overlay = Overlay::new(SURVIVOR, log.clone());
     overlay.submit(SURVIVOR, 1);
-    overlay.complete(SURVIVOR, FIRST);
+    overlay.complete(SURVIVOR, FIRST_OVERLAY_ID);
     log.tasks.skip_ids();
     log.submit(VOTER, 1);
 
@@ -179,31 +182,34 @@ fn number_assigned_on_both_sides_loses_no_record() {
         enter(&mut log, &overlay.seal());
     }
 
-    assert_eq!(log.jobs(), [(FIRST, TaskPhase::Queued), (FIRST + 1, TaskPhase::Done)]);
+    assert_eq!(
+        log.jobs(),
+        [(FIRST_OVERLAY_ID, TaskPhase::Queued), (FIRST_OVERLAY_ID + 1, TaskPhase::Done)]
+    );
 }
 
 #[test]
 fn no_job_is_merged_in_the_name_of_another_node() {
-    let mut forged = ClusterState::default();
+    let mut forger_state = ClusterState::default();
     let mut log = ClusterState::default();
-    forged.submit(VOTER, 1);
-    let tasks = [(FIRST, forged.tasks().get(1).unwrap().clone())].into();
+    forger_state.submit(VOTER, 1);
+    let tasks = [(FIRST_OVERLAY_ID, forger_state.tasks().get(1).unwrap().clone())].into();
 
-    let entered = OverlayTasks { base: 0, last: FIRST, clock: 0, tasks };
-    log.propose(SURVIVOR, TaskCommand::Enter(entered)).unwrap();
+    let overlay_tasks = OverlayTasks { base: 0, last: FIRST_OVERLAY_ID, clock: 0, tasks };
+    log.propose(SURVIVOR, TaskCommand::Enter(overlay_tasks)).unwrap();
 
     assert_eq!(log.jobs(), []);
 }
 
-/// The log or an overlay.
+/// State to which proposals are applied: the Raft log or an overlay.
 trait Side {
-    fn value(&self) -> &ClusterState;
+    fn cluster_state(&self) -> &ClusterState;
 
     fn apply_entry(&mut self, entry: ProposalEntry) -> ApplyResult;
 
     /// Applies a proposal, ten seconds after the last one.
     fn propose(&mut self, by: NodeId, proposal: impl Into<Proposal>) -> ApplyResult {
-        let clock = self.value().clock() + 10_000_000_000;
+        let clock = self.cluster_state().clock() + 10_000_000_000;
         self.apply_entry(ProposalEntry { clock, ..ProposalEntry::new(by, Wall(clock), proposal) })
     }
 
@@ -212,22 +218,22 @@ trait Side {
         self.propose(by, TaskCommand::Submit(vec![job])).unwrap();
     }
 
-    fn decide(&mut self, planned: u64) {
-        let after = self.value().schedules().get(&name()).unwrap().last;
+    fn start_run(&mut self, planned: u64) {
+        let after = self.cluster_state().schedules().get(&name()).unwrap().last;
         let run = ScheduleCommand::Run { name: name(), after, planned: Wall(planned) };
         self.propose(SURVIVOR, run).unwrap();
     }
 
-    /// Returns `true` if the node has got the job.
+    /// Assigns a job to `node`, and returns `true` if the job then runs there.
     fn assign(&mut self, node: NodeId, task: u64) -> bool {
-        let attempt = self.value().tasks().get(task).unwrap().attempt + 1;
+        let attempt = self.cluster_state().tasks().get(task).unwrap().attempt + 1;
         let choice = TaskAssignment { task, attempt, agent: Name::of_node(node), price: None };
         self.propose(node, TaskCommand::Assign { choices: vec![choice], most: 1 }).unwrap();
-        self.value().tasks().get(task).unwrap().runs_on(node)
+        self.cluster_state().tasks().get(task).unwrap().runs_on(node)
     }
 
     fn end(&mut self, node: NodeId, task: u64, end: AttemptEnd) {
-        let attempt = self.value().tasks().get(task).unwrap().attempt;
+        let attempt = self.cluster_state().tasks().get(task).unwrap().attempt;
         let settlement = Settlement { task, attempt, agent: Name::of_node(node), end };
         self.propose(node, TaskCommand::Settle(vec![settlement])).unwrap();
     }
@@ -238,18 +244,18 @@ trait Side {
     }
 
     fn jobs(&self) -> Vec<(u64, TaskPhase)> {
-        let jobs = self.value().tasks().jobs(None, 100, 0);
+        let jobs = self.cluster_state().tasks().jobs(None, 100, 0);
         jobs.iter().rev().map(|job| (job.job, job.state)).collect()
     }
 
     fn runs(&self) -> Vec<(u64, RunState)> {
-        let runs = &self.value().schedules().get(&name()).unwrap().runs;
+        let runs = &self.cluster_state().schedules().get(&name()).unwrap().runs;
         runs.iter().map(|run| (run.planned.0, run.state)).collect()
     }
 }
 
 impl Side for ClusterState {
-    fn value(&self) -> &ClusterState {
+    fn cluster_state(&self) -> &ClusterState {
         self
     }
 
@@ -259,7 +265,7 @@ impl Side for ClusterState {
 }
 
 impl Side for Overlay {
-    fn value(&self) -> &ClusterState {
+    fn cluster_state(&self) -> &ClusterState {
         self.state()
     }
 

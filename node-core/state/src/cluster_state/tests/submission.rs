@@ -17,61 +17,73 @@ use crate::{
 #[test]
 fn task_key_is_kept_for_ten_minutes_regardless_of_other_submissions() {
     let mut log = Log::default();
-    let first = log.submit_keyed("invoice").unwrap();
-    log.tasks(TaskCommand::Cancel(vec![first])).unwrap();
+    let task_id = log.submit_keyed("invoice").unwrap();
+    log.apply_task_command(TaskCommand::Cancel(vec![task_id])).unwrap();
     for _ in 0..=Tasks::MAX_ENDED / Tasks::MAX_SUBMISSION {
-        let ids = log.tasks(TaskCommand::Submit(vec![task(); Tasks::MAX_SUBMISSION])).unwrap();
-        log.tasks(TaskCommand::Cancel(ids)).unwrap();
+        let ids = log
+            .apply_task_command(TaskCommand::Submit(vec![task(); Tasks::MAX_SUBMISSION]))
+            .unwrap();
+        log.apply_task_command(TaskCommand::Cancel(ids)).unwrap();
     }
-    assert!(log.value.tasks().get(first).is_none(), "the task itself is forgotten");
+    assert!(log.state.tasks().get(task_id).is_none(), "the task itself is forgotten");
 
     log.clock = KeyedResponses::KEY_TTL - 1;
-    assert_eq!(log.submit_keyed("invoice"), Ok(first));
+    assert_eq!(log.submit_keyed("invoice"), Ok(task_id));
     log.clock = KeyedResponses::KEY_TTL;
-    assert_ne!(log.submit_keyed("invoice"), Ok(first));
+    assert_ne!(log.submit_keyed("invoice"), Ok(task_id));
 }
 
 #[test]
 fn key_of_a_task_is_kept_while_the_task_is_open() {
     let mut log = Log::default();
-    let first = log.submit_keyed("invoice").unwrap();
+    let task_id = log.submit_keyed("invoice").unwrap();
 
     for _ in 0..3 {
         log.clock += KeyedResponses::KEY_TTL;
-        assert_eq!(log.submit_keyed("invoice"), Ok(first));
+        assert_eq!(log.submit_keyed("invoice"), Ok(task_id));
     }
-    log.tasks(TaskCommand::Cancel(vec![first])).unwrap();
+    log.apply_task_command(TaskCommand::Cancel(vec![task_id])).unwrap();
     log.clock += KeyedResponses::KEY_TTL;
 
-    assert_ne!(log.submit_keyed("invoice"), Ok(first));
+    assert_ne!(log.submit_keyed("invoice"), Ok(task_id));
 }
 
 #[test]
 fn key_of_another_task_or_caller_is_refused() {
     let mut log = Log::default();
-    let reused = Err(KeyError::Reused { key: IdempotencyKey::new("k").unwrap() }.into());
+    let reused_error = Err(KeyError::Reused { key: IdempotencyKey::new("k").unwrap() }.into());
     let planner = name("planner");
-    let first = log.submit(vec![keyed("k", ONE, None, task())]);
+    let first_result = log.submit(vec![keyed("k", ONE, None, task())]);
 
     let payload = TaskPayload::Call { method: "do".to_owned(), params: "2".to_owned() };
-    let other = NewTask { payload, ..task() };
-    assert_eq!(log.submit(vec![keyed("k", ONE, None, other.clone())]), reused);
-    assert_eq!(log.submit(vec![keyed("k", ONE, Some(&planner), task())]), reused);
-    let both = [task(), other].map(|task| keyed("new", ONE, None, task));
-    assert!(log.submit(both.into()).is_err(), "nor are two tasks of one submission the same");
-    assert_eq!(log.submit(vec![keyed("k", TWO, None, task())]), first, "people ask where they can");
-    assert_eq!(log.value.tasks().open_count(), 1);
+    let other_task = NewTask { payload, ..task() };
+    assert_eq!(log.submit(vec![keyed("k", ONE, None, other_task.clone())]), reused_error);
+    assert_eq!(log.submit(vec![keyed("k", ONE, Some(&planner), task())]), reused_error);
+    let conflicting_tasks = [task(), other_task].map(|task| keyed("new", ONE, None, task));
+    assert!(
+        log.submit(conflicting_tasks.into()).is_err(),
+        "nor are two tasks of one submission the same"
+    );
+    assert_eq!(
+        log.submit(vec![keyed("k", TWO, None, task())]),
+        first_result,
+        "people ask where they can"
+    );
+    assert_eq!(log.state.tasks().open_count(), 1);
 }
 
 #[test]
 fn submission_accepts_new_tasks_and_returns_all_ids() {
     let mut log = Log::default();
-    let there = log.submit_keyed("k").unwrap();
+    let existing_id = log.submit_keyed("k").unwrap();
 
     let keyed = |key| keyed(key, ONE, None, task());
     let ids = log.submit(vec![task(), keyed("k"), keyed("l"), keyed("l"), task()]).unwrap();
 
-    assert_eq!(ids, [there + 1, there, there + 2, there + 2, there + 3]);
+    assert_eq!(
+        ids,
+        [existing_id + 1, existing_id, existing_id + 2, existing_id + 2, existing_id + 3]
+    );
 }
 
 impl Log {
@@ -80,15 +92,15 @@ impl Log {
     }
 
     fn submit(&mut self, tasks: Vec<NewTask>) -> Result<Vec<u64>, ApplyError> {
-        self.tasks(TaskCommand::Submit(tasks))
+        self.apply_task_command(TaskCommand::Submit(tasks))
     }
 
-    fn tasks(&mut self, command: TaskCommand) -> Result<Vec<u64>, ApplyError> {
+    fn apply_task_command(&mut self, command: TaskCommand) -> Result<Vec<u64>, ApplyError> {
         let entry =
             ProposalEntry { clock: self.clock, ..ProposalEntry::new(ONE, Wall(7), command) };
-        let granted = self.value.apply(entry)?;
-        let ApplyResponse::Tasks(done) = granted else { panic!("{granted:?}") };
-        Ok(done.ids())
+        let response = self.state.apply(entry)?;
+        let ApplyResponse::Tasks(task_response) = response else { panic!("{response:?}") };
+        Ok(task_response.ids())
     }
 }
 

@@ -51,9 +51,9 @@ fn request_for_an_agent_asserts_that_it_runs_on_the_sender() {
     for request in requests {
         assert_eq!(request.hosts(ONE), [(agent.clone(), ONE)].into(), "{request:?}");
     }
-    let own =
+    let owner_transfer =
         ledger::LedgerCommand::Transfer { from: Party::Owner, to: Account::Owner(TWO), amount };
-    assert!(economics(own).hosts(ONE).is_empty());
+    assert!(economics(owner_transfer).hosts(ONE).is_empty());
 }
 
 /// Regression: a steward could choose the node that is paid for a task.
@@ -78,8 +78,8 @@ fn only_the_node_of_a_job_reports_its_end_besides_the_steward() {
     let job = NewTask::job(&JobSpec { command, ..JobSpec::default() }, TWO).unwrap();
     let choice = TaskAssignment { task: 1, attempt: 1, agent: node.clone(), price: None };
     let assign = balancer::TaskCommand::Assign { choices: vec![choice], most: 0 };
-    for action in [balancer::TaskCommand::Submit(vec![job]), assign] {
-        state.apply(ProposalEntry::new(TWO, Wall(7), action)).unwrap();
+    for task_command in [balancer::TaskCommand::Submit(vec![job]), assign] {
+        state.apply(ProposalEntry::new(TWO, Wall(7), task_command)).unwrap();
     }
     let end = balancer::AttemptEnd::Lost { reason: "killed".to_owned() };
     let end = balancer::Settlement { task: 1, attempt: 1, agent: node, end };
@@ -91,13 +91,13 @@ fn only_the_node_of_a_job_reports_its_end_besides_the_steward() {
 }
 
 #[test]
-fn closed_account_rests_on_the_specification() {
+fn closing_an_account_asserts_the_owner_of_the_agent() {
     let agent = name("planner");
     let owner = TWO;
     let close = economics::EconomicsCommand::Close { agent: agent.clone(), owner };
 
-    let owned = Assertion::Owned { agent, owner };
-    assert_eq!(Proposal::Economics(close).assertion(), Some(owned));
+    let assertion = Assertion::Owned { agent, owner };
+    assert_eq!(Proposal::Economics(close).assertion(), Some(assertion));
 }
 
 fn economics(command: impl Into<economics::EconomicsCommand>) -> Proposal {

@@ -8,14 +8,14 @@ use crate::coordination::{Barrier, CoordinationCommand, CoordinationError, Coord
 #[test]
 fn barrier_opens_when_all_parties_arrive_and_is_reusable() {
     let mut log = Log::default();
-    let first = log.generation(arrive("a", 3));
-    assert_eq!(log.generation(arrive("a", 3)), first, "who comes twice is there once");
+    let first = log.expect_generation(arrive("a", 3));
+    assert_eq!(log.expect_generation(arrive("a", 3)), first, "who comes twice is there once");
     assert_eq!(
         log.execute(arrive("b", 3)),
         Ok(CoordinationResponse::Arrived { generation: first, missing: 1 })
     );
-    let other = CoordinationError::Parties { barrier: name("gate"), parties: 3 };
-    assert_eq!(log.execute(arrive("c", 2)), Err(other));
+    let mismatch = CoordinationError::Parties { barrier: name("gate"), parties: 3 };
+    assert_eq!(log.execute(arrive("c", 2)), Err(mismatch));
     assert_eq!(log.barrier_outcome(first), None);
 
     assert_eq!(
@@ -24,18 +24,18 @@ fn barrier_opens_when_all_parties_arrive_and_is_reusable() {
     );
 
     assert_eq!(log.barrier_outcome(first), Some(&BarrierOutcome::Opened));
-    assert!(log.generation(arrive("a", 2)) > first, "another number may meet the next time");
+    assert!(log.expect_generation(arrive("a", 2)) > first, "another number may meet the next time");
 }
 
 #[test]
 fn barrier_breaks_for_all_and_names_the_party_that_left() {
     let mut log = Log::default();
-    let generation = log.generation(arrive("a", 3));
+    let generation = log.expect_generation(arrive("a", 3));
     log.execute(arrive("b", 3)).unwrap();
-    let leave = |generation, who, cause| CoordinationCommand::Leave {
+    let leave = |generation, session, cause| CoordinationCommand::Leave {
         barrier: name("gate"),
         generation,
-        party: holder(who),
+        party: holder(session),
         cause,
     };
     log.execute(leave(generation, "stranger", BarrierBreak::Left)).unwrap();
@@ -45,7 +45,7 @@ fn barrier_breaks_for_all_and_names_the_party_that_left() {
 
     let broken = BarrierOutcome::Broken { by: holder("b"), cause: BarrierBreak::TimedOut };
     assert_eq!(log.barrier_outcome(generation), Some(&broken));
-    let next = log.generation(arrive("a", 3));
+    let next = log.expect_generation(arrive("a", 3));
     log.execute(leave(generation, "a", BarrierBreak::Left)).unwrap();
     assert_eq!(log.barrier_outcome(next), None, "the generation before is over");
     log.execute(CoordinationCommand::Depart { node: NODE, before: log.index }).unwrap();
@@ -56,36 +56,37 @@ fn barrier_breaks_for_all_and_names_the_party_that_left() {
 #[test]
 fn outcomes_of_recent_generations_are_remembered() {
     let mut log = Log::default();
-    let generations: Vec<_> =
-        (0..=Barrier::MAX_PAST_GENERATIONS).map(|_| log.generation(arrive("a", 1))).collect();
+    let generations: Vec<_> = (0..=Barrier::MAX_PAST_GENERATIONS)
+        .map(|_| log.expect_generation(arrive("a", 1)))
+        .collect();
 
     assert_eq!(log.barrier_outcome(generations[0]), None);
     assert!(
         generations[1..]
             .iter()
-            .all(|ended| log.barrier_outcome(*ended) == Some(&BarrierOutcome::Opened))
+            .all(|generation| log.barrier_outcome(*generation) == Some(&BarrierOutcome::Opened))
     );
 }
 
 #[test]
-fn operator_breaks_the_generation_that_was_seen_and_no_later_one() {
+fn break_affects_only_the_generation_it_names() {
     let mut log = Log::default();
-    let generation = log.generation(arrive("a", 3));
-    let stop = |generation| CoordinationCommand::Break {
+    let generation = log.expect_generation(arrive("a", 3));
+    let break_barrier = |generation| CoordinationCommand::Break {
         barrier: name("gate"),
         generation,
         by: holder("operator"),
     };
 
-    assert_eq!(log.execute(stop(generation)), Ok(CoordinationResponse::Free));
+    assert_eq!(log.execute(break_barrier(generation)), Ok(CoordinationResponse::Free));
 
     let broken =
         BarrierOutcome::Broken { by: holder("operator"), cause: BarrierBreak::Interrupted };
     assert_eq!(log.barrier_outcome(generation), Some(&broken));
-    let over = CoordinationError::GenerationEnded { barrier: name("gate"), generation };
-    assert_eq!(log.execute(stop(generation)), Err(over));
-    let next = log.generation(arrive("a", 3));
-    assert!(log.execute(stop(generation)).is_err());
+    let error = CoordinationError::GenerationEnded { barrier: name("gate"), generation };
+    assert_eq!(log.execute(break_barrier(generation)), Err(error));
+    let next = log.expect_generation(arrive("a", 3));
+    assert!(log.execute(break_barrier(generation)).is_err());
     assert_eq!(log.barrier_outcome(next), None);
-    assert!(log.execute(stop(0)).is_err(), "no party waits in generation zero");
+    assert!(log.execute(break_barrier(0)).is_err(), "no party waits in generation zero");
 }

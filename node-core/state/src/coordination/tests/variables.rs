@@ -8,12 +8,12 @@ use crate::coordination::{
 };
 
 #[test]
-fn variable_keeps_its_rule_and_its_writers() {
-    let other = NodeId([2; 32]);
+fn variable_enforces_its_rule_and_its_writers() {
+    let other_node = NodeId([2; 32]);
     let mut log = Log::default();
-    let unfit = Err(CoordinationError::InvalidValue { variable: name("mode") });
+    let invalid_value = Err(CoordinationError::InvalidValue { variable: name("mode") });
     let rule = || ValueRule::Integer { min: 1, max: 9 };
-    assert_eq!(log.execute(register("10", rule(), &[])), unfit);
+    assert_eq!(log.execute(register("10", rule(), &[])), invalid_value);
     assert_eq!(
         log.execute(register("5", ValueRule::Integer { min: 2, max: 1 }, &[])),
         Err(CoordinationError::InvalidTerms)
@@ -24,11 +24,11 @@ fn variable_keeps_its_rule_and_its_writers() {
         log.execute(register("6", rule(), &[])),
         Err(CoordinationError::VersionConflict { .. })
     ));
-    assert_eq!(log.execute(write("ten", None)), unfit);
-    let stranger = Err(CoordinationError::NotWriter { variable: name("mode") });
-    assert_eq!(log.as_node(other, write("6", None)), stranger);
+    assert_eq!(log.execute(write("ten", None)), invalid_value);
+    let not_writer = Err(CoordinationError::NotWriter { variable: name("mode") });
+    assert_eq!(log.execute_as_node(other_node, write("6", None)), not_writer);
     let erase = CoordinationCommand::Erase { variable: name("mode"), expected: None };
-    assert_eq!(log.as_node(other, erase), stranger);
+    assert_eq!(log.execute_as_node(other_node, erase), not_writer);
     assert!(matches!(log.execute(write("9", None)), Ok(CoordinationResponse::Wrote { .. })));
 }
 
@@ -44,27 +44,32 @@ fn write_rules_admit_only_permitted_values() {
 }
 
 #[test]
-fn watcher_gets_every_write_or_a_gap() {
+fn writes_since_returns_every_write_or_reports_a_gap() {
     let mut log = Log::default();
-    let made = log.version(write("0", None));
+    let first_version = log.expect_version(write("0", None));
     let versions: Vec<_> = (1..=Variable::HISTORY)
-        .map(|number| log.version(write(&number.to_string(), None)))
+        .map(|number| log.expect_version(write(&number.to_string(), None)))
         .collect();
-    let since = |log: &Log, version| {
-        let (writes, whole) = log.state.variable(&name("mode")).unwrap().writes_since(version);
-        (writes.len(), whole)
+    let count_writes_since = |log: &Log, version| {
+        let (writes, is_complete) =
+            log.state.variable(&name("mode")).unwrap().writes_since(version);
+        (writes.len(), is_complete)
     };
 
-    assert_eq!(since(&log, made), (Variable::HISTORY, true));
-    assert_eq!(since(&log, *versions.last().unwrap()), (0, true));
+    assert_eq!(count_writes_since(&log, first_version), (Variable::HISTORY, true));
+    assert_eq!(count_writes_since(&log, *versions.last().unwrap()), (0, true));
     log.execute(write("late", None)).unwrap();
-    assert_eq!(since(&log, made), (Variable::HISTORY + 1, true));
+    assert_eq!(count_writes_since(&log, first_version), (Variable::HISTORY + 1, true));
     log.execute(write("later", None)).unwrap();
-    assert_eq!(since(&log, made), (Variable::HISTORY + 1, false), "the first after it is gone");
+    assert_eq!(
+        count_writes_since(&log, first_version),
+        (Variable::HISTORY + 1, false),
+        "the first after it is gone"
+    );
     log.execute(CoordinationCommand::Erase { variable: name("mode"), expected: None }).unwrap();
-    let second = log.version(write("second", None));
-    assert_eq!(since(&log, versions[0]), (1, false), "it was away meanwhile");
-    assert_eq!(since(&log, second), (0, true));
+    let recreated_version = log.expect_version(write("second", None));
+    assert_eq!(count_writes_since(&log, versions[0]), (1, false), "it was away meanwhile");
+    assert_eq!(count_writes_since(&log, recreated_version), (0, true));
 }
 
 #[test]
@@ -100,15 +105,15 @@ fn values_of_all_variables_share_one_bound() {
         value: long.clone(),
         expected: None,
     };
-    let most = Coordination::MAX_BYTES / Variable::MAX_LEN;
-    for number in 0..most {
+    let max_variables = Coordination::MAX_BYTES / Variable::MAX_LEN;
+    for number in 0..max_variables {
         log.execute(set(number)).unwrap();
     }
 
     let full = CoordinationError::OutOfSpace { capacity: Coordination::MAX_BYTES };
-    assert_eq!(log.execute(set(most)), Err(full));
+    assert_eq!(log.execute(set(max_variables)), Err(full));
     log.execute(CoordinationCommand::Erase { variable: name("v0"), expected: None }).unwrap();
-    assert!(matches!(log.execute(set(most)), Ok(CoordinationResponse::Wrote { .. })));
+    assert!(matches!(log.execute(set(max_variables)), Ok(CoordinationResponse::Wrote { .. })));
 }
 
 #[test]
@@ -122,8 +127,8 @@ fn removed_counter_restarts_at_zero() {
     );
 
     assert_eq!(log.state.counters().count(), 0);
-    let again = log.execute(CoordinationCommand::Add { counter: name("hits"), by: 1 });
-    assert_eq!(again, Ok(CoordinationResponse::Counted { value: 1 }));
+    let result = log.execute(CoordinationCommand::Add { counter: name("hits"), by: 1 });
+    assert_eq!(result, Ok(CoordinationResponse::Counted { value: 1 }));
 }
 
 #[test]
@@ -131,30 +136,35 @@ fn counter_stops_at_its_bounds() {
     let mut log = Log::default();
     log.execute(CoordinationCommand::Add { counter: name("hits"), by: i64::MAX }).unwrap();
 
-    let over = log.execute(CoordinationCommand::Add { counter: name("hits"), by: 1 });
+    let result = log.execute(CoordinationCommand::Add { counter: name("hits"), by: 1 });
 
-    assert_eq!(over, Err(CoordinationError::Overflow { counter: name("hits") }));
+    assert_eq!(result, Err(CoordinationError::Overflow { counter: name("hits") }));
     assert_eq!(log.state.counter(&name("hits")).value, i64::MAX);
 }
 
 #[test]
 fn variable_is_written_only_at_the_version_expected() {
     let mut log = Log::default();
-    let made = log.version(write("one", Some(0)));
+    let first_version = log.expect_version(write("one", Some(0)));
     assert!(matches!(
         log.execute(write("two", Some(0))),
-        Err(CoordinationError::VersionConflict { version, .. }) if version == made
+        Err(CoordinationError::VersionConflict { version, .. }) if version == first_version
     ));
-    let next = log.version(write("two", Some(made)));
-    let old = CoordinationCommand::Erase { variable: name("mode"), expected: Some(made) };
+    let second_version = log.expect_version(write("two", Some(first_version)));
+    let stale_erase =
+        CoordinationCommand::Erase { variable: name("mode"), expected: Some(first_version) };
 
     assert!(matches!(
-        log.execute(old),
-        Err(CoordinationError::VersionConflict { version, .. }) if version == next
+        log.execute(stale_erase),
+        Err(CoordinationError::VersionConflict { version, .. }) if version == second_version
     ));
-    let gone = CoordinationCommand::Erase { variable: name("mode"), expected: Some(next) };
-    assert_eq!(log.execute(gone), Ok(CoordinationResponse::Erased));
-    assert!(log.version(write("three", Some(0))) > next, "a version never comes again");
+    let current_erase =
+        CoordinationCommand::Erase { variable: name("mode"), expected: Some(second_version) };
+    assert_eq!(log.execute(current_erase), Ok(CoordinationResponse::Erased));
+    assert!(
+        log.expect_version(write("three", Some(0))) > second_version,
+        "a version never comes again"
+    );
 }
 
 #[test]
@@ -165,11 +175,11 @@ fn variable_keeps_its_history() {
     }
 
     let variable = log.state.variable(&name("mode")).unwrap();
-    let before: Vec<_> = variable.before.iter().map(|written| written.value.clone()).collect();
+    let history: Vec<_> = variable.before.iter().map(|entry| entry.value.clone()).collect();
     let expected: Vec<_> = (1..=Variable::HISTORY).map(|number| number.to_string()).collect();
-    assert_eq!((before, variable.last.value.as_str()), (expected, "11"));
-    let long = log.execute(write(&"x".repeat(Variable::MAX_LEN + 1), None));
-    assert!(matches!(long, Err(CoordinationError::TooLarge { .. })));
+    assert_eq!((history, variable.last.value.as_str()), (expected, "11"));
+    let result = log.execute(write(&"x".repeat(Variable::MAX_LEN + 1), None));
+    assert!(matches!(result, Err(CoordinationError::TooLarge { .. })));
 }
 
 #[test]

@@ -31,6 +31,7 @@ pub enum AuctionCommand {
     /// Records the agents that the proposing node asked for bids, and those that timed out.
     Asked {
         auction: u64,
+        /// Number of agents that were asked.
         asked: u32,
         /// Agents that timed out.
         silent: Vec<Name>,
@@ -38,8 +39,8 @@ pub enum AuctionCommand {
 }
 
 impl AuctionCommand {
-    /// Maximum number of offers in a command: a node asks some dozens of agents at a time, and log
-    /// entries stay small.
+    /// Maximum number of offers in a command. The limit keeps log entries small, and suffices
+    /// because a node asks only a few dozen agents at a time.
     pub const MAX_OFFERS: usize = 128;
 }
 

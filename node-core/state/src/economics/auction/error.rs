@@ -6,7 +6,7 @@ use ts_rs::TS;
 
 use crate::economics::{auction::AuctionPhase, ledger};
 
-/// Error of an auction command, equal on every node; nothing changed.
+/// Error of an auction command. Every node computes the same error, and the state is unchanged.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS, thiserror::Error)]
 #[serde(rename_all = "snake_case")]
 pub enum AuctionError {

@@ -1,4 +1,4 @@
-//! Kinds of auctions: one file each, and an entry in the list.
+//! Kinds of auctions. Each kind has its own file, and an entry in the `kinds!` list below.
 
 mod sealed;
 
@@ -32,7 +32,8 @@ macro_rules! kinds {
             pub fn open(
                 kind: &AuctionKind,
                 options: &AuctionOptions,
-                (opened, closes): (u64, u64),
+                opened: u64,
+                closes: u64,
             ) -> Result<Self, AuctionError> {
                 $(if kind.name == $file::KIND.name {
                     return $variant::open(options, opened, closes).map(Self::$variant);
@@ -46,7 +47,7 @@ macro_rules! kinds {
                 match self { $(Self::$variant(rules) => rules),+ }
             }
 
-            /// Returns the mechanism for changes.
+            /// Returns the mechanism, mutably.
             pub(super) fn mechanism_mut(&mut self) -> &mut dyn Mechanism {
                 match self { $(Self::$variant(rules) => rules),+ }
             }

@@ -37,7 +37,7 @@ impl AuctionLedger<'_> {
     ///
     /// [`AuctionError::Ledger`] for insufficient credits.
     pub fn hold(&mut self, from: &Account, amount: Credits) -> Result<u64, AuctionError> {
-        self.ledger.may_hold(from, amount)?;
+        self.ledger.check_hold(from, amount)?;
         let end = CreditHoldEnd::Auction(self.auction);
         let hold = CreditHold { from: from.clone(), amount, end };
         Ok(self.ledger.create_hold(self.origin, hold))
@@ -56,22 +56,26 @@ impl AuctionLedger<'_> {
         self.ledger.hold(hold).map(|hold| hold.amount).unwrap_or_default()
     }
 
-    /// Checks that an account can pay `amount`, including the credits of `hold`.
+    /// Checks that the payer of `hold` can pay `amount` from that hold and its balance together.
     ///
     /// # Errors
     ///
     /// [`AuctionError::Ledger`] for insufficient credits.
-    pub fn can_pay(&self, hold: u64, amount: Credits) -> Result<(), AuctionError> {
-        let Some(held) = self.ledger.hold(hold) else {
+    pub fn check_can_pay(&self, hold: u64, amount: Credits) -> Result<(), AuctionError> {
+        let Some(credit_hold) = self.ledger.hold(hold) else {
             return Err(crate::economics::ledger::LedgerError::UnknownHold { hold }.into());
         };
-        let more = amount.saturating_sub(held.amount);
-        if more.is_zero() { Ok(()) } else { Ok(self.ledger.may_pay_any(&held.from, more)?) }
+        let remainder = amount.saturating_sub(credit_hold.amount);
+        if remainder.is_zero() {
+            Ok(())
+        } else {
+            Ok(self.ledger.check_balance(&credit_hold.from, remainder)?)
+        }
     }
 
-    /// Replaces the hold `before` with a hold of `amount`, after a check with [`Self::can_pay`].
-    pub fn replace_hold(&mut self, before: u64, amount: Credits) -> u64 {
-        let Some((from, _)) = self.ledger.release(self.origin, before) else { return before };
+    /// Replaces the hold `old_hold` with a hold of `amount`, after a check with [`Self::check_can_pay`].
+    pub fn replace_hold(&mut self, old_hold: u64, amount: Credits) -> u64 {
+        let Some((from, _)) = self.ledger.release(self.origin, old_hold) else { return old_hold };
         let end = CreditHoldEnd::Auction(self.auction);
         self.ledger.create_hold(self.origin, CreditHold { from, amount, end })
     }
@@ -114,21 +118,26 @@ impl AuctionLedger<'_> {
         outcome.sale = Some(Sale { winner, bid, price: paid });
     }
 
-    /// Forfeits `fee` of a hold to [`Account::Fees`], and releases the rest. Fees paid to the
-    /// seller would let a seller bid through a shill, and withhold the reveal at no cost.
+    /// Forfeits `fee` of a hold to [`Account::Fees`], and releases the rest. If the fee went to the
+    /// seller, a seller could bid through an accomplice and withhold the reveal at no cost.
     pub fn forfeit(&mut self, outcome: &mut AuctionOutcome, hold: u64, fee: Credits) {
-        let Some(held) = self.ledger.hold(hold).cloned() else { return };
+        let Some(credit_hold) = self.ledger.hold(hold).cloned() else { return };
 
         let amount =
             self.ledger.capture(self.origin, hold, PostingReason::Forfeited, Account::Fees, fee);
-        let from = held.from.clone();
+        let from = credit_hold.from.clone();
         let reason = PaymentReason::Forfeit;
         outcome.payments.push(AuctionPayment { from, to: Account::Fees, amount, reason });
-        let rest = held.amount.saturating_sub(amount);
+        let rest = credit_hold.amount.saturating_sub(amount);
         if !rest.is_zero() {
-            let to = held.from.clone();
+            let to = credit_hold.from.clone();
             let reason = PaymentReason::Refund;
-            outcome.payments.push(AuctionPayment { from: held.from, to, amount: rest, reason });
+            outcome.payments.push(AuctionPayment {
+                from: credit_hold.from,
+                to,
+                amount: rest,
+                reason,
+            });
         }
     }
 }

@@ -107,8 +107,9 @@ impl AuctionQualification {
     /// Returns `true` if the account may bid, as far as the log can verify.
     #[must_use]
     pub fn admits(&self, account: &Account) -> bool {
-        let named = self.bidders.is_empty() || self.bidders.contains(account);
-        let agent = self.capability.is_none() || matches!(account, Account::Agent(_));
-        named && agent
+        let is_invited = self.bidders.is_empty() || self.bidders.contains(account);
+        // Only agents have capabilities. The agent's own node checks the capability itself.
+        let may_have_capability = self.capability.is_none() || matches!(account, Account::Agent(_));
+        is_invited && may_have_capability
     }
 }

@@ -25,10 +25,12 @@ use crate::economics::{
 /// Replicated state: open auctions, and the most recently closed ones.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Auctions {
+    /// Number of the last auction that was created.
     last: u64,
     open: OpenAuctions,
+    /// Recently closed auctions by number.
     over: BTreeMap<u64, Auction>,
-    /// Closed auctions in the order of their end.
+    /// Numbers of the auctions in `over`, in the order in which they closed.
     ended: std::collections::VecDeque<u64>,
 }
 
@@ -38,14 +40,15 @@ impl Auctions {
     /// Number of closed auctions that are kept; of older ones only the closing event remains.
     pub const MAX_CLOSED: usize = 1_000;
     /// Maximum length of a lot description or cancellation reason, in bytes.
-    pub const MAX_TEXT: usize = 256;
+    pub const MAX_TEXT_BYTES: usize = 256;
     /// Minimum duration of the bidding.
     pub const MIN_DURATION: Duration = Duration::from_millis(10);
     /// Maximum duration of the bidding.
     pub const MAX_DURATION: Duration = Duration::from_hours(30 * 24);
-    /// Maximum number of recorded solicitations. `SILENT` bounds the timed-out agents of each.
-    pub const TALLIES: usize = 1_000;
-    const SILENT: usize = 32;
+    /// Maximum number of nodes whose solicitations an auction records.
+    pub const MAX_SOLICITATIONS: usize = 1_000;
+    /// Maximum number of timed-out agents recorded for one solicitation.
+    const MAX_SILENT_AGENTS: usize = 32;
 
     /// Applies a command, and appends its events to `events`.
     ///
@@ -67,13 +70,13 @@ impl Auctions {
                 if offers.len() > AuctionCommand::MAX_OFFERS {
                     return Err(AuctionError::Full { capacity: AuctionCommand::MAX_OFFERS });
                 }
-                let take = |(party, offer): (Party, AuctionOffer)| {
-                    self.offer(ledger, origin, auction, &party, &offer, events)
+                let apply_offer = |(party, offer): (Party, AuctionOffer)| {
+                    self.submit_offer(ledger, origin, auction, &party, &offer, events)
                 };
-                Ok(AuctionResponse::Offered(offers.into_iter().map(take).collect()))
+                Ok(AuctionResponse::Offered(offers.into_iter().map(apply_offer).collect()))
             }
             AuctionCommand::Proceed { auction, phase } => {
-                self.is_due(origin.clock, auction, phase)?;
+                self.check_due(origin.clock, auction, phase)?;
                 Ok(AuctionResponse::Proceeded {
                     phase: self.end_phase(ledger, origin, auction, events),
                 })
@@ -86,7 +89,7 @@ impl Auctions {
                 })
             }
             AuctionCommand::Cancel { auction, seller, reason } => {
-                check_count("a reason", reason.len(), Self::MAX_TEXT)?;
+                check_count("a reason", reason.len(), Self::MAX_TEXT_BYTES)?;
                 self.check_seller(ledger, origin, auction, &seller)?;
                 ledger.record_instance(origin.by, &seller);
                 self.cancel(ledger, origin, auction, reason, events)
@@ -114,7 +117,7 @@ impl Auctions {
         self.open.iter()
     }
 
-    /// Returns the deadlines of open auctions with their numbers, earliest first.
+    /// Returns the deadline and the number of each open auction, earliest deadline first.
     pub fn schedule(&self) -> impl Iterator<Item = (u64, u64)> {
         self.open.schedule()
     }
@@ -128,14 +131,14 @@ impl Auctions {
 
     /// Replaces the seller `from` of open auctions with `to`.
     pub(in crate::economics) fn change_seller(&mut self, from: &Account, to: &Account) {
-        let sold = self.open.iter().filter(|(_, auction)| auction.seller == *from);
-        let sold: Vec<u64> = sold.map(|(number, _)| number).collect();
-        for number in sold {
+        let numbers = self.open.iter().filter(|(_, auction)| auction.seller == *from);
+        let numbers: Vec<u64> = numbers.map(|(number, _)| number).collect();
+        for number in numbers {
             self.open.update(number, |auction| auction.seller.clone_from(to));
         }
     }
 
-    /// Returns the kept closed auctions in the order of opening.
+    /// Returns the recently closed auctions in the order of opening.
     pub fn closed(&self) -> impl DoubleEndedIterator<Item = (u64, &Auction)> {
         self.over.iter().map(|(number, auction)| (*number, auction))
     }
@@ -148,7 +151,7 @@ impl Auctions {
         terms: AuctionTerms,
         events: &mut Vec<EventKind>,
     ) -> Result<AuctionResponse, AuctionError> {
-        let kind = check(&terms)?;
+        let kind = check_terms(&terms)?;
         let account = ledger.account_of(origin.by, seller)?;
         if self.open.len() >= Self::CAPACITY {
             return Err(AuctionError::Full { capacity: Self::CAPACITY });
@@ -156,7 +159,7 @@ impl Auctions {
         let options = AuctionOptions::new(kind, &terms.options)?;
         let nanos = terms.duration.saturating_nanos();
         let closes = origin.clock.saturating_add(nanos);
-        let rules = Rules::open(kind, &options, (origin.clock, closes))?;
+        let rules = Rules::open(kind, &options, origin.clock, closes)?;
         // The seller is paid unconditionally at the end, so the account must exist from the start.
         ledger.open(&account)?;
         ledger.record_instance(origin.by, seller);
@@ -166,7 +169,7 @@ impl Auctions {
         let kind = kind.name.to_owned();
         let seller = account.clone();
         events.push(EventKind::AuctionOpened { auction, auction_kind: kind, lot, seller });
-        let opened = Auction {
+        let new_auction = Auction {
             lot: terms.lot,
             seller: account,
             by: origin.by,
@@ -181,11 +184,11 @@ impl Auctions {
             outcome: None,
             reason: None,
         };
-        self.open.insert(auction, opened);
+        self.open.insert(auction, new_auction);
         Ok(AuctionResponse::Opened { auction })
     }
 
-    fn offer(
+    fn submit_offer(
         &mut self,
         ledger: &mut Ledger,
         origin: &ProposalOrigin,
@@ -208,17 +211,18 @@ impl Auctions {
         if rules.closes() <= origin.clock {
             return Err(late_offer_error(number, rules.phase(), offer));
         }
-        let taken = self.open.update(number, |auction| {
+        let result = self.open.update(number, |auction| {
             let Auction { seller, rules, .. } = auction;
             let mut ledger = AuctionLedger { ledger, origin, auction: number, seller };
             rules.mechanism_mut().apply_offer(&mut ledger, &bidder, offer)
         });
-        let (taken, outcome) = taken.ok_or(AuctionError::UnknownAuction { auction: number })??;
+        let (response, outcome) =
+            result.ok_or(AuctionError::UnknownAuction { auction: number })??;
         ledger.record_instance(origin.by, party);
         if let Some(outcome) = outcome {
-            self.end(origin, number, outcome, events);
+            self.close_with_outcome(origin, number, outcome, events);
         }
-        Ok(taken)
+        Ok(response)
     }
 
     /// Ends the current phase, and returns the next.
@@ -234,10 +238,11 @@ impl Auctions {
             let mut ledger = AuctionLedger { ledger, origin, auction: number, seller };
             let outcome = rules.mechanism_mut().end_phase(&mut ledger);
             *phase = rules.mechanism().phase();
+            // `Err` carries the next phase of an auction that stays open.
             outcome.ok_or(*phase)
         });
         match outcome {
-            Some(Ok(outcome)) => self.end(origin, number, outcome, events),
+            Some(Ok(outcome)) => self.close_with_outcome(origin, number, outcome, events),
             Some(Err(phase)) => phase,
             None => AuctionPhase::Cancelled,
         }
@@ -280,21 +285,21 @@ impl Auctions {
         solicited: u32,
         mut silent: Vec<Name>,
     ) -> Result<AuctionResponse, AuctionError> {
-        silent.truncate(Self::SILENT);
-        let noted = self.open.update(number, |auction| {
-            let others =
+        silent.truncate(Self::MAX_SILENT_AGENTS);
+        let result = self.open.update(number, |auction| {
+            let other_nodes =
                 auction.solicitations.iter().filter(|tally| tally.node != origin.by).count();
-            if others >= Self::TALLIES {
-                return Err(AuctionError::Full { capacity: Self::TALLIES });
+            if other_nodes >= Self::MAX_SOLICITATIONS {
+                return Err(AuctionError::Full { capacity: Self::MAX_SOLICITATIONS });
             }
             auction.solicitations.retain(|tally| tally.node != origin.by);
             auction.solicitations.push(AuctionTally { node: origin.by, solicited, silent });
             Ok(AuctionResponse::Noted)
         });
-        noted.unwrap_or_else(|| Err(self.not_open_error(number)))
+        result.unwrap_or_else(|| Err(self.not_open_error(number)))
     }
 
-    fn end(
+    fn close_with_outcome(
         &mut self,
         origin: &ProposalOrigin,
         number: u64,
@@ -330,7 +335,7 @@ impl Auctions {
         }
     }
 
-    fn is_due(&self, now: u64, number: u64, phase: AuctionPhase) -> Result<(), AuctionError> {
+    fn check_due(&self, now: u64, number: u64, phase: AuctionPhase) -> Result<(), AuctionError> {
         let auction = self.open.get(number).ok_or_else(|| self.not_open_error(number))?;
         if auction.phase != phase {
             return Err(AuctionError::WrongPhase { auction: number, phase: auction.phase });
@@ -361,9 +366,12 @@ impl Auctions {
         Ok(())
     }
 
+    /// Returns the error for an offer to an auction that is not open.
     fn offer_error(&self, number: u64, offer: &AuctionOffer) -> AuctionError {
         match (self.over.get(&number), offer) {
-            (Some(over), AuctionOffer::Reveal { .. }) if over.phase != AuctionPhase::Cancelled => {
+            (Some(closed_auction), AuctionOffer::Reveal { .. })
+                if closed_auction.phase != AuctionPhase::Cancelled =>
+            {
                 AuctionError::RevealEnded { auction: number }
             }
             (Some(_) | None, _) => self.not_open_error(number),
@@ -372,7 +380,9 @@ impl Auctions {
 
     fn not_open_error(&self, auction: u64) -> AuctionError {
         match self.over.get(&auction) {
-            Some(over) => AuctionError::WrongPhase { auction, phase: over.phase },
+            Some(closed_auction) => {
+                AuctionError::WrongPhase { auction, phase: closed_auction.phase }
+            }
             None => AuctionError::UnknownAuction { auction },
         }
     }
@@ -389,11 +399,12 @@ fn late_offer_error(auction: u64, phase: AuctionPhase, offer: &AuctionOffer) -> 
     }
 }
 
-fn check(terms: &AuctionTerms) -> Result<&'static AuctionKind, AuctionError> {
+/// Validates the terms of a new auction, and returns its kind.
+fn check_terms(terms: &AuctionTerms) -> Result<&'static AuctionKind, AuctionError> {
     let kind = KINDS.iter().find(|kind| kind.name == terms.kind);
     let kind =
         kind.ok_or_else(|| AuctionError::UnknownKind { kind: Excerpt::of(&terms.kind).into() })?;
-    check_count("the description of the lot", terms.lot.len(), Auctions::MAX_TEXT)?;
+    check_count("the description of the lot", terms.lot.len(), Auctions::MAX_TEXT_BYTES)?;
     check_count(
         "the list of bidders",
         terms.qualification.bidders.len(),

@@ -13,7 +13,7 @@ pub struct AuctionKind {
     pub name: &'static str,
     /// Summary of the procedure, in a sentence or two.
     pub summary: &'static str,
-    /// Winner and price, in a sentence; ties included.
+    /// Sentence that states who wins, at which price, and how ties are broken.
     pub rule: &'static str,
     pub options: &'static [AuctionOptionSpec],
     /// Names of the supported offer types.
@@ -23,7 +23,7 @@ pub struct AuctionKind {
 impl AuctionKind {
     /// Returns the error for an unsupported type of offer.
     #[must_use]
-    pub fn refuses(&self, offer: &AuctionOffer) -> AuctionError {
+    pub fn wrong_offer_error(&self, offer: &AuctionOffer) -> AuctionError {
         AuctionError::WrongOffer { kind: self.name.to_owned(), offer: offer.as_str().to_owned() }
     }
 }
@@ -45,7 +45,8 @@ pub trait Mechanism {
     where
         Self: Sized;
 
-    /// Applies an offer of an eligible bidder.
+    /// Applies an offer of an eligible bidder. Returns the response to the bidder, and the outcome
+    /// if the offer closes the auction.
     ///
     /// # Errors
     ///
@@ -79,7 +80,7 @@ pub trait Mechanism {
     /// Returns the minimum bid or the price at `clock`; `None` for sealed bids.
     fn current_price(&self, clock: u64) -> Option<Credits>;
 
-    /// Returns the leading bidder, where visible.
+    /// Returns the leading bidder, if this kind of auction discloses one.
     fn leader(&self) -> Option<&Account> {
         None
     }

@@ -29,7 +29,7 @@ impl OpenAuctions {
         self.auctions.iter().map(|(number, auction)| (*number, auction))
     }
 
-    /// Returns the deadlines with the numbers of their auctions, earliest first.
+    /// Returns the deadline and the number of each auction, earliest deadline first.
     pub(super) fn schedule(&self) -> impl Iterator<Item = (u64, u64)> {
         self.schedule.iter().copied()
     }
@@ -39,13 +39,13 @@ impl OpenAuctions {
     }
 
     pub(super) fn insert(&mut self, number: u64, auction: Auction) {
-        self.enter(number, &auction);
+        self.add_to_indexes(number, &auction);
         self.auctions.insert(number, auction);
     }
 
     pub(super) fn remove(&mut self, number: u64) -> Option<Auction> {
         let auction = self.auctions.remove(&number)?;
-        self.withdraw(number, &auction);
+        self.remove_from_indexes(number, &auction);
         Some(auction)
     }
 
@@ -61,14 +61,14 @@ impl OpenAuctions {
         Some(result)
     }
 
-    fn enter(&mut self, number: u64, auction: &Auction) {
+    fn add_to_indexes(&mut self, number: u64, auction: &Auction) {
         self.schedule.insert((auction.due(), number));
         if auction.solicits || auction.phase == AuctionPhase::Revealing {
             self.asking.insert((number, auction.phase));
         }
     }
 
-    fn withdraw(&mut self, number: u64, auction: &Auction) {
+    fn remove_from_indexes(&mut self, number: u64, auction: &Auction) {
         self.schedule.remove(&(auction.due(), number));
         self.asking.remove(&(number, auction.phase));
     }

@@ -8,7 +8,8 @@ use ts_rs::TS;
 
 use crate::economics::auction::{AuctionError, AuctionKind};
 
-/// Option of an auction kind; source for the command line, the panel's form and the documentation.
+/// Option of an auction kind. The command line, the panel's form and the documentation are derived
+/// from it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct AuctionOptionSpec {
     pub name: &'static str,
@@ -37,7 +38,9 @@ impl AuctionOptionSpec {
     /// Defines an amount of credits; required without a default.
     #[must_use]
     pub const fn credits(name: &'static str, default: Option<u64>, doc: &'static str) -> Self {
+        // Zero is valid only for an option whose default is zero.
         let min = if let Some(min @ 0) = default { min } else { 1 };
+        // The largest integer that JavaScript represents exactly.
         let max = (1 << 53) - 1;
         Self { name, unit: AuctionUnit::Credits, default, min, max, doc }
     }
@@ -65,35 +68,38 @@ impl AuctionOptions {
     /// # Errors
     ///
     /// [`AuctionError::UnknownOption`] and [`AuctionError::OptionOutOfRange`].
-    pub fn new(kind: &AuctionKind, given: &BTreeMap<String, u64>) -> Result<Self, AuctionError> {
-        let known = |name: &String| kind.options.iter().any(|option| option.name == name);
-        if let Some(option) = given.keys().find(|name| !known(name)) {
+    pub fn new(
+        kind: &AuctionKind,
+        requested: &BTreeMap<String, u64>,
+    ) -> Result<Self, AuctionError> {
+        let is_known = |name: &String| kind.options.iter().any(|option| option.name == name);
+        if let Some(option) = requested.keys().find(|name| !is_known(name)) {
             return Err(AuctionError::UnknownOption {
                 kind: kind.name.to_owned(),
                 option: option.clone(),
             });
         }
-        let mut chosen = BTreeMap::new();
+        let mut values = BTreeMap::new();
         for option in kind.options {
-            let value = given.get(option.name).copied().or(option.default);
+            let value = requested.get(option.name).copied().or(option.default);
             let bounds = option.min..=option.max;
             let Some(value) = value.filter(|value| bounds.contains(value)) else {
                 return Err(AuctionError::OptionOutOfRange {
                     option: option.name.to_owned(),
-                    value: given.get(option.name).copied().unwrap_or_default(),
+                    value: requested.get(option.name).copied().unwrap_or_default(),
                     min: option.min,
                     max: option.max,
                 });
             };
-            chosen.insert(option.name, value);
+            values.insert(option.name, value);
         }
-        Ok(Self(chosen))
+        Ok(Self(values))
     }
 
     /// Returns an option as credits.
     #[must_use]
     pub fn credits(&self, name: &str) -> Credits {
-        self.0.get(name).and_then(|some| Credits::new(*some).ok()).unwrap_or_default()
+        self.0.get(name).and_then(|value| Credits::new(*value).ok()).unwrap_or_default()
     }
 
     /// Returns a duration in nanoseconds.

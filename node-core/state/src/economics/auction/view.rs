@@ -27,7 +27,7 @@ pub struct AuctionView {
     pub remaining_ms: Option<u64>,
     /// Minimum bid or price; `None` for sealed bids and closed auctions.
     pub min_bid: Option<Credits>,
-    /// Leading bidder, where visible.
+    /// Leading bidder, if this kind of auction discloses one.
     pub leader: Option<Account>,
     pub bids: u64,
     /// Eligible bidders.
@@ -36,7 +36,7 @@ pub struct AuctionView {
     pub solicits: bool,
     /// Solicitations by node.
     pub solicitations: Vec<AuctionTally>,
-    /// Winner and price, in a sentence.
+    /// Sentence that states who wins, and at which price.
     pub rule: String,
     /// Bids for display; `None` in a list.
     pub bidding: Option<AuctionBidsView>,
@@ -131,7 +131,7 @@ pub enum BidState {
 pub struct AuctionKindView {
     pub name: String,
     pub description: String,
-    /// Winner and price.
+    /// Sentence that states who wins, and at which price.
     pub rule: String,
     pub options: Vec<AuctionOptionView>,
     /// Names of the supported offer types.
@@ -180,14 +180,14 @@ impl From<&AuctionOptionSpec> for AuctionOptionView {
 }
 
 impl Auction {
-    /// Returns the auction for display at `clock`; `whole` includes the bids and all payments.
+    /// Returns the auction for display at `clock`; `with_details` includes the bids and all payments.
     #[must_use]
-    pub fn view(&self, auction: u64, clock: u64, whole: bool) -> AuctionView {
+    pub fn view(&self, auction: u64, clock: u64, with_details: bool) -> AuctionView {
         let rules = self.rules.mechanism();
-        let over = self.phase.is_over();
-        let end = if over { self.ended } else { clock };
+        let is_closed = self.phase.is_over();
+        let end = if is_closed { self.ended } else { clock };
         let mut outcome = self.outcome.clone();
-        if let (Some(outcome), false) = (&mut outcome, whole) {
+        if let (Some(outcome), false) = (&mut outcome, with_details) {
             outcome.payments.clear();
         }
         AuctionView {
@@ -199,15 +199,15 @@ impl Auction {
             phase: self.phase,
             at: self.at,
             elapsed_ms: end.saturating_sub(self.opened) / 1_000_000,
-            remaining_ms: (!over).then(|| self.due().saturating_sub(clock) / 1_000_000),
-            min_bid: rules.current_price(clock).filter(|_| !over),
+            remaining_ms: (!is_closed).then(|| self.due().saturating_sub(clock) / 1_000_000),
+            min_bid: rules.current_price(clock).filter(|_| !is_closed),
             leader: rules.leader().cloned(),
             bids: rules.bids(),
             qualification: self.qualification.clone(),
             solicits: self.solicits,
             solicitations: self.solicitations.clone(),
             rule: rules.kind().rule.to_owned(),
-            bidding: whole.then(|| rules.view(end)),
+            bidding: with_details.then(|| rules.view(end)),
             outcome,
             reason: self.reason.clone(),
         }

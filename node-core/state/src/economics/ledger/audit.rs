@@ -65,15 +65,15 @@ pub enum LedgerFault {
 }
 
 impl Ledger {
-    /// Recomputes every balance from the carried-forward sums and the kept postings, and checks $1
-    /// and $2.
+    /// Recomputes every balance from the carried-forward sums and the kept postings, and checks the
+    /// invariants $1 and $2.
     #[must_use]
     pub fn audit(&self) -> LedgerAudit {
         let mut computed: BTreeMap<&Account, i64> =
-            self.accounts.iter().map(|(account, at)| (account, at.forward)).collect();
-        let mut add = |account, by: i64| {
+            self.accounts.iter().map(|(account, state)| (account, state.forward)).collect();
+        let mut add = |account, delta: i64| {
             let sum = computed.entry(account).or_default();
-            *sum = sum.saturating_add(by);
+            *sum = sum.saturating_add(delta);
         };
         for posting in &self.postings {
             add(&posting.debit, posting.amount.signed().saturating_neg());
@@ -101,9 +101,10 @@ impl Ledger {
             faults.push(LedgerFault::Escrow { escrow, held });
         }
         let pairs = self.postings.iter().zip(self.postings.iter().skip(1));
-        let gaps = pairs.filter(|(one, next)| one.number.saturating_add(1) != next.number);
-        faults.extend(gaps.map(|(one, _)| LedgerFault::Gap { number: one.number }));
-        let credits = |some: i64| Credits::new(some.unsigned_abs()).unwrap_or(Credits::MAX);
+        let gaps =
+            pairs.filter(|(previous, next)| previous.number.saturating_add(1) != next.number);
+        faults.extend(gaps.map(|(previous, _)| LedgerFault::Gap { number: previous.number }));
+        let credits = |amount: i64| Credits::new(amount.unsigned_abs()).unwrap_or(Credits::MAX);
         LedgerAudit {
             accounts: self.accounts.len(),
             postings: self.postings.len(),
@@ -117,16 +118,22 @@ impl Ledger {
 
     /// Returns the inconsistencies of task holds, given the prices of all open paid tasks.
     #[must_use]
-    pub fn audit_tasks(&self, pays: impl IntoIterator<Item = (u64, Credits)>) -> Vec<LedgerFault> {
+    pub fn audit_tasks(
+        &self,
+        prices: impl IntoIterator<Item = (u64, Credits)>,
+    ) -> Vec<LedgerFault> {
+        // For each task: the credits on hold, and the price.
         let mut sums: BTreeMap<u64, (Credits, Credits)> =
-            pays.into_iter().map(|(task, price)| (task, (Credits::ZERO, price))).collect();
+            prices.into_iter().map(|(task, price)| (task, (Credits::ZERO, price))).collect();
         for hold in self.holds.values() {
             if let CreditHoldEnd::Task(task) = hold.end {
                 let (held, _) = sums.entry(task).or_default();
                 *held = held.checked_add(hold.amount).unwrap_or(Credits::MAX);
             }
         }
-        let wrong = sums.into_iter().filter(|(_, (held, pays))| held != pays);
-        wrong.map(|(task, (held, pays))| LedgerFault::Task { task, held, pays }).collect()
+        let mismatches = sums.into_iter().filter(|(_, (held, price))| held != price);
+        mismatches
+            .map(|(task, (held, price))| LedgerFault::Task { task, held, pays: price })
+            .collect()
     }
 }

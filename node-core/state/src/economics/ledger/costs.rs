@@ -40,6 +40,7 @@ impl Ledger {
     #[must_use]
     pub fn costs(&self, since: Wall) -> Vec<CostView> {
         let mut payers: BTreeMap<u64, &Account> = BTreeMap::new();
+        // For each account and purpose: the credits paid, and the credits received.
         let mut sums: BTreeMap<(&Account, CostPurpose), (Credits, Credits)> = BTreeMap::new();
         for posting in &self.postings {
             let payer = match posting.reason {
@@ -54,11 +55,11 @@ impl Ledger {
                 PostingReason::Issued | PostingReason::Released(_) => None,
             };
             let Some(payer) = payer.filter(|_| posting.at >= since) else { continue };
-            let purpose = CostPurpose::of(&posting.within);
+            let purpose = CostPurpose::from_context(&posting.within);
             let (paid, _) = sums.entry((payer, purpose)).or_default();
-            *paid = sum(*paid, posting.amount);
+            *paid = saturating_add(*paid, posting.amount);
             let (_, received) = sums.entry((&posting.credit, purpose)).or_default();
-            *received = sum(*received, posting.amount);
+            *received = saturating_add(*received, posting.amount);
         }
         let view = |((account, purpose), (paid, received)): ((&Account, _), _)| CostView {
             account: account.clone(),
@@ -71,7 +72,7 @@ impl Ledger {
 }
 
 impl CostPurpose {
-    fn of(context: &PostingContext) -> Self {
+    fn from_context(context: &PostingContext) -> Self {
         match context {
             PostingContext { task: Some(_), .. } => Self::Task,
             PostingContext { auction: Some(_), .. } => Self::Auction,
@@ -80,6 +81,6 @@ impl CostPurpose {
     }
 }
 
-fn sum(one: Credits, other: Credits) -> Credits {
-    one.checked_add(other).unwrap_or(Credits::MAX)
+fn saturating_add(total: Credits, amount: Credits) -> Credits {
+    total.checked_add(amount).unwrap_or(Credits::MAX)
 }

@@ -8,7 +8,7 @@ use covey_types::{
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-/// Error of a ledger command, equal on every node; nothing changed.
+/// Error of a ledger command. Every node computes the same error, and the state is unchanged.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS, thiserror::Error)]
 #[serde(rename_all = "snake_case")]
 pub enum LedgerError {
@@ -76,7 +76,7 @@ pub enum LedgerError {
         /// Maximum duration in milliseconds.
         max_ms: u64,
     },
-    /// Too many accounts or holds: empty accounts, or wait until holds end.
+    /// The limit of accounts or holds is reached. Emptied accounts and ended holds free capacity.
     #[error("the limit of {capacity} entries is reached")]
     Full {
         /// Maximum number.

@@ -51,7 +51,8 @@ pub fn csv(postings: &[PostingView]) -> String {
     let mut text =
         "posting,at_ms,proposal,by,reason,hold,auction,task,debit,credit,amount\r\n".to_owned();
     for posting in postings {
-        let or_empty = |number: Option<u64>| number.map(|it| it.to_string()).unwrap_or_default();
+        let or_empty =
+            |number: Option<u64>| number.map(|number| number.to_string()).unwrap_or_default();
         let fields = [
             posting.posting.to_string(),
             posting.at.0.to_string(),

@@ -55,8 +55,8 @@ impl CreditHold {
     #[must_use]
     pub fn view(&self, hold: u64, clock: u64) -> CreditHoldView {
         let (to, remaining_ms) = match &self.end {
-            CreditHoldEnd::At { clock: ends, to } => {
-                (Some(to.clone()), Some(ends.saturating_sub(clock) / 1_000_000))
+            CreditHoldEnd::At { clock: deadline, to } => {
+                (Some(to.clone()), Some(deadline.saturating_sub(clock) / 1_000_000))
             }
             CreditHoldEnd::Auction(_) | CreditHoldEnd::Task(_) => (None, None),
         };
@@ -68,13 +68,11 @@ impl CreditHold {
 
     /// Returns the auction or task that the hold belongs to.
     pub(super) fn context(&self) -> PostingContext {
-        let nothing = PostingContext::default();
+        let empty = PostingContext::default();
         match &self.end {
-            CreditHoldEnd::At { .. } => nothing,
-            CreditHoldEnd::Auction(auction) => {
-                PostingContext { auction: Some(*auction), ..nothing }
-            }
-            CreditHoldEnd::Task(task) => PostingContext { task: Some(*task), ..nothing },
+            CreditHoldEnd::At { .. } => empty,
+            CreditHoldEnd::Auction(auction) => PostingContext { auction: Some(*auction), ..empty },
+            CreditHoldEnd::Task(task) => PostingContext { task: Some(*task), ..empty },
         }
     }
 }

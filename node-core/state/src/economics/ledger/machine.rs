@@ -25,7 +25,7 @@ pub struct Ledger {
     pub(super) holds: BTreeMap<u64, CreditHold>,
     /// Deadline and number of each hold that ends by the clock.
     schedule: BTreeSet<(u64, u64)>,
-    /// Holds by task.
+    /// Number of the hold of each paid task, by task number.
     pub(super) of_tasks: BTreeMap<u64, u64>,
     /// Number of the last hold.
     held: u64,
@@ -36,15 +36,15 @@ pub struct Ledger {
 
 impl Ledger {
     /// Maximum number of accounts. An empty account without kept postings is evicted for a new one.
-    pub const ACCOUNTS: usize = 100_000;
+    pub const MAX_ACCOUNTS: usize = 100_000;
     /// Maximum number of holds.
     pub const MAX_HOLDS: usize = 100_000;
     /// Number of kept postings: 3 MB in a snapshot, at about 150 bytes each.
-    pub const POSTINGS: usize = 20_000;
+    pub const MAX_POSTINGS: usize = 20_000;
     /// Maximum duration of a hold with a deadline.
-    pub const LONGEST_HOLD: Duration = Duration::from_hours(30 * 24);
+    pub const MAX_HOLD_DURATION: Duration = Duration::from_hours(30 * 24);
     /// Minimum duration of a hold with a deadline.
-    pub const SHORTEST_HOLD: Duration = Duration::from_millis(1);
+    pub const MIN_HOLD_DURATION: Duration = Duration::from_millis(1);
 
     /// Applies a command, and appends its events to `events`.
     ///
@@ -59,7 +59,7 @@ impl Ledger {
     ) -> Result<LedgerResponse, LedgerError> {
         match command {
             LedgerCommand::Issue { to, amount } => {
-                self.may_issue(&to, amount)?;
+                self.check_issue(&to, amount)?;
                 events.push(EventKind::CreditsIssued { to: to.clone(), amount });
                 self.post(
                     origin,
@@ -72,7 +72,7 @@ impl Ledger {
             }
             LedgerCommand::Transfer { from, to, amount } => {
                 let account = self.account_of(origin.by, &from)?;
-                self.may_pay(&account, &to, amount)?;
+                self.check_transfer(&account, &to, amount)?;
                 self.record_instance(origin.by, &from);
                 self.post(
                     origin,
@@ -84,18 +84,18 @@ impl Ledger {
                 );
             }
             LedgerCommand::Hold { from, to, amount, span } => {
-                return self.hold_for(origin, &from, to, amount, span);
+                return self.create_timed_hold(origin, &from, to, amount, span);
             }
             LedgerCommand::Capture { hold, by, amount } => {
                 self.capture_for_party(origin, hold, &by, amount)?;
             }
             LedgerCommand::Release { hold, by } => {
-                self.for_party(origin, hold, &by)?;
+                self.check_beneficiary(origin, hold, &by)?;
                 self.record_instance(origin.by, &by);
                 self.release(origin, hold);
             }
             LedgerCommand::Expire { hold } => {
-                self.is_over(origin.clock, hold)?;
+                self.check_expired(origin.clock, hold)?;
                 self.release(origin, hold);
             }
         }
@@ -110,8 +110,8 @@ impl Ledger {
     pub fn account_of(&self, node: NodeId, party: &Party) -> Result<Account, LedgerError> {
         let account = party.account(node);
         let Party::Agent { name, epoch } = party else { return Ok(account) };
-        let known = self.accounts.get(&account).and_then(|balance| balance.instance);
-        match known {
+        let latest_instance = self.accounts.get(&account).and_then(|balance| balance.instance);
+        match latest_instance {
             Some(instance) if instance.epoch > *epoch => {
                 Err(LedgerError::StaleInstance { agent: name.clone() })
             }
@@ -138,7 +138,7 @@ impl Ledger {
         self.holds.iter().map(|(number, hold)| (*number, hold))
     }
 
-    /// Returns the deadlines of holds with their numbers, earliest first.
+    /// Returns the deadline and the number of each hold that has a deadline, earliest first.
     pub fn schedule(&self) -> impl Iterator<Item = (u64, u64)> {
         self.schedule.iter().copied()
     }
@@ -169,12 +169,12 @@ impl Ledger {
     }
 
     /// Checks that an account can cover a new hold.
-    pub(in crate::economics) fn may_hold(
+    pub(in crate::economics) fn check_hold(
         &mut self,
         from: &Account,
         amount: Credits,
     ) -> Result<(), LedgerError> {
-        self.may_pay_any(from, amount)?;
+        self.check_balance(from, amount)?;
         if self.holds.len() >= Self::MAX_HOLDS {
             return Err(LedgerError::Full { capacity: Self::MAX_HOLDS });
         }
@@ -193,17 +193,17 @@ impl Ledger {
         &mut self,
         account: &Account,
     ) -> Result<(), LedgerError> {
-        if self.accounts.len() < Self::ACCOUNTS || self.accounts.contains_key(account) {
+        if self.accounts.len() < Self::MAX_ACCOUNTS || self.accounts.contains_key(account) {
             return Ok(());
         }
         self.accounts.retain(|_, balance| balance.balance != 0 || balance.kept > 0);
-        if self.accounts.len() < Self::ACCOUNTS {
+        if self.accounts.len() < Self::MAX_ACCOUNTS {
             return Ok(());
         }
-        Err(LedgerError::Full { capacity: Self::ACCOUNTS })
+        Err(LedgerError::Full { capacity: Self::MAX_ACCOUNTS })
     }
 
-    /// Creates a hold that [`Self::may_hold`] has allowed, and returns its number.
+    /// Creates a hold that [`Self::check_hold`] has allowed, and returns its number.
     pub(in crate::economics) fn create_hold(
         &mut self,
         origin: &ProposalOrigin,
@@ -308,7 +308,7 @@ impl Ledger {
         paid
     }
 
-    fn may_issue(&mut self, to: &Account, amount: Credits) -> Result<(), LedgerError> {
+    fn check_issue(&mut self, to: &Account, amount: Credits) -> Result<(), LedgerError> {
         if amount.is_zero() {
             return Err(LedgerError::ZeroAmount);
         }
@@ -322,7 +322,8 @@ impl Ledger {
         self.ensure_capacity(to)
     }
 
-    pub(in crate::economics) fn may_pay_any(
+    /// Checks that `amount` is not zero, and that the balance of `from` covers it.
+    pub(in crate::economics) fn check_balance(
         &self,
         from: &Account,
         amount: Credits,
@@ -332,7 +333,7 @@ impl Ledger {
         }
         let balance = self.balance(from);
         if balance < amount.signed() {
-            let balance = u64::try_from(balance).ok().and_then(|some| Credits::new(some).ok());
+            let balance = u64::try_from(balance).ok().and_then(|value| Credits::new(value).ok());
             let account = from.clone();
             let balance = balance.unwrap_or_default();
             return Err(LedgerError::Insufficient { account, balance, amount });
@@ -340,7 +341,7 @@ impl Ledger {
         Ok(())
     }
 
-    fn may_pay(
+    fn check_transfer(
         &mut self,
         from: &Account,
         to: &Account,
@@ -352,11 +353,11 @@ impl Ledger {
         if !to.is_payable() {
             return Err(LedgerError::NotPayable { account: to.clone() });
         }
-        self.may_pay_any(from, amount)?;
+        self.check_balance(from, amount)?;
         self.ensure_capacity(to)
     }
 
-    fn hold_for(
+    fn create_timed_hold(
         &mut self,
         origin: &ProposalOrigin,
         from: &Party,
@@ -364,14 +365,14 @@ impl Ledger {
         amount: Credits,
         span: Duration,
     ) -> Result<LedgerResponse, LedgerError> {
-        if span < Self::SHORTEST_HOLD || span > Self::LONGEST_HOLD {
-            let min_ms = Self::SHORTEST_HOLD.saturating_millis();
-            let max_ms = Self::LONGEST_HOLD.saturating_millis();
+        if span < Self::MIN_HOLD_DURATION || span > Self::MAX_HOLD_DURATION {
+            let min_ms = Self::MIN_HOLD_DURATION.saturating_millis();
+            let max_ms = Self::MAX_HOLD_DURATION.saturating_millis();
             return Err(LedgerError::Duration { min_ms, max_ms });
         }
         let account = self.account_of(origin.by, from)?;
-        self.may_pay(&account, &to, amount)?;
-        self.may_hold(&account, amount)?;
+        self.check_transfer(&account, &to, amount)?;
+        self.check_hold(&account, amount)?;
         self.record_instance(origin.by, from);
         let nanos = span.saturating_nanos();
         let ends = origin.clock.saturating_add(nanos);
@@ -387,13 +388,13 @@ impl Ledger {
         by: &Party,
         amount: Option<Credits>,
     ) -> Result<(), LedgerError> {
-        let (held, to) = self.for_party(origin, number, by)?;
-        let amount = amount.unwrap_or(held);
+        let (held_amount, to) = self.check_beneficiary(origin, number, by)?;
+        let amount = amount.unwrap_or(held_amount);
         if amount.is_zero() {
             return Err(LedgerError::ZeroAmount);
         }
-        if amount > held {
-            return Err(LedgerError::ExceedsHold { hold: number, held, amount });
+        if amount > held_amount {
+            return Err(LedgerError::ExceedsHold { hold: number, held: held_amount, amount });
         }
         self.ensure_capacity(&to)?;
         self.record_instance(origin.by, by);
@@ -402,33 +403,34 @@ impl Ledger {
     }
 
     /// Returns the amount and the beneficiary of a hold that `by` may capture.
-    fn for_party(
+    fn check_beneficiary(
         &self,
         origin: &ProposalOrigin,
         number: u64,
         by: &Party,
     ) -> Result<(Credits, Account), LedgerError> {
         let account = self.account_of(origin.by, by)?;
-        let (held, to, ends) = self.timed_hold(number)?;
+        let (held_amount, to, deadline) = self.timed_hold(number)?;
         if *to != account {
             return Err(LedgerError::NotBeneficiary { hold: number, account });
         }
-        if ends <= origin.clock {
+        if deadline <= origin.clock {
             return Err(LedgerError::HoldExpired { hold: number });
         }
-        Ok((held, account))
+        Ok((held_amount, account))
     }
 
-    fn is_over(&self, now: u64, number: u64) -> Result<(), LedgerError> {
-        let (_, _, ends) = self.timed_hold(number)?;
-        if ends > now {
-            let retry_ms = ends.saturating_sub(now).div_ceil(1_000_000);
+    fn check_expired(&self, now: u64, number: u64) -> Result<(), LedgerError> {
+        let (_, _, deadline) = self.timed_hold(number)?;
+        if deadline > now {
+            let retry_ms = deadline.saturating_sub(now).div_ceil(1_000_000);
             return Err(LedgerError::TooEarly { hold: number, retry_ms });
         }
         Ok(())
     }
 
-    /// Returns the amount, the beneficiary and the end of a hold that ends by the clock.
+    /// Returns the amount, the beneficiary and the deadline of a hold. Holds of auctions and tasks
+    /// have no deadline, and yield an error.
     fn timed_hold(&self, number: u64) -> Result<(Credits, &Account, u64), LedgerError> {
         let hold = self.holds.get(&number).ok_or(LedgerError::UnknownHold { hold: number })?;
         match &hold.end {
@@ -453,8 +455,8 @@ impl Ledger {
         if amount.is_zero() {
             return;
         }
-        self.change(&debit, amount.signed().saturating_neg());
-        self.change(&credit, amount.signed());
+        self.add_posting(&debit, amount.signed().saturating_neg());
+        self.add_posting(&credit, amount.signed());
         debug_assert!(self.balance(&Account::Escrow) >= 0, "$2: escrow is overdrawn");
         self.posted = self.posted.saturating_add(1);
         let number = self.posted;
@@ -472,33 +474,35 @@ impl Ledger {
             credit,
             amount,
         });
-        if self.postings.len() > Self::POSTINGS
+        if self.postings.len() > Self::MAX_POSTINGS
             && let Some(oldest) = self.postings.pop_front()
         {
-            self.fold(&oldest.debit, oldest.amount.signed().saturating_neg());
-            self.fold(&oldest.credit, oldest.amount.signed());
+            self.carry_forward(&oldest.debit, oldest.amount.signed().saturating_neg());
+            self.carry_forward(&oldest.credit, oldest.amount.signed());
         }
     }
 
-    fn change(&mut self, account: &Account, by: i64) {
+    /// Adds one side of a new posting to the balance of `account`.
+    fn add_posting(&mut self, account: &Account, delta: i64) {
         if let Some(balance) = self.accounts.get_mut(account) {
-            balance.change(by);
+            balance.add_posting(delta);
         } else {
-            self.accounts.entry(account.clone()).or_default().change(by);
+            self.accounts.entry(account.clone()).or_default().add_posting(delta);
         }
     }
 
-    fn fold(&mut self, account: &Account, by: i64) {
+    /// Moves one side of an evicted posting into the carried-forward sum of `account`.
+    fn carry_forward(&mut self, account: &Account, delta: i64) {
         if let Some(balance) = self.accounts.get_mut(account) {
-            balance.forward = balance.forward.saturating_add(by);
+            balance.forward = balance.forward.saturating_add(delta);
             balance.kept = balance.kept.saturating_sub(1);
         }
     }
 }
 
 impl AccountBalance {
-    fn change(&mut self, by: i64) {
-        self.balance = self.balance.saturating_add(by);
+    fn add_posting(&mut self, delta: i64) {
+        self.balance = self.balance.saturating_add(delta);
         self.kept = self.kept.saturating_add(1);
     }
 }

@@ -48,7 +48,7 @@ pub struct StatementLine {
     pub reason: PostingReason,
     pub auction: Option<u64>,
     pub task: Option<u64>,
-    /// Counterparty.
+    /// Other account of the posting.
     pub counterparty: Account,
     /// Change in credits; negative for a payment.
     pub change: i64,
@@ -62,34 +62,42 @@ impl Ledger {
     #[must_use]
     pub fn statement(&self, account: &Account, limit: usize, clock: u64) -> Statement {
         let balance = self.balance(account);
-        let mut after = balance;
-        let concern = |posting: &&Posting| posting.debit == *account || posting.credit == *account;
-        let newest = self.postings.iter().rev().filter(concern).take(limit);
+        // Walk backwards from the current balance, and undo one posting after the other.
+        let mut running_balance = balance;
+        let involves_account =
+            |posting: &&Posting| posting.debit == *account || posting.credit == *account;
+        let newest = self.postings.iter().rev().filter(involves_account).take(limit);
         let mut lines: Vec<StatementLine> = newest
             .map(|posting| {
-                let line = line(account, posting, after);
-                after = after.saturating_sub(line.change);
+                let line = statement_line(account, posting, running_balance);
+                running_balance = running_balance.saturating_sub(line.change);
                 line
             })
             .collect();
         lines.reverse();
-        let of = self.holds().filter(|(_, hold)| hold.from == *account);
-        let holds = of.map(|(number, hold)| hold.view(number, clock)).collect();
-        Statement { account: account.clone(), brought_forward: after, lines, balance, holds }
+        let own_holds = self.holds().filter(|(_, hold)| hold.from == *account);
+        let holds = own_holds.map(|(number, hold)| hold.view(number, clock)).collect();
+        Statement {
+            account: account.clone(),
+            brought_forward: running_balance,
+            lines,
+            balance,
+            holds,
+        }
     }
 
     /// Returns all accounts in order.
     #[must_use]
     pub fn account_views(&self) -> Vec<AccountView> {
-        let mut held = std::collections::BTreeMap::<&Account, Credits>::new();
+        let mut held_by_account = std::collections::BTreeMap::<&Account, Credits>::new();
         for hold in self.holds.values() {
-            let sum = held.entry(&hold.from).or_default();
+            let sum = held_by_account.entry(&hold.from).or_default();
             *sum = sum.checked_add(hold.amount).unwrap_or(Credits::MAX);
         }
         let view = |(account, balance): (&Account, &super::AccountBalance)| AccountView {
             account: account.clone(),
             balance: balance.balance,
-            held: held.get(account).copied().unwrap_or_default(),
+            held: held_by_account.get(account).copied().unwrap_or_default(),
             node: match account {
                 Account::Owner(node) => Some(*node),
                 Account::Agent(_) => balance.instance.map(|instance| instance.node),
@@ -100,8 +108,8 @@ impl Ledger {
     }
 }
 
-fn line(account: &Account, posting: &Posting, balance: i64) -> StatementLine {
-    let gives = posting.debit == *account;
+fn statement_line(account: &Account, posting: &Posting, balance: i64) -> StatementLine {
+    let is_payer = posting.debit == *account;
     let amount = posting.amount.signed();
     StatementLine {
         posting: posting.number,
@@ -111,8 +119,8 @@ fn line(account: &Account, posting: &Posting, balance: i64) -> StatementLine {
         reason: posting.reason,
         auction: posting.within.auction,
         task: posting.within.task,
-        counterparty: if gives { posting.credit.clone() } else { posting.debit.clone() },
-        change: if gives { amount.saturating_neg() } else { amount },
+        counterparty: if is_payer { posting.credit.clone() } else { posting.debit.clone() },
+        change: if is_payer { amount.saturating_neg() } else { amount },
         balance,
     }
 }

@@ -10,13 +10,13 @@ use crate::economics::{
 };
 
 impl Ledger {
-    /// Checks that every party can cover its claims in separate holds.
+    /// Checks that a hold can be created for each pair of party and amount in `claims`.
     ///
     /// # Errors
     ///
     /// [`LedgerError::StaleInstance`], [`LedgerError::WrongNode`], [`LedgerError::Insufficient`] for
     /// the sum of a party's claims, and [`LedgerError::Full`].
-    pub(crate) fn may_hold_all(
+    pub(crate) fn check_holds(
         &self,
         origin: &ProposalOrigin,
         claims: &[(Party, Credits)],
@@ -24,11 +24,11 @@ impl Ledger {
         let mut sums: BTreeMap<Account, Credits> = BTreeMap::new();
         for (party, amount) in claims {
             let sum = sums.entry(self.account_of(origin.by, party)?).or_default();
-            // No balance exceeds `Credits::MAX`.
+            // Saturating is safe, because no balance exceeds `Credits::MAX`.
             *sum = sum.checked_add(*amount).unwrap_or(Credits::MAX);
         }
         for (account, sum) in &sums {
-            self.may_pay_any(account, *sum)?;
+            self.check_balance(account, *sum)?;
         }
         if self.holds.len().saturating_add(claims.len()) > Self::MAX_HOLDS {
             return Err(LedgerError::Full { capacity: Self::MAX_HOLDS });
@@ -36,7 +36,7 @@ impl Ledger {
         Ok(())
     }
 
-    /// Creates the hold for a task that [`Self::may_hold_all`] has allowed.
+    /// Creates the hold for a task that [`Self::check_holds`] has allowed.
     pub(crate) fn hold_price(
         &mut self,
         origin: &ProposalOrigin,

@@ -12,11 +12,11 @@ const MINUTE: Duration = Duration::from_mins(1);
 fn issued_credits_equal_the_sum_of_balances() {
     let mut log = Log::funded();
 
-    log.books(ADA, transfer(Account::Owner(BEN), 300)).unwrap();
+    log.apply_ledger(ADA, transfer(Account::Owner(BEN), 300)).unwrap();
 
-    assert_eq!((log.owner(ADA), log.owner(BEN)), (700, 1_300));
+    assert_eq!((log.owner_balance(ADA), log.owner_balance(BEN)), (700, 1_300));
     assert_eq!(log.balance(&Account::Issue), -3_000);
-    assert_eq!(log.value.ledger().audit().faults, []);
+    assert_eq!(log.state.ledger().audit().faults, []);
 }
 
 #[test]
@@ -24,14 +24,20 @@ fn zero_excessive_and_uncovered_amounts_are_refused() {
     let mut log = Log::funded();
     let issue = |amount| LedgerCommand::Issue { to: Account::Owner(ADA), amount: credits(amount) };
 
-    assert_eq!(log.books(ADA, transfer(Account::Owner(BEN), 0)), Err(LedgerError::ZeroAmount));
+    assert_eq!(
+        log.apply_ledger(ADA, transfer(Account::Owner(BEN), 0)),
+        Err(LedgerError::ZeroAmount)
+    );
     assert!(matches!(
-        log.books(ADA, transfer(Account::Owner(BEN), 1_001)),
+        log.apply_ledger(ADA, transfer(Account::Owner(BEN), 1_001)),
         Err(LedgerError::Insufficient { balance, .. }) if balance == credits(1_000)
     ));
     let max = covey_types::Credits::MAX.get();
-    assert!(matches!(log.books(ADA, issue(max)), Err(LedgerError::IssueFull { .. })));
-    assert_eq!(log.books(ADA, issue(max - 3_000)), Ok(LedgerResponse::Posted { posting: 4 }));
+    assert!(matches!(log.apply_ledger(ADA, issue(max)), Err(LedgerError::IssueFull { .. })));
+    assert_eq!(
+        log.apply_ledger(ADA, issue(max - 3_000)),
+        Ok(LedgerResponse::Posted { posting: 4 })
+    );
     assert!(serde_json::from_str::<covey_types::Credits>("-1").is_err());
     assert!(serde_json::from_str::<covey_types::Credits>("9007199254740992").is_err());
 }
@@ -41,12 +47,12 @@ fn transfer_to_escrow_issuer_or_self_is_refused() {
     let mut log = Log::funded();
 
     for account in [Account::Escrow, Account::Issue] {
-        let refused = log.books(ADA, transfer(account.clone(), 1));
-        assert_eq!(refused, Err(LedgerError::NotPayable { account }));
+        let result = log.apply_ledger(ADA, transfer(account.clone(), 1));
+        assert_eq!(result, Err(LedgerError::NotPayable { account }));
     }
     let account = Account::Owner(ADA);
     assert_eq!(
-        log.books(ADA, transfer(account.clone(), 1)),
+        log.apply_ledger(ADA, transfer(account.clone(), 1)),
         Err(LedgerError::SameAccount { account })
     );
 }
@@ -56,12 +62,12 @@ fn partial_capture_releases_the_rest_of_the_hold() {
     let mut log = Log::funded();
     let hold = log.hold(100);
 
-    assert_eq!((log.owner(ADA), log.balance(&Account::Escrow)), (900, 100));
+    assert_eq!((log.owner_balance(ADA), log.balance(&Account::Escrow)), (900, 100));
     assert!(matches!(log.capture(CAL, hold, None), Err(LedgerError::NotBeneficiary { .. })));
     assert!(matches!(log.capture(BEN, hold, Some(101)), Err(LedgerError::ExceedsHold { .. })));
     log.capture(BEN, hold, Some(60)).unwrap();
 
-    assert_eq!((log.owner(ADA), log.owner(BEN)), (940, 1_060));
+    assert_eq!((log.owner_balance(ADA), log.owner_balance(BEN)), (940, 1_060));
     assert_eq!(log.balance(&Account::Escrow), 0);
     assert_eq!(log.capture(BEN, hold, Some(1)), Err(LedgerError::UnknownHold { hold }), "once");
 }
@@ -69,21 +75,22 @@ fn partial_capture_releases_the_rest_of_the_hold() {
 #[test]
 fn released_or_expired_hold_is_refunded_in_full() {
     let mut log = Log::funded();
-    let one = log.hold(100);
-    let two = log.hold(50);
+    let released_hold = log.hold(100);
+    let expiring_hold = log.hold(50);
 
-    log.books(BEN, LedgerCommand::Release { hold: one, by: Party::Owner }).unwrap();
-    let early = log.books(CAL, LedgerCommand::Expire { hold: two });
+    log.apply_ledger(BEN, LedgerCommand::Release { hold: released_hold, by: Party::Owner })
+        .unwrap();
+    let early = log.apply_ledger(CAL, LedgerCommand::Expire { hold: expiring_hold });
     log.clock = 60 * SECOND;
-    let late = log.capture(BEN, two, None);
-    log.books(CAL, LedgerCommand::Expire { hold: two }).unwrap();
+    let late = log.capture(BEN, expiring_hold, None);
+    log.apply_ledger(CAL, LedgerCommand::Expire { hold: expiring_hold }).unwrap();
 
     assert!(matches!(early, Err(LedgerError::TooEarly { retry_ms: 60_000, .. })));
-    assert_eq!(late, Err(LedgerError::HoldExpired { hold: two }));
-    assert_eq!((log.owner(ADA), log.value.ledger().holds().count()), (1_000, 0));
+    assert_eq!(late, Err(LedgerError::HoldExpired { hold: expiring_hold }));
+    assert_eq!((log.owner_balance(ADA), log.state.ledger().holds().count()), (1_000, 0));
     assert_eq!(
-        log.books(CAL, LedgerCommand::Expire { hold: two }),
-        Err(LedgerError::UnknownHold { hold: two })
+        log.apply_ledger(CAL, LedgerCommand::Expire { hold: expiring_hold }),
+        Err(LedgerError::UnknownHold { hold: expiring_hold })
     );
 }
 
@@ -92,12 +99,13 @@ fn statement_explains_the_balance_line_by_line() {
     let mut log = Log::funded();
     let hold = log.hold(100);
     log.capture(BEN, hold, Some(60)).unwrap();
-    log.books(BEN, transfer(Account::Owner(ADA), 5)).unwrap();
+    log.apply_ledger(BEN, transfer(Account::Owner(ADA), 5)).unwrap();
 
-    let whole = log.value.ledger().statement(&Account::Owner(ADA), 100, 0);
-    let newest = log.value.ledger().statement(&Account::Owner(ADA), 2, 0);
+    let full_statement = log.state.ledger().statement(&Account::Owner(ADA), 100, 0);
+    let short_statement = log.state.ledger().statement(&Account::Owner(ADA), 2, 0);
 
-    let lines: Vec<_> = whole.lines.iter().map(|it| (it.reason, it.change, it.balance)).collect();
+    let lines: Vec<_> =
+        full_statement.lines.iter().map(|line| (line.reason, line.change, line.balance)).collect();
     assert_eq!(
         lines,
         [
@@ -107,8 +115,11 @@ fn statement_explains_the_balance_line_by_line() {
             (PostingReason::Transferred, 5, 945),
         ]
     );
-    assert_eq!((whole.brought_forward, whole.balance), (0, 945));
-    assert_eq!((newest.brought_forward, newest.balance, newest.lines.len()), (900, 945, 2));
+    assert_eq!((full_statement.brought_forward, full_statement.balance), (0, 945));
+    assert_eq!(
+        (short_statement.brought_forward, short_statement.balance, short_statement.lines.len()),
+        (900, 945, 2)
+    );
 }
 
 #[test]
@@ -116,11 +127,12 @@ fn costs_name_the_payer_of_a_hold_and_omit_released_credits() {
     let mut log = Log::funded();
     let hold = log.hold(100);
     log.capture(BEN, hold, Some(60)).unwrap();
-    log.books(BEN, transfer(Account::Owner(ADA), 5)).unwrap();
+    log.apply_ledger(BEN, transfer(Account::Owner(ADA), 5)).unwrap();
 
     let costs = |since| {
-        let costs = log.value.ledger().costs(Wall(since)).into_iter();
-        let lines = costs.map(|it| (it.account, it.purpose, it.paid.get(), it.received.get()));
+        let costs = log.state.ledger().costs(Wall(since)).into_iter();
+        let lines =
+            costs.map(|cost| (cost.account, cost.purpose, cost.paid.get(), cost.received.get()));
         lines.collect::<Vec<_>>()
     };
 
@@ -136,17 +148,17 @@ fn old_postings_are_carried_forward_and_the_ledger_balances() {
     let mut log = Log::funded();
     let mut from = ADA;
     let mut to = BEN;
-    for _ in 0..Ledger::POSTINGS + 11 {
-        let origin = log.apply_command(from);
+    for _ in 0..Ledger::MAX_POSTINGS + 11 {
+        let origin = log.next_origin(from);
         let command = transfer(Account::Owner(to), 7);
-        log.value.apply(&origin, command.into(), &mut log.events).unwrap();
+        log.state.apply(&origin, command.into(), &mut log.events).unwrap();
         (from, to) = (to, from);
     }
-    let ledger = log.value.ledger();
+    let ledger = log.state.ledger();
 
     let statement = ledger.statement(&Account::Owner(CAL), 10, 0);
 
-    assert_eq!(ledger.postings().len(), Ledger::POSTINGS);
+    assert_eq!(ledger.postings().len(), Ledger::MAX_POSTINGS);
     assert_eq!(ledger.audit().faults, []);
     assert_eq!((statement.brought_forward, statement.lines.len()), (1_000, 0));
 }
@@ -154,18 +166,18 @@ fn old_postings_are_carried_forward_and_the_ledger_balances() {
 #[test]
 fn audit_finds_a_balance_that_was_tampered_with() {
     let log = Log::funded();
-    let mut books = serde_json::to_value(log.value.ledger()).unwrap();
+    let mut json = serde_json::to_value(log.state.ledger()).unwrap();
 
-    books["accounts"][Account::Owner(ADA).to_string()]["balance"] = 1_001.into();
-    let ledger: Ledger = serde_json::from_value(books).unwrap();
+    json["accounts"][Account::Owner(ADA).to_string()]["balance"] = 1_001.into();
+    let ledger: Ledger = serde_json::from_value(json).unwrap();
 
     assert_eq!(ledger.audit().faults.len(), 2, "the balance, and the sum");
 }
 
 #[test]
-fn table_has_a_line_for_each_posting() {
+fn csv_has_a_line_for_each_posting() {
     let log = Log::funded();
-    let rows: Vec<_> = log.value.ledger().postings().map(Into::into).collect();
+    let rows: Vec<_> = log.state.ledger().postings().map(Into::into).collect();
 
     let table = csv(&rows);
 
@@ -180,7 +192,7 @@ impl Log {
         let from = Party::Owner;
         let to = Account::Owner(BEN);
         let command = LedgerCommand::Hold { from, to, amount: credits(amount), span: MINUTE };
-        let LedgerResponse::Held { hold, .. } = self.books(ADA, command).unwrap() else {
+        let LedgerResponse::Held { hold, .. } = self.apply_ledger(ADA, command).unwrap() else {
             panic!("it holds")
         };
         hold
@@ -192,7 +204,7 @@ impl Log {
         hold: u64,
         amount: Option<u64>,
     ) -> Result<LedgerResponse, LedgerError> {
-        self.books(
+        self.apply_ledger(
             by,
             LedgerCommand::Capture { hold, by: Party::Owner, amount: amount.map(credits) },
         )

@@ -11,16 +11,16 @@ const RULE: BulkheadRule = BulkheadRule { concurrency: 2, queue: 2, wait: Durati
 fn calls_beyond_slots_and_queue_are_refused() {
     let mut bulkhead = Bulkhead::default();
 
-    let entered: Vec<_> = (0..5).map(|number| bulkhead.enter(&RULE, || number)).collect();
+    let results: Vec<_> = (0..5).map(|number| bulkhead.enter(&RULE, || number)).collect();
 
-    assert_eq!(entered[..2], [Ok(BulkheadEntry::Runs), Ok(BulkheadEntry::Runs)]);
-    assert!(entered[2..4].iter().all(|entered| matches!(entered, Ok(BulkheadEntry::Waits(_)))));
-    assert_eq!(entered[4], Err(BulkheadFull { running: 2, queued: 2 }));
+    assert_eq!(results[..2], [Ok(BulkheadEntry::Runs), Ok(BulkheadEntry::Runs)]);
+    assert!(results[2..4].iter().all(|results| matches!(results, Ok(BulkheadEntry::Waits(_)))));
+    assert_eq!(results[4], Err(BulkheadFull { running: 2, queued: 2 }));
 }
 
 #[test]
 fn queue_is_first_in_first_out() {
-    let mut bulkhead = filled();
+    let mut bulkhead = full_bulkhead();
 
     bulkhead.leave();
     bulkhead.leave();
@@ -32,8 +32,8 @@ fn queue_is_first_in_first_out() {
 
 #[test]
 fn cancelled_call_leaves_the_queue() {
-    let mut bulkhead = filled();
-    bulkhead.cancel(ticket(&mut bulkhead.clone()));
+    let mut bulkhead = full_bulkhead();
+    bulkhead.cancel(foreign_ticket(&mut bulkhead.clone()));
     let Ok(BulkheadEntry::Waits(ticket)) = bulkhead.enter(&BulkheadRule { queue: 9, ..RULE }, || 9)
     else {
         panic!("it waits")
@@ -49,8 +49,8 @@ fn cancelled_call_leaves_the_queue() {
 #[test]
 fn wider_bulkhead_admits_queued_calls_first() {
     let wide = BulkheadRule { concurrency: 4, ..RULE };
-    let mut bulkhead = filled();
-    bulkhead.cancel(ticket(&mut bulkhead.clone()));
+    let mut bulkhead = full_bulkhead();
+    bulkhead.cancel(foreign_ticket(&mut bulkhead.clone()));
 
     assert_eq!(bulkhead.enter(&wide, || 7), Err(BulkheadFull { running: 2, queued: 2 }));
     assert_eq!((bulkhead.advance(&wide), bulkhead.advance(&wide)), (Some(2), Some(3)));
@@ -65,7 +65,7 @@ fn bulkhead_never_exceeds_its_limit_for_every_seed() {
         let mut rng = SimRng(seed);
         let mut bulkhead = Bulkhead::default();
         let mut running = 0_u32;
-        let mut line = Vec::new();
+        let mut queue = Vec::new();
         let mut number = 0_u32;
         for _ in 0..400 {
             match rng.below(3) {
@@ -73,32 +73,32 @@ fn bulkhead_never_exceeds_its_limit_for_every_seed() {
                     number += 1;
                     match bulkhead.enter(&RULE, || number) {
                         Ok(BulkheadEntry::Runs) => running += 1,
-                        Ok(BulkheadEntry::Waits(ticket)) => line.push((ticket, number)),
-                        Err(_) => assert_eq!(line.len(), 2, "seed {seed}"),
+                        Ok(BulkheadEntry::Waits(ticket)) => queue.push((ticket, number)),
+                        Err(_) => assert_eq!(queue.len(), 2, "seed {seed}"),
                     }
                 }
                 1 if running > 0 => {
                     bulkhead.leave();
                     running -= 1;
                     while let Some(next) = bulkhead.advance(&RULE) {
-                        assert_eq!(line.remove(0).1, next, "seed {seed}: in turn");
+                        assert_eq!(queue.remove(0).1, next, "seed {seed}: in turn");
                         running += 1;
                     }
                 }
-                _ if !line.is_empty() => {
-                    let place = usize::try_from(rng.below(line.len() as u64)).unwrap();
-                    assert!(bulkhead.cancel(line.remove(place).0), "seed {seed}");
+                _ if !queue.is_empty() => {
+                    let index = usize::try_from(rng.below(queue.len() as u64)).unwrap();
+                    assert!(bulkhead.cancel(queue.remove(index).0), "seed {seed}");
                 }
                 _ => {}
             }
-            assert!(running <= 2 && line.len() <= 2, "seed {seed}");
-            assert_eq!(bulkhead.counts(), (running, u32::try_from(line.len()).unwrap()));
+            assert!(running <= 2 && queue.len() <= 2, "seed {seed}");
+            assert_eq!(bulkhead.counts(), (running, u32::try_from(queue.len()).unwrap()));
         }
     }
 }
 
 /// Returns a bulkhead with two running and two queued calls.
-fn filled() -> Bulkhead<u32> {
+fn full_bulkhead() -> Bulkhead<u32> {
     let mut bulkhead = Bulkhead::default();
     for number in 0..4 {
         bulkhead.enter(&RULE, || number).unwrap();
@@ -106,8 +106,9 @@ fn filled() -> Bulkhead<u32> {
     bulkhead
 }
 
-/// Returns a ticket that was never queued.
-fn ticket(bulkhead: &mut Bulkhead<u32>) -> crate::guard::QueueTicket {
+/// Queues a call in `bulkhead` and returns its ticket. Tests pass a clone, to obtain a ticket that
+/// the original never issued.
+fn foreign_ticket(bulkhead: &mut Bulkhead<u32>) -> crate::guard::QueueTicket {
     match bulkhead.enter(&BulkheadRule { queue: 9, ..RULE }, || 9) {
         Ok(BulkheadEntry::Waits(ticket)) => ticket,
         other => panic!("{other:?}"),

@@ -12,23 +12,23 @@ use crate::guard::{
 
 #[test]
 fn rules_round_trip() {
-    let written = [
+    let texts = [
         "agent.call:* 100/s",
         "agent.call:shop:* 100/s burst 200 cluster together",
         "variable.set 10/m cluster open; counter.add 5/h burst 1",
         "",
     ];
 
-    for text in written {
+    for text in texts {
         assert_eq!(text.parse::<RateRules>().unwrap().to_string(), text);
     }
-    let lax: RateRules = " variable.set   1_000/s open ;".parse().unwrap();
-    assert_eq!(lax.to_string(), "variable.set 1000/s cluster open");
+    let loosely_written: RateRules = " variable.set   1_000/s open ;".parse().unwrap();
+    assert_eq!(loosely_written.to_string(), "variable.set 1000/s cluster open");
 }
 
 #[test]
 fn invalid_rule_is_refused() {
-    let wrong = [
+    let invalid_texts = [
         "a",
         "a 5",
         "a 0/s",
@@ -42,7 +42,7 @@ fn invalid_rule_is_refused() {
         "a 5/s cluster cluster",
     ];
 
-    for text in wrong {
+    for text in invalid_texts {
         assert!(text.parse::<RateRules>().is_err(), "{text}");
     }
 }
@@ -51,24 +51,24 @@ fn invalid_rule_is_refused() {
 fn rule_matches_a_name_or_a_prefix() {
     let rules: RateRules =
         "agent.call:shop:* 5/s; agent.call:* 6/s; variable.set 7/s".parse().unwrap();
-    let fits = |operation: &str| -> Vec<u32> {
-        rules.of(operation).map(|rule| rule.quota.count).collect()
+    let matching_counts = |operation: &str| -> Vec<u32> {
+        rules.matching(operation).map(|rule| rule.quota.count).collect()
     };
 
-    assert_eq!(fits("agent.call:shop:buy"), [5, 6]);
-    assert_eq!(fits("agent.call:shopping:buy"), [6]);
-    assert_eq!(fits("variable.set"), [7]);
-    assert_eq!(fits("variable.setting"), [0_u32; 0]);
+    assert_eq!(matching_counts("agent.call:shop:buy"), [5, 6]);
+    assert_eq!(matching_counts("agent.call:shopping:buy"), [6]);
+    assert_eq!(matching_counts("variable.set"), [7]);
+    assert_eq!(matching_counts("variable.setting"), [0_u32; 0]);
 }
 
 #[test]
 fn burst_passes_at_once_and_then_one_each_interval() {
     let mut limiter = Limiter::default();
-    let rule = here(quota(10, 3));
-    let mut ask = |ms| limiter.take(at(ms), &rule, None, 1) == TokenDecision::Passed;
+    let rule = node_rule(quota(10, 3));
+    let mut is_admitted = |ms| limiter.take(at(ms), &rule, None, 1) == TokenDecision::Passed;
 
     assert_eq!(
-        [0, 0, 0, 0, 99, 100, 150, 200].map(&mut ask),
+        [0, 0, 0, 0, 99, 100, 150, 200].map(&mut is_admitted),
         [true, true, true, false, false, true, false, true]
     );
 }
@@ -76,32 +76,32 @@ fn burst_passes_at_once_and_then_one_each_interval() {
 #[test]
 fn refused_caller_gets_a_retry_time() {
     let mut limiter = Limiter::default();
-    let rule = here(quota(10, 1));
+    let rule = node_rule(quota(10, 1));
     limiter.take(at(0), &rule, None, 1);
 
-    let refused = limiter.take(at(40), &rule, None, 1);
+    let decision = limiter.take(at(40), &rule, None, 1);
 
-    let limited = RateLimited { retry: Duration::from_millis(60), shortage: Shortage::Rate };
-    assert_eq!(refused, TokenDecision::Limited(limited));
+    let refusal = RateLimited { retry: Duration::from_millis(60), shortage: Shortage::Rate };
+    assert_eq!(decision, TokenDecision::Limited(refusal));
 }
 
 #[test]
 fn each_caller_has_its_own_rate() {
     let mut limiter = Limiter::default();
-    let rule = here(quota(1, 1));
+    let rule = node_rule(quota(1, 1));
     let [a, b] = ["a", "b"].map(|name| Name::new(name).unwrap());
 
-    let taken = [&a, &a, &b].map(|actor| limiter.take(at(0), &rule, Some(actor), 1));
+    let decisions = [&a, &a, &b].map(|actor| limiter.take(at(0), &rule, Some(actor), 1));
 
-    assert_eq!((taken[0], taken[2]), (TokenDecision::Passed, TokenDecision::Passed));
-    assert!(matches!(taken[1], TokenDecision::Limited(_)));
-    assert_eq!(limiter.counted(at(0), &rule).count(), 2);
+    assert_eq!((decisions[0], decisions[2]), (TokenDecision::Passed, TokenDecision::Passed));
+    assert!(matches!(decisions[1], TokenDecision::Limited(_)));
+    assert_eq!(limiter.counters(at(0), &rule).count(), 2);
 }
 
 #[test]
 fn unused_tokens_are_returned() {
     let mut limiter = Limiter::default();
-    let rule = here(quota(1, 1));
+    let rule = node_rule(quota(1, 1));
     limiter.take(at(0), &rule, None, 1);
 
     limiter.return_tokens(at(1), &rule, None);
@@ -112,21 +112,21 @@ fn unused_tokens_are_returned() {
 #[test]
 fn idle_callers_are_evicted_above_the_limit() {
     let mut limiter = Limiter::default();
-    let rule = here(quota(1, 1));
+    let rule = node_rule(quota(1, 1));
     let name = |number: usize| Name::new(&format!("a{number}")).unwrap();
     for number in 0..Limiter::CAPACITY {
         limiter.take(at(0), &rule, Some(&name(number)), 1);
     }
     let one_more = name(Limiter::CAPACITY);
 
-    let crowded = limiter.take(at(500), &rule, Some(&one_more), 1);
-    let later = limiter.take(at(1_000), &rule, Some(&one_more), 1);
+    let while_full = limiter.take(at(500), &rule, Some(&one_more), 1);
+    let after_idling = limiter.take(at(1_000), &rule, Some(&one_more), 1);
 
     assert!(matches!(
-        crowded,
+        while_full,
         TokenDecision::Limited(RateLimited { shortage: Shortage::Room, .. })
     ));
-    assert_eq!(later, TokenDecision::Passed);
+    assert_eq!(after_idling, TokenDecision::Passed);
 }
 
 /// Q1 for one node, with any calls and rates: no interval exceeds the burst plus the rate.
@@ -138,17 +138,17 @@ fn no_interval_exceeds_burst_plus_rate_for_every_seed() {
         let quota = quota(count, u32::try_from(1 + rng.below(50)).unwrap());
         let mut bucket = Bucket::default();
         let mut now = 0;
-        let mut passed = Vec::new();
+        let mut admission_times = Vec::new();
         for _ in 0..2_000 {
             now += rng.below(3_000_000);
             if bucket.take(now, &quota, 1) == 1 {
-                passed.push(now);
+                admission_times.push(now);
             }
         }
-        for (first, from) in passed.iter().enumerate() {
-            for (last, to) in passed.iter().enumerate().skip(first) {
-                let most = u64::from(quota.burst) + (to - from) * u64::from(count) / 1_000_000_000;
-                assert!(((last - first) as u64) < most, "seed {seed}");
+        for (first, from) in admission_times.iter().enumerate() {
+            for (last, to) in admission_times.iter().enumerate().skip(first) {
+                let limit = u64::from(quota.burst) + (to - from) * u64::from(count) / 1_000_000_000;
+                assert!(((last - first) as u64) < limit, "seed {seed}");
             }
         }
     }
@@ -158,13 +158,13 @@ fn no_interval_exceeds_burst_plus_rate_for_every_seed() {
 fn shares_sum_to_at_most_the_rate() {
     let quota = Quota { count: 100, per: Duration::from_secs(1), burst: 10 };
 
-    let part = quota.share(3);
+    let share = quota.share(3);
 
-    assert!(part.interval() >= 3 * quota.interval());
-    assert_eq!((part.burst, quota.share(100).burst), (3, 1));
+    assert!(share.interval() >= 3 * quota.interval());
+    assert_eq!((share.burst, quota.share(100).burst), (3, 1));
 }
 
-fn here(quota: Quota) -> RateRule {
+fn node_rule(quota: Quota) -> RateRule {
     RateRule {
         operation: "agent.call:*".into(),
         quota,
@@ -175,38 +175,39 @@ fn here(quota: Quota) -> RateRule {
 
 #[test]
 fn without_a_majority_a_rule_fails_open_or_closed() {
-    let rule = |without| RateRule { scope: RateScope::Cluster(without), ..here(quota(10, 4)) };
+    let rule = |policy| RateRule { scope: RateScope::Cluster(policy), ..node_rule(quota(10, 4)) };
     let open = rule(NoMajorityPolicy::Open);
     let closed = rule(NoMajorityPolicy::Closed);
-    let ask = |rule: &RateRule| {
+    let take_three = |rule: &RateRule| {
         let mut limiter = Limiter::default();
         assert!(matches!(limiter.take(at(0), rule, None, 2), TokenDecision::Draw(_)));
         limiter.on_grant(at(1), at(0), rule, None, None);
         [2, 2, 2].map(|ms| limiter.take(at(ms), rule, None, 2))
     };
 
-    let [first, second, third] = ask(&open);
+    let [first, second, third] = take_three(&open);
     assert_eq!((first, second), (TokenDecision::Passed, TokenDecision::Passed));
     assert!(
         matches!(third, TokenDecision::Limited(RateLimited { shortage: Shortage::Rate, .. })),
         "a half"
     );
-    let none = ask(&closed);
-    assert!(none.iter().all(|take| {
-        matches!(take, TokenDecision::Limited(RateLimited { shortage: Shortage::Majority, .. }))
+    let decisions = take_three(&closed);
+    assert!(decisions.iter().all(|decision| {
+        matches!(decision, TokenDecision::Limited(RateLimited { shortage: Shortage::Majority, .. }))
     }));
 }
 
-/// Tokens that a node kept would add to those that other nodes draw later.
+/// Tokens that a node kept for longer would add to those granted to other nodes later, and exceed
+/// the rate.
 #[test]
 fn token_grant_expires_a_second_after_its_request() {
     let scope = RateScope::Cluster(NoMajorityPolicy::Closed);
-    let rule = RateRule { scope, ..here(quota(10, 5)) };
+    let rule = RateRule { scope, ..node_rule(quota(10, 5)) };
     let mut limiter = Limiter::default();
     assert!(matches!(limiter.take(at(0), &rule, None, 1), TokenDecision::Draw(_)));
-    let drawn = TokenGrant { count: 5, next: Duration::ZERO };
+    let grant = TokenGrant { count: 5, next: Duration::ZERO };
 
-    limiter.on_grant(at(400), at(0), &rule, None, Some(drawn));
+    limiter.on_grant(at(400), at(0), &rule, None, Some(grant));
 
     assert_eq!(limiter.take(at(999), &rule, None, 1), TokenDecision::Passed);
     limiter.return_tokens(at(1_000), &rule, None);

@@ -1,4 +1,4 @@
-//! Reset rate limits.
+//! Resets of rate limits.
 
 use std::time::Duration;
 
@@ -17,14 +17,14 @@ fn reset_refills_the_rate_of_a_node_for_all_or_for_one() {
     let [alice, bob] = ["alice", "bob"].map(name);
     for actor in [&alice, &bob] {
         assert_eq!(limiter.take(at(0), &rule, Some(actor), 1), TokenDecision::Passed);
-        let used_up = limiter.take(at(0), &rule, Some(actor), 1);
+        let decision = limiter.take(at(0), &rule, Some(actor), 1);
         assert!(matches!(
-            used_up,
+            decision,
             TokenDecision::Limited(RateLimited { shortage: Shortage::Rate, .. })
         ));
     }
-    let counted = limiter.counted(at(0), &rule).map(|(_, counted)| counted.full_in);
-    assert_eq!(counted.collect::<Vec<_>>(), [Duration::from_secs(1); 2]);
+    let refill_times = limiter.counters(at(0), &rule).map(|(_, counters)| counters.full_in);
+    assert_eq!(refill_times.collect::<Vec<_>>(), [Duration::from_secs(1); 2]);
 
     limiter.reset(&reset(Some(&alice)));
 
@@ -42,23 +42,25 @@ fn reset_refills_the_rate_of_the_cluster_in_the_log_and_on_the_node() {
     let mut log = Quotas::default();
     let mut limiter = Limiter::default();
     let rule = rule(RateScope::Cluster(NoMajorityPolicy::Closed));
-    let draw = |log: &mut Quotas| {
+    let request_token = |log: &mut Quotas| {
         let key = rate_key(&rule.operation, None);
         log.grant(&QuotaRequest { key, quota: rule.quota, want: 1, clock: 5 }).unwrap()
     };
-    assert_eq!(draw(&mut log).count, 1);
+    assert_eq!(request_token(&mut log).count, 1);
     assert!(matches!(limiter.take(at(0), &rule, None, 1), TokenDecision::Draw(_)));
-    let drawn @ TokenGrant { count: 0, .. } = draw(&mut log) else { panic!("it is used up") };
-    limiter.on_grant(at(0), at(0), &rule, None, Some(drawn));
+    let grant @ TokenGrant { count: 0, .. } = request_token(&mut log) else {
+        panic!("it is used up")
+    };
+    limiter.on_grant(at(0), at(0), &rule, None, Some(grant));
     assert!(matches!(limiter.take(at(500), &rule, None, 1), TokenDecision::Limited(_)));
-    let standing = log.state(&rate_key(&rule.operation, None), &rule.quota, 5);
-    assert_eq!((standing.left, standing.full_in), (0, Duration::from_secs(1)));
+    let state = log.state(&rate_key(&rule.operation, None), &rule.quota, 5);
+    assert_eq!((state.remaining, state.full_in), (0, Duration::from_secs(1)));
 
     assert_eq!(log.reset(reset(None)), Ok(1));
     log.resets_after(0).for_each(|request| limiter.reset(request));
 
     assert!(matches!(limiter.take(at(500), &rule, None, 1), TokenDecision::Draw(_)));
-    assert_eq!(draw(&mut log).count, 1);
+    assert_eq!(request_token(&mut log).count, 1);
     assert_eq!((log.last_reset(), log.resets_after(1).count()), (1, 0));
 }
 
@@ -71,7 +73,7 @@ fn recent_resets_are_kept_and_a_long_operation_is_refused() {
 
     assert_eq!(log.resets_after(0).count(), Quotas::MAX_RESETS);
     assert_eq!(log.resets_after(148).count(), 2);
-    let operation = "a".repeat(Quotas::MAX_KEY + 1);
+    let operation = "a".repeat(Quotas::MAX_KEY_BYTES + 1);
     assert!(log.reset(RateReset { operation, actor: None }).is_err());
 }
 

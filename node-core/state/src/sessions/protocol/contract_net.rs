@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::{
-    ParticipantTable, Protocol, Question, RunResult, RunStep, RunTally, TallyRow, Threshold, read,
+    ParticipantTable, Protocol, Question, RunResult, RunStep, RunTally, TallyRow, Threshold,
+    parse_answer,
 };
 use crate::sessions::{
     InvalidOption, ProtocolOption, ProtocolOptionKind, SessionError, SessionOptions,
@@ -15,7 +16,9 @@ use crate::sessions::{
 /// Run of a contract net.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(in crate::sessions) struct ContractNet {
+    /// `true` if the highest price wins, `false` if the lowest does.
     highest: bool,
+    /// Worst acceptable price.
     limit: Option<u64>,
     agents: Vec<Name>,
     answers: Vec<Option<ContractAnswer>>,
@@ -74,7 +77,7 @@ impl Protocol for ContractNet {
         },
         ProtocolOption {
             name: "limit",
-            kind: ProtocolOptionKind::Whole { min: 0, max: u64::MAX, unit: "" },
+            kind: ProtocolOptionKind::Integer { min: 0, max: u64::MAX, unit: "" },
             default: "",
             doc: "Maximum price; with `highest_price` the minimum.",
         },
@@ -98,34 +101,34 @@ impl Protocol for ContractNet {
             None => Question {
                 phase: "bidding",
                 method: "session.offer",
-                whom: (0..self.answers.len()).collect(),
+                recipients: (0..self.answers.len()).collect(),
                 body: json!({ "award": self.rule(), "limit": self.limit }),
             },
-            Some((place, price, terms)) => Question {
+            Some((index, price, terms)) => Question {
                 phase: "awarding",
                 method: "session.accept",
-                whom: vec![place],
+                recipients: vec![index],
                 body: json!({ "price": price, "terms": terms }),
             },
         }
     }
 
-    fn accept_answer(&mut self, place: usize, answer: &str) -> Result<(), InvalidOption> {
+    fn accept_answer(&mut self, index: usize, answer: &str) -> Result<(), InvalidOption> {
         if self.ranking.is_empty() {
-            let answer = match read(answer)? {
+            let answer = match parse_answer(answer)? {
                 BidAnswer::Bid { price, terms } => ContractAnswer::Bid { price, terms },
                 BidAnswer::Declined { decline } => ContractAnswer::Declined(decline),
             };
-            if let Some(slot) = self.answers.get_mut(place) {
+            if let Some(slot) = self.answers.get_mut(index) {
                 *slot = Some(answer);
             }
             return Ok(());
         }
-        let AcceptAnswer { accept, reason } = read(answer)?;
+        let AcceptAnswer { accept, reason } = parse_answer(answer)?;
         if accept {
             self.accepted = true;
         } else {
-            self.refusals.push((place, reason));
+            self.refusals.push((index, reason));
         }
         Ok(())
     }
@@ -135,7 +138,7 @@ impl Protocol for ContractNet {
             return RunStep::Wait;
         }
         if self.accepted {
-            return RunStep::End(self.award());
+            return RunStep::End(self.result_with_award());
         }
         if self.ranking.is_empty() {
             self.ranking = self.rank();
@@ -143,7 +146,11 @@ impl Protocol for ContractNet {
             self.expire_offer();
             self.offered += 1;
         }
-        if self.candidate().is_some() { RunStep::Ask } else { RunStep::End(self.no_award()) }
+        if self.candidate().is_some() {
+            RunStep::Ask
+        } else {
+            RunStep::End(self.result_without_award())
+        }
     }
 
     fn tally(&self) -> RunTally {
@@ -167,10 +174,10 @@ impl Protocol for ContractNet {
         }
     }
 
-    fn participant_note(&self, place: usize) -> String {
-        let won = self.accepted && self.candidate().is_some_and(|(won, ..)| won == place);
-        let refused = self.refusals.iter().find(|(refused, _)| *refused == place);
-        let bid = match self.answers.get(place) {
+    fn participant_note(&self, index: usize) -> String {
+        let has_won = self.accepted && self.candidate().is_some_and(|(winner, ..)| winner == index);
+        let refusal = self.refusals.iter().find(|(bidder, _)| *bidder == index);
+        let bid = match self.answers.get(index) {
             Some(Some(ContractAnswer::Bid { price, terms })) if terms.is_empty() => {
                 format!("bids {price}")
             }
@@ -178,9 +185,9 @@ impl Protocol for ContractNet {
             Some(Some(ContractAnswer::Declined(reason))) => format!("declines: {reason}"),
             Some(None) | None => return String::new(),
         };
-        match refused {
+        match refusal {
             Some((_, reason)) => format!("{bid}; refuses the award: {reason}"),
-            None if won => format!("{bid}; accepts the award"),
+            None if has_won => format!("{bid}; accepts the award"),
             None => bid,
         }
     }
@@ -195,8 +202,8 @@ impl ContractNet {
         if self.highest { "highest_price" } else { "lowest_price" }
     }
 
-    fn price(&self, place: usize) -> Option<u64> {
-        match self.answers.get(place)? {
+    fn price(&self, index: usize) -> Option<u64> {
+        match self.answers.get(index)? {
             Some(ContractAnswer::Bid { price, .. }) => Some(*price),
             Some(ContractAnswer::Declined(_)) | None => None,
         }
@@ -204,54 +211,54 @@ impl ContractNet {
 
     /// Returns the bidder that is offered the award, with price and terms.
     fn candidate(&self) -> Option<(usize, u64, &str)> {
-        let place = *self.ranking.get(self.offered)?;
-        match self.answers.get(place)? {
-            Some(ContractAnswer::Bid { price, terms }) => Some((place, *price, terms)),
+        let index = *self.ranking.get(self.offered)?;
+        match self.answers.get(index)? {
+            Some(ContractAnswer::Bid { price, terms }) => Some((index, *price, terms)),
             Some(ContractAnswer::Declined(_)) | None => None,
         }
     }
 
     /// Returns the bidders within the limit, best first.
     fn rank(&self) -> Vec<usize> {
-        let within = |price: u64| match self.limit {
+        let is_within_limit = |price: u64| match self.limit {
             Some(limit) if self.highest => price >= limit,
             Some(limit) => price <= limit,
             None => true,
         };
         let mut bids: Vec<(u64, usize)> = (0..self.answers.len())
-            .filter_map(|place| self.price(place).map(|price| (price, place)))
-            .filter(|(price, _)| within(*price))
+            .filter_map(|index| self.price(index).map(|price| (price, index)))
+            .filter(|(price, _)| is_within_limit(*price))
             .collect();
-        bids.sort_unstable_by_key(|&(price, place)| {
-            (if self.highest { u64::MAX - price } else { price }, place)
+        bids.sort_unstable_by_key(|&(price, index)| {
+            (if self.highest { u64::MAX - price } else { price }, index)
         });
-        bids.into_iter().map(|(_, place)| place).collect()
+        bids.into_iter().map(|(_, index)| index).collect()
     }
 
     /// Counts a missing response to the award as a refusal.
     fn expire_offer(&mut self) {
-        if let Some(&place) = self.ranking.get(self.offered)
-            && self.refusals.iter().all(|(refused, _)| *refused != place)
+        if let Some(&index) = self.ranking.get(self.offered)
+            && self.refusals.iter().all(|(bidder, _)| *bidder != index)
         {
-            self.refusals.push((place, "no answer".to_owned()));
+            self.refusals.push((index, "no answer".to_owned()));
         }
     }
 
-    fn award(&self) -> RunResult {
-        let (place, price, terms) = self.candidate().unwrap_or_default();
-        let winner = self.agents.get(place);
+    fn result_with_award(&self) -> RunResult {
+        let (index, price, terms) = self.candidate().unwrap_or_default();
+        let winner = self.agents.get(index);
         let name = winner.map(Name::to_string).unwrap_or_default();
         RunResult {
             settled: true,
             summary: format!("awarded to {name} at {price}"),
             result: json!({
-                "winner": winner, "price": price, "terms": terms, "refusals": self.refused(),
+                "winner": winner, "price": price, "terms": terms, "refusals": self.refusals_by_agent(),
             }),
         }
     }
 
-    fn no_award(&self) -> RunResult {
-        let bids = (0..self.answers.len()).filter(|&place| self.price(place).is_some()).count();
+    fn result_without_award(&self) -> RunResult {
+        let bids = (0..self.answers.len()).filter(|&index| self.price(index).is_some()).count();
         let (reason, summary) = match (bids, self.ranking.len()) {
             (0, _) => ("no_bids", "no deal: no bids".to_owned()),
             (bids, 0) => ("none_within_limit", format!("no deal: none of {bids} within the limit")),
@@ -260,14 +267,14 @@ impl ContractNet {
         RunResult {
             settled: false,
             summary,
-            result: json!({ "winner": null, "reason": reason, "refusals": self.refused() }),
+            result: json!({ "winner": null, "reason": reason, "refusals": self.refusals_by_agent() }),
         }
     }
 
-    fn refused(&self) -> serde_json::Map<String, serde_json::Value> {
-        let named = |(place, reason): &(usize, String)| {
-            self.agents.get(*place).map(|agent| (agent.to_string(), reason.as_str().into()))
+    fn refusals_by_agent(&self) -> serde_json::Map<String, serde_json::Value> {
+        let by_agent_name = |(index, reason): &(usize, String)| {
+            self.agents.get(*index).map(|agent| (agent.to_string(), reason.as_str().into()))
         };
-        self.refusals.iter().filter_map(named).collect()
+        self.refusals.iter().filter_map(by_agent_name).collect()
     }
 }

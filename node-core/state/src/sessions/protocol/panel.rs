@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::{
-    ParticipantTable, Protocol, Question, RunResult, RunStep, RunTally, TallyRow, read,
+    ParticipantTable, Protocol, Question, RunResult, RunStep, RunTally, TallyRow, parse_answer,
     text::{MAX_ANSWER, MAX_AUTHORS, TextResult, TokenMeter},
 };
 use crate::sessions::{
@@ -20,7 +20,7 @@ use crate::sessions::{
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(in crate::sessions) struct Panel {
     agents: Vec<Name>,
-    /// Participants that only judge; empty: those with an answer score the others.
+    /// Participants that only judge. If there are none, the authors of answers score each other.
     judges: Vec<usize>,
     answers: Vec<Option<String>>,
     /// Scores that each participant gives.
@@ -76,8 +76,8 @@ impl Protocol for Panel {
     ];
 
     fn begin(options: &SessionOptions, table: &ParticipantTable<'_>) -> Result<Self, SessionError> {
-        let place = |name: &String| table.agents.iter().position(|agent| agent.as_str() == name);
-        let judges: Option<Vec<usize>> = options.list("judges").iter().map(place).collect();
+        let index_of = |name: &String| table.agents.iter().position(|agent| agent.as_str() == name);
+        let judges: Option<Vec<usize>> = options.list("judges").iter().map(index_of).collect();
         let judges = judges.ok_or_else(|| SessionError::Option {
             option: "judges".to_owned(),
             problem: InvalidOption::Unknown,
@@ -99,39 +99,39 @@ impl Protocol for Panel {
     }
 
     fn question(&self) -> Question {
-        let whom =
+        let recipients =
             if self.is_judging { self.scorers() } else { solvers(self.agents.len(), &self.judges) };
         let max_tokens = self.tokens.share();
         if !self.is_judging {
             let body = json!({ "max_tokens": max_tokens });
-            return Question { phase: "answering", method: "session.solve", whom, body };
+            return Question { phase: "answering", method: "session.solve", recipients, body };
         }
         let answers: BTreeMap<String, &String> =
-            self.answered().map(|(place, answer)| (label(place), answer)).collect();
+            self.submitted_answers().map(|(index, answer)| (label(index), answer)).collect();
         let body = json!({ "answers": answers, "max_tokens": max_tokens });
-        Question { phase: "judging", method: "session.judge", whom, body }
+        Question { phase: "judging", method: "session.judge", recipients, body }
     }
 
-    fn accept_answer(&mut self, place: usize, answer: &str) -> Result<(), InvalidOption> {
+    fn accept_answer(&mut self, index: usize, answer: &str) -> Result<(), InvalidOption> {
         if !self.is_judging {
-            let SolverAnswer { answer, tokens } = read(answer)?;
+            let SolverAnswer { answer, tokens } = parse_answer(answer)?;
             if answer.is_empty() {
                 return Err(InvalidOption::Missing);
             }
-            if let Some(slot) = self.answers.get_mut(place) {
+            if let Some(slot) = self.answers.get_mut(index) {
                 *slot = Some(answer);
             }
-            self.tokens.add(place, tokens);
+            self.tokens.add(index, tokens);
             return Ok(());
         }
-        let JudgeAnswer { mut scores, reason, tokens } = read(answer)?;
+        let JudgeAnswer { mut scores, reason, tokens } = parse_answer(answer)?;
         let mut points = BTreeMap::new();
-        for (other, _) in self.answered() {
-            match scores.remove(&label(other)) {
-                // A score for the own answer does not count.
-                _ if other == place => {}
+        for (author, _) in self.submitted_answers() {
+            match scores.remove(&label(author)) {
+                // A judge's score for its own answer does not count.
+                _ if author == index => {}
                 Some(score @ 0..=100) => {
-                    points.insert(other, score);
+                    points.insert(author, score);
                 }
                 Some(_) => return Err(InvalidOption::OutOfRange { min: 0, max: 100 }),
                 None => return Err(InvalidOption::Missing),
@@ -140,10 +140,10 @@ impl Protocol for Panel {
         if !scores.is_empty() {
             return Err(InvalidOption::Unknown);
         }
-        if let Some(slot) = self.scores.get_mut(place) {
+        if let Some(slot) = self.scores.get_mut(index) {
             *slot = Some(JudgeScores { points, reason });
         }
-        self.tokens.add(place, tokens);
+        self.tokens.add(index, tokens);
         Ok(())
     }
 
@@ -153,9 +153,9 @@ impl Protocol for Panel {
         }
         let judges = self.scorers();
         // The author of the only answer cannot judge it.
-        let is_judged = !self.judges.is_empty() || judges.len() > 1;
-        let is_last = self.is_judging || self.answered().next().is_none();
-        if is_last || !is_judged || !self.tokens.start_round(&judges) {
+        let has_judges = !self.judges.is_empty() || judges.len() > 1;
+        let is_last_round = self.is_judging || self.submitted_answers().next().is_none();
+        if is_last_round || !has_judges || !self.tokens.start_round(&judges) {
             return RunStep::End(self.finish());
         }
         self.is_judging = true;
@@ -163,21 +163,21 @@ impl Protocol for Panel {
     }
 
     fn tally(&self) -> RunTally {
-        let row = |(place, _): (usize, &String)| TallyRow {
-            label: self.name(place),
-            amount: self.mean(place).unwrap_or(0),
+        let row = |(index, _): (usize, &String)| TallyRow {
+            label: self.name(index),
+            amount: self.mean(index).unwrap_or(0),
             max: 100,
         };
         RunTally {
             unit: "points".to_owned(),
-            rows: self.answered().map(row).collect(),
+            rows: self.submitted_answers().map(row).collect(),
             threshold: None,
         }
     }
 
-    fn participant_note(&self, place: usize) -> String {
-        let answer = self.answers.get(place).and_then(Option::as_ref);
-        let reason = || Some(&self.scores.get(place)?.as_ref()?.reason);
+    fn participant_note(&self, index: usize) -> String {
+        let answer = self.answers.get(index).and_then(Option::as_ref);
+        let reason = || Some(&self.scores.get(index)?.as_ref()?.reason);
         answer.or_else(reason).map_or_else(String::new, |text| Excerpt::of(text).into())
     }
 
@@ -187,45 +187,47 @@ impl Protocol for Panel {
 }
 
 impl Panel {
-    fn name(&self, place: usize) -> String {
-        self.agents.get(place).map(Name::to_string).unwrap_or_default()
+    fn name(&self, index: usize) -> String {
+        self.agents.get(index).map(Name::to_string).unwrap_or_default()
     }
 
     /// Returns the participants that score answers.
     fn scorers(&self) -> Vec<usize> {
         match self.judges.as_slice() {
-            [] => self.answered().map(|(place, _)| place).collect(),
+            [] => self.submitted_answers().map(|(index, _)| index).collect(),
             judges => judges.to_vec(),
         }
     }
 
-    fn answered(&self) -> impl Iterator<Item = (usize, &String)> {
+    fn submitted_answers(&self) -> impl Iterator<Item = (usize, &String)> {
         let answers = self.answers.iter().enumerate();
-        answers.filter_map(|(place, answer)| Some((place, answer.as_ref()?)))
+        answers.filter_map(|(index, answer)| Some((index, answer.as_ref()?)))
     }
 
     /// Returns the mean points of an answer; `None` without a score.
-    fn mean(&self, place: usize) -> Option<u64> {
-        let (sum, count) = self.points(place);
+    fn mean(&self, index: usize) -> Option<u64> {
+        let (sum, count) = self.points(index);
         sum.checked_div(count)
     }
 
     /// Returns the sum and the number of the scores of an answer.
-    fn points(&self, place: usize) -> (u64, u64) {
-        let scores = self.scores.iter().flatten().filter_map(|judge| judge.points.get(&place));
+    fn points(&self, index: usize) -> (u64, u64) {
+        let scores = self.scores.iter().flatten().filter_map(|judge| judge.points.get(&index));
         scores.fold((0, 0), |(sum, count), points| (sum + points, count + 1))
     }
 
-    /// Returns the answer with the best mean; of equal ones, that of the participant listed first.
+    /// Returns the author of the answer with the best mean score. Ties go to the participant listed
+    /// first.
     fn winner(&self) -> Option<usize> {
-        let thousandths = |place: usize| {
-            let (sum, count) = self.points(place);
-            // They distinguish the means of up to eight judges.
+        let thousandths = |index: usize| {
+            let (sum, count) = self.points(index);
+            // Thousandths are precise enough to tell apart the means of up to eight judges.
             (sum * 1_000).checked_div(count)
         };
-        let scored =
-            self.answered().filter_map(|(place, _)| Some((thousandths(place)?, Reverse(place))));
-        scored.max().map(|(_, Reverse(place))| place)
+        let candidates = self
+            .submitted_answers()
+            .filter_map(|(index, _)| Some((thousandths(index)?, Reverse(index))));
+        candidates.max().map(|(_, Reverse(index))| index)
     }
 
     /// Returns the judges that gave another answer more points than the winner, with their reasons.
@@ -233,19 +235,20 @@ impl Panel {
         let judges = self.scores.iter().enumerate();
         let objection = |(judge, scores): (usize, &Option<JudgeScores>)| {
             let JudgeScores { points, reason } = scores.as_ref()?;
-            let (best, other) = points.iter().map(|(place, best)| (best, Reverse(place))).max()?;
-            let prefers = points.get(&winner).is_some_and(|points| best > points);
-            let text = format!("prefers {}: {reason}", self.name(*other.0));
-            prefers.then(|| (self.name(judge), text.trim_end_matches(": ").to_owned()))
+            let (best_points, favourite) =
+                points.iter().map(|(index, best_points)| (best_points, Reverse(index))).max()?;
+            let prefers_another = points.get(&winner).is_some_and(|points| best_points > points);
+            let text = format!("prefers {}: {reason}", self.name(*favourite.0));
+            prefers_another.then(|| (self.name(judge), text.trim_end_matches(": ").to_owned()))
         };
         judges.filter_map(objection).collect()
     }
 
     fn finish(&self) -> RunResult {
         let winner = self.winner();
-        let (place, text) = match winner {
-            Some(winner) => self.answered().find(|(place, _)| *place == winner),
-            None => self.answered().next(),
+        let (index, text) = match winner {
+            Some(winner) => self.submitted_answers().find(|(index, _)| *index == winner),
+            None => self.submitted_answers().next(),
         }
         .unzip();
         let dissent = winner.map(|winner| self.dissent(winner)).unwrap_or_default();
@@ -264,7 +267,7 @@ impl Panel {
         };
         let result = TextResult {
             text: text.cloned().unwrap_or_default(),
-            author: place.and_then(|place| self.agents.get(place).cloned()),
+            author: index.and_then(|index| self.agents.get(index).cloned()),
             dissent,
             tokens: self.tokens.used(),
             cost_thousandths: self.tokens.cost(),
@@ -275,10 +278,10 @@ impl Panel {
 
 /// Returns the participants that answer the subject.
 fn solvers(participants: usize, judges: &[usize]) -> Vec<usize> {
-    (0..participants).filter(|place| !judges.contains(place)).collect()
+    (0..participants).filter(|index| !judges.contains(index)).collect()
 }
 
 /// Returns the number under which judges see an answer.
-fn label(place: usize) -> String {
-    (place + 1).to_string()
+fn label(index: usize) -> String {
+    (index + 1).to_string()
 }

@@ -8,7 +8,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::{
-    ParticipantTable, Protocol, Question, RunResult, RunStep, RunTally, TallyRow, Threshold, read,
+    ParticipantTable, Protocol, Question, RunResult, RunStep, RunTally, TallyRow, Threshold,
+    parse_answer,
     text::{MAX_ANSWER, MAX_AUTHORS, TextResult, TokenMeter},
 };
 use crate::sessions::{
@@ -28,7 +29,7 @@ pub(in crate::sessions) struct Review {
     proposal: Option<String>,
     /// Previous proposal, which the proposer revises.
     rejected: Option<String>,
-    /// Participants that review; each answered the previous review.
+    /// Participants that review. A reviewer that fails to respond is dropped for later rounds.
     reviewers: Vec<usize>,
     /// Latest verdict of each participant.
     verdicts: Vec<Option<ReviewVerdict>>,
@@ -72,7 +73,7 @@ impl Protocol for Review {
     const OPTIONS: &'static [ProtocolOption] = &[
         ProtocolOption {
             name: "rounds",
-            kind: ProtocolOptionKind::Whole { min: 1, max: 5, unit: "" },
+            kind: ProtocolOptionKind::Integer { min: 1, max: 5, unit: "" },
             default: "3",
             doc: "Maximum number of proposals, including revisions.",
         },
@@ -100,14 +101,14 @@ impl Protocol for Review {
             return Question {
                 phase: "reviewing",
                 method: "session.review",
-                whom: self.reviewers.clone(),
+                recipients: self.reviewers.clone(),
                 body: json!({ "proposal": self.proposal, "max_tokens": self.tokens.share() }),
             };
         }
         Question {
             phase: if self.rejected.is_none() { "proposing" } else { "revising" },
             method: "session.propose",
-            whom: vec![0],
+            recipients: vec![0],
             body: json!({
                 "proposal": self.rejected, "critiques": self.dissent(),
                 "max_tokens": self.tokens.share(),
@@ -115,24 +116,24 @@ impl Protocol for Review {
         }
     }
 
-    fn accept_answer(&mut self, place: usize, answer: &str) -> Result<(), InvalidOption> {
+    fn accept_answer(&mut self, index: usize, answer: &str) -> Result<(), InvalidOption> {
         if !self.is_reviewing {
-            let ProposerAnswer { proposal, tokens } = read(answer)?;
+            let ProposerAnswer { proposal, tokens } = parse_answer(answer)?;
             if proposal.is_empty() {
                 return Err(InvalidOption::Missing);
             }
             self.proposal = Some(proposal);
-            self.tokens.add(place, tokens);
+            self.tokens.add(index, tokens);
             return Ok(());
         }
-        let ReviewerAnswer { accept, critique, tokens } = read(answer)?;
+        let ReviewerAnswer { accept, critique, tokens } = parse_answer(answer)?;
         if !accept && critique.is_empty() {
             return Err(InvalidOption::Missing);
         }
-        if let Some(slot) = self.verdicts.get_mut(place) {
+        if let Some(slot) = self.verdicts.get_mut(index) {
             *slot = Some(ReviewVerdict { accepts: accept, critique });
         }
-        self.tokens.add(place, tokens);
+        self.tokens.add(index, tokens);
         Ok(())
     }
 
@@ -141,11 +142,13 @@ impl Protocol for Review {
             return RunStep::Wait;
         }
         if self.is_reviewing {
-            let answered = |place: &usize| self.verdicts.get(*place).is_some_and(Option::is_some);
-            let reviewers: Vec<usize> = self.reviewers.iter().copied().filter(answered).collect();
+            let has_verdict =
+                |index: &usize| self.verdicts.get(*index).is_some_and(Option::is_some);
+            let reviewers: Vec<usize> =
+                self.reviewers.iter().copied().filter(has_verdict).collect();
             self.reviewers = reviewers;
-            let is_last = self.dissent().is_empty() || self.round >= self.rounds;
-            if is_last || !self.tokens.start_round(&[0]) {
+            let is_last_round = self.dissent().is_empty() || self.round >= self.rounds;
+            if is_last_round || !self.tokens.start_round(&[0]) {
                 return RunStep::End(self.finish());
             }
             self.rejected = self.proposal.take();
@@ -162,7 +165,7 @@ impl Protocol for Review {
 
     fn tally(&self) -> RunTally {
         let max = self.agents.len().saturating_sub(1) as u64;
-        let row = TallyRow { label: "accept".to_owned(), amount: self.accepted(), max };
+        let row = TallyRow { label: "accept".to_owned(), amount: self.count_accepting(), max };
         RunTally {
             unit: "reviewers".to_owned(),
             rows: vec![row],
@@ -170,12 +173,12 @@ impl Protocol for Review {
         }
     }
 
-    fn participant_note(&self, place: usize) -> String {
-        if place == 0 {
+    fn participant_note(&self, index: usize) -> String {
+        if index == 0 {
             let proposal = self.proposal.as_ref().or(self.rejected.as_ref());
             return proposal.map_or_else(String::new, |text| Excerpt::of(text).into());
         }
-        match self.verdicts.get(place) {
+        match self.verdicts.get(index) {
             Some(Some(ReviewVerdict { accepts: true, critique })) if critique.is_empty() => {
                 "accepts".to_owned()
             }
@@ -193,7 +196,7 @@ impl Protocol for Review {
 }
 
 impl Review {
-    fn accepted(&self) -> u64 {
+    fn count_accepting(&self) -> u64 {
         self.verdicts.iter().flatten().filter(|verdict| verdict.accepts).count() as u64
     }
 
@@ -208,22 +211,22 @@ impl Review {
     }
 
     fn finish(&self) -> RunResult {
-        let accepted = self.accepted();
+        let accept_count = self.count_accepting();
         let dissent = self.dissent();
-        let settled = self.is_reviewing && accepted > 0 && dissent.is_empty();
+        let settled = self.is_reviewing && accept_count > 0 && dissent.is_empty();
         // The verdicts are about the previous proposal until the next review.
-        let reviewed = if self.is_reviewing { None } else { self.rejected.as_ref() };
-        let text = reviewed.or(self.proposal.as_ref());
+        let reviewed_proposal = if self.is_reviewing { None } else { self.rejected.as_ref() };
+        let text = reviewed_proposal.or(self.proposal.as_ref());
         let reviewers = self.agents.len().saturating_sub(1);
         let summary = match text {
             Some(_) if settled => {
                 format!(
-                    "accepted by {accepted} of {reviewers} reviewers, as proposal {}",
+                    "accepted by {accept_count} of {reviewers} reviewers, as proposal {}",
                     self.round
                 )
             }
             Some(_) => format!(
-                "not accepted: {accepted} of {reviewers} reviewers accept proposal {}{}",
+                "not accepted: {accept_count} of {reviewers} reviewers accept proposal {}{}",
                 self.round,
                 if self.tokens.is_used_up() { ", and the budget is used up" } else { "" }
             ),

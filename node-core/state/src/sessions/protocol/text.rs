@@ -1,5 +1,5 @@
-//! Parts of protocols whose participants write text, such as language models: result, dissent, and
-//! budgets.
+//! Results and budgets, shared by the protocols whose participants write text, such as language
+//! models.
 
 use std::collections::BTreeMap;
 
@@ -11,8 +11,8 @@ use crate::sessions::{
     InvalidOption, ProtocolOption, ProtocolOptionKind, SessionError, SessionOptions,
 };
 
-/// Maximum length of a response in bytes: about 1,200 words. With at most [`MAX_AUTHORS`]
-/// participants and five rounds, all running sessions take less than variables may.
+/// Maximum length of a response in bytes, about 1,200 words. With at most [`MAX_AUTHORS`]
+/// participants and five rounds, all running sessions stay below the size limit of variables.
 pub(super) const MAX_ANSWER: usize = 8 * 1_024;
 /// Maximum number of participants.
 pub(super) const MAX_AUTHORS: usize = 8;
@@ -37,11 +37,14 @@ pub struct TextResult {
 
 /// Budgets in tokens and credits, and the tokens that participants report.
 ///
-/// Each round reserves the largest possible consumption of the asked participants. The report of a
-/// participant releases the rest. Without a report, as after a failure, the reserve counts as consumed.
+/// Each round reserves the largest possible consumption of the asked participants. When a
+/// participant reports its tokens, the unused part is released. Without a report, as after a
+/// failure, the whole reservation counts as consumed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct TokenMeter {
+    /// Budget in tokens.
     budget: Option<u64>,
+    /// Sum of the reported tokens; `None` until a participant reports any.
     used: Option<u64>,
     /// Tokens for each response of the current round.
     share: Option<u64>,
@@ -56,19 +59,19 @@ pub(super) struct TokenMeter {
 impl TokenMeter {
     pub(super) const TOKENS: ProtocolOption = ProtocolOption {
         name: "tokens",
-        kind: ProtocolOptionKind::Whole { min: 1, max: u64::MAX, unit: "" },
+        kind: ProtocolOptionKind::Integer { min: 1, max: u64::MAX, unit: "" },
         default: "",
         doc: "Budget of tokens, divided among the participants of each round.",
     };
     pub(super) const CREDITS: ProtocolOption = ProtocolOption {
         name: "credits",
-        kind: ProtocolOptionKind::Whole { min: 1, max: u64::MAX, unit: "" },
+        kind: ProtocolOptionKind::Integer { min: 1, max: u64::MAX, unit: "" },
         default: "",
         doc: "Budget of credits at the stated prices; no account is charged.",
     };
     pub(super) const PRICES: ProtocolOption = ProtocolOption {
         name: "prices",
-        kind: ProtocolOptionKind::Amounts { min: 1, max: MAX_AUTHORS, greatest: 1_000_000 },
+        kind: ProtocolOptionKind::Amounts { min: 1, max: MAX_AUTHORS, max_amount: 1_000_000 },
         default: "",
         doc: "Credits for 1,000 tokens by participant; by default, those that the agents state.",
     };
@@ -77,29 +80,29 @@ impl TokenMeter {
     ///
     /// # Errors
     ///
-    /// [`SessionError::Option`] for an incomplete or unknown price, and for a budget without a token
-    /// for each of the `asked` participants.
+    /// [`SessionError::Option`] for a missing or unknown price, and for a budget that does not
+    /// allow one token for each participant in `recipients`.
     pub(super) fn new(
         options: &SessionOptions,
         agents: &[Name],
-        asked: &[usize],
+        recipients: &[usize],
     ) -> Result<Self, SessionError> {
-        let refused = |option: &ProtocolOption, problem| SessionError::Option {
+        let option_error = |option: &ProtocolOption, problem| SessionError::Option {
             option: option.name.to_owned(),
             problem,
         };
-        let stated = options.amounts(Self::PRICES.name);
+        let stated_prices = options.amounts(Self::PRICES.name);
         let is_known = |name: &String| agents.iter().any(|agent| agent.as_str() == name);
-        if !stated.iter().all(|(name, _)| is_known(name)) {
-            return Err(refused(&Self::PRICES, InvalidOption::Unknown));
+        if !stated_prices.iter().all(|(name, _)| is_known(name)) {
+            return Err(option_error(&Self::PRICES, InvalidOption::Unknown));
         }
         let price = |agent: &Name| {
-            stated.iter().find(|(name, _)| name == agent.as_str()).map(|(_, price)| *price)
+            stated_prices.iter().find(|(name, _)| name == agent.as_str()).map(|(_, price)| *price)
         };
         let prices: Option<Vec<u64>> = agents.iter().map(price).collect();
         let credits = options.number(Self::CREDITS.name);
         if credits.is_some() && prices.is_none() {
-            return Err(refused(&Self::PRICES, InvalidOption::Missing));
+            return Err(option_error(&Self::PRICES, InvalidOption::Missing));
         }
         let mut meter = Self {
             budget: options.number(Self::TOKENS.name),
@@ -109,29 +112,31 @@ impl TokenMeter {
             prices: prices.unwrap_or_default(),
             charged: vec![0; agents.len()],
         };
-        if meter.start_round(asked) {
+        if meter.start_round(recipients) {
             return Ok(meter);
         }
-        let tokens = u64::try_from(asked.len()).unwrap_or(u64::MAX);
+        let tokens = u64::try_from(recipients.len()).unwrap_or(u64::MAX);
         let (option, min) = match meter.budget {
             Some(budget) if budget < tokens => (Self::TOKENS, tokens),
-            Some(_) | None => (Self::CREDITS, meter.price_of(asked).div_ceil(1_000)),
+            Some(_) | None => (Self::CREDITS, meter.price_of(recipients).div_ceil(1_000)),
         };
-        Err(refused(&option, InvalidOption::OutOfRange { min, max: u64::MAX }))
+        Err(option_error(&option, InvalidOption::OutOfRange { min, max: u64::MAX }))
     }
 
-    /// Divides the rest of the budgets among the `asked` participants of the next round, and reserves
-    /// the parts; returns `false` if there is not a token for each.
-    pub(super) fn start_round(&mut self, asked: &[usize]) -> bool {
-        let count = u64::try_from(asked.len()).unwrap_or(u64::MAX);
+    /// Divides the rest of the budgets among the `recipients` of the next round, and reserves their
+    /// parts. Returns `false` if the rest does not allow one token for each.
+    pub(super) fn start_round(&mut self, recipients: &[usize]) -> bool {
+        let count = u64::try_from(recipients.len()).unwrap_or(u64::MAX);
         let charged = self.charged.iter().copied().fold(0, u64::saturating_add);
-        let tokens = self.budget.map(|budget| budget.saturating_sub(charged) / count.max(1));
+        let share_by_tokens =
+            self.budget.map(|budget| budget.saturating_sub(charged) / count.max(1));
         let cost = self.cost().unwrap_or(0);
-        let price = self.price_of(asked);
-        let paid = self.credits.map(|credits| credits.saturating_sub(cost) / price.max(1));
-        self.share = tokens.into_iter().chain(paid).min();
-        for place in asked {
-            if let Some(charged) = self.charged.get_mut(*place) {
+        let price = self.price_of(recipients);
+        let share_by_credits =
+            self.credits.map(|credits| credits.saturating_sub(cost) / price.max(1));
+        self.share = share_by_tokens.into_iter().chain(share_by_credits).min();
+        for index in recipients {
+            if let Some(charged) = self.charged.get_mut(*index) {
                 *charged = charged.saturating_add(self.share.unwrap_or(0));
             }
         }
@@ -144,18 +149,18 @@ impl TokenMeter {
         self.share
     }
 
-    /// Returns `true` if a budget has no token for each participant of a further round.
+    /// Returns `true` if the budgets did not allow one token per participant for the latest round.
     pub(super) fn is_used_up(&self) -> bool {
         self.share == Some(0)
     }
 
     /// Replaces the reserve of a participant by the reported tokens, if any.
-    pub(super) fn add(&mut self, place: usize, tokens: Option<u64>) {
+    pub(super) fn add(&mut self, index: usize, tokens: Option<u64>) {
         let Some(tokens) = tokens else { return };
         self.used = Some(self.used.unwrap_or(0).saturating_add(tokens));
-        if let Some(charged) = self.charged.get_mut(place) {
-            let before = charged.saturating_sub(self.share.unwrap_or(0));
-            *charged = before.saturating_add(tokens);
+        if let Some(charged) = self.charged.get_mut(index) {
+            let without_reservation = charged.saturating_sub(self.share.unwrap_or(0));
+            *charged = without_reservation.saturating_add(tokens);
         }
     }
 
@@ -172,8 +177,8 @@ impl TokenMeter {
         (!self.prices.is_empty()).then(|| costs.fold(0, u64::saturating_add))
     }
 
-    /// Returns the price of a token for each of the `asked` participants.
-    fn price_of(&self, asked: &[usize]) -> u64 {
-        asked.iter().filter_map(|place| self.prices.get(*place)).sum()
+    /// Returns the price of one token from each of the `recipients`, added up.
+    fn price_of(&self, recipients: &[usize]) -> u64 {
+        recipients.iter().filter_map(|index| self.prices.get(*index)).sum()
     }
 }

@@ -6,7 +6,7 @@ use serde_json::json;
 
 use super::{
     ParticipantTable, Protocol, Question, RunResult, RunStep, RunTally, TallyRow, Threshold,
-    option_without_effect, read,
+    option_without_effect, parse_answer,
 };
 use crate::sessions::{
     InvalidOption, ProtocolOption, ProtocolOptionKind, SessionError, SessionOptions,
@@ -20,7 +20,9 @@ use crate::sessions::{
 pub(in crate::sessions) struct Vote {
     options: Vec<String>,
     rule: VoteRule,
+    /// `true` if the option listed first wins a tie.
     first_wins: bool,
+    /// `true` if the vote ends as soon as the winner is certain.
     early: bool,
     agents: Vec<Name>,
     ballots: Vec<Option<VoteBallot>>,
@@ -83,7 +85,7 @@ impl Protocol for Vote {
         },
         ProtocolOption {
             name: "percent",
-            kind: ProtocolOptionKind::Whole { min: 1, max: 100, unit: "%" },
+            kind: ProtocolOptionKind::Integer { min: 1, max: 100, unit: "%" },
             default: "",
             doc: "Required share of participants, for the rule `percent`.",
         },
@@ -130,24 +132,24 @@ impl Protocol for Vote {
         Question {
             phase: "voting",
             method: "session.vote",
-            whom: (0..self.ballots.len()).collect(),
+            recipients: (0..self.ballots.len()).collect(),
             body: json!({ "options": self.options }),
         }
     }
 
-    fn accept_answer(&mut self, place: usize, answer: &str) -> Result<(), InvalidOption> {
-        let VoteAnswer { option, abstain, reason } = read(answer)?;
-        let index = |wanted: &str| self.options.iter().position(|option| option == wanted);
+    fn accept_answer(&mut self, index: usize, answer: &str) -> Result<(), InvalidOption> {
+        let VoteAnswer { option, abstain, reason } = parse_answer(answer)?;
+        let position_of = |choice: &str| self.options.iter().position(|option| option == choice);
         let option =
             match option.as_deref() {
                 None if abstain => None,
                 None => return Err(InvalidOption::Missing),
                 Some(_) if abstain => return Err(InvalidOption::NoEffect),
-                Some(wanted) => Some(index(wanted).ok_or_else(|| {
+                Some(choice) => Some(position_of(choice).ok_or_else(|| {
                     InvalidOption::InvalidChoice { choices: self.options.clone() }
                 })?),
             };
-        if let Some(ballot) = self.ballots.get_mut(place) {
+        if let Some(ballot) = self.ballots.get_mut(index) {
             *ballot = Some(VoteBallot { option, reason });
         }
         Ok(())
@@ -162,7 +164,7 @@ impl Protocol for Vote {
         let max = self.ballots.len() as u64;
         let rows = self.options.iter().zip(self.counts());
         let rows = rows.map(|(label, count)| TallyRow { label: label.clone(), amount: count, max });
-        let threshold = Threshold { label: self.rule.describe(), amount: self.needed() };
+        let threshold = Threshold { label: self.rule.describe(), amount: self.required_ballots() };
         RunTally {
             unit: "ballots".to_owned(),
             rows: rows.collect(),
@@ -170,8 +172,8 @@ impl Protocol for Vote {
         }
     }
 
-    fn participant_note(&self, place: usize) -> String {
-        let Some(Some(ballot)) = self.ballots.get(place) else { return String::new() };
+    fn participant_note(&self, index: usize) -> String {
+        let Some(Some(ballot)) = self.ballots.get(index) else { return String::new() };
         let option = ballot.option.and_then(|option| self.options.get(option));
         let option = option.map_or("abstains", String::as_str);
         match ballot.reason.as_str() {
@@ -180,58 +182,59 @@ impl Protocol for Vote {
         }
     }
 
-    fn matches_result(&self, place: usize) -> Option<bool> {
+    fn matches_result(&self, index: usize) -> Option<bool> {
         let winner = self.winner(&self.counts())?;
-        let ballot = self.ballots.get(place)?.as_ref()?;
+        let ballot = self.ballots.get(index)?.as_ref()?;
         Some(ballot.option? == winner)
     }
 }
 
 impl Vote {
+    /// Returns the number of ballots for each option.
     fn counts(&self) -> Vec<u64> {
-        let of = |option| {
-            let for_it = |ballot: &&VoteBallot| ballot.option == Some(option);
-            self.ballots.iter().flatten().filter(for_it).count() as u64
+        let count_for = |option| {
+            let is_for_option = |ballot: &&VoteBallot| ballot.option == Some(option);
+            self.ballots.iter().flatten().filter(is_for_option).count() as u64
         };
-        (0..self.options.len()).map(of).collect()
+        (0..self.options.len()).map(count_for).collect()
     }
 
     /// Returns the number of ballots required to win.
-    fn needed(&self) -> u64 {
-        let all = self.ballots.len() as u64;
+    fn required_ballots(&self) -> u64 {
+        let voters = self.ballots.len() as u64;
         match self.rule {
-            VoteRule::Majority => all / 2 + 1,
-            VoteRule::SuperMajority => (all * 2).div_ceil(3),
-            VoteRule::Unanimous => all,
+            VoteRule::Majority => voters / 2 + 1,
+            VoteRule::SuperMajority => (voters * 2).div_ceil(3),
+            VoteRule::Unanimous => voters,
             VoteRule::Plurality => 1,
-            VoteRule::Percent(percent) => (all * percent).div_ceil(100).max(1),
+            VoteRule::Percent(percent) => (voters * percent).div_ceil(100).max(1),
         }
     }
 
     /// Returns the winning option if no further ballots arrive.
     fn winner(&self, counts: &[u64]) -> Option<usize> {
-        let most = *counts.iter().max()?;
-        if most < self.needed() {
+        let top_count = *counts.iter().max()?;
+        if top_count < self.required_ballots() {
             return None;
         }
-        let first = counts.iter().position(|count| *count == most)?;
-        let alone = counts.iter().filter(|count| **count == most).count() == 1;
-        (alone || self.first_wins).then_some(first)
+        let first_leader = counts.iter().position(|count| *count == top_count)?;
+        let is_sole_leader = counts.iter().filter(|count| **count == top_count).count() == 1;
+        (is_sole_leader || self.first_wins).then_some(first_leader)
     }
 
-    /// Returns `true` if `more` further ballots cannot change the winner.
-    fn is_decided(&self, more: usize) -> bool {
+    /// Returns `true` if `pending` further ballots cannot change the winner.
+    fn is_decided(&self, pending: usize) -> bool {
         let counts = self.counts();
-        let more = more as u64;
+        let pending = pending as u64;
         let Some(winner) = self.winner(&counts) else {
-            return counts.iter().all(|count| count + more < self.needed());
+            return counts.iter().all(|count| count + pending < self.required_ballots());
         };
-        let Some(most) = counts.get(winner).copied() else { return false };
+        let Some(winner_count) = counts.get(winner).copied() else { return false };
         let stays_below = |(option, count): (usize, &u64)| {
-            let reached = count + more;
+            let best_case = count + pending;
             option == winner
-                || reached < most
-                || reached == most && self.first_wins && winner < option
+                || best_case < winner_count
+                || best_case == winner_count && self.first_wins && winner < option
         };
         counts.iter().enumerate().all(stays_below)
     }
@@ -239,36 +242,42 @@ impl Vote {
     fn finish(&self) -> RunResult {
         let counts = self.counts();
         let winner = self.winner(&counts).and_then(|winner| self.options.get(winner));
-        let most = counts.iter().max().copied().unwrap_or_default();
-        let of = |wanted: &dyn Fn(usize, Option<&VoteBallot>) -> bool| -> Vec<&Name> {
-            let places = self.agents.iter().zip(&self.ballots).enumerate();
-            let found = places.filter(|(place, (_, ballot))| wanted(*place, ballot.as_ref()));
-            found.map(|(_, (agent, _))| agent).collect()
+        let top_count = counts.iter().max().copied().unwrap_or_default();
+        let agents_where = |predicate: &dyn Fn(usize, Option<&VoteBallot>) -> bool| -> Vec<&Name> {
+            let voters = self.agents.iter().zip(&self.ballots).enumerate();
+            let matches = voters.filter(|(index, (_, ballot))| predicate(*index, ballot.as_ref()));
+            matches.map(|(_, (agent, _))| agent).collect()
         };
-        let leader = counts.iter().position(|count| *count == most);
-        let absent = of(&|_, ballot| ballot.is_none());
-        let abstained = of(&|_, ballot| ballot.is_some_and(|ballot| ballot.option.is_none()));
-        let dissent = of(&|_, ballot| {
+        let leader = counts.iter().position(|count| *count == top_count);
+        let absent = agents_where(&|_, ballot| ballot.is_none());
+        let abstained =
+            agents_where(&|_, ballot| ballot.is_some_and(|ballot| ballot.option.is_none()));
+        let dissent = agents_where(&|_, ballot| {
             ballot.and_then(|ballot| ballot.option).is_some_and(|option| Some(option) != leader)
         });
-        let all = self.ballots.len();
+        let eligible = self.ballots.len();
         let summary = match winner {
-            Some(winner) => format!("{winner}, with {most} of {all} ballots"),
+            Some(winner) => format!("{winner}, with {top_count} of {eligible} ballots"),
             None if self.rule == VoteRule::Unanimous => format!(
                 "not unanimous: {} against, {} abstained, {} did not answer",
                 dissent.len(),
                 abstained.len(),
                 absent.len()
             ),
-            None if most >= self.needed() => format!("a tie at {most} of {all} ballots"),
+            None if top_count >= self.required_ballots() => {
+                format!("a tie at {top_count} of {eligible} ballots")
+            }
             None => {
-                format!("no option has the required {} of {all} ballots", self.needed())
+                format!(
+                    "no option has the required {} of {eligible} ballots",
+                    self.required_ballots()
+                )
             }
         };
         let counts: serde_json::Map<_, _> =
             self.options.iter().cloned().zip(counts.iter().map(|&count| count.into())).collect();
         let result = json!({
-            "winner": winner, "counts": counts, "needed": self.needed(), "eligible": all,
+            "winner": winner, "counts": counts, "needed": self.required_ballots(), "eligible": eligible,
             "dissent": dissent, "abstained": abstained, "absent": absent,
         });
         RunResult { settled: winner.is_some(), summary, result }

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::{
     ParticipantTable, Protocol, Question, RunResult, RunStep, RunTally, TallyRow, Threshold,
-    percent, read,
+    parse_answer, percent,
 };
 use crate::sessions::{
     InvalidOption, ParticipantHistory, ProtocolOption, ProtocolOptionKind, SessionError,
@@ -60,7 +60,7 @@ const fn default_confidence() -> u64 {
 }
 
 /// Verdicts by minimum support, in percent of the total weight.
-const BANDS: [(u64, &str); 3] = [(70, "strong approve"), (50, "approve"), (30, "neutral")];
+const VERDICT_BANDS: [(u64, &str); 3] = [(70, "strong approve"), (50, "approve"), (30, "neutral")];
 
 impl Protocol for Weighted {
     const NAME: &'static str = "weighted";
@@ -79,7 +79,7 @@ impl Protocol for Weighted {
         },
         ProtocolOption {
             name: "threshold",
-            kind: ProtocolOptionKind::Whole { min: 1, max: 100, unit: "%" },
+            kind: ProtocolOptionKind::Integer { min: 1, max: 100, unit: "%" },
             default: "60",
             doc: "Required support, in percent of the total weight.",
         },
@@ -94,7 +94,7 @@ impl Protocol for Weighted {
     fn begin(options: &SessionOptions, table: &ParticipantTable<'_>) -> Result<Self, SessionError> {
         let mut voters: Vec<WeightedVoter> =
             table.agents.iter().map(|agent| WeightedVoter::new(agent, options, table)).collect();
-        cap(&mut voters);
+        cap_greatest_weight(&mut voters);
         Ok(Self {
             threshold: options.number("threshold").unwrap_or(60),
             early: options.text("early") == "yes",
@@ -106,13 +106,13 @@ impl Protocol for Weighted {
         Question {
             phase: "voting",
             method: "session.weigh",
-            whom: (0..self.voters.len()).collect(),
+            recipients: (0..self.voters.len()).collect(),
             body: json!({ "threshold": self.threshold }),
         }
     }
 
-    fn accept_answer(&mut self, place: usize, answer: &str) -> Result<(), InvalidOption> {
-        let WeightedAnswer { vote, confidence, reason } = read(answer)?;
+    fn accept_answer(&mut self, index: usize, answer: &str) -> Result<(), InvalidOption> {
+        let WeightedAnswer { vote, confidence, reason } = parse_answer(answer)?;
         let vote = match &vote {
             Value::Number(number) => number.as_u64().ok_or(InvalidOption::NotInteger)?,
             Value::String(answer) => match answer.as_str() {
@@ -128,7 +128,7 @@ impl Protocol for Weighted {
         if vote > 100 || confidence > 100 {
             return Err(InvalidOption::OutOfRange { min: 0, max: 100 });
         }
-        if let Some(voter) = self.voters.get_mut(place) {
+        if let Some(voter) = self.voters.get_mut(index) {
             voter.ballot = Some(WeightedBallot { vote, confidence, reason });
         }
         Ok(())
@@ -141,13 +141,13 @@ impl Protocol for Weighted {
 
     fn tally(&self) -> RunTally {
         let row = |label: &str, amount| TallyRow { label: label.to_owned(), amount, max: 1_000 };
-        let spoken = self.voters.iter().filter(|voter| voter.ballot.is_some());
-        let spoken = spoken.map(|voter| voter.weight).sum::<u64>() * 1_000;
+        let answered_weight = self.voters.iter().filter(|voter| voter.ballot.is_some());
+        let answered_weight = answered_weight.map(|voter| voter.weight).sum::<u64>() * 1_000;
         RunTally {
             unit: "‰ of all weight".to_owned(),
             rows: vec![
                 row("support", self.support() * 1_000 / self.maximum_support().max(1)),
-                row("weight that spoke", spoken / self.weight().max(1)),
+                row("weight that spoke", answered_weight / self.total_weight().max(1)),
             ],
             threshold: Some(Threshold {
                 label: format!("{} % support", self.threshold),
@@ -156,9 +156,9 @@ impl Protocol for Weighted {
         }
     }
 
-    fn participant_note(&self, place: usize) -> String {
-        let Some(voter) = self.voters.get(place) else { return String::new() };
-        let weight = format!("weight {} ({})", thousandths(voter.weight), voter.basis);
+    fn participant_note(&self, index: usize) -> String {
+        let Some(voter) = self.voters.get(index) else { return String::new() };
+        let weight = format!("weight {} ({})", format_thousandths(voter.weight), voter.basis);
         let Some(ballot) = &voter.ballot else { return weight };
         let summary = format!("{} % for it, {} % sure; {weight}", ballot.vote, ballot.confidence);
         match ballot.reason.as_str() {
@@ -167,21 +167,21 @@ impl Protocol for Weighted {
         }
     }
 
-    fn matches_result(&self, place: usize) -> Option<bool> {
-        let ballot = self.voters.get(place)?.ballot.as_ref()?;
-        let settled = self.is_approved(self.support());
-        (ballot.vote != 50).then_some((ballot.vote > 50) == settled)
+    fn matches_result(&self, index: usize) -> Option<bool> {
+        let ballot = self.voters.get(index)?.ballot.as_ref()?;
+        let is_approved = self.is_approved(self.support());
+        (ballot.vote != 50).then_some((ballot.vote > 50) == is_approved)
     }
 }
 
 impl Weighted {
-    fn weight(&self) -> u64 {
+    fn total_weight(&self) -> u64 {
         self.voters.iter().map(|voter| voter.weight).sum()
     }
 
     /// Returns the maximum support: full approval by all participants, with full confidence.
     fn maximum_support(&self) -> u64 {
-        self.weight() * 10_000
+        self.total_weight() * 10_000
     }
 
     fn support(&self) -> u64 {
@@ -192,27 +192,31 @@ impl Weighted {
         support * 100 >= self.threshold * self.maximum_support()
     }
 
+    /// Returns the verdict that `support` reaches.
     fn band(&self, support: u64) -> &'static str {
-        let reached = |(percent, _): &&(u64, _)| support * 100 >= percent * self.maximum_support();
-        BANDS.iter().find(reached).map_or("reject", |(_, answer)| answer)
+        let is_reached =
+            |(percent, _): &&(u64, _)| support * 100 >= percent * self.maximum_support();
+        VERDICT_BANDS.iter().find(is_reached).map_or("reject", |(_, verdict)| verdict)
     }
 
-    /// Returns `true` if no pending response can change the verdict: support only grows.
+    /// Returns `true` if no pending response can change the verdict. Responses can only add
+    /// support.
     fn is_decided(&self, awaited: &[usize]) -> bool {
-        let weight = |place: &usize| self.voters.get(*place).map_or(0, |voter| voter.weight);
-        let low = self.support();
-        let high = low + awaited.iter().map(weight).sum::<u64>() * 10_000;
-        self.band(low) == self.band(high) && self.is_approved(low) == self.is_approved(high)
+        let weight = |index: &usize| self.voters.get(*index).map_or(0, |voter| voter.weight);
+        let min_support = self.support();
+        let max_support = min_support + awaited.iter().map(weight).sum::<u64>() * 10_000;
+        self.band(min_support) == self.band(max_support)
+            && self.is_approved(min_support) == self.is_approved(max_support)
     }
 
     fn finish(&self) -> RunResult {
         let support = self.support();
         let settled = self.is_approved(support);
         let band = self.band(support);
-        let sure = self.voters.iter().filter_map(|voter| {
+        let weighted_confidences = self.voters.iter().filter_map(|voter| {
             voter.ballot.as_ref().map(|ballot| voter.weight * ballot.confidence)
         });
-        let confidence = sure.sum::<u64>() * 10 / self.weight().max(1);
+        let confidence = weighted_confidences.sum::<u64>() * 10 / self.total_weight().max(1);
         let thousandths = support * 1_000 / self.maximum_support().max(1);
         let weights: serde_json::Map<_, _> = self
             .voters
@@ -240,8 +244,8 @@ impl WeightedVoter {
         let (weight, basis) = match options.text("weights") {
             "equal" => (1_000, "equal".to_owned()),
             "performance" => {
-                let performance = table.history.of(agent).performance();
-                (scaled(performance), format!("performance {}", percent(performance)))
+                let performance = table.history.record_of(agent).performance();
+                (weight_for_score(performance), format!("performance {}", percent(performance)))
             }
             _ => expertise(agent, table.history, table.domain),
         };
@@ -255,23 +259,23 @@ impl WeightedVoter {
 
 /// Returns the weight for 0.3 accuracy + 0.2 consistency + 0.3 domain + 0.2 performance.
 fn expertise(agent: &Name, history: &ParticipantHistory, domain: &Name) -> (u64, String) {
-    let record = history.of(agent);
-    let [accuracy, consistency, known, performance] =
+    let record = history.record_of(agent);
+    let [accuracy, consistency, domain_accuracy, performance] =
         [record.accuracy(), record.consistency(), record.in_domain(domain), record.performance()];
-    let score = (accuracy * 3 + consistency * 2 + known * 3 + performance * 2) / 10;
+    let score = (accuracy * 3 + consistency * 2 + domain_accuracy * 3 + performance * 2) / 10;
     let basis = format!(
         "accuracy {}, consistency {}, domain {}, performance {}",
         percent(accuracy),
         percent(consistency),
-        percent(known),
+        percent(domain_accuracy),
         percent(performance)
     );
-    (scaled(score), basis)
+    (weight_for_score(score), basis)
 }
 
 /// Returns the weight for a score x, both in thousandths: 2·x^0.7 from 0.8 on, 1.5·x from 0.6 on,
 /// 1.2·x from 0.4 on, and else x; limited to 0.1 to 3.
-fn scaled(score: u64) -> u64 {
+fn weight_for_score(score: u64) -> u64 {
     let score = score.min(1_000);
     let weight = match score {
         800.. => 2 * power_seven_tenths(score),
@@ -285,22 +289,22 @@ fn scaled(score: u64) -> u64 {
 /// Returns the greatest y with y^10 ≤ x^7, all in thousandths up to 1,000. Integer arithmetic
 /// yields the same result on every node.
 fn power_seven_tenths(x: u64) -> u64 {
-    let wanted = u128::from(x).pow(7) * 10_u128.pow(9);
+    let target = u128::from(x).pow(7) * 10_u128.pow(9);
     let mut low = 0_u64;
     let mut high = 1_000_u64;
     while low < high {
         let middle = (low + high).div_ceil(2);
-        if u128::from(middle).pow(10) <= wanted { low = middle } else { high = middle - 1 }
+        if u128::from(middle).pow(10) <= target { low = middle } else { high = middle - 1 }
     }
     low
 }
 
 /// Cuts the greatest weight to the sum of all others, so that no participant has more than half of
 /// the total weight. A single participant keeps the full weight.
-fn cap(voters: &mut [WeightedVoter]) {
-    let all: u64 = voters.iter().map(|voter| voter.weight).sum();
+fn cap_greatest_weight(voters: &mut [WeightedVoter]) {
+    let total: u64 = voters.iter().map(|voter| voter.weight).sum();
     let Some(greatest) = voters.iter_mut().max_by_key(|voter| voter.weight) else { return };
-    let others = all - greatest.weight;
+    let others = total - greatest.weight;
     if others > 0 && greatest.weight > others {
         greatest.basis.push_str(", cut to half of all");
         greatest.weight = others;
@@ -312,6 +316,7 @@ fn unknown_vote() -> InvalidOption {
     InvalidOption::InvalidChoice { choices: choices.map(ToOwned::to_owned).to_vec() }
 }
 
-fn thousandths(number: u64) -> String {
+/// Formats thousandths as a decimal number.
+fn format_thousandths(number: u64) -> String {
     format!("{}.{:03}", number / 1_000, number % 1_000)
 }

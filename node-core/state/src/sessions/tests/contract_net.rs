@@ -22,7 +22,7 @@ fn next_best_is_asked_after_a_refusal_and_after_silence() {
     log.submit_responses(deal, &[("a", bid(9)), ("b", bid(7)), ("c", bid(5))]).unwrap();
     log.submit_responses(deal, &[("a", json!({ "accept": false, "reason": "busy" }))]).unwrap();
     log.clock = log.session(deal).round_deadline;
-    log.time(deal).unwrap();
+    log.expire_round(deal).unwrap();
     log.submit_responses(deal, &[("c", json!({ "accept": true }))]).unwrap();
 
     let (settled, result) = log.result(deal);
@@ -34,16 +34,16 @@ fn next_best_is_asked_after_a_refusal_and_after_silence() {
 fn failed_negotiation_reports_its_reason() {
     let decline = || json!({ "decline": "no time" });
     let mut log = Log::default();
-    let nobody = log.start(plan("contract_net", 2, &[]));
-    log.submit_responses(nobody, &[("a", decline()), ("b", decline())]).unwrap();
-    let expensive = log.start(plan("contract_net", 2, &[("limit", "5")]));
-    log.submit_responses(expensive, &[("a", bid(6)), ("b", decline())]).unwrap();
-    let refused = log.start(plan("contract_net", 1, &[]));
-    log.submit_responses(refused, &[("a", bid(6))]).unwrap();
-    log.submit_responses(refused, &[("a", json!({ "accept": false }))]).unwrap();
+    let without_bids = log.start(plan("contract_net", 2, &[]));
+    log.submit_responses(without_bids, &[("a", decline()), ("b", decline())]).unwrap();
+    let over_limit = log.start(plan("contract_net", 2, &[("limit", "5")]));
+    log.submit_responses(over_limit, &[("a", bid(6)), ("b", decline())]).unwrap();
+    let all_refused = log.start(plan("contract_net", 1, &[]));
+    log.submit_responses(all_refused, &[("a", bid(6))]).unwrap();
+    log.submit_responses(all_refused, &[("a", json!({ "accept": false }))]).unwrap();
 
-    let reasons =
-        [nobody, expensive, refused].map(|session| log.result(session).1["reason"].clone());
+    let reasons = [without_bids, over_limit, all_refused]
+        .map(|session| log.result(session).1["reason"].clone());
     assert_eq!(reasons, ["no_bids", "none_within_limit", "all_refused"]);
 }
 

@@ -13,28 +13,28 @@ use crate::sessions::{FailurePolicy, JournalEvent, PROTOCOLS, ParticipantState, 
 
 #[test]
 fn lost_participant_is_skipped_or_replaced_or_ends_the_session() {
-    let with = |on_failure, spares: &[&str]| {
+    let plan_with = |on_failure, spares: &[&str]| {
         let spares = spares.iter().map(|spare| name(spare)).collect();
         SessionPlan { on_failure, spares, ..plan("vote", 3, &[]) }
     };
     let mut log = Log::default();
-    let on = log.start(with(FailurePolicy::Continue, &[]));
-    let replaced = log.start(with(FailurePolicy::Replace, &["x"]));
-    let aborted = log.start(with(FailurePolicy::Abort, &[]));
-    for session in [on, replaced, aborted] {
+    let continued = log.start(plan_with(FailurePolicy::Continue, &[]));
+    let replaced = log.start(plan_with(FailurePolicy::Replace, &["x"]));
+    let aborted = log.start(plan_with(FailurePolicy::Abort, &[]));
+    for session in [continued, replaced, aborted] {
         log.fail(session, "a", ParticipantFailure::Gone).unwrap();
     }
     let responses = ["b", "c"].map(|agent| (agent, ballot("approve")));
-    log.submit_responses(on, &responses).unwrap();
+    log.submit_responses(continued, &responses).unwrap();
     log.submit_responses(replaced, &[("x", ballot("approve")), ("b", ballot("approve"))]).unwrap();
 
-    assert!(log.result(on).0 && log.result(replaced).0);
+    assert!(log.result(continued).0 && log.result(replaced).0);
     let end = SessionEnd::Aborted { agent: name("a"), failure: ParticipantFailure::Gone };
     assert_eq!(log.session(aborted).end, Some(end));
     let journal = &log.session(replaced).journal;
-    let by = JournalEvent::Replaced { agent: name("a"), by: name("x") };
-    assert!(journal.iter().any(|note| note.what == by), "{journal:?}");
-    let record = log.value.history().of(&name("a"));
+    let replacement = JournalEvent::Replaced { agent: name("a"), by: name("x") };
+    assert!(journal.iter().any(|entry| entry.what == replacement), "{journal:?}");
+    let record = log.state.history().record_of(&name("a"));
     assert_eq!((record.asked, record.answered), (3, 0), "it failed in each session");
 }
 
@@ -49,11 +49,11 @@ fn replacement_has_as_long_to_answer_as_the_one_that_failed() {
     });
     log.clock = log.session(vote).round_deadline;
 
-    log.time(vote).unwrap();
+    log.expire_round(vote).unwrap();
 
     let session = log.session(vote);
     assert_eq!(session.places[0].state, ParticipantState::Awaited);
-    assert_eq!(session.round_deadline, log.clock + SessionPlan::ANSWER_MS * MS);
+    assert_eq!(session.round_deadline, log.clock + SessionPlan::DEFAULT_ANSWER_TIMEOUT_MS * MS);
 }
 
 #[test]
@@ -63,7 +63,7 @@ fn too_few_answers_are_no_result() {
     log.submit_responses(vote, &[("a", ballot("approve"))]).unwrap();
     log.clock = log.session(vote).round_deadline;
 
-    log.time(vote).unwrap();
+    log.expire_round(vote).unwrap();
 
     assert_eq!(log.session(vote).end, Some(SessionEnd::NoQuorum { have: 1, need: 2 }));
 }
@@ -73,10 +73,10 @@ fn message_budget_is_a_hard_stop_with_its_own_outcome() {
     let mut log = Log::default();
     let vote = log.start(SessionPlan { messages: Some(4), ..plan("vote", 3, &[("early", "no")]) });
     log.submit_responses(vote, &[("a", ballot("approve")), ("b", ballot("approve"))]).unwrap();
-    let none = log.start(SessionPlan { messages: Some(2), ..plan("vote", 3, &[]) });
+    let unaffordable = log.start(SessionPlan { messages: Some(2), ..plan("vote", 3, &[]) });
 
     assert_eq!(log.session(vote).end, Some(SessionEnd::OverBudget { messages: 4 }));
-    assert_eq!(log.session(none).end, Some(SessionEnd::OverBudget { messages: 2 }));
+    assert_eq!(log.session(unaffordable).end, Some(SessionEnd::OverBudget { messages: 2 }));
 }
 
 #[test]
@@ -86,7 +86,7 @@ fn session_expires_instead_of_asking_past_its_deadline() {
     log.submit_responses(deal, &[("a", json!({ "price": 1 }))]).unwrap();
     log.clock = log.session(deal).deadline;
 
-    log.time(deal).unwrap();
+    log.expire_round(deal).unwrap();
 
     assert_eq!(log.session(deal).end, Some(SessionEnd::Expired));
 }
@@ -121,35 +121,35 @@ fn latest_finished_sessions_are_retained() {
         log.submit_responses(vote, &[("a", ballot("approve"))]).unwrap();
     }
 
-    assert_eq!(log.value.get(first), None);
-    assert_eq!(log.value.iter_over().count(), Sessions::MAX_ENDED);
-    assert_eq!(log.value.history().of(&name("a")).answered, 1_001);
+    assert_eq!(log.state.get(first), None);
+    assert_eq!(log.state.iter_ended().count(), Sessions::MAX_ENDED);
+    assert_eq!(log.state.history().record_of(&name("a")).answered, 1_001);
 }
 
 #[test]
 fn sessions_round_trip() {
     let mut log = Log::default();
-    for described in PROTOCOLS {
+    for description in PROTOCOLS {
         let resources = [("resources", "cpu=8")];
-        let options = if described.name == "allocation" { &resources[..] } else { &[] };
-        log.start(plan(described.name, 3, options));
+        let options = if description.name == "allocation" { &resources[..] } else { &[] };
+        log.start(plan(description.name, 3, options));
     }
-    let over = log.start(plan("vote", 1, &[]));
-    log.submit_responses(over, &[("a", ballot("approve"))]).unwrap();
+    let ended_session = log.start(plan("vote", 1, &[]));
+    log.submit_responses(ended_session, &[("a", ballot("approve"))]).unwrap();
 
-    let bytes = wire::to_bytes(&log.value).unwrap();
-    assert_eq!(wire::from_bytes::<Sessions>(&bytes).unwrap(), log.value);
+    let bytes = wire::to_bytes(&log.state).unwrap();
+    assert_eq!(wire::from_bytes::<Sessions>(&bytes).unwrap(), log.state);
 }
 
-/// Each protocol describes the fields of its own form.
+/// The descriptions and defaults fill the form of each protocol in the panel.
 #[test]
 fn every_protocol_option_has_a_description_and_a_valid_value() {
-    for described in PROTOCOLS {
-        assert!(described.doc.ends_with('.'), "{}", described.name);
-        for field in described.options {
-            let given = [(field.name.to_owned(), field.default.to_owned())].into();
-            let taken = crate::sessions::SessionOptions::new(described.options, &given);
-            assert!(field.doc.ends_with('.') && taken.is_ok(), "{} {taken:?}", field.name);
+    for description in PROTOCOLS {
+        assert!(description.doc.ends_with('.'), "{}", description.name);
+        for field in description.options {
+            let options = [(field.name.to_owned(), field.default.to_owned())].into();
+            let result = crate::sessions::SessionOptions::new(description.options, &options);
+            assert!(field.doc.ends_with('.') && result.is_ok(), "{} {result:?}", field.name);
         }
     }
 }

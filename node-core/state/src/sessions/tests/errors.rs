@@ -16,10 +16,10 @@ fn second_ballot_is_refused_and_the_first_counts() {
     let vote = log.start(plan("vote", 3, &[("early", "no")]));
     log.respond(OTHER, vote, "a", &ballot("approve")).unwrap();
 
-    let again = log.respond(OTHER, vote, "a", &ballot("reject"));
+    let second_ballot = log.respond(OTHER, vote, "a", &ballot("reject"));
     let relayed = log.submit_responses(vote, &[("a", ballot("reject"))]);
 
-    assert_eq!(again, Err(SessionError::AlreadyAnswered { agent: name("a") }));
+    assert_eq!(second_ballot, Err(SessionError::AlreadyAnswered { agent: name("a") }));
     assert_eq!(relayed, Ok(SessionResponse::Heard { taken: 0 }));
     assert_eq!(log.session(vote).view(0).participants[0].remark, "approve");
 }
@@ -29,9 +29,9 @@ fn non_participant_is_refused() {
     let mut log = Log::default();
     let vote = log.start(plan("vote", 3, &[]));
 
-    let refused = log.respond(OTHER, vote, "z", &ballot("approve"));
+    let result = log.respond(OTHER, vote, "z", &ballot("approve"));
 
-    assert_eq!(refused, Err(SessionError::NotParticipant { agent: name("z"), session: vote }));
+    assert_eq!(result, Err(SessionError::NotParticipant { agent: name("z"), session: vote }));
 }
 
 #[test]
@@ -41,9 +41,9 @@ fn ballot_for_an_agent_of_another_node_is_refused() {
     plan.participants[0].1 = Some(AgentInstance { node: OTHER, epoch: Epoch(1) });
     let vote = log.start(plan);
 
-    let refused = log.respond(STEWARD, vote, "a", &ballot("approve"));
+    let result = log.respond(STEWARD, vote, "a", &ballot("approve"));
 
-    assert_eq!(refused, Err(SessionError::WrongNode { agent: name("a"), node: OTHER }));
+    assert_eq!(result, Err(SessionError::WrongNode { agent: name("a"), node: OTHER }));
     log.respond(OTHER, vote, "a", &ballot("approve")).unwrap();
 }
 
@@ -54,9 +54,9 @@ fn ballot_of_an_older_instance_is_refused() {
     plan.participants[0].1 = Some(AgentInstance { node: STEWARD, epoch: Epoch(2) });
     let vote = log.start(plan);
 
-    let refused = log.respond(OTHER, vote, "a", &ballot("approve"));
+    let result = log.respond(OTHER, vote, "a", &ballot("approve"));
 
-    assert_eq!(refused, Err(SessionError::StaleInstance { agent: name("a") }));
+    assert_eq!(result, Err(SessionError::StaleInstance { agent: name("a") }));
 }
 
 #[test]
@@ -64,16 +64,16 @@ fn late_ballot_is_refused_before_and_after_the_steward_closes_the_round() {
     let mut log = Log::default();
     let vote = log.start(plan("vote", 3, &[("early", "no")]));
     log.submit_responses(vote, &[("a", ballot("approve")), ("b", ballot("approve"))]).unwrap();
-    assert_eq!(log.time(vote), Err(SessionError::TooEarly));
+    assert_eq!(log.expire_round(vote), Err(SessionError::TooEarly));
 
     log.clock = log.session(vote).round_deadline;
-    let late = log.respond(OTHER, vote, "c", &ballot("approve"));
-    log.time(vote).unwrap();
-    let over = log.respond(OTHER, vote, "c", &ballot("approve"));
+    let after_deadline = log.respond(OTHER, vote, "c", &ballot("approve"));
+    log.expire_round(vote).unwrap();
+    let after_end = log.respond(OTHER, vote, "c", &ballot("approve"));
 
-    assert_eq!(late, Err(SessionError::TooLate { agent: name("c") }));
-    assert_eq!(over, Err(SessionError::Ended { session: vote }));
-    assert_eq!(log.time(vote), Err(SessionError::Ended { session: vote }));
+    assert_eq!(after_deadline, Err(SessionError::TooLate { agent: name("c") }));
+    assert_eq!(after_end, Err(SessionError::Ended { session: vote }));
+    assert_eq!(log.expire_round(vote), Err(SessionError::Ended { session: vote }));
 }
 
 #[test]
@@ -84,12 +84,12 @@ fn response_for_another_round_or_from_an_unasked_agent_is_refused() {
         .unwrap();
 
     let responses = vec![response_of("a", &json!({ "price": 3 }))];
-    let old =
+    let old_round =
         log.apply(STEWARD, SessionCommand::Hear { session: deal, round: 1, heard: responses });
-    let idle = log.respond(OTHER, deal, "b", &json!({ "accept": true }));
+    let not_asked = log.respond(OTHER, deal, "b", &json!({ "accept": true }));
 
-    assert_eq!(old, Err(SessionError::WrongRound { round: 1, current: 2 }));
-    assert_eq!(idle, Err(SessionError::NotAsked { agent: name("b") }));
+    assert_eq!(old_round, Err(SessionError::WrongRound { round: 1, current: 2 }));
+    assert_eq!(not_asked, Err(SessionError::NotAsked { agent: name("b") }));
 }
 
 #[test]
@@ -109,8 +109,8 @@ fn unknown_session_and_protocol_and_options_are_refused() {
         (("options", "one"), InvalidOption::ItemCount { min: 2, max: 10 }),
         (("options", "one, one"), InvalidOption::Duplicate),
     ] {
-        let refused = log.apply(OTHER, start(plan("vote", 3, &[options])));
-        assert_eq!(refused, Err(SessionError::Option { option: options.0.to_owned(), problem }));
+        let result = log.apply(OTHER, start(plan("vote", 3, &[options])));
+        assert_eq!(result, Err(SessionError::Option { option: options.0.to_owned(), problem }));
     }
     let missing = log.apply(OTHER, start(plan("allocation", 3, &[])));
     assert!(matches!(missing, Err(SessionError::Option { problem: InvalidOption::Missing, .. })));
@@ -119,35 +119,42 @@ fn unknown_session_and_protocol_and_options_are_refused() {
 #[test]
 fn participants_and_times_have_bounds() {
     let mut log = Log::default();
-    let mut refused =
+    let mut start_error =
         |plan: SessionPlan| log.apply(OTHER, SessionCommand::Start(Box::new(plan))).unwrap_err();
-    let many = (0..=Session::MAX_PLACES).map(|number| name(&format!("a{number}"))).collect();
+    let too_many =
+        (0..=Session::MAX_PARTICIPANTS).map(|number| name(&format!("a{number}"))).collect();
 
-    assert_eq!(refused(plan("vote", 0, &[])), SessionError::TooFewParticipants { have: 0, min: 1 });
     assert_eq!(
-        refused(SessionPlan::new("vote", many)),
+        start_error(plan("vote", 0, &[])),
+        SessionError::TooFewParticipants { have: 0, min: 1 }
+    );
+    assert_eq!(
+        start_error(SessionPlan::new("vote", too_many)),
         SessionError::TooManyParticipants { have: 51, max: 50 }
     );
-    let twice = SessionPlan::new("vote", vec![name("a"), name("a")]);
-    assert_eq!(refused(twice), SessionError::DuplicateParticipant { agent: name("a") });
-    let hasty = SessionPlan { timeout_ms: 5, ..plan("vote", 2, &[]) };
-    assert!(matches!(refused(hasty), SessionError::Timeouts { .. }));
-    let idle = SessionPlan { spares: vec![name("z")], ..plan("vote", 2, &[]) };
-    assert!(matches!(refused(idle), SessionError::Option { problem: InvalidOption::NoEffect, .. }));
+    let duplicate = SessionPlan::new("vote", vec![name("a"), name("a")]);
+    assert_eq!(start_error(duplicate), SessionError::DuplicateParticipant { agent: name("a") });
+    let short_timeout = SessionPlan { timeout_ms: 5, ..plan("vote", 2, &[]) };
+    assert!(matches!(start_error(short_timeout), SessionError::Timeouts { .. }));
+    let unusable_spare = SessionPlan { spares: vec![name("z")], ..plan("vote", 2, &[]) };
+    assert!(matches!(
+        start_error(unusable_spare),
+        SessionError::Option { problem: InvalidOption::NoEffect, .. }
+    ));
 }
 
 #[test]
 fn running_sessions_are_limited_by_priority() {
     let mut log = Log::default();
     for priority in [SessionPriority::Low, SessionPriority::Normal, SessionPriority::High] {
-        while log.value.iter_running().count() < priority.capacity() {
+        while log.state.iter_running().count() < priority.capacity() {
             log.start(SessionPlan { priority, ..plan("vote", 1, &[]) });
         }
         let running = priority.capacity();
         let capacity = priority.capacity();
-        let more = SessionPlan { priority, ..plan("vote", 1, &[]) };
-        let refused = log.apply(OTHER, SessionCommand::Start(Box::new(more)));
-        assert_eq!(refused, Err(SessionError::TooManySessions { running, capacity }));
+        let extra_plan = SessionPlan { priority, ..plan("vote", 1, &[]) };
+        let result = log.apply(OTHER, SessionCommand::Start(Box::new(extra_plan)));
+        assert_eq!(result, Err(SessionError::TooManySessions { running, capacity }));
     }
 }
 
@@ -156,17 +163,17 @@ fn invalid_response_is_refused_or_counts_as_a_failure() {
     let mut log = Log::default();
     let vote = log.start(plan("vote", 2, &[]));
 
-    let refused = log.respond(OTHER, vote, "a", &ballot("maybe"));
+    let invalid_choice = log.respond(OTHER, vote, "a", &ballot("maybe"));
     log.submit_responses(vote, &[("b", ballot("maybe"))]).unwrap();
-    let given_up = log.respond(OTHER, vote, "b", &ballot("approve"));
-    let long = log.respond(OTHER, vote, "a", &json!({ "option": "x".repeat(2_000) }));
+    let after_failure = log.respond(OTHER, vote, "b", &ballot("approve"));
+    let too_long = log.respond(OTHER, vote, "a", &json!({ "option": "x".repeat(2_000) }));
 
     let choices = || vec!["approve".to_owned(), "reject".to_owned()];
     let problem = InvalidOption::InvalidChoice { choices: choices() };
-    assert_eq!(refused, Err(SessionError::Malformed { agent: name("a"), problem }));
-    assert_eq!(given_up, Err(SessionError::ParticipantFailed { agent: name("b") }));
+    assert_eq!(invalid_choice, Err(SessionError::Malformed { agent: name("a"), problem }));
+    assert_eq!(after_failure, Err(SessionError::ParticipantFailed { agent: name("b") }));
     let problem = InvalidOption::TooLong { max: 1_024 };
-    assert_eq!(long, Err(SessionError::Malformed { agent: name("a"), problem }));
+    assert_eq!(too_long, Err(SessionError::Malformed { agent: name("a"), problem }));
 }
 
 #[test]
@@ -177,16 +184,16 @@ fn only_participants_of_a_finished_session_are_assessed_and_once() {
         let feedback = SessionFeedback { accuracy, efficiency: 50 };
         SessionCommand::Assess { session: vote, agent: name(agent), feedback }
     };
-    let early = log.apply(OTHER, assess("a", 50));
+    let while_running = log.apply(OTHER, assess("a", 50));
     log.submit_responses(vote, &[("a", ballot("approve"))]).unwrap();
 
-    assert_eq!(early, Err(SessionError::StillRunning { session: vote }));
-    let stranger = SessionError::NotParticipant { agent: name("z"), session: vote };
-    assert_eq!(log.apply(OTHER, assess("z", 50)), Err(stranger));
+    assert_eq!(while_running, Err(SessionError::StillRunning { session: vote }));
+    let not_participant = SessionError::NotParticipant { agent: name("z"), session: vote };
+    assert_eq!(log.apply(OTHER, assess("z", 50)), Err(not_participant));
     assert!(matches!(log.apply(OTHER, assess("a", 101)), Err(SessionError::Option { .. })));
     log.apply(OTHER, assess("a", 50)).unwrap();
-    let twice = SessionError::AlreadyAssessed { agent: name("a"), session: vote };
-    assert_eq!(log.apply(OTHER, assess("a", 50)), Err(twice));
+    let already_assessed = SessionError::AlreadyAssessed { agent: name("a"), session: vote };
+    assert_eq!(log.apply(OTHER, assess("a", 50)), Err(already_assessed));
 }
 
 #[test]

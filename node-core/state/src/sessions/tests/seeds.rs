@@ -15,17 +15,17 @@ use crate::sessions::{FailurePolicy, JournalEvent, SessionPlan};
 
 const SEEDS: u64 = 1_000;
 
-/// K1, K2: each response counts once in its round, however often stewards submit it, and the
-/// session ends.
+/// Checks K1 and K2: each response counts once in its round, however often stewards submit it, and
+/// the session ends.
 #[test]
 fn every_session_ends_once_and_counts_each_response_once_for_every_seed() {
     let mut settled = 0;
     for seed in 0..SEEDS {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
-        let mut draw = |end: usize| usize::try_from(rng.next_u64() % end as u64).unwrap();
-        let (protocol, options) = PLAYED[draw(PLAYED.len())];
-        let on_failure =
-            [FailurePolicy::Continue, FailurePolicy::Replace, FailurePolicy::Abort][draw(3)];
+        let mut random_below = |end: usize| usize::try_from(rng.next_u64() % end as u64).unwrap();
+        let (protocol, options) = SCENARIOS[random_below(SCENARIOS.len())];
+        let on_failure = [FailurePolicy::Continue, FailurePolicy::Replace, FailurePolicy::Abort]
+            [random_below(3)];
         let spares =
             if on_failure == FailurePolicy::Replace { vec![name("h")] } else { Vec::new() };
         let mut log = Log::default();
@@ -35,42 +35,45 @@ fn every_session_ends_once_and_counts_each_response_once_for_every_seed() {
             if log.session(session).end.is_some() {
                 break;
             }
-            let agent = NAMES[draw(8)];
-            let answer = match draw(12) {
+            let agent = NAMES[random_below(8)];
+            let answer = match random_below(12) {
                 0 => ParticipantAnswer::Nothing(ParticipantFailure::Gone),
                 choice => response_of(agent, &response_for(&log, session, choice)).answer,
             };
-            let round = log.session(session).round.saturating_sub(u32::from(draw(6) == 0));
+            let round = log.session(session).round.saturating_sub(u32::from(random_below(6) == 0));
             let responses = vec![ParticipantResponse { agent: name(agent), answer }];
             let hear = SessionCommand::Hear { session, round, heard: responses };
-            // Two stewards submit the same responses.
+            // Two stewards submit the same responses. Many of these commands are rejected on
+            // purpose, so their results are ignored.
             drop(log.apply(STEWARD, hear.clone()));
             drop(log.apply(STEWARD, hear));
-            if draw(15) == 0 {
+            if random_below(15) == 0 {
                 log.clock = log.session(session).round_deadline;
-                drop(log.time(session));
+                drop(log.expire_round(session));
             }
         }
 
-        let ended = log.session(session).clone();
-        assert!(ended.end.is_some(), "seed {seed}: it ends");
-        let mut answer: Vec<_> = ended
+        let final_state = log.session(session).clone();
+        assert!(final_state.end.is_some(), "seed {seed}: it ends");
+        let mut answers: Vec<_> = final_state
             .journal
             .iter()
-            .filter_map(|note| {
-                let JournalEvent::Said { agent, .. } = &note.what else { return None };
-                Some((note.round, agent.clone()))
+            .filter_map(|entry| {
+                let JournalEvent::Said { agent, .. } = &entry.what else { return None };
+                Some((entry.round, agent.clone()))
             })
             .collect();
-        let all = answer.len();
-        answer.sort();
-        answer.dedup();
-        assert_eq!(answer.len(), all, "seed {seed}: {:?}", ended.journal);
+        let answer_count = answers.len();
+        answers.sort();
+        answers.dedup();
+        assert_eq!(answers.len(), answer_count, "seed {seed}: {:?}", final_state.journal);
         log.apply(STEWARD, SessionCommand::Cancel { session, reason: String::new() }).unwrap_err();
-        assert_eq!(log.session(session), &ended, "seed {seed}: the end stays");
+        assert_eq!(log.session(session), &final_state, "seed {seed}: the end stays");
         assert_eq!(log.events.len(), 2, "seed {seed}");
-        settled +=
-            u64::from(matches!(ended.end, Some(super::SessionEnd::Finished { settled: true, .. })));
+        settled += u64::from(matches!(
+            final_state.end,
+            Some(super::SessionEnd::Finished { settled: true, .. })
+        ));
     }
     assert!(settled > SEEDS / 20, "some settle: {settled}");
 }
@@ -87,18 +90,18 @@ fn outcome_is_independent_of_the_response_order_for_every_seed() {
     ];
     for seed in 0..SEEDS {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
-        let mut draw = |end: usize| usize::try_from(rng.next_u64() % end as u64).unwrap();
+        let mut random_below = |end: usize| usize::try_from(rng.next_u64() % end as u64).unwrap();
         for (protocol, options) in plans {
             let mut ends = Vec::new();
-            let choices: Vec<usize> = (0..5).map(|_| 1 + draw(11)).collect();
-            for turn in [0, draw(5), draw(5)] {
+            let choices: Vec<usize> = (0..5).map(|_| 1 + random_below(11)).collect();
+            for rotation in [0, random_below(5), random_below(5)] {
                 let mut log = Log::default();
                 let session = log.start(plan(protocol, 5, options));
                 let mut order: Vec<usize> = (0..5).collect();
-                order.rotate_left(turn);
-                for place in order {
-                    let answer = response_for(&log, session, choices[place]);
-                    log.submit_responses(session, &[(NAMES[place], answer)]).unwrap();
+                order.rotate_left(rotation);
+                for index in order {
+                    let answer = response_for(&log, session, choices[index]);
+                    log.submit_responses(session, &[(NAMES[index], answer)]).unwrap();
                 }
                 ends.push((
                     log.session(session).end.clone(),
@@ -106,12 +109,13 @@ fn outcome_is_independent_of_the_response_order_for_every_seed() {
                     log.session(session).question(),
                 ));
             }
-            assert!(ends.array_windows().all(|[one, next]| one == next), "seed {seed}: {ends:?}");
+            assert!(ends.array_windows().all(|[a, b]| a == b), "seed {seed}: {ends:?}");
         }
     }
 }
 
-const PLAYED: [(&str, &[(&str, &str)]); 8] = [
+/// Protocols with options, from which each seed picks one.
+const SCENARIOS: [(&str, &[(&str, &str)]); 8] = [
     ("vote", &[]),
     ("vote", &[("rule", "unanimous")]),
     ("vote", &[("early", "no"), ("rule", "plurality")]),
@@ -137,7 +141,7 @@ fn response_for(log: &Log, session: u64, choice: usize) -> Value {
         "session.solve" => json!({ "answer": format!("answer {choice}") }),
         "session.judge" => {
             let answers = params["body"]["answers"].as_object().unwrap().keys();
-            let scores = answers.zip(1..).map(|(answer, place)| (answer.clone(), choice * place));
+            let scores = answers.zip(1..).map(|(answer, factor)| (answer.clone(), choice * factor));
             json!({ "scores": scores.collect::<std::collections::BTreeMap<_, _>>() })
         }
         _ => json!({ "demands": { "cpu": choice } }),

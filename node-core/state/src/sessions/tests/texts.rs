@@ -12,13 +12,13 @@ fn proposer_revises_until_all_reviewers_accept() {
     let mut log = Log::default();
     let review = log.start(plan("review", 3, &[]));
     log.submit_responses(review, &[("a", json!({ "proposal": "draft", "tokens": 7 }))]).unwrap();
-    log.submit_responses(review, &[("b", accepts()), ("c", objects("too long"))]).unwrap();
+    log.submit_responses(review, &[("b", acceptance()), ("c", objection("too long"))]).unwrap();
 
     let (method, question) = log.session(review).question();
     assert_eq!((method, &question["phase"]), ("session.propose", &json!("revising")));
     assert_eq!(question["body"]["critiques"], json!({ "c": "too long" }));
     log.submit_responses(review, &[("a", json!({ "proposal": "final", "tokens": 5 }))]).unwrap();
-    log.submit_responses(review, &[("b", accepts()), ("c", accepts())]).unwrap();
+    log.submit_responses(review, &[("b", acceptance()), ("c", acceptance())]).unwrap();
 
     let result = json!({ "text": "final", "author": "a", "dissent": {}, "tokens": 12 });
     assert_eq!(log.result(review), (true, result));
@@ -31,9 +31,9 @@ fn review_without_agreement_keeps_its_dissent() {
     let review = log.start(plan("review", 3, &[("rounds", "2")]));
     log.submit_responses(review, &[("a", json!({ "proposal": "one" }))]).unwrap();
     log.fail(review, "c", ParticipantFailure::Gone).unwrap();
-    log.submit_responses(review, &[("b", objects("one"))]).unwrap();
+    log.submit_responses(review, &[("b", objection("one"))]).unwrap();
     log.submit_responses(review, &[("a", json!({ "proposal": "two" }))]).unwrap();
-    log.submit_responses(review, &[("b", objects("two"))]).unwrap();
+    log.submit_responses(review, &[("b", objection("two"))]).unwrap();
 
     let dissent = json!({ "b": "two" });
     let result = json!({ "text": "two", "author": "a", "dissent": dissent, "tokens": null });
@@ -81,10 +81,10 @@ fn separate_judges_see_all_answers_without_their_authors() {
     log.submit_responses(panel, &[("d", json!({ "scores": { "1": 10, "2": 90 } }))]).unwrap();
 
     assert_eq!(log.result(panel).1["author"], "b");
-    let alone =
+    let single_solver =
         SessionPlan { options: [("judges".into(), "b".into())].into(), ..plan("panel", 2, &[]) };
-    let refused = log.apply(STEWARD, SessionCommand::Start(Box::new(alone)));
-    assert_eq!(refused, Err(SessionError::TooFewParticipants { have: 1, min: 2 }));
+    let result = log.apply(STEWARD, SessionCommand::Start(Box::new(single_solver)));
+    assert_eq!(result, Err(SessionError::TooFewParticipants { have: 1, min: 2 }));
 }
 
 #[test]
@@ -135,27 +135,27 @@ fn budget_share_of_a_lost_participant_stays_reserved() {
 
 #[test]
 fn budget_that_cannot_be_kept_is_refused() {
-    let refused = |options: &[(&str, &str)], spares: &[&str]| {
+    let rejected_option = |options: &[(&str, &str)], spares: &[&str]| {
         let spares: Vec<_> = spares.iter().map(|spare| name(spare)).collect();
         let on_failure = FailurePolicy::Replace;
         let plan = SessionPlan { spares, on_failure, ..plan("panel", 2, options) };
-        let refused = Log::default().apply(STEWARD, SessionCommand::Start(Box::new(plan)));
-        let Err(SessionError::Option { option, .. }) = refused else { panic!("{refused:?}") };
+        let result = Log::default().apply(STEWARD, SessionCommand::Start(Box::new(plan)));
+        let Err(SessionError::Option { option, .. }) = result else { panic!("{result:?}") };
         option
     };
 
-    assert_eq!(refused(&[("credits", "9"), ("prices", "a=1")], &[]), "prices");
-    assert_eq!(refused(&[("prices", "a=1, z=1")], &[]), "prices");
-    assert_eq!(refused(&[("credits", "1"), ("prices", "a=600, b=600")], &[]), "credits");
-    assert_eq!(refused(&[("tokens", "1")], &[]), "tokens");
+    assert_eq!(rejected_option(&[("credits", "9"), ("prices", "a=1")], &[]), "prices");
+    assert_eq!(rejected_option(&[("prices", "a=1, z=1")], &[]), "prices");
+    assert_eq!(rejected_option(&[("credits", "1"), ("prices", "a=600, b=600")], &[]), "credits");
+    assert_eq!(rejected_option(&[("tokens", "1")], &[]), "tokens");
     // A spare would use the part of a lost participant once more.
-    assert_eq!(refused(&[("tokens", "900")], &["z"]), "spares");
+    assert_eq!(rejected_option(&[("tokens", "900")], &["z"]), "spares");
 }
 
-fn accepts() -> Value {
+fn acceptance() -> Value {
     json!({ "accept": true })
 }
 
-fn objects(critique: &str) -> Value {
+fn objection(critique: &str) -> Value {
     json!({ "accept": false, "critique": critique })
 }

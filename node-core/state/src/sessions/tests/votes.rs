@@ -7,19 +7,25 @@ use super::{Log, ballot, plan};
 #[test]
 fn majority_is_counted_on_all_participants() {
     let mut log = Log::default();
-    let won = log.start(plan("vote", 5, &[]));
-    log.submit_responses(won, &[("a", ballot("approve")), ("b", ballot("reject"))]).unwrap();
-    log.submit_responses(won, &[("c", ballot("approve")), ("d", ballot("approve"))]).unwrap();
-    let open = log.start(plan("vote", 5, &[]));
-    log.submit_responses(open, &[("a", ballot("approve")), ("b", ballot("approve"))]).unwrap();
-    log.submit_responses(open, &[("c", ballot("reject")), ("d", json!({ "abstain": true }))])
+    let decided = log.start(plan("vote", 5, &[]));
+    log.submit_responses(decided, &[("a", ballot("approve")), ("b", ballot("reject"))]).unwrap();
+    log.submit_responses(decided, &[("c", ballot("approve")), ("d", ballot("approve"))]).unwrap();
+    let undecided = log.start(plan("vote", 5, &[]));
+    log.submit_responses(undecided, &[("a", ballot("approve")), ("b", ballot("approve"))]).unwrap();
+    log.submit_responses(undecided, &[("c", ballot("reject")), ("d", json!({ "abstain": true }))])
         .unwrap();
-    log.clock = log.session(open).round_deadline;
-    log.time(open).unwrap();
+    log.clock = log.session(undecided).round_deadline;
+    log.expire_round(undecided).unwrap();
 
-    assert_eq!((log.result(won).0, log.result(won).1["winner"].clone()), (true, json!("approve")));
-    assert_eq!((log.result(open).0, log.result(open).1["needed"].clone()), (false, json!(3)));
-    assert_eq!(log.result(open).1["absent"], json!(["e"]));
+    assert_eq!(
+        (log.result(decided).0, log.result(decided).1["winner"].clone()),
+        (true, json!("approve"))
+    );
+    assert_eq!(
+        (log.result(undecided).0, log.result(undecided).1["needed"].clone()),
+        (false, json!(3))
+    );
+    assert_eq!(log.result(undecided).1["absent"], json!(["e"]));
 }
 
 #[test]
@@ -42,7 +48,7 @@ fn dissent_or_absence_blocks_a_unanimous_vote_and_is_reported() {
     let absent = log.start(plan("vote", 3, &[("rule", "unanimous")]));
     log.submit_responses(absent, &[("a", ballot("approve")), ("b", ballot("approve"))]).unwrap();
     log.clock = log.session(absent).round_deadline;
-    log.time(absent).unwrap();
+    log.expire_round(absent).unwrap();
 
     let (settled, result) = log.result(dissent);
     assert!(!settled && result["dissent"] == json!(["b"]), "{result}");
@@ -63,33 +69,36 @@ fn tie_has_no_winner_or_goes_to_the_first_option() {
     }
 }
 
-/// K4, by trying all possible remaining ballots.
+/// Checks K4 with every combination of five ballots.
 #[test]
 fn vote_ends_early_only_when_the_winner_is_certain() {
     let responses = [ballot("x"), ballot("y"), json!({ "abstain": true })];
-    let mut early = 0;
+    let mut early_ends = 0;
     let rules = ["majority", "super_majority", "unanimous", "plurality"];
     for (rule, ties) in rules.iter().flat_map(|rule| [(rule, "first"), (rule, "none")]) {
-        for answer in 0..3_usize.pow(5) {
+        for combination in 0..3_usize.pow(5) {
             let options = [("options", "x, y"), ("rule", rule), ("ties", ties)];
-            let patient = [&options[..], &[("early", "no")]].concat();
+            let waiting_options = [&options[..], &[("early", "no")]].concat();
             let mut log = Log::default();
-            let mut other = Log::default();
+            let mut reference_log = Log::default();
             let vote = log.start(plan("vote", 5, &options));
-            let full = other.start(plan("vote", 5, &patient));
-            let response = |place: u32| responses[answer / 3_usize.pow(place) % 3].clone();
-            for (place, agent) in (0..).zip(super::agents(5)) {
-                other.submit_responses(full, &[(agent, response(place))]).unwrap();
+            let reference_vote = reference_log.start(plan("vote", 5, &waiting_options));
+            let response = |index: u32| responses[combination / 3_usize.pow(index) % 3].clone();
+            for (index, agent) in (0..).zip(super::agents(5)) {
+                reference_log
+                    .submit_responses(reference_vote, &[(agent, response(index))])
+                    .unwrap();
                 if log.session(vote).end.is_none() {
-                    log.submit_responses(vote, &[(agent, response(place))]).unwrap();
-                    early += u32::from(place < 4 && log.session(vote).end.is_some());
+                    log.submit_responses(vote, &[(agent, response(index))]).unwrap();
+                    early_ends += u32::from(index < 4 && log.session(vote).end.is_some());
                 }
             }
 
-            let [ended, all] =
-                [log.result(vote), other.result(full)].map(|(_, it)| it["winner"].clone());
-            assert_eq!(ended, all, "{rule} {ties} {answer}");
+            let [early_winner, reference_winner] =
+                [log.result(vote), reference_log.result(reference_vote)]
+                    .map(|(_, result)| result["winner"].clone());
+            assert_eq!(early_winner, reference_winner, "{rule} {ties} {combination}");
         }
     }
-    assert!(early > 500, "it does end early: {early}");
+    assert!(early_ends > 500, "it does end early: {early_ends}");
 }

@@ -32,7 +32,8 @@ fn expertise_is_made_of_accuracy_consistency_domain_and_performance() {
 
     // 0.3 · 1 + 0.2 · 1 + 0.3 · 0.5 + 0.2 · 0.5 = 0.75, times 1.5; c is unknown: 0.5 times 1.2.
     let view = log.session(vote).view(0);
-    let remarks: Vec<_> = view.participants.iter().map(|it| it.remark.as_str()).collect();
+    let remarks: Vec<_> =
+        view.participants.iter().map(|participant| participant.remark.as_str()).collect();
     assert!(
         remarks[0].starts_with("weight 1.125 (accuracy 100 %, consistency 100 %"),
         "{remarks:?}"
@@ -81,31 +82,35 @@ fn support_is_weight_times_confidence_times_vote_over_total_weight() {
     );
 }
 
-/// K4, by trying all possible remaining ballots in coarse steps.
+/// Checks K4 with every combination of five ballots, out of four typical ones.
 #[test]
 fn weighted_vote_ends_early_only_when_the_verdict_is_certain() {
     let responses = [("approve", 100), ("approve", 50), ("neutral", 100), ("reject", 100)];
-    let mut early = 0;
-    for answer in 0..4_usize.pow(5) {
+    let mut early_ends = 0;
+    for combination in 0..4_usize.pow(5) {
         let mut log = Log::default();
-        let mut other = Log::default();
+        let mut reference_log = Log::default();
         let vote = log.start(plan("weighted", 5, &[]));
-        let full = other.start(plan("weighted", 5, &[("early", "no")]));
-        for (place, agent) in (0..).zip(super::agents(5)) {
-            let (vote_word, confidence) = responses[answer / 4_usize.pow(place) % 4];
-            let answer = [(agent, response_for(vote_word, confidence))];
-            other.submit_responses(full, &answer).unwrap();
+        let reference_vote = reference_log.start(plan("weighted", 5, &[("early", "no")]));
+        for (index, agent) in (0..).zip(super::agents(5)) {
+            let (approval, confidence) = responses[combination / 4_usize.pow(index) % 4];
+            let answer = [(agent, response_for(approval, confidence))];
+            reference_log.submit_responses(reference_vote, &answer).unwrap();
             if log.session(vote).end.is_none() {
                 log.submit_responses(vote, &answer).unwrap();
-                early += u32::from(place < 4 && log.session(vote).end.is_some());
+                early_ends += u32::from(index < 4 && log.session(vote).end.is_some());
             }
         }
 
-        let ended = log.result(vote);
-        let all = other.result(full);
-        assert_eq!((ended.0, &ended.1["decision"]), (all.0, &all.1["decision"]), "{answer}");
+        let early_result = log.result(vote);
+        let reference_result = reference_log.result(reference_vote);
+        assert_eq!(
+            (early_result.0, &early_result.1["decision"]),
+            (reference_result.0, &reference_result.1["decision"]),
+            "{combination}"
+        );
     }
-    assert!(early > 20, "it does end early: {early}");
+    assert!(early_ends > 20, "it does end early: {early_ends}");
 }
 
 fn assess(log: &mut Log, agent: &str, percent: u8) {

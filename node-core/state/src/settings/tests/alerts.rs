@@ -18,9 +18,9 @@ fn rules_are_parsed_by_line_and_formatted_as_one_line() {
 
     let rules: MetricRules = text.parse().unwrap();
 
-    let written = "late: agent shop/* queue > 1000 for 30s; hot: node kitchen cpu > 80.5 for 5m";
-    assert_eq!(rules.to_string(), written);
-    assert_eq!(written.parse(), Ok(rules));
+    let canonical = "late: agent shop/* queue > 1000 for 30s; hot: node kitchen cpu > 80.5 for 5m";
+    assert_eq!(rules.to_string(), canonical);
+    assert_eq!(canonical.parse(), Ok(rules));
     assert_eq!("".parse(), Ok(MetricRules::NONE));
 }
 
@@ -47,7 +47,7 @@ fn rule_covers_the_agents_or_the_node_that_it_names() {
 fn error_of_a_rule_names_its_cause() {
     let error = |text: &str| text.parse::<MetricRules>().unwrap_err();
     let syntax = |text: &str| MetricRuleError::Syntax { rule: text.to_owned() };
-    for wrong in [
+    for invalid in [
         "late",
         "late agent worker queue > 100 for 30s",
         "late: agent worker queue > 100",
@@ -58,13 +58,13 @@ fn error_of_a_rule_names_its_cause() {
         "late: group worker queue > 100 for 30s",
         "late: agent worker queue > 100 for 30",
     ] {
-        assert_eq!(error(wrong), syntax(wrong));
+        assert_eq!(error(invalid), syntax(invalid));
     }
-    let twice = "a: node * cpu > 1 for 1s; a: node * cpu > 2 for 1s";
-    assert_eq!(error(twice), MetricRuleError::Repeated { name: "a".parse().unwrap() });
+    let duplicate_names = "a: node * cpu > 1 for 1s; a: node * cpu > 2 for 1s";
+    assert_eq!(error(duplicate_names), MetricRuleError::Repeated { name: "a".parse().unwrap() });
 }
 
-/// Other versions may know other metrics, and apply the same entry of the log.
+/// Nodes of other versions may know other metrics, and all must apply a log entry alike.
 #[test]
 fn unknown_metric_is_rejected_by_the_proposing_node_alone() {
     for rules in ["a: node * queue > 1 for 1s", "cpu: node * cpu > 1 for 1s"] {
@@ -85,9 +85,10 @@ fn destinations_are_addresses_of_known_kinds() {
     let text = "https://a.example/hook?key=1 ntfy:http://b.example/topic mailto:ann@c.example";
 
     assert_eq!(text.parse::<AlertTargets>().unwrap().to_string(), text);
-    for wrong in ["ftp://a.example", "https://", "ntfy:topic", "mailto:ann", "mailto:-t@a.example"]
+    for invalid in
+        ["ftp://a.example", "https://", "ntfy:topic", "mailto:ann", "mailto:-t@a.example"]
     {
-        assert!(wrong.parse::<AlertTargets>().is_err(), "{wrong}");
+        assert!(invalid.parse::<AlertTargets>().is_err(), "{invalid}");
     }
 }
 
@@ -95,9 +96,9 @@ fn destinations_are_addresses_of_known_kinds() {
 fn events_name_destinations_without_their_credentials() {
     let text = "https://bot:pass@a.example/T0/B1 ntfy:http://b.example:80/topic mailto:c@d.example";
 
-    let shown = public_value(&Name::new("alerts.notify").unwrap(), text.to_owned());
+    let redacted = public_value(&Name::new("alerts.notify").unwrap(), text.to_owned());
 
-    assert_eq!(shown, "https://a.example/… ntfy:http://b.example:80/… mailto:c@d.example");
+    assert_eq!(redacted, "https://a.example/… ntfy:http://b.example:80/… mailto:c@d.example");
 }
 
 #[test]
@@ -115,8 +116,8 @@ fn mail_server_has_login_host_port_and_sender() {
     assert_eq!(server.url(), Some(expected));
     assert_eq!(server.to_string(), text);
     assert_eq!("".parse::<MailServer>().unwrap().url(), None);
-    for wrong in ["a.example", "http://a.example", "smtp://ann@a.example", "smtp://a?tls=none"] {
-        assert!(wrong.parse::<MailServer>().is_err(), "{wrong}");
+    for invalid in ["a.example", "http://a.example", "smtp://ann@a.example", "smtp://a?tls=none"] {
+        assert!(invalid.parse::<MailServer>().is_err(), "{invalid}");
     }
 }
 
@@ -124,7 +125,7 @@ fn mail_server_has_login_host_port_and_sender() {
 fn events_name_the_mail_server_without_its_login() {
     let text = "smtp://ann:hidden@a.example:587?from=covey@a.example";
 
-    let shown = public_value(&Name::new("alerts.smtp").unwrap(), text.to_owned());
+    let redacted = public_value(&Name::new("alerts.smtp").unwrap(), text.to_owned());
 
-    assert_eq!(shown, "smtp://a.example/…");
+    assert_eq!(redacted, "smtp://a.example/…");
 }

@@ -23,16 +23,16 @@ fn higher_layer_wins_and_names_its_author() {
             (layer, level)
         };
 
-    let mut seen = vec![level(&log, &file, &runtime)];
+    let mut effective = vec![level(&log, &file, &runtime)];
     file.insert(key("log.level"), "error".to_owned());
-    seen.push(level(&log, &file, &runtime));
+    effective.push(level(&log, &file, &runtime));
     log.set("log.level", "warn").unwrap();
-    seen.push(level(&log, &file, &runtime));
-    log.add(changes(vec![change(SettingTarget::Node(A), "log.level", Some("debug"))])).unwrap();
-    seen.push(level(&log, &file, &runtime));
+    effective.push(level(&log, &file, &runtime));
+    log.apply(changes(vec![change(SettingTarget::Node(A), "log.level", Some("debug"))])).unwrap();
+    effective.push(level(&log, &file, &runtime));
     let mark = ChangeOrigin { version: 0, by: A, at: Wall(7) };
     runtime.insert(key("log.level"), HeldSetting { value: "trace".to_owned(), mark });
-    seen.push(level(&log, &file, &runtime));
+    effective.push(level(&log, &file, &runtime));
 
     let expected = [
         (SettingLayer::Default, Level::Info),
@@ -41,12 +41,12 @@ fn higher_layer_wins_and_names_its_author() {
         (SettingLayer::Node, Level::Debug),
         (SettingLayer::Runtime, Level::Trace),
     ];
-    assert_eq!(seen, expected);
+    assert_eq!(effective, expected);
     let sources = SettingSources { me: A, file: &file, cluster: &log.settings, runtime: &runtime };
     let view = SettingView::new(setting("log.level").unwrap(), sources);
-    let marks: Vec<_> = view.layers.iter().map(|layer| (layer.layer, layer.version)).collect();
+    let versions: Vec<_> = view.layers.iter().map(|layer| (layer.layer, layer.version)).collect();
     assert_eq!(
-        marks,
+        versions,
         [
             (SettingLayer::File, None),
             (SettingLayer::Cluster, Some(1)),
@@ -54,14 +54,14 @@ fn higher_layer_wins_and_names_its_author() {
             (SettingLayer::Runtime, None)
         ]
     );
-    let at: Vec<_> = view.layers.iter().map(|layer| layer.at).collect();
-    assert_eq!(at, [None, Some(Wall(1_000)), Some(Wall(2_000)), Some(Wall(7))]);
+    let times: Vec<_> = view.layers.iter().map(|layer| layer.at).collect();
+    assert_eq!(times, [None, Some(Wall(1_000)), Some(Wall(2_000)), Some(Wall(7))]);
 }
 
 #[test]
 fn override_for_another_node_is_shown_and_not_applied() {
     let mut log = Log::default();
-    log.add(changes(vec![change(SettingTarget::Node(B), "logs.lines", Some("50"))])).unwrap();
+    log.apply(changes(vec![change(SettingTarget::Node(B), "logs.lines", Some("50"))])).unwrap();
     let (file, runtime) = Default::default();
     let sources = SettingSources { me: A, file: &file, cluster: &log.settings, runtime: &runtime };
 
@@ -85,11 +85,11 @@ fn local_layers_do_not_override_cluster_wide_settings() {
 #[test]
 fn key_of_a_newer_node_is_shown_and_has_no_effect() {
     let mut log = Log::default();
-    log.add(changes(vec![change(SettingTarget::Cluster, "market.fee", Some("3"))])).unwrap();
+    log.apply(changes(vec![change(SettingTarget::Cluster, "market.fee", Some("3"))])).unwrap();
     let (file, runtime) = Default::default();
     let sources = SettingSources { me: A, file: &file, cluster: &log.settings, runtime: &runtime };
 
     assert_eq!(sources.values(), crate::settings::Values::default());
-    let stranger = &UnknownSettingView::all(&log.settings)[0];
-    assert_eq!((stranger.key.as_str(), stranger.value.as_str()), ("market.fee", "3"));
+    let unknown_setting = &UnknownSettingView::all(&log.settings)[0];
+    assert_eq!((unknown_setting.key.as_str(), unknown_setting.value.as_str()), ("market.fee", "3"));
 }

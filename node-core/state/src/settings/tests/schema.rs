@@ -38,11 +38,11 @@ fn values_are_read_by_kind_and_bounds() {
     let level = SettingKind::Level { default: Level::Info };
 
     assert_eq!(span.parse("90s"), Ok(SettingValue::Duration(Duration::from_secs(90))));
-    assert_eq!(span.parse("7201s"), Err(SettingProblem::outside(&"1s", &"2h")));
-    assert_eq!(span.parse("999ms"), Err(SettingProblem::outside(&"1s", &"2h")));
+    assert_eq!(span.parse("7201s"), Err(SettingProblem::out_of_range(&"1s", &"2h")));
+    assert_eq!(span.parse("999ms"), Err(SettingProblem::out_of_range(&"1s", &"2h")));
     assert_eq!(span.parse("90"), Err(SettingProblem::NotDuration));
     assert_eq!(count.parse("1_000"), Ok(SettingValue::Count(1_000)));
-    assert_eq!(count.parse("9001"), Err(SettingProblem::outside(&2, &9_000)));
+    assert_eq!(count.parse("9001"), Err(SettingProblem::out_of_range(&2, &9_000)));
     assert_eq!(count.parse("-3"), Err(SettingProblem::NotInteger));
     assert_eq!(toggle.parse("on"), Ok(SettingValue::Boolean(true)));
     assert_eq!(toggle.parse("yes"), Err(SettingProblem::NotBoolean));
@@ -60,9 +60,9 @@ fn name_patterns_are_exact_or_prefixes() {
     assert!(!has("tickers") && !has("shop") && !has("worker"));
     assert!("*".parse::<Names>().unwrap().has(&"any".parse().unwrap()));
     assert_eq!("".parse(), Ok(Names::NONE));
-    for wrong in ["Ticker", "a b", "*a", "a/b/*", "a**"] {
+    for invalid in ["Ticker", "a b", "*a", "a/b/*", "a**"] {
         let kind = SettingKind::Names { default: Names::NONE };
-        assert_eq!(kind.parse(wrong), Err(SettingProblem::NotNames), "{wrong}");
+        assert_eq!(kind.parse(invalid), Err(SettingProblem::NotNames), "{invalid}");
     }
 }
 
@@ -78,7 +78,7 @@ fn server_is_an_http_or_https_origin() {
     assert_eq!(address("http://tempo.lan:4318/").as_deref(), Some("http://tempo.lan:4318"));
     assert_eq!(address("http://[::1]:4318").as_deref(), Some("http://[::1]:4318"));
     assert_eq!(address("https://tempo.lan").as_deref(), Some("https://tempo.lan"));
-    for wrong in [
+    for invalid in [
         "ftp://tempo.lan:4318",
         "tempo.lan:4318",
         "http://tempo.lan",
@@ -88,7 +88,7 @@ fn server_is_an_http_or_https_origin() {
         "http://tempo.lan:4318/v1/traces",
         "http://a b:4318",
     ] {
-        assert_eq!(kind.parse(wrong), Err(SettingProblem::NotServer), "{wrong}");
+        assert_eq!(kind.parse(invalid), Err(SettingProblem::NotServer), "{invalid}");
     }
 }
 

@@ -12,11 +12,11 @@ use crate::settings::{
 fn value_is_stored_normalized_with_its_author() {
     let mut log = Log::default();
 
-    let done = log.set("locks.lease", " 120s").unwrap();
+    let response = log.set("locks.lease", " 120s").unwrap();
 
-    assert_eq!(done, SettingsResponse { version: 1, changed: 1 });
-    let held = log.settings.value(SettingTarget::Cluster, &key("locks.lease")).unwrap();
-    assert_eq!((held.value.as_str(), held.mark.by, held.mark.at.0), ("2m", A, 1_000));
+    assert_eq!(response, SettingsResponse { version: 1, changed: 1 });
+    let entry = log.settings.value(SettingTarget::Cluster, &key("locks.lease")).unwrap();
+    assert_eq!((entry.value.as_str(), entry.mark.by, entry.mark.at.0), ("2m", A, 1_000));
 }
 
 #[test]
@@ -25,14 +25,14 @@ fn one_invalid_change_rejects_the_whole_batch() {
     log.set("locks.lease", "1m").unwrap();
     let before = log.settings.clone();
 
-    let refused = log.add(changes(vec![
+    let result = log.apply(changes(vec![
         change(SettingTarget::Cluster, "locks.lease", Some("2m")),
         change(SettingTarget::Node(B), "log.level", Some("loud")),
     ]));
 
     let value = "loud".to_owned();
     let problem = SettingProblem::NotLogLevel;
-    assert_eq!(refused, Err(SettingsError::Invalid { key: key("log.level"), value, problem }));
+    assert_eq!(result, Err(SettingsError::Invalid { key: key("log.level"), value, problem }));
     assert_eq!(log.settings, before);
 }
 
@@ -40,9 +40,9 @@ fn one_invalid_change_rejects_the_whole_batch() {
 fn cluster_wide_setting_cannot_be_set_for_one_node() {
     let change = change(SettingTarget::Node(B), "voters.absence", Some("2m"));
 
-    let refused = Log::default().add(changes(vec![change]));
+    let result = Log::default().apply(changes(vec![change]));
 
-    assert_eq!(refused, Err(SettingsError::ClusterOnly { key: key("voters.absence") }));
+    assert_eq!(result, Err(SettingsError::ClusterOnly { key: key("voters.absence") }));
 }
 
 #[test]
@@ -50,13 +50,13 @@ fn command_with_a_duplicate_key_or_without_changes_is_refused() {
     let lease = || change(SettingTarget::Cluster, "locks.lease", Some("2m"));
     let mut log = Log::default();
 
-    let twice = log.add(changes(vec![lease(), lease()]));
-    let nothing = log.add(changes(Vec::new()));
-    let many = log.add(changes(vec![lease(); Settings::MAX_CHANGES + 1]));
+    let duplicate = log.apply(changes(vec![lease(), lease()]));
+    let empty = log.apply(changes(Vec::new()));
+    let too_many = log.apply(changes(vec![lease(); Settings::MAX_CHANGES + 1]));
 
-    assert_eq!(twice, Err(SettingsError::Duplicate { key: key("locks.lease") }));
-    assert_eq!(nothing, Err(SettingsError::NoChanges));
-    assert_eq!(many, Err(SettingsError::Full { capacity: Settings::MAX_CHANGES }));
+    assert_eq!(duplicate, Err(SettingsError::Duplicate { key: key("locks.lease") }));
+    assert_eq!(empty, Err(SettingsError::NoChanges));
+    assert_eq!(too_many, Err(SettingsError::Full { capacity: Settings::MAX_CHANGES }));
 }
 
 /// A newer node set the key. This node keeps it without knowing its type.
@@ -69,10 +69,14 @@ fn unknown_key_is_refused_when_proposed_and_kept_when_applied() {
         Settings::check(std::slice::from_ref(&unknown)),
         Err(SettingsError::Unknown { key: key("market.fee") })
     );
-    log.add(changes(vec![unknown])).unwrap();
+    log.apply(changes(vec![unknown])).unwrap();
     assert_eq!(log.text(SettingTarget::Node(B), "market.fee"), Some("3 %"));
-    let long = change(SettingTarget::Cluster, "market.fee", Some(&"é".repeat(Settings::MAX_LEN)));
-    assert!(matches!(log.add(changes(vec![long])), Err(SettingsError::Invalid { .. })));
+    let oversized_change =
+        change(SettingTarget::Cluster, "market.fee", Some(&"é".repeat(Settings::MAX_LEN)));
+    assert!(matches!(
+        log.apply(changes(vec![oversized_change])),
+        Err(SettingsError::Invalid { .. })
+    ));
 }
 
 #[test]
@@ -80,11 +84,11 @@ fn change_that_expects_another_version_is_refused() {
     let mut log = Log::default();
     log.set("locks.lease", "1m").unwrap();
 
-    let late = log.add(SettingsCommand::Reset { expected: Some(0) });
-    let right = log.add(SettingsCommand::Reset { expected: Some(1) });
+    let with_old_version = log.apply(SettingsCommand::Reset { expected: Some(0) });
+    let with_current_version = log.apply(SettingsCommand::Reset { expected: Some(1) });
 
-    assert_eq!(late, Err(SettingsError::VersionConflict { version: 1 }));
-    assert_eq!(right, Ok(SettingsResponse { version: 3, changed: 1 }));
+    assert_eq!(with_old_version, Err(SettingsError::VersionConflict { version: 1 }));
+    assert_eq!(with_current_version, Ok(SettingsResponse { version: 3, changed: 1 }));
 }
 
 #[test]
@@ -92,9 +96,9 @@ fn change_that_changes_nothing_makes_no_version() {
     let mut log = Log::default();
     log.set("locks.lease", "1m").unwrap();
 
-    let same = log.set("locks.lease", "60s").unwrap();
+    let response = log.set("locks.lease", "60s").unwrap();
 
-    assert_eq!(same, SettingsResponse { version: 1, changed: 0 });
+    assert_eq!(response, SettingsResponse { version: 1, changed: 0 });
     assert_eq!(log.settings.versions().count(), 1);
 }
 
@@ -105,13 +109,13 @@ fn rollback_is_one_version_and_can_be_undone() {
     log.set("locks.lease", "2m").unwrap();
     log.set("log.level", "debug").unwrap();
 
-    let back = log.add(SettingsCommand::RollBack { to: 1, expected: None }).unwrap();
+    let response = log.apply(SettingsCommand::RollBack { to: 1, expected: None }).unwrap();
 
-    assert_eq!(back, SettingsResponse { version: 4, changed: 2 });
+    assert_eq!(response, SettingsResponse { version: 4, changed: 2 });
     assert_eq!(log.text(SettingTarget::Cluster, "locks.lease"), Some("1m"));
     assert_eq!(log.text(SettingTarget::Cluster, "log.level"), None);
     assert_eq!(log.settings.versions().last().unwrap().how, SettingsHow::RolledBack { to: 1 });
-    log.add(SettingsCommand::RollBack { to: 3, expected: None }).unwrap();
+    log.apply(SettingsCommand::RollBack { to: 3, expected: None }).unwrap();
     assert_eq!(log.text(SettingTarget::Cluster, "locks.lease"), Some("2m"));
     assert_eq!(log.text(SettingTarget::Cluster, "log.level"), Some("debug"));
 }
@@ -122,12 +126,12 @@ fn reset_is_one_version_and_rolls_back_to_before_the_first() {
     log.set("locks.lease", "1m").unwrap();
     log.set("log.level", "warn").unwrap();
 
-    let reset = log.add(SettingsCommand::Reset { expected: None }).unwrap();
+    let reset = log.apply(SettingsCommand::Reset { expected: None }).unwrap();
 
     assert_eq!(reset, SettingsResponse { version: 3, changed: 2 });
     assert_eq!(log.settings.values().count(), 0);
     assert_eq!(log.settings.diff(0, 3), Ok(Vec::new()));
-    log.add(SettingsCommand::RollBack { to: 2, expected: None }).unwrap();
+    log.apply(SettingsCommand::RollBack { to: 2, expected: None }).unwrap();
     assert_eq!(log.settings.diff(2, 4), Ok(Vec::new()));
 }
 
@@ -159,10 +163,10 @@ fn history_is_bounded_and_pruned_versions_cannot_be_restored() {
 
     assert_eq!(log.settings.versions().count(), Settings::HISTORY);
     assert_eq!(
-        log.add(SettingsCommand::RollBack { to: 4, expected: None }),
+        log.apply(SettingsCommand::RollBack { to: 4, expected: None }),
         Err(SettingsError::UnknownVersion { version: 4 })
     );
-    log.add(SettingsCommand::RollBack { to: 5, expected: None }).unwrap();
+    log.apply(SettingsCommand::RollBack { to: 5, expected: None }).unwrap();
     assert_eq!(log.text(SettingTarget::Cluster, "logs.lines"), Some("15"));
 }
 
@@ -174,17 +178,17 @@ fn values_are_bounded_and_large_versions_shorten_the_history() {
         changes(keys.map(|key| change(SettingTarget::Cluster, &key, Some(value))).collect())
     };
     for from in (0..Settings::CAPACITY).step_by(Settings::MAX_CHANGES) {
-        log.add(batch(from, "1")).unwrap();
+        log.apply(batch(from, "1")).unwrap();
     }
 
-    let full = log.set("locks.lease", "1m");
+    let result = log.set("locks.lease", "1m");
     for _ in 0..3 {
         let to = log.settings.version();
-        log.add(SettingsCommand::Reset { expected: None }).unwrap();
-        log.add(SettingsCommand::RollBack { to, expected: None }).unwrap();
+        log.apply(SettingsCommand::Reset { expected: None }).unwrap();
+        log.apply(SettingsCommand::RollBack { to, expected: None }).unwrap();
     }
 
-    assert_eq!(full, Err(SettingsError::Full { capacity: Settings::CAPACITY }));
+    assert_eq!(result, Err(SettingsError::Full { capacity: Settings::CAPACITY }));
     let edits: usize = log.settings.versions().map(|version| version.edits.len()).sum();
     assert!(edits <= Settings::MAX_EDITS, "{edits}");
 }
@@ -192,7 +196,7 @@ fn values_are_bounded_and_large_versions_shorten_the_history() {
 #[test]
 fn settings_and_commands_round_trip() {
     let mut log = Log::default();
-    log.add(changes(vec![change(SettingTarget::Node(B), "log.level", Some("warn"))])).unwrap();
+    log.apply(changes(vec![change(SettingTarget::Node(B), "log.level", Some("warn"))])).unwrap();
     log.set("locks.lease", "1m").unwrap();
 
     let bytes = wire::to_bytes(&log.settings).unwrap();

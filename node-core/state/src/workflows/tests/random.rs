@@ -22,27 +22,27 @@ fn effects_happen_once_or_are_undone_in_reverse_for_every_seed() {
         let mut world = World::new(seed);
         while !world.log.workflow().is_over() {
             assert!(world.entries < 2_000, "seed {seed}: no end");
-            world.act();
+            world.apply_random_entry();
         }
         *ends.entry(world.check_end()).or_default() += 1;
     }
     assert!(ends.len() == 3 && ends.values().all(|count| *count > 50), "{ends:?}");
 }
 
-/// Step, and element of its list.
+/// Name of a step, and an element of its list.
 type Part = (String, String);
 
 struct World {
     seed: u64,
-    chance: RandomSource,
+    rng: RandomSource,
     log: Log,
     /// Number of entries after the start.
     entries: usize,
     /// Tasks with their parts, and `true` for an undo.
     tasks: BTreeMap<u64, (bool, Part)>,
-    /// Latest entry that ended a task of a step.
+    /// For each step, the number of the latest entry that ended one of its tasks.
     ended: BTreeMap<String, usize>,
-    /// Same, for the latest undone step.
+    /// Value of `ended` for the step that was undone last.
     undone: Option<usize>,
     /// Steps with an undo.
     undoable: BTreeSet<String>,
@@ -52,19 +52,19 @@ struct World {
 
 impl World {
     fn new(seed: u64) -> Self {
-        let mut chance = RandomSource::new(seed);
-        let names: Vec<String> = (0..=chance.below(9)).map(|step| format!("s{step}")).collect();
+        let mut rng = RandomSource::new(seed);
+        let names: Vec<String> = (0..=rng.below(9)).map(|step| format!("s{step}")).collect();
         let mut steps = Vec::new();
-        for (place, name) in names.iter().enumerate() {
-            steps.push((name.as_str(), plan(&mut chance, name, &names[..place])));
+        for (index, name) in names.iter().enumerate() {
+            steps.push((name.as_str(), plan(&mut rng, name, &names[..index])));
         }
         let undoable = steps.iter().filter(|(_, step)| step.undo.is_some());
         let undoable = undoable.map(|(name, _)| (*name).to_owned()).collect();
         let mut log = Log::default();
-        log.value.apply(entry(0, start(steps).into())).unwrap();
+        log.state.apply(entry(0, start(steps).into())).unwrap();
         let mut world = Self {
             seed,
-            chance,
+            rng,
             log,
             entries: 0,
             tasks: BTreeMap::new(),
@@ -79,14 +79,14 @@ impl World {
     }
 
     /// A node takes or ends a task, or a person cancels a task or the workflow.
-    fn act(&mut self) {
+    fn apply_random_entry(&mut self) {
         // Often longer than the delay before a retry.
-        self.log.clock += self.chance.draw() % 90_000_000_000;
-        let tasks = self.log.value.tasks().iter().filter(|(_, task)| !task.is_over());
+        self.log.clock += self.rng.draw() % 90_000_000_000;
+        let tasks = self.log.state.tasks().iter().filter(|(_, task)| !task.is_over());
         let open: Vec<(u64, Task)> = tasks.map(|(id, task)| (id, task.clone())).collect();
         assert!(!open.is_empty(), "seed {}: no task, and no end", self.seed);
-        let (id, task) = &open[self.chance.below(open.len())];
-        let command: Proposal = match self.chance.below(120) {
+        let (id, task) = &open[self.rng.below(open.len())];
+        let command: Proposal = match self.rng.below(120) {
             0 => {
                 open.iter().for_each(|(id, task)| self.stop(*id, task));
                 WorkflowCommand::Cancel { name: name() }.into()
@@ -112,7 +112,7 @@ impl World {
             }
         };
         self.entries += 1;
-        self.log.value.apply(entry(self.log.clock, command)).unwrap();
+        self.log.state.apply(entry(self.log.clock, command)).unwrap();
         for (id, _) in open {
             let (is_undo, (step, _)) = &self.tasks[&id];
             if !is_undo && self.is_over(id) {
@@ -125,7 +125,7 @@ impl World {
     /// Runs the program of a task to its end, or to the loss of its node.
     fn run(&mut self, id: u64) -> AttemptEnd {
         let (is_undo, part) = self.tasks[&id].clone();
-        let (has_effect, code) = match self.chance.below(12) {
+        let (has_effect, code) = match self.rng.below(12) {
             0 => (false, Some(1)),
             1 => (true, None),
             2 => (false, None),
@@ -140,77 +140,81 @@ impl World {
         if code == 0 && !is_undo {
             assert!(self.successes.insert(part), "seed {}: {id} has its effect again", self.seed);
         }
-        // No two elements of lists are equal.
-        let stdout = [format!("{id}"), format!("{id}\n-{id}")][self.chance.below(2)].clone();
+        // The task id makes each list element unique.
+        let stdout = [format!("{id}"), format!("{id}\n-{id}")][self.rng.below(2)].clone();
         let value = json!({ "exit": { "code": code }, "stdout": stdout }).to_string();
         AttemptEnd::Done { value: TaskValue::of_job(&value), took_us: 1 }
     }
 
-    /// Stops the program of a task, perhaps after the effect.
+    /// Models a program that is stopped, and may have had its effect by then.
     fn stop(&mut self, id: u64, task: &Task) {
         let (is_undo, part) = &self.tasks[&id];
-        if !is_undo && task.attempt > 0 && self.chance.below(2) == 0 {
+        if !is_undo && task.attempt > 0 && self.rng.below(2) == 0 {
             self.effects.insert(part.clone());
         }
     }
 
     fn is_over(&self, id: u64) -> bool {
-        self.log.value.tasks().get(id).unwrap().is_over()
+        self.log.state.tasks().get(id).unwrap().is_over()
     }
 
     /// Checks the tasks that the last entry has submitted.
     fn check_new_tasks(&mut self) {
-        let first = self.tasks.keys().next_back().map_or(1, |last| last + 1);
-        for id in first..self.log.value.tasks().next_id() {
+        let first_new_id = self.tasks.keys().next_back().map_or(1, |last| last + 1);
+        for id in first_new_id..self.log.state.tasks().next_id() {
             let command = self.log.command(id);
             let (verb, part) = command.split_once(' ').unwrap();
             let (step, item) = part.split_once(' ').unwrap();
-            let new = (verb == "undo", (step.to_owned(), item.to_owned()));
+            let new_task = (verb == "undo", (step.to_owned(), item.to_owned()));
             // The same entry may have stopped the workflow.
             if !self.is_over(id) {
-                self.check_new_task(&new);
+                self.check_new_task(&new_task);
             }
-            self.tasks.insert(id, new);
+            self.tasks.insert(id, new_task);
         }
     }
 
     fn check_new_task(&mut self, (is_undo, part): &(bool, Part)) {
         let seed = self.seed;
         let open = self.tasks.iter().filter(|(id, _)| !self.is_over(**id));
-        let mut others = open.map(|(_, other)| other);
+        let mut open_parts = open.map(|(_, other)| other);
         if *is_undo {
-            let is_early = others.any(|(is_undo, (step, _))| !is_undo || *step != part.0);
+            let is_early = open_parts.any(|(is_undo, (step, _))| !is_undo || *step != part.0);
             assert!(!is_early, "seed {seed}: undo of {part:?} beside other tasks");
             let order = self.ended[&part.0];
             assert!(self.undone.is_none_or(|last| order <= last), "seed {seed}: undo of {part:?}");
             self.undone = Some(order);
             return;
         }
-        assert!(others.all(|(_, other)| other != part), "seed {seed}: {part:?} runs twice");
+        assert!(open_parts.all(|(_, other)| other != part), "seed {seed}: {part:?} runs twice");
         let view = self.log.workflow().view(0);
         assert_eq!(view.workflow.state, WorkflowPhase::Running, "seed {seed}");
         let step = view.steps.iter().find(|step| step.name == part.0).unwrap();
-        let mut needed = view.steps.iter().filter(|other| step.needs.contains(&other.name));
+        let mut dependencies = view.steps.iter().filter(|other| step.needs.contains(&other.name));
         let is_open = |state| matches!(state, StepState::Waiting | StepState::Running);
-        assert!(!needed.any(|other| is_open(other.state)), "seed {seed}: {part:?} is early");
+        assert!(!dependencies.any(|other| is_open(other.state)), "seed {seed}: {part:?} is early");
     }
 
     /// Checks the remaining effects, and returns the kind of the end.
     fn check_end(&self) -> &'static str {
         let seed = self.seed;
         let view = self.log.workflow().view(0);
-        assert_eq!(self.log.value.tasks().open_count(), 0, "seed {seed}");
+        assert_eq!(self.log.state.tasks().open_count(), 0, "seed {seed}");
         let has_failed = view.workflow.state == WorkflowPhase::Failed;
         for step in &view.steps {
-            let is_part = |(of, _): &&Part| *of == step.name;
+            let is_part = |(step_name, _): &&Part| *step_name == step.name;
             if step.state == StepState::Done {
                 let count = self.successes.iter().filter(is_part).count();
                 assert_eq!(count, step.total, "seed {seed}: {}", step.name);
             }
             if has_failed && self.undoable.contains(&step.name) {
-                let remains = self.effects.iter().any(|part| is_part(&part));
-                let is_told = step.state == StepState::UndoFailed;
-                assert!(!remains || is_told, "seed {seed}: the effect of {} remains", step.name);
+                let has_effect_left = self.effects.iter().any(|part| is_part(&part));
+                let is_reported = step.state == StepState::UndoFailed;
+                assert!(
+                    !has_effect_left || is_reported,
+                    "seed {seed}: the effect of {} remains",
+                    step.name
+                );
             }
         }
         match view.workflow.reason {
@@ -222,26 +226,26 @@ impl World {
 }
 
 /// Returns a random step that may depend on `earlier` ones.
-fn plan(chance: &mut RandomSource, name: &str, earlier: &[String]) -> StepPlan {
-    let mut other = || earlier.get(chance.below(earlier.len() + 1)).cloned();
-    let needed = other();
-    let listed = other();
-    let tested = other();
+fn plan(rng: &mut RandomSource, name: &str, earlier: &[String]) -> StepPlan {
+    let mut pick_earlier = || earlier.get(rng.below(earlier.len() + 1)).cloned();
+    let dependency = pick_earlier();
+    let list_source = pick_earlier();
+    let tested_step = pick_earlier();
     let task = |verb: &str| NewTask { attempts: 2, ..job(&format!("{verb} {name} ${{item}}")) };
-    let test = ["succeeded", "failed", "exit == 0", "exit != 0"][chance.below(4)];
-    let tested = tested.filter(|_| chance.below(2) == 0);
-    let each = match chance.below(4) {
+    let test = ["succeeded", "failed", "exit == 0", "exit != 0"][rng.below(4)];
+    let tested_step = tested_step.filter(|_| rng.below(2) == 0);
+    let each = match rng.below(4) {
         0 => Some(r#"["a","b","c"]"#.to_owned()),
-        1 => listed.map(|listed| format!(r#""${{{listed}.stdout}}""#)),
+        1 => list_source.map(|list_source| format!(r#""${{{list_source}.stdout}}""#)),
         _ => None,
     };
     StepPlan {
         task: task("do"),
-        undo: (chance.below(3) > 0).then(|| task("undo")),
-        needs: needed.into_iter().collect(),
-        condition: tested.map(|tested| format!("{tested}.{test}").parse().unwrap()),
+        undo: (rng.below(3) > 0).then(|| task("undo")),
+        needs: dependency.into_iter().collect(),
+        condition: tested_step.map(|tested_step| format!("{tested_step}.{test}").parse().unwrap()),
         each,
-        retries: u32::try_from(chance.below(3)).unwrap(),
+        retries: u32::try_from(rng.below(3)).unwrap(),
     }
 }
 

@@ -29,24 +29,27 @@ fn ancestry_outlives_the_history() {
 }
 
 #[test]
-fn side_without_changes_loses_whatever_its_term() {
+fn side_without_changes_loses_regardless_of_its_term() {
     let mut desktop = Disk::open(1, None);
-    let copied = desktop.write(1, 0);
-    let mut laptop = Disk::open(2, Some(&copied));
+    let common_snapshot = desktop.write(1, 0);
+    let mut laptop = Disk::open(2, Some(&common_snapshot));
 
-    let day = desktop.write(2, 0);
-    let morning = laptop.write(1, DAY);
+    let desktop_snapshot = desktop.write(2, 0);
+    let laptop_snapshot = laptop.write(1, DAY);
 
-    assert!(day.prevails_over(&morning) && !morning.prevails_over(&day));
+    assert!(
+        desktop_snapshot.prevails_over(&laptop_snapshot)
+            && !laptop_snapshot.prevails_over(&desktop_snapshot)
+    );
 }
 
 #[test]
 fn successor_prevails_unless_only_the_other_side_served() {
     let winner = |desk_serves, laptop_serves| {
         let mut desktop = Disk::open(1, None);
-        desktop.serves = true;
+        desktop.has_served = true;
         let mut laptop = Disk::open(2, Some(&desktop.write(1, 0)));
-        (desktop.serves, laptop.serves) = (desk_serves, laptop_serves);
+        (desktop.has_served, laptop.has_served) = (desk_serves, laptop_serves);
         // The clock of the predecessor is ahead.
         let old = desktop.write(2, DAY);
         let new = laptop.write(3, 0);
@@ -54,10 +57,10 @@ fn successor_prevails_unless_only_the_other_side_served() {
         if old.prevails_over(&new) { "desk" } else { "laptop" }
     };
 
-    let found =
+    let winners =
         [winner(true, true), winner(false, false), winner(false, true), winner(true, false)];
 
-    assert_eq!(found, ["laptop", "laptop", "laptop", "desk"]);
+    assert_eq!(winners, ["laptop", "laptop", "laptop", "desk"]);
 }
 
 #[test]
@@ -77,23 +80,24 @@ fn node_that_returns_does_not_claim_its_abandoned_snapshot() {
 #[test]
 fn start_does_not_succeed_a_holder_that_became_known_meanwhile() {
     let mut desktop = Disk::open(1, None);
-    let copied = desktop.write(1, 0);
-    let successor = Disk::open(2, Some(&copied)).catalog.holder.unwrap();
+    let common_snapshot = desktop.write(1, 0);
+    let successor = Disk::open(2, Some(&common_snapshot)).catalog.holder.unwrap();
 
     desktop.catalog.record_holder(successor.clone());
-    desktop.start(Some(&copied));
+    desktop.start(Some(&common_snapshot));
 
     assert!(successor.supersedes(&desktop.catalog.folder.unwrap().holder));
 }
 
 #[test]
-fn history_has_hours_days_and_weeks() {
+fn history_keeps_hourly_daily_and_weekly_snapshots() {
     let mut desktop = Disk::open(1, None);
     let end = 60 * DAY;
 
     (1..=end / MINUTE / 20).for_each(|step| drop(desktop.write(step, step * 20 * MINUTE)));
 
-    let ages: Vec<u64> = desktop.catalog.snapshots.iter().map(|it| end - it.taken.0).collect();
+    let ages: Vec<u64> =
+        desktop.catalog.snapshots.iter().map(|snapshot| end - snapshot.taken.0).collect();
     let covers = |span: u64, count: u64| {
         (0..count).all(|nth| ages.iter().any(|age| (nth * span..(nth + 1) * span).contains(age)))
     };
@@ -102,15 +106,15 @@ fn history_has_hours_days_and_weeks() {
 }
 
 #[test]
-fn wrong_clock_leaves_the_promised_history() {
-    for wrong in [0, 5_000 * DAY] {
+fn snapshots_of_a_wrong_clock_do_not_evict_the_daily_history() {
+    for wrong_time in [0, 5_000 * DAY] {
         let mut desktop = Disk::open(1, None);
         let days: Vec<DataSnapshot> =
             (1..=8).map(|day| desktop.write(day, (99 + day) * DAY)).collect();
 
-        (10..60).for_each(|digest| drop(desktop.write(digest, wrong + digest)));
+        (10..60).for_each(|digest| drop(desktop.write(digest, wrong_time + digest)));
 
-        assert!(days.iter().all(|day| desktop.catalog.snapshots.contains(day)), "{wrong}");
+        assert!(days.iter().all(|day| desktop.catalog.snapshots.contains(day)), "{wrong_time}");
     }
 }
 
@@ -130,7 +134,7 @@ fn state_before_a_restore_stays_in_the_history() {
 }
 
 #[test]
-fn only_history_is_expendable() {
+fn only_snapshots_behind_the_tip_are_expendable() {
     let mut desktop = Disk::open(1, None);
     let [first, _] = [1, 2].map(|digest| desktop.write(digest, 0));
 
@@ -139,16 +143,17 @@ fn only_history_is_expendable() {
     assert_eq!(desktop.catalog.expendable(), None);
 }
 
+/// Catalog of one node, driven as a host would drive it.
 struct Disk {
     node: NodeId,
     catalog: Catalog,
-    serves: bool,
+    has_served: bool,
 }
 
 impl Disk {
     fn open(node: u8, from: Option<&DataSnapshot>) -> Self {
         let mut disk =
-            Self { node: NodeId([node; 32]), catalog: Catalog::default(), serves: false };
+            Self { node: NodeId([node; 32]), catalog: Catalog::default(), has_served: false };
         disk.start(from);
         disk
     }
@@ -172,7 +177,7 @@ impl Disk {
             taken: Wall(at),
             cause: SnapshotCause::Running,
             pause: None,
-            has_served: self.serves,
+            has_served: self.has_served,
             writer: digest << 8 | u64::from(self.node.0[0]),
         }
     }

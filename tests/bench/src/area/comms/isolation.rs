@@ -1,8 +1,8 @@
 //! Effect of a sleeping agent on the callers of another agent.
 //!
-//! The callers never stop. Short windows with and without the sleeping agent alternate, and so does
-//! the
-//! order within each pair, so that other load on the machine affects both equally.
+//! The callers run all the time. Short windows with and without calls to the sleeping agent
+//! alternate. The order within each pair of windows alternates too, so that other load on the
+//! machine affects both kinds equally.
 
 use std::{
     sync::{
@@ -18,7 +18,7 @@ use tokio::task::{JoinHandle, JoinSet};
 use super::{super::RUNS, LOCAL_CALLERS};
 use crate::{error::BenchError, machine::float};
 
-/// Length of a window: some sleeps.
+/// Length of a window, which spans a few sleeps of 100 ms.
 const WINDOW: Duration = Duration::from_millis(250);
 /// Pairs of windows in a run.
 const PAIRS: usize = 10;
@@ -26,26 +26,26 @@ const PAIRS: usize = 10;
 /// Call rate with the sleeping agent relative to the rate without, for each measured run.
 pub(super) async fn ratios(
     node: &NodeHandle,
-    near: &RpcCall,
-    slow: &RpcCall,
+    local_call: &RpcCall,
+    slow_call: &RpcCall,
 ) -> Result<Vec<f64>, BenchError> {
-    let callers = Callers::start(node, near);
+    let callers = Callers::start(node, local_call);
     let mut ratios = Vec::new();
     for run in 0..=RUNS {
-        let mut without = 0.0;
-        let mut with = 0.0;
+        let mut rate_without_sleeper = 0.0;
+        let mut rate_with_sleeper = 0.0;
         for pair in 0..PAIRS {
             if pair % 2 == 0 {
-                without += callers.rate().await;
+                rate_without_sleeper += callers.rate().await;
             }
-            let sleeper = Sleeper::start(node, slow);
-            with += callers.rate().await;
+            let sleeper = Sleeper::start(node, slow_call);
+            rate_with_sleeper += callers.rate().await;
             sleeper.end().await?;
             if pair % 2 == 1 {
-                without += callers.rate().await;
+                rate_without_sleeper += callers.rate().await;
             }
         }
-        ratios.extend((run > 0).then_some(with / without));
+        ratios.extend((run > 0).then_some(rate_with_sleeper / rate_without_sleeper));
     }
     callers.end().await?;
     Ok(ratios)
@@ -54,48 +54,49 @@ pub(super) async fn ratios(
 /// Concurrent callers that call again after each answer.
 struct Callers {
     tasks: JoinSet<Result<(), BenchError>>,
-    answered: Vec<Arc<AtomicU32>>,
-    ending: Arc<AtomicBool>,
+    response_counts: Vec<Arc<AtomicU32>>,
+    should_stop: Arc<AtomicBool>,
 }
 
 impl Callers {
     fn start(node: &NodeHandle, call: &RpcCall) -> Self {
-        let ending = Arc::new(AtomicBool::new(false));
-        let answered: Vec<Arc<AtomicU32>> = (0..LOCAL_CALLERS).map(|_| Arc::default()).collect();
+        let should_stop = Arc::new(AtomicBool::new(false));
+        let response_counts: Vec<Arc<AtomicU32>> =
+            (0..LOCAL_CALLERS).map(|_| Arc::default()).collect();
         let mut tasks = JoinSet::new();
-        for answered in &answered {
+        for counter in &response_counts {
             let node = node.clone();
             let call = call.clone();
-            let answered = Arc::clone(answered);
-            let ending = Arc::clone(&ending);
+            let counter = Arc::clone(counter);
+            let should_stop = Arc::clone(&should_stop);
             tasks.spawn(async move {
-                while !ending.load(Ordering::Relaxed) {
+                while !should_stop.load(Ordering::Relaxed) {
                     node.call(call.clone()).await?;
-                    answered.fetch_add(1, Ordering::Relaxed);
+                    counter.fetch_add(1, Ordering::Relaxed);
                 }
                 Ok(())
             });
         }
-        Self { tasks, answered, ending }
+        Self { tasks, response_counts, should_stop }
     }
 
     /// Answers per second during a window.
     async fn rate(&self) -> f64 {
-        let begun = Instant::now();
-        let before = self.count();
+        let started_at = Instant::now();
+        let count_before = self.count();
         tokio::time::sleep(WINDOW).await;
-        float(self.count().wrapping_sub(before)) / begun.elapsed().as_secs_f64()
+        float(self.count().wrapping_sub(count_before)) / started_at.elapsed().as_secs_f64()
     }
 
     fn count(&self) -> u32 {
-        let counts = self.answered.iter().map(|count| count.load(Ordering::Relaxed));
+        let counts = self.response_counts.iter().map(|count| count.load(Ordering::Relaxed));
         counts.fold(0, u32::wrapping_add)
     }
 
     async fn end(mut self) -> Result<(), BenchError> {
-        self.ending.store(true, Ordering::Relaxed);
+        self.should_stop.store(true, Ordering::Relaxed);
         while let Some(caller) = self.tasks.join_next().await {
-            caller.map_err(|_| ended())??;
+            caller.map_err(|_| caller_ended_error())??;
         }
         Ok(())
     }
@@ -104,31 +105,32 @@ impl Callers {
 /// Caller of the sleeping agent.
 struct Sleeper {
     task: JoinHandle<Result<(), BenchError>>,
-    ending: Arc<AtomicBool>,
+    should_stop: Arc<AtomicBool>,
 }
 
 impl Sleeper {
-    fn start(node: &NodeHandle, slow: &RpcCall) -> Self {
-        let ending = Arc::new(AtomicBool::new(false));
+    fn start(node: &NodeHandle, slow_call: &RpcCall) -> Self {
+        let should_stop = Arc::new(AtomicBool::new(false));
         let node = node.clone();
-        let slow = slow.clone();
-        let end = Arc::clone(&ending);
+        let slow_call = slow_call.clone();
+        let stop_flag = Arc::clone(&should_stop);
         let task = tokio::spawn(async move {
-            while !end.load(Ordering::Relaxed) {
-                node.call(slow.clone()).await?;
+            while !stop_flag.load(Ordering::Relaxed) {
+                node.call(slow_call.clone()).await?;
             }
             Ok(())
         });
-        Self { task, ending }
+        Self { task, should_stop }
     }
 
     /// Waits for the last sleep to end.
     async fn end(self) -> Result<(), BenchError> {
-        self.ending.store(true, Ordering::Relaxed);
-        self.task.await.map_err(|_| ended())?
+        self.should_stop.store(true, Ordering::Relaxed);
+        self.task.await.map_err(|_| caller_ended_error())?
     }
 }
 
-fn ended() -> BenchError {
+/// Returns the error for a caller task that panicked; the panic has printed its cause.
+fn caller_ended_error() -> BenchError {
     BenchError::Ended { node: "a caller".to_owned() }
 }

@@ -1,4 +1,5 @@
-//! Shell script with a data folder, which notes its starts and its ends in a file outside.
+//! Agent with a data folder: a shell script that logs its starts and ends to a file outside the
+//! folder.
 
 use std::{
     fs::{self, File},
@@ -15,21 +16,21 @@ use crate::{
     machine::shared_now,
     node::Node,
     site::Site,
-    wait::{PATIENCE, until},
+    wait::{STEP_TIMEOUT, until},
 };
 
-/// Time limit of a snapshot, and of a move: the first has 2 GiB.
+/// Timeout of a snapshot or a move; long enough for a first snapshot of 2 GiB.
 const COPY_TIMEOUT: Duration = Duration::from_secs(180);
-/// Pause between two looks at the snapshots, below the precision of their ages.
+/// Polling interval for snapshots; shorter than the precision with which their ages are reported.
 const CHECK_INTERVAL: Duration = Duration::from_millis(50);
-/// The same while traffic is counted: a look takes about 2 kB of loopback.
+/// Polling interval while traffic is counted, because each poll causes about 2 kB on loopback.
 const QUIET_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Agent with a data folder.
 #[derive(Debug)]
 pub(super) struct DataAgent<'a> {
     name: String,
-    /// Node that answers questions.
+    /// Node that receives the commands and queries.
     node: &'a Node,
     /// File with a line for each start and each end: the time in nanoseconds, and the folder.
     notes: PathBuf,
@@ -38,9 +39,12 @@ pub(super) struct DataAgent<'a> {
 /// Snapshot on a second node.
 #[derive(Clone, Debug)]
 pub(super) struct CopiedSnapshot {
-    pub(super) taken: Duration,
+    /// Time of the snapshot, since the Unix epoch.
+    pub(super) taken_at: Duration,
+    /// Time for which the snapshot suspended the program.
     pub(super) pause: Duration,
     size: u64,
+    /// Second node that holds the snapshot.
     standby: String,
 }
 
@@ -62,7 +66,7 @@ impl<'a> DataAgent<'a> {
         let start = ["start", name, "--on", node.id(), "--keep-data", "--", "sh", "-c", &script];
         node.covey(&start).await?;
         let agent = Self { name: name.to_owned(), node, notes };
-        agent.await_notes(1, PATIENCE).await?;
+        agent.await_notes(1, STEP_TIMEOUT).await?;
         Ok(agent)
     }
 
@@ -77,7 +81,8 @@ impl<'a> DataAgent<'a> {
         fs::rename(path, target).map_err(BenchError::io("move files"))
     }
 
-    /// Overwrites `length` bytes in the middle of a file in the data folder. Returns the time after that.
+    /// Overwrites `length` bytes in the middle of a file in the data folder. Returns the time on
+    /// the shared clock after the write.
     pub(super) fn change(&self, file: &str, length: u64) -> Result<Duration, BenchError> {
         let change = || {
             let mut file = File::options().write(true).open(self.folder().join(file))?;
@@ -87,20 +92,22 @@ impl<'a> DataAgent<'a> {
         change().map(|_| shared_now()).map_err(BenchError::io("change a file"))
     }
 
-    /// Waits for a current standby, changes a file as [`change`](Self::change) does, and moves the agent to
-    /// the standby at once. Returns the time without an instance.
+    /// Waits until a standby has a current snapshot, changes a file as [`change`](Self::change)
+    /// does, and moves the agent to the standby at once. Returns the time during which no instance
+    /// ran.
     pub(super) async fn move_after_change(
         &self,
         file: &str,
         length: u64,
     ) -> Result<Duration, BenchError> {
         let standby = self.snapshot_after(self.change(file, length)?, 0).await?.standby;
-        let count = self.read_notes().len();
+        let note_count = self.read_notes().len();
         self.change(file, length)?;
         self.node.covey(&["agent", "move", &self.name, &standby]).await?;
-        let notes = self.await_notes(count + 2, COPY_TIMEOUT).await?;
-        let time = |place: usize| notes.get(place).map(|(time, _)| *time).unwrap_or_default();
-        Ok(time(count + 1).saturating_sub(time(count)))
+        // The move adds two notes: the end of the old instance, and the start of the new instance.
+        let notes = self.await_notes(note_count + 2, COPY_TIMEOUT).await?;
+        let time = |index: usize| notes.get(index).map(|(time, _)| *time).unwrap_or_default();
+        Ok(time(note_count + 1).saturating_sub(time(note_count)))
     }
 
     /// Waits until a second node has a snapshot from after `time`, with at least `size` bytes.
@@ -109,12 +116,12 @@ impl<'a> DataAgent<'a> {
         time: Duration,
         size: u64,
     ) -> Result<CopiedSnapshot, BenchError> {
-        self.await_snapshot(CHECK_INTERVAL, |copy| copy.taken > time && copy.size >= size).await
+        self.await_snapshot(CHECK_INTERVAL, |copy| copy.taken_at > time && copy.size >= size).await
     }
 
     /// Waits with little traffic until a second node has a snapshot from after `time`.
     pub(super) async fn await_quietly(&self, time: Duration) -> Result<(), BenchError> {
-        self.await_snapshot(QUIET_INTERVAL, |copy| copy.taken > time).await.map(drop)
+        self.await_snapshot(QUIET_INTERVAL, |copy| copy.taken_at > time).await.map(drop)
     }
 
     async fn await_snapshot(
@@ -128,7 +135,7 @@ impl<'a> DataAgent<'a> {
             let agents = agents.map_err(|error| error.to_string())?;
             let rows = agents.as_array().map(Vec::as_slice).unwrap_or_default();
             let row = rows.iter().find(|row| row.get("id").is_some_and(|id| *id == *self.name));
-            let copy = row.and_then(|row| CopiedSnapshot::of(row.get("data")?));
+            let copy = row.and_then(|row| CopiedSnapshot::from_json(row.get("data")?));
             copy.filter(&is_wanted).ok_or_else(|| agents.to_string())
         })
         .await
@@ -137,9 +144,9 @@ impl<'a> DataAgent<'a> {
     async fn await_notes(
         &self,
         count: usize,
-        within: Duration,
+        timeout: Duration,
     ) -> Result<Vec<(Duration, PathBuf)>, BenchError> {
-        until(format!("{} starts", self.name), within, async || {
+        until(format!("{} starts", self.name), timeout, async || {
             sleep(CHECK_INTERVAL).await;
             let notes = self.read_notes();
             if notes.len() >= count { Ok(notes) } else { Err(format!("{notes:?}")) }
@@ -162,11 +169,12 @@ impl<'a> DataAgent<'a> {
 }
 
 impl CopiedSnapshot {
-    /// Reads the newest snapshot of an agent; `None` if no second node has it.
-    fn of(data: &Value) -> Option<Self> {
+    /// Parses the newest snapshot from the `data` field of an agent's row. Returns `None` if no
+    /// second node has the snapshot.
+    fn from_json(data: &Value) -> Option<Self> {
         let number = |field| data.get(field).and_then(Value::as_u64);
         Some(Self {
-            taken: Duration::from_millis(number("taken")?),
+            taken_at: Duration::from_millis(number("taken")?),
             pause: Duration::from_micros(number("pause_us").unwrap_or_default()),
             size: number("size")?,
             standby: data.pointer("/nodes/0")?.as_str()?.to_owned(),

@@ -16,10 +16,10 @@ use crate::{
 };
 
 /// Bytes of a body.
-const LENGTH: usize = 1 << 30;
+const BODY_BYTES: usize = 1 << 30;
 
-/// Names of the throughput down and up: for the service on the same node, on another one, and
-/// behind nginx.
+/// Figure names for download and upload, in the order of the targets: local service, remote
+/// service, nginx.
 const NAMES: [[&str; 2]; 3] =
     [["local_down", "local_up"], ["remote_down", "remote_up"], ["nginx_down", "nginx_up"]];
 
@@ -38,9 +38,9 @@ pub(super) async fn measure(
                 up.push(rates.1);
             }
         }
-        let begun = Instant::now();
-        bare.get(LENGTH).await.map_err(BenchError::io("use a bare stream"))?;
-        bare_rates.extend((run > 0).then(|| rate(begun)));
+        let started_at = Instant::now();
+        bare.get(BODY_BYTES).await.map_err(BenchError::io("use a bare stream"))?;
+        bare_rates.extend((run > 0).then(|| mib_per_second(started_at)));
     }
     for (rates, names) in rates.iter().zip(NAMES) {
         for (rates, name) in rates.iter().zip(names) {
@@ -54,17 +54,17 @@ pub(super) async fn measure(
     Ok(())
 }
 
-/// Throughput of one download and one upload, in MiB/s.
+/// Returns the throughput of one download and of one upload, in MiB/s.
 async fn transfer(target: &Target) -> io::Result<(f64, f64)> {
     let mut client = Client::connect(target).await?;
-    let begun = Instant::now();
-    client.get(&format!("/bulk/{LENGTH}")).await?;
-    let down = rate(begun);
-    let begun = Instant::now();
-    client.upload(LENGTH).await?;
-    Ok((down, rate(begun)))
+    let started_at = Instant::now();
+    client.get(&format!("/bulk/{BODY_BYTES}")).await?;
+    let down = mib_per_second(started_at);
+    let started_at = Instant::now();
+    client.upload(BODY_BYTES).await?;
+    Ok((down, mib_per_second(started_at)))
 }
 
-fn rate(begun: Instant) -> f64 {
-    float(LENGTH >> 20) / begun.elapsed().as_secs_f64()
+fn mib_per_second(started_at: Instant) -> f64 {
+    float(BODY_BYTES >> 20) / started_at.elapsed().as_secs_f64()
 }

@@ -1,4 +1,4 @@
-//! Small HTTP client, which leaves the CPUs to the measured servers.
+//! Minimal HTTP client, which uses little of the CPU time that the measured servers need.
 
 use std::net::SocketAddr;
 
@@ -7,7 +7,7 @@ use tokio::{
     net::TcpStream,
 };
 
-use crate::backend::PART;
+use crate::backend::PART_BYTES;
 
 /// Measured server, with the host name in the requests.
 #[derive(Clone, Debug)]
@@ -27,7 +27,7 @@ impl Client {
     pub(super) async fn connect(target: &Target) -> io::Result<Self> {
         let stream = TcpStream::connect(target.address).await?;
         stream.set_nodelay(true)?;
-        Ok(Self { stream: BufReader::with_capacity(PART, stream), host: target.host.clone() })
+        Ok(Self { stream: BufReader::with_capacity(PART_BYTES, stream), host: target.host.clone() })
     }
 
     /// Sends a GET request.
@@ -36,36 +36,36 @@ impl Client {
         self.stream.write_all(head.as_bytes()).await
     }
 
-    /// Sends a GET request, and reads the answer to its end.
+    /// Sends a GET request, and reads the response to its end.
     pub(super) async fn get(&mut self, path: &str) -> io::Result<()> {
         self.send(path).await?;
-        let length = self.head().await?;
+        let length = self.read_head().await?;
         self.skip(length).await
     }
 
-    /// Sends a GET request, and returns the answer.
+    /// Sends a GET request, and returns the body of the response.
     pub(super) async fn text(&mut self, path: &str) -> io::Result<String> {
         self.send(path).await?;
-        let mut text = vec![0; self.head().await?];
+        let mut text = vec![0; self.read_head().await?];
         self.stream.read_exact(&mut text).await?;
         String::from_utf8(text).map_err(io::Error::other)
     }
 
-    /// Uploads `length` bytes, a multiple of [`PART`], and reads the answer.
+    /// Uploads `length` bytes, a multiple of [`PART_BYTES`], and reads the response.
     pub(super) async fn upload(&mut self, length: usize) -> io::Result<()> {
         let host = &self.host;
         let head = format!("PUT / HTTP/1.1\r\nHost: {host}\r\nContent-Length: {length}\r\n\r\n");
         self.stream.write_all(head.as_bytes()).await?;
-        let part = vec![0; PART];
-        for _ in 0..length / PART {
+        let part = vec![0; PART_BYTES];
+        for _ in 0..length / PART_BYTES {
             self.stream.write_all(&part).await?;
         }
-        let length = self.head().await?;
+        let length = self.read_head().await?;
         self.skip(length).await
     }
 
-    /// Reads the head of an answer, and returns the length of its body.
-    pub(super) async fn head(&mut self) -> io::Result<usize> {
+    /// Reads the head of a response, and returns the length of its body.
+    pub(super) async fn read_head(&mut self) -> io::Result<usize> {
         let mut line = String::new();
         self.stream.read_line(&mut line).await?;
         if !line.starts_with("HTTP/1.1 200 ") {
@@ -84,15 +84,15 @@ impl Client {
         length.ok_or_else(|| io::Error::new(ErrorKind::InvalidData, "the answer has no length"))
     }
 
-    /// Reads `length` bytes of an answer.
+    /// Reads and discards `length` bytes of a response.
     pub(super) async fn skip(&mut self, mut length: usize) -> io::Result<()> {
         while length > 0 {
-            let read = self.stream.fill_buf().await?.len().min(length);
-            if read == 0 {
+            let count = self.stream.fill_buf().await?.len().min(length);
+            if count == 0 {
                 return Err(ErrorKind::UnexpectedEof.into());
             }
-            self.stream.consume(read);
-            length -= read;
+            self.stream.consume(count);
+            length -= count;
         }
         Ok(())
     }

@@ -1,4 +1,4 @@
-//! Loss of the node of a service while clients ask a hundred times a second.
+//! Loss of the node of a service while clients send a hundred requests a second.
 
 use std::time::{Duration, Instant};
 
@@ -10,9 +10,9 @@ use tokio::{
 };
 
 use super::{
-    super::{RUNS, supervision::together},
+    super::{RUNS, supervision::await_convergence},
     client::{Client, Target},
-    node, run,
+    new_node, start_service,
 };
 use crate::{
     error::BenchError,
@@ -20,18 +20,19 @@ use crate::{
     machine::{float, ms},
     node::Node,
     site::Site,
-    wait::{PATIENCE, until},
+    wait::{STEP_TIMEOUT, until},
 };
 
 /// Requests around a loss, and the time between two of them.
 const REQUESTS: usize = 300;
 const INTERVAL: Duration = Duration::from_millis(10);
 /// Time from the first request to the loss.
-const BEFORE: Duration = Duration::from_millis(500);
+const TIME_BEFORE_LOSS: Duration = Duration::from_millis(500);
 /// Time for the nodes to learn where the replicas run.
-const SETTLE: Duration = Duration::from_secs(1);
+const SETTLE_TIME: Duration = Duration::from_secs(1);
 
-/// Services: name, replicas, and names of the figures.
+/// Services: name, agent names of the replicas, and figure names for failed requests and longest
+/// wait.
 const SERVICES: [(&str, &[&str], [&str; 2]); 2] = [
     ("single", &["single"], ["kill_failed", "kill_wait"]),
     ("double", &["double.1", "double.2"], ["kill_failed_two", "kill_wait_two"]),
@@ -39,79 +40,86 @@ const SERVICES: [(&str, &[&str], [&str; 2]); 2] = [
 
 pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
     let site = Site::new()?;
-    let mut nodes = [node(&site, "gate")?, node(&site, "lost")?, node(&site, "stays")?];
+    let mut nodes = [new_node(&site, "gate")?, new_node(&site, "lost")?, new_node(&site, "stays")?];
     for node in &mut nodes {
         node.start().await?;
     }
-    together(&nodes).await?;
-    for (name, copies, [failures, wait]) in SERVICES {
-        let [gate, lost, _] = &nodes;
-        let number = u32::try_from(copies.len()).unwrap_or_default();
-        let target = run(gate, lost, name, number, None).await?;
-        let mut failed = Vec::new();
+    await_convergence(&nodes).await?;
+    for (name, replicas, [failures_figure, wait_figure]) in SERVICES {
+        let [gateway, victim, _] = &nodes;
+        let replica_count = u32::try_from(replicas.len()).unwrap_or_default();
+        let target = start_service(gateway, victim, name, replica_count, None).await?;
+        let mut failure_counts = Vec::new();
         let mut waits = Vec::new();
         for run in 0..=RUNS {
-            place(&nodes, copies).await?;
-            let requests = tokio::spawn(ask(target.clone()));
-            tokio::time::sleep(BEFORE).await;
-            let [_, lost, _] = &mut nodes;
-            lost.kill()?;
-            let ended = |_| BenchError::Ended { node: "a client".to_owned() };
-            let (count, longest) = requests.await.map_err(ended)?;
+            place_replicas(&nodes, replicas).await?;
+            let requests = tokio::spawn(send_requests(target.clone()));
+            tokio::time::sleep(TIME_BEFORE_LOSS).await;
+            let [_, victim, _] = &mut nodes;
+            victim.kill()?;
+            let client_ended = |_| BenchError::Ended { node: "a client".to_owned() };
+            let (count, longest_wait) = requests.await.map_err(client_ended)?;
             if run > 0 {
-                failed.push(float(count));
-                waits.push(ms(longest));
+                failure_counts.push(float(count));
+                waits.push(ms(longest_wait));
             }
-            lost.start().await?;
-            together(&nodes).await?;
+            victim.start().await?;
+            await_convergence(&nodes).await?;
         }
-        report.median(failures, "count", &failed);
-        report.median(wait, "ms", &waits);
+        report.median(failures_figure, "count", &failure_counts);
+        report.median(wait_figure, "ms", &waits);
     }
     Ok(())
 }
 
-/// Moves the first replica to the node that is lost next, and the second to the one that stays.
-async fn place([gate, lost, stays]: &[Node; 3], copies: &[&str]) -> Result<(), BenchError> {
-    for (copy, home) in copies.iter().zip([lost, stays]) {
-        if runs_at(gate, copy, home).await.is_ok() {
+/// Moves the first replica to the node that will be killed, and the second to the node that
+/// survives.
+async fn place_replicas(
+    [gateway, victim, survivor]: &[Node; 3],
+    replicas: &[&str],
+) -> Result<(), BenchError> {
+    for (replica, host_node) in replicas.iter().zip([victim, survivor]) {
+        if check_runs_on(gateway, replica, host_node).await.is_ok() {
             continue;
         }
-        gate.ask("agent.move", &json!({ "name": copy, "to": home.id() })).await?;
-        let moved = async || runs_at(gate, copy, home).await;
-        until(format!("{copy} runs where it should"), PATIENCE, moved).await?;
+        gateway.ask("agent.move", &json!({ "name": replica, "to": host_node.id() })).await?;
+        let check_moved = async || check_runs_on(gateway, replica, host_node).await;
+        until(format!("{replica} runs where it should"), STEP_TIMEOUT, check_moved).await?;
     }
-    tokio::time::sleep(SETTLE).await;
+    tokio::time::sleep(SETTLE_TIME).await;
     Ok(())
 }
 
-async fn runs_at(gate: &Node, copy: &str, home: &Node) -> Result<(), String> {
-    let agents = gate.ask("agent.list", &json!({})).await.map_err(|error| error.to_string())?;
-    let is_there = |agent: &Value| {
-        let is = |field: &str, value: &str| agent.get(field).and_then(Value::as_str) == Some(value);
-        is("id", copy) && is("node", home.id()) && is("phase", "running")
+async fn check_runs_on(gateway: &Node, replica: &str, host_node: &Node) -> Result<(), String> {
+    let agents = gateway.ask("agent.list", &json!({})).await.map_err(|error| error.to_string())?;
+    let runs_there = |agent: &Value| {
+        let has_field =
+            |field: &str, value: &str| agent.get(field).and_then(Value::as_str) == Some(value);
+        has_field("id", replica)
+            && has_field("node", host_node.id())
+            && has_field("phase", "running")
     };
     let rows = agents.as_array().map(Vec::as_slice).unwrap_or_default();
-    if rows.iter().any(is_there) { Ok(()) } else { Err(agents.to_string()) }
+    if rows.iter().any(runs_there) { Ok(()) } else { Err(agents.to_string()) }
 }
 
-/// Sends requests in a fixed rhythm, each over a new connection. Returns the number that failed, and
-/// the longest time to an answer.
-async fn ask(target: Target) -> (usize, Duration) {
+/// Sends requests at a fixed interval, each over a new connection. Returns the number of failed
+/// requests, and the longest time to a response.
+async fn send_requests(target: Target) -> (usize, Duration) {
     let mut requests = JoinSet::new();
-    let mut rhythm = interval(INTERVAL);
+    let mut ticker = interval(INTERVAL);
     for _ in 0..REQUESTS {
-        rhythm.tick().await;
+        ticker.tick().await;
         let target = target.clone();
         requests.spawn(async move {
-            let sent = Instant::now();
-            let asked = async { Client::connect(&target).await?.get("/").await };
-            timeout(PATIENCE, asked).await??;
-            Ok::<_, io::Error>(sent.elapsed())
+            let sent_at = Instant::now();
+            let request = async { Client::connect(&target).await?.get("/").await };
+            timeout(STEP_TIMEOUT, request).await??;
+            Ok::<_, io::Error>(sent_at.elapsed())
         });
     }
-    let answers = requests.join_all().await;
-    let times = answers.iter().filter_map(|answer| answer.as_ref().ok());
+    let results = requests.join_all().await;
+    let times = results.iter().filter_map(|result| result.as_ref().ok());
     let longest = times.max().copied().unwrap_or_default();
-    (answers.iter().filter(|answer| answer.is_err()).count(), longest)
+    (results.iter().filter(|result| result.is_err()).count(), longest)
 }

@@ -1,4 +1,4 @@
-//! nginx as a proxy before a service.
+//! nginx as a proxy in front of a service.
 
 use std::{fs, process::Command};
 
@@ -42,7 +42,8 @@ http {
 }
 "#;
 
-/// Starts nginx at the port `from` before the service at the port `to`; `None` if nginx is not installed.
+/// Starts nginx on the port `from`, as a proxy for the service on the port `to`. Returns `None` if
+/// nginx is not installed.
 pub(super) fn start(site: &Site, from: u16, to: u16) -> Result<Option<PeerServer>, BenchError> {
     let folder = site.path().join("nginx");
     let settings = SETTINGS.replace("FROM", &from.to_string()).replace("TO", &to.to_string());

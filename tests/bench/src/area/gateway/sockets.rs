@@ -17,34 +17,37 @@ use crate::{
     node::Node,
 };
 
-/// Upgraded connections, such as those of `WebSocket`: many systems permit 20,000 open files.
+/// Number of upgraded connections, as for `WebSocket`. The number is chosen to fit the limit of
+/// 20,000 open files on many systems.
 const SOCKETS: usize = 8_000;
 /// Connections that are opened at a time.
-const OPENING: usize = 64;
+const CONCURRENT_OPENS: usize = 64;
 /// Files that the node opens: two for each connection, and a reserve.
-const FILES: u64 = 2 * SOCKETS as u64 + 1_000;
+const NEEDED_OPEN_FILES: u64 = 2 * SOCKETS as u64 + 1_000;
 /// Bytes of the upload.
-const UPLOAD: usize = 5 << 30;
+const UPLOAD_BYTES: usize = 5 << 30;
 
-/// Memory for each connection to a service on the same node: to other nodes, a node opens 1,024 at a time.
+/// Measures the memory per connection. The service is local, because a node opens at most 1,024
+/// connections to other nodes at a time.
 pub(super) async fn measure(
     report: &mut Report,
-    gate: &Node,
-    near: &Target,
+    gateway: &Node,
+    local_service: &Target,
 ) -> Result<(), BenchError> {
-    if getrlimit(Resource::Nofile).maximum.is_some_and(|files| files < FILES) {
+    if getrlimit(Resource::Nofile).maximum.is_some_and(|files| files < NEEDED_OPEN_FILES) {
         report.absent("socket", "the system permits too few open files");
         return Ok(());
     }
-    let failed = || BenchError::io("open a connection");
-    let before = resident_mib(gate.pid()?)?;
-    let opening = stream::iter((0..SOCKETS).map(|_| open(near))).buffer_unordered(OPENING);
-    let mut sockets: Vec<TcpStream> = opening.try_collect().await.map_err(failed())?;
+    let io_error = || BenchError::io("open a connection");
+    let mib_before = resident_mib(gateway.pid()?)?;
+    let connections =
+        stream::iter((0..SOCKETS).map(|_| open(local_service))).buffer_unordered(CONCURRENT_OPENS);
+    let mut sockets: Vec<TcpStream> = connections.try_collect().await.map_err(io_error())?;
     for socket in &mut sockets {
-        echo(socket).await.map_err(failed())?;
+        echo(socket).await.map_err(io_error())?;
     }
-    let held = resident_mib(gate.pid()?)? - before;
-    report.median("socket", "KiB", &[held * 1_024.0 / float(SOCKETS)]);
+    let growth_mib = resident_mib(gateway.pid()?)? - mib_before;
+    report.median("socket", "KiB", &[growth_mib * 1_024.0 / float(SOCKETS)]);
     Ok(())
 }
 
@@ -56,9 +59,9 @@ async fn open(target: &Target) -> io::Result<TcpStream> {
         target.host
     );
     stream.write_all(head.as_bytes()).await?;
-    let mut answer = Vec::new();
-    while !answer.ends_with(b"\r\n\r\n") {
-        if stream.read_buf(&mut answer).await? == 0 {
+    let mut response = Vec::new();
+    while !response.ends_with(b"\r\n\r\n") {
+        if stream.read_buf(&mut response).await? == 0 {
             return Err(ErrorKind::UnexpectedEof.into());
         }
     }
@@ -70,24 +73,24 @@ async fn echo(socket: &mut TcpStream) -> io::Result<()> {
     socket.read_exact(&mut [0; 4]).await.map(drop)
 }
 
-/// Growth of both nodes while one passes an upload on to the other.
+/// Measures the memory growth of both nodes while the gateway forwards an upload to `host_node`.
 pub(super) async fn upload(
     report: &mut Report,
-    gate: &Node,
-    home: &Node,
-    far: &Target,
+    gateway: &Node,
+    host_node: &Node,
+    remote_service: &Target,
 ) -> Result<(), BenchError> {
-    let nodes = [("upload_gateway", gate.pid()?), ("upload_home", home.pid()?)];
-    let mut before = Vec::new();
+    let nodes = [("upload_gateway", gateway.pid()?), ("upload_home", host_node.pid()?)];
+    let mut mib_before = Vec::new();
     for (_, pid) in nodes {
         reset_peak(pid)?;
-        before.push(resident_mib(pid)?);
+        mib_before.push(resident_mib(pid)?);
     }
-    let failed = || BenchError::io("upload 5 GiB");
-    let mut client = Client::connect(far).await.map_err(failed())?;
-    client.upload(UPLOAD).await.map_err(failed())?;
-    for ((name, pid), before) in nodes.into_iter().zip(before) {
-        report.median(name, "MiB", &[peak_mib(pid)? - before]);
+    let io_error = || BenchError::io("upload 5 GiB");
+    let mut client = Client::connect(remote_service).await.map_err(io_error())?;
+    client.upload(UPLOAD_BYTES).await.map_err(io_error())?;
+    for ((name, pid), mib_before) in nodes.into_iter().zip(mib_before) {
+        report.median(name, "MiB", &[peak_mib(pid)? - mib_before]);
     }
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! `LiteLLM` as a proxy before a model server.
+//! `LiteLLM` as a proxy in front of a model server.
 
 use std::{fs, num::NonZero, path::Path, process::Command, thread::available_parallelism};
 
@@ -7,8 +7,8 @@ use serde_json::json;
 use super::KEY;
 use crate::{backend::MODEL, error::BenchError, peer::PeerServer, site::Site};
 
-/// Starts `LiteLLM` at the port `from` before the server at the port `to`, with a worker for each
-/// CPU; `None` if the virtual environment in `folder` lacks the program.
+/// Starts `LiteLLM` on the port `from`, with a worker for each CPU, as a proxy for the server on
+/// the port `to`. Returns `None` if the virtual environment in `folder` lacks the program.
 pub(super) fn start(
     site: &Site,
     folder: &Path,
@@ -21,11 +21,11 @@ pub(super) fn start(
         "api_key": KEY,
     });
     let models = json!([{ "model_name": MODEL, "litellm_params": server }]);
-    // YAML contains JSON.
+    // JSON is valid YAML.
     let path = site.path().join("litellm.yaml");
     let settings = json!({ "model_list": models });
-    let written = fs::write(&path, settings.to_string());
-    written.map_err(BenchError::io("write the settings of LiteLLM"))?;
+    let write_result = fs::write(&path, settings.to_string());
+    write_result.map_err(BenchError::io("write the settings of LiteLLM"))?;
     let workers = available_parallelism().map_or(1, NonZero::get).to_string();
     let mut litellm = Command::new(folder.join("bin/litellm"));
     litellm

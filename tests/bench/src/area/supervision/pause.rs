@@ -1,4 +1,4 @@
-//! Migration of an agent with its state, as observed by a caller without pauses.
+//! Migration of an agent with its state, as observed by a caller that calls continuously.
 
 use std::time::{Duration, Instant};
 
@@ -15,9 +15,9 @@ use crate::{
     error::BenchError,
     figure::Report,
     machine::ms,
-    node::{Node, Place},
+    node::{Node, NodeNetwork},
     site::{Discovery, Site},
-    wait::PATIENCE,
+    wait::STEP_TIMEOUT,
     worker::{embed, name},
 };
 
@@ -25,20 +25,20 @@ use crate::{
 const MOVES: usize = 100;
 const WARM_UP: usize = 5;
 /// Time for which the caller continues after the first answer from the target.
-const AFTER: Duration = Duration::from_millis(100);
+const TRAILING_CALL_TIME: Duration = Duration::from_millis(100);
 /// Timeout of a call that waits for the state transfer.
-const CALL: Duration = Duration::from_secs(10);
+const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
     let site = Site::new()?;
     let node = embed(site.data("caller", Discovery::Keyed)?).await?;
     let mut holders = Vec::new();
     for name in ["one", "two"] {
-        let mut holder = Node::new(&site, name, Discovery::Keyed, Place::Here)?;
+        let mut holder = Node::new(&site, name, Discovery::Keyed, NodeNetwork::Here)?;
         holder.start().await?;
         holders.push(holder);
     }
-    registry::together(&node, 3).await?;
+    registry::await_convergence(&node, 3).await?;
     let ids: Vec<NodeId> = holders.iter().filter_map(|holder| holder.id().parse().ok()).collect();
     let counter = name("counter", 0)?;
     start(&node, &counter, ids.first().copied()).await?;
@@ -47,8 +47,8 @@ pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
     caller.until_answered_by(ids.first().copied()).await?;
     let mut gaps = Vec::new();
     for (turn, to) in ids.iter().cycle().skip(1).take(WARM_UP + MOVES).enumerate() {
-        let order = Command::MoveAgent { name: counter.clone(), to: Some(*to) };
-        node.command(node.id(), order).await?;
+        let command = Command::MoveAgent { name: counter.clone(), to: Some(*to) };
+        node.command(node.id(), command).await?;
         let gap = caller.until_answered_by(Some(*to)).await?;
         gaps.extend((turn >= WARM_UP).then(|| ms(gap)));
     }
@@ -74,41 +74,44 @@ struct Caller<'a> {
 }
 
 impl Caller<'_> {
-    /// Calls without a pause until `holder` has answered for a while. Returns the longest time
-    /// without an answer. A lost or doubled count ends the measurement.
+    /// Calls continuously until `holder` has answered for `TRAILING_CALL_TIME`. Returns the longest
+    /// time without a response. A lost or repeated increment is an error.
     async fn until_answered_by(&mut self, holder: Option<NodeId>) -> Result<Duration, BenchError> {
-        let begun = Instant::now();
-        let mut longest = Duration::ZERO;
-        let mut last = begun;
-        let mut moved = None;
+        let started_at = Instant::now();
+        let mut longest_gap = Duration::ZERO;
+        let mut last_reply_at = started_at;
+        let mut moved_at = None;
         loop {
             let params = Bytes::from_static(br#"{"by":1}"#);
-            let answer =
-                self.node.call(RpcCall::new(self.counter.clone(), "add", params, CALL)).await;
+            let answer = self
+                .node
+                .call(RpcCall::new(self.counter.clone(), "add", params, CALL_TIMEOUT))
+                .await;
             let now = Instant::now();
             if let Ok(reply) = answer {
                 self.count += 1;
-                let count = std::str::from_utf8(&reply.value).ok().and_then(|it| it.parse().ok());
+                let count =
+                    std::str::from_utf8(&reply.value).ok().and_then(|text| text.parse().ok());
                 if count != Some(self.count) {
                     let answer = format!("{:?} instead of {}", reply.value, self.count);
                     return Err(BenchError::Refused { command: "add".to_owned(), answer });
                 }
-                longest = longest.max(now - last);
-                last = now;
+                longest_gap = longest_gap.max(now - last_reply_at);
+                last_reply_at = now;
                 if holder == Some(reply.node) {
-                    moved = moved.or(Some(now));
+                    moved_at = moved_at.or(Some(now));
                 }
             } else if self.count > 0 {
                 let answer = format!("{answer:?}");
                 return Err(BenchError::Refused { command: "add".to_owned(), answer });
             }
-            if moved.is_some_and(|moved| now - moved > AFTER) {
-                return Ok(longest);
+            if moved_at.is_some_and(|moved_at| now - moved_at > TRAILING_CALL_TIME) {
+                return Ok(longest_gap);
             }
-            if now - begun > PATIENCE {
+            if now - started_at > STEP_TIMEOUT {
                 let what = "it moves".to_owned();
                 let state = format!("{} answers", self.count);
-                return Err(BenchError::Late { what, within: PATIENCE, state });
+                return Err(BenchError::TimedOut { what, within: STEP_TIMEOUT, state });
             }
         }
     }

@@ -5,8 +5,8 @@
 pub(crate) struct Figures {
     pub(crate) nodes: usize,
     pub(crate) names: usize,
-    /// Latency from the acceptance of a change to its arrival at a node: median over tries and
-    /// nodes.
+    /// Latency from the acceptance of a change to its arrival at a node: the median over all
+    /// changes and nodes.
     pub(crate) change_p50_ms: f64,
     /// Maximum of the same latency.
     pub(crate) change_max_ms: f64,
@@ -22,7 +22,7 @@ pub(crate) struct Figures {
     pub(crate) node_kib: u64,
     /// Time from the start of a node until its state has converged.
     pub(crate) join_ms: f64,
-    /// Traffic of all nodes meanwhile, without heartbeats.
+    /// Bytes that all nodes send during the join, without heartbeats.
     pub(crate) join_bytes: u64,
     /// Bytes per second and node under churn, in the worst second, without heartbeats.
     pub(crate) churn_bytes: u64,
@@ -30,7 +30,7 @@ pub(crate) struct Figures {
     pub(crate) churn_change_max_ms: f64,
 }
 
-const HEAD: &str = "\
+const TABLE_HEADER: &str = "\
 | nodes × names | change p50 / max, ms | messages, bytes a change | idle bytes/s a node: heartbeats + \
 repair | KiB a node | join, ms / bytes | churn of 1 %/min: bytes/s a node, change max, ms |
 | --- | ---: | ---: | ---: | ---: | ---: | ---: |";
@@ -41,40 +41,40 @@ pub(crate) fn table(rows: &[Figures]) -> String {
         format!(
             "| {} × {} | {:.1} / {:.1} | {}, {} | {} + {} | {} | {:.0} / {} | {}, {:.1} |",
             row.nodes,
-            grouped(u64::try_from(row.names).unwrap_or(u64::MAX)),
+            with_separators(u64::try_from(row.names).unwrap_or(u64::MAX)),
             row.change_p50_ms,
             row.change_max_ms,
-            grouped(row.change_messages),
-            grouped(row.change_bytes),
-            grouped(row.idle_detect_bytes),
-            grouped(row.idle_repair_bytes),
-            grouped(row.node_kib),
+            with_separators(row.change_messages),
+            with_separators(row.change_bytes),
+            with_separators(row.idle_detect_bytes),
+            with_separators(row.idle_repair_bytes),
+            with_separators(row.node_kib),
             row.join_ms,
-            grouped(row.join_bytes),
-            grouped(row.churn_bytes),
+            with_separators(row.join_bytes),
+            with_separators(row.churn_bytes),
             row.churn_change_max_ms,
         )
     });
-    std::iter::once(HEAD.to_owned()).chain(lines).collect::<Vec<_>>().join("\n")
+    std::iter::once(TABLE_HEADER.to_owned()).chain(lines).collect::<Vec<_>>().join("\n")
 }
 
 impl Figures {
     /// Formats each measurement as a JSON object, like the other areas of the benchmark.
     pub(crate) fn lines(&self) -> Vec<String> {
-        let whole = |figure: u64| figure.to_string();
-        let tenths = |figure: f64| format!("{figure:.1}");
+        let integer = |figure: u64| figure.to_string();
+        let one_decimal = |figure: f64| format!("{figure:.1}");
         [
-            ("change_p50", "ms", tenths(self.change_p50_ms)),
-            ("change_max", "ms", tenths(self.change_max_ms)),
-            ("change_messages", "count", whole(self.change_messages)),
-            ("change_bytes", "bytes", whole(self.change_bytes)),
-            ("idle_detect", "B/s", whole(self.idle_detect_bytes)),
-            ("idle_repair", "B/s", whole(self.idle_repair_bytes)),
-            ("node", "KiB", whole(self.node_kib)),
-            ("join", "ms", tenths(self.join_ms)),
-            ("join_bytes", "bytes", whole(self.join_bytes)),
-            ("churn", "B/s", whole(self.churn_bytes)),
-            ("churn_change_max", "ms", tenths(self.churn_change_max_ms)),
+            ("change_p50", "ms", one_decimal(self.change_p50_ms)),
+            ("change_max", "ms", one_decimal(self.change_max_ms)),
+            ("change_messages", "count", integer(self.change_messages)),
+            ("change_bytes", "bytes", integer(self.change_bytes)),
+            ("idle_detect", "B/s", integer(self.idle_detect_bytes)),
+            ("idle_repair", "B/s", integer(self.idle_repair_bytes)),
+            ("node", "KiB", integer(self.node_kib)),
+            ("join", "ms", one_decimal(self.join_ms)),
+            ("join_bytes", "bytes", integer(self.join_bytes)),
+            ("churn", "B/s", integer(self.churn_bytes)),
+            ("churn_change_max", "ms", one_decimal(self.churn_change_max_ms)),
         ]
         .map(|(name, unit, value)| {
             let Self { nodes, names, .. } = self;
@@ -88,11 +88,11 @@ impl Figures {
 }
 
 /// Formats a number with thousands separators.
-fn grouped(number: u64) -> String {
+fn with_separators(number: u64) -> String {
     let digits = number.to_string();
     let mut text = String::new();
-    for (place, digit) in digits.chars().enumerate() {
-        if place > 0 && (digits.len() - place).is_multiple_of(3) {
+    for (index, digit) in digits.chars().enumerate() {
+        if index > 0 && (digits.len() - index).is_multiple_of(3) {
             text.push(',');
         }
         text.push(digit);

@@ -1,13 +1,14 @@
 //! `covey-scale`: cost of a growing cluster, measured with the real code in simulated time.
 //!
 //! Each row is one cluster: existing members, names spread over ten of them, and a machine that
-//! joins
-//! at the end. Bytes are counted on the wire, with the frames of gossipsub, Yamux, Noise, TCP and
-//! IP;
-//! links carry a gigabit a second with 50 µs to 5 ms of latency. Discovery, Kademlia and TCP
-//! acknowledgements are not counted. Memory is the heap that the newcomer frees at its end, after
-//! it
-//! has received everything and shares no memory with other nodes.
+//! joins at the end.
+//!
+//! Bytes are counted on the wire, with the frames of gossipsub, Yamux, Noise, TCP and IP. Links
+//! carry a gigabit a second with 50 µs to 5 ms of latency. Discovery, Kademlia and TCP
+//! acknowledgements are not counted.
+//!
+//! The memory of a node is the heap that the joining node frees when it is killed. By then the node
+//! has received all state, and it shares no memory with other nodes.
 #![expect(
     clippy::print_stdout,
     clippy::print_stderr,
@@ -42,7 +43,7 @@ fn main() -> ExitCode {
             return ExitCode::FAILURE;
         }
     };
-    let mut measured: Vec<Figures> = Vec::new();
+    let mut results: Vec<Figures> = Vec::new();
     for (nodes, names) in rows {
         match Scenario::new(nodes, names).and_then(Scenario::measure) {
             Ok(figures) => {
@@ -50,29 +51,31 @@ fn main() -> ExitCode {
                 if json {
                     figures.lines().iter().for_each(|line| println!("{line}"));
                 }
-                measured.push(figures);
+                results.push(figures);
             }
-            Err(why) => {
-                eprintln!("{nodes} nodes, {names} names: {why}");
+            Err(error) => {
+                eprintln!("{nodes} nodes, {names} names: {error}");
                 return ExitCode::FAILURE;
             }
         }
     }
     if !json {
-        println!("{}", table(&measured));
+        println!("{}", table(&results));
     }
     ExitCode::SUCCESS
 }
 
+/// Parses the arguments of the form `NODESxNAMES`, or returns `ROWS` if there are none. The error
+/// is the first malformed argument.
 fn rows(arguments: &[String]) -> Result<Vec<(usize, usize)>, String> {
-    let named: Vec<&String> =
+    let sizes: Vec<&String> =
         arguments.iter().filter(|argument| !argument.starts_with("--")).collect();
-    if named.is_empty() {
+    if sizes.is_empty() {
         return Ok(ROWS.to_vec());
     }
-    let row = |text: &&String| {
+    let parse_row = |text: &&String| {
         let (nodes, names) = text.split_once('x')?;
         Some((nodes.parse().ok()?, names.parse().ok()?))
     };
-    named.iter().map(|text| row(text).ok_or_else(|| (*text).clone())).collect()
+    sizes.iter().map(|text| parse_row(text).ok_or_else(|| (*text).clone())).collect()
 }

@@ -8,30 +8,32 @@ use covey_types::Name;
 
 use crate::{HEAP, figures::Figures};
 
-/// Cluster whose last machine is off.
+/// Cluster under measurement. Its last machine stays off until the join is measured.
 pub(crate) struct Scenario {
     world: World,
     figures: Figures,
-    tried: usize,
+    /// Number of changes made so far.
+    change_count: usize,
 }
 
 /// Timeout of each step.
-const PATIENCE: Duration = Duration::from_secs(60);
+const STEP_TIMEOUT: Duration = Duration::from_secs(60);
 /// Length of the idle measurement: every node runs anti-entropy once a second.
-const IDLE: Duration = Duration::from_secs(1);
-/// Polling interval for all nodes.
-const LOOK: Duration = Duration::from_micros(500);
+const IDLE_DURATION: Duration = Duration::from_secs(1);
+/// Interval at which the nodes are checked for the arrival of a change.
+const POLL_INTERVAL: Duration = Duration::from_micros(500);
 /// Length of the churn measurement. At one percent a minute, one of a hundred nodes leaves in this
 /// time, or two of a thousand.
-const CHURN: Duration = Duration::from_secs(8);
+const CHURN_DURATION: Duration = Duration::from_secs(8);
 /// Downtime of a node under churn.
-const ABSENCE: Duration = Duration::from_secs(2);
+const DOWNTIME: Duration = Duration::from_secs(2);
 /// Number of nodes that hold the names.
 const HOLDERS: usize = 10;
 /// Names per command.
-const BATCH: usize = 1_000;
-/// Maximum number of timed copies per change: one try in a large cluster times many copies.
-const COPIES: usize = 2_000;
+const BATCH_SIZE: usize = 1_000;
+/// Number of latency samples to aim for. Each change yields one sample per node, so a larger
+/// cluster needs fewer changes.
+const TARGET_SAMPLES: usize = 2_000;
 
 impl Scenario {
     /// Starts all machines but the last, and registers the names.
@@ -45,20 +47,21 @@ impl Scenario {
         world.rest();
         (0..nodes).for_each(|index| world.boot(index));
         let figures = Figures { nodes, names, ..Figures::default() };
-        let mut scenario = Self { world, figures, tried: 0 };
-        scenario.until("all are up", |world| {
-            world.live().all(|(_, process)| process.node.present() == nodes) && alike(world)
+        let mut scenario = Self { world, figures, change_count: 0 };
+        scenario.wait_until("all are up", |world| {
+            world.live().all(|(_, process)| process.node.present() == nodes) && is_converged(world)
         })?;
         let holders = nodes.min(HOLDERS);
         for holder in 0..holders {
-            let count = names / holders;
-            let names: Vec<Name> =
-                (0..count).filter_map(|n| Name::new(&format!("name-{holder}-{n}")).ok()).collect();
-            for batch in names.chunks(BATCH) {
+            let names_per_holder = names / holders;
+            let names: Vec<Name> = (0..names_per_holder)
+                .filter_map(|n| Name::new(&format!("name-{holder}-{n}")).ok())
+                .collect();
+            for batch in names.chunks(BATCH_SIZE) {
                 scenario.claim(holder, batch)?;
             }
         }
-        scenario.until("all hold the names", alike)?;
+        scenario.wait_until("all hold the names", is_converged)?;
         Ok(scenario)
     }
 
@@ -68,132 +71,138 @@ impl Scenario {
     ///
     /// The condition that was not met within a minute.
     pub(crate) fn measure(mut self) -> Result<Figures, String> {
-        self.idle();
-        self.changes()?;
-        self.join()?;
-        self.churn()?;
+        self.measure_idle();
+        self.measure_changes()?;
+        self.measure_join()?;
+        self.measure_churn()?;
         Ok(self.figures)
     }
 
-    fn idle(&mut self) {
-        // Gossipsub announces the names for three heartbeats.
-        self.world.run_for(IDLE * 4);
-        let before = self.world.traffic_by_node();
-        self.world.run_for(IDLE);
-        let sent = self.world.traffic_by_node() - before;
-        let rate = |bytes: u64| bytes / IDLE.as_secs() / count(self.figures.nodes);
-        self.figures.idle_detect_bytes = rate(sent.detect.bytes);
-        self.figures.idle_repair_bytes = rate(sent.repair.bytes + sent.gossip.bytes);
+    fn measure_idle(&mut self) {
+        // Waits until gossipsub has stopped announcing the new names, which takes three heartbeats.
+        self.world.run_for(IDLE_DURATION * 4);
+        let before = self.world.total_traffic();
+        self.world.run_for(IDLE_DURATION);
+        let traffic = self.world.total_traffic() - before;
+        let rate = |bytes: u64| bytes / IDLE_DURATION.as_secs() / to_u64(self.figures.nodes);
+        self.figures.idle_detect_bytes = rate(traffic.detect.bytes);
+        self.figures.idle_repair_bytes = rate(traffic.repair.bytes + traffic.gossip.bytes);
     }
 
-    fn changes(&mut self) -> Result<(), String> {
-        let tries = (COPIES / self.figures.nodes).clamp(3, 50);
-        let mut times = Vec::new();
-        let mut sent = Traffic::default();
-        for _ in 0..tries {
-            let before = self.world.traffic_by_node();
-            times.extend(self.change()?);
-            // Gossipsub announces the change with its next heartbeats, which are counted by now.
-            sent += self.world.traffic_by_node() - before;
+    fn measure_changes(&mut self) -> Result<(), String> {
+        let rounds = (TARGET_SAMPLES / self.figures.nodes).clamp(3, 50);
+        let mut latencies_ms = Vec::new();
+        let mut traffic = Traffic::default();
+        for _ in 0..rounds {
+            let before = self.world.total_traffic();
+            latencies_ms.extend(self.time_change()?);
+            // The meter has already counted the announcements that gossipsub sends with its next
+            // heartbeats.
+            traffic += self.world.total_traffic() - before;
         }
-        times.sort_by(f64::total_cmp);
-        self.figures.change_p50_ms = times.get(times.len() / 2).copied().unwrap_or_default();
-        self.figures.change_max_ms = times.last().copied().unwrap_or_default();
-        self.figures.change_messages = sent.gossip.messages / count(tries);
-        self.figures.change_bytes = sent.gossip.bytes / count(tries);
+        latencies_ms.sort_by(f64::total_cmp);
+        self.figures.change_p50_ms =
+            latencies_ms.get(latencies_ms.len() / 2).copied().unwrap_or_default();
+        self.figures.change_max_ms = latencies_ms.last().copied().unwrap_or_default();
+        self.figures.change_messages = traffic.gossip.messages / to_u64(rounds);
+        self.figures.change_bytes = traffic.gossip.bytes / to_u64(rounds);
         Ok(())
     }
 
     /// Registers a name on a node and returns the latency to all other nodes, in milliseconds.
-    fn change(&mut self) -> Result<Vec<f64>, String> {
-        self.tried += 1;
-        let name =
-            Name::new(&format!("change-{}", self.tried)).map_err(|error| error.to_string())?;
+    fn time_change(&mut self) -> Result<Vec<f64>, String> {
+        self.change_count += 1;
+        let name = Name::new(&format!("change-{}", self.change_count))
+            .map_err(|error| error.to_string())?;
         let live: Vec<usize> = self.world.live().map(|(index, _)| index).collect();
-        let place = self.tried * 7_919 % live.len();
-        let writer = live.get(place).copied().unwrap_or_default();
+        let position = self.change_count * 7_919 % live.len();
+        let writer = live.get(position).copied().unwrap_or_default();
         let names = vec![(name.clone(), Default::default())];
         self.world.command(writer, Command::Register { names });
-        let begun = self.world.now();
-        let mut waiting: Vec<usize> = live.into_iter().filter(|index| *index != writer).collect();
-        let mut times = Vec::new();
-        while !waiting.is_empty() {
-            if self.world.now() - begun > PATIENCE {
-                return Err(format!("{} nodes have not heard of {name}", waiting.len()));
+        let started_at = self.world.now();
+        let mut pending_nodes: Vec<usize> =
+            live.into_iter().filter(|index| *index != writer).collect();
+        let mut latencies_ms = Vec::new();
+        while !pending_nodes.is_empty() {
+            if self.world.now() - started_at > STEP_TIMEOUT {
+                return Err(format!("{} nodes have not heard of {name}", pending_nodes.len()));
             }
-            self.world.run_for(LOOK);
-            let took = (self.world.now() - begun).as_secs_f64() * 1_000.0;
+            self.world.run_for(POLL_INTERVAL);
+            let elapsed_ms = (self.world.now() - started_at).as_secs_f64() * 1_000.0;
             let world = &self.world;
-            waiting.retain(|index| {
+            pending_nodes.retain(|index| {
                 let node = world.node(*index);
-                let has = node.is_none_or(|node| node.registry().owner(&name).is_some());
-                times.extend(has.then_some(took));
-                !has
+                let has_arrived = node.is_none_or(|node| node.registry().owner(&name).is_some());
+                latencies_ms.extend(has_arrived.then_some(elapsed_ms));
+                !has_arrived
             });
         }
-        Ok(times)
+        Ok(latencies_ms)
     }
 
-    fn join(&mut self) -> Result<(), String> {
+    fn measure_join(&mut self) -> Result<(), String> {
         let newcomer = self.figures.nodes;
-        let begun = self.world.now();
-        let before = self.world.traffic_by_node();
+        let started_at = self.world.now();
+        let before = self.world.total_traffic();
         self.world.boot(newcomer);
-        let holds = |world: &World| {
-            let print = |index| world.node(index).map(covey_core::Node::fingerprint);
-            print(newcomer) == print(0)
+        let has_converged = |world: &World| {
+            let fingerprint = |index| world.node(index).map(covey_core::Node::fingerprint);
+            fingerprint(newcomer) == fingerprint(0)
         };
         let names = self.figures.names;
-        self.until("the newcomer holds what the others hold", |world| {
+        self.wait_until("the newcomer holds what the others hold", |world| {
             let node = world.node(newcomer);
-            node.is_some_and(|node| node.registry().owners().count() >= names) && holds(world)
+            node.is_some_and(|node| node.registry().owners().count() >= names)
+                && has_converged(world)
         })?;
-        let sent = self.world.traffic_by_node() - before;
-        self.figures.join_ms = (self.world.now() - begun).as_secs_f64() * 1_000.0;
-        self.figures.join_bytes = sent.repair.bytes + sent.gossip.bytes;
+        let traffic = self.world.total_traffic() - before;
+        self.figures.join_ms = (self.world.now() - started_at).as_secs_f64() * 1_000.0;
+        self.figures.join_bytes = traffic.repair.bytes + traffic.gossip.bytes;
         self.world.kill_with(newcomer, |process| {
             let heap = HEAP.current_usage();
             drop(process);
-            self.figures.node_kib = count(heap.saturating_sub(HEAP.current_usage())) / 1_024;
+            self.figures.node_kib = to_u64(heap.saturating_sub(HEAP.current_usage())) / 1_024;
         });
         Ok(())
     }
 
     /// Restarts one percent of the nodes a minute while a change is made every second.
-    fn churn(&mut self) -> Result<(), String> {
+    fn measure_churn(&mut self) -> Result<(), String> {
         let nodes = self.figures.nodes;
         let pause = Duration::from_mins(1) * 100 / u32::try_from(nodes).unwrap_or(1);
-        let mut next = self.world.now();
-        let mut gone: Option<(usize, Duration)> = None;
-        let end = self.world.now() + CHURN;
+        let mut next_kill_at = self.world.now();
+        let mut down_node: Option<(usize, Duration)> = None;
+        let end = self.world.now() + CHURN_DURATION;
         let mut worst = Traffic::default();
         let mut turn = 0;
         while self.world.now() < end {
-            if let Some((index, since)) = gone
-                && self.world.now() >= since + ABSENCE
+            if let Some((index, since)) = down_node
+                && self.world.now() >= since + DOWNTIME
             {
                 self.world.boot(index);
-                gone = None;
-            } else if gone.is_none() && self.world.now() >= next {
+                down_node = None;
+            } else if down_node.is_none() && self.world.now() >= next_kill_at {
                 turn += 1;
                 let index = HOLDERS.min(nodes / 2) + turn % (nodes / 2);
                 self.world.kill(index);
-                gone = Some((index, self.world.now()));
-                next = self.world.now() + pause;
+                down_node = Some((index, self.world.now()));
+                next_kill_at = self.world.now() + pause;
             }
-            let begun = self.world.now();
-            let before = self.world.traffic_by_node();
-            let times = self.change()?;
-            let slowest = times.into_iter().fold(0.0, f64::max);
+            let started_at = self.world.now();
+            let before = self.world.total_traffic();
+            let latencies_ms = self.time_change()?;
+            let slowest = latencies_ms.into_iter().fold(0.0, f64::max);
             self.figures.churn_change_max_ms = self.figures.churn_change_max_ms.max(slowest);
-            let left = (begun + Duration::from_secs(1)).saturating_sub(self.world.now());
-            self.world.run_for(left);
-            let sent = self.world.traffic_by_node() - before;
-            if sent.repair.bytes + sent.gossip.bytes > worst.repair.bytes + worst.gossip.bytes {
-                worst = sent;
+            let rest_of_second =
+                (started_at + Duration::from_secs(1)).saturating_sub(self.world.now());
+            self.world.run_for(rest_of_second);
+            let traffic = self.world.total_traffic() - before;
+            if traffic.repair.bytes + traffic.gossip.bytes > worst.repair.bytes + worst.gossip.bytes
+            {
+                worst = traffic;
             }
         }
-        self.figures.churn_bytes = (worst.repair.bytes + worst.gossip.bytes) / count(nodes);
+        self.figures.churn_bytes = (worst.repair.bytes + worst.gossip.bytes) / to_u64(nodes);
         Ok(())
     }
 
@@ -207,19 +216,23 @@ impl Scenario {
         }
     }
 
-    fn until(&mut self, what: &str, done: impl FnMut(&World) -> bool) -> Result<(), String> {
-        let found = self.world.run_until(PATIENCE, done);
-        found.then_some(()).ok_or_else(|| format!("not within {PATIENCE:?}: {what}"))
+    fn wait_until(
+        &mut self,
+        description: &str,
+        done: impl FnMut(&World) -> bool,
+    ) -> Result<(), String> {
+        let is_met = self.world.run_until(STEP_TIMEOUT, done);
+        is_met.then_some(()).ok_or_else(|| format!("not within {STEP_TIMEOUT:?}: {description}"))
     }
 }
 
 /// Returns `true` if all nodes hold the same state.
-fn alike(world: &World) -> bool {
-    let mut prints = world.live().map(|(_, process)| process.node.fingerprint());
-    let first = prints.next();
-    prints.all(|print| Some(print) == first)
+fn is_converged(world: &World) -> bool {
+    let mut fingerprints = world.live().map(|(_, process)| process.node.fingerprint());
+    let first = fingerprints.next();
+    fingerprints.all(|fingerprint| Some(fingerprint) == first)
 }
 
-fn count(number: usize) -> u64 {
+fn to_u64(number: usize) -> u64 {
     u64::try_from(number).unwrap_or(u64::MAX)
 }

@@ -5,10 +5,10 @@ use serde_json::{Value, json};
 use super::Person;
 use crate::control::{ErrorCode, tests::start};
 
-/// Leaves `adder` running, which counts.
+/// Tests the agent commands, and leaves the counter agent `adder` running for later steps.
 pub(super) async fn agents(person: &Person<'_>) {
     let name = json!({ "name": "adder" });
-    let none = json!({});
+    let no_args = json!({});
     let runtime = json!({ "kind": "builtin", "agent": "counter" });
     let capabilities = json!(["add"]);
     let handoff = json!({ "state": true });
@@ -17,9 +17,9 @@ pub(super) async fn agents(person: &Person<'_>) {
     });
     let preview = person.run("agent.preview", json!({ "spec": spec })).await;
     assert_eq!(preview["candidates"][0]["excluded"], json!([]));
-    assert_eq!(person.run("agent.list", none.clone()).await, json!([]));
+    assert_eq!(person.run("agent.list", no_args.clone()).await, json!([]));
     person.run("agent.start", json!({ "spec": spec })).await;
-    person.sees(("agent.list", none.clone()), "/0/phase", "running").await;
+    person.await_value(("agent.list", no_args.clone()), "/0/phase", "running").await;
 
     let add = |by: u32| json!({ "name": "adder", "method": "add", "params": { "by": by } });
     let get = json!({ "name": "adder", "method": "get" });
@@ -28,12 +28,12 @@ pub(super) async fn agents(person: &Person<'_>) {
     let call = person.run("agent.submit", json!({ "call": get })).await;
     let result = json!({ "handle": call["handle"], "wait_ms": 30_000 });
     assert_eq!(person.run("agent.result", result).await["answer"]["value"], 7);
-    let able = json!({ "capabilities": ["add"], "method": "get" });
-    assert_eq!(person.run("agent.broadcast", able).await[0]["answer"]["value"], 7);
+    let broadcast = json!({ "capabilities": ["add"], "method": "get" });
+    assert_eq!(person.run("agent.broadcast", broadcast).await[0]["answer"]["value"], 7);
 
     assert_eq!(
         person.run("agent.explain", name.clone()).await["candidates"][0]["node"],
-        person.me()
+        person.id()
     );
     assert_eq!(person.run("agent.spec", name.clone()).await["capabilities"], json!(["add"]));
     assert_eq!(person.run("agent.lease", name.clone()).await, Value::Null);
@@ -44,14 +44,14 @@ pub(super) async fn agents(person: &Person<'_>) {
     assert_eq!((&methods[0]["method"], &methods[0]["calls"]), (&json!("add"), &json!(1)));
 
     person.run("agent.stop", name.clone()).await;
-    person.sees(("agent.list", none.clone()), "/0/should_run", false).await;
+    person.await_value(("agent.list", no_args.clone()), "/0/should_run", false).await;
     person.run("agent.resume", name.clone()).await;
-    person.sees(("agent.list", none.clone()), "/0/phase", "running").await;
+    person.await_value(("agent.list", no_args.clone()), "/0/phase", "running").await;
     assert_eq!(person.run("agent.call", get).await["value"], 7);
     person.run("agent.restart", name).await;
-    person.sees(("agent.list", none.clone()), "/0/phase", "running").await;
-    person.run("agent.move", json!({ "name": "adder", "to": person.me() })).await;
-    person.sees(("agent.list", none), "/0/pin", person.me()).await;
+    person.await_value(("agent.list", no_args.clone()), "/0/phase", "running").await;
+    person.run("agent.move", json!({ "name": "adder", "to": person.id() })).await;
+    person.await_value(("agent.list", no_args), "/0/pin", person.id()).await;
 }
 
 pub(super) async fn topics(person: &Person<'_>) {
@@ -59,9 +59,9 @@ pub(super) async fn topics(person: &Person<'_>) {
     let news = || ("topic.publish", json!({ "topic": "news", "body": 7 }));
 
     person.run("topic.subscribe", subscriber.clone()).await;
-    person.sees(news(), "/delivered", 1).await;
+    person.await_value(news(), "/delivered", 1).await;
     person.run("topic.unsubscribe", subscriber).await;
-    person.sees(news(), "/delivered", 0).await;
+    person.await_value(news(), "/delivered", 0).await;
 }
 
 pub(super) async fn tasks(person: &Person<'_>) {
@@ -69,29 +69,33 @@ pub(super) async fn tasks(person: &Person<'_>) {
         let task = json!({ "capabilities": [capability], "method": "add", "params": { "by": 1 } });
         person.run("task.submit", json!({ "tasks": [task] })).await["tasks"][0].clone()
     };
-    let done = submit("add").await;
-    let waited = person.run("task.wait", json!({ "tasks": [done], "wait_ms": 60_000 })).await;
-    assert_eq!(waited["tasks"][0]["state"], "done");
-    assert_eq!(person.run("task.get", json!({ "task": done })).await["method"], "add");
-    let idle = submit("fly").await;
-    person.sees(("task.list", json!({})), "/tasks/0/task", idle.clone()).await;
-    assert_eq!(person.run("task.cancel", json!({ "tasks": [idle] })).await["tasks"][0], idle);
+    let done_task = submit("add").await;
+    let wait_reply =
+        person.run("task.wait", json!({ "tasks": [done_task], "wait_ms": 60_000 })).await;
+    assert_eq!(wait_reply["tasks"][0]["state"], "done");
+    assert_eq!(person.run("task.get", json!({ "task": done_task })).await["method"], "add");
+    let idle_task = submit("fly").await;
+    person.await_value(("task.list", json!({})), "/tasks/0/task", idle_task.clone()).await;
+    assert_eq!(
+        person.run("task.cancel", json!({ "tasks": [idle_task] })).await["tasks"][0],
+        idle_task
+    );
 
     person.run("balancer.set", json!({ "strategy": "round_robin" })).await;
-    person.sees(("balancer.get", json!({})), "/strategy", "round_robin").await;
+    person.await_value(("balancer.get", json!({})), "/strategy", "round_robin").await;
     let burst = json!({ "capabilities": ["add"], "strategy": "least_loaded" });
     let preview = person.run("balancer.preview", burst).await;
     assert_eq!([&preview[0]["strategy"], &preview[1]["strategy"]], ["round_robin", "least_loaded"]);
 }
 
-/// No computer has the label, so that the job waits.
+/// Tests the job commands. No node has the required label, so the job stays queued.
 pub(super) async fn jobs(person: &Person<'_>) {
     let job = json!({ "command": ["true"], "needs": { "gpu": "yes" } });
     let job = person.run("job.run", json!({ "jobs": [job] })).await["tasks"][0].clone();
-    let one = json!({ "job": job });
-    person.sees(("job.get", one.clone()), "/state", "queued").await;
-    person.sees(("job.list", json!({})), "/0/job", job.clone()).await;
-    assert_eq!(person.run("job.output", one).await["text"], "");
+    let job_args = json!({ "job": job });
+    person.await_value(("job.get", job_args.clone()), "/state", "queued").await;
+    person.await_value(("job.list", json!({})), "/0/job", job.clone()).await;
+    assert_eq!(person.run("job.output", job_args).await["text"], "");
     person.run("task.cancel", json!({ "tasks": [job] })).await;
 }
 
@@ -104,38 +108,40 @@ pub(super) async fn schedules(person: &Person<'_>) {
     let list = || ("schedule.list", json!({}));
 
     add("ticks", "* * * * * *").await;
-    person.sees(list(), "/0/runs/0/state", "done").await;
+    person.await_value(list(), "/0/runs/0/state", "done").await;
     person.run("schedule.remove", json!({ "name": "ticks" })).await;
-    person.lacks("schedule.list", "name", "ticks").await;
+    person.await_no_row("schedule.list", "name", "ticks").await;
 
     add("yearly", "0 0 1 1 *").await;
     let run = person.run("schedule.run", json!({ "name": "yearly" })).await;
-    person.sees(list(), "/0/runs/0/task", run["task"].clone()).await;
+    person.await_value(list(), "/0/runs/0/task", run["task"].clone()).await;
     person.run("schedule.remove", json!({ "name": "yearly" })).await;
 }
 
 pub(super) async fn people(person: &Person<'_>) {
     let ask = person.run("person.ask", json!({ "question": "Deploy?" }));
     let approve = async {
-        let asked = person.lists("person.questions", "text", "Deploy?").await;
-        person.sees(("status.get", json!({})), "/questions/0/text", "Deploy?").await;
-        person.run("person.answer", json!({ "question": asked["id"], "answer": true })).await;
+        let question = person.await_row("person.questions", "text", "Deploy?").await;
+        person.await_value(("status.get", json!({})), "/questions/0/text", "Deploy?").await;
+        person.run("person.answer", json!({ "question": question["id"], "answer": true })).await;
     };
 
-    let (answered, ()) = tokio::join!(ask, approve);
+    let (reply, ()) = tokio::join!(ask, approve);
 
-    assert_eq!([&answered["state"], &answered["answer"]], [&json!("answered"), &json!(true)]);
+    assert_eq!([&reply["state"], &reply["answer"]], [&json!("answered"), &json!(true)]);
 }
 
-/// No computer has the model.
+/// Tests the model commands on a cluster without any model.
 pub(super) async fn models(person: &Person<'_>) {
     assert_eq!(person.run("model.list", json!({})).await["models"], json!([]));
-    let refusal = person.refuses("model.chat", json!({ "model": "llama", "messages": [] })).await;
+    let refusal =
+        person.expect_error("model.chat", json!({ "model": "llama", "messages": [] })).await;
     let ErrorCode::Unavailable { reason } = refusal else { panic!("{refusal:?}") };
     assert!(reason.contains("`llama`"), "{reason}");
 }
 
-/// No computer has the label, so that the command waits.
+/// Tests the workflow commands. No node has the label that `stuck` needs, so that workflow keeps
+/// running until it is cancelled.
 pub(super) async fn workflows(person: &Person<'_>) {
     let add = |by: Value| {
         let task = json!({ "capabilities": ["add"], "method": "add", "params": { "by": by } });
@@ -149,46 +155,54 @@ pub(super) async fn workflows(person: &Person<'_>) {
     let steps = json!({ "wait": { "run": { "command": "true", "needs": { "gpu": "yes" } } } });
     let name = || json!({ "name": "stuck" });
     person.run("workflow.start", json!({ "name": "stuck", "steps": steps })).await;
-    assert_eq!(person.lists("workflow.list", "name", "stuck").await["state"], "running");
+    assert_eq!(person.await_row("workflow.list", "name", "stuck").await["state"], "running");
     person.run("workflow.cancel", name()).await;
-    person.sees(("workflow.get", name()), "/workflow/state", "failed").await;
+    person.await_value(("workflow.get", name()), "/workflow/state", "failed").await;
 }
 
-/// An open breaker keeps the requests from `voter`, so a person can respond in its place.
+/// Tests the session commands. An open circuit breaker keeps the requests from reaching `voter`, so
+/// the test can respond in place of that agent.
 pub(super) async fn sessions(person: &Person<'_>) {
     start(&person.control, "voter", "echo").await;
     let voter = json!({ "name": "voter" });
-    let fragile = [("breakers.failures", "1"), ("breakers.recovery", "1h")];
-    let fragile = fragile.map(|(key, value)| json!({ "key": key, "value": value }));
-    person.run("setting.change", json!({ "changes": fragile })).await;
+    let breaker_settings = [("breakers.failures", "1"), ("breakers.recovery", "1h")];
+    let breaker_settings =
+        breaker_settings.map(|(key, value)| json!({ "key": key, "value": value }));
+    person.run("setting.change", json!({ "changes": breaker_settings })).await;
     let sleep = json!({ "ms": 600_000 });
-    let late = json!({ "name": "voter", "method": "sleep", "params": sleep, "timeout_ms": 20 });
-    assert_eq!(person.refuses("agent.call", late).await, ErrorCode::NoAnswer);
-    let open = |view: &Value| {
+    let slow_call =
+        json!({ "name": "voter", "method": "sleep", "params": sleep, "timeout_ms": 20 });
+    assert_eq!(person.expect_error("agent.call", slow_call).await, ErrorCode::NoAnswer);
+    let is_open = |view: &Value| {
         let mut gates = view["gates"].as_array().unwrap().iter();
         gates.any(|gate| gate["name"] == "voter" && gate["breaker"]["phase"] == "open")
     };
-    person.finds(("guard.get", json!({})), open).await;
+    person.await_reply(("guard.get", json!({})), is_open).await;
 
     let vote = json!({ "protocol": "vote", "participants": ["voter"] });
-    let asked = person.run("session.start", vote.clone()).await["session"].clone();
-    let word = json!({ "option": "approve" });
+    let first_session = person.run("session.start", vote.clone()).await["session"].clone();
+    let ballot = json!({ "option": "approve" });
     person
-        .run("session.answer", json!({ "session": asked, "agent": "voter", "answer": word }))
+        .run(
+            "session.answer",
+            json!({ "session": first_session, "agent": "voter", "answer": ballot }),
+        )
         .await;
-    let over = person.run("session.wait", json!({ "session": asked, "wait_ms": 60_000 })).await;
-    assert_eq!(over["row"]["state"], "settled");
-    let merits = json!({ "session": asked, "agent": "voter", "accuracy": 90, "efficiency": 50 });
-    person.run("session.assess", merits).await;
+    let final_view =
+        person.run("session.wait", json!({ "session": first_session, "wait_ms": 60_000 })).await;
+    assert_eq!(final_view["row"]["state"], "settled");
+    let assessment =
+        json!({ "session": first_session, "agent": "voter", "accuracy": 90, "efficiency": 50 });
+    person.run("session.assess", assessment).await;
     let session = |number: &Value| ("session.get", json!({ "session": number }));
-    person.sees(session(&asked), "/participants/0/assessed/accuracy", 90).await;
-    person.sees(("session.records", json!({})), "/0/feedback/0/accuracy", 90).await;
+    person.await_value(session(&first_session), "/participants/0/assessed/accuracy", 90).await;
+    person.await_value(("session.records", json!({})), "/0/feedback/0/accuracy", 90).await;
 
-    let other = person.run("session.start", vote).await["session"].clone();
-    person.sees(("session.list", json!({})), "/0/id", other.clone()).await;
-    person.run("session.cancel", json!({ "session": other })).await;
-    person.sees(session(&other), "/row/state", "cancelled").await;
-    person.lists("protocol.list", "name", "vote").await;
+    let second_session = person.run("session.start", vote).await["session"].clone();
+    person.await_value(("session.list", json!({})), "/0/id", second_session.clone()).await;
+    person.run("session.cancel", json!({ "session": second_session })).await;
+    person.await_value(session(&second_session), "/row/state", "cancelled").await;
+    person.await_row("protocol.list", "name", "vote").await;
 
     assert_eq!(person.run("guard.reset", voter.clone()).await["closed"], json!(["voter"]));
     person.run("agent.remove", voter).await;
@@ -198,10 +212,10 @@ pub(super) async fn secrets(person: &Person<'_>) {
     let value = "correct horse";
 
     person.run("secret.set", json!({ "name": "API_TOKEN", "value": value })).await;
-    let listed = person.lists("secret.list", "name", "API_TOKEN").await;
-    assert_eq!(listed["readers"], json!([person.me()]));
-    assert!(!listed.to_string().contains(value), "{listed}");
+    let row = person.await_row("secret.list", "name", "API_TOKEN").await;
+    assert_eq!(row["readers"], json!([person.id()]));
+    assert!(!row.to_string().contains(value), "{row}");
 
     person.run("secret.remove", json!({ "name": "API_TOKEN" })).await;
-    person.lacks("secret.list", "name", "API_TOKEN").await;
+    person.await_no_row("secret.list", "name", "API_TOKEN").await;
 }

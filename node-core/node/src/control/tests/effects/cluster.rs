@@ -7,7 +7,7 @@ use super::Person;
 use crate::{
     control::{
         ErrorCode,
-        tests::{agrees, until},
+        tests::{until, wait_for_quorum},
     },
     serve::wake::WakeError,
 };
@@ -25,33 +25,33 @@ pub(super) async fn names(person: &Person<'_>) {
     };
     let outcomes = person.run("name.register", register(&["queue-1", "queue-2"])).await;
     assert_eq!(outcomes["outcomes"], json!([null, null]));
-    person.sees(lookup("queue-1"), "/node", person.me()).await;
-    person.sees(room("3"), "/names/0/id", "queue-1").await;
-    person.sees(("name.count", queues.clone()), "/count", 2).await;
+    person.await_value(lookup("queue-1"), "/node", person.id()).await;
+    person.await_value(room("3"), "/names/0/id", "queue-1").await;
+    person.await_value(("name.count", queues.clone()), "/count", 2).await;
     let wait = json!({ "name": "queue-1", "timeout_ms": 5_000 });
-    assert_eq!(person.run("name.wait", wait).await["node"], person.me());
+    assert_eq!(person.run("name.wait", wait).await["node"], person.id());
     person.run("name.set", json!({ "name": "queue-1", "metadata": { "room": "4" } })).await;
-    person.sees(room("4"), "/names/0/id", "queue-1").await;
+    person.await_value(room("4"), "/names/0/id", "queue-1").await;
     person.run("name.deregister", json!({ "names": ["queue-1"] })).await;
-    person.sees(lookup("queue-1"), "", Value::Null).await;
+    person.await_value(lookup("queue-1"), "", Value::Null).await;
     assert_eq!(person.run("name.deregister_matching", queues).await["count"], 1);
-    person.sees(lookup("queue-2"), "", Value::Null).await;
+    person.await_value(lookup("queue-2"), "", Value::Null).await;
 
     person.run("namespace.set", json!({ "namespace": "desk", "backend": "local" })).await;
-    assert_eq!(person.lists("namespace.list", "id", "desk").await["backend"], "local");
+    assert_eq!(person.await_row("namespace.list", "id", "desk").await["backend"], "local");
     person.run("name.register", register(&["desk/lamp"])).await;
-    person.sees(lookup("desk/lamp"), "/node", person.me()).await;
+    person.await_value(lookup("desk/lamp"), "/node", person.id()).await;
     person.run("namespace.clean", json!({ "namespace": "desk" })).await;
-    person.sees(lookup("desk/lamp"), "", Value::Null).await;
+    person.await_value(lookup("desk/lamp"), "", Value::Null).await;
 }
 
 pub(super) async fn groups(person: &Person<'_>) {
     let printers = json!({ "group": "printers" });
     person.run("group.join", printers.clone()).await;
-    assert_eq!(person.lists("group.list", "id", "printers").await["members"], 1);
-    assert_eq!(person.run("group.members", printers.clone()).await[0]["node"], person.me());
+    assert_eq!(person.await_row("group.list", "id", "printers").await["members"], 1);
+    assert_eq!(person.run("group.members", printers.clone()).await[0]["node"], person.id());
     person.run("group.leave", printers).await;
-    person.lacks("group.list", "id", "printers").await;
+    person.await_no_row("group.list", "id", "printers").await;
 }
 
 pub(super) async fn events(person: &Person<'_>) {
@@ -59,8 +59,10 @@ pub(super) async fn events(person: &Person<'_>) {
     let appended = person.run("event.append", json!({ "events": [order] })).await;
     let event = person.run("event.get", json!({ "event": appended["first"] })).await;
     assert_eq!(event["fact"]["body"]["total"], 12);
-    person.sees(("event.query", json!({ "kinds": ["shop."] })), "/events/0", event.clone()).await;
-    person.sees(("event.trace", json!({ "correlation": "o-7" })), "/events/0", event).await;
+    person
+        .await_value(("event.query", json!({ "kinds": ["shop."] })), "/events/0", event.clone())
+        .await;
+    person.await_value(("event.trace", json!({ "correlation": "o-7" })), "/events/0", event).await;
     let newest = person.run("event.follow", json!({ "position": "newest" })).await;
     let oldest = person.run("event.follow", json!({ "position": "oldest", "limit": 1 })).await;
     assert_eq!((newest["events"].as_array().unwrap().len(), &oldest["more"]), (0, &json!(true)));
@@ -71,31 +73,31 @@ pub(super) async fn events(person: &Person<'_>) {
     let shop = json!({ "kinds": ["shop."], "agent": "adder" });
     person.run("event.subscribe", shop).await;
     person.run("event.unsubscribe", json!({ "agent": "adder" })).await;
-    let stranger = person.refuses("event.subscribe", json!({ "agent": "stranger" })).await;
-    assert!(matches!(stranger, ErrorCode::NotRunningHere { .. }), "{stranger:?}");
+    let refusal = person.expect_error("event.subscribe", json!({ "agent": "stranger" })).await;
+    assert!(matches!(refusal, ErrorCode::NotRunningHere { .. }), "{refusal:?}");
 }
 
-pub(super) async fn measures(person: &Person<'_>) {
-    let me = json!({ "node": person.me() });
-    person.lists("metrics.list", "metric", "cpu").await;
-    person.sees(("metrics.now", json!({})), "/0/subject", me.clone()).await;
-    let average = json!({ "node": person.me(), "average_s": 10 });
-    person.sees(("metrics.now", average), "/0/subject", me.clone()).await;
-    let memory = json!({ "subject": me, "metrics": ["memory"], "span_s": 60 });
-    let measured = |reply: &Value| {
+pub(super) async fn metrics(person: &Person<'_>) {
+    let subject = json!({ "node": person.id() });
+    person.await_row("metrics.list", "metric", "cpu").await;
+    person.await_value(("metrics.now", json!({})), "/0/subject", subject.clone()).await;
+    let average = json!({ "node": person.id(), "average_s": 10 });
+    person.await_value(("metrics.now", average), "/0/subject", subject.clone()).await;
+    let memory = json!({ "subject": subject, "metrics": ["memory"], "span_s": 60 });
+    let has_samples = |reply: &Value| {
         let points = reply["series"][0]["mean"].as_array().unwrap();
         points.iter().any(Value::is_number)
     };
-    person.finds(("metrics.get", memory), measured).await;
+    person.await_reply(("metrics.get", memory), has_samples).await;
     let queue = |name: &str| json!({ "name": name, "value": 12, "agent": "adder" });
     person.run("metrics.report", queue("queue")).await;
-    let own = json!({ "subject": { "agent": "adder" }, "metrics": [{ "own": "queue" }] });
-    person.finds(("metrics.get", own), measured).await;
-    person.lists("metrics.list", "description", "Metric that agents report themselves.").await;
-    let taken = person.refuses("metrics.report", queue("mailbox")).await;
-    assert!(matches!(taken, ErrorCode::BadValue { .. }), "{taken:?}");
+    let custom_query = json!({ "subject": { "agent": "adder" }, "metrics": [{ "own": "queue" }] });
+    person.await_reply(("metrics.get", custom_query), has_samples).await;
+    person.await_row("metrics.list", "description", "Metric that agents report themselves.").await;
+    let refusal = person.expect_error("metrics.report", queue("mailbox")).await;
+    assert!(matches!(refusal, ErrorCode::BadValue { .. }), "{refusal:?}");
     let heat = json!({ "metric": "memory", "span_s": 60 });
-    person.sees(("metrics.heat", heat), "/rows/0/name", "otter").await;
+    person.await_value(("metrics.heat", heat), "/rows/0/name", "otter").await;
     let csv = person.run("metrics.export", json!({ "format": "csv", "span_s": 60 })).await;
     assert!(csv["text"].as_str().unwrap().contains(",memory,"), "{csv}");
 }
@@ -108,125 +110,131 @@ pub(super) async fn traces(person: &Person<'_>) {
     let view = person.run("trace.get", json!({ "trace": trace })).await;
     let span = &view["spans"][0];
     assert_eq!((&span["name"], &span["agent"]), (&json!("agent.call get"), &json!("adder")));
-    assert_eq!((&span["parent"], &span["node"]), (&json!("00f067aa0ba902b7"), &json!(person.me())));
+    assert_eq!((&span["parent"], &span["node"]), (&json!("00f067aa0ba902b7"), &json!(person.id())));
     assert_eq!(person.run("trace.list", json!({})).await["traces"][0]["trace"], trace);
 }
 
-/// Every machine uses more than 1 % of its memory, which raises the alert.
+/// Tests the alert commands. Every machine uses more than 1 % of its memory, which raises the
+/// alert.
 pub(super) async fn alerts(person: &Person<'_>) {
-    let soon = [("alerts.after", "1s"), ("alerts.memory", "1")];
-    let soon = soon.map(|(key, value)| json!({ "key": key, "value": value }));
-    person.run("setting.change", json!({ "changes": soon })).await;
-    assert_eq!(person.lists("alert.rules", "rule", "memory").await["raise"], 1.0);
-    let alert = person.lists("alert.list", "rule", "memory").await;
+    let changes = [("alerts.after", "1s"), ("alerts.memory", "1")];
+    let changes = changes.map(|(key, value)| json!({ "key": key, "value": value }));
+    person.run("setting.change", json!({ "changes": changes })).await;
+    assert_eq!(person.await_row("alert.rules", "rule", "memory").await["raise"], 1.0);
+    let alert = person.await_row("alert.list", "rule", "memory").await;
     assert_eq!(alert["state"], "active");
-    person.lists("alert.history", "rule", "memory").await;
+    person.await_row("alert.history", "rule", "memory").await;
 
-    let of = json!({ "rule": "memory", "subject": alert["subject"] });
-    let after = async |command: &str| {
-        person.run(command, of.clone()).await;
-        person.lists("alert.list", "rule", "memory").await
+    let alert_key = json!({ "rule": "memory", "subject": alert["subject"] });
+    let alert_after = async |command: &str| {
+        person.run(command, alert_key.clone()).await;
+        person.await_row("alert.list", "rule", "memory").await
     };
     // No address is configured here; `settings/tests/effects.rs` covers that case.
     assert_eq!(person.run("alert.test", json!({})).await, json!([]));
-    assert_eq!(after("alert.mute").await["muted"]["by"], person.me());
-    assert_eq!(after("alert.unmute").await["muted"], Value::Null);
-    assert_eq!(after("alert.acknowledge").await["acknowledged"]["by"], person.me());
+    assert_eq!(alert_after("alert.mute").await["muted"]["by"], person.id());
+    assert_eq!(alert_after("alert.unmute").await["muted"], Value::Null);
+    assert_eq!(alert_after("alert.acknowledge").await["acknowledged"]["by"], person.id());
 }
 
 pub(super) async fn nodes(person: &Person<'_>) {
     let nodes = || ("node.list", json!({}));
     person.run("node.rename", json!({ "name": "kitchen" })).await;
-    person.sees(("status.get", json!({})), "/name", "kitchen").await;
+    person.await_value(("status.get", json!({})), "/name", "kitchen").await;
     person.run("node.label", json!({ "labels": { "room": "kitchen" } })).await;
-    person.sees(nodes(), "/0/labels/room", "kitchen").await;
+    person.await_value(nodes(), "/0/labels/room", "kitchen").await;
     person.run("node.programs", json!({ "programs": "cluster" })).await;
-    person.sees(nodes(), "/0/programs", "cluster").await;
+    person.await_value(nodes(), "/0/programs", "cluster").await;
     person.run("node.portable", json!({ "portable": true })).await;
-    person.sees(nodes(), "/0/portable", true).await;
+    person.await_value(nodes(), "/0/portable", true).await;
     person.run("node.portable", json!({})).await;
-    person.finds(nodes(), |nodes| nodes[0]["portable"].is_null()).await;
-    // The outcome depends on the network of the machine: `tests/cluster/portable.rs`.
-    person.done.borrow_mut().insert("node.home".to_owned());
-    for node in ["kitchen", &person.me()] {
-        person.sees(("node.get", json!({ "node": node })), "/agents/0/id", "adder").await;
+    person.await_reply(nodes(), |nodes| nodes[0]["portable"].is_null()).await;
+    // The outcome of `node.home` depends on the machine's network, so `tests/cluster/portable.rs`
+    // covers that command.
+    person.executed.borrow_mut().insert("node.home".to_owned());
+    for node in ["kitchen", &person.id()] {
+        person.await_value(("node.get", json!({ "node": node })), "/agents/0/id", "adder").await;
     }
-    person.sees(("node.links", json!({})), "", json!([{ "node": person.me(), "links": [] }])).await;
-    let lost = person.run("node.what_if", json!({ "node": person.me() })).await;
-    assert_eq!((&lost[0]["agent"], &lost[0]["to"]), (&json!("adder"), &Value::Null));
+    person
+        .await_value(("node.links", json!({})), "", json!([{ "node": person.id(), "links": [] }]))
+        .await;
+    let impact = person.run("node.what_if", json!({ "node": person.id() })).await;
+    assert_eq!((&impact[0]["agent"], &impact[0]["to"]), (&json!("adder"), &Value::Null));
     assert!(person.run("doctor.run", json!({})).await["verdict"].is_string());
-    assert!(person.run("node.log", json!({ "node": person.me() })).await.is_array());
-    // A packet that arrives: `tests/cluster/models.rs`.
-    let up = ErrorCode::WakeRejected { reason: WakeError::Up };
-    assert_eq!(person.refuses("node.wake", json!({ "node": person.me() })).await, up);
+    assert!(person.run("node.log", json!({ "node": person.id() })).await.is_array());
+    // `tests/cluster/models.rs` covers a wake packet that arrives.
+    let already_up = ErrorCode::WakeRejected { reason: WakeError::Up };
+    assert_eq!(person.expect_error("node.wake", json!({ "node": person.id() })).await, already_up);
 
-    let cordon = |on: bool| json!({ "node": person.me(), "on": on });
+    let cordon = |on: bool| json!({ "node": person.id(), "on": on });
     person.run("node.cordon", cordon(true)).await;
-    person.sees(nodes(), "/0/scheduling/cordoned", true).await;
-    person.run("node.drain", json!({ "node": person.me(), "deadline_ms": 600_000 })).await;
-    person.sees(nodes(), "/0/scheduling/drain/moved", 0).await;
+    person.await_value(nodes(), "/0/scheduling/cordoned", true).await;
+    person.run("node.drain", json!({ "node": person.id(), "deadline_ms": 600_000 })).await;
+    person.await_value(nodes(), "/0/scheduling/drain/moved", 0).await;
     person.run("node.cordon", cordon(false)).await;
-    person.finds(nodes(), |nodes| nodes[0]["scheduling"]["cordoned"] != true).await;
+    person.await_reply(nodes(), |nodes| nodes[0]["scheduling"]["cordoned"] != true).await;
 
     person.run("placement.freeze", json!({ "on": true })).await;
-    person.sees(("status.get", json!({})), "/frozen/by", person.me()).await;
-    let drain = json!({ "node": person.me() });
-    assert_eq!(person.refuses("node.drain", drain).await, ErrorCode::PlacementFrozen);
+    person.await_value(("status.get", json!({})), "/frozen/by", person.id()).await;
+    let drain = json!({ "node": person.id() });
+    assert_eq!(person.expect_error("node.drain", drain).await, ErrorCode::PlacementFrozen);
     person.run("placement.freeze", json!({ "on": false })).await;
-    person.finds(("status.get", json!({})), |status| status["frozen"].is_null()).await;
+    person.await_reply(("status.get", json!({})), |status| status["frozen"].is_null()).await;
 
     assert_eq!(person.run("rebalance.preview", json!({})).await["moves"], json!([]));
-    let from = person.me();
-    let to = person.me();
+    let from = person.id();
+    let to = person.id();
     let moves = json!([{ "name": "nobody", "from": from, "to": to, "reason": "a try" }]);
     person.run("rebalance.start", json!({ "moves": moves })).await;
     person.run("rebalance.steer", json!({ "step": "pause" })).await;
-    person.sees(("rebalance.get", json!({})), "/phase", "paused").await;
+    person.await_value(("rebalance.get", json!({})), "/phase", "paused").await;
 }
 
 /// `heron` is refused by `wren`, joins the cluster of `otter` by an invite, and leaves it. `wren`
 /// is invited by a person, and then revoked.
 pub(super) async fn members([otter, heron, wren]: [&Person<'_>; 3]) {
-    let at = |person: &Person<'_>| json!({ "node": person.me() });
-    asks(heron, wren).await;
+    let node_arg = |person: &Person<'_>| json!({ "node": person.id() });
+    request_join(heron, wren).await;
     heron.run("pairing.withdraw", json!({})).await;
-    heron.sees(("pairing.get", json!({})), "/own_request", Value::Null).await;
-    asks(heron, wren).await;
-    wren.run("pairing.refuse", at(heron)).await;
-    heron.sees(("pairing.get", json!({})), "/own_request/phase/kind", "refused").await;
+    heron.await_value(("pairing.get", json!({})), "/own_request", Value::Null).await;
+    request_join(heron, wren).await;
+    wren.run("pairing.refuse", node_arg(heron)).await;
+    heron.await_value(("pairing.get", json!({})), "/own_request/phase/kind", "refused").await;
 
     heron.run("variable.set", json!({ "variable": "mode", "value": "fast" })).await;
     assert_eq!(heron.run("cluster.plan", json!({})).await["variables"]["names"], json!(["mode"]));
     let invite = async || otter.run("invite.create", json!({ "role": "admin" })).await;
-    let spare = invite().await;
-    otter.run("invite.revoke", json!({ "id": spare["id"] })).await;
-    otter.sees(("pairing.get", json!({})), "/invites", json!([])).await;
+    let spare_invite = invite().await;
+    otter.run("invite.revoke", json!({ "id": spare_invite["id"] })).await;
+    otter.await_value(("pairing.get", json!({})), "/invites", json!([])).await;
     heron.run("cluster.join", json!({ "link": invite().await["link"] })).await;
     let cluster = otter.run("status.get", json!({})).await["cluster"].clone();
-    heron.sees(("coordination.get", json!({})), "/group/cluster", cluster).await;
-    agrees(&heron.control).await;
-    let archives = heron.finds(("archive.list", json!({})), |all| all[0].is_object()).await;
+    heron.await_value(("coordination.get", json!({})), "/group/cluster", cluster).await;
+    wait_for_quorum(&heron.control).await;
+    let archives = heron.await_reply(("archive.list", json!({})), |list| list[0].is_object()).await;
     let archive = json!({ "id": archives[0]["id"] });
-    let kept = heron.run("archive.get", archive.clone()).await;
-    assert_eq!(kept["group"]["variables"][0]["value"], "fast");
+    let contents = heron.run("archive.get", archive.clone()).await;
+    assert_eq!(contents["group"]["variables"][0]["value"], "fast");
     assert_eq!(heron.run("archive.replay", archive).await["restored"][0]["name"], "mode");
-    otter.sees(("variable.get", json!({ "variable": "mode" })), "/found/value", "fast").await;
+    otter
+        .await_value(("variable.get", json!({ "variable": "mode" })), "/found/value", "fast")
+        .await;
 
     let address = otter.control.node.lobby.borrow()[0].clone();
-    assert_eq!(wren.run("lobby.dial", json!({ "address": address })).await["node"], otter.me());
-    finds_nearby(otter, wren, false).await;
-    finds_nearby(wren, otter, false).await;
-    otter.run("pairing.request", at(wren)).await;
-    finds_nearby(wren, otter, true).await;
-    asks(wren, otter).await;
-    otter.run("pairing.accept", at(wren)).await;
-    wren.sees(("pairing.get", json!({})), "/own_request/phase/kind", "waiting").await;
+    assert_eq!(wren.run("lobby.dial", json!({ "address": address })).await["node"], otter.id());
+    await_nearby(otter, wren, false).await;
+    await_nearby(wren, otter, false).await;
+    otter.run("pairing.request", node_arg(wren)).await;
+    await_nearby(wren, otter, true).await;
+    request_join(wren, otter).await;
+    otter.run("pairing.accept", node_arg(wren)).await;
+    wren.await_value(("pairing.get", json!({})), "/own_request/phase/kind", "waiting").await;
     wren.run("pairing.confirm", json!({})).await;
     // There are two admins already, so a further member is an operator by default.
-    assert_eq!(otter.lists("node.list", "name", "wren").await["role"], "operator");
-    otter.run("member.role", json!({ "node": wren.me(), "role": "worker" })).await;
-    wren.sees(("status.get", json!({})), "/role", "worker").await;
-    otter.run("member.revoke", at(wren)).await;
+    assert_eq!(otter.await_row("node.list", "name", "wren").await["role"], "operator");
+    otter.run("member.role", json!({ "node": wren.id(), "role": "worker" })).await;
+    wren.await_value(("status.get", json!({})), "/role", "worker").await;
+    otter.run("member.revoke", node_arg(wren)).await;
     until(&otter.control, |views| {
         let wren = views.nodes.iter().find(|node| node.id == wren.control.node.id());
         wren.is_none_or(|wren| wren.state != NodeState::Alive)
@@ -234,22 +242,23 @@ pub(super) async fn members([otter, heron, wren]: [&Person<'_>; 3]) {
     .await;
 
     heron.run("cluster.leave", json!({})).await;
-    heron.sees(("status.get", json!({})), "/nodes_known", 1).await;
+    heron.await_value(("status.get", json!({})), "/nodes_known", 1).await;
 }
 
-/// Waits until one node finds another, which offers the membership or not.
-async fn finds_nearby(person: &Person<'_>, other: &Person<'_>, offers: bool) {
-    let near = |near: &Value| near["node"] == other.me() && near["offers"] == offers;
-    let view = |view: &Value| view["nearby"].as_array().unwrap().iter().any(near);
-    person.finds(("pairing.get", json!({})), view).await;
+/// Waits until `person` lists `peer` as nearby. `offers` is the expected state of the peer's offer
+/// of membership.
+async fn await_nearby(person: &Person<'_>, peer: &Person<'_>, offers: bool) {
+    let is_peer = |near: &Value| near["node"] == peer.id() && near["offers"] == offers;
+    let lists_peer = |view: &Value| view["nearby"].as_array().unwrap().iter().any(is_peer);
+    person.await_reply(("pairing.get", json!({})), lists_peer).await;
 }
 
 /// Sends a join request, and checks that both nodes show it.
-async fn asks(joiner: &Person<'_>, host: &Person<'_>) {
-    let near = |view: &Value| {
-        view["nearby"].as_array().unwrap().iter().any(|near| near["node"] == host.me())
+async fn request_join(joiner: &Person<'_>, host: &Person<'_>) {
+    let lists_host = |view: &Value| {
+        view["nearby"].as_array().unwrap().iter().any(|near| near["node"] == host.id())
     };
-    joiner.finds(("pairing.get", json!({})), near).await;
-    joiner.run("pairing.request", json!({ "node": host.me() })).await;
-    host.sees(("pairing.get", json!({})), "/requests/0/node", joiner.me()).await;
+    joiner.await_reply(("pairing.get", json!({})), lists_host).await;
+    joiner.run("pairing.request", json!({ "node": host.id() })).await;
+    host.await_value(("pairing.get", json!({})), "/requests/0/node", joiner.id()).await;
 }

@@ -14,7 +14,7 @@ pub(super) async fn data(person: &Person<'_>) {
     fs::write(path("first/letters/ann"), "Dear Ann").unwrap();
     fs::create_dir(path("second")).unwrap();
     fs::write(path("second/diary"), "Monday").unwrap();
-    // No node fits: these nodes cannot run programs.
+    // The label matches no node on purpose, because the nodes of this test cannot run programs.
     let spec = json!({
         "name": "notes", "data": {}, "replicas": 2,
         "placement": { "labels": { "room": "none" } },
@@ -23,24 +23,30 @@ pub(super) async fn data(person: &Person<'_>) {
     let notes = json!({ "name": "notes.1" });
 
     person.run("data.start", json!({ "spec": spec, "folder": path("first") })).await;
-    assert_eq!(person.lists("data.list", "name", "notes.2").await["snapshots"][0]["files"], 1);
-    let first = person.run("data.history", notes.clone()).await["snapshots"][0]["id"].clone();
+    assert_eq!(person.await_row("data.list", "name", "notes.2").await["snapshots"][0]["files"], 1);
+    let first_snapshot =
+        person.run("data.history", notes.clone()).await["snapshots"][0]["id"].clone();
 
     person.run("data.put", json!({ "name": "notes.1", "folder": path("second") })).await;
-    assert_eq!(names(person, "notes.1").await, ["diary"]);
-    assert_eq!(names(person, "notes.2").await, ["letters"], "each copy has its own folder");
-    let restore = json!({ "name": "notes.1", "snapshot": first, "path": "letters/ann" });
+    assert_eq!(file_names(person, "notes.1").await, ["diary"]);
+    assert_eq!(file_names(person, "notes.2").await, ["letters"], "each copy has its own folder");
+    let restore = json!({ "name": "notes.1", "snapshot": first_snapshot, "path": "letters/ann" });
     person.run("data.restore", restore).await;
-    let changes = person.run("data.diff", json!({ "name": "notes.1", "from": first })).await;
+    let changes =
+        person.run("data.diff", json!({ "name": "notes.1", "from": first_snapshot })).await;
     assert_eq!(changes["changes"], json!([{ "path": "diary", "kind": "added" }]));
     let get = json!({ "name": "notes.1", "path": "letters/ann", "folder": path("one") });
     person.run("data.get", get).await;
     assert_eq!(fs::read_to_string(path("one/letters/ann")).unwrap(), "Dear Ann");
     assert!(!path("one/diary").exists());
-    let refusal = rejection(person, "data.accept_loss", notes).await;
+    let refusal = expect_backup_error(person, "data.accept_loss", notes).await;
     assert!(matches!(refusal, BackupError::NotWaiting { .. }), "{refusal}");
-    let refusal =
-        rejection(person, "data.discard", json!({ "name": "notes.1", "id": first })).await;
+    let refusal = expect_backup_error(
+        person,
+        "data.discard",
+        json!({ "name": "notes.1", "id": first_snapshot }),
+    )
+    .await;
     assert!(matches!(refusal, BackupError::NotDiscardable { .. }), "{refusal}");
 
     export_and_import(person, scratch.path()).await;
@@ -55,41 +61,46 @@ async fn export_and_import(person: &Person<'_>, scratch: &std::path::Path) {
     for name in ["notes.1", "notes.1", "notes.2"] {
         export(name).await;
     }
-    let refusal = person.refuses("data.import", import.clone()).await;
+    let refusal = person.expect_error("data.import", import.clone()).await;
     assert!(matches!(refusal, ErrorCode::AgentExists { .. }), "{refusal:?}");
 
     person.run("agent.remove", json!({ "name": "notes" })).await;
     let history = ("data.history", json!({ "name": "notes.2" }));
-    let removed =
-        person.finds(history.clone(), |it| it["snapshots"][0]["standing"] == "removed").await;
-    person
-        .run("data.discard", json!({ "name": "notes.2", "id": removed["snapshots"][0]["id"] }))
+    let history_reply = person
+        .await_reply(history.clone(), |reply| reply["snapshots"][0]["standing"] == "removed")
         .await;
-    person.sees(history, "/snapshots", json!([])).await;
+    person
+        .run(
+            "data.discard",
+            json!({ "name": "notes.2", "id": history_reply["snapshots"][0]["id"] }),
+        )
+        .await;
+    person.await_value(history, "/snapshots", json!([])).await;
 
     fs::write(folder.join("notes.1/latest/files/diary"), "Mondax").unwrap();
-    let refusal = rejection(person, "data.import", import.clone()).await;
+    let refusal = expect_backup_error(person, "data.import", import.clone()).await;
     assert!(matches!(refusal, BackupError::ChangedExport { .. }), "{refusal}");
-    // The state of an export that ended between its two renames.
+    // Simulates an export that was interrupted between its two renames.
     fs::rename(folder.join("notes.1/latest"), folder.join("notes.1/partial")).unwrap();
     person.run("data.import", import).await;
-    assert_eq!(names(person, "notes.1").await, ["diary", "letters"]);
-    assert_eq!(names(person, "notes.2").await, ["letters"]);
+    assert_eq!(file_names(person, "notes.1").await, ["diary", "letters"]);
+    assert_eq!(file_names(person, "notes.2").await, ["letters"]);
 
     export("notes.1").await;
     let latest = fs::read_to_string(folder.join("notes.1/latest/files/diary"));
     assert_eq!(latest.unwrap(), "Monday");
-    let mut kept = fs::read_dir(folder.join("notes.1")).unwrap().map(|it| it.unwrap().file_name());
-    assert!(kept.any(|name| name.to_string_lossy().starts_with("earlier-agent")));
+    let mut entries =
+        fs::read_dir(folder.join("notes.1")).unwrap().map(|entry| entry.unwrap().file_name());
+    assert!(entries.any(|name| name.to_string_lossy().starts_with("earlier-agent")));
 }
 
-async fn names(person: &Person<'_>, agent: &str) -> Vec<Value> {
+async fn file_names(person: &Person<'_>, agent: &str) -> Vec<Value> {
     let listing = person.run("data.files", json!({ "name": agent })).await;
     listing["entries"].as_array().unwrap().iter().map(|entry| entry["name"].clone()).collect()
 }
 
-async fn rejection(person: &Person<'_>, command: &str, arguments: Value) -> BackupError {
-    let refusal = person.refuses(command, arguments).await;
+async fn expect_backup_error(person: &Person<'_>, command: &str, arguments: Value) -> BackupError {
+    let refusal = person.expect_error(command, arguments).await;
     let ErrorCode::DataRejected { reason } = refusal else { panic!("{refusal:?}") };
     *reason
 }

@@ -62,13 +62,13 @@ pub(super) async fn call_agent<T: DeserializeOwned>(
     agent: &AgentIdentity,
     method: &str,
     question: &BidQuestion,
-    within: Duration,
+    timeout: Duration,
 ) -> Option<T> {
     let params = crate::base::json::to_json(question).to_string().into();
-    let deadline = Instant::now() + within;
+    let deadline = Instant::now() + timeout;
     let call = LocalCall::new(method, params, deadline);
     match host.call(&agent.name, agent.epoch, call).await {
-        Ok(answer) => serde_json::from_slice(&answer).ok(),
+        Ok(response) => serde_json::from_slice(&response).ok(),
         Err(error) => {
             tracing::debug!(agent = %agent.name, %error, "an agent does not answer");
             None

@@ -17,28 +17,28 @@ use crate::decide::market::Market;
 /// Timeout for the response of an agent.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Pause before remaining bids are tried again.
-const RETRY: Duration = Duration::from_millis(200);
+const RETRY_DELAY: Duration = Duration::from_millis(200);
 
 /// Reveals all sealed bids of this node during the reveal phase.
-pub(super) async fn open_all(market: Market, host: Host, auction: u64) {
-    let unrevealed = || {
+pub(super) async fn reveal_all(market: Market, host: Host, auction: u64) {
+    let read_unrevealed = || {
         let agents = host.residents();
         let find = |economics: &Economics, clock| {
             unrevealed_bids(economics, auction, clock, market.node(), agents)
         };
         market.read_local(find).flatten()
     };
-    while let Some(unopened) = unrevealed() {
-        let asked = unopened.iter().map(|one| reveal(&market, &host, auction, one));
+    while let Some(bids) = read_unrevealed() {
+        let reveals = bids.iter().map(|bid| reveal(&market, &host, auction, bid));
         let offers: Vec<(Party, AuctionOffer)> =
-            join_all(asked).await.into_iter().flatten().collect();
+            join_all(reveals).await.into_iter().flatten().collect();
         for offers in offers.chunks(AuctionCommand::MAX_OFFERS) {
             let command = AuctionCommand::Offer { auction, offers: offers.to_vec() };
             if let Err(error) = market.propose(command, None).await {
                 tracing::debug!(auction, %error, "bids are not opened yet");
             }
         }
-        sleep(RETRY).await;
+        sleep(RETRY_DELAY).await;
     }
 }
 
@@ -50,8 +50,10 @@ struct UnrevealedBid {
     question: BidQuestion,
 }
 
-/// Returns the unrevealed bids of the user of `node` and of the agents there; `None` after the reveal
-/// phase. An agent may restart or arrive during the phase, so an empty list may not be the last.
+/// Returns the unrevealed bids of the user of `node` and of `agents`; `None` outside the reveal
+/// phase.
+///
+/// An empty list is not final, because an agent may restart or arrive during the phase.
 fn unrevealed_bids(
     economics: &Economics,
     number: u64,
@@ -63,7 +65,7 @@ fn unrevealed_bids(
     if auction.phase != AuctionPhase::Revealing {
         return None;
     }
-    let of = |agent: Option<AgentIdentity>| {
+    let unrevealed_bid = |agent: Option<AgentIdentity>| {
         let account = match &agent {
             Some(agent) => Account::Agent(agent.name.clone()),
             None => Account::Owner(node),
@@ -75,24 +77,26 @@ fn unrevealed_bids(
         Some(UnrevealedBid { agent, commitment, question })
     };
     let bidders = std::iter::once(None).chain(agents.into_iter().map(Some));
-    Some(bidders.filter_map(of).collect())
+    Some(bidders.filter_map(unrevealed_bid).collect())
 }
 
+/// Returns the offer that reveals `bid`: from the stored opening for the user, or from a call for
+/// an agent.
 async fn reveal(
     market: &Market,
     host: &Host,
     auction: u64,
-    one: &UnrevealedBid,
+    bid: &UnrevealedBid,
 ) -> Option<(Party, AuctionOffer)> {
-    let Some(agent) = &one.agent else {
-        let kept = market.sealed_bids().opening(market.cluster()?, auction, &one.commitment)?;
-        let offer = AuctionOffer::Reveal { amount: kept.amount, nonce: unhex(&kept.nonce)? };
+    let Some(agent) = &bid.agent else {
+        let opening = market.sealed_bids().opening(market.cluster()?, auction, &bid.commitment)?;
+        let offer = AuctionOffer::Reveal { amount: opening.amount, nonce: unhex(&opening.nonce)? };
         return Some((Party::Owner, offer));
     };
-    let opened: RevealReply =
-        answer::call_agent(host, agent, OPEN, &one.question, RESPONSE_TIMEOUT).await?;
+    let reply: RevealReply =
+        answer::call_agent(host, agent, OPEN, &bid.question, RESPONSE_TIMEOUT).await?;
     let party = Party::Agent { name: agent.name.clone(), epoch: agent.epoch };
-    Some((party, opened.offer()?))
+    Some((party, reply.offer()?))
 }
 
 #[cfg(test)]

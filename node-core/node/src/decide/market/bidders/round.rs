@@ -18,31 +18,32 @@ use crate::decide::market::{Market, TradingParty};
 
 /// Maximum response time of agents; less in a short auction.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
-/// Polling interval for a price limit.
+/// Interval at which a falling price is compared with the price limits of the agents.
 const CHECK_INTERVAL: Duration = Duration::from_millis(5);
-/// Maximum number of repeated requests after bids beyond the agent's balance.
-const UNPAID: u32 = 3;
+/// Maximum number of times that an agent is asked again after a bid beyond its balance.
+const MAX_UNCOVERED_BIDS: u32 = 3;
 /// Pause before a failed proposal is repeated.
-const RETRY: Duration = Duration::from_millis(200);
+const RETRY_DELAY: Duration = Duration::from_millis(200);
 
 /// Submits bids of this node's agents while the auction is open.
 pub(super) async fn bid(market: Market, host: Host, auction: u64) {
-    let Some(mut moved) = market.subscribe() else { return };
-    let mut table = BiddingAgents { market, auction, agents: BTreeMap::new(), is_recorded: false };
-    while let Some(view) = table.refresh(&host) {
-        moved.mark_unchanged();
-        let asked = table.eligible_agents(&view);
-        if !asked.is_empty() {
-            table.request_bids(&host, &view, asked).await;
+    let Some(mut changes) = market.subscribe() else { return };
+    let mut bidders =
+        BiddingAgents { market, auction, agents: BTreeMap::new(), is_recorded: false };
+    while let Some(view) = bidders.refresh(&host) {
+        changes.mark_unchanged();
+        let agents_to_ask = bidders.eligible_agents(&view);
+        if !agents_to_ask.is_empty() {
+            bidders.request_bids(&host, &view, agents_to_ask).await;
         }
-        if !table.is_recorded {
-            table.record_responses().await;
+        if !bidders.is_recorded {
+            bidders.record_responses().await;
         }
-        if !table.offer(&view).await {
-            sleep(RETRY).await;
+        if !bidders.submit_offers(&view).await {
+            sleep(RETRY_DELAY).await;
             continue;
         }
-        table.wait_for_change(&mut moved).await;
+        bidders.wait_for_change(&mut changes).await;
     }
 }
 
@@ -59,66 +60,71 @@ struct BiddingAgent {
     agent: AgentIdentity,
     state: BiddingState,
     /// Number of bids beyond the agent's balance.
-    unpaid: u32,
+    uncovered_bids: u32,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum BiddingState {
-    /// Asked for a bid while another bidder leads.
-    Bids,
-    /// Offer to submit.
-    Wants(AuctionOffer),
-    /// Accepts the lot up to this price.
+    /// The agent is asked for a bid whenever it does not lead.
+    Bidding,
+    /// The agent has made an offer that is not submitted yet.
+    Offering(AuctionOffer),
+    /// The agent accepts the lot once the price has fallen to this limit.
     Limit(Credits),
-    /// Passed, or cannot bid anymore.
+    /// The agent has won, has passed, or cannot bid anymore.
     Done,
-    /// Did not respond in time.
+    /// The agent gave no valid response in time.
     Silent,
 }
 
 impl BiddingAgents {
-    /// Returns the open auction, and updates the agents.
+    /// Updates the set of agents that may bid, and returns the auction; `None` once it is no longer
+    /// open.
     fn refresh(&mut self, host: &Host) -> Option<AuctionView> {
         let view = self.market.read_local(|economics, clock| {
-            let it = economics.auctions().get(self.auction)?;
-            (it.phase == AuctionPhase::Open).then(|| it.view(self.auction, clock, true))
+            let auction = economics.auctions().get(self.auction)?;
+            (auction.phase == AuctionPhase::Open).then(|| auction.view(self.auction, clock, true))
         });
         let view = view.flatten()?;
         let is_eligible = |agent: &AgentIdentity| {
-            let of = &view.qualification;
+            let qualification = &view.qualification;
             let account = Account::Agent(agent.name.clone());
-            let trading = TradingParty::Agent(agent.clone());
-            let is_capable = of.capability.as_ref().is_none_or(|asked| trading.is_capable(asked));
-            account != view.seller && is_capable && of.admits(&account)
+            let party = TradingParty::Agent(agent.clone());
+            let is_capable = qualification
+                .capability
+                .as_ref()
+                .is_none_or(|capability| party.is_capable(capability));
+            account != view.seller && is_capable && qualification.admits(&account)
         };
         update_agents(&mut self.agents, host.residents().into_iter().filter(is_eligible));
         Some(view)
     }
 
+    /// Returns the agents to ask for a bid: those that still bid and do not lead.
     fn eligible_agents(&self, view: &AuctionView) -> Vec<AgentIdentity> {
         let leads = |name: &Name| view.leader == Some(Account::Agent(name.clone()));
-        let asked = self.agents.iter();
-        let asked =
-            asked.filter(|(name, bidder)| bidder.state == BiddingState::Bids && !leads(name));
-        asked.map(|(_, bidder)| bidder.agent.clone()).collect()
+        let candidates = self.agents.iter();
+        let candidates = candidates
+            .filter(|(name, bidder)| bidder.state == BiddingState::Bidding && !leads(name));
+        candidates.map(|(_, bidder)| bidder.agent.clone()).collect()
     }
 
     /// Asks the agents in parallel, and records their responses.
     async fn request_bids(&mut self, host: &Host, view: &AuctionView, agents: Vec<AgentIdentity>) {
-        let half = Duration::from_millis(view.remaining_ms.unwrap_or(0) / 2);
-        let within = RESPONSE_TIMEOUT.min(half);
-        let asked = agents.iter().map(|agent| {
+        let half_remaining = Duration::from_millis(view.remaining_ms.unwrap_or(0) / 2);
+        let timeout = RESPONSE_TIMEOUT.min(half_remaining);
+        let calls = agents.iter().map(|agent| {
             let account = Account::Agent(agent.name.clone());
             let balance =
                 self.market.read_local(|economics, _| economics.ledger().balance(&account));
             let you = BidderYou { account, balance: balance.unwrap_or_default() };
             let question = BidQuestion { auction: view.clone(), you };
-            async move { answer::call_agent::<BidReply>(host, agent, BID, &question, within).await }
+            async move { answer::call_agent::<BidReply>(host, agent, BID, &question, timeout).await }
         });
-        let answers = join_all(asked).await;
-        for (agent, answer) in agents.iter().zip(answers) {
+        let replies = join_all(calls).await;
+        for (agent, reply) in agents.iter().zip(replies) {
             let Some(bidder) = self.agents.get_mut(&agent.name) else { continue };
-            bidder.state = state_after(answer, view.min_bid);
+            bidder.state = state_after(reply, view.min_bid);
         }
     }
 
@@ -135,30 +141,32 @@ impl BiddingAgents {
     }
 
     /// Submits the pending offers, lowest bid first; returns `false` if a proposal failed.
-    async fn offer(&mut self, view: &AuctionView) -> bool {
-        let asks = self.price(view);
-        let mut wanted: Vec<(Name, Party, AuctionOffer)> = Vec::new();
+    async fn submit_offers(&mut self, view: &AuctionView) -> bool {
+        let current_price = self.price(view);
+        let mut pending_offers: Vec<(Name, Party, AuctionOffer)> = Vec::new();
         for (name, bidder) in &self.agents {
             let offer = match &bidder.state {
-                BiddingState::Wants(offer) => offer.clone(),
-                BiddingState::Limit(most) if asks.is_some_and(|price| price <= *most) => {
-                    AuctionOffer::Accept(*most)
+                BiddingState::Offering(offer) => offer.clone(),
+                BiddingState::Limit(limit)
+                    if current_price.is_some_and(|price| price <= *limit) =>
+                {
+                    AuctionOffer::Accept(*limit)
                 }
                 BiddingState::Limit(_)
-                | BiddingState::Bids
+                | BiddingState::Bidding
                 | BiddingState::Done
                 | BiddingState::Silent => continue,
             };
             let party = Party::Agent { name: name.clone(), epoch: bidder.agent.epoch };
-            wanted.push((name.clone(), party, offer));
+            pending_offers.push((name.clone(), party, offer));
         }
-        wanted.sort_by_key(|(_, _, offer)| match offer {
+        pending_offers.sort_by_key(|(_, _, offer)| match offer {
             AuctionOffer::Bid(amount) => amount.signed(),
             // The highest price limit goes first.
-            AuctionOffer::Accept(most) => most.signed().saturating_neg(),
+            AuctionOffer::Accept(limit) => limit.signed().saturating_neg(),
             AuctionOffer::Commit(_) | AuctionOffer::Reveal { .. } => 0,
         });
-        for chunk in wanted.chunks(AuctionCommand::MAX_OFFERS) {
+        for chunk in pending_offers.chunks(AuctionCommand::MAX_OFFERS) {
             let offers = chunk.iter().map(|(_, party, offer)| (party.clone(), offer.clone()));
             let command = AuctionCommand::Offer { auction: self.auction, offers: offers.collect() };
             match self.market.propose(command, None).await {
@@ -185,14 +193,15 @@ impl BiddingAgents {
             bidder.state = match result {
                 Ok(OfferTaken::Leads { .. })
                 | Err(AuctionError::TooLow { .. } | AuctionError::AlreadyLeading { .. }) => {
-                    BiddingState::Bids
+                    BiddingState::Bidding
                 }
                 // The agent has spent the credits elsewhere: ask for a new bid.
-                Err(AuctionError::Ledger(_)) if bidder.unpaid < UNPAID => {
-                    bidder.unpaid += 1;
-                    BiddingState::Bids
+                Err(AuctionError::Ledger(_)) if bidder.uncovered_bids < MAX_UNCOVERED_BIDS => {
+                    bidder.uncovered_bids += 1;
+                    BiddingState::Bidding
                 }
-                // The price of the log entry was higher than the local estimate, and keeps falling.
+                // The price at the time of the log entry was higher than the local estimate. The
+                // price keeps falling, so the agent keeps its limit.
                 Err(AuctionError::PriceAbove { .. }) => continue,
                 Ok(_) | Err(_) => BiddingState::Done,
             };
@@ -201,21 +210,22 @@ impl BiddingAgents {
 
     /// Returns the current price or minimum bid.
     fn price(&self, view: &AuctionView) -> Option<Credits> {
-        let asks = self.market.read_local(|economics, clock| {
-            let it = economics.auctions().get(self.auction)?;
-            it.rules.mechanism().current_price(clock)
+        let price = self.market.read_local(|economics, clock| {
+            let auction = economics.auctions().get(self.auction)?;
+            auction.rules.mechanism().current_price(clock)
         });
-        asks.flatten().or(view.min_bid)
+        price.flatten().or(view.min_bid)
     }
 
     /// Waits until the auction or a price may have changed.
-    async fn wait_for_change(&self, moved: &mut watch::Receiver<u64>) {
-        let limits =
+    async fn wait_for_change(&self, changes: &mut watch::Receiver<u64>) {
+        let has_limits =
             self.agents.values().any(|bidder| matches!(bidder.state, BiddingState::Limit(_)));
-        let price = async { if limits { sleep(CHECK_INTERVAL).await } else { pending().await } };
+        let price_check =
+            async { if has_limits { sleep(CHECK_INTERVAL).await } else { pending().await } };
         tokio::select! {
-            changed = moved.changed() => if changed.is_err() { sleep(RETRY).await },
-            () = price => {}
+            changed = changes.changed() => if changed.is_err() { sleep(RETRY_DELAY).await },
+            () = price_check => {}
         }
     }
 }
@@ -228,29 +238,31 @@ fn state_after(reply: Option<BidReply>, min_bid: Option<Credits>) -> BiddingStat
         Some(BidReply::Bid(amount)) if min_bid.is_some_and(|min| amount < min) => {
             BiddingState::Done
         }
-        Some(BidReply::Bid(amount)) => BiddingState::Wants(AuctionOffer::Bid(amount)),
-        Some(BidReply::Accept(most)) => BiddingState::Limit(most),
+        Some(BidReply::Bid(amount)) => BiddingState::Offering(AuctionOffer::Bid(amount)),
+        Some(BidReply::Accept(limit)) => BiddingState::Limit(limit),
         Some(BidReply::Commit(commitment)) => match unhex(&commitment) {
-            Some(commitment) => BiddingState::Wants(AuctionOffer::Commit(commitment)),
+            Some(commitment) => BiddingState::Offering(AuctionOffer::Commit(commitment)),
             None => BiddingState::Silent,
         },
         Some(BidReply::Pass(_)) => BiddingState::Done,
     }
 }
 
-/// Adds newly started agents, and removes those that left this node: the leader rejects all offers of
-/// a proposal if one is for an agent elsewhere.
+/// Adds newly started agents, and removes those that left this node.
+///
+/// The leader rejects all offers of a proposal if one of them is for an agent that runs elsewhere.
 fn update_agents(
     agents: &mut BTreeMap<Name, BiddingAgent>,
-    here: impl IntoIterator<Item = AgentIdentity>,
+    local_agents: impl IntoIterator<Item = AgentIdentity>,
 ) {
-    let mut before = std::mem::take(agents);
-    for agent in here {
+    let mut old_agents = std::mem::take(agents);
+    for agent in local_agents {
         // A new instance is asked again.
-        let known = before.remove(&agent.name).filter(|bidder| bidder.agent.epoch == agent.epoch);
+        let existing =
+            old_agents.remove(&agent.name).filter(|bidder| bidder.agent.epoch == agent.epoch);
         let name = agent.name.clone();
-        let new = || BiddingAgent { agent, state: BiddingState::Bids, unpaid: 0 };
-        agents.insert(name, known.unwrap_or_else(new));
+        let new_bidder = || BiddingAgent { agent, state: BiddingState::Bidding, uncovered_bids: 0 };
+        agents.insert(name, existing.unwrap_or_else(new_bidder));
     }
 }
 
@@ -262,14 +274,14 @@ mod tests {
 
     #[test]
     fn bid_below_the_stated_minimum_is_a_pass() {
-        let after = |bid, min| {
+        let state_for = |bid, min| {
             let [bid, min] = [bid, min].map(|amount| Credits::new(amount).unwrap());
             state_after(Some(BidReply::Bid(bid)), Some(min))
         };
 
-        assert_eq!(after(60, 61), BiddingState::Done);
-        let wanted = AuctionOffer::Bid(Credits::new(60).unwrap());
-        assert_eq!(after(60, 60), BiddingState::Wants(wanted));
+        assert_eq!(state_for(60, 61), BiddingState::Done);
+        let offer = AuctionOffer::Bid(Credits::new(60).unwrap());
+        assert_eq!(state_for(60, 60), BiddingState::Offering(offer));
     }
 
     #[test]
@@ -286,6 +298,6 @@ mod tests {
         update_agents(&mut agents, [agent("new", 2), agent("same", 1)]);
 
         let states: Vec<&BiddingState> = agents.values().map(|bidder| &bidder.state).collect();
-        assert_eq!(states, [&BiddingState::Bids, &BiddingState::Done]);
+        assert_eq!(states, [&BiddingState::Bidding, &BiddingState::Done]);
     }
 }

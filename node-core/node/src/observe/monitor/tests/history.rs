@@ -20,11 +20,11 @@ fn minutes_are_read_in_order_and_within_the_range() {
         history.append(&minute(at, 2)).unwrap();
     }
 
-    let read = history.read(HOUR * 60 - 2, HOUR * 60 + 1, |_| true).unwrap();
+    let minutes = history.read(HOUR * 60 - 2, HOUR * 60 + 1, |_| true).unwrap();
 
-    let times: Vec<u64> = read.iter().map(|minute| minute.at).collect();
+    let times: Vec<u64> = minutes.iter().map(|minute| minute.at).collect();
     assert_eq!(times, [HOUR * 60 - 2, HOUR * 60 - 1, HOUR * 60]);
-    assert_eq!(read[0], minute(HOUR * 60 - 2, 2));
+    assert_eq!(minutes[0], minute(HOUR * 60 - 2, 2));
 }
 
 #[test]
@@ -33,9 +33,9 @@ fn only_requested_series_are_loaded() {
     let history = MetricHistory::new(folder.path().to_owned());
     history.append(&minute(HOUR * 60, 20)).unwrap();
 
-    let read = history.read(0, u64::MAX, |subject| subject.node().is_some()).unwrap();
+    let minutes = history.read(0, u64::MAX, |subject| subject.node().is_some()).unwrap();
 
-    assert_eq!(read[0].of.len(), 1);
+    assert_eq!(minutes[0].of.len(), 1);
 }
 
 #[test]
@@ -45,13 +45,13 @@ fn torn_tail_hides_no_earlier_minute() {
     history.append(&minute(HOUR * 60, 3)).unwrap();
     history.append(&minute(HOUR * 60 + 1, 3)).unwrap();
     let path = folder.path().join(format!("{HOUR}.hour"));
-    let whole = fs::read(&path).unwrap();
+    let intact = fs::read(&path).unwrap();
 
     for cut in [1, 9, 200] {
-        fs::write(&path, &whole[..whole.len() - cut]).unwrap();
+        fs::write(&path, &intact[..intact.len() - cut]).unwrap();
         assert_eq!(history.read(0, u64::MAX, |_| true).unwrap().len(), 1, "{cut}");
     }
-    let mut flipped = whole;
+    let mut flipped = intact;
     *flipped.last_mut().unwrap() ^= 1;
     fs::write(&path, flipped).unwrap();
     assert_eq!(history.read(0, u64::MAX, |_| true).unwrap().len(), 1);
@@ -85,14 +85,14 @@ fn hours_are_deleted_after_a_day_or_above_the_size_limit() {
     for hour in HOUR..HOUR + 30 {
         history.append(&minute(hour * 60, 20)).unwrap();
     }
-    let of_a_day = history.read(0, u64::MAX, |_| true).unwrap();
-    assert_eq!(of_a_day.first().unwrap().at, (HOUR + 5) * 60);
+    let minutes = history.read(0, u64::MAX, |_| true).unwrap();
+    assert_eq!(minutes.first().unwrap().at, (HOUR + 5) * 60);
 
-    let small = history.with_max_len(4_000);
-    small.append(&minute((HOUR + 30) * 60, 20)).unwrap();
+    let small_history = history.with_max_len(4_000);
+    small_history.append(&minute((HOUR + 30) * 60, 20)).unwrap();
 
-    let left = size(folder.path());
-    assert!(left <= 4_000 + 4_000, "{left}");
+    let remaining_size = size(folder.path());
+    assert!(remaining_size <= 4_000 + 4_000, "{remaining_size}");
 }
 
 /// Disk usage of a day with 50 nodes and 1,000 agents. Each node stores its own 20 agents, and
@@ -106,9 +106,9 @@ fn day_of_50_nodes_and_1_000_busy_agents_stays_within_550_mb() {
         history.append(&minute(HOUR * 60 + at, 20)).unwrap();
     }
 
-    let of_one = size(folder.path());
-    println!("a day takes {of_one} bytes on each node, {} on 50", of_one * 50);
-    assert!(of_one * 50 <= 550_000_000, "{of_one}");
+    let size_per_node = size(folder.path());
+    println!("a day takes {size_per_node} bytes on each node, {} on 50", size_per_node * 50);
+    assert!(size_per_node * 50 <= 550_000_000, "{size_per_node}");
 }
 
 fn size(folder: &Path) -> u64 {
@@ -118,21 +118,21 @@ fn size(folder: &Path) -> u64 {
 /// Returns a minute in which every metric changed, and each agent handled 600 messages of 1 to 3
 /// ms.
 fn minute(at: u64, agents: u16) -> NodeMinute {
-    let points = |of: Subject| {
-        let kind = if of.node().is_some() { MetricSubject::Node } else { MetricSubject::Agent };
-        let metrics = Metric::ALL
-            .iter()
-            .copied()
-            .filter(move |metric| metric.of() == kind && metric.kind() == MetricKind::Value);
-        let points = metrics.enumerate().map(|(place, metric)| {
-            let base = f32::from(u16::try_from(place).unwrap());
+    let points = |subject: Subject| {
+        let kind =
+            if subject.node().is_some() { MetricSubject::Node } else { MetricSubject::Agent };
+        let metrics = Metric::ALL.iter().copied().filter(move |metric| {
+            metric.subject_kind() == kind && metric.kind() == MetricKind::Value
+        });
+        let points = metrics.enumerate().map(|(index, metric)| {
+            let base = f32::from(u16::try_from(index).unwrap());
             (metric, Point { min: base, mean: base + 1.5, max: base + 9.0, last: base + 2.0 })
         });
         let mut latency = Histogram::default();
         (0..600).for_each(|call| latency.record(1_000_000 + call * 3_333));
-        SubjectMinute::new(of, points, Some(latency))
+        SubjectMinute::new(subject, points, Some(latency))
     };
     let names = (0..agents).map(|agent| format!("shop.order-worker-{agent}").parse().unwrap());
-    let of = names.map(Subject::Agent).chain([Subject::Node(NodeId([1; 32]))]);
-    NodeMinute { at, of: of.map(points).collect() }
+    let subjects = names.map(Subject::Agent).chain([Subject::Node(NodeId([1; 32]))]);
+    NodeMinute { at, of: subjects.map(points).collect() }
 }

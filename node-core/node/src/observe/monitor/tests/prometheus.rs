@@ -55,7 +55,7 @@ fn unmeasured_metric_is_omitted() {
 #[test]
 fn names_are_documented() {
     let guide = include_str!("../../../../../../docs/monitor.md");
-    let every: Vec<(Subject, Vec<(Metric, f32)>)> = vec![(
+    let all_metrics: Vec<(Subject, Vec<(Metric, f32)>)> = vec![(
         Subject::Node(NodeId([1; 32])),
         Metric::ALL.iter().map(|metric| (*metric, 1.0)).collect(),
     )];
@@ -64,7 +64,7 @@ fn names_are_documented() {
         model: "llama".to_owned(),
         program: "curl".to_owned(),
     };
-    let text = text(NodeId([1; 32]), &every, &[agent()], &latency())
+    let text = text(NodeId([1; 32]), &all_metrics, &[agent()], &latency())
         + &prometheus_text(&[(user, ModelUsage::default())]);
 
     for name in parse(&text).kinds.keys() {
@@ -108,15 +108,18 @@ fn latency() -> BTreeMap<covey_types::Name, Histogram> {
 #[derive(Debug, Default)]
 struct Page {
     kinds: BTreeMap<String, String>,
+    /// Name, labels and value of each sample.
     samples: Vec<(String, BTreeMap<String, String>, f64)>,
 }
 
 impl Page {
     fn value(&self, name: &str, labels: &[(&str, &str)]) -> f64 {
-        let wanted: BTreeMap<String, String> =
+        let expected_labels: BTreeMap<String, String> =
             labels.iter().map(|(label, value)| ((*label).into(), (*value).into())).collect();
-        let found = self.samples.iter().find(|(held, of, _)| held == name && *of == wanted);
-        found.unwrap_or_else(|| panic!("{name} {labels:?}")).2
+        let sample = self.samples.iter().find(|(sample_name, sample_labels, _)| {
+            sample_name == name && *sample_labels == expected_labels
+        });
+        sample.unwrap_or_else(|| panic!("{name} {labels:?}")).2
     }
 }
 
@@ -124,16 +127,16 @@ impl Page {
 fn parse(text: &str) -> Page {
     assert!(text.ends_with('\n'));
     let mut page = Page::default();
-    let mut seen = BTreeSet::new();
+    let mut seen_series = BTreeSet::new();
     for line in text.lines() {
         if let Some(comment) = line.strip_prefix("# ") {
             let (kind, rest) = comment.split_once(' ').unwrap();
-            let (name, declared) = rest.split_once(' ').unwrap();
-            assert!(is_name(name) && !declared.is_empty(), "{line}");
+            let (name, declaration) = rest.split_once(' ').unwrap();
+            assert!(is_name(name) && !declaration.is_empty(), "{line}");
             if kind == "TYPE" {
-                let known = ["gauge", "counter", "histogram"].contains(&declared);
-                let first = page.kinds.insert(name.to_owned(), declared.to_owned()).is_none();
-                assert!(known && first, "{line}");
+                let is_known_type = ["gauge", "counter", "histogram"].contains(&declaration);
+                let is_first = page.kinds.insert(name.to_owned(), declaration.to_owned()).is_none();
+                assert!(is_known_type && is_first, "{line}");
             } else {
                 assert_eq!(kind, "HELP");
             }
@@ -146,9 +149,9 @@ fn parse(text: &str) -> Page {
         let labels = labels_of(labels);
         let family = ["_bucket", "_sum", "_count"]
             .iter()
-            .find_map(|end| name.strip_suffix(end).filter(|it| page.kinds.contains_key(*it)));
+            .find_map(|end| name.strip_suffix(end).filter(|stem| page.kinds.contains_key(*stem)));
         assert!(page.kinds.contains_key(family.unwrap_or(name)), "no type: {line}");
-        assert!(is_name(name) && seen.insert((name.to_owned(), labels.clone())), "{line}");
+        assert!(is_name(name) && seen_series.insert((name.to_owned(), labels.clone())), "{line}");
         page.samples.push((name.to_owned(), labels, value.parse().unwrap()));
     }
     page
@@ -175,6 +178,7 @@ fn labels_of(mut text: &str) -> BTreeMap<String, String> {
 
 fn is_name(name: &str) -> bool {
     let mut chars = name.chars();
-    let first = |c: char| c.is_ascii_alphabetic() || c == '_' || c == ':';
-    chars.next().is_some_and(first) && chars.all(|c| first(c) || c.is_ascii_digit())
+    let is_valid_start = |c: char| c.is_ascii_alphabetic() || c == '_' || c == ':';
+    chars.next().is_some_and(is_valid_start)
+        && chars.all(|c| is_valid_start(c) || c.is_ascii_digit())
 }

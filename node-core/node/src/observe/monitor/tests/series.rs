@@ -6,28 +6,28 @@ use covey_types::{NodeId, alert::Subject};
 use crate::observe::monitor::{MetricQuery, MetricResponse, Monitor, SeriesSubjects};
 
 const ME: NodeId = NodeId([1; 32]);
-/// Begins a minute.
+/// Unix time in seconds, at the start of a minute.
 const START: u64 = 1_700_000_040;
 
 #[tokio::test]
 async fn last_15_minutes_are_read_by_the_second() {
-    let (monitor, _folder) = measured(1_200);
+    let (monitor, _folder) = monitor_with_samples(1_200);
 
-    let steps = known(&monitor, SeriesSubjects::Node, read(START + 300, 5, 180)).await;
+    let steps = count_points(&monitor, SeriesSubjects::Node, cpu_query(START + 300, 5, 180)).await;
 
     assert_eq!(steps, 180);
 }
 
 #[tokio::test]
 async fn minutes_come_from_disk_also_after_a_restart() {
-    let (monitor, folder) = measured(600);
-    assert_eq!(known(&monitor, SeriesSubjects::Node, read(START, 60, 9)).await, 9);
+    let (monitor, folder) = monitor_with_samples(600);
+    assert_eq!(count_points(&monitor, SeriesSubjects::Node, cpu_query(START, 60, 9)).await, 9);
 
     let restarted = Monitor::new(ME, folder.path().to_owned());
 
-    assert_eq!(known(&restarted, SeriesSubjects::Node, read(START, 60, 9)).await, 9);
+    assert_eq!(count_points(&restarted, SeriesSubjects::Node, cpu_query(START, 60, 9)).await, 9);
     assert_eq!(
-        known(&restarted, SeriesSubjects::Node, read(START, 5, 9)).await,
+        count_points(&restarted, SeriesSubjects::Node, cpu_query(START, 5, 9)).await,
         0,
         "memory is empty"
     );
@@ -35,44 +35,50 @@ async fn minutes_come_from_disk_also_after_a_restart() {
 
 #[tokio::test]
 async fn agents_that_are_gone_are_found_in_the_minutes() {
-    let (monitor, folder) = measured(180);
+    let (monitor, folder) = monitor_with_samples(180);
     drop(monitor);
     let restarted = Monitor::new(ME, folder.path().to_owned());
-    let asked = SeriesQuery { metrics: vec![Metric::AgentMailbox], ..read(START, 60, 2) };
+    let query = SeriesQuery { metrics: vec![Metric::AgentMailbox], ..cpu_query(START, 60, 2) };
 
-    assert_eq!(known(&restarted, SeriesSubjects::Agents, asked.clone()).await, 2);
-    assert_eq!(known(&restarted, SeriesSubjects::Agent("adder".parse().unwrap()), asked).await, 2);
+    assert_eq!(count_points(&restarted, SeriesSubjects::Agents, query.clone()).await, 2);
+    assert_eq!(
+        count_points(&restarted, SeriesSubjects::Agent("adder".parse().unwrap()), query).await,
+        2
+    );
 }
 
 #[tokio::test]
 async fn response_larger_than_a_frame_is_refused() {
-    let (monitor, _folder) = measured(2);
-    let asked = MetricQuery::Series(SeriesSubjects::Node, read(START, 1, 60_000));
+    let (monitor, _folder) = monitor_with_samples(2);
+    let query = MetricQuery::Series(SeriesSubjects::Node, cpu_query(START, 1, 60_000));
 
-    let answer = monitor.answer(asked).await.unwrap();
+    let response = monitor.answer(query).await.unwrap();
 
-    assert_eq!(answer, MetricResponse::TooMuch { points: 60_000, max: MetricResponse::MAX_POINTS });
+    assert_eq!(
+        response,
+        MetricResponse::TooMuch { points: 60_000, max: MetricResponse::MAX_POINTS }
+    );
 }
 
 #[tokio::test]
-async fn average_of_a_minute_has_its_change_since_the_minute_before() {
-    let (monitor, _folder) = measured(90);
+async fn average_includes_its_change_from_the_previous_minute() {
+    let (monitor, _folder) = monitor_with_samples(90);
     for second in START + 90..START + 150 {
         let values = vec![(Metric::Cpu, 30.0)];
         let sample = Sample { subject: Subject::Node(ME), values, latency: None };
         monitor.record(second, vec![sample]);
     }
 
-    let answer = monitor.answer(MetricQuery::Averages(60)).await.unwrap();
+    let response = monitor.answer(MetricQuery::Averages(60)).await.unwrap();
 
-    // The agent is gone.
-    let MetricResponse::Averages(rows) = answer else { panic!("{answer:?}") };
+    // The agent has no recent samples, so only the node is listed.
+    let MetricResponse::Averages(rows) = response else { panic!("{response:?}") };
     let [(subject, values)] = &rows[..] else { panic!("{rows:?}") };
     assert_eq!(*subject, Subject::Node(ME));
     assert_eq!((values[0].value, values[0].change), (30.0, Some(18.0)));
 }
 
-fn measured(seconds: u64) -> (Monitor, tempfile::TempDir) {
+fn monitor_with_samples(seconds: u64) -> (Monitor, tempfile::TempDir) {
     let folder = tempfile::tempdir().unwrap();
     let monitor = Monitor::new(ME, folder.path().to_owned());
     for second in START..START + seconds {
@@ -85,12 +91,12 @@ fn measured(seconds: u64) -> (Monitor, tempfile::TempDir) {
 }
 
 /// Returns the number of steps with a sample.
-async fn known(monitor: &Monitor, which: SeriesSubjects, read: SeriesQuery) -> usize {
-    let answer = monitor.answer(MetricQuery::Series(which, read)).await.unwrap();
-    let MetricResponse::Series(series) = answer else { panic!("{answer:?}") };
-    series.iter().flat_map(|of| &of.series).flat_map(|(_, points)| points).flatten().count()
+async fn count_points(monitor: &Monitor, selection: SeriesSubjects, query: SeriesQuery) -> usize {
+    let response = monitor.answer(MetricQuery::Series(selection, query)).await.unwrap();
+    let MetricResponse::Series(series) = response else { panic!("{response:?}") };
+    series.iter().flat_map(|entry| &entry.series).flat_map(|(_, points)| points).flatten().count()
 }
 
-fn read(from: u64, step: u32, count: u32) -> SeriesQuery {
+fn cpu_query(from: u64, step: u32, count: u32) -> SeriesQuery {
     SeriesQuery { from, step, count, metrics: vec![Metric::Cpu], own: false }
 }

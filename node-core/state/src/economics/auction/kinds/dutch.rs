@@ -27,27 +27,31 @@ pub struct Dutch {
     start: Credits,
     floor: Credits,
     step: Credits,
+    /// Time between two price steps, in nanoseconds.
     interval: u64,
+    /// Raft clock at the opening, in nanoseconds.
     opened: u64,
+    /// Raft clock at the deadline, in nanoseconds.
     closes: u64,
+    /// Winner, price and Raft clock of the sale, once a bidder has accepted.
     taken: Option<(Account, Credits, u64)>,
 }
 
 impl Dutch {
-    fn steps(&self, clock: u64) -> u64 {
+    fn elapsed_steps(&self, clock: u64) -> u64 {
         clock.saturating_sub(self.opened).checked_div(self.interval).unwrap_or_default()
     }
 
     fn price(&self, clock: u64) -> Credits {
-        let fallen = Credits::new(self.step.get().saturating_mul(self.steps(clock)));
-        self.start.saturating_sub(fallen.unwrap_or(Credits::MAX)).max(self.floor).max(Credits::ONE)
+        let reduction = Credits::new(self.step.get().saturating_mul(self.elapsed_steps(clock)));
+        self.start.saturating_sub(reduction.unwrap_or(Credits::MAX)).max(self.floor).max(Credits::ONE)
     }
 
     /// Returns the time until the next decrease in nanoseconds; `None` at the minimum price.
     fn next_decrease(&self, clock: u64) -> Option<u64> {
-        let last = self.price(clock) <= self.floor.max(Credits::ONE);
-        let next = self.steps(clock).saturating_add(1).saturating_mul(self.interval);
-        (!last).then(|| self.opened.saturating_add(next).saturating_sub(clock))
+        let is_at_floor = self.price(clock) <= self.floor.max(Credits::ONE);
+        let next_step_offset = self.elapsed_steps(clock).saturating_add(1).saturating_mul(self.interval);
+        (!is_at_floor).then(|| self.opened.saturating_add(next_step_offset).saturating_sub(clock))
     }
 }
 
@@ -78,7 +82,7 @@ impl Mechanism for Dutch {
         bidder: &Account,
         offer: &AuctionOffer,
     ) -> Result<(OfferTaken, Option<AuctionOutcome>), AuctionError> {
-        let AuctionOffer::Accept(max) = offer else { return Err(KIND.refuses(offer)) };
+        let AuctionOffer::Accept(max) = offer else { return Err(KIND.wrong_offer_error(offer)) };
         let price = self.price(ledger.clock());
         if *max < price {
             return Err(AuctionError::PriceAbove { price });
@@ -122,6 +126,7 @@ impl Mechanism for Dutch {
             after_ms: at.saturating_sub(self.opened) / 1_000_000,
             state: BidState::Won,
         };
+        // The displayed price stops falling at the sale or at the deadline.
         let clock = self.taken.as_ref().map_or(clock, |(_, _, at)| *at).min(self.closes);
         AuctionBidsView::Descending {
             start: self.start,

@@ -37,36 +37,40 @@ pub struct English {
     reserve: Credits,
     increment: Credits,
     buy_now: Credits,
+    /// Time that remains at least after each bid, in nanoseconds; zero turns extensions off.
     extension: u64,
     opened: u64,
     closes: u64,
+    /// Number of times that a late bid moved the deadline.
     extended: u64,
+    /// Number of all bids, including those dropped from `rungs`.
     bids: u64,
     /// Newest bids; the last one leads.
-    rungs: VecDeque<Rung>,
+    rungs: VecDeque<EnglishBid>,
     /// Hold for the leading bid.
     hold: Option<u64>,
     sold: bool,
 }
 
+/// Accepted bid, with the Raft clock at which it was placed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-struct Rung {
+struct EnglishBid {
     bidder: Account,
     amount: Credits,
     at: u64,
 }
 
 impl English {
-    /// Number of bids kept for display: some screens.
+    /// Number of bids kept for display, enough for a few screens.
     const MAX_DISPLAYED_BIDS: usize = 200;
 
     fn minimum_bid(&self) -> Credits {
-        let next = |last: &Rung| last.amount.checked_add(self.increment).unwrap_or(Credits::MAX);
-        self.rungs.back().map_or(self.reserve.max(Credits::ONE), next)
+        let raise = |last_bid: &EnglishBid| last_bid.amount.checked_add(self.increment).unwrap_or(Credits::MAX);
+        self.rungs.back().map_or(self.reserve.max(Credits::ONE), raise)
     }
 
     /// Returns the state of the last bid.
-    fn last(&self) -> BidState {
+    fn last_bid_state(&self) -> BidState {
         match (self.hold, self.sold) {
             (Some(_), _) => BidState::Leads,
             (None, true) => BidState::Won,
@@ -74,17 +78,17 @@ impl English {
         }
     }
 
-    fn add_bid(&mut self, rung: Rung) {
+    fn add_bid(&mut self, bid: EnglishBid) {
         self.bids = self.bids.saturating_add(1);
         if self.rungs.len() == Self::MAX_DISPLAYED_BIDS {
             self.rungs.pop_front();
         }
-        let moved = rung.at.saturating_add(self.extension);
-        if self.extension > 0 && moved > self.closes {
-            self.closes = moved;
+        let extended_deadline = bid.at.saturating_add(self.extension);
+        if self.extension > 0 && extended_deadline > self.closes {
+            self.closes = extended_deadline;
             self.extended = self.extended.saturating_add(1);
         }
-        self.rungs.push_back(rung);
+        self.rungs.push_back(bid);
     }
 }
 
@@ -125,21 +129,21 @@ impl Mechanism for English {
         bidder: &Account,
         offer: &AuctionOffer,
     ) -> Result<(OfferTaken, Option<AuctionOutcome>), AuctionError> {
-        let AuctionOffer::Bid(amount) = offer else { return Err(KIND.refuses(offer)) };
+        let AuctionOffer::Bid(amount) = offer else { return Err(KIND.wrong_offer_error(offer)) };
         if self.leader() == Some(bidder) {
             return Err(AuctionError::AlreadyLeading { account: bidder.clone() });
         }
         if *amount < self.minimum_bid() {
             return Err(AuctionError::TooLow { min: self.minimum_bid() });
         }
-        let buys = !self.buy_now.is_zero() && *amount >= self.buy_now;
-        let amount = if buys { self.buy_now.max(self.minimum_bid()) } else { *amount };
+        let is_buy_now = !self.buy_now.is_zero() && *amount >= self.buy_now;
+        let amount = if is_buy_now { self.buy_now.max(self.minimum_bid()) } else { *amount };
         let hold = ledger.hold(bidder, amount)?;
-        if let Some(outbid) = self.hold.replace(hold) {
-            ledger.release(outbid);
+        if let Some(previous_hold) = self.hold.replace(hold) {
+            ledger.release(previous_hold);
         }
-        self.add_bid(Rung { bidder: bidder.clone(), amount, at: ledger.clock() });
-        if buys {
+        self.add_bid(EnglishBid { bidder: bidder.clone(), amount, at: ledger.clock() });
+        if is_buy_now {
             return Ok((OfferTaken::Won { price: amount }, self.end_phase(ledger)));
         }
         Ok((OfferTaken::Leads { closes: self.closes }, None))
@@ -155,8 +159,8 @@ impl Mechanism for English {
 
     fn end_phase(&mut self, ledger: &mut AuctionLedger<'_>) -> Option<AuctionOutcome> {
         let mut outcome = AuctionOutcome::default();
-        if let (Some(hold), Some(best)) = (self.hold.take(), self.rungs.back()) {
-            ledger.sell(&mut outcome, hold, best.amount, best.amount);
+        if let (Some(hold), Some(winning_bid)) = (self.hold.take(), self.rungs.back()) {
+            ledger.sell(&mut outcome, hold, winning_bid.amount, winning_bid.amount);
             self.sold = true;
         }
         Some(outcome)
@@ -175,7 +179,7 @@ impl Mechanism for English {
     }
 
     fn leader(&self) -> Option<&Account> {
-        self.rungs.back().map(|rung| &rung.bidder)
+        self.rungs.back().map(|bid| &bid.bidder)
     }
 
     fn bids(&self) -> u64 {
@@ -184,12 +188,12 @@ impl Mechanism for English {
 
     fn view(&self, _clock: u64) -> AuctionBidsView {
         let rows = (1..=self.bids).rev().zip(self.rungs.iter().rev());
-        let row = |(position, rung): (u64, &Rung)| BidRow {
+        let row = |(position, bid): (u64, &EnglishBid)| BidRow {
             position,
-            bidder: rung.bidder.clone(),
-            amount: Some(rung.amount),
-            after_ms: rung.at.saturating_sub(self.opened) / 1_000_000,
-            state: if position == self.bids { self.last() } else { BidState::Outbid },
+            bidder: bid.bidder.clone(),
+            amount: Some(bid.amount),
+            after_ms: bid.at.saturating_sub(self.opened) / 1_000_000,
+            state: if position == self.bids { self.last_bid_state() } else { BidState::Outbid },
         };
         AuctionBidsView::Ascending {
             reserve: self.reserve,

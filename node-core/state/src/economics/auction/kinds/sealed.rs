@@ -1,10 +1,10 @@
 //! Sealed bids with a commit phase and a reveal phase, common to both sealed kinds.
 //!
-//! A commitment is a hash that hides the amount. The deposit hides it too: a tenth of the bidder's
-//! balance, and thus at least a tenth of any affordable bid. After the commit phase, bidders reveal
-//! their bids within a window. Amounts are published and held at the end of the window, in a single
-//! entry, so no bidder can choose to reveal based on competing bids. An unrevealed bid costs a
-//! tenth of the highest bid.
+//! A commitment is a hash that hides the amount. The deposit does not disclose the amount either:
+//! it is a tenth of the bidder's balance, and thus at least a tenth of any affordable bid. After
+//! the commit phase, bidders reveal their bids within a window. Amounts are published and held at
+//! the end of the window, in a single entry, so no bidder can choose to reveal based on competing
+//! bids. An unrevealed bid costs a tenth of the highest bid.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -49,7 +49,7 @@ fn tenth(amount: Credits) -> Credits {
     Credits::new(amount.get().div_ceil(10)).unwrap_or_default().max(Credits::ONE)
 }
 
-/// Pricing function of the winning bid, the second-highest bid and the reserve.
+/// Function that computes the price from the winning bid, the second-highest bid and the reserve.
 type PriceFunction = fn(Credits, Option<Credits>, Credits) -> Credits;
 
 /// Pricing rule of a sealed kind.
@@ -91,14 +91,16 @@ impl<P: Pricing> Mechanism for SealedBids<P> {
         bidder: &Account,
         offer: &AuctionOffer,
     ) -> Result<(OfferTaken, Option<AuctionOutcome>), AuctionError> {
-        let taken = match offer {
+        let response = match offer {
             AuctionOffer::Commit(commitment) => self.0.commit(ledger, bidder, *commitment)?,
             AuctionOffer::Reveal { amount, nonce } => {
                 self.0.reveal(ledger, bidder, *amount, nonce)?
             }
-            AuctionOffer::Bid(_) | AuctionOffer::Accept(_) => return Err(P::KIND.refuses(offer)),
+            AuctionOffer::Bid(_) | AuctionOffer::Accept(_) => {
+                return Err(P::KIND.wrong_offer_error(offer));
+            }
         };
-        Ok((taken, None))
+        Ok((response, None))
     }
 
     fn phase(&self) -> AuctionPhase {
@@ -112,8 +114,9 @@ impl<P: Pricing> Mechanism for SealedBids<P> {
     /// Returns the deadline of the phase; zero once all bids are revealed, to end the phase at
     /// once.
     fn due(&self) -> u64 {
-        let done = self.0.revealing && !self.0.envelopes.iter().any(Envelope::is_closed);
-        if done { 0 } else { self.0.closes }
+        let all_revealed =
+            self.0.revealing && !self.0.envelopes.iter().any(Envelope::is_unrevealed);
+        if all_revealed { 0 } else { self.0.closes }
     }
 
     fn end_phase(&mut self, ledger: &mut AuctionLedger<'_>) -> Option<AuctionOutcome> {
@@ -148,7 +151,7 @@ impl<P: Pricing> Mechanism for SealedBids<P> {
 
     fn unrevealed_commitment(&self, account: &Account) -> Option<[u8; 32]> {
         let envelope = self.0.envelopes.get(*self.0.places.get(account)?)?;
-        envelope.is_closed().then_some(envelope.commitment)
+        envelope.is_unrevealed().then_some(envelope.commitment)
     }
 
     fn view(&self, _clock: u64) -> AuctionBidsView {
@@ -174,6 +177,7 @@ impl<P: Pricing> Mechanism for SealedBids<P> {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct Sealed {
     reserve: Credits,
+    /// Duration of the reveal phase, in nanoseconds.
     reveal: u64,
     opened: u64,
     /// Deadline of the current phase.
@@ -185,6 +189,7 @@ struct Sealed {
     places: BTreeMap<Account, usize>,
 }
 
+/// Sealed bid of one bidder.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct Envelope {
     bidder: Account,
@@ -193,6 +198,7 @@ struct Envelope {
     seal: SealedCommitment,
 }
 
+/// State of a sealed bid.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 enum SealedCommitment {
     /// Unrevealed; the deposit is on hold.
@@ -253,18 +259,18 @@ impl Sealed {
         if !self.revealing {
             return Err(AuctionError::RevealNotStarted { auction: ledger.auction() });
         }
-        let place = self.places.get(bidder);
-        let Some(envelope) = place.and_then(|place| self.envelopes.get_mut(*place)) else {
+        let index = self.places.get(bidder);
+        let Some(envelope) = index.and_then(|index| self.envelopes.get_mut(*index)) else {
             return Err(AuctionError::NotCommitted { account: account() });
         };
         let SealedCommitment::Closed { hold } = envelope.seal else {
             return Err(AuctionError::AlreadyRevealed { account: account() });
         };
-        let revealed = commitment(ledger.auction(), bidder, amount, nonce);
-        if revealed != envelope.commitment || amount.is_zero() {
+        let computed_commitment = commitment(ledger.auction(), bidder, amount, nonce);
+        if computed_commitment != envelope.commitment || amount.is_zero() {
             return Err(AuctionError::RevealMismatch { account: account() });
         }
-        ledger.can_pay(hold, amount)?;
+        ledger.check_can_pay(hold, amount)?;
         let deposit = ledger.held_credits(hold);
         if tenth(amount) > deposit {
             return Err(AuctionError::DepositTooLow { deposit, amount });
@@ -276,10 +282,10 @@ impl Sealed {
     /// Settles the auction: the highest bid wins, and the earliest commitment breaks ties.
     fn settle(&mut self, ledger: &mut AuctionLedger<'_>, price: PriceFunction) -> AuctionOutcome {
         let mut outcome = AuctionOutcome::default();
-        let open = |(place, envelope): (usize, &Envelope)| match envelope.seal {
+        let covered_bid = |(index, envelope): (usize, &Envelope)| match envelope.seal {
             // The bidder may have spent the credits since the reveal.
             SealedCommitment::Open { amount, hold } => {
-                ledger.can_pay(hold, amount).ok().map(|()| (place, amount))
+                ledger.check_can_pay(hold, amount).ok().map(|()| (index, amount))
             }
             SealedCommitment::Closed { .. }
             | SealedCommitment::Below { .. }
@@ -288,27 +294,28 @@ impl Sealed {
             | SealedCommitment::Done { .. } => None,
         };
         let mut bids: Vec<(usize, Credits)> =
-            self.envelopes.iter().enumerate().filter_map(open).collect();
+            self.envelopes.iter().enumerate().filter_map(covered_bid).collect();
         let highest = bids.iter().map(|(_, amount)| *amount).max().unwrap_or_default();
         let fee = tenth(highest.max(self.reserve));
-        let paid: BTreeSet<usize> = bids.iter().map(|(place, _)| *place).collect();
+        let covered_indexes: BTreeSet<usize> = bids.iter().map(|(index, _)| *index).collect();
         bids.retain(|(_, amount)| *amount >= self.reserve);
-        bids.sort_by_key(|(place, amount)| (std::cmp::Reverse(*amount), *place));
-        let next = bids.get(1).map(|(_, amount)| *amount);
-        let best = bids.first().map(|(place, _)| *place);
-        for (place, envelope) in self.envelopes.iter_mut().enumerate() {
+        bids.sort_by_key(|(index, amount)| (std::cmp::Reverse(*amount), *index));
+        let second_bid = bids.get(1).map(|(_, amount)| *amount);
+        let winner_index = bids.first().map(|(index, _)| *index);
+        for (index, envelope) in self.envelopes.iter_mut().enumerate() {
             match envelope.seal {
-                SealedCommitment::Open { amount, hold } if Some(place) == best => {
-                    let price = price(amount, next, self.reserve);
+                SealedCommitment::Open { amount, hold } if Some(index) == winner_index => {
+                    let price = price(amount, second_bid, self.reserve);
                     let hold = ledger.replace_hold(hold, amount);
                     ledger.sell(&mut outcome, hold, amount, price);
                     envelope.seal = SealedCommitment::Done { amount, won: true };
                 }
-                SealedCommitment::Open { amount, hold } if paid.contains(&place) => {
+                SealedCommitment::Open { amount, hold } if covered_indexes.contains(&index) => {
                     ledger.refund(&mut outcome, hold);
-                    let below = amount < self.reserve;
-                    let done = SealedCommitment::Done { amount, won: false };
-                    envelope.seal = if below { SealedCommitment::Below { amount } } else { done };
+                    let is_below_reserve = amount < self.reserve;
+                    let outbid = SealedCommitment::Done { amount, won: false };
+                    envelope.seal =
+                        if is_below_reserve { SealedCommitment::Below { amount } } else { outbid };
                 }
                 SealedCommitment::Open { hold, .. } | SealedCommitment::Closed { hold } => {
                     ledger.forfeit(&mut outcome, hold, fee);
@@ -325,10 +332,11 @@ impl Sealed {
 }
 
 impl Envelope {
-    fn is_closed(&self) -> bool {
+    fn is_unrevealed(&self) -> bool {
         matches!(self.seal, SealedCommitment::Closed { .. })
     }
 
+    /// Returns the amount, if it may be shown yet, and the state of the bid.
     fn view(&self) -> (Option<Credits>, BidState) {
         match self.seal {
             SealedCommitment::Closed { .. } => (None, BidState::Sealed),
