@@ -18,7 +18,7 @@ export default defineConfig({
   build: {
     // WebKitGTK 2.50 and the macOS web views of the last two years.
     target: ["safari17.5", "chrome123"],
-    // A data: address would need a hole in the content security policy.
+    // Inlined assets are `data:` URLs, which the content security policy would have to allow.
     assetsInlineLimit: 0,
     sourcemap: false,
   },

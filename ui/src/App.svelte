@@ -11,7 +11,7 @@
   import TopBar from "$features/frame/TopBar.svelte";
   import PageMenu from "$features/palette/PageMenu.svelte";
   import PlanStrip from "$features/rebalance/PlanStrip.svelte";
-  import { count, counted } from "$lib/format/number";
+  import { count, pluralize } from "$lib/format/number";
   import { isNotice } from "$lib/format/problem";
   import { keyedActions, perform } from "$lib/state/actions";
   import { alerts } from "$lib/state/alerts.svelte";
@@ -19,11 +19,11 @@
   import { awayQuestion } from "$lib/state/away.svelte";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
-  import { isPlain, KeyReader, pressed } from "$lib/state/keys";
-  import { forcing } from "$lib/state/force.svelte";
+  import { isPlain, KeyReader, formatKeyPress } from "$lib/state/keys";
+  import { forcePrompt } from "$lib/state/force.svelte";
   import { link, retryLink } from "$lib/state/link.svelte";
   import { modes } from "$lib/state/modes";
-  import { placeName } from "$lib/state/pins.svelte";
+  import { routeTitle } from "$lib/state/pins.svelte";
   import { rebalance } from "$lib/state/rebalance.svelte";
   import { type Page, route } from "$lib/state/route.svelte";
   import { openSheet } from "$lib/state/ui.svelte";
@@ -53,7 +53,7 @@
 
   const PageView = $derived(pages[route().page]);
   const requests = $derived(cluster.pairing.requests.length);
-  const live = $derived(
+  const linkStatus = $derived(
     (
       {
         connecting: { tone: "moving", label: "Connecting" },
@@ -63,8 +63,10 @@
       } as const
     )[link().kind],
   );
-  const forced = $derived(forcing());
-  const problems = $derived(cluster.status?.problems.filter((it) => !isNotice(it)).length ?? 0);
+  const pendingForce = $derived(forcePrompt());
+  const problems = $derived(
+    cluster.status?.problems.filter((problem) => !isNotice(problem)).length ?? 0,
+  );
   const nodes = $derived(cluster.nodes.length);
   const agents = $derived(cluster.agents.length);
   const counts = $derived({
@@ -74,50 +76,52 @@
       ? {
           load: {
             number: count(alerts.raised.length),
-            description: counted(alerts.raised.length, "alert"),
+            description: pluralize(alerts.raised.length, "alert"),
           },
         }
       : {}),
   });
   $effect(() => alerts.start());
   /** Pages that show the load of nodes. */
-  const BUSY_NODES: readonly Page[] = ["home", "computers"];
+  const NODE_LOAD_PAGES: readonly Page[] = ["home", "computers"];
   const page = $derived(route().page);
   $effect(() => {
-    cluster.seeNodes(BUSY_NODES.includes(page) ? null : []);
+    cluster.seeNodes(NODE_LOAD_PAGES.includes(page) ? null : []);
     // Other pages show only the status of agents, which is always pushed at once.
     cluster.seeAgents(page === "agents" ? null : []);
   });
-  /** Hides the strip on the page that lists the planned moves. */
-  const atMoves = $derived(
+  /** True on the page that lists the planned moves, where `PlanStrip` is hidden. */
+  const isOnMovesPage = $derived(
     route().page === "computers" && route().id === null && route().query["show"] === "rebalance",
   );
 
-  const title = $derived(`${placeName(route())} · ${cluster.status?.cluster_name ?? "Covey"}`);
+  const title = $derived(`${routeTitle(route())} · ${cluster.status?.cluster_name ?? "Covey"}`);
 
   $effect(() => {
     document.title = title;
   });
 
   /** Elements that take key presses as text input. */
-  const TYPING = "input:not([type=radio], [type=checkbox]), textarea, select, [contenteditable]";
+  const TEXT_INPUT_SELECTOR =
+    "input:not([type=radio], [type=checkbox]), textarea, select, [contenteditable]";
   const reader = new KeyReader();
 
   function onkeydown(event: KeyboardEvent) {
-    const press = pressed(event);
+    const press = formatKeyPress(event);
     const target = event.target instanceof Element ? event.target : null;
-    const typing = target?.closest(TYPING) != null;
-    const over = document.querySelector("dialog[open], [popover]:popover-open") !== null;
-    const plain = isPlain(press);
-    if (press === "escape" && typing && !over && target instanceof HTMLElement) {
+    const isTyping = target?.closest(TEXT_INPUT_SELECTOR) != null;
+    const hasOverlay = document.querySelector("dialog[open], [popover]:popover-open") !== null;
+    const isPlainKey = isPlain(press);
+    if (press === "escape" && isTyping && !hasOverlay && target instanceof HTMLElement) {
       target.blur();
       return;
     }
-    if (event.defaultPrevented || (plain && (typing || over))) return;
-    if (plain && press !== "escape" && !appearance().singleKeys) return;
+    if (event.defaultPrevented || (isPlainKey && (isTyping || hasOverlay))) return;
+    if (isPlainKey && press !== "escape" && !appearance().singleKeys) return;
     const binding = reader.read(press, event.timeStamp, keyedActions());
     if (binding === undefined) return;
     event.preventDefault();
+    // "more" means that the press began a key sequence, which needs another key.
     if (binding !== "more") perform(binding.id);
   }
 </script>
@@ -136,7 +140,7 @@
   <TopBar
     status={cluster.status}
     {requests}
-    {live}
+    live={linkStatus}
     modes={modes()}
     onsearch={() => openSheet("palette")}
     ontheme={toggleTheme}
@@ -152,7 +156,7 @@
       now={now()}
       onretry={retryLink}
     />
-    {#if rebalance.plan && rebalance.open && !atMoves}<PlanStrip plan={rebalance.plan} />{/if}
+    {#if rebalance.plan && rebalance.open && !isOnMovesPage}<PlanStrip plan={rebalance.plan} />{/if}
     <div class="page">
       {#if cluster.loaded}
         <PageView />
@@ -172,7 +176,7 @@
 
 <Notices />
 
-{#if forced}<ForceDialog forcing={forced} />{/if}
+{#if pendingForce}<ForceDialog forcing={pendingForce} />{/if}
 
 <Sheets />
 

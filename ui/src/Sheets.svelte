@@ -22,12 +22,14 @@
   let objects = $state.raw<readonly PaletteEntry[]>([]);
 
   $effect(() => {
-    if (currentSheet() === "palette") void readEntries().then((read) => (objects = read));
+    if (currentSheet() === "palette") void readEntries().then((entries) => (objects = entries));
   });
 
-  function started(name: string, copies: number) {
-    const before = agentModel();
-    const undo = before?.edits ? () => startAgent(before.spec, before.pin, true) : undefined;
+  function onAgentStarted(name: string, copies: number) {
+    const previousModel = agentModel();
+    const undo = previousModel?.edits
+      ? () => startAgent(previousModel.spec, previousModel.pin, true)
+      : undefined;
     closeSheet();
     notify("ok", `Starting ${copies === 1 ? name : `${count(copies)} copies of ${name}`}…`, undo);
     go({ page: "agents", id: name });
@@ -53,7 +55,7 @@
       cluster.agent(name) !== undefined ||
       cluster.agents.some((agent) => agent.replica_of === name)}
     start={startAgent}
-    onstarted={started}
+    onstarted={onAgentStarted}
     onclose={closeSheet}
   />
 {/if}

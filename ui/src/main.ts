@@ -5,7 +5,7 @@ import "$design/base.css";
 
 import { mount } from "svelte";
 
-import { apply } from "$lib/state/appearance.svelte";
+import { applyAppearance } from "$lib/state/appearance.svelte";
 import { cluster } from "$lib/state/cluster.svelte";
 import { watchHints } from "$lib/state/hints";
 import { watchLink } from "$lib/state/link.svelte";
@@ -14,7 +14,7 @@ import { watchRoute } from "$lib/state/route.svelte";
 
 import App from "./App.svelte";
 
-apply();
+applyAppearance();
 watchHints();
 watchLink();
 watchRoute();

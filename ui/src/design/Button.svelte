@@ -21,12 +21,12 @@
   }: Props = $props();
 
   /** True after a click on the disabled button: a touch screen has no hover to show the reason. */
-  let asked = $state(false);
+  let showsReason = $state(false);
 
   /** Prevents the submission of the form, by a click or by Enter. */
-  const refuse = (event: MouseEvent) => {
+  const blockClick = (event: MouseEvent) => {
     event.preventDefault();
-    asked = true;
+    showsReason = true;
   };
 </script>
 
@@ -36,13 +36,13 @@
   class={["button", look, { small }]}
   aria-disabled={reason ? "true" : undefined}
   title={reason ?? undefined}
-  onclick={reason ? refuse : onclick}
-  onblur={() => (asked = false)}
+  onclick={reason ? blockClick : onclick}
+  onblur={() => (showsReason = false)}
   {...rest}
 >
   {@render children()}
 </button>
-{#if asked && reason}<span class="why" role="status">{reason}</span>{/if}
+{#if showsReason && reason}<span class="why" role="status">{reason}</span>{/if}
 
 <style>
   .button {

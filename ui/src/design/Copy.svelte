@@ -5,6 +5,7 @@
 
   import Button from "./Button.svelte";
 
+  /** `what` names the text, as in "Copy the address". Without `label`, only an icon is shown. */
   type Props = { text: string; what: string; label?: string };
   const { text, what, label }: Props = $props();
 

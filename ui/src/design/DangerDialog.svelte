@@ -16,7 +16,7 @@
   };
   const { action, name, effects, onconfirm, onclose }: Props = $props();
 
-  let typed = $state("");
+  let typedName = $state("");
   let holding = $state(false);
   let timer: ReturnType<typeof setTimeout> | undefined;
 
@@ -54,9 +54,9 @@
   <label>
     <span>Type <strong>{name}</strong> to confirm, or hold the button.</span>
     <input
-      bind:value={typed}
+      bind:value={typedName}
       onkeydown={(event) => {
-        if (event.key === "Enter" && typed.trim() === name) finish();
+        if (event.key === "Enter" && typedName.trim() === name) finish();
       }}
       autocomplete="off"
       spellcheck="false"
@@ -68,7 +68,7 @@
       <Button
         look="danger"
         onclick={() => {
-          if (typed.trim() === name) finish();
+          if (typedName.trim() === name) finish();
         }}
         onpointerdown={hold}
         onpointerup={release}

@@ -20,13 +20,14 @@
     columns: readonly Column<Row>[];
     id: (row: Row) => string;
     selected?: string | null;
+    /** Opens a row. `follow` is true if the selection only follows the keyboard focus. */
     onselect: (id: string, follow: boolean) => void;
     /** Draws the cells of columns without a text. */
     cell?: Snippet<[Row, string]>;
     sort?: Sort;
     /** Receives the ids of the visible rows after each change; null once the table is gone. */
     onvisible?: ((rows: readonly string[] | null) => void) | undefined;
-    /** Marks the row with the focus, or removes its mark, on the key M. */
+    /** Toggles the mark of the focused row when the user presses M. */
     onmark?: ((id: string) => void) | undefined;
   };
   const {
@@ -37,37 +38,43 @@
     selected = null,
     onselect,
     cell,
-    sort: initial,
+    sort: initialSort,
     onvisible,
     onmark,
   }: Props = $props();
 
   /** Delay after the last scroll event before the visible rows are reported. */
-  const SETTLED_MS = 100;
+  const SCROLL_DEBOUNCE_MS = 100;
 
   let width = $state(0);
   let height = $state(0);
   let rowHeight = $state(32);
   let top = $state(0);
   let chosenSort = $state.raw<Sort>();
-  let held = $state.raw<readonly string[]>();
+  /** Row ids in the frozen order; undefined while the order is not frozen. */
+  let frozenIds = $state.raw<readonly string[]>();
   let active = $state<string>();
   let scroller: HTMLElement;
   let body: HTMLElement;
 
-  const sort = $derived(chosenSort ?? initial);
-  const kept = $derived(columns.filter(({ title }) => !isHidden(label, title)));
-  const shown = $derived(kept.filter((column) => width === 0 || (column.from ?? 0) <= width));
-  const tracks = $derived(shown.map((column) => column.width).join(" "));
-  const inOrder = $derived(sorted(rows, columns, sort));
-  const list = $derived(held === undefined ? inOrder : inFrozenOrder(inOrder, held, id));
+  const sort = $derived(chosenSort ?? initialSort);
+  const enabledColumns = $derived(columns.filter(({ title }) => !isHidden(label, title)));
+  const shownColumns = $derived(
+    enabledColumns.filter((column) => width === 0 || (column.from ?? 0) <= width),
+  );
+  const tracks = $derived(shownColumns.map((column) => column.width).join(" "));
+  const sortedRows = $derived(sorted(rows, columns, sort));
+  const list = $derived(
+    frozenIds === undefined ? sortedRows : inFrozenOrder(sortedRows, frozenIds, id),
+  );
+  /** True if the frozen order differs from the sorted order. */
   const stale = $derived(
-    held !== undefined && list.some((row, i) => id(row) !== id(inOrder[i] ?? row)),
+    frozenIds !== undefined && list.some((row, i) => id(row) !== id(sortedRows[i] ?? row)),
   );
   const [first, end] = $derived(windowOf(list.length, { top, height, row: rowHeight }));
   const activeIndex = $derived.by(() => {
-    const at = list.findIndex((row) => id(row) === (active ?? selected));
-    return at < 0 && list.length > 0 ? 0 : at;
+    const index = list.findIndex((row) => id(row) === (active ?? selected));
+    return index < 0 && list.length > 0 ? 0 : index;
   });
   const selectedIndex = $derived(
     selected === null ? -1 : list.findIndex((row) => id(row) === selected),
@@ -81,7 +88,10 @@
     return part.map((row) => ({ ...row }));
   });
 
-  /** A string compares by value, so dependents rerun only if the visible rows change. */
+  /**
+   * Ids of the visible rows and the selected row, as one string. Strings compare by value, so
+   * dependent effects rerun only if these rows change.
+   */
   const visibleIds = $derived(
     [...visible.map(id), ...(selected === null ? [] : [selected])].join("\n"),
   );
@@ -89,7 +99,7 @@
   $effect(() => {
     if (!onvisible) return;
     const rows = visibleIds.split("\n");
-    const timer = setTimeout(() => onvisible(rows), SETTLED_MS);
+    const timer = setTimeout(() => onvisible(rows), SCROLL_DEBOUNCE_MS);
     return () => clearTimeout(timer);
   });
   onDestroy(() => onvisible?.(null));
@@ -97,24 +107,28 @@
   $effect(() => registerReader(scroller, () => cells(list, columns)));
 
   const texts = new CellTexts<Row>();
-  $effect(() => texts.write(body, { ids: visibleIds, rows: visible, columns: shown }));
+  $effect(() => texts.write(body, { ids: visibleIds, rows: visible, columns: shownColumns }));
 
   function onpointerover({ target }: PointerEvent) {
     const cell =
       target instanceof Element ? target.closest<HTMLElement>('[role="gridcell"]') : null;
-    const column = shown[Number(cell?.ariaColIndex) - 1];
+    const column = shownColumns[Number(cell?.ariaColIndex) - 1];
+    // ARIA indices start at 1, and the header is row 1.
     const row = list[Number(cell?.parentElement?.ariaRowIndex) - 2];
     if (!cell || !column?.text || !row) return;
     cell.title = (column.hint ?? column.text)(row);
   }
 
-  const freezeOrder = () => (held ??= inOrder.map(id));
-  const releaseOrder = () => (held = undefined);
+  const freezeOrder = () => (frozenIds ??= sortedRows.map(id));
+  const releaseOrder = () => (frozenIds = undefined);
 
   function sortBy(column: Column<Row>) {
     if (column.order === undefined) return;
-    const same = sort?.key === column.key;
-    chosenSort = { key: column.key, descending: same ? !sort.descending : column.align === "end" };
+    const isSameColumn = sort?.key === column.key;
+    chosenSort = {
+      key: column.key,
+      descending: isSameColumn ? !sort.descending : column.align === "end",
+    };
     releaseOrder();
   }
 
@@ -124,10 +138,10 @@
     active = id(row);
     if (selected !== null) onselect(active, true);
     await tick();
-    const at = list.indexOf(row) * rowHeight;
-    if (at < scroller.scrollTop) scroller.scrollTop = at;
-    else if (at + 2 * rowHeight > scroller.scrollTop + height) {
-      scroller.scrollTop = at + 2 * rowHeight - height;
+    const rowTop = list.indexOf(row) * rowHeight;
+    if (rowTop < scroller.scrollTop) scroller.scrollTop = rowTop;
+    else if (rowTop + 2 * rowHeight > scroller.scrollTop + height) {
+      scroller.scrollTop = rowTop + 2 * rowHeight - height;
     }
     scroller.querySelector<HTMLElement>('[data-active="true"]')?.focus({ preventScroll: true });
   }
@@ -162,7 +176,7 @@
     tabindex="-1"
     aria-label={label}
     aria-rowcount={list.length + 1}
-    aria-colcount={shown.length}
+    aria-colcount={shownColumns.length}
     style:--local-tracks={tracks}
     style:--local-height="{list.length * rowHeight}px"
     onscroll={() => (top = scroller.scrollTop)}
@@ -173,13 +187,13 @@
     onfocusin={freezeOrder}
     {onfocusout}
   >
-    <GridHead columns={shown} {sort} bind:height={rowHeight} onsort={sortBy} />
+    <GridHead columns={shownColumns} {sort} bind:height={rowHeight} onsort={sortBy} />
     <div bind:this={body} class="space" role="rowgroup">
-      {#each visible as row, place (id(row))}
-        {@const index = place < end - first ? first + place : activeIndex}
+      {#each visible as row, position (id(row))}
+        {@const index = position < end - first ? first + position : activeIndex}
         <GridRow
           {row}
-          columns={shown}
+          columns={shownColumns}
           {index}
           top={index * rowHeight}
           active={index === activeIndex}

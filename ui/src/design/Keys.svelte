@@ -5,14 +5,15 @@
   type Props = { keys: string };
   const { keys }: Props = $props();
 
-  const mac = navigator.platform.startsWith("Mac");
+  const isMac = navigator.platform.startsWith("Mac");
   const NAMES: Record<string, string> = {
-    mod: mac ? "⌘" : "Ctrl",
-    shift: mac ? "⇧" : "Shift",
+    mod: isMac ? "⌘" : "Ctrl",
+    shift: isMac ? "⇧" : "Shift",
     enter: "Enter",
     escape: "Esc",
   };
-  // A chord shows the key as printed on the keyboard. In a single key, a capital means Shift.
+  // In a chord, the key is shown in upper case, as printed on the keyboard. A single key keeps its
+  // case, because there a capital letter means Shift.
   const caps = $derived(
     keysOf(keys).map(({ key, chord }) => NAMES[key] ?? (chord ? key.toUpperCase() : key)),
   );

@@ -13,7 +13,7 @@
   let { label, lines, following = $bindable(true), children }: Props = $props();
 
   /** Distance from the end, in pixels, that still counts as the end: about one line. */
-  const NEAR = 24;
+  const END_TOLERANCE_PX = 24;
 
   let pane = $state<HTMLElement>();
 
@@ -32,8 +32,9 @@
   aria-live="off"
   aria-label={label}
   tabindex="0"
-  onscroll={({ currentTarget: at }) =>
-    (following = at.scrollHeight - at.scrollTop - at.clientHeight < NEAR)}
+  onscroll={({ currentTarget: element }) =>
+    (following =
+      element.scrollHeight - element.scrollTop - element.clientHeight < END_TOLERANCE_PX)}
 >
   {@render children()}
 </div>

@@ -2,7 +2,7 @@
 <script lang="ts">
   type Props = {
     share: number;
-    /** Darker part of the share. */
+    /** Portion of the share that is drawn darker. */
     part?: number | undefined;
     text: string;
     label: string;
@@ -13,14 +13,14 @@
   };
   const { share, part, text, label, aging = false, past = [] }: Props = $props();
 
-  const bounded = (share: number) => Math.min(1, Math.max(0, share));
+  const clamp = (share: number) => Math.min(1, Math.max(0, share));
   /** One segment for each run of measured values. An isolated value is not drawn. */
   const line = $derived(
     past
       .map((share, step) => {
         if (share === null) return "";
-        const begins = (past[step - 1] ?? null) === null;
-        return `${begins ? "M" : "L"}${step},${(1 - bounded(share)).toFixed(2)}`;
+        const startsSegment = (past[step - 1] ?? null) === null;
+        return `${startsSegment ? "M" : "L"}${step},${(1 - clamp(share)).toFixed(2)}`;
       })
       .join(""),
   );
@@ -31,10 +31,10 @@
     <span class="bar" role="img" aria-label="{label}: {text}">
       <span
         class={["fill", { light: part !== undefined }]}
-        style:transform="scaleX({bounded(share).toFixed(3)})"
+        style:transform="scaleX({clamp(share).toFixed(3)})"
       ></span>
       {#if part !== undefined}
-        <span class="fill" style:transform="scaleX({bounded(part).toFixed(3)})"></span>
+        <span class="fill" style:transform="scaleX({clamp(part).toFixed(3)})"></span>
       {/if}
     </span>
   {:else}

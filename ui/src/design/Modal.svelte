@@ -15,12 +15,13 @@
   const { title, wide = false, onclose, children, footer }: Props = $props();
 
   let dialog: HTMLDialogElement;
-  let exit = $state<HTMLButtonElement>();
-  let typed = false;
+  let closeButton = $state<HTMLButtonElement>();
+  let hasTyped = false;
   const id = $props.id();
 
   /** Fields whose content would be lost on close. */
-  const ENTRIES = "form :is(input:not([type=radio], [type=checkbox], [type=search]), textarea)";
+  const TEXT_FIELD_SELECTOR =
+    "form :is(input:not([type=radio], [type=checkbox], [type=search]), textarea)";
 
   $effect(() => {
     const opener = document.activeElement;
@@ -34,7 +35,7 @@
   });
 
   function oninput({ target }: Event) {
-    typed ||= target instanceof Element && target.matches(ENTRIES);
+    hasTyped ||= target instanceof Element && target.matches(TEXT_FIELD_SELECTOR);
   }
 
   /**
@@ -42,10 +43,10 @@
    * accident.
    */
   function onkeydown(event: KeyboardEvent) {
-    if (event.key !== "Escape" || !typed || document.activeElement === exit) return;
+    if (event.key !== "Escape" || !hasTyped || document.activeElement === closeButton) return;
     if (event.isComposing || dialog.querySelector(":popover-open") !== null) return;
     event.preventDefault();
-    exit?.focus();
+    closeButton?.focus();
   }
 </script>
 
@@ -62,7 +63,8 @@
 >
   <header>
     <h2 {id}>{title}</h2>
-    <Button look="icon" small aria-label="Close" onclick={onclose} bind:element={exit}><X /></Button
+    <Button look="icon" small aria-label="Close" onclick={onclose} bind:element={closeButton}
+      ><X /></Button
     >
   </header>
   <!-- A region that scrolls must be reachable by keyboard. -->

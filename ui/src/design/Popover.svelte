@@ -33,11 +33,11 @@
 
   function place() {
     if (sheet === undefined) return;
-    const at = anchor.getBoundingClientRect();
+    const anchorRect = anchor.getBoundingClientRect();
     const { width, height } = sheet.getBoundingClientRect();
-    left = Math.max(GAP, Math.min(at.right - width, innerWidth - width - GAP));
-    const below = at.bottom + GAP;
-    top = below + height > innerHeight - GAP ? Math.max(GAP, at.top - height - GAP) : below;
+    left = Math.max(GAP, Math.min(anchorRect.right - width, innerWidth - width - GAP));
+    const below = anchorRect.bottom + GAP;
+    top = below + height > innerHeight - GAP ? Math.max(GAP, anchorRect.top - height - GAP) : below;
   }
 
   function close() {
@@ -46,9 +46,10 @@
 
   function ontoggle(event: ToggleEvent) {
     if (event.newState !== "closed") return;
-    const within = sheet?.contains(document.activeElement) === true;
+    const hasFocusInside = sheet?.contains(document.activeElement) === true;
     opened = false;
-    if (within || document.activeElement === document.body) anchor.querySelector("button")?.focus();
+    if (hasFocusInside || document.activeElement === document.body)
+      anchor.querySelector("button")?.focus();
   }
 </script>
 

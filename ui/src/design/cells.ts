@@ -23,10 +23,12 @@ export function cellsOf(table: Element): Cells {
   if (read !== undefined) return read();
   const rows = [...table.querySelectorAll("tr")].map((row) => [...row.querySelectorAll("th, td")]);
   // A column with a visually hidden title holds buttons, and is not exported.
-  const kept = rows[0]?.map((title, at) => at === 0 || title.querySelector(".unseen") === null);
+  const isExported = rows[0]?.map(
+    (title, index) => index === 0 || title.querySelector(".unseen") === null,
+  );
   return rows.map((row) =>
     row
-      .filter((_, at) => kept?.[at] ?? true)
+      .filter((_, index) => isExported?.[index] ?? true)
       .map((cell) => cell.textContent.replaceAll(/\s+/g, " ").trim()),
   );
 }

@@ -8,7 +8,7 @@ const css = readFileSync(new URL("./tokens.css", import.meta.url), "utf8");
 
 /** Returns the colour of a role in both themes, as `rules` define it. */
 function role(name: string, rules = css): { light: string; dark: string } {
-  const found = new RegExp(
+  const match = new RegExp(
     `--color-${name}: light-dark\\(var\\(--palette-([a-z0-9-]+)\\), var\\(--palette-([a-z0-9-]+)\\)\\);`,
   ).exec(rules);
   const shade = (token: string | undefined): string => {
@@ -16,12 +16,12 @@ function role(name: string, rules = css): { light: string; dark: string } {
     if (hex === undefined) throw new Error(`no colour for ${name}`);
     return hex;
   };
-  return { light: shade(found?.[1]), dark: shade(found?.[2]) };
+  return { light: shade(match?.[1]), dark: shade(match?.[2]) };
 }
 
 function luminance(hex: string): number {
-  const channel = (at: number): number => {
-    const c = parseInt(hex.slice(at, at + 2), 16) / 255;
+  const channel = (offset: number): number => {
+    const c = parseInt(hex.slice(offset, offset + 2), 16) / 255;
     return c <= 0.04045 ? c / 12.92 : ((c + 0.055) / 1.055) ** 2.4;
   };
   return 0.2126 * channel(1) + 0.7152 * channel(3) + 0.0722 * channel(5);
@@ -32,13 +32,13 @@ function contrast(a: string, b: string): number {
   return (high + 0.05) / (low + 0.05);
 }
 
-const GROUNDS = ["ground", "frame", "surface", "raised", "sunken", "hover", "selected"];
-const SOFT = ["soft-active", "soft-warn", "soft-bad"];
+const BACKGROUNDS = ["ground", "frame", "surface", "raised", "sunken", "hover", "selected"];
+const SOFT_BACKGROUNDS = ["soft-active", "soft-warn", "soft-bad"];
 const TEXTS = ["text", "text-soft", "text-quiet", "link", "text-ok", "text-bad"];
 const MARKS = ["ok", "active", "warn", "bad", "moving", "idle"].map((tone) => `status-${tone}`);
 
-/** Text colours that are used on one background only. */
-const PAIRS: [text: string, ground: string, least: number][] = [
+/** Pairs of a foreground and a background colour, with the minimum contrast ratio of each pair. */
+const PAIRS: [text: string, ground: string, minimum: number][] = [
   ...TEXTS.filter((text) => text !== "link" && text !== "text-ok").flatMap((text) =>
     ["ground", "frame", "surface", "raised", "sunken"].map((ground): [string, string, number] => [
       text,
@@ -47,7 +47,11 @@ const PAIRS: [text: string, ground: string, least: number][] = [
     ]),
   ),
   ...["text", "text-soft"].flatMap((text) =>
-    [...GROUNDS, ...SOFT].map((ground): [string, string, number] => [text, ground, 4.5]),
+    [...BACKGROUNDS, ...SOFT_BACKGROUNDS].map((ground): [string, string, number] => [
+      text,
+      ground,
+      4.5,
+    ]),
   ),
   ["text-quiet", "hover", 4.5],
   ["text-quiet", "selected", 4.5],
@@ -59,29 +63,29 @@ const PAIRS: [text: string, ground: string, least: number][] = [
   ["focus", "ground", 3],
 ];
 
-test.each(PAIRS)("%s on %s has a contrast of at least %d", (text, ground, least) => {
+test.each(PAIRS)("%s on %s has a contrast of at least %d", (text, ground, minimum) => {
   for (const theme of ["light", "dark"] as const) {
-    const found = contrast(role(text)[theme], role(ground)[theme]);
+    const ratio = contrast(role(text)[theme], role(ground)[theme]);
 
-    expect(found, theme).toBeGreaterThanOrEqual(least);
+    expect(ratio, theme).toBeGreaterThanOrEqual(minimum);
   }
 });
 
 test.each(["text", "text-soft", "text-quiet"])("%s has 7:1 in high contrast", (text) => {
-  const high = css.slice(css.indexOf('[data-contrast="more"]'));
+  const highContrastRules = css.slice(css.indexOf('[data-contrast="more"]'));
   for (const theme of ["light", "dark"] as const) {
-    const shade = text === "text" ? role(text) : role(text, high);
+    const shade = text === "text" ? role(text) : role(text, highContrastRules);
 
     expect(contrast(shade[theme], role("surface")[theme]), theme).toBeGreaterThanOrEqual(7);
   }
 });
 
 test.each(["line-strong", "map-fill", "map-edge"])("%s has 3:1 in high contrast", (part) => {
-  const high = css.slice(css.indexOf('[data-contrast="more"]'));
+  const highContrastRules = css.slice(css.indexOf('[data-contrast="more"]'));
   for (const theme of ["light", "dark"] as const) {
-    const found = contrast(role(part, high)[theme], role("map-node")[theme]);
+    const ratio = contrast(role(part, highContrastRules)[theme], role("map-node")[theme]);
 
-    expect(found, theme).toBeGreaterThanOrEqual(3);
+    expect(ratio, theme).toBeGreaterThanOrEqual(3);
   }
 });
 

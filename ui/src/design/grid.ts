@@ -34,7 +34,10 @@ export function ariaSort<Row>(
 /** Rows rendered beyond each edge, so that fast scrolling shows no blank. */
 const OVERSCAN = 6;
 
-/** Range of the visible rows: the first, and the one after the last. */
+/**
+ * Returns the range of rows to render: the index of the first row, and the index after the last.
+ * `top` is the scroll offset, `height` the height of the viewport, and `row` that of a row.
+ */
 export function windowOf(
   count: number,
   { top, height, row }: { top: number; height: number; row: number },
@@ -47,16 +50,16 @@ export function windowOf(
 /** Returns the row that `key` moves to from the row `at`; undefined for other keys. */
 export function rowOfKey(
   key: string,
-  at: number,
+  index: number,
   { page, last }: { page: number; last: number },
 ): number | undefined {
   const rows: Record<string, number> = {
-    ArrowDown: at + 1,
-    j: at + 1,
-    ArrowUp: at - 1,
-    k: at - 1,
-    PageDown: at + page,
-    PageUp: at - page,
+    ArrowDown: index + 1,
+    j: index + 1,
+    ArrowUp: index - 1,
+    k: index - 1,
+    PageDown: index + page,
+    PageUp: index - page,
     Home: 0,
     End: last,
   };
@@ -95,14 +98,14 @@ const MAX_NEW_ROWS = 8;
 /** Returns `rows` in the frozen order `held`, or unchanged if too many are new. */
 export function inFrozenOrder<Row>(
   rows: readonly Row[],
-  held: readonly string[],
+  frozenIds: readonly string[],
   id: (row: Row) => string,
 ): readonly Row[] {
   const byId = new Map(rows.map((row) => [id(row), row]));
-  const kept = held.flatMap((id) => {
+  const frozenRows = frozenIds.flatMap((id) => {
     const row = byId.get(id);
     byId.delete(id);
     return row === undefined ? [] : [row];
   });
-  return byId.size > MAX_NEW_ROWS ? rows : [...kept, ...byId.values()];
+  return byId.size > MAX_NEW_ROWS ? rows : [...frozenRows, ...byId.values()];
 }

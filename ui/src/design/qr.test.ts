@@ -8,9 +8,9 @@ test("path has a square at the column and row of each dark module", () => {
   const { data } = encode(link, { ecc: "L", border: 0 });
   const { path } = qrCode(link)!;
 
-  const drawn = data.map((row, y) => row.map((_, x) => path.includes(`M${x} ${y}h1v1h-1z`)));
+  const drawnModules = data.map((row, y) => row.map((_, x) => path.includes(`M${x} ${y}h1v1h-1z`)));
 
-  expect(drawn).toEqual(data);
+  expect(drawnModules).toEqual(data);
 });
 
 test("longer link gets a larger code, and one beyond the largest gets none", () => {

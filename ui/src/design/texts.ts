@@ -4,9 +4,9 @@
 import type { Column } from "./grid";
 
 /** Text node of a cell, with its cached content: reading the DOM costs more than writing. */
-type CellText = { at: Node; content: string };
+type CellText = { node: Node; content: string };
 
-type Shown<Row> = {
+type VisibleRows<Row> = {
   /** Ids of the rows, joined into one string for comparison. */
   ids: string;
   rows: readonly Row[];
@@ -19,17 +19,17 @@ export class CellTexts<Row> {
   #texts: (CellText | undefined)[][] = [];
 
   /** Writes the texts that changed into the rows of `body`. */
-  write(body: Element, { ids, rows, columns }: Shown<Row>): void {
+  write(body: Element, { ids, rows, columns }: VisibleRows<Row>): void {
     if (this.#ids !== ids || this.#columns !== columns) {
       this.#ids = ids;
       this.#columns = columns;
-      this.#texts = rows.map((_, place) => textsOf(body.children[place], columns));
+      this.#texts = rows.map((_, rowIndex) => textsOf(body.children[rowIndex], columns));
     }
-    rows.forEach((row, place) => {
-      const texts = this.#texts[place] ?? [];
+    rows.forEach((row, rowIndex) => {
+      const texts = this.#texts[rowIndex] ?? [];
       columns.forEach(({ text }, i) => {
-        const written = texts[i];
-        if (written && text) update(written, text(row));
+        const cellText = texts[i];
+        if (cellText && text) update(cellText, text(row));
       });
     });
   }
@@ -42,14 +42,14 @@ function textsOf<Row>(
   return columns.map(({ text }, i) => {
     const element = text && row?.children[i]?.firstElementChild;
     if (!element) return undefined;
-    const at = element.firstChild ?? element.appendChild(new Text());
-    return { at, content: at.nodeValue ?? "" };
+    const node = element.firstChild ?? element.appendChild(new Text());
+    return { node, content: node.nodeValue ?? "" };
   });
 }
 
-function update(written: CellText, content: string): void {
-  if (written.content === content) return;
+function update(cellText: CellText, content: string): void {
+  if (cellText.content === content) return;
   // Changing the value of an existing text node is cheaper than replacing the node.
-  written.at.nodeValue = content;
-  written.content = content;
+  cellText.node.nodeValue = content;
+  cellText.content = content;
 }

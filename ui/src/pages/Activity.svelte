@@ -17,7 +17,7 @@
   import { resultOf } from "$lib/format/result";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
-  import { EventHistory, fits } from "$lib/state/history.svelte";
+  import { EventHistory, matchesFilter } from "$lib/state/history.svelte";
   import { follow, inspect, route, setQuery } from "$lib/state/route.svelte";
   import { saveFile } from "$lib/state/save";
 
@@ -37,28 +37,39 @@
     by: route().query["by"] ?? "",
   });
   const severity = $derived(route().query["severity"] ?? "");
-  const filtered = $derived(Object.values(filter).some((value) => value !== ""));
-  const narrowed = $derived(filtered || severity !== "");
-  const known = $derived(history.withTraced(history.with(cluster.events)));
-  const fitting = $derived(
-    (filtered ? known.filter((event) => fits(event, filter, nodeName)) : known).toReversed(),
+  const hasEventFilter = $derived(Object.values(filter).some((value) => value !== ""));
+  const hasAnyFilter = $derived(hasEventFilter || severity !== "");
+  const knownEvents = $derived(history.withTraced(history.withOlder(cluster.events)));
+  const matchingEvents = $derived(
+    (hasEventFilter
+      ? knownEvents.filter((event) => matchesFilter(event, filter, nodeName))
+      : knownEvents
+    ).toReversed(),
   );
   /** A filtered list is not folded, so that every match is visible. */
-  const lines = $derived(filtered ? fitting.map(foldOf) : foldEvents(fitting));
-  const folds = $derived(
-    severity === "" ? lines : lines.filter((fold) => severityOf(lineOf(fold).tone) === severity),
+  const allFolds = $derived(
+    hasEventFilter ? matchingEvents.map(foldOf) : foldEvents(matchingEvents),
   );
-  const shown = $derived(severity === "" ? fitting : folds.flatMap(({ events }) => events));
-  const event = $derived(id === null ? undefined : known.find((one) => eventKey(one) === id));
-  const result = $derived(event && resultOf(event, known));
-  const related = $derived(event === undefined ? [] : history.related(event, known));
+  const folds = $derived(
+    severity === ""
+      ? allFolds
+      : allFolds.filter((fold) => severityOf(lineOf(fold).tone) === severity),
+  );
+  const visibleEvents = $derived(
+    severity === "" ? matchingEvents : folds.flatMap(({ events }) => events),
+  );
+  const event = $derived(
+    id === null ? undefined : knownEvents.find((candidate) => eventKey(candidate) === id),
+  );
+  const result = $derived(event && resultOf(event, knownEvents));
+  const related = $derived(event === undefined ? [] : history.related(event, knownEvents));
 
-  const clear = () =>
+  const clearFilters = () =>
     setQuery({ q: null, kind: null, node: null, correlation: null, severity: null, by: null });
-  const ENDS = ["csv", "ndjson"] as const;
-  const save = (end: (typeof ENDS)[number]) => {
-    const events = shown.toReversed();
-    if (end === "csv") saveFile("events.csv", toCsv(events), "text/csv");
+  const EXPORT_FORMATS = ["csv", "ndjson"] as const;
+  const exportEvents = (format: (typeof EXPORT_FORMATS)[number]) => {
+    const events = visibleEvents.toReversed();
+    if (format === "csv") saveFile("events.csv", toCsv(events), "text/csv");
     else saveFile("events.ndjson", toNdjson(events), "application/x-ndjson");
   };
 
@@ -66,7 +77,7 @@
     void history.trace(correlation);
   });
   $effect(() => {
-    if (cluster.eventsLoaded) void history.fill(known);
+    if (cluster.eventsLoaded) void history.loadInitial(knownEvents);
   });
 </script>
 
@@ -74,13 +85,15 @@
   {#snippet main()}
     <FilterBar
       title="Activity"
-      note={narrowed ? `${count(shown.length)} of ${count(known.length)}` : count(known.length)}
+      note={hasAnyFilter
+        ? `${count(visibleEvents.length)} of ${count(knownEvents.length)}`
+        : count(knownEvents.length)}
       text={route().query["q"] ?? ""}
       placeholder="Search events"
       ontext={(q) => setQuery({ q })}
-      onclear={narrowed ? clear : undefined}
+      onclear={hasAnyFilter ? clearFilters : undefined}
     >
-      <EventFilters events={known} nodes={cluster.nodes} {filter} {severity} />
+      <EventFilters events={knownEvents} nodes={cluster.nodes} {filter} {severity} />
       {#if filter.correlation !== ""}
         <Button small onclick={() => setQuery({ correlation: null })}>
           Correlation {filter.correlation} ×
@@ -90,21 +103,21 @@
         <Button aria-pressed={absolute} onclick={() => (absolute = !absolute)}>
           {absolute ? "Show age" : "Show time"}
         </Button>
-        {#each ENDS as end (end)}
+        {#each EXPORT_FORMATS as format (format)}
           <Button
-            reason={shown.length === 0 ? "No events to export." : null}
-            onclick={() => save(end)}>Export {end.toUpperCase()}</Button
+            reason={visibleEvents.length === 0 ? "No events to export." : null}
+            onclick={() => exportEvents(format)}>Export {format.toUpperCase()}</Button
           >
         {/each}
         <Button
           aria-pressed={history.paused}
           onclick={() => (history.paused ? history.resume() : history.pause(cluster.events))}
         >
-          {history.paused ? `Resume · +${count(history.missed(cluster.events))}` : "Pause"}
+          {history.paused ? `Resume · +${count(history.missedCount(cluster.events))}` : "Pause"}
         </Button>
       {/snippet}
     </FilterBar>
-    {#if cluster.eventsLoaded && known.length === 0}
+    {#if cluster.eventsLoaded && knownEvents.length === 0}
       <Empty
         title="No events yet"
         text="Starts, stops, moves, crashes, joins and losses of the whole cluster appear here."
@@ -113,25 +126,26 @@
       <div class="parts">
         <div class="placements"><Placements text={filter.text} node={filter.node} /></div>
         <div class="events">
-          {#if cluster.eventsLoaded && shown.length === 0}
+          {#if cluster.eventsLoaded && visibleEvents.length === 0}
             <Empty
               title="No matching events"
-              text="None of the {count(known.length)} loaded events match. {history.fault ?? ''}"
+              text="None of the {count(knownEvents.length)} loaded events match. {history.fault ??
+                ''}"
             >
-              <Button onclick={clear}>Clear filters</Button>
-              {#if history.more}
+              <Button onclick={clearFilters}>Clear filters</Button>
+              {#if history.hasOlder}
                 <Button
-                  reason={history.reading ? "In progress." : null}
-                  onclick={() => history.loadOlder(known)}
-                  >{history.reading ? "Loading…" : "Load older"}</Button
+                  reason={history.isLoading ? "In progress." : null}
+                  onclick={() => history.loadOlder(knownEvents)}
+                  >{history.isLoading ? "Loading…" : "Load older"}</Button
                 >
               {/if}
             </Empty>
           {:else}
             {#if filter.correlation === ""}
-              <EventHistogram events={shown} />
+              <EventHistogram events={visibleEvents} />
             {:else}
-              <Causes events={shown.toReversed()} {nodeName} />
+              <Causes events={visibleEvents.toReversed()} {nodeName} />
             {/if}
             <EventsTable
               {folds}
@@ -139,26 +153,26 @@
               now={now()}
               {absolute}
               {nodeName}
-              onselect={(id, moved) => (moved ? follow(id) : inspect(id))}
+              onselect={(id, isFollowing) => (isFollowing ? follow(id) : inspect(id))}
             />
           {/if}
         </div>
       </div>
-      {#if cluster.eventsLoaded && shown.length > 0}
+      {#if cluster.eventsLoaded && visibleEvents.length > 0}
         <footer>
           {#if history.fault}
             <span class="quiet">{history.fault}</span>
           {/if}
-          {#if history.more}
+          {#if history.hasOlder}
             <Button
               small
               look="ghost"
-              reason={history.reading ? "In progress." : null}
-              onclick={() => history.loadOlder(known)}
-              >{history.reading ? "Loading…" : "Load older"}</Button
+              reason={history.isLoading ? "In progress." : null}
+              onclick={() => history.loadOlder(knownEvents)}
+              >{history.isLoading ? "Loading…" : "Load older"}</Button
             >
           {:else}
-            <span class="quiet">No older events. {history.kept}</span>
+            <span class="quiet">No older events. {history.retentionText}</span>
           {/if}
         </footer>
       {/if}

@@ -14,7 +14,7 @@
   import ExportedState from "$features/agents/ExportedState.svelte";
   import Logs from "$features/agents/Logs.svelte";
   import MoreMenu from "$features/agents/MoreMenu.svelte";
-  import { type AgentGroup, commonPin, groupsOf, isSet } from "$features/agents/rows";
+  import { type AgentGroup, commonPin, groupsOf, isReplicaSet } from "$features/agents/rows";
   import Specification from "$features/agents/Specification.svelte";
   import Survival from "$features/agents/Survival.svelte";
   import Tools from "$features/agents/Tools.svelte";
@@ -34,30 +34,34 @@
   type Props = { id: string };
   const { id }: Props = $props();
 
-  /** Time within which a new agent appears in the list. */
-  const LISTED_MS = 1_000;
+  /**
+   * Delay before "Agent not found" is shown, which gives a new agent time to appear in the list.
+   */
+  const NOT_FOUND_DELAY_MS = 1_000;
 
-  let read = $state.raw<Awaited<ReturnType<typeof commands.readAgentSpec>>>();
-  let missing = $state(false);
+  let specResult = $state.raw<Awaited<ReturnType<typeof commands.readAgentSpec>>>();
+  let isOverdue = $state(false);
 
   const group = $derived.by((): AgentGroup | undefined => {
     const agent = cluster.agent(id);
-    const [found] = groupsOf(agent ? [agent] : replicasOf(cluster.agents, id));
-    return found && { ...found, id };
+    const [firstGroup] = groupsOf(agent ? [agent] : replicasOf(cluster.agents, id));
+    return firstGroup && { ...firstGroup, id };
   });
   const agent = $derived(group?.agents[0]);
-  const several = $derived(group !== undefined && isSet(group));
+  const hasReplicas = $derived(group !== undefined && isReplicaSet(group));
   /** Name of the specification, which replicas share. */
-  const source = $derived(agent?.replica_of ?? id);
-  const isCopy = $derived(source !== id);
-  const hasMessages = $derived(agent !== undefined && !several && acceptsMessages(agent.runtime));
+  const specName = $derived(agent?.replica_of ?? id);
+  const isCopy = $derived(specName !== id);
+  const hasMessages = $derived(
+    agent !== undefined && !hasReplicas && acceptsMessages(agent.runtime),
+  );
   const hasTools = $derived(
     agent !== undefined && !acceptsMessages(agent.runtime) && servesMcp(agent),
   );
-  const hasData = $derived(!several && Boolean(read?.ok && read.value.data));
+  const hasData = $derived(!hasReplicas && Boolean(specResult?.ok && specResult.value.data));
   const tabs = $derived([
     { value: "overview", label: "Overview" },
-    ...(several ? [] : [{ value: "logs", label: "Logs" }]),
+    ...(hasReplicas ? [] : [{ value: "logs", label: "Logs" }]),
     ...(hasMessages || hasTools ? [{ value: "try", label: hasTools ? "Tools" : "Try it" }] : []),
     ...(hasData ? [{ value: "data", label: "Data" }] : []),
     { value: "activity", label: "Activity" },
@@ -66,13 +70,17 @@
   const tab = $derived(
     tabs.find(({ value }) => value === route().query["tab"])?.value ?? "overview",
   );
-  /** Changes when an instance begins, as after an edit. */
-  const instance = $derived(agent && `${source} ${agent.since ?? ""}`);
-  const spec = $derived(read?.ok ? read.value : undefined);
-  const unread = $derived(
-    read === undefined ? "Loading the specification…" : read.ok ? null : read.text,
+  /** Changes when a new instance starts, as after an edit, which reloads the specification. */
+  const instanceKey = $derived(agent && `${specName} ${agent.since ?? ""}`);
+  const spec = $derived(specResult?.ok ? specResult.value : undefined);
+  const specReason = $derived(
+    specResult === undefined
+      ? "Loading the specification…"
+      : specResult.ok
+        ? null
+        : specResult.text,
   );
-  const reason = $derived(operatorReason() ?? unread);
+  const reason = $derived(operatorReason() ?? specReason);
   const editReason = $derived(
     reason ?? (spec?.runtime.kind === "endpoint" ? "The server runs by itself." : null),
   );
@@ -80,33 +88,33 @@
   const nodeName = (id: string) => cluster.nodeName(id);
 
   $effect(() => {
-    if (instance === undefined || !isLive) return;
-    let current = true;
-    void commands.readAgentSpec(source).then((result) => {
-      if (current) read = result;
+    if (instanceKey === undefined || !isLive) return;
+    let isCurrent = true;
+    void commands.readAgentSpec(specName).then((result) => {
+      if (isCurrent) specResult = result;
     });
-    return () => (current = false);
+    return () => (isCurrent = false);
   });
   $effect(() => {
-    if (several) return;
+    if (hasReplicas) return;
     cluster.seeAgents([id]);
     return () => cluster.seeAgents(null);
   });
   $effect(() => {
-    const timer = setTimeout(() => (missing = true), LISTED_MS);
+    const timer = setTimeout(() => (isOverdue = true), NOT_FOUND_DELAY_MS);
     return () => clearTimeout(timer);
   });
 
   function edit() {
-    if (isCopy) go({ page: "agents", id: source, query: { tab: "settings" } });
+    if (isCopy) go({ page: "agents", id: specName, query: { tab: "settings" } });
     else if (spec) openModel({ spec, pin: group ? commonPin(group.agents) : null, edits: true });
   }
 
   function openDuplicate() {
     if (spec === undefined) return;
-    let number = 2;
-    while (cluster.agent(`${id}-${number}`)) number += 1;
-    openModel({ spec: duplicate(spec, `${id}-${number}`), pin: null, edits: false });
+    let suffix = 2;
+    while (cluster.agent(`${id}-${suffix}`)) suffix += 1;
+    openModel({ spec: duplicate(spec, `${id}-${suffix}`), pin: null, edits: false });
   }
 
   const handlers = {
@@ -166,7 +174,7 @@
         {/if}
       {/snippet}
     </AgentHead>
-    {#if !several}
+    {#if !hasReplicas}
       <Survival
         {agent}
         strategy={spec?.placement.strategy}
@@ -186,9 +194,9 @@
       </div>
     {:else if tab === "try" && hasTools}
       <Section title="Tools" card>
-        <Tools name={source} running={statusOf(agent) === "running"} {nodeName} />
+        <Tools name={specName} running={statusOf(agent) === "running"} {nodeName} />
       </Section>
-      <Section title="Use in your assistant" card><Assistants name={source} /></Section>
+      <Section title="Use in your assistant" card><Assistants name={specName} /></Section>
     {:else if tab === "try"}
       <Section title="Send a message" card>
         <Console
@@ -209,13 +217,13 @@
       <Section title="Specification" card>
         {#snippet tools()}
           <Button small reason={editReason} onclick={edit}>
-            {isCopy ? `Edit ${source}` : "Edit"}
+            {isCopy ? `Edit ${specName}` : "Edit"}
           </Button>
         {/snippet}
         <Specification {agent} {spec} {nodeName} />
       </Section>
     {:else}
-      {#if !several && (hasData || route().query["tab"] === "data")}
+      {#if !hasReplicas && (hasData || route().query["tab"] === "data")}
         {@render snapshots(hasData ? "decisions" : "kept")}
       {/if}
       <AgentOverview {group} {nodeName} />
@@ -224,7 +232,7 @@
     <h1>{id}</h1>
     <p>No agent has this name now. Its data stays until you discard it.</p>
     {@render snapshots("all")}
-  {:else if missing && cluster.agentsLoaded}
+  {:else if isOverdue && cluster.agentsLoaded}
     <Empty title="Agent not found" text="{id} was removed or never started." />
     {@render snapshots("kept")}
   {:else}

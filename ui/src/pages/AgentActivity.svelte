@@ -3,7 +3,7 @@
   import { untrack } from "svelte";
 
   import Section from "$design/Section.svelte";
-  import { type AgentGroup, isSet } from "$features/agents/rows";
+  import { type AgentGroup, isReplicaSet } from "$features/agents/rows";
   import RecentEvents from "$features/events/RecentEvents.svelte";
   import { mentions } from "$lib/format/event";
   import { foldEvents } from "$lib/format/fold";
@@ -14,19 +14,22 @@
   type Props = { group: AgentGroup; nodeName: (id: string) => string };
   const { group, nodeName }: Props = $props();
 
-  /** Maximum number of lines. The page Activity has all. */
-  const LINES = 100;
+  /** Maximum number of lines. The page Activity shows all events. */
+  const MAX_LINES = 100;
 
   const past = untrack(() => {
     const { id } = group;
     // The names of replicas begin with the name of the service.
-    return new Past(null, isSet(group) ? { text: `"${id}.` } : { name: id });
+    return new Past(null, isReplicaSet(group) ? { text: `"${id}.` } : { name: id });
   });
-  /** A string compares by value, so a change of metrics triggers no update. */
+  /**
+   * Names joined into a string, which compares by value, so that a change of metrics does not
+   * recompute `events`.
+   */
   const names = $derived([group.id, ...group.agents.map(({ id }) => id)].join("\n"));
   const events = $derived.by(() => {
-    const own = new Set(names.split("\n"));
-    return past.events.filter((event) => mentions(event).agents.some((name) => own.has(name)));
+    const nameSet = new Set(names.split("\n"));
+    return past.events.filter((event) => mentions(event).agents.some((name) => nameSet.has(name)));
   });
 
   $effect(() => void past.load(0, 1));
@@ -38,7 +41,7 @@
   {/snippet}
   {#if past.fault}<p class="quiet">Older events are not available. {past.fault}</p>{/if}
   <RecentEvents
-    folds={foldEvents(events.toReversed(), LINES)}
+    folds={foldEvents(events.toReversed(), MAX_LINES)}
     now={now()}
     {nodeName}
     none="No activity yet."

@@ -10,7 +10,7 @@
   import Findings from "$features/agents/Findings.svelte";
   import LastExit from "$features/agents/LastExit.svelte";
   import Methods from "$features/agents/Methods.svelte";
-  import { type AgentGroup, isSet } from "$features/agents/rows";
+  import { type AgentGroup, isReplicaSet } from "$features/agents/rows";
   import Chart from "$features/load/Chart.svelte";
   import Placement from "$features/timeline/Placement.svelte";
   import { acceptsMessages, statusOf } from "$lib/format/agent";
@@ -27,17 +27,18 @@
   type Metrics = Awaited<ReturnType<typeof readAgentMetrics>>;
   type Profile = Awaited<ReturnType<typeof readAgentMethods>>;
 
-  /** Half a step of the charts. */
+  /** Polling interval, equal to half a step of the charts. */
   const POLL_MS = 30_000;
 
   const agent = $derived(group.agents[0]);
-  const single = $derived(isSet(group) ? undefined : group.id);
-  const answers = $derived(
-    single !== undefined && acceptsMessages(agent.runtime) && statusOf(agent) === "running",
+  /** Name of the agent; undefined for a set of replicas. */
+  const singleName = $derived(isReplicaSet(group) ? undefined : group.id);
+  const acceptsCalls = $derived(
+    singleName !== undefined && acceptsMessages(agent.runtime) && statusOf(agent) === "running",
   );
   let metrics = $state.raw<Metrics>();
   let profile = $state.raw<Profile>();
-  const methods = $derived(answers && profile?.ok ? profile.value : []);
+  const methods = $derived(acceptsCalls && profile?.ok ? profile.value : []);
   const charts = $derived(
     metrics?.ok
       ? metrics.value.series.filter(({ mean }) => mean.some((value) => value !== null))
@@ -45,26 +46,26 @@
   );
 
   $effect(() => {
-    const name = single;
+    const name = singleName;
     if (name === undefined) return;
     return repeat(
       POLL_MS,
       () => readAgentMetrics(name),
-      (read) => (metrics = read),
+      (result) => (metrics = result),
     );
   });
   $effect(() => {
-    const name = single;
-    if (name === undefined || !answers) return;
+    const name = singleName;
+    if (name === undefined || !acceptsCalls) return;
     return repeat(
       POLL_MS,
       () => readAgentMethods(name),
-      (read) => (profile = read),
+      (result) => (profile = result),
     );
   });
 </script>
 
-{#if single === undefined}
+{#if singleName === undefined}
   <Section title="Copies" card>
     <div class="copies" style:--local-rows={group.agents.length + 1}>
       <AgentsTable
@@ -124,9 +125,9 @@
   />
 </Section>
 
-{#if single !== undefined}
-  {#if agent.data}<AgentData name={single} copy={agent.data} now={now()} {nodeName} />{/if}
-  <AgentLease name={single} now={now()} {nodeName} />
+{#if singleName !== undefined}
+  {#if agent.data}<AgentData name={singleName} copy={agent.data} now={now()} {nodeName} />{/if}
+  <AgentLease name={singleName} now={now()} {nodeName} />
   {#if agent.waiting.length === 0}
     <Section title="Placement" card><Explain {agent} /></Section>
   {/if}

@@ -16,7 +16,7 @@
   import Tree from "$features/agents/Tree.svelte";
   import KeptData from "$features/data/KeptData.svelte";
   import { kindOf, KINDS, runtimeLabel, statusOf, STATUSES } from "$lib/format/agent";
-  import { count, counted } from "$lib/format/number";
+  import { count, pluralize } from "$lib/format/number";
   import { keysFor, operatorReason, perform } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
@@ -34,62 +34,69 @@
   const nodeName = (id: string) => cluster.nodeName(id);
 
   /** Row that was opened last, where keyboard navigation resumes. */
-  let last = $state(route().id);
-  let marked = $state.raw<ReadonlySet<string>>(new Set());
-  /** True if a phone shows the column of marks. */
+  let lastOpenedId = $state(route().id);
+  let markedIds = $state.raw<ReadonlySet<string>>(new Set());
+  /** True while the narrow layout of a phone shows the column of checkboxes. */
   let marking = $state(false);
 
   const text = $derived((route().query["q"] ?? "").toLowerCase());
   const kind = $derived(route().query["kind"] ?? "");
-  const condition = $derived(route().query["state"] ?? "");
+  const statusFilter = $derived(route().query["state"] ?? "");
   const node = $derived(route().query["node"] ?? "");
-  /** A string compares by value, so dependents rerun only if a node joins, leaves or is renamed. */
-  const names = $derived(JSON.stringify(cluster.nodes.map(({ id, name }) => [id, name])));
-  const places = $derived(JSON.parse(names) as [id: string, name: string][]);
-  const filtered = $derived([text, kind, condition, node].some((value) => value !== ""));
+  /**
+   * Ids and names as a JSON string, which compares by value, so that `nodeChoices` changes only if
+   * a node joins, leaves or is renamed.
+   */
+  const nodeNamesJson = $derived(JSON.stringify(cluster.nodes.map(({ id, name }) => [id, name])));
+  const nodeChoices = $derived(JSON.parse(nodeNamesJson) as [id: string, name: string][]);
+  const isFiltered = $derived([text, kind, statusFilter, node].some((value) => value !== ""));
   const groups = $derived(id === null ? groupsOf(cluster.agents) : []);
   /** All replicas of a service are shown if one matches. */
-  const shown = $derived(
-    filtered
+  const matchingGroups = $derived(
+    isFiltered
       ? groups.filter(({ agents }) =>
           agents.some(
             (agent) =>
               (kind === "" || kindOf(agent) === kind) &&
-              (condition === "" || statusOf(agent) === condition) &&
+              (statusFilter === "" || statusOf(agent) === statusFilter) &&
               (node === "" || agent.node === node) &&
               (text === "" ||
                 agent.id.includes(text) ||
                 runtimeLabel(agent.runtime).toLowerCase().includes(text) ||
-                agent.capabilities.some((one) => one.toLowerCase().includes(text))),
+                agent.capabilities.some((capability) => capability.toLowerCase().includes(text))),
           ),
         )
       : groups,
   );
   const hasTree = $derived(id === null && cluster.agents.some(isRelated));
   const isTree = $derived(hasTree && route().query["view"] === "tree");
-  const chosen = $derived(marked.size === 0 ? [] : groups.filter(({ id }) => marked.has(id)));
+  const markedGroups = $derived(
+    markedIds.size === 0 ? [] : groups.filter(({ id }) => markedIds.has(id)),
+  );
 
   $effect(() => {
-    if (id !== null) last = id;
+    if (id !== null) lastOpenedId = id;
   });
 
-  const clear = () => setQuery({ q: null, kind: null, state: null, node: null });
+  const clearFilters = () => setQuery({ q: null, kind: null, state: null, node: null });
   const exists = (name: string) => cluster.agent(name) !== undefined;
 
-  function mark(id: string) {
-    marked = new Set(marked.has(id) ? [...marked].filter((one) => one !== id) : [...marked, id]);
+  function toggleMark(id: string) {
+    markedIds = new Set(
+      markedIds.has(id) ? [...markedIds].filter((markedId) => markedId !== id) : [...markedIds, id],
+    );
   }
 
   function toggleMarking() {
     marking = !marking;
-    if (!marking) marked = new Set();
+    if (!marking) markedIds = new Set();
   }
 
   /** Requests the metrics of visible agents, including the replicas behind a row. */
-  function see(rows: readonly string[] | null) {
-    const seen = new Set(rows);
-    const visible = groups.filter(({ id }) => seen.has(id));
-    cluster.seeAgents(rows && visible.flatMap(({ agents }) => agents.map(({ id }) => id)));
+  function setVisibleRows(rows: readonly string[] | null) {
+    const visibleIds = new Set(rows);
+    const visibleGroups = groups.filter(({ id }) => visibleIds.has(id));
+    cluster.seeAgents(rows && visibleGroups.flatMap(({ agents }) => agents.map(({ id }) => id)));
   }
 </script>
 
@@ -99,11 +106,13 @@
   <div class="list">
     <FilterBar
       title="Agents"
-      note={filtered ? `${count(shown.length)} of ${count(groups.length)}` : count(groups.length)}
+      note={isFiltered
+        ? `${count(matchingGroups.length)} of ${count(groups.length)}`
+        : count(groups.length)}
       text={route().query["q"] ?? ""}
       placeholder="Name, program or capability"
       ontext={(q) => setQuery({ q })}
-      onclear={filtered ? clear : undefined}
+      onclear={isFiltered ? clearFilters : undefined}
     >
       <select
         aria-label="Kind"
@@ -117,7 +126,7 @@
       </select>
       <select
         aria-label="State"
-        value={condition}
+        value={statusFilter}
         onchange={(event) => setQuery({ state: event.currentTarget.value })}
       >
         <option value="">Any state</option>
@@ -131,7 +140,7 @@
         onchange={(event) => setQuery({ node: event.currentTarget.value })}
       >
         <option value="">Any computer</option>
-        {#each places as [id, name] (id)}
+        {#each nodeChoices as [id, name] (id)}
           <option value={id}>{name}</option>
         {/each}
       </select>
@@ -160,31 +169,34 @@
       {/snippet}
     </FilterBar>
     <MarkedAgents
-      marked={chosen}
+      marked={markedGroups}
       nodes={cluster.nodes}
       reason={operatorReason()}
-      onall={() => (marked = new Set(shown.map(({ id }) => id)))}
-      onclear={() => (marked = new Set())}
+      onall={() => (markedIds = new Set(matchingGroups.map(({ id }) => id)))}
+      onclear={() => (markedIds = new Set())}
     />
     {#if cluster.agentsLoaded && groups.length === 0}
       <FirstAgent reason={operatorReason()} onchoose={openCreate} />
-    {:else if cluster.agentsLoaded && shown.length === 0}
-      <Empty title="No matching agents" text="The filter hides {counted(groups.length, 'agent')}.">
-        <Button onclick={clear}>Clear filters</Button>
+    {:else if cluster.agentsLoaded && matchingGroups.length === 0}
+      <Empty
+        title="No matching agents"
+        text="The filter hides {pluralize(groups.length, 'agent')}."
+      >
+        <Button onclick={clearFilters}>Clear filters</Button>
       </Empty>
     {:else if isTree}
-      <Tree agents={shown.flatMap(({ agents }) => agents)} {nodeName} />
+      <Tree agents={matchingGroups.flatMap(({ agents }) => agents)} {nodeName} />
     {:else}
       <AgentsTable
-        groups={shown}
-        selected={last}
+        groups={matchingGroups}
+        selected={lastOpenedId}
         now={now()}
         {nodeName}
-        onselect={(id, moved) => (moved ? (last = id) : inspect(id))}
-        onvisible={see}
-        {marked}
+        onselect={(id, isFollowing) => (isFollowing ? (lastOpenedId = id) : inspect(id))}
+        onvisible={setVisibleRows}
+        marked={markedIds}
         {marking}
-        onmark={mark}
+        onmark={toggleMark}
       />
     {/if}
     <RemovedAgents agents={removedOf(cluster.arrived, exists, now())} />

@@ -39,13 +39,13 @@
     VIEWS.find(({ value }) => value === route().query["view"])?.value ?? "auctions",
   );
   const id = $derived(route().id);
-  const number = $derived(view === "auctions" && id !== null ? Number(id) : null);
+  const auctionId = $derived(view === "auctions" && id !== null ? Number(id) : null);
   const account = $derived(view === "auctions" ? null : id);
   const span = $derived(SPANS.find(({ value }) => value === route().query["span"]) ?? SPANS[1]);
-  const me = $derived(cluster.status?.node ?? "");
+  const ownId = $derived(cluster.status?.node ?? "");
   const nodeName = (id: string) => cluster.nodeName(id);
 
-  $effect(() => market.start(() => ({ auction: number, account })));
+  $effect(() => market.start(() => ({ auction: auctionId, account })));
 
   $effect(() => {
     if (view === "auctions") return;
@@ -84,17 +84,20 @@
     ledger: accounts.length,
     costs: costs.length,
   });
-  const choose = (account: string, moved: boolean) => (moved ? follow(account) : inspect(account));
-  const shown = $derived(market.shown?.auction === number ? market.shown : undefined);
-  /** Reason why the addressed object cannot be shown. */
-  const missing = $derived(
-    // An invalid address yields NaN, which only `Object.is` matches.
-    Object.is(market.missing?.auction, number) ? market.missing?.why : undefined,
+  const selectAccount = (account: string, isFollowing: boolean) =>
+    isFollowing ? follow(account) : inspect(account);
+  const selectedAuction = $derived(
+    market.selected?.auction === auctionId ? market.selected : undefined,
+  );
+  /** Reason why the auction in the route cannot be shown. */
+  const loadFault = $derived(
+    // An invalid id in the route yields NaN, which `Object.is` matches and `===` does not.
+    Object.is(market.missing?.auction, auctionId) ? market.missing?.why : undefined,
   );
   const statement = $derived(market.statement?.account === account ? market.statement : undefined);
 </script>
 
-<Split inspecting={(shown ?? statement ?? missing) !== undefined}>
+<Split inspecting={(selectedAuction ?? statement ?? loadFault) !== undefined}>
   {#snippet main()}
     <FilterBar
       title="Auctions"
@@ -141,10 +144,11 @@
         nodes={cluster.nodes}
         agents={cluster.agents}
         {nodeName}
-        {me}
+        me={ownId}
         mayIssue={adminReason() === null}
         mayPay={workerReason() === null}
-        onpay={(command, to, amount, who) => market.pay(command, to, amount, who)}
+        onpay={(command, to, amount, recipientName) =>
+          market.pay(command, to, amount, recipientName)}
       />
       {#if market.accounts.length > 0}
         <AccountsTable
@@ -152,7 +156,7 @@
           costs={market.costs}
           selected={account}
           {nodeName}
-          onselect={choose}
+          onselect={selectAccount}
         />
       {:else}
         <Empty
@@ -161,7 +165,7 @@
         />
       {/if}
     {:else if view === "costs"}
-      <CostsTable {costs} {nodeName} onselect={choose} />
+      <CostsTable {costs} {nodeName} onselect={selectAccount} />
     {:else if auctions.length === 0}
       <Empty
         title={text === "" ? "No auctions yet" : "No matching auctions"}
@@ -172,7 +176,7 @@
     {:else}
       <Auctions
         {auctions}
-        chosen={number}
+        chosen={auctionId}
         {nodeName}
         onchoose={(auction) => {
           inspect(String(auction));
@@ -181,25 +185,25 @@
     {/if}
   {/snippet}
   {#snippet inspector()}
-    {#if shown}
+    {#if selectedAuction}
       <Inspector
-        title={shown.lot}
-        kind="Auction {shown.auction}"
+        title={selectedAuction.lot}
+        kind="Auction {selectedAuction.auction}"
         onclose={() => {
           inspect(null);
         }}
       >
-        {#snippet head()}<StatusMark {...PHASES[shown.phase]} />{/snippet}
+        {#snippet head()}<StatusMark {...PHASES[selectedAuction.phase]} />{/snippet}
         <AuctionSheet
-          auction={shown}
-          {me}
+          auction={selectedAuction}
+          me={ownId}
           accounts={market.accounts}
-          bidders={biddersOf(me, cluster.agents, market.accounts)}
+          bidders={biddersOf(ownId, cluster.agents, market.accounts)}
           {nodeName}
           reason={workerReason()}
-          onoffer={(amount, agent) => market.offer(shown, amount, { me, agent })}
-          onclose={() => market.close(shown)}
-          oncancel={() => market.cancel(shown)}
+          onoffer={(amount, agent) => market.offer(selectedAuction, amount, { ownId, agent })}
+          onclose={() => market.close(selectedAuction)}
+          oncancel={() => market.cancel(selectedAuction)}
         />
       </Inspector>
     {:else if statement}
@@ -214,7 +218,7 @@
       </Inspector>
     {:else}
       <Inspector title="Not available" kind="Auction {id}" onclose={() => inspect(null)}>
-        <p class="quiet" role="status">{missing}</p>
+        <p class="quiet" role="status">{loadFault}</p>
       </Inspector>
     {/if}
   {/snippet}
@@ -223,7 +227,7 @@
 {#if creating}
   <CreateAuction
     kinds={market.kinds}
-    biddable={anyCanBid(`owner/${me}`, market.accounts)}
+    biddable={anyCanBid(`owner/${ownId}`, market.accounts)}
     oncreate={async (terms) => {
       const result = await market.create(terms);
       if (result.ok) inspect(String(result.value.auction));

@@ -9,7 +9,7 @@
   import HeatMap from "$features/load/HeatMap.svelte";
   import HeatTable from "$features/load/HeatTable.svelte";
   import { subjectName } from "$lib/format/alert";
-  import { HEAT, METRICS, metricDisplay } from "$lib/format/metric";
+  import { HEAT_METRICS, METRICS, metricDisplay } from "$lib/format/metric";
   import { appearance } from "$lib/state/appearance.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
   import {
@@ -28,39 +28,39 @@
   const AVERAGE_LABELS = { now: "Now", "10s": "10 s", "1m": "1 min", "5m": "5 min" } as const;
 
   const query = $derived(route().query);
-  const metric = $derived(HEAT.find((metric) => metric === query["metric"]) ?? "cpu");
+  const metric = $derived(HEAT_METRICS.find((metric) => metric === query["metric"]) ?? "cpu");
   const span = $derived<Span>(
     Object.keys(SPANS).find((span): span is Span => span === query["span"]) ?? "15m",
   );
   const average = $derived<Average>(
     Object.keys(AVERAGES).find((average): average is Average => average === query["over"]) ?? "now",
   );
-  const loaded = $derived(query["order"] === "load");
+  const sortsByLoad = $derived(query["order"] === "load");
   const heat = $derived(
-    load.heat && loaded ? { ...load.heat, rows: byLoad(load.heat.rows) } : load.heat,
+    load.heat && sortsByLoad ? { ...load.heat, rows: byLoad(load.heat.rows) } : load.heat,
   );
-  const table = $derived(query["view"] === "table");
-  const self = $derived(cluster.nodes.find((node) => node.this)?.id ?? null);
-  const node = $derived(query["node"] ?? (query["agent"] === undefined ? self : null));
+  const showsTable = $derived(query["view"] === "table");
+  const ownId = $derived(cluster.nodes.find((node) => node.this)?.id ?? null);
+  const node = $derived(query["node"] ?? (query["agent"] === undefined ? ownId : null));
   const agent = $derived(query["agent"] ?? null);
   const subject = $derived.by((): Subject | null => {
     if (agent !== null) return { agent };
     return node === null ? null : { node };
   });
-  /** Selected time; null: now. */
-  const moment = $derived(Number(query["at"] ?? 0) || null);
+  /** Time that the user selected in the heat map; null for the present. */
+  const selectedTime = $derived(Number(query["at"] ?? 0) || null);
   const nodeName = (id: string) => cluster.nodeName(id);
   /** Subject of the loaded charts, which lags behind a new selection. */
-  const measured = $derived(load.series?.subject ?? subject);
+  const chartSubject = $derived(load.series?.subject ?? subject);
   const title = $derived.by(() => {
-    if (measured === null) return "";
-    return subjectName(measured, nodeName);
+    if (chartSubject === null) return "";
+    return subjectName(chartSubject, nodeName);
   });
   /** Only series with samples get a chart. */
   const charts = $derived(
     (load.series?.series ?? []).filter(({ mean }) => mean.some((value) => value !== null)),
   );
-  const missing = $derived(
+  const emptyMetricLabels = $derived(
     (load.series?.series ?? [])
       .filter(({ mean }) => mean.every((value) => value === null))
       .map((series) => metricDisplay(series.metric).label),
@@ -68,8 +68,8 @@
 
   $effect(() => load.start(() => ({ metric, span, subject, average })));
 
-  const chooseNode = (id: string, moment: number | null) => {
-    setQuery({ node: id, agent: null, at: moment === null ? null : String(moment) });
+  const chooseNode = (id: string, selectedTime: number | null) => {
+    setQuery({ node: id, agent: null, at: selectedTime === null ? null : String(selectedTime) });
   };
   const chooseAgent = (name: string) => {
     setQuery({ agent: name, node: null });
@@ -85,7 +85,7 @@
         setQuery({ metric: event.currentTarget.value });
       }}
     >
-      {#each HEAT as choice (choice)}
+      {#each HEAT_METRICS as choice (choice)}
         <option value={choice}>{METRICS[choice].label}</option>
       {/each}
     </select>
@@ -107,7 +107,7 @@
       { value: "name", label: "By name" },
       { value: "load", label: "Highest first" },
     ]}
-    value={loaded ? "load" : "name"}
+    value={sortsByLoad ? "load" : "name"}
     onchange={(value) => {
       setQuery({ order: value === "load" ? value : null });
     }}
@@ -118,7 +118,7 @@
       { value: "chart", label: "Chart" },
       { value: "table", label: "Table" },
     ]}
-    value={table ? "table" : "chart"}
+    value={showsTable ? "table" : "chart"}
     onchange={(value) => {
       setQuery({ view: value === "table" ? value : null });
     }}
@@ -137,14 +137,14 @@
   {/snippet}
   {#if heat}
     <div class="room">
-      {#if table}
+      {#if showsTable}
         <HeatTable {heat} chosen={node} onchoose={chooseNode} />
       {:else}
         <HeatMap
           {heat}
           theme={JSON.stringify(appearance())}
           chosen={node}
-          {moment}
+          moment={selectedTime}
           onchoose={chooseNode}
         />
       {/if}
@@ -157,8 +157,8 @@
   {/if}
 </Section>
 
-{#if moment !== null && heat}
-  <Moment at={moment} stepMs={heat.step_s * 1_000} onclose={() => setQuery({ at: null })} />
+{#if selectedTime !== null && heat}
+  <Moment at={selectedTime} stepMs={heat.step_s * 1_000} onclose={() => setQuery({ at: null })} />
 {/if}
 
 {#if subject}
@@ -166,11 +166,16 @@
     {#if load.series}
       <div class="charts">
         {#each charts as series (metricDisplay(series.metric).label)}
-          <Chart {series} from={load.series.from} stepS={load.series.step_s} {moment} />
+          <Chart
+            {series}
+            from={load.series.from}
+            stepS={load.series.step_s}
+            moment={selectedTime}
+          />
         {/each}
       </div>
-      {#if missing.length > 0}
-        <p class="quiet">No data in this time range: {missing.join(", ")}.</p>
+      {#if emptyMetricLabels.length > 0}
+        <p class="quiet">No data in this time range: {emptyMetricLabels.join(", ")}.</p>
       {/if}
     {:else}
       <p class="quiet" role="status">{load.fault === null ? "Loading…" : "No data."}</p>

@@ -11,7 +11,9 @@
 
   $effect(() => settings.start());
 
-  const nodes = $derived(cluster.nodes.map(({ id, name, this: own }) => ({ id, name, this: own })));
+  const nodes = $derived(
+    cluster.nodes.map(({ id, name, this: isSelf }) => ({ id, name, this: isSelf })),
+  );
   const reason = $derived(operatorReason());
 </script>
 

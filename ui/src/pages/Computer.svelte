@@ -23,30 +23,33 @@
   import { agentMemoryOf, followUsage } from "$lib/state/usage.svelte";
 
   type Props = {
-    /** Id of the computer; null: the planned moves. */
+    /** Id of the computer to show; null shows the rebalance panel. */
     id: string | null;
   };
   const { id }: Props = $props();
 
   const node = $derived(id === null ? undefined : cluster.nodeById.get(id));
   const nodeName = (id: string) => cluster.nodeName(id);
-  let logged = $state.raw<{ id: string; name: string }>();
-  const held = $derived(node === undefined ? [] : agentsOf(cluster.agents, node.id));
+  /** Node whose log is open. */
+  let logNode = $state.raw<{ id: string; name: string }>();
+  const hostedAgents = $derived(node === undefined ? [] : agentsOf(cluster.agents, node.id));
   /**
-   * Changes with the agents of the node and their eligible targets, and not with each metric
-   * sample.
+   * Fingerprint that reloads the previews. It changes with the agents of the node and their
+   * eligible targets, but not with each metric sample.
    */
   const basis = $derived(
     [
-      ...held.map((agent) => agent.id),
-      ...cluster.nodes.map((one) => `${one.id} ${one.state} ${one.scheduling !== undefined}`),
+      ...hostedAgents.map((agent) => agent.id),
+      ...cluster.nodes.map(
+        (member) => `${member.id} ${member.state} ${member.scheduling !== undefined}`,
+      ),
     ].join(),
   );
   const measured = $derived({
     agentMib: id === null ? undefined : agentMemoryOf(id),
     links: id === null ? undefined : linksOf(id)?.links,
   });
-  const recent = $derived(
+  const recentEvents = $derived(
     id === null
       ? []
       : cluster.recent.filter((event) => mentions(event).nodes.includes(id)).slice(0, 8),
@@ -74,7 +77,7 @@
 {:else if node}
   <NodeInspector
     {node}
-    agents={held}
+    agents={hostedAgents}
     {measured}
     {basis}
     now={now()}
@@ -92,7 +95,7 @@
         <Button small onclick={() => go({ page: "computers", query: { view: "membership" } })}>
           Membership
         </Button>
-        <Button small onclick={() => (logged = node)}>Log</Button>
+        <Button small onclick={() => (logNode = node)}>Log</Button>
         {#if canWake(node.state)}
           <Button small reason={operatorReason()} onclick={() => wakeNode(node.id, node.name)}>
             Wake
@@ -110,7 +113,12 @@
       </div>
     {/snippet}
     {#snippet events()}
-      <RecentEvents folds={recent.map(foldOf)} now={now()} {nodeName} none="No recent activity." />
+      <RecentEvents
+        folds={recentEvents.map(foldOf)}
+        now={now()}
+        {nodeName}
+        none="No recent activity."
+      />
     {/snippet}
   </NodeInspector>
 {:else}
@@ -119,8 +127,8 @@
   </Empty>
 {/if}
 
-{#if logged}
-  <NodeLog node={logged} reason={operatorReason()} onclose={() => (logged = undefined)} />
+{#if logNode}
+  <NodeLog node={logNode} reason={operatorReason()} onclose={() => (logNode = undefined)} />
 {/if}
 
 <style>

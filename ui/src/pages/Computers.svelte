@@ -14,7 +14,7 @@
   import Split from "$design/Split.svelte";
   import NodesTable from "$features/nodes/NodesTable.svelte";
   import JoinForm from "$features/pairing/JoinForm.svelte";
-  import { counted } from "$lib/format/number";
+  import { pluralize } from "$lib/format/number";
   import { adminReason, perform } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
@@ -41,38 +41,40 @@
   const view = $derived(computersView());
   const id = $derived(route().id);
   /** A selected node takes precedence over the planned moves. */
-  const moves = $derived(id === null && route().query["show"] === "rebalance");
-  const asked = $derived(route().query["do"]);
+  const showsRebalance = $derived(id === null && route().query["show"] === "rebalance");
+  const requestedIntent = $derived(route().query["do"]);
   /** Part of the page that the last action opened. */
   let intent = $state<string>();
-  const connects = $derived(cluster.alone || cluster.nearby.length > 0 || intent === "join");
+  const showsJoinSection = $derived(
+    cluster.alone || cluster.nearby.length > 0 || intent === "join",
+  );
   let parts: HTMLElement;
 
   $effect(() => {
-    if (asked === undefined) return;
-    intent = asked;
-    void showPart(asked);
+    if (requestedIntent === undefined) return;
+    intent = requestedIntent;
+    void showPart(requestedIntent);
   });
   $effect(() => (view === "list" ? followTrends() : undefined));
 
   /**
    * Shows a part of the page, and removes the intent from the address so that it can be repeated.
    */
-  async function showPart(to: string) {
+  async function showPart(partName: string) {
     await tick();
-    const part = parts.querySelector(`[data-do="${CSS.escape(to)}"]`);
-    if (part === null || !takeIntent(to)) return;
+    const part = parts.querySelector(`[data-do="${CSS.escape(partName)}"]`);
+    if (part === null || !takeIntent(partName)) return;
     part.scrollIntoView({ block: "center" });
     part.querySelector<HTMLElement>("input, button")?.focus();
-    if (to === "check") await runDoctor();
+    if (partName === "check") await runDoctor();
   }
 </script>
 
-<Split inspecting={(id !== null || moves) && cluster.loaded}>
+<Split inspecting={(id !== null || showsRebalance) && cluster.loaded}>
   {#snippet main()}
     <header>
       <h1>Computers</h1>
-      <p class="quiet">{counted(cluster.nodes.length, "member")}</p>
+      <p class="quiet">{pluralize(cluster.nodes.length, "member")}</p>
       <Segments
         label="View"
         options={VIEWS}
@@ -97,9 +99,9 @@
           </Help>
         {/if}
         <Button
-          aria-pressed={moves}
+          aria-pressed={showsRebalance}
           aria-keyshortcuts="g b"
-          onclick={() => (moves ? setQuery({ show: null }) : perform("rebalance"))}
+          onclick={() => (showsRebalance ? setQuery({ show: null }) : perform("rebalance"))}
           >Rebalance</Button
         >
         <Button onclick={() => go({ page: "computers", query: { do: "join" } })}>
@@ -112,7 +114,7 @@
       {#if view === "membership"}
         <Membership />
       {:else}
-        {#if connects}
+        {#if showsJoinSection}
           <div data-do="join">
             <Section title={cluster.alone ? "Connect to another computer" : "Nearby"} card>
               <Discovered />
@@ -139,7 +141,7 @@
               now={now()}
               {trendOf}
               selected={id}
-              onselect={(id, moved) => (moved ? follow(id) : inspect(id))}
+              onselect={(id, isFollowing) => (isFollowing ? follow(id) : inspect(id))}
             />
           </div>
         {/if}

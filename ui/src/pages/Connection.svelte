@@ -8,7 +8,7 @@
   import StatusMark from "$design/StatusMark.svelte";
   import Checks from "$features/doctor/Checks.svelte";
   import Sources from "$features/doctor/Sources.svelte";
-  import { counted } from "$lib/format/number";
+  import { pluralize } from "$lib/format/number";
   import { ago } from "$lib/format/time";
   import { now } from "$lib/state/clock.svelte";
   import { doctor, renewDoctor, runDoctor } from "$lib/state/doctor.svelte";
@@ -19,15 +19,18 @@
   };
   const { asked }: Props = $props();
 
-  const visit = $derived(doctor());
-  const report = $derived(visit.report);
-  const bad = $derived(
+  const check = $derived(doctor());
+  const report = $derived(check.report);
+  const problemCount = $derived(
     (report?.checks ?? []).filter(({ verdict }) => verdict === "fail" || verdict === "warn").length,
   );
-  /** Choice of the user; undefined: open if the check found a problem. */
-  let opened = $state<boolean>();
+  /**
+   * Open state that the user chose for the details. While undefined, the details open on request or
+   * if the check found a problem.
+   */
+  let openOverride = $state<boolean>();
 
-  // Runs once for each visit, independently of the result.
+  // `untrack` keeps the new report from triggering the effect again, so it runs once per visit.
   $effect(() => {
     void untrack(renewDoctor);
   });
@@ -37,25 +40,29 @@
   {#snippet tools()}
     <Button
       small
-      reason={visit.running ? "In progress. Takes up to 5 seconds." : null}
+      reason={check.running ? "In progress. Takes up to 5 seconds." : null}
       onclick={runDoctor}>Check now</Button
     >
   {/snippet}
   <p class="lead" role="status">
-    {#if report === null && visit.fault === null}
+    {#if report === null && check.fault === null}
       Checking interfaces, multicast, ports and connections…
-    {:else if visit.fault !== null}
-      {visit.fault}
+    {:else if check.fault !== null}
+      {check.fault}
     {:else if report !== null}
       <StatusMark
         tone={report.verdict === "fail" ? "bad" : report.verdict === "warn" ? "warn" : "ok"}
-        label={bad === 0 ? "No network problems" : `${counted(bad, "problem")} found`}
+        label={problemCount === 0
+          ? "No network problems"
+          : `${pluralize(problemCount, "problem")} found`}
       />
-      <span class="quiet">{visit.at === null ? "" : `checked ${ago(visit.at, now())}`}</span>
+      <span class="quiet">{check.at === null ? "" : `checked ${ago(check.at, now())}`}</span>
     {/if}
   </p>
   {#if report !== null}
-    <details bind:open={() => opened ?? (asked || bad > 0), (open) => (opened = open)}>
+    <details
+      bind:open={() => openOverride ?? (asked || problemCount > 0), (open) => (openOverride = open)}
+    >
       <summary>Details</summary>
       <div class="columns">
         <Section title="Checks">

@@ -15,7 +15,7 @@
   import Variables from "$features/coordination/Variables.svelte";
   import { agentRows, groupSentence, groupStatus, nameRow } from "$lib/format/coordination";
   import { count } from "$lib/format/number";
-  import { lineOf } from "$lib/format/shell";
+  import { commandLineOf } from "$lib/format/shell";
   import { adminReason, operatorReason, workerReason } from "$lib/state/actions";
   import { coordination } from "$lib/state/coordination.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
@@ -32,13 +32,13 @@
 
   $effect(() => coordination.start());
 
-  let making = $state(false);
+  let isCreatingVariable = $state(false);
 
   const view = $derived(coordination.view);
-  const works = $derived(workerReason() === null);
-  const operates = $derived(operatorReason() === null);
+  const isWorker = $derived(workerReason() === null);
+  const isOperator = $derived(operatorReason() === null);
   const nodeName = (id: string) => cluster.nodeName(id);
-  const agents = $derived(
+  const exclusiveAgentRows = $derived(
     (view?.locks ?? [])
       .filter(({ lock }) => lock.kind === "agent")
       .flatMap((lock) => agentRows(lock, nodeName)),
@@ -84,7 +84,7 @@
             kind="lock"
             locks={view.locks}
             {nodeName}
-            permitted={operates}
+            permitted={isOperator}
             onrevoke={revokeLease}
           />
         </Section>
@@ -96,7 +96,7 @@
               { title: "Lease", number: true },
               { title: "Token", number: true },
             ]}
-            rows={agents}
+            rows={exclusiveAgentRows}
             what="No exclusive agents. Each runs on at most one node, even during a network split:"
             hint="covey start NAME --class exclusive"
           />
@@ -109,7 +109,7 @@
               { title: "Lease", number: true },
               { title: "Token", number: true },
             ]}
-            rows={view.names.map((held) => nameRow(held, view.locks, nodeName))}
+            rows={view.names.map((nameLease) => nameRow(nameLease, view.locks, nodeName))}
             what="No exclusive names. In a consensus namespace, each name has at most one holder:"
             hint="covey name namespace set NAMESPACE consensus"
           />
@@ -119,7 +119,7 @@
             kind="election"
             locks={view.locks}
             {nodeName}
-            permitted={operates}
+            permitted={isOperator}
             onrevoke={revokeLease}
           />
         </Section>
@@ -128,7 +128,7 @@
             kind="semaphore"
             locks={view.locks}
             {nodeName}
-            permitted={operates}
+            permitted={isOperator}
             onrevoke={revokeLease}
           />
         </Section>
@@ -138,15 +138,15 @@
       <Section title="Counters" card>
         <Counters
           counters={view.counters}
-          permitted={works}
+          permitted={isWorker}
           onadd={(counter, by) => coordination.add(counter, by)}
           onremove={(counter) => removeCounter(counter.name)}
         />
       </Section>
       <Section title="Variables" card>
         {#snippet tools()}
-          {#if works}
-            <Button small aria-haspopup="dialog" onclick={() => (making = true)}
+          {#if isWorker}
+            <Button small aria-haspopup="dialog" onclick={() => (isCreatingVariable = true)}
               >Create variable…</Button
             >
           {/if}
@@ -154,7 +154,7 @@
         <Variables
           variables={view.variables}
           {nodeName}
-          permitted={works}
+          permitted={isWorker}
           actions={coordination.variables}
         />
       </Section>
@@ -163,7 +163,7 @@
           <Barriers
             barriers={view.barriers}
             {nodeName}
-            permitted={operates}
+            permitted={isOperator}
             onbreak={({ name, generation }) => breakBarrier(name, generation)}
           />
         </Section>
@@ -181,7 +181,7 @@
               nodeName(by),
               count(version),
             ])}
-            actions={operates && decisions.length > 0 ? reopen : undefined}
+            actions={isOperator && decisions.length > 0 ? reopen : undefined}
             what="No decisions yet. The first proposed answer is final:"
             hint="covey decision propose QUESTION ANSWER"
           />
@@ -195,8 +195,11 @@
 {/if}
 <Guards />
 
-{#if making}
-  <MakeVariable onmake={(draft) => coordination.make(draft)} onclose={() => (making = false)} />
+{#if isCreatingVariable}
+  <MakeVariable
+    onmake={(draft) => coordination.createVariable(draft)}
+    onclose={() => (isCreatingVariable = false)}
+  />
 {/if}
 
 {#snippet reopen(row: number)}
@@ -204,7 +207,7 @@
   {#if decision}
     <Confirm
       action="Reopen {decision.question}"
-      line={lineOf("decision.reopen", decision.question)}
+      line={commandLineOf("decision.reopen", decision.question)}
       sentence="Deletes the answer, {decision.value}. The next proposed answer is final, even if programs already used this one."
       onconfirm={() => reopenDecision(decision.question)}>Reopen…</Confirm
     >

@@ -29,17 +29,19 @@
   import Joining from "./Joining.svelte";
   import Questions from "./Questions.svelte";
 
-  const RECENT = 8;
+  const MAX_RECENT_LINES = 8;
   /** Time without a discovered computer after which the connection is checked. */
-  const SEARCH_MS = 10_000;
+  const DISCOVERY_TIMEOUT_MS = 10_000;
 
   const nodeName = (id: string) => cluster.nodeName(id);
-  const recent = $derived(foldEvents(cluster.recent, RECENT));
+  const recentFolds = $derived(foldEvents(cluster.recent, MAX_RECENT_LINES));
   const problems = $derived(cluster.status?.problems ?? []);
-  const lost = $derived(problems.find((it) => it.kind === "no_quorum" && !isNotice(it)));
-  /** Problems below the headline; a lost majority that calls for recovery has its own part. */
-  const others = $derived(problems.filter((problem) => problem !== lost));
-  const isWell = $derived(problems.every(isNotice));
+  const quorumProblem = $derived(
+    problems.find((problem) => problem.kind === "no_quorum" && !isNotice(problem)),
+  );
+  /** Problems below the headline. `quorumProblem` has a separate card with the recovery action. */
+  const otherProblems = $derived(problems.filter((problem) => problem !== quorumProblem));
+  const isHealthy = $derived(problems.every(isNotice));
 
   const searching = $derived(cluster.alone && cluster.nearby.length === 0);
   const finding = $derived(
@@ -49,7 +51,7 @@
   $effect(followTrends);
   $effect(() => {
     if (!searching) return;
-    const timer = setTimeout(() => void runDoctor(), SEARCH_MS);
+    const timer = setTimeout(() => void runDoctor(), DISCOVERY_TIMEOUT_MS);
     return () => {
       clearTimeout(timer);
     };
@@ -64,20 +66,29 @@
   {#if cluster.status}
     <section class="card" aria-label="Health">
       <p class="headline">
-        <StatusMark tone={isWell ? "ok" : "warn"} label={isWell ? "Healthy" : "Problems"} bare />
+        <StatusMark
+          tone={isHealthy ? "ok" : "warn"}
+          label={isHealthy ? "Healthy" : "Problems"}
+          bare
+        />
         <span>{healthSentence(cluster.status, cluster.agents)}</span>
       </p>
-      <Problems problems={others} now={now()} reason={operatorReason()} onremedy={applyRemedy} />
+      <Problems
+        problems={otherProblems}
+        now={now()}
+        reason={operatorReason()}
+        onremedy={applyRemedy}
+      />
     </section>
-    {#if lost}
+    {#if quorumProblem}
       <section class="card" aria-labelledby="lost">
-        <h2 id="lost" class="what">{lost.text}</h2>
-        <p>{lost.detail}</p>
+        <h2 id="lost" class="what">{quorumProblem.text}</h2>
+        <p>{quorumProblem.detail}</p>
         <Recover
           cluster={cluster.status.cluster_name}
           {nodeName}
           permitted={adminReason() === null}
-          basis={lost.text}
+          basis={quorumProblem.text}
           onread={readRecovery}
           onrecover={recoverGroup}
         />
@@ -128,7 +139,7 @@
         </Section>
         <Section title="Recent activity" card>
           {#snippet tools()}<a href={pageHref("activity")}>All activity</a>{/snippet}
-          <RecentEvents folds={recent} now={now()} {nodeName} none="No activity yet." />
+          <RecentEvents folds={recentFolds} now={now()} {nodeName} none="No activity yet." />
         </Section>
       </div>
     </div>

@@ -8,13 +8,13 @@
   import JoinRequest from "$features/pairing/JoinRequest.svelte";
   import AskAutostart from "$features/settings/AskAutostart.svelte";
   import { updateAdvice } from "$lib/format/node";
-  import { counted } from "$lib/format/number";
+  import { pluralize } from "$lib/format/number";
   import { adminReason } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
   import * as commands from "$lib/state/commands";
-  import { answerAutostart, asksAutostart, loadSwitches } from "$lib/state/device.svelte";
-  import { postpone, waiting } from "$lib/state/requests.svelte";
+  import { answerAutostart, shouldAskAutostart, loadSwitches } from "$lib/state/device.svelte";
+  import { postpone, withoutPostponed } from "$lib/state/requests.svelte";
 
   type Props = {
     /** Includes postponed requests. */
@@ -26,11 +26,13 @@
    * Maximum number of requests with their own card. More share one card, so that requests cannot
    * flood the page.
    */
-  const FEW = 3;
+  const MAX_CARDS = 3;
 
-  const requests = $derived(all ? cluster.pairing.requests : waiting(cluster.pairing.requests));
-  const ask = $derived(cluster.pairing.own_request);
-  const host = $derived(cluster.nearby.find(({ node }) => node === ask?.node));
+  const requests = $derived(
+    all ? cluster.pairing.requests : withoutPostponed(cluster.pairing.requests),
+  );
+  const ownRequest = $derived(cluster.pairing.own_request);
+  const host = $derived(cluster.nearby.find(({ node }) => node === ownRequest?.node));
   const programs = $derived(cluster.self?.programs ?? "own");
 
   $effect(() => void loadSwitches());
@@ -52,26 +54,26 @@
   {/each}
 {/snippet}
 
-{#if requests.length > FEW}
+{#if requests.length > MAX_CARDS}
   <details>
-    <summary>{counted(requests.length, "computer")} want to join</summary>
+    <summary>{pluralize(requests.length, "computer")} want to join</summary>
     <div>{@render cards()}</div>
   </details>
 {:else}
   {@render cards()}
 {/if}
-{#if ask}
+{#if ownRequest}
   <OutgoingRequest
-    {ask}
-    update={updateAdvice(cluster.status?.version ?? "", { name: ask.name, ...host })}
+    {ownRequest}
+    update={updateAdvice(cluster.status?.version ?? "", { name: ownRequest.name, ...host })}
     {programs}
     onprograms={commands.setPrograms}
     onconfirm={commands.confirmCode}
     onwithdraw={commands.withdraw}
-    onagain={() => commands.askToJoin(ask.node, ask.name)}
+    onagain={() => commands.askToJoin(ownRequest.node, ownRequest.name)}
   />
 {/if}
-{#if !cluster.alone && asksAutostart()}<AskAutostart onanswer={answerAutostart} />{/if}
+{#if !cluster.alone && shouldAskAutostart()}<AskAutostart onanswer={answerAutostart} />{/if}
 
 <style>
   details {

@@ -26,7 +26,10 @@
 
   const tab = $derived(TABS.find(({ value }) => value === route().query["tab"])?.value ?? "alerts");
 
-  /** A rule cannot contain a name with a space, so the prefix of the id is used. */
+  /**
+   * Names that an alert rule can refer to. A rule cannot contain a name with a space, so such a
+   * node is listed by the prefix of its id.
+   */
   const names = $derived({
     agent: cluster.agents.map(({ id }) => id),
     node: cluster.nodes.map(({ id, name }) => (/\s/.test(name) ? id.slice(0, 8) : name)),
@@ -54,14 +57,14 @@
       {#if alerts.loaded}
         <Alerts
           active={alerts.active}
-          over={alerts.over}
+          over={alerts.cleared}
           rules={alerts.rules}
           now={now()}
           nodeName={(id) => cluster.nodeName(id)}
           reason={operatorReason()}
           actions={{
             acknowledge: (alert) => void alerts.acknowledge(alert),
-            mute: (alert, forMs) => void alerts.mute(alert, forMs),
+            mute: (alert, durationMs) => void alerts.mute(alert, durationMs),
             unmute: (alert) => void alerts.unmute(alert),
           }}
         >

@@ -19,13 +19,13 @@
   import { joining } from "$lib/state/joining.svelte";
   import { followLags, lagOf } from "$lib/state/replication.svelte";
 
-  const here = $derived(cluster.status?.cluster);
+  const clusterId = $derived(cluster.status?.cluster);
   const nodeName = (id: string) => cluster.nodeName(id);
 
   $effect(followLags);
-  // Each change of the cluster adds an archive.
+  // Joining or leaving a cluster adds an archive, so reload the list when `clusterId` changes.
   $effect(() => {
-    if (here !== undefined) void archives.load();
+    if (clusterId !== undefined) void archives.load();
   });
 </script>
 

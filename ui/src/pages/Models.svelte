@@ -12,10 +12,10 @@
 
   import FoundModels from "./FoundModels.svelte";
 
-  const known = $derived(models.catalog?.models ?? []);
+  const modelRows = $derived(models.catalog?.models ?? []);
   const uses = $derived(models.catalog?.uses ?? []);
-  const reachable = $derived([
-    ...new Set(known.filter(({ node }) => node !== null).map(({ model }) => model)),
+  const reachableModels = $derived([
+    ...new Set(modelRows.filter(({ node }) => node !== null).map(({ model }) => model)),
   ]);
   const nodeName = (id: string) => cluster.nodeName(id);
 </script>
@@ -37,8 +37,8 @@
   </Section>
 
   <Section title="Models" card>
-    {#if known.length > 0}
-      <ModelTable models={known} {nodeName} />
+    {#if modelRows.length > 0}
+      <ModelTable models={modelRows} {nodeName} />
     {:else if models.catalog}
       <p class="quiet">
         No models yet. Start Ollama, LM Studio, llama.cpp or vLLM on a computer of this cluster, and
@@ -49,10 +49,10 @@
     {/if}
   </Section>
 
-  {#if reachable.length > 0}
+  {#if reachableModels.length > 0}
     <Section title="Try a model" card>
       <ModelChat
-        models={reachable}
+        models={reachableModels}
         reason={workerReason()}
         onsend={(model, messages) => models.chat(model, messages)}
       />

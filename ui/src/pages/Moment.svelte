@@ -22,22 +22,24 @@
   };
   const { at, stepMs, onclose }: Props = $props();
 
-  /** Maximum time by which a cause precedes its effect on the load. */
+  /**
+   * Margin around the selected step within which events are shown as possible causes of the load.
+   */
   const MARGIN_MS = 60_000;
-  const SHOWN = 12;
+  const MAX_LINES = 12;
 
   let folds = $state.raw<readonly Fold[]>();
   let fault = $state<string>();
 
   $effect(() => {
-    let current = true;
+    let isCurrent = true;
     const range = { since: at - MARGIN_MS, until: at + stepMs + MARGIN_MS };
     void queryEvents({ ...range, limit: 500 }).then((result) => {
-      if (!current) return;
+      if (!isCurrent) return;
       fault = result.ok ? undefined : result.text;
-      folds = result.ok ? foldEvents(result.value.events, SHOWN) : [];
+      folds = result.ok ? foldEvents(result.value.events, MAX_LINES) : [];
     });
-    return () => (current = false);
+    return () => (isCurrent = false);
   });
 </script>
 

@@ -9,9 +9,9 @@
   import { go, route, setQuery } from "$lib/state/route.svelte";
 
   type Props = {
-    /** Part of the names of agents to show. */
+    /** Substring that the names of the shown agents contain. */
     text: string;
-    /** Node to show; empty: all. */
+    /** Id of the node to show; empty for all nodes. */
     node: string;
   };
   const { text, node }: Props = $props();
@@ -46,7 +46,7 @@
 </header>
 <Placement
   agents={cluster.agents}
-  nodes={node === "" ? cluster.nodes : cluster.nodes.filter((one) => one.id === node)}
+  nodes={node === "" ? cluster.nodes : cluster.nodes.filter((member) => member.id === node)}
   now={now()}
   {range}
   asTable={view === "table"}

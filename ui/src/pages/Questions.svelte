@@ -1,24 +1,24 @@
 <!-- @component Questions to people that wait for an answer. A part of the page Home. -->
 <script lang="ts">
   import Question from "$features/people/Question.svelte";
-  import { counted } from "$lib/format/number";
+  import { pluralize } from "$lib/format/number";
   import { workerReason } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
   import { answerQuestion } from "$lib/state/commands";
   import { questions } from "$lib/state/questions.svelte";
 
-  /** Questions with a card each, so that no program can flood the page. */
-  const FEW = 3;
+  /** Maximum number of question cards, so that no program can flood the page. */
+  const MAX_CARDS = 3;
 
-  const open = $derived(cluster.status?.questions ?? []);
-  const shown = $derived(open.slice(0, FEW));
+  const openQuestions = $derived(cluster.status?.questions ?? []);
+  const visibleQuestions = $derived(openQuestions.slice(0, MAX_CARDS));
 
-  $effect(() => void questions.read(shown));
+  $effect(() => void questions.read(visibleQuestions));
 </script>
 
-{#each shown as asked (asked.id)}
-  {@const question = questions.of(asked)}
+{#each visibleQuestions as summary (summary.id)}
+  {@const question = questions.get(summary)}
   {#if question}
     <Question
       {question}
@@ -29,6 +29,6 @@
     />
   {/if}
 {/each}
-{#if open.length > FEW}
-  <p class="quiet">Next: {counted(open.length - FEW, "more question")}</p>
+{#if openQuestions.length > MAX_CARDS}
+  <p class="quiet">Next: {pluralize(openQuestions.length - MAX_CARDS, "more question")}</p>
 {/if}

@@ -17,32 +17,32 @@
   import {
     canTakePart,
     formatDoc,
-    modelOf,
+    presetOf,
     readSession,
-    type SessionModel,
+    type SessionPreset,
     sessionTitle,
     stateMark,
   } from "$lib/format/session";
-  import { spaced } from "$lib/format/text";
+  import { withSpaces } from "$lib/format/text";
   import { operatorReason, workerReason } from "$lib/state/actions";
   import { cluster } from "$lib/state/cluster.svelte";
   import { notify } from "$lib/state/notices.svelte";
   import { follow, inspect, route, setQuery, takeIntent } from "$lib/state/route.svelte";
   import { sessions } from "$lib/state/sessions.svelte";
 
-  /** Address of a session that was read from a file. */
-  const FILE = "file";
+  /** Id in the route that stands for a session imported from a file. */
+  const FILE_ROUTE_ID = "file";
 
   const id = $derived(route().id);
-  const number = $derived(id === null || id === FILE ? null : Number(id));
+  const sessionId = $derived(id === null || id === FILE_ROUTE_ID ? null : Number(id));
   const nodeName = (id: string) => cluster.nodeName(id);
 
-  $effect(() => sessions.start(() => number));
+  $effect(() => sessions.start(() => sessionId));
 
   /** Initial values of the form for a new session; null while it is closed. */
-  let beginning = $state.raw<SessionModel | "new" | null>(null);
+  let formPreset = $state.raw<SessionPreset | "new" | null>(null);
   $effect(() => {
-    if (takeIntent("start")) beginning = "new";
+    if (takeIntent("start")) formPreset = "new";
   });
 
   const VIEWS = [
@@ -64,28 +64,33 @@
   $effect(() => (view === "participants" ? sessions.followRecords() : undefined));
 
   let picker = $state<HTMLInputElement>();
-  let opened = $state.raw<ReturnType<typeof readSession>>();
-  const shown = $derived(
-    id === FILE ? opened : sessions.shown?.row.id === number ? sessions.shown : undefined,
+  let importedSession = $state.raw<ReturnType<typeof readSession>>();
+  const selectedSession = $derived(
+    id === FILE_ROUTE_ID
+      ? importedSession
+      : sessions.selected?.row.id === sessionId
+        ? sessions.selected
+        : undefined,
   );
-  /** Reason why the addressed session cannot be shown. */
-  const missing = $derived(
-    // An invalid address yields NaN, which only `Object.is` matches.
-    Object.is(sessions.missing?.session, number) ? sessions.missing?.why : undefined,
+  /** Reason why the session in the route cannot be shown. */
+  const loadFault = $derived(
+    // An invalid id in the route yields NaN, which `Object.is` matches and `===` does not.
+    Object.is(sessions.missing?.session, sessionId) ? sessions.missing?.why : undefined,
   );
   const agents = $derived(cluster.agents.filter(canTakePart));
 
-  async function open(file: File | undefined) {
+  async function importFile(file: File | undefined) {
     if (file === undefined) return;
-    opened = readSession(await file.text());
-    if (opened === undefined) notify("bad", `${file.name} is not an exported session.`);
-    else inspect(FILE);
+    importedSession = readSession(await file.text());
+    if (importedSession === undefined) notify("bad", `${file.name} is not an exported session.`);
+    else inspect(FILE_ROUTE_ID);
   }
 
-  const choose = (session: string, moved: boolean) => (moved ? follow(session) : inspect(session));
+  const selectSession = (session: string, isFollowing: boolean) =>
+    isFollowing ? follow(session) : inspect(session);
 </script>
 
-<Split inspecting={(shown ?? missing) !== undefined}>
+<Split inspecting={(selectedSession ?? loadFault) !== undefined}>
   {#snippet main()}
     <FilterBar
       title="Sessions"
@@ -108,7 +113,7 @@
           accept="application/json"
           hidden
           onchange={({ currentTarget }) => {
-            void open(currentTarget.files?.[0]);
+            void importFile(currentTarget.files?.[0]);
             currentTarget.value = "";
           }}
         />
@@ -117,7 +122,7 @@
           look="primary"
           reason={workerReason()}
           aria-haspopup="dialog"
-          onclick={() => (beginning = "new")}
+          onclick={() => (formPreset = "new")}
         >
           <Plus aria-hidden="true" />Start a session
         </Button>
@@ -126,7 +131,7 @@
     {#if sessions.rows === undefined || (view === "participants" && records === undefined)}
       <p class="quiet note" role="status">{sessions.fault ?? "Loading…"}</p>
     {:else if view === "participants" && records}
-      <Records {records} onselect={choose} />
+      <Records {records} onselect={selectSession} />
     {:else if rows.length === 0}
       <Empty
         title={text === "" && view === "all" ? "No sessions yet" : "No matching sessions"}
@@ -136,12 +141,12 @@
           <dl>
             {#each sessions.protocols as { name, description } (name)}
               <dt>
-                {spaced(name)}
+                {withSpaces(name)}
                 <Button
                   small
                   reason={workerReason()}
-                  aria-label="Start a session by {spaced(name)}"
-                  onclick={() => (beginning = { protocol: name })}>Start</Button
+                  aria-label="Start a session by {withSpaces(name)}"
+                  onclick={() => (formPreset = { protocol: name })}>Start</Button
                 >
               </dt>
               <dd>{formatDoc(description)}</dd>
@@ -151,47 +156,49 @@
         </div>
       </Empty>
     {:else}
-      <SessionsTable {rows} selected={id} onselect={choose} />
+      <SessionsTable {rows} selected={id} onselect={selectSession} />
     {/if}
   {/snippet}
   {#snippet inspector()}
-    {#if shown}
+    {#if selectedSession}
       <Inspector
-        title={sessionTitle(shown.row)}
-        kind={id === FILE ? "Exported session" : `Session ${shown.row.id}`}
+        title={sessionTitle(selectedSession.row)}
+        kind={id === FILE_ROUTE_ID ? "Exported session" : `Session ${selectedSession.row.id}`}
         onclose={() => inspect(null)}
       >
-        {#snippet head()}<StatusMark {...stateMark(shown.row)} />{/snippet}
-        {#key shown.row.id}
+        {#snippet head()}<StatusMark {...stateMark(selectedSession.row)} />{/snippet}
+        {#key selectedSession.row.id}
           <SessionSheet
-            session={shown}
+            session={selectedSession}
             {nodeName}
-            permitted={id !== FILE && operatorReason() === null}
-            oncancel={() => sessions.cancel(shown.row.id)}
-            onrate={(...rating) => sessions.assess(shown.row.id, ...rating)}
-            onrepeat={workerReason() === null ? () => (beginning = modelOf(shown)) : undefined}
+            permitted={id !== FILE_ROUTE_ID && operatorReason() === null}
+            oncancel={() => sessions.cancel(selectedSession.row.id)}
+            onrate={(...rating) => sessions.assess(selectedSession.row.id, ...rating)}
+            onrepeat={workerReason() === null
+              ? () => (formPreset = presetOf(selectedSession))
+              : undefined}
           />
         {/key}
       </Inspector>
     {:else}
       <Inspector title="Not available" kind="Session {id}" onclose={() => inspect(null)}>
-        <p class="quiet" role="status">{missing}</p>
+        <p class="quiet" role="status">{loadFault}</p>
       </Inspector>
     {/if}
   {/snippet}
 </Split>
 
-{#if beginning !== null}
+{#if formPreset !== null}
   <StartSession
     protocols={sessions.protocols}
     {agents}
-    model={beginning === "new" ? undefined : beginning}
+    preset={formPreset === "new" ? undefined : formPreset}
     onbegin={async (plan) => {
       const result = await sessions.begin(plan);
       if (result.ok) inspect(String(result.value.session));
       return result;
     }}
-    onclose={() => (beginning = null)}
+    onclose={() => (formPreset = null)}
   />
 {/if}
 

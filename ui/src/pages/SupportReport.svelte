@@ -10,7 +10,7 @@
   import { takeIntent } from "$lib/state/route.svelte";
   import { saveFile } from "$lib/state/save";
 
-  let opened = $state(false);
+  let isOpen = $state(false);
   let report = $state.raw<Report>();
 
   const parts = $derived(
@@ -20,21 +20,21 @@
     })),
   );
 
-  async function open() {
-    opened = true;
+  async function openReport() {
+    isOpen = true;
     report = undefined;
     report = await supportReport();
   }
 
   $effect(() => {
-    if (takeIntent("report")) void open();
+    if (takeIntent("report")) void openReport();
   });
 </script>
 
-<Button onclick={open}>Support report…</Button>
+<Button onclick={openReport}>Support report…</Button>
 
-{#if opened}
-  <Modal title="Support report" wide onclose={() => (opened = false)}>
+{#if isOpen}
+  <Modal title="Support report" wide onclose={() => (isOpen = false)}>
     <p>
       One file for a bug report, saved on this device and sent nowhere. It has names and addresses
       of your computers and the log of this node, but no commands, environments, files or messages
@@ -49,13 +49,13 @@
       <p class="quiet" role="status">Collecting…</p>
     {/each}
     {#snippet footer()}
-      <Button onclick={() => (opened = false)}>Cancel</Button>
+      <Button onclick={() => (isOpen = false)}>Cancel</Button>
       <Button
         look="primary"
         reason={report === undefined ? "Collecting…" : null}
         onclick={() => {
           saveFile("covey-report.json", JSON.stringify(report, null, 2), "application/json");
-          opened = false;
+          isOpen = false;
         }}>Save report</Button
       >
     {/snippet}

@@ -16,18 +16,18 @@
   import { tasks } from "$lib/state/tasks.svelte";
 
   const balance = $derived(tasks.balance);
-  const recent = $derived(tasks.page?.tasks.filter((task) => !task.is_job));
+  const recentTasks = $derived(tasks.page?.tasks.filter((task) => !task.is_job));
   /** Agents with their nodes; the balancer leaves out the node of an idle agent. */
   const agents = $derived(
     (balance?.agents ?? [])
-      // Jobs are counted by the id of their computer.
+      // The balancer lists jobs under the id of their node. Those entries are not agents.
       .filter(({ agent }) => !cluster.nodeById.has(agent))
       .map((agent) => {
         const node = agent.node ?? cluster.agent(agent.agent)?.node ?? undefined;
         return node === undefined ? agent : { ...agent, node };
       }),
   );
-  const open = $derived(
+  const activeQueues = $derived(
     (balance?.queues ?? []).filter((queue) => queue.waiting + queue.running > 0 && !queue.is_job),
   );
   const auctioned = $derived(
@@ -46,21 +46,21 @@
     onsubmit={(requirements) => tasks.submit(requirements)}
   />
   {#if tasks.fault !== null}<p role="alert">{tasks.fault}</p>{/if}
-  {#each open as { queue, running, waiting, stuck } (queue)}
+  {#each activeQueues as { queue, running, waiting, stuck } (queue)}
     <p role="status">
       {queue}: {count(running)} running, {count(waiting)} queued.
       {stuck === undefined ? "" : STUCK_LABELS[stuck]}
     </p>
   {/each}
-  {#if recent === undefined}
+  {#if recentTasks === undefined}
     <p class="quiet" role="status">Loading…</p>
-  {:else if recent.length === 0}
+  {:else if recentTasks.length === 0}
     <p class="quiet">
       No tasks yet. A task runs on an agent with the required capabilities, and on another if that
       one fails. Start an agent with a capability, then submit a task here or with covey task
       submit.
     </p>
-  {:else if open.length === 0}
+  {:else if activeQueues.length === 0}
     <p class="quiet" role="status">All tasks have ended.</p>
   {/if}
 </Section>
@@ -100,7 +100,7 @@
     <div class="room" tabindex="0" role="group" aria-label="Newest jobs">
       <JobTable
         jobs={tasks.jobs}
-        shown={tasks.shown}
+        shown={tasks.selectedJob}
         output={tasks.output}
         nodeName={(id) => cluster.nodeName(id)}
         reason={operatorReason()}
@@ -111,12 +111,16 @@
   </Section>
 {/if}
 
-{#if recent && recent.length > 0}
+{#if recentTasks && recentTasks.length > 0}
   <Section title="Recent tasks" card>
     <!-- A region that scrolls must be reachable by keyboard. -->
     <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
     <div class="room" tabindex="0" role="group" aria-label="Newest tasks">
-      <TaskTable tasks={recent} reason={operatorReason()} oncancel={(task) => tasks.cancel(task)} />
+      <TaskTable
+        tasks={recentTasks}
+        reason={operatorReason()}
+        oncancel={(task) => tasks.cancel(task)}
+      />
     </div>
   </Section>
 {/if}

@@ -16,21 +16,21 @@
   import { cluster } from "$lib/state/cluster.svelte";
   import { followLinks, linksOf } from "$lib/state/links.svelte";
   import { go, inspect, route, setQuery } from "$lib/state/route.svelte";
-  import { steppedZoom, zoomOf } from "$lib/state/zoom";
+  import { adjacentZoom, zoomOf } from "$lib/state/zoom";
 
   const FILL_OPTIONS = Object.entries(FILLS).map(([value, { label }]) => ({
     value: value as Fill,
     label,
   }));
-  /** Number of computers from which zooming is offered. */
-  const CROWD = 10;
+  /** Number of computers above which the zoom buttons appear. */
+  const MAX_NODES_WITHOUT_ZOOM = 10;
 
   const fill = $derived(
     FILL_OPTIONS.find(({ value }) => value === route().query["fill"])?.value ?? "cpu",
   );
   const zoom = $derived(zoomOf(route().query["zoom"]));
   const viewers = $derived(cluster.nodes.filter(({ state }) => isReachable(state)));
-  /** Member whose view is shown; undefined: this one. */
+  /** Member from whose viewpoint the map is drawn; undefined for this node. */
   const viewer = $derived(viewers.find((node) => node.id === route().query["from"] && !node.this));
   const report = $derived(viewer && linksOf(viewer.id));
   const nodes = $derived(report ? seenFrom(cluster.nodes, report) : cluster.nodes);
@@ -38,8 +38,8 @@
   $effect(() => cluster.watchTraffic());
   $effect(() => (viewer === undefined ? undefined : followLinks()));
 
-  const limit = (step: 1 | -1) =>
-    steppedZoom(zoom, step) === zoom ? "Already at the limit." : null;
+  const zoomLimitReason = (step: 1 | -1) =>
+    adjacentZoom(zoom, step) === zoom ? "Already at the limit." : null;
 </script>
 
 <div class="tools">
@@ -68,20 +68,20 @@
       <span class="quiet" role="status">Waiting for {viewer.name}…</span>
     {/if}
   {/if}
-  {#if cluster.nodes.length > CROWD || zoom > 1}
+  {#if cluster.nodes.length > MAX_NODES_WITHOUT_ZOOM || zoom > 1}
     <span class="zoom">
       <Button
         look="icon"
         small
         aria-label="Zoom out"
-        reason={limit(1)}
+        reason={zoomLimitReason(1)}
         onclick={() => perform("view.farther")}><Minus aria-hidden="true" /></Button
       >
       <Button
         look="icon"
         small
         aria-label="Zoom in"
-        reason={limit(-1)}
+        reason={zoomLimitReason(-1)}
         onclick={() => perform("view.nearer")}><Plus aria-hidden="true" /></Button
       >
     </span>

@@ -4,14 +4,14 @@
   import Confirm from "$design/Confirm.svelte";
   import Danger from "$design/Danger.svelte";
   import { isIdle, restartEffect, statusOf, stopEffect } from "$lib/format/agent";
-  import { lineOf } from "$lib/format/shell";
+  import { commandLineOf } from "$lib/format/shell";
   import type { AgentView, NodeView, PlacementStrategy } from "$lib/ipc/bindings";
 
   import MoveButton from "./MoveButton.svelte";
   import { commonPin } from "./rows";
 
   type Props = {
-    /** Name of the agent, or the number of agents. */
+    /** Subject of the labels: the name of the agent, or a count such as "3 agents". */
     what: string;
     /** True if `what` is a name. */
     isName: boolean;
@@ -29,8 +29,8 @@
   };
   const { what, isName, agents, strategy, nodes, reason, actions }: Props = $props();
 
-  /** Number of agents from which an action needs the danger dialog. */
-  const MANY = 10;
+  /** Above this number of agents, an action needs the danger dialog. */
+  const DANGER_THRESHOLD = 10;
 
   const idle = $derived(agents.every(isIdle));
 </script>
@@ -41,7 +41,7 @@
   effect: string,
   run: () => unknown,
 )}
-  {#if agents.length > MANY}
+  {#if agents.length > DANGER_THRESHOLD}
     <Danger action="{label} {what}" name={what} effects={[effect]} {reason} onconfirm={run}
       >{label}…</Danger
     >
@@ -50,7 +50,7 @@
       action="{label} {what}"
       sentence={effect}
       {reason}
-      line={isName ? lineOf(id, what) : undefined}
+      line={isName ? commandLineOf(id, what) : undefined}
       onconfirm={run}>{label}</Confirm
     >
   {/if}

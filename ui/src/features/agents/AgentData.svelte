@@ -3,7 +3,7 @@
   import CommandLine from "$design/CommandLine.svelte";
   import Properties from "$design/Properties.svelte";
   import Section from "$design/Section.svelte";
-  import { bytes, took } from "$lib/format/number";
+  import { bytes, formatMicros } from "$lib/format/number";
   import { ago } from "$lib/format/time";
   import type { DataView } from "$lib/ipc/bindings";
   import { nodeHref } from "$lib/state/route.svelte";
@@ -17,7 +17,7 @@
     <dt>Newest snapshot</dt>
     <dd>
       {ago(copy.taken, now)}{#if copy.pause_us !== null}<br />
-        <span class="quiet">The program stood still for {took(copy.pause_us)}.</span>{/if}
+        <span class="quiet">The program stood still for {formatMicros(copy.pause_us)}.</span>{/if}
     </dd>
     <dt>Copied to</dt>
     <dd>

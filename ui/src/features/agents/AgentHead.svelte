@@ -7,11 +7,11 @@
   import QrCode from "$design/QrCode.svelte";
   import StatusMark from "$design/StatusMark.svelte";
   import { addressOf, KINDS, kindOf, lanAddressOf, servesMcp, STATUSES } from "$lib/format/agent";
-  import { moment, span } from "$lib/format/time";
+  import { formatDateTime, span } from "$lib/format/time";
   import { agentHref, nodeHref } from "$lib/state/route.svelte";
 
   import AgentAddress from "./AgentAddress.svelte";
-  import { type AgentGroup, isSet, formatRunning, worstStatus } from "./rows";
+  import { type AgentGroup, isReplicaSet, formatRunning, worstStatus } from "./rows";
 
   type Props = {
     group: AgentGroup;
@@ -46,7 +46,7 @@
   </div>
   <p class="state">
     <StatusMark {...STATUSES[worstStatus(group)]} />
-    {#if isSet(group)}
+    {#if isReplicaSet(group)}
       <span>{formatRunning(group.agents)}</span>
     {:else}
       {#if agent.node !== null}
@@ -58,11 +58,11 @@
         >
       {/if}
       {#if agent.since !== null}
-        <span class="quiet" title={moment(agent.since)}>for {span(now - agent.since)}</span>
+        <span class="quiet" title={formatDateTime(agent.since)}>for {span(now - agent.since)}</span>
       {/if}
     {/if}
     <span class="quiet">{KINDS[kindOf(agent)]}</span>
-    {#if agent.replica_of !== null && !isSet(group)}
+    {#if agent.replica_of !== null && !isReplicaSet(group)}
       <span class="quiet">copy of <a href={agentHref(agent.replica_of)}>{agent.replica_of}</a></span
       >
     {/if}

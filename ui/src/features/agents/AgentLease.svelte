@@ -3,7 +3,7 @@
   import Properties from "$design/Properties.svelte";
   import Section from "$design/Section.svelte";
   import { count } from "$lib/format/number";
-  import { moment, span } from "$lib/format/time";
+  import { formatDateTime, span } from "$lib/format/time";
   import type { AgentLeaseView } from "$lib/ipc/bindings";
   import { readAgentLease } from "$lib/state/commands";
   import { repeat } from "$lib/state/repeat";
@@ -15,23 +15,24 @@
   /** About the renewal interval of a lease. */
   const POLL_MS = 1_500;
 
-  let read = $state.raw<{ lease: AgentLeaseView; at: number }>();
+  /** Latest lease, and the local time at which it was read. */
+  let reading = $state.raw<{ lease: AgentLeaseView; at: number }>();
 
   $effect(() => {
-    const asked = name;
+    const agentName = name;
     return repeat(
       POLL_MS,
-      () => readAgentLease(asked),
+      () => readAgentLease(agentName),
       (result) => {
         const lease = result.ok ? result.value : null;
-        read = lease === null ? undefined : { lease, at: Date.now() };
+        reading = lease === null ? undefined : { lease, at: Date.now() };
       },
     );
   });
 </script>
 
-{#if read}
-  {@const { lease, at } = read}
+{#if reading}
+  {@const { lease, at } = reading}
   <Section title="Exclusive lease" card>
     <Properties>
       <dt>Computer</dt>
@@ -41,7 +42,7 @@
       <dt>Lease</dt>
       <dd>
         {span(lease.lease_ms)}{#if lease.remaining_ms !== null}, until
-          {moment(at + lease.remaining_ms)}<br />
+          {formatDateTime(at + lease.remaining_ms)}<br />
           <span class="quiet">in {span(at + lease.remaining_ms - now)} unless renewed</span>{/if}
       </dd>
     </Properties>

@@ -6,11 +6,11 @@
   import type { AgentView } from "$lib/ipc/bindings";
   import { addressOf, runtimeLabel, STATUSES } from "$lib/format/agent";
   import { byName } from "$lib/format/id";
-  import { count, counted } from "$lib/format/number";
-  import { about, moment } from "$lib/format/time";
+  import { count, pluralize } from "$lib/format/number";
+  import { coarseSpan, formatDateTime } from "$lib/format/time";
 
   import AgentAddress from "./AgentAddress.svelte";
-  import { type AgentGroup, isSet, describeNodes, worstStatus } from "./rows";
+  import { type AgentGroup, isReplicaSet, describeNodes, worstStatus } from "./rows";
 
   type Props = {
     label?: string;
@@ -42,15 +42,15 @@
 
   const ranks = Object.keys(STATUSES);
   const stateRank = (group: AgentGroup): number => ranks.indexOf(worstStatus(group));
-  const whereOf = (group: AgentGroup): string => describeNodes(group, nodeName);
+  const locationOf = (group: AgentGroup): string => describeNodes(group, nodeName);
   const restarts = ({ agents }: AgentGroup): number =>
     agents.reduce((sum, agent) => sum + agent.restarts, 0);
   const command = ({ agents: [first] }: AgentGroup): string => runtimeLabel(first.runtime);
   /** Start of the current phase of a single agent. Replicas have no common start. */
   const sinceOf = (group: AgentGroup): AgentView["since"] =>
-    isSet(group) ? null : group.agents[0].since;
+    isReplicaSet(group) ? null : group.agents[0].since;
 
-  const all: Column<AgentGroup>[] = [
+  const allColumns: Column<AgentGroup>[] = [
     { key: "mark", title: "Mark", width: "36px", from: 560 },
     {
       key: "name",
@@ -58,7 +58,9 @@
       width: "minmax(110px, 1.5fr)",
       order: (a, b) => byName(a.id, b.id),
       text: (group) =>
-        isSet(group) ? `${group.id} · ${counted(group.agents.length, "copy", "copies")}` : group.id,
+        isReplicaSet(group)
+          ? `${group.id} · ${pluralize(group.agents.length, "copy", "copies")}`
+          : group.id,
       look: "strong",
     },
     {
@@ -72,8 +74,8 @@
       key: "node",
       title: "Computer",
       width: "minmax(80px, 1fr)",
-      order: (a, b) => byName(whereOf(a), whereOf(b)) || byName(a.id, b.id),
-      text: whereOf,
+      order: (a, b) => byName(locationOf(a), locationOf(b)) || byName(a.id, b.id),
+      text: locationOf,
     },
     {
       key: "address",
@@ -109,11 +111,11 @@
       order: (a, b) => (sinceOf(b) ?? 0) - (sinceOf(a) ?? 0),
       text: (group) => {
         const since = sinceOf(group);
-        return since === null ? "–" : about(now - since);
+        return since === null ? "–" : coarseSpan(now - since);
       },
       hint: (group) => {
         const since = sinceOf(group);
-        return since === null ? "" : moment(since);
+        return since === null ? "" : formatDateTime(since);
       },
     },
     {
@@ -125,11 +127,11 @@
       look: "quiet",
     },
   ];
-  const anyAddress = $derived(groups.some(({ agents: [first] }) => first.ports.length > 0));
+  const hasAnyAddress = $derived(groups.some(({ agents: [first] }) => first.ports.length > 0));
   const canMark = $derived(marked !== undefined);
   const columns = $derived(
-    all
-      .filter(({ key }) => (key !== "address" || anyAddress) && (key !== "mark" || canMark))
+    allColumns
+      .filter(({ key }) => (key !== "address" || hasAnyAddress) && (key !== "mark" || canMark))
       .map((column) => (column.key === "mark" && marking ? { ...column, from: 0 } : column)),
   );
 </script>

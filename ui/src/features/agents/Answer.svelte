@@ -1,6 +1,6 @@
 <!-- @component Response to a call: value, node and latency. -->
 <script lang="ts">
-  import { took } from "$lib/format/number";
+  import { formatMicros } from "$lib/format/number";
   import type { callAgent } from "$lib/state/commands";
 
   type Props = {
@@ -10,16 +10,16 @@
   };
   const { call, result, nodeName }: Props = $props();
 
-  const shown = (value: unknown): string =>
+  const formatValue = (value: unknown): string =>
     typeof value === "string" ? value : JSON.stringify(value, null, 2);
 </script>
 
 {#if result.ok}
   <p class="from quiet">
     <code>{call}</code> answered by {nodeName(result.value.node)} in
-    <span class="number">{took(result.value.duration_us)}</span>
+    <span class="number">{formatMicros(result.value.duration_us)}</span>
   </p>
-  <pre>{shown(result.value.value)}</pre>
+  <pre>{formatValue(result.value.value)}</pre>
 {:else}
   <p class="from fault"><code>{call}</code>: {result.text}</p>
 {/if}

@@ -29,16 +29,21 @@
     label,
   }));
 
-  let chosen = $state<keyof typeof ASSISTANTS>("claude");
-  const shown = $derived(ASSISTANTS[chosen]);
+  let selectedKey = $state<keyof typeof ASSISTANTS>("claude");
+  const assistant = $derived(ASSISTANTS[selectedKey]);
 </script>
 
-<Segments label="Assistant" {options} value={chosen} onchange={(value) => (chosen = value)} />
+<Segments
+  label="Assistant"
+  {options}
+  value={selectedKey}
+  onchange={(value) => (selectedKey = value)}
+/>
 <p class="place">
-  <span class="quiet">{shown.place}</span>
-  <Copy text={shown.text} what="the configuration" label="Copy" />
+  <span class="quiet">{assistant.place}</span>
+  <Copy text={assistant.text} what="the configuration" label="Copy" />
 </p>
-<pre>{shown.text}</pre>
+<pre>{assistant.text}</pre>
 <p class="quiet">
   The assistant then has the tools of all agents. Those of {name} alone are offered by
   <code>covey mcp {name}</code>.

@@ -20,13 +20,14 @@
   };
   const { name, runtime, running, nodeName }: Props = $props();
 
-  const known = $derived(knownMethods(runtime));
-  let typed = $state<{ method: string; params: string }>();
+  const suggestions = $derived(knownMethods(runtime));
+  /** Call that the user entered or chose; until then, the first suggestion is shown. */
+  let userInput = $state<{ method: string; params: string }>();
   let waiting = $state(false);
-  let answer = $state.raw<{ call: string; result: Awaited<ReturnType<typeof callAgent>> }>();
+  let response = $state.raw<{ call: string; result: Awaited<ReturnType<typeof callAgent>> }>();
 
-  const method = $derived(typed?.method ?? known[0]?.method ?? "");
-  const params = $derived(typed?.params ?? known[0]?.params ?? "{}");
+  const method = $derived(userInput?.method ?? suggestions[0]?.method ?? "");
+  const params = $derived(userInput?.params ?? suggestions[0]?.params ?? "{}");
   const fault = $derived.by(() => {
     try {
       JSON.parse(params);
@@ -41,7 +42,7 @@
     if (waiting || fault !== undefined || method === "") return;
     waiting = true;
     const result = await callAgent(name, method, JSON.parse(params));
-    answer = { call: method, result };
+    response = { call: method, result };
     waiting = false;
   }
 </script>
@@ -54,12 +55,12 @@
           {id}
           list="{id}-known"
           value={method}
-          oninput={(event) => (typed = { method: event.currentTarget.value, params })}
+          oninput={(event) => (userInput = { method: event.currentTarget.value, params })}
           autocomplete="off"
           spellcheck="false"
         />
         <datalist id="{id}-known">
-          {#each known as { method } (method)}<option value={method}></option>{/each}
+          {#each suggestions as { method } (method)}<option value={method}></option>{/each}
         </datalist>
       {/snippet}
     </Field>
@@ -71,7 +72,7 @@
           aria-describedby={describedby}
           aria-invalid={invalid}
           value={params}
-          oninput={(event) => (typed = { method, params: event.currentTarget.value })}
+          oninput={(event) => (userInput = { method, params: event.currentTarget.value })}
           onkeydown={(event) => {
             if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) {
               event.currentTarget.form?.requestSubmit();
@@ -86,18 +87,20 @@
       >{waiting ? "Sending…" : "Send"}</Button
     >
   </div>
-  {#if known.length > 1}
+  {#if suggestions.length > 1}
     <p class="known">
       Methods:
-      {#each known as one (one.method)}
-        <button type="button" onclick={() => (typed = one)}><code>{one.method}</code></button>
+      {#each suggestions as suggestion (suggestion.method)}
+        <button type="button" onclick={() => (userInput = suggestion)}
+          ><code>{suggestion.method}</code></button
+        >
       {/each}
     </p>
   {/if}
 </form>
 
 <div aria-live="polite">
-  {#if answer}<Answer {...answer} {nodeName} />{/if}
+  {#if response}<Answer {...response} {nodeName} />{/if}
 </div>
 
 <style>

@@ -15,18 +15,18 @@
   import { hostOf, pinSentence } from "$lib/format/agent";
   import { jsonFault } from "$lib/format/fault";
   import { nameFault } from "$lib/format/id";
-  import { counted } from "$lib/format/number";
+  import { pluralize } from "$lib/format/number";
   import type { Result } from "$lib/state/commands";
   import type { AgentModel } from "$lib/state/ui.svelte";
 
   import Changes from "./Changes.svelte";
-  import { changesOf, draftOf, edited, formOf } from "./edit";
+  import { changesOf, draftOf, applyDraft, formOf } from "./edit";
   import { faultsOf } from "./faults";
   import Forecast from "./Forecast.svelte";
   import MoreOptions from "./MoreOptions.svelte";
   import PlacementFields from "./PlacementFields.svelte";
   import ProgramFields from "./ProgramFields.svelte";
-  import { emptyDraft, isBuiltin, switched, type Template, toSpec } from "./spec";
+  import { emptyDraft, isBuiltin, switchTemplate, type Template, toSpec } from "./spec";
   import Templates from "./Templates.svelte";
 
   type Props = {
@@ -53,36 +53,43 @@
   let pin = $state(untrack(() => model?.pin ?? ""));
   /** Specification that is being edited; undefined for a new agent. */
   let base = $state.raw(untrack(() => model?.spec));
-  let raw = $state<string>();
+  /**
+   * JSON text of the specification while the JSON editor is open; undefined in the form view.
+   */
+  let jsonText = $state<string>();
   /** Folder that seeds the agent's data. */
   let dataFrom = $state("");
+  /**
+   * True after the first attempt to submit; some validation errors are shown only from then on.
+   */
   let tried = $state(false);
   let busy = $state(false);
-  let refusal = $state<string>();
+  let startError = $state<string>();
 
   /** Form values parsed from the JSON text. */
-  const form = $derived(raw === undefined ? undefined : formOf(raw));
-  const parsed = $derived(raw === undefined ? undefined : parse(raw));
-  const name = $derived(raw === undefined ? draft.name.trim() : (parsed?.spec?.name ?? ""));
+  const form = $derived(jsonText === undefined ? undefined : formOf(jsonText));
+  const parsed = $derived(jsonText === undefined ? undefined : parse(jsonText));
+  const name = $derived(jsonText === undefined ? draft.name.trim() : (parsed?.spec?.name ?? ""));
   const faults = $derived(faultsOf(draft));
-  const nameWrong = $derived.by(() => {
+  const nameError = $derived.by(() => {
     if (edits && name !== model?.spec.name) return "An agent keeps its name.";
-    return nameFault(name) ?? (raw === undefined ? faults.address : undefined);
+    return nameFault(name) ?? (jsonText === undefined ? faults.address : undefined);
   });
-  const exists = $derived(nameWrong === undefined && known(name));
-  const asksFolder = $derived(raw === undefined && draft.data && !exists);
+  const exists = $derived(nameError === undefined && known(name));
+  const showsFolderField = $derived(jsonText === undefined && draft.data && !exists);
   const changes = $derived.by(() => {
-    const after = raw === undefined ? specOf() : parsed?.spec;
-    if (!model?.edits || after === undefined) return [];
+    const newSpec = jsonText === undefined ? currentSpec() : parsed?.spec;
+    if (!model?.edits || newSpec === undefined) return [];
     const from = nodeName(model.pin ?? "") ?? "any computer";
     const to = nodeName(pin) ?? "any computer";
     return [
-      ...changesOf(model.spec, after),
+      ...changesOf(model.spec, newSpec),
       ...(from === to ? [] : [{ path: "run on", from, to }]),
     ];
   });
-  const others = $derived(nodes.filter((node) => !node.this && node.state === "alive"));
-  const shy = $derived(others.filter((node) => node.programs === "own").length);
+  const otherNodes = $derived(nodes.filter((node) => !node.this && node.state === "alive"));
+  /** Number of other nodes that do not run programs of other computers. */
+  const restrictedCount = $derived(otherNodes.filter((node) => node.programs === "own").length);
   const pinFault = $derived(
     draft.strategy === "pinned" && pin === ""
       ? "Choose a computer: the placement strategy is Pinned"
@@ -100,8 +107,8 @@
 
   const nodeName = (id: string) => nodes.find((node) => node.id === id)?.name;
 
-  function specOf(): SpecDraft {
-    return base ? edited(base, draft) : toSpec(draft);
+  function currentSpec(): SpecDraft {
+    return base ? applyDraft(base, draft) : toSpec(draft);
   }
 
   function parse(text: string): { spec?: SpecDraft; fault?: string } {
@@ -113,32 +120,33 @@
   }
 
   function choose(template: Template) {
-    draft = switched(form?.draft ?? draft, template);
+    draft = switchTemplate(form?.draft ?? draft, template);
     base = undefined;
-    raw = undefined;
+    jsonText = undefined;
   }
 
   /** Switches between the form and the JSON text. */
   function toggleJson() {
-    const written = JSON.stringify(specOf(), null, 2);
-    if (form !== undefined && raw !== written) {
+    const formJson = JSON.stringify(currentSpec(), null, 2);
+    // Takes over the JSON text only if the user has changed it.
+    if (form !== undefined && jsonText !== formJson) {
       base = form.spec;
       draft = form.draft;
     }
-    raw = raw === undefined ? written : undefined;
+    jsonText = jsonText === undefined ? formJson : undefined;
   }
 
   async function submit(event: SubmitEvent) {
     event.preventDefault();
     tried = true;
-    const spec = raw === undefined ? specOf() : parsed?.spec;
-    const wrong = nameWrong !== undefined || (raw === undefined && isFaulty);
-    if (busy || spec === undefined || wrong) return;
+    const spec = jsonText === undefined ? currentSpec() : parsed?.spec;
+    const isInvalid = nameError !== undefined || (jsonText === undefined && isFaulty);
+    if (busy || spec === undefined || isInvalid) return;
     busy = true;
     const folder = spec.data && !exists ? dataFrom.trim() : "";
     const result = await start(spec, pin === "" ? null : pin, exists, folder);
     busy = false;
-    refusal = result.ok ? undefined : result.text;
+    startError = result.ok ? undefined : result.text;
     if (result.ok) onstarted(spec.name, spec.replicas ?? 1);
   }
 </script>
@@ -147,12 +155,12 @@
   <form id="create-agent" novalidate onsubmit={submit}>
     {#if model === undefined}<Templates chosen={draft.template} onchoose={choose} />{/if}
 
-    {#if raw === undefined}
+    {#if jsonText === undefined}
       <Columns>
         <TextField
           label="Name"
           hint={nameHint}
-          fault={tried ? nameWrong : undefined}
+          fault={tried ? nameError : undefined}
           bind:value={draft.name}
           readonly={edits}
         />
@@ -173,7 +181,7 @@
       </Columns>
       {#if !isBuiltin(draft.template)}
         <ProgramFields bind:draft {faults} {tried} />
-        {#if asksFolder}
+        {#if showsFolderField}
           <TextField
             label="Begin with the files of"
             hint="A folder on this computer, which is copied before the program starts. Empty: no files."
@@ -182,27 +190,27 @@
             bind:value={dataFrom}
           />
         {/if}
-        {#if others.length > 0 && shy > 0}
+        {#if otherNodes.length > 0 && restrictedCount > 0}
           <p class="note">
-            {#if shy === others.length}
+            {#if restrictedCount === otherNodes.length}
               {name === "" ? "The agent" : name} will not survive the loss of its computer.
             {/if}
-            {shy} of {counted(others.length, "other node")}
-            {shy === 1 ? "does" : "do"} not accept agents from other computers. Allow them there under
-            Computers, Membership.
+            {restrictedCount} of {pluralize(otherNodes.length, "other node")}
+            {restrictedCount === 1 ? "does" : "do"} not accept agents from other computers. Allow them
+            there under Computers, Membership.
           </p>
         {/if}
       {/if}
       <PlacementFields bind:draft {faults} {known} />
       <MoreOptions bind:draft {faults} />
-      <Forecast spec={isFaulty || nameWrong !== undefined ? undefined : specOf()} {pin} />
+      <Forecast spec={isFaulty || nameError !== undefined ? undefined : currentSpec()} {pin} />
     {:else}
-      <Field label="Specification (JSON)" fault={parsed?.fault ?? (tried ? nameWrong : undefined)}>
+      <Field label="Specification (JSON)" fault={parsed?.fault ?? (tried ? nameError : undefined)}>
         {#snippet children({ id, describedby, invalid })}
           <textarea
             {id}
             rows="18"
-            bind:value={raw}
+            bind:value={jsonText}
             aria-describedby={describedby}
             aria-invalid={invalid}
             spellcheck="false"></textarea>
@@ -211,16 +219,16 @@
     {/if}
 
     {#if edits}<Changes {changes} {name} />{/if}
-    {#if refusal}<p class="refusal" role="alert">{refusal}</p>{/if}
+    {#if startError}<p class="refusal" role="alert">{startError}</p>{/if}
   </form>
 
   {#snippet footer()}
     <span class="raw">
       <Button
         look="ghost"
-        aria-pressed={raw !== undefined}
-        reason={raw === undefined || form ? null : "The form cannot show this JSON."}
-        onclick={toggleJson}>{raw === undefined ? "JSON" : "Form"}</Button
+        aria-pressed={jsonText !== undefined}
+        reason={jsonText === undefined || form ? null : "The form cannot show this JSON."}
+        onclick={toggleJson}>{jsonText === undefined ? "JSON" : "Form"}</Button
       >
     </span>
     <Button onclick={onclose}>Cancel</Button>
@@ -233,7 +241,7 @@
       {#if busy}
         Starting…
       {:else if edits}
-        Apply {counted(changes.length, "change")}
+        Apply {pluralize(changes.length, "change")}
       {:else}
         {exists ? `Replace ${name}` : name === "" ? "Start" : `Start ${name}`}
       {/if}

@@ -7,7 +7,7 @@
   import type { AgentView, CandidateView, PlacementView } from "$lib/ipc/bindings";
   import { pinSentence } from "$lib/format/agent";
   import { formatAsk } from "$lib/format/market";
-  import { counted } from "$lib/format/number";
+  import { pluralize } from "$lib/format/number";
   import { explainAgent } from "$lib/state/commands";
   import { nodeHref } from "$lib/state/route.svelte";
 
@@ -16,33 +16,36 @@
 
   let placement = $state.raw<PlacementView>();
   let fault = $state<string>();
-  let all = $state(false);
+  let showsAll = $state(false);
 
-  /** Enough candidates to show the next choices. */
-  const FEW = 4;
+  /** Number of candidates in the collapsed list: enough to show the next choices. */
+  const COLLAPSED_COUNT = 4;
 
   const name = $derived(agent.id);
-  const basis = $derived(
+  /**
+   * Changes whenever the placement may have changed, which makes the effect below read it again.
+   */
+  const placementInputs = $derived(
     [agent.node, agent.pin, agent.should_run, agent.phase, ...agent.waiting].join(),
   );
 
   $effect(() => {
-    void basis;
-    let current = true;
+    void placementInputs;
+    let isCurrent = true;
     void explainAgent(name).then((result) => {
-      if (!current) return;
+      if (!isCurrent) return;
       fault = result.ok ? undefined : result.text;
       if (result.ok) placement = result.value;
     });
-    return () => (current = false);
+    return () => (isCurrent = false);
   });
 
   const candidates = $derived(placement?.candidates ?? []);
   const preferred = $derived(candidates.find(({ node }) => node === agent.pin));
-  const top = $derived(Math.max(1, ...candidates.map((one) => one.score ?? 0)));
+  const bestScore = $derived(Math.max(1, ...candidates.map((candidate) => candidate.score ?? 0)));
 
-  const besides = ({ colocated_replicas: copies, hosts }: CandidateView): string[] => [
-    ...(copies > 0 ? [counted(copies, "other copy", "other copies")] : []),
+  const extraNotes = ({ colocated_replicas: copies, hosts }: CandidateView): string[] => [
+    ...(copies > 0 ? [pluralize(copies, "other copy", "other copies")] : []),
     ...(hosts ? ["current node"] : []),
   ];
 </script>
@@ -52,8 +55,8 @@
 {:else if placement}
   {#if placement.waiting.length > 0}
     <ul class="waiting">
-      {#each placement.waiting as hold (hold)}
-        <li><StatusMark tone="warn" label="Waiting" bare /><span>{hold}</span></li>
+      {#each placement.waiting as reason (reason)}
+        <li><StatusMark tone="warn" label="Waiting" bare /><span>{reason}</span></li>
       {/each}
     </ul>
   {/if}
@@ -66,34 +69,42 @@
     {/if}
   </p>
   <ol>
-    {#each all ? candidates : candidates.slice(0, FEW) as one (one.node)}
+    {#each showsAll ? candidates : candidates.slice(0, COLLAPSED_COUNT) as candidate (candidate.node)}
       <li>
         <StatusMark
-          tone={one.hosts ? "ok" : one.score === null ? "idle" : "active"}
-          label={one.hosts ? "Current node" : one.score === null ? "Excluded" : "Eligible"}
+          tone={candidate.hosts ? "ok" : candidate.score === null ? "idle" : "active"}
+          label={candidate.hosts
+            ? "Current node"
+            : candidate.score === null
+              ? "Excluded"
+              : "Eligible"}
           bare
         />
-        <a class="clip" href={nodeHref(one.node)}>{one.name}</a>
-        {#if one.score === null}
-          <span class="why">{one.excluded.join("; ")}{one.hosts ? "; current node" : ""}</span>
-        {:else if one.ask !== null}
-          <span class="why">{[formatAsk(one.ask), ...besides(one)].join(", ")}</span>
+        <a class="clip" href={nodeHref(candidate.node)}>{candidate.name}</a>
+        {#if candidate.score === null}
+          <span class="why"
+            >{candidate.excluded.join("; ")}{candidate.hosts ? "; current node" : ""}</span
+          >
+        {:else if candidate.ask !== null}
+          <span class="why">{[formatAsk(candidate.ask), ...extraNotes(candidate)].join(", ")}</span>
         {:else}
           <span class="bar" aria-hidden="true">
-            <span style:transform="scaleX({(one.score / top).toFixed(3)})"></span>
+            <span style:transform="scaleX({(candidate.score / bestScore).toFixed(3)})"></span>
           </span>
           <span class="number why" title="Score relative to the best node, which has 100"
-            >{[((100 * one.score) / top).toFixed(0), ...one.terms, ...besides(one)].join(
-              ", ",
-            )}</span
+            >{[
+              ((100 * candidate.score) / bestScore).toFixed(0),
+              ...candidate.terms,
+              ...extraNotes(candidate),
+            ].join(", ")}</span
           >
         {/if}
       </li>
     {/each}
   </ol>
-  {#if candidates.length > FEW}
-    <button type="button" class="more" onclick={() => (all = !all)}>
-      {all ? "Show fewer" : `Show all ${candidates.length} nodes`}
+  {#if candidates.length > COLLAPSED_COUNT}
+    <button type="button" class="more" onclick={() => (showsAll = !showsAll)}>
+      {showsAll ? "Show fewer" : `Show all ${candidates.length} nodes`}
     </button>
   {/if}
 {/if}

@@ -3,7 +3,7 @@
   import StatusMark from "$design/StatusMark.svelte";
   import type { PlacementView } from "$lib/ipc/bindings";
   import type { SpecDraft } from "$lib/ipc/protocol";
-  import { counted } from "$lib/format/number";
+  import { pluralize } from "$lib/format/number";
   import { previewAgent } from "$lib/state/commands";
 
   type Props = {
@@ -15,7 +15,7 @@
   const { spec, pin }: Props = $props();
 
   /** Debounce delay: longer than most pauses between letters, shorter than those between words. */
-  const PAUSE_MS = 400;
+  const DEBOUNCE_MS = 400;
 
   let placement = $state.raw<PlacementView>();
 
@@ -24,19 +24,19 @@
   const host = $derived(placement?.candidates.find(({ hosts }) => hosts));
 
   $effect(() => {
-    const [asked, preferred] = [spec, pin === "" ? null : pin];
-    if (asked === undefined) {
+    const [previewSpec, preferredNode] = [spec, pin === "" ? null : pin];
+    if (previewSpec === undefined) {
       placement = undefined;
       return;
     }
-    let current = true;
+    let isCurrent = true;
     const read = async () => {
-      const result = await previewAgent(asked, preferred);
-      if (current) placement = result.ok ? result.value : undefined;
+      const result = await previewAgent(previewSpec, preferredNode);
+      if (isCurrent) placement = result.ok ? result.value : undefined;
     };
-    const timer = setTimeout(() => void read(), PAUSE_MS);
+    const timer = setTimeout(() => void read(), DEBOUNCE_MS);
     return () => {
-      current = false;
+      isCurrent = false;
       clearTimeout(timer);
     };
   });
@@ -53,11 +53,11 @@
       {/each}
       <details>
         <summary class="quiet">
-          {eligible} of {counted(placement.candidates.length, "computer")} eligible
+          {eligible} of {pluralize(placement.candidates.length, "computer")} eligible
         </summary>
         <ul>
-          {#each excluded as one (one.node)}
-            <li>{one.name}: {one.excluded.join("; ")}</li>
+          {#each excluded as candidate (candidate.node)}
+            <li>{candidate.name}: {candidate.excluded.join("; ")}</li>
           {:else}
             <li>No computer is excluded.</li>
           {/each}

@@ -8,11 +8,11 @@
   const { exit }: Props = $props();
 
   const text = $derived(exit.tail.join("\n"));
-  const why = $derived(exitSentence(exit.reason));
+  const sentence = $derived(exitSentence(exit.reason));
 </script>
 
 <div class="exit">
-  <p>{why.charAt(0).toUpperCase()}{why.slice(1)}.</p>
+  <p>{sentence.charAt(0).toUpperCase()}{sentence.slice(1)}.</p>
   {#if exit.tail.length > 0}
     <div class="copy"><Copy {text} what="the last output" /></div>
     <!-- A region that scrolls must be reachable by keyboard. -->

@@ -7,8 +7,8 @@
   import Button from "$design/Button.svelte";
   import LogPane from "$design/LogPane.svelte";
   import type { LogLine } from "$lib/ipc/bindings";
-  import { counted } from "$lib/format/number";
-  import { moment, timeOfDay } from "$lib/format/time";
+  import { pluralize } from "$lib/format/number";
+  import { formatDateTime, timeOfDay } from "$lib/format/time";
   import { readLogs } from "$lib/state/commands";
   import { Topic } from "$lib/state/topic.svelte";
 
@@ -20,59 +20,60 @@
   };
   const { name, hasMessages, nodeName }: Props = $props();
 
-  /** Lines of one request, and of the live log. The nodes retain more. */
-  const PAGE = 500;
+  /** Number of lines per request, and in the live log. The nodes retain more. */
+  const PAGE_LINES = 500;
 
-  // The parent makes a new component for another agent.
+  // The parent creates a new component for each agent, so `name` never changes.
   // svelte-ignore state_referenced_locally
-  const topic = new Topic("logs", { name }, { keep: PAGE });
+  const topic = new Topic("logs", { name }, { maxRows: PAGE_LINES });
   let following = $state(true);
   let search = $state("");
   /** Search results or older lines; undefined shows the live log. */
-  let found = $state.raw<readonly LogLine[]>();
+  let fetchedLines = $state.raw<readonly LogLine[]>();
   /** True if no older line exists. */
-  let whole = $state(false);
+  let hasOldestLine = $state(false);
   let fault = $state<string>();
-  let readings = 0;
+  /** Number of the latest request. Responses to earlier requests are discarded. */
+  let latestRequest = 0;
 
-  const lines = $derived<readonly LogLine[]>(found ?? topic.rows);
-  const places = $derived(new Set(lines.map(({ node }) => node)).size);
+  const lines = $derived<readonly LogLine[]>(fetchedLines ?? topic.rows);
+  const nodeCount = $derived(new Set(lines.map(({ node }) => node)).size);
 
   $effect(() => topic.start());
 
-  /** Reads the newest matching lines, or the page before the lines that are `shown`. */
-  async function read(shown: readonly LogLine[]) {
-    const reading = (readings += 1);
-    const [first] = shown;
+  /** Reads the newest matching lines or, if `shownLines` has any, the page before them. */
+  async function read(shownLines: readonly LogLine[]) {
+    const request = (latestRequest += 1);
+    const [first] = shownLines;
     const result = await readLogs({
       name,
-      lines: PAGE,
+      lines: PAGE_LINES,
       ...(search === "" ? {} : { search }),
       ...(first && { before: { at: first.at, node: first.node, seq: first.seq } }),
     });
-    if (reading !== readings) return;
+    if (request !== latestRequest) return;
     if (!result.ok) {
       fault = result.text;
       return;
     }
     const page = result.value;
-    const missing = page.silent.map(nodeName).join(", ");
-    fault = missing === "" ? undefined : `No answer from ${missing}: lines may be missing.`;
-    whole = page.lines.length < PAGE;
-    found = [...page.lines, ...shown];
+    const silentNodes = page.silent.map(nodeName).join(", ");
+    fault = silentNodes === "" ? undefined : `No answer from ${silentNodes}: lines may be missing.`;
+    hasOldestLine = page.lines.length < PAGE_LINES;
+    fetchedLines = [...page.lines, ...shownLines];
   }
 
   function showLatest() {
-    readings += 1;
+    latestRequest += 1;
     search = "";
-    found = undefined;
-    whole = false;
+    fetchedLines = undefined;
+    hasOldestLine = false;
     fault = undefined;
     following = true;
   }
 </script>
 
-{#if topic.loaded && topic.rows.length === 0 && found === undefined}
+{#if topic.loaded && topic.rows.length === 0 && fetchedLines === undefined}
   <p class="quiet">
     No logs yet. {hasMessages ? "Programs log to standard error." : ""}
   </p>
@@ -93,21 +94,21 @@
       autocomplete="off"
       spellcheck="false"
     />
-    {#if found}<Button small look="ghost" onclick={showLatest}>Show latest</Button>{/if}
+    {#if fetchedLines}<Button small look="ghost" onclick={showLatest}>Show latest</Button>{/if}
   </form>
   {#if fault ?? topic.fault}<p class="quiet">{fault ?? topic.fault}</p>{/if}
-  {#if found?.length === 0}<p class="quiet">No line contains this text.</p>{/if}
+  {#if fetchedLines?.length === 0}<p class="quiet">No line contains this text.</p>{/if}
   <LogPane label="Log of {name}" {lines} bind:following>
-    {#if lines.length >= PAGE && !whole}
+    {#if lines.length >= PAGE_LINES && !hasOldestLine}
       <Button small look="ghost" onclick={() => void read(lines)}>Earlier lines</Button>
     {/if}
     {#each lines as line, i ([line.at, line.node, line.seq].join("-"))}
-      {#if places > 1 && line.node !== null && line.node !== lines[i - 1]?.node}
+      {#if nodeCount > 1 && line.node !== null && line.node !== lines[i - 1]?.node}
         <p class="place">{nodeName(line.node)}</p>
       {/if}
       <p class={["line", line.stream]}>
-        <time title={moment(line.at)}>{timeOfDay(line.at)}</time><span
-          >{line.text}{line.times > 1 ? `  (${counted(line.times, "time")})` : ""}</span
+        <time title={formatDateTime(line.at)}>{timeOfDay(line.at)}</time><span
+          >{line.text}{line.times > 1 ? `  (${pluralize(line.times, "time")})` : ""}</span
         >
       </p>
     {/each}

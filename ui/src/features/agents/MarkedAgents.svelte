@@ -4,7 +4,7 @@
   import Danger from "$design/Danger.svelte";
   import StatusMark from "$design/StatusMark.svelte";
   import type { Tone } from "$design/tone";
-  import { count, counted } from "$lib/format/number";
+  import { count, pluralize } from "$lib/format/number";
   import type { NodeView } from "$lib/ipc/bindings";
   import { bulk, type BulkStep } from "$lib/state/bulk.svelte";
 
@@ -27,14 +27,14 @@
     done: { label: "Done", tone: "ok" },
     failed: { label: "Failed", tone: "bad" },
   } as const satisfies Record<BulkStep["state"], { label: string; tone: Tone }>;
-  /** Number of agents from which only failures are listed. */
-  const MANY = 50;
+  /** Above this number of agents, only failures are listed. */
+  const MAX_LISTED_STEPS = 50;
 
   const names = $derived(marked.map(({ id }) => id));
-  const what = $derived(names.length === 1 ? (names[0] ?? "") : counted(names.length, "agent"));
+  const what = $derived(names.length === 1 ? (names[0] ?? "") : pluralize(names.length, "agent"));
   const failed = $derived(bulk.steps.filter(({ state }) => state === "failed"));
   const done = $derived(bulk.steps.filter(({ state }) => state === "done").length);
-  const busy = $derived(bulk.running ? "Another command is in progress." : reason);
+  const disabledReason = $derived(bulk.running ? "Another command is in progress." : reason);
 </script>
 
 {#if marked.length > 0}
@@ -45,7 +45,7 @@
       isName={names.length === 1}
       agents={marked.flatMap(({ agents }) => agents)}
       {nodes}
-      reason={busy}
+      reason={disabledReason}
       actions={{
         stop: () => bulk.stop(names),
         resume: () => bulk.resume(names),
@@ -56,7 +56,7 @@
     <Danger
       action="Remove {what}"
       name={what}
-      reason={busy}
+      reason={disabledReason}
       effects={[
         `Stops ${what}.`,
         "Deletes specifications, files and states on every node. This cannot be undone.",
@@ -71,7 +71,7 @@
 {#if bulk.steps.length > 0}
   <section aria-label="Progress">
     <p role="status">
-      {bulk.verb}: {count(done)} of {counted(bulk.steps.length, "agent")} done{failed.length > 0
+      {bulk.verb}: {count(done)} of {pluralize(bulk.steps.length, "agent")} done{failed.length > 0
         ? `, ${count(failed.length)} failed`
         : ""}
     </p>
@@ -81,7 +81,7 @@
     <!-- A region that scrolls must be reachable by keyboard. -->
     <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
     <ul tabindex="0" aria-label="Progress of each agent">
-      {#each bulk.steps.length > MANY ? failed : bulk.steps as { name, state, fault } (name)}
+      {#each bulk.steps.length > MAX_LISTED_STEPS ? failed : bulk.steps as { name, state, fault } (name)}
         <li><StatusMark {...STATES[state]} bare /> <strong>{name}</strong> {fault}</li>
       {/each}
     </ul>

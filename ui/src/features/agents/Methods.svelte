@@ -3,12 +3,12 @@
   import Section from "$design/Section.svelte";
   import Table from "$design/Table.svelte";
   import type { MethodProfile } from "$lib/ipc/bindings";
-  import { count, took } from "$lib/format/number";
+  import { count, formatMicros } from "$lib/format/number";
 
   type Props = { methods: readonly MethodProfile[] };
   const { methods }: Props = $props();
 
-  const time = (us: number | null): string => (us === null ? "–" : took(us));
+  const formatLatency = (us: number | null): string => (us === null ? "–" : formatMicros(us));
 </script>
 
 {#if methods.length > 0}
@@ -33,8 +33,8 @@
             <th scope="row" title={method}>{method}</th>
             <td class="number">{count(calls)}</td>
             <td class="number">{count(failed)}</td>
-            <td class="number">{time(p50_us)}</td>
-            <td class="number spare">{time(p95_us)}</td>
+            <td class="number">{formatLatency(p50_us)}</td>
+            <td class="number spare">{formatLatency(p95_us)}</td>
           </tr>
         {/each}
       </tbody>

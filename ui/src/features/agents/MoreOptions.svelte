@@ -7,7 +7,7 @@
 
   import type { Faults } from "./faults";
   import Options from "./Options.svelte";
-  import { type Draft, isBuiltin, MAX_STOP_MS, stopTime, UNLIMITED_MIB } from "./spec";
+  import { type Draft, isBuiltin, MAX_STOP_MS, defaultStopTimeoutMs, UNLIMITED_MIB } from "./spec";
 
   type Props = { draft: Draft; faults: Faults };
   let { draft = $bindable(), faults }: Props = $props();
@@ -17,12 +17,12 @@
     transient: { label: "On failure" },
     temporary: { label: "Never" },
   } as const satisfies Record<RestartPolicy, { label: string }>;
-  const ENDS = {
+  const GROUP_STRATEGIES = {
     one_for_one: { label: "None" },
     one_for_all: { label: "All members of the group" },
     rest_for_one: { label: "Members with a lower start order" },
   } as const satisfies Record<GroupStrategy, { label: string }>;
-  const LOSSES = {
+  const ON_LOSS_OPTIONS = {
     ignore: { label: "Keep running" },
     stop: { label: "Stop until it runs again" },
     restart: { label: "Restart once it runs again" },
@@ -96,7 +96,7 @@
     min={0}
     max={MAX_STOP_MS}
     bind:value={draft.stopMs}
-    placeholder={String(stopTime(draft))}
+    placeholder={String(defaultStopTimeoutMs(draft))}
   />
   <TextField label="Capabilities" hint="Separated by commas." bind:value={draft.capabilities} />
   {#if !isBuiltin(draft.template)}
@@ -118,7 +118,7 @@
     <SelectField
       label="Restart together with"
       hint="A failure there also restarts this agent."
-      options={ENDS}
+      options={GROUP_STRATEGIES}
       bind:value={draft.groupStrategy}
     />
     <NumberField
@@ -136,6 +136,10 @@
     bind:value={draft.dependsOn}
   />
   {#if draft.dependsOn.trim() !== ""}
-    <SelectField label="If a dependency stops" options={LOSSES} bind:value={draft.onLoss} />
+    <SelectField
+      label="If a dependency stops"
+      options={ON_LOSS_OPTIONS}
+      bind:value={draft.onLoss}
+    />
   {/if}
 </Options>

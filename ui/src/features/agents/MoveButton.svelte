@@ -4,12 +4,12 @@
   import CommandLine from "$design/CommandLine.svelte";
   import Popover from "$design/Popover.svelte";
   import { pinSentence } from "$lib/format/agent";
-  import { lineOf } from "$lib/format/shell";
+  import { commandLineOf } from "$lib/format/shell";
   import type { NodeView, PlacementStrategy } from "$lib/ipc/bindings";
   import { explainAgent } from "$lib/state/commands";
 
   type Props = {
-    /** Name of the agent, or the number of agents. */
+    /** Subject of the labels: the name of the agent, or a count such as "3 agents". */
     what: string;
     /** True if `what` is a name. */
     isName: boolean;
@@ -25,13 +25,13 @@
   };
   const { what, isName, agent, pin, strategy, nodes, reason, onmove }: Props = $props();
 
-  let chosen = $state<string>();
+  let chosenNode = $state<string>();
   /** Reasons against each excluded node. */
   let excluded = $state.raw<ReadonlyMap<string, string>>(new Map());
-  const target = $derived(chosen ?? pin ?? "");
+  const target = $derived(chosenNode ?? pin ?? "");
   const name = $derived(nodes.find((node) => node.id === target)?.name ?? null);
 
-  async function compare() {
+  async function loadExclusions() {
     const result = agent === undefined ? undefined : await explainAgent(agent);
     const candidates = result?.ok ? result.value.candidates : [];
     excluded = new Map(
@@ -50,8 +50,8 @@
       aria-haspopup="dialog"
       aria-expanded={opened}
       onclick={() => {
-        chosen = undefined;
-        void compare();
+        chosenNode = undefined;
+        void loadExclusions();
         open();
       }}>Move…</Button
     >
@@ -59,7 +59,11 @@
   {#snippet body({ close })}
     <label>
       <span>Run {what} on</span>
-      <select data-first value={target} onchange={(event) => (chosen = event.currentTarget.value)}>
+      <select
+        data-first
+        value={target}
+        onchange={(event) => (chosenNode = event.currentTarget.value)}
+      >
         <option value="" disabled={strategy === "pinned"}>Any suitable computer</option>
         {#each nodes.filter(({ id, state }) => state === "alive" || id === pin) as node (node.id)}
           <option value={node.id}
@@ -84,7 +88,7 @@
     </div>
     {#if isName}
       <div class="line">
-        <CommandLine line={lineOf("agent.move", what, name ?? "--anywhere")} />
+        <CommandLine line={commandLineOf("agent.move", what, name ?? "--anywhere")} />
       </div>
     {/if}
   {/snippet}

@@ -7,7 +7,7 @@
 
   import type { Faults } from "./faults";
   import Options from "./Options.svelte";
-  import { type Draft, keepsState, describePlacement, spreads, splitList } from "./spec";
+  import { type Draft, keepsState, describePlacement, canSpreadByLabel, splitList } from "./spec";
 
   type Props = {
     draft: Draft;
@@ -52,16 +52,16 @@
     macos: { label: "macOS" },
     windows: { label: "Windows" },
   };
-  const STATES = {
+  const HANDOFF_OPTIONS = {
     no: { label: "Not saved", hint: "Lost when the agent moves." },
     yes: { label: "Saved", hint: "Transferred to the new node." },
   };
-  const JOINS = { no: { label: "Stay" }, yes: { label: "Move if chosen" } };
+  const REDISTRIBUTE_OPTIONS = { no: { label: "Stay" }, yes: { label: "Move if chosen" } };
 
-  const missing = $derived(splitList(draft.near).filter((name) => !known(name)));
+  const unknownAgents = $derived(splitList(draft.near).filter((name) => !known(name)));
   const nearHint = $derived(
-    missing.length > 0
-      ? `Waits for ${missing.join(", ")}, which ${missing.length === 1 ? "does" : "do"} not exist yet.`
+    unknownAgents.length > 0
+      ? `Waits for ${unknownAgents.join(", ")}, which ${unknownAgents.length === 1 ? "does" : "do"} not exist yet.`
       : "Agents to run beside, separated by commas. Waits until they run.",
   );
   const systems = $derived(
@@ -92,7 +92,7 @@
     max={256}
     bind:value={draft.replicas}
   />
-  {#if spreads(draft)}
+  {#if canSpreadByLabel(draft)}
     <TextField
       label="Spread by label"
       hint="For example room. Empty: by node."
@@ -122,7 +122,7 @@
   {#if draft.stdio === "json_rpc" && !draft.data}
     <SelectField
       label="State when moved"
-      options={STATES}
+      options={HANDOFF_OPTIONS}
       bind:value={
         () => (draft.handoff ? "yes" : "no"), (choice) => (draft.handoff = choice === "yes")
       }
@@ -140,7 +140,7 @@
     <SelectField
       label="When a node joins"
       hint="A new node can take over its share of the agents."
-      options={JOINS}
+      options={REDISTRIBUTE_OPTIONS}
       bind:value={
         () => (draft.redistribute ? "yes" : "no"),
         (choice) => (draft.redistribute = choice === "yes")

@@ -9,7 +9,7 @@
 
   import type { Faults } from "./faults";
   import ProgramFiles from "./ProgramFiles.svelte";
-  import { type Draft, startTime } from "./spec";
+  import { type Draft, defaultStartTimeoutMs } from "./spec";
 
   type Props = {
     draft: Draft;
@@ -58,7 +58,8 @@
   }
 
   function setProtocol(speaks: Draft["speaks"]) {
-    if (draft.startMs === startTime(draft.speaks)) draft.startMs = startTime(speaks);
+    if (draft.startMs === defaultStartTimeoutMs(draft.speaks))
+      draft.startMs = defaultStartTimeoutMs(speaks);
     draft.speaks = speaks;
   }
 

@@ -10,7 +10,7 @@
 
   type Props = {
     files: Draft["files"];
-    /** Receives the name of the first file of each choice. */
+    /** Receives the name of the first file each time the user picks files. */
     onpick: (file: string) => void;
   };
   let { files = $bindable(), onpick }: Props = $props();
@@ -23,16 +23,17 @@
   );
 
   async function pick(list: FileList | null) {
-    const picked = await Promise.all(
+    const newFiles = await Promise.all(
       [...(list ?? [])].map(async (file) => {
         const contents = new Uint8Array(await file.arrayBuffer());
+        // Scripts start with `#` (0x23), and ELF binaries with 0x7f.
         const executable = contents[0] === 0x23 || contents[0] === 0x7f;
         return { path: file.name, contents: base64(contents), executable };
       }),
     );
-    const fresh = new Set(picked.map((file) => file.path));
-    files = [...files.filter((file) => !fresh.has(file.path)), ...picked];
-    const first = picked[0];
+    const newPaths = new Set(newFiles.map((file) => file.path));
+    files = [...files.filter((file) => !newPaths.has(file.path)), ...newFiles];
+    const first = newFiles[0];
     if (first !== undefined) onpick(first.path);
   }
 </script>
@@ -61,7 +62,7 @@
             checked={file.executable}
             onchange={(event) => {
               const executable = event.currentTarget.checked;
-              files = files.map((one) => (one === file ? { ...one, executable } : one));
+              files = files.map((entry) => (entry === file ? { ...entry, executable } : entry));
             }}
           />
           executable
@@ -70,7 +71,7 @@
           look="icon"
           small
           aria-label="Remove {file.path}"
-          onclick={() => (files = files.filter((one) => one !== file))}><X /></Button
+          onclick={() => (files = files.filter((entry) => entry !== file))}><X /></Button
         >
       </li>
     {/each}

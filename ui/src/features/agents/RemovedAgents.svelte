@@ -8,19 +8,19 @@
   type Props = { agents: readonly RemovedAgent[] };
   const { agents }: Props = $props();
 
-  /** Names that fit into one line. */
-  const SHOWN = 6;
+  /** Number of names that fit into one line. */
+  const MAX_SHOWN = 6;
 </script>
 
 {#if agents.length > 0}
   <p>
     Just removed:
-    {#each agents.slice(0, SHOWN) as { name, how }, at (name)}
-      {at > 0 ? ", " : ""}<a href={pageHref("activity", { q: name })}>{name}</a>{how === ""
+    {#each agents.slice(0, MAX_SHOWN) as { name, failure }, index (name)}
+      {index > 0 ? ", " : ""}<a href={pageHref("activity", { q: name })}>{name}</a>{failure === ""
         ? ""
-        : ` (${how})`}
+        : ` (${failure})`}
     {/each}
-    {#if agents.length > SHOWN}and {count(agents.length - SHOWN)} more{/if}
+    {#if agents.length > MAX_SHOWN}and {count(agents.length - MAX_SHOWN)} more{/if}
   </p>
 {/if}
 

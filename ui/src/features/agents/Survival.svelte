@@ -38,10 +38,10 @@
   let candidates = $state.raw<readonly CandidateView[]>([]);
 
   const name = $derived(agent.id);
-  const isOver = $derived(agent.phase === "failed" || agent.phase === "finished");
-  const host = $derived(agent.should_run && !isOver ? agent.node : null);
+  const hasEnded = $derived(agent.phase === "failed" || agent.phase === "finished");
+  const host = $derived(agent.should_run && !hasEnded ? agent.node : null);
   /** Changes with the inputs of placement, and not with each metric sample. */
-  const basis = $derived(
+  const placementInputs = $derived(
     JSON.stringify([
       agent.pin,
       strategy,
@@ -55,23 +55,24 @@
   );
 
   $effect(() => {
-    void basis;
+    void placementInputs;
     if (host === null) {
       target = undefined;
       return;
     }
-    let current = true;
-    void Promise.all([whatIfLost(host), explainAgent(name)]).then(([lost, placement]) => {
-      if (!current) return;
-      target = lost.ok ? lost.value.find((one) => one.agent === name) : undefined;
+    let isCurrent = true;
+    void Promise.all([whatIfLost(host), explainAgent(name)]).then(([forecast, placement]) => {
+      if (!isCurrent) return;
+      target = forecast.ok ? forecast.value.find((entry) => entry.agent === name) : undefined;
       candidates = placement.ok ? placement.value.candidates : [];
     });
-    return () => (current = false);
+    return () => (isCurrent = false);
   });
 
   /** Random placement has no predictable target. */
   const isRandom = $derived(
-    strategy === "random" && candidates.some((one) => !one.hosts && one.score !== null),
+    strategy === "random" &&
+      candidates.some((candidate) => !candidate.hosts && candidate.score !== null),
   );
   const remedy = $derived(remedyOf(agent, strategy, candidates, nodes));
   const test = $derived(failoverTest());
@@ -100,10 +101,10 @@
       </p>
       {#if target.to !== null && agent.phase === "running"}
         {@const to = target.to}
-        {@const there = nodeName(to)}
+        {@const targetName = nodeName(to)}
         <Confirm
-          action="Test on {there}"
-          sentence="Moves {name} to {there} for 10 seconds, and back. Its address stays. Keep this panel open."
+          action="Test on {targetName}"
+          sentence="Moves {name} to {targetName} for 10 seconds, and back. Its address stays. Keep this panel open."
           reason={test ? "Another test is in progress." : reason}
           onconfirm={() => testFailover(name, to)}>Test failover</Confirm
         >

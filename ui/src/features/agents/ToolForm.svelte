@@ -18,10 +18,10 @@
   let result = $state.raw<Awaited<ReturnType<typeof callAgent>>>();
 
   const args = $derived(argumentsOf(tool.schema));
-  const typed = $derived(valuesOf(args, texts));
-  const missing = $derived(args.find(({ name, required }) => required && !texts[name]));
+  const parsed = $derived(valuesOf(args, texts));
+  const missingArgument = $derived(args.find(({ name, required }) => required && !texts[name]));
   const reason = $derived.by(() => {
-    if (missing) return `Enter ${missing.name}.`;
+    if (missingArgument) return `Enter ${missingArgument.name}.`;
     return running ? null : "The agent is not running.";
   });
 
@@ -32,19 +32,19 @@
   }
 
   function optionsOf({ choices, preset, required }: Argument): Record<string, { label: string }> {
-    const none = required ? "Choose…" : preset === "" ? "None" : `Default: ${preset}`;
+    const emptyLabel = required ? "Choose…" : preset === "" ? "None" : `Default: ${preset}`;
     const options = choices.map((choice): [string, { label: string }] => [
       choice,
       { label: choice },
     ]);
-    return Object.fromEntries([["", { label: none }], ...options]);
+    return Object.fromEntries([["", { label: emptyLabel }], ...options]);
   }
 
   async function send(event: SubmitEvent) {
     event.preventDefault();
-    if (waiting || reason !== null || Object.keys(typed.faults).length > 0) return;
+    if (waiting || reason !== null || Object.keys(parsed.faults).length > 0) return;
     waiting = true;
-    result = await callAgent(tool.agent, tool.name, typed.values);
+    result = await callAgent(tool.agent, tool.name, parsed.values);
     waiting = false;
   }
 </script>
@@ -52,7 +52,7 @@
 <form onsubmit={send}>
   {#each args as arg (arg.name)}
     {@const label = labelOf(arg)}
-    {@const fault = typed.faults[arg.name]}
+    {@const fault = parsed.faults[arg.name]}
     {@const text = () => texts[arg.name] ?? ""}
     {@const change = (text: string) => (texts[arg.name] = text)}
     {#if arg.choices.length > 0}

@@ -9,15 +9,15 @@
   type Props = { name: string; running: boolean; nodeName: (id: string) => string };
   const { name, running, nodeName }: Props = $props();
 
-  const NONE = "No tools yet. They appear once the server has started.";
-  /** Polling interval: a new server has listed its tools by then. */
+  const NO_TOOLS_TEXT = "No tools yet. They appear once the server has started.";
+  /** Polling interval, long enough for a newly started server to list its tools. */
   const POLL_MS = 5_000;
 
-  let read = $state.raw<Awaited<ReturnType<typeof readAgentTools>>>();
-  let chosen = $state("");
+  let toolsResult = $state.raw<Awaited<ReturnType<typeof readAgentTools>>>();
+  let chosenName = $state("");
 
-  const tools = $derived(read?.ok ? read.value : []);
-  const tool = $derived(tools.find(({ name }) => name === chosen) ?? tools[0]);
+  const tools = $derived(toolsResult?.ok ? toolsResult.value : []);
+  const tool = $derived(tools.find(({ name }) => name === chosenName) ?? tools[0]);
   const options = $derived(
     Object.fromEntries(tools.map(({ name, title }) => [name, { label: title ?? name }])),
   );
@@ -27,9 +27,9 @@
     return repeat(
       POLL_MS,
       () => readAgentTools(agent),
-      (answer) => {
+      (result) => {
         // A failed poll must not discard the form that the user is filling in.
-        if (answer.ok || !read?.ok) read = answer;
+        if (result.ok || !toolsResult?.ok) toolsResult = result;
       },
     );
   });
@@ -40,11 +40,11 @@
     label="Tool"
     hint={tool.description}
     {options}
-    bind:value={() => tool.name, (name) => (chosen = name)}
+    bind:value={() => tool.name, (name) => (chosenName = name)}
   />
   {#key tool.name}<ToolForm {tool} {running} {nodeName} />{/key}
 {:else}
   <p class="quiet" role="status">
-    {read === undefined ? "Loading…" : read.ok ? NONE : read.text}
+    {toolsResult === undefined ? "Loading…" : toolsResult.ok ? NO_TOOLS_TEXT : toolsResult.text}
   </p>
 {/if}

@@ -4,7 +4,7 @@
   import Table from "$design/Table.svelte";
   import type { AgentView, GroupStrategy } from "$lib/ipc/bindings";
   import { POLICIES, statusOf, STATUSES } from "$lib/format/agent";
-  import { count, counted } from "$lib/format/number";
+  import { count, pluralize } from "$lib/format/number";
   import { agentHref } from "$lib/state/route.svelte";
 
   import { branchesOf } from "./tree";
@@ -12,14 +12,14 @@
   type Props = { agents: readonly AgentView[]; nodeName: (id: string) => string };
   const { agents, nodeName }: Props = $props();
 
-  const TOGETHER = {
+  const STRATEGY_DESCRIPTIONS = {
     one_for_one: "each member restarts alone",
     one_for_all: "all members restart together",
     rest_for_one: "a failure also restarts members that started later",
   } as const satisfies Record<GroupStrategy, string>;
 
   const branches = $derived(branchesOf(agents));
-  const others = $derived(
+  const unrelatedCount = $derived(
     agents.length - branches.reduce((sum, branch) => sum + branch.agents.length, 0),
   );
 </script>
@@ -31,9 +31,9 @@
       <summary>
         <strong>{group ?? "Dependencies without a group"}</strong>
         <span class="quiet">
-          {counted(agents.length, "agent")}, {counted(restarts, "restart")}{group === null
+          {pluralize(agents.length, "agent")}, {pluralize(restarts, "restart")}{group === null
             ? ""
-            : `, ${TOGETHER[strategy]}`}
+            : `, ${STRATEGY_DESCRIPTIONS[strategy]}`}
         </span>
       </summary>
       <Table dense label={group ?? "Dependencies"}>
@@ -66,8 +66,8 @@
       No agent has a group or a dependency. Both are set under More options when an agent starts.
     </p>
   {/each}
-  {#if branches.length > 0 && others > 0}
-    <p class="quiet">{counted(others, "other agent")} without a group or a dependency.</p>
+  {#if branches.length > 0 && unrelatedCount > 0}
+    <p class="quiet">{pluralize(unrelatedCount, "other agent")} without a group or a dependency.</p>
   {/if}
 </div>
 

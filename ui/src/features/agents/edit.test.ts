@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 
 import type { AgentSpec } from "$lib/ipc/bindings";
 
-import { changesOf, draftOf, edited, formOf } from "./edit";
+import { changesOf, draftOf, applyDraft, formOf } from "./edit";
 import { emptyDraft, toSpec } from "./spec";
 
 /** Specification with values that the form does not show. */
@@ -28,13 +28,13 @@ function health(path: string | null) {
 }
 
 test("untouched form changes nothing", () => {
-  expect(edited(base, draftOf(base))).toEqual(base);
+  expect(applyDraft(base, draftOf(base))).toEqual(base);
   expect(draftOf(base).command).toBe(`serve 'it'\\''s here' ''`);
 });
 
 test("edit keeps all that the form does not show, and lists what changes", () => {
   const draft = draftOf(base);
-  const after = edited(base, { ...draft, port: 8_001, policy: "transient", labels: "gpu" });
+  const after = applyDraft(base, { ...draft, port: 8_001, policy: "transient", labels: "gpu" });
 
   expect(after.ports).toEqual([{ ...base.ports[0]!, number: 8_001 }, base.ports[1]]);
   expect(after.restart).toEqual({ ...base.restart, policy: "transient" });
@@ -47,18 +47,18 @@ test("edit keeps all that the form does not show, and lists what changes", () =>
 });
 
 test("timeouts of the stop and of the health check are edited, and empty by default", () => {
-  const after = edited(base, { ...draftOf(base), stopMs: 120_000, healthMs: 600_000 });
+  const after = applyDraft(base, { ...draftOf(base), stopMs: 120_000, healthMs: 600_000 });
 
   expect(base.limits.stop_ms).toBeUndefined();
   expect([after.limits.stop_ms, after.ports[0]?.health.timeout_ms]).toEqual([120_000, 600_000]);
-  expect(edited(after, { ...draftOf(after), stopMs: null, healthMs: null })).toEqual(base);
+  expect(applyDraft(after, { ...draftOf(after), stopMs: null, healthMs: null })).toEqual(base);
 });
 
 test("form keeps typed JSON, and rejects JSON that it cannot show", () => {
   const form = formOf(JSON.stringify({ ...base, data: undefined }))!;
 
   expect(form.draft).toMatchObject({ template: "web", port: 8_000, data: false });
-  expect(edited(form.spec, { ...form.draft, port: 8_001 }).runtime).toEqual(base.runtime);
+  expect(applyDraft(form.spec, { ...form.draft, port: 8_001 }).runtime).toEqual(base.runtime);
   expect(formOf('{ "name": ')).toBeUndefined();
   expect(formOf('{ "name": "site", "runtime": { "kind": "program" } }')).toBeUndefined();
 });
@@ -66,7 +66,7 @@ test("form keeps typed JSON, and rejects JSON that it cannot show", () => {
 test("program written in the panel opens as its source", () => {
   const source = `print("grüezi")\n`;
   const spec = toSpec({ ...emptyDraft("python"), source }) as AgentSpec;
-  const after = edited(spec, { ...draftOf(spec), source: "print(1)\n" });
+  const after = applyDraft(spec, { ...draftOf(spec), source: "print(1)\n" });
 
   expect(draftOf(spec)).toMatchObject({ template: "python", source });
   expect(after.runtime).toMatchObject({ files: [{ contents: btoa("print(1)\n") }] });

@@ -1,7 +1,7 @@
 // Editing of an existing specification. Values that the form does not show are preserved.
 
-import { counted } from "$lib/format/number";
-import { quoted } from "$lib/format/shell";
+import { pluralize } from "$lib/format/number";
+import { shellQuote } from "$lib/format/shell";
 import type { AgentSpec, Program } from "$lib/ipc/bindings";
 
 import { type Draft, emptyDraft, type Template, toSpec, UNLIMITED_MIB } from "./spec";
@@ -11,10 +11,12 @@ export type Change = { path: string; from: string; to: string };
 
 type Tree = Record<string, unknown>;
 
-/** Maximum length of a shown value; longer ones, such as files, show their length. */
-const MAX_SHOWN = 80;
+/**
+ * Maximum length of a displayed value. For longer values, such as files, only the length is shown.
+ */
+const MAX_VALUE_LENGTH = 80;
 
-/** Returns the form of an existing specification. */
+/** Returns the form values for an existing specification. */
 export function draftOf(spec: AgentSpec): Draft {
   const { runtime, placement, limits, handoff, group } = spec;
   const [port] = spec.ports;
@@ -28,16 +30,16 @@ export function draftOf(spec: AgentSpec): Draft {
     healthPath: port?.health.path ?? "",
     healthMs: port?.health.timeout_ms ?? null,
     data: spec.data !== null,
-    secrets: listed(spec.secrets),
-    capabilities: listed(spec.capabilities),
+    secrets: joinList(spec.secrets),
+    capabilities: joinList(spec.capabilities),
     policy: spec.restart.policy,
     memoryMib: limits.memory_mib === UNLIMITED_MIB ? null : limits.memory_mib,
     startMs: limits.start_ms,
     stopMs: limits.stop_ms ?? null,
     os: placement.os.join(),
-    labels: listed([...placement.capabilities, ...labels]),
-    near: listed(placement.near),
-    apart: listed(placement.apart),
+    labels: joinList([...placement.capabilities, ...labels]),
+    near: joinList(placement.near),
+    apart: joinList(placement.apart),
     strategy: placement.strategy,
     spreadBy: placement.spread_by ?? "",
     replicas: spec.replicas,
@@ -48,12 +50,12 @@ export function draftOf(spec: AgentSpec): Draft {
     group: group?.name ?? "",
     groupStrategy: group?.strategy ?? "one_for_one",
     groupOrder: group?.order ?? 0,
-    dependsOn: listed(spec.depends_on.map(({ on }) => on)),
+    dependsOn: joinList(spec.depends_on.map(({ on }) => on)),
     onLoss: spec.depends_on[0]?.loss ?? "ignore",
   };
 }
 
-const listed = (names: readonly string[]): string => names.join(", ");
+const joinList = (names: readonly string[]): string => names.join(", ");
 
 function templateOf({ runtime, ports }: AgentSpec): Template {
   if (runtime.kind === "builtin") return runtime.agent;
@@ -69,10 +71,16 @@ function runtimeDraft(runtime: AgentSpec["runtime"]): Partial<Draft> {
     case "endpoint":
       return {};
     case "container":
-      return { image: runtime.image, volumes: listed(runtime.volumes) };
+      return { image: runtime.image, volumes: joinList(runtime.volumes) };
     case "program": {
       const { command, files, folder = "", stdio } = runtime;
-      return { command: joined(command), files, folder, stdio, source: sourceOf(runtime) ?? "" };
+      return {
+        command: joinCommand(command),
+        files,
+        folder,
+        stdio,
+        source: sourceOf(runtime) ?? "",
+      };
     }
   }
 }
@@ -86,8 +94,8 @@ function sourceOf({ command, files }: Program): string | undefined {
 }
 
 /** Inverse of `splitCommand`. */
-const joined = (command: readonly string[]): string =>
-  command.map((label) => (/^[^\s"'\\]+$/.test(label) ? label : quoted(label))).join(" ");
+const joinCommand = (command: readonly string[]): string =>
+  command.map((word) => (/^[^\s"'\\]+$/.test(word) ? word : shellQuote(word))).join(" ");
 
 /**
  * Returns a copy of `spec` for another agent, without fixed TCP ports: each belongs to one agent.
@@ -102,27 +110,30 @@ export function duplicate(spec: AgentSpec, name: string): AgentSpec {
 /** Returns the specification in `text` with its form; `undefined` if the form cannot show it. */
 export function formOf(text: string): { spec: AgentSpec; draft: Draft } | undefined {
   try {
-    const given = JSON.parse(text) as AgentSpec;
-    const whole = toSpec(emptyDraft("program"));
-    const placement = { ...whole.placement, ...given.placement };
-    const spec = { ...whole, ...given, placement };
+    const parsed = JSON.parse(text) as AgentSpec;
+    const defaults = toSpec(emptyDraft("program"));
+    const placement = { ...defaults.placement, ...parsed.placement };
+    const spec = { ...defaults, ...parsed, placement };
     return { spec, draft: draftOf(spec) };
   } catch {
     return undefined;
   }
 }
 
-/** Returns `base` with the changes that the user made in the form. */
-export function edited(base: AgentSpec, draft: Draft): AgentSpec {
-  return patched(base, toSpec(draftOf(base)), toSpec(draft)) as AgentSpec;
+/**
+ * Returns `base` with the changes that the user made in the form. Values that the form does not
+ * show are preserved.
+ */
+export function applyDraft(base: AgentSpec, draft: Draft): AgentSpec {
+  return applyDiff(base, toSpec(draftOf(base)), toSpec(draft)) as AgentSpec;
 }
 
 /** Applies the differences between `before` and `after` to `base`. */
-function patched(base: unknown, before: unknown, after: unknown): unknown {
+function applyDiff(base: unknown, before: unknown, after: unknown): unknown {
   if (before === after) return base;
   if (!isTree(base) || !isTree(before) || !isTree(after)) return after;
   const entries = keysOf(base, after)
-    .map((key): [string, unknown] => [key, patched(base[key], before[key], after[key])])
+    .map((key): [string, unknown] => [key, applyDiff(base[key], before[key], after[key])])
     .filter(([, value]) => value !== undefined);
   return Array.isArray(base) ? entries.map(([, value]) => value) : Object.fromEntries(entries);
 }
@@ -130,11 +141,13 @@ function patched(base: unknown, before: unknown, after: unknown): unknown {
 /** Lists the values that differ. */
 export function changesOf(before: unknown, after: unknown, path = ""): Change[] {
   if (isTree(before) && isTree(after) && !isList(before) && !isList(after)) {
-    const within = (key: string) => (path === "" ? key : `${path}.${key}`);
-    return keysOf(before, after).flatMap((key) => changesOf(before[key], after[key], within(key)));
+    const childPath = (key: string) => (path === "" ? key : `${path}.${key}`);
+    return keysOf(before, after).flatMap((key) =>
+      changesOf(before[key], after[key], childPath(key)),
+    );
   }
-  const [from, to] = [shown(before), shown(after)];
-  return from === to ? [] : [{ path, from: clipped(from), to: clipped(to) }];
+  const [from, to] = [formatValue(before), formatValue(after)];
+  return from === to ? [] : [{ path, from: clipValue(from), to: clipValue(to) }];
 }
 
 const keysOf = (a: Tree, b: Tree): string[] => [...new Set([...Object.keys(a), ...Object.keys(b)])];
@@ -148,13 +161,13 @@ function isList(value: unknown): boolean {
   return Array.isArray(value) && !value.some(isTree);
 }
 
-function shown(value: unknown): string {
+function formatValue(value: unknown): string {
   if (value === undefined || value === null) return "";
   if (Array.isArray(value) && isList(value)) return value.join(" ");
   return typeof value === "string" ? value : JSON.stringify(value);
 }
 
-function clipped(text: string): string {
+function clipValue(text: string): string {
   if (text === "") return "–";
-  return text.length > MAX_SHOWN ? counted(text.length, "character") : text;
+  return text.length > MAX_VALUE_LENGTH ? pluralize(text.length, "character") : text;
 }

@@ -54,18 +54,19 @@ export function faultsOf(draft: Draft): Faults {
   const volumes = runtime.kind === "container" ? runtime.volumes : [];
   const near = splitList(draft.near);
   const apart = splitList(draft.apart);
-  const both = near.find((name) => apart.includes(name));
-  const digits = draft.replicas > 1 ? String(draft.replicas).length + 1 : 0;
+  const conflictingName = near.find((name) => apart.includes(name));
+  // Replicas are named `NAME.N`, which adds a dot and the digits of the number.
+  const suffixLength = draft.replicas > 1 ? String(draft.replicas).length + 1 : 0;
   const group = draft.group.trim();
   const hasCommand = runtime.kind !== "program" || runtime.command.length > 0;
   const isImage = draft.template !== "container" || IMAGE.test(draft.image.trim());
-  const volume = volumes.find((volume) => !VOLUME.test(volume));
-  const secret = spec.secrets?.find((secret) => !SECRET.test(secret));
+  const invalidVolume = volumes.find((volume) => !VOLUME.test(volume));
+  const invalidSecret = spec.secrets?.find((secret) => !SECRET.test(secret));
   const hasSlash = draft.speaks === "http" && spec.name.includes("/");
   const faults: Record<keyof Faults, string | undefined> = {
     command: hasCommand ? undefined : "Enter the command of the program",
     image: isImage ? undefined : "Enter the name of an image, for example nginx:1",
-    volumes: volume && `${volume}: use NAME:/PATH or /FOLDER:/PATH`,
+    volumes: invalidVolume && `${invalidVolume}: use NAME:/PATH or /FOLDER:/PATH`,
     folder: isRelative(folder) ? "An absolute path, for example /srv/photos" : undefined,
     port: port?.number == null ? undefined : outOfBounds(port.number, 1, 65_535),
     healthPath: isRelative(port?.health.path ?? "") ? "A path, for example /health" : undefined,
@@ -75,18 +76,20 @@ export function faultsOf(draft: Draft): Faults {
     memory: draft.memoryMib === null ? undefined : outOfBounds(draft.memoryMib, 1, UNLIMITED_MIB),
     start: outOfBounds(draft.startMs, 1, 3_600_000),
     stop: outOfBounds(draft.stopMs ?? 0, 0, MAX_STOP_MS),
-    secrets: secret && `${secret}: use letters, digits and _, as in API_TOKEN`,
+    secrets: invalidSecret && `${invalidSecret}: use letters, digits and _, as in API_TOKEN`,
     checkpoint: outOfBounds(draft.checkpointMs, 100, 3_600_000),
     class: draft.class === "exclusive" ? exclusiveFault(draft) : undefined,
     group: group === "" ? undefined : nameFault(group),
     order: outOfBounds(draft.groupOrder, 0, 4_294_967_295),
     near:
       relationFault(near, spec.name) ??
-      (both === undefined ? undefined : `${both} cannot be on the same and on a different node`),
+      (conflictingName === undefined
+        ? undefined
+        : `${conflictingName} cannot be on the same and on a different node`),
     apart: relationFault(apart),
     dependsOn: relationFault(splitList(draft.dependsOn), spec.name),
     name:
-      spec.name.length <= MAX_NAME && spec.name.length + digits > MAX_NAME
+      spec.name.length <= MAX_NAME && spec.name.length + suffixLength > MAX_NAME
         ? `At most ${MAX_NAME} characters, including the copy number`
         : undefined,
   };
@@ -105,12 +108,12 @@ function isRelative(path: string): boolean {
   return path.trim() !== "" && !path.trim().startsWith("/");
 }
 
-/** Validates the names of related agents. With `own`, an agent must not depend on itself. */
-function relationFault(names: readonly string[], own?: string): string | undefined {
-  const bad = names.find((name) => nameFault(name) !== undefined);
-  if (bad !== undefined) return `${bad}: ${nameFault(bad) ?? ""}`;
-  if (own !== undefined && names.includes(own)) {
-    return `${own} cannot wait for itself`;
+/** Validates the names of related agents. If `ownName` is given, the list must not contain it. */
+function relationFault(names: readonly string[], ownName?: string): string | undefined {
+  const invalidName = names.find((name) => nameFault(name) !== undefined);
+  if (invalidName !== undefined) return `${invalidName}: ${nameFault(invalidName) ?? ""}`;
+  if (ownName !== undefined && names.includes(ownName)) {
+    return `${ownName} cannot wait for itself`;
   }
   return names.length > MAX_RELATIONS ? `At most ${MAX_RELATIONS} agents` : undefined;
 }

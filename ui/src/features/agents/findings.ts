@@ -2,8 +2,8 @@
 
 import type { AgentView, Metric, MethodProfile, SeriesView } from "$lib/ipc/bindings";
 import { exitCause } from "$lib/format/agent";
-import { measure, METRICS } from "$lib/format/metric";
-import { counted } from "$lib/format/number";
+import { formatMetric, METRICS } from "$lib/format/metric";
+import { pluralize } from "$lib/format/number";
 
 export type Finding = {
   name: string;
@@ -13,39 +13,42 @@ export type Finding = {
 };
 
 type Agent = Pick<AgentView, "restarts" | "last_exit">;
-type Known = keyof typeof METRICS;
+type KnownMetric = keyof typeof METRICS;
 type Hour = {
   agent: Agent;
   /** Values of the last minutes. */
-  recent: (metric: Known, minutes?: number) => readonly number[];
+  recent: (metric: KnownMetric, minutes?: number) => readonly number[];
   /** Values before the recent ones. */
-  earlier: (metric: Known) => readonly number[];
+  earlier: (metric: KnownMetric) => readonly number[];
   methods: readonly MethodProfile[];
 };
 
 /** Minutes that a rise must last. Ordinary peaks are shorter. */
-const LASTING = 10;
+const RECENT_MINUTES = 10;
 /** Minutes after which a call counts as stuck. A slow call may last one or two. */
-const STUCK = 3;
+const STUCK_MINUTES = 3;
 /** Minimum number of calls for a meaningful failure rate. */
-const ENOUGH_CALLS = 20;
-/** A single crash may be an accident. */
-const MANY_RESTARTS = 3;
+const MIN_CALLS = 20;
+/** Minimum number of restarts for a finding; a single crash may be an accident. */
+const MIN_RESTARTS = 3;
 
 const mean = (values: readonly number[]): number =>
   values.length === 0 ? 0 : values.reduce((sum, value) => sum + value, 0) / values.length;
 
-/** Reports a metric that rose by the factor `times` from a value above `least`. */
-function rise(
+/**
+ * Reports a metric whose recent mean is at least `minimum`, and at least `factor` times its earlier
+ * mean.
+ */
+function detectRise(
   hour: Hour,
-  metric: Known,
-  [name, times, least]: [name: string, times: number, least: number],
+  metric: KnownMetric,
+  { name, factor, minimum }: { name: string; factor: number; minimum: number },
 ): Finding | undefined {
   const [before, after] = [mean(hour.earlier(metric)), mean(hour.recent(metric))];
-  if (hour.earlier(metric).length < LASTING || after < least || after < before * times) {
+  if (hour.earlier(metric).length < RECENT_MINUTES || after < minimum || after < before * factor) {
     return undefined;
   }
-  const format = (value: number) => measure(METRICS[metric].unit, value);
+  const format = (value: number) => formatMetric(METRICS[metric].unit, value);
   return {
     name,
     evidence: `From ${format(before)} to ${format(after)} within the hour`,
@@ -55,34 +58,44 @@ function rise(
 
 const RULES: readonly ((hour: Hour) => Finding | undefined)[] = [
   ({ recent }) => {
-    const [waiting, done] = [recent("agent_mailbox", STUCK), recent("agent_messages", STUCK)];
-    if (Math.min(waiting.length, done.length) < STUCK) return undefined;
-    if (Math.min(...waiting) < 1 || Math.max(...done) > 0) return undefined;
-    const much = counted(Math.round(waiting.at(-1) ?? 0), "message");
+    const [mailboxSizes, messageRates] = [
+      recent("agent_mailbox", STUCK_MINUTES),
+      recent("agent_messages", STUCK_MINUTES),
+    ];
+    if (Math.min(mailboxSizes.length, messageRates.length) < STUCK_MINUTES) return undefined;
+    if (Math.min(...mailboxSizes) < 1 || Math.max(...messageRates) > 0) return undefined;
+    const backlog = pluralize(Math.round(mailboxSizes.at(-1) ?? 0), "message");
     return {
       name: "Stuck",
-      evidence: `${much} queued or running, none answered in 3 minutes`,
+      evidence: `${backlog} queued or running, none answered in 3 minutes`,
       tab: "logs",
     };
   },
-  (hour) => rise(hour, "agent_mailbox", ["Mailbox grows", 3, 10]),
-  (hour) => rise(hour, "agent_latency_p95", ["Slower than before", 3, 100]),
-  (hour) => rise(hour, "agent_memory", ["Memory grows", 1.5, 64 * 1_048_576]),
+  (hour) => detectRise(hour, "agent_mailbox", { name: "Mailbox grows", factor: 3, minimum: 10 }),
+  (hour) =>
+    detectRise(hour, "agent_latency_p95", { name: "Slower than before", factor: 3, minimum: 100 }),
+  (hour) =>
+    detectRise(hour, "agent_memory", {
+      name: "Memory grows",
+      factor: 1.5,
+      minimum: 64 * 1_048_576,
+    }),
   ({ recent }) => {
-    const busy = recent("agent_cpu");
-    if (busy.length < LASTING || Math.min(...busy) < 95) return undefined;
+    const cpuPercents = recent("agent_cpu");
+    if (cpuPercents.length < RECENT_MINUTES || Math.min(...cpuPercents) < 95) return undefined;
     return { name: "Busy", evidence: "A whole processor in use for 10 minutes", tab: "logs" };
   },
   ({ recent }) => {
-    const [failed, all] = [mean(recent("agent_errors")), mean(recent("agent_messages"))];
-    if (all * LASTING * 60 < ENOUGH_CALLS || failed < all / 10) return undefined;
-    const share = measure("percent", (100 * failed) / all);
+    const [errorRate, messageRate] = [mean(recent("agent_errors")), mean(recent("agent_messages"))];
+    if (messageRate * RECENT_MINUTES * 60 < MIN_CALLS || errorRate < messageRate / 10)
+      return undefined;
+    const share = formatMetric("percent", (100 * errorRate) / messageRate);
     return { name: "Failing calls", evidence: `${share} within 10 minutes`, tab: "logs" };
   },
   ({ methods }) => {
-    const worst = methods.find(({ calls, failed }) => calls >= ENOUGH_CALLS && failed >= calls / 2);
+    const worst = methods.find(({ calls, failed }) => calls >= MIN_CALLS && failed >= calls / 2);
     if (worst === undefined) return undefined;
-    const evidence = `${worst.failed} of ${counted(worst.calls, "call")} failed`;
+    const evidence = `${worst.failed} of ${pluralize(worst.calls, "call")} failed`;
     return { name: `Failing method ${worst.method}`, evidence, tab: "logs" };
   },
   ({ agent: { last_exit: exit } }) =>
@@ -90,8 +103,8 @@ const RULES: readonly ((hour: Hour) => Finding | undefined)[] = [
       ? { name: "Memory limit too low", evidence: exitCause(exit.reason), tab: "settings" }
       : undefined,
   ({ agent: { restarts, last_exit: exit } }) => {
-    if (restarts < MANY_RESTARTS || exit === null) return undefined;
-    const evidence = `${counted(restarts, "restart")}, the last after: ${exitCause(exit.reason)}`;
+    if (restarts < MIN_RESTARTS || exit === null) return undefined;
+    const evidence = `${pluralize(restarts, "restart")}, the last after: ${exitCause(exit.reason)}`;
     return { name: "Repeated crashes", evidence, tab: "activity" };
   },
 ];
@@ -103,11 +116,11 @@ export function findingsOf(
   methods: readonly MethodProfile[],
 ): readonly Finding[] {
   const values = (metric: Metric) =>
-    series.find((one) => one.metric === metric)?.mean.filter((value) => value !== null) ?? [];
+    series.find((entry) => entry.metric === metric)?.mean.filter((value) => value !== null) ?? [];
   const hour: Hour = {
     agent,
-    recent: (metric, minutes = LASTING) => values(metric).slice(-minutes),
-    earlier: (metric) => values(metric).slice(0, -LASTING),
+    recent: (metric, minutes = RECENT_MINUTES) => values(metric).slice(-minutes),
+    earlier: (metric) => values(metric).slice(0, -RECENT_MINUTES),
     methods,
   };
   return RULES.flatMap((rule) => rule(hour) ?? []);

@@ -48,7 +48,7 @@ test("removed agent is listed for a minute with its failure, unless it is back",
 
   const removed = removedOf(events, (name) => name === "back", 210_000);
 
-  expect(removed).toEqual([{ name: "photos", how: "exited with code 1" }]);
+  expect(removed).toEqual([{ name: "photos", failure: "exited with code 1" }]);
 });
 
 test("replicas share one row with their count and computers", () => {
@@ -73,7 +73,7 @@ test("program shows its script, or the text that a shell runs", () => {
 
 test("failed agent shows its last exit, and comes first in a short list", () => {
   const agents = [agent("echo"), agent("counter"), failed];
-  const names = (most: number) => agentRows(agents, most).map(({ name }) => name);
+  const names = (maxRows: number) => agentRows(agents, maxRows).map(({ name }) => name);
 
   expect(names(3)).toEqual(["counter", "echo", "photos"]);
   expect(names(2)).toEqual(["photos", "counter"]);

@@ -14,13 +14,13 @@ import {
   type Tone,
 } from "$lib/format/agent";
 import { byName } from "$lib/format/id";
-import { count, counted } from "$lib/format/number";
-import { grouped } from "$lib/format/text";
+import { count, pluralize } from "$lib/format/number";
+import { groupBy } from "$lib/format/text";
 
-type Some = readonly [AgentView, ...AgentView[]];
+type NonEmptyAgents = readonly [AgentView, ...AgentView[]];
 
 /** A single agent, or the replicas of a service. */
-export type AgentGroup = { id: string; agents: Some };
+export type AgentGroup = { id: string; agents: NonEmptyAgents };
 
 export type AgentRow = {
   name: string;
@@ -35,50 +35,54 @@ export type AgentRow = {
 };
 
 export function groupsOf(agents: readonly AgentView[]): AgentGroup[] {
-  const groups = grouped(agents, ({ id, replica_of }) => replica_of ?? id);
+  const groups = groupBy(agents, ({ id, replica_of }) => replica_of ?? id);
   return [...groups].map(([id, agents]) => ({ id, agents }));
 }
 
 /** Returns `true` for replicas, `false` for a single agent. */
-export const isSet = ({ id, agents: [first] }: AgentGroup): boolean => first.id !== id;
+export const isReplicaSet = ({ id, agents: [first] }: AgentGroup): boolean => first.id !== id;
 
 /** Returns the status of the agent that most needs attention. */
 export const worstStatus = ({ agents }: AgentGroup): AgentStatus => statusOf(worstOf(agents));
 
-/** Returns at most `most` rows. */
-export function agentRows(agents: readonly AgentView[], most: number): AgentRow[] {
+/**
+ * Returns at most `maxRows` rows, sorted by name. If some do not fit, agents with problems come
+ * first.
+ */
+export function agentRows(agents: readonly AgentView[], maxRows: number): AgentRow[] {
   const groups = groupsOf(agents);
-  const crowded = groups.length > most;
+  const isTruncated = groups.length > maxRows;
   return groups
-    .map((group) => ({ group, rank: crowded ? urgency(worstOf(group.agents)) : 0 }))
+    .map((group) => ({ group, rank: isTruncated ? urgency(worstOf(group.agents)) : 0 }))
     .sort((a, b) => a.rank - b.rank || byName(a.group.id, b.group.id))
-    .slice(0, most)
+    .slice(0, maxRows)
     .map(({ group }) => rowOf(group));
 }
 
+/** Returns the rank by which agents are sorted; 0 is the most urgent. */
 function urgency(agent: AgentView): number {
   const { tone } = STATUSES[statusOf(agent)];
   return tone === "bad" ? 0 : tone === "warn" ? 1 : 2;
 }
 
-const worstOf = (agents: Some): AgentView =>
+const worstOf = (agents: NonEmptyAgents): AgentView =>
   agents.reduce((worst, agent) => (urgency(agent) < urgency(worst) ? agent : worst));
 
 function rowOf(group: AgentGroup): AgentRow {
   const { id, agents } = group;
   const worst = worstOf(agents);
-  const first = agents.find((agent) => statusOf(agent) === "running");
+  const firstRunning = agents.find((agent) => statusOf(agent) === "running");
   return {
     name: id,
     ...STATUSES[statusOf(worst)],
     kind: KINDS[kindOf(worst)],
-    address: first && addressOf(first),
-    details: isSet(group) ? formatRunning(agents) : detailsOf(worst),
+    address: firstRunning && addressOf(firstRunning),
+    details: isReplicaSet(group) ? formatRunning(agents) : detailsOf(worst),
     nodes: nodesOf(agents),
   };
 }
 
-/** `2 of 3 running`. */
+/** Returns a text such as `2 of 3 running`. */
 export function formatRunning(agents: readonly AgentView[]): string {
   const running = agents.filter((agent) => statusOf(agent) === "running").length;
   return `${count(running)} of ${count(agents.length)} running`;
@@ -101,7 +105,7 @@ export function describeLocation(
 ): string {
   const [node] = nodes;
   if (node === undefined) return "–";
-  return nodes.length === 1 ? nodeName(node) : counted(nodes.length, "computer");
+  return nodes.length === 1 ? nodeName(node) : pluralize(nodes.length, "computer");
 }
 
 /** Returns the computers of a row, or the reason why it has none. */
@@ -113,11 +117,11 @@ export function describeNodes({ agents }: AgentGroup, nodeName: (id: string) => 
 }
 
 function detailsOf(agent: AgentView): string {
-  const how = statusOf(agent);
-  if (how === "running") return agent.capabilities.join(", ") || runtimeLabel(agent.runtime);
-  if (how === "unplaced" && agent.waiting.length > 0) return agent.waiting.join("; ");
-  const hasEnded = how === "failed" || how === "backing_off";
+  const status = statusOf(agent);
+  if (status === "running") return agent.capabilities.join(", ") || runtimeLabel(agent.runtime);
+  if (status === "unplaced" && agent.waiting.length > 0) return agent.waiting.join("; ");
+  const hasEnded = status === "failed" || status === "backing_off";
   return hasEnded && agent.last_exit !== null
     ? exitCause(agent.last_exit.reason)
-    : STATUSES[how].label;
+    : STATUSES[status].label;
 }

@@ -2,7 +2,7 @@
 
 import { jsonFault } from "$lib/format/fault";
 
-/** Argument of a tool. Its value is typed as JSON, except for the type `string`. */
+/** Argument of a tool. The user enters its value as JSON, except for the type `string`. */
 export type Argument = {
   name: string;
   /** JSON type; undefined if several or all types are allowed. */
@@ -30,16 +30,16 @@ export function argumentsOf(schema: string): Argument[] {
   return Object.entries(properties).map(([name, property]) => {
     const [first, ...others] = typesOf(property);
     const type = others.length === 0 ? first : undefined;
-    const shown = (value: unknown) =>
+    const formatValue = (value: unknown) =>
       type === "string" && typeof value === "string" ? value : JSON.stringify(value);
-    const listed = [property, ...(property.anyOf ?? [])].flatMap((part) => part.enum ?? []);
+    const enumValues = [property, ...(property.anyOf ?? [])].flatMap((part) => part.enum ?? []);
     return {
       name,
       type,
       hint: property.description,
       required: required.includes(name),
-      preset: (property.default ?? null) === null ? "" : shown(property.default),
-      choices: (type === "boolean" ? [true, false] : listed).map(shown),
+      preset: (property.default ?? null) === null ? "" : formatValue(property.default),
+      choices: (type === "boolean" ? [true, false] : enumValues).map(formatValue),
     };
   });
 }
@@ -49,7 +49,7 @@ function typesOf({ type = [], anyOf = [] }: Schema): string[] {
   return [type, ...anyOf.map(typesOf)].flat().filter((type) => type !== "null");
 }
 
-/** Parses the typed values. An empty text omits its argument. */
+/** Parses the values that the user entered. An empty text omits its argument. */
 export function valuesOf(
   args: readonly Argument[],
   texts: Readonly<Record<string, string>>,

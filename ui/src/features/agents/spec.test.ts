@@ -7,7 +7,7 @@ import {
   emptyDraft,
   describePlacement,
   splitCommand,
-  switched,
+  switchTemplate,
   toSpec,
 } from "./spec";
 
@@ -55,13 +55,21 @@ test("another template keeps the entries, and ignores those that it has no field
   const files = [{ path: "site.py", contents: "", executable: false }];
   const entries = { name: "site", command: "python3 site.py", files, folder: "srv", group: "shop" };
   const draft = { ...emptyDraft("web"), ...entries, port: 70_000, secrets: "1st", data: true };
-  const echo = switched(draft, "echo");
+  const echo = switchTemplate(draft, "echo");
 
-  expect(switched(draft, "program")).toMatchObject({ ...entries, speaks: "", startMs: 10_000 });
-  expect(switched(echo, "web")).toMatchObject({ ...entries, speaks: "http", startMs: 60_000 });
+  expect(switchTemplate(draft, "program")).toMatchObject({
+    ...entries,
+    speaks: "",
+    startMs: 10_000,
+  });
+  expect(switchTemplate(echo, "web")).toMatchObject({
+    ...entries,
+    speaks: "http",
+    startMs: 60_000,
+  });
   expect(faultsOf(echo)).toEqual({});
   expect(toSpec(echo)).toMatchObject({ runtime: { kind: "builtin" }, ports: [], data: null });
-  expect(switched(emptyDraft("echo"), "python")).toEqual(emptyDraft("python"));
+  expect(switchTemplate(emptyDraft("echo"), "python")).toEqual(emptyDraft("python"));
 });
 
 test("container has an image, volumes and a port, and programs get secrets", () => {

@@ -22,7 +22,7 @@ export type Draft = {
   source: string;
   command: string;
   files: readonly SpecFile[];
-  /** Working directory on the node; empty: a new directory with the files. */
+  /** Working directory on the node. If empty, the program gets a new directory with the files. */
   folder: string;
   /** Agents with `json_rpc` accept messages. */
   stdio: Stdio;
@@ -35,7 +35,7 @@ export type Draft = {
   healthPath: string;
   /** Timeout of the health check; null: the interval of the checks. */
   healthMs: number | null;
-  /** Keeps a folder for the program on every node. */
+  /** True if the program has a data folder that follows it from node to node. */
   data: boolean;
   secrets: string;
   capabilities: string;
@@ -105,25 +105,26 @@ export function isBuiltin(template: Template): template is Builtin {
 }
 
 /** Default start timeout. Servers take longer to listen than agents to respond. */
-export const startTime = (speaks: Draft["speaks"]): number => (speaks === "" ? 10_000 : 60_000);
+export const defaultStartTimeoutMs = (speaks: Draft["speaks"]): number =>
+  speaks === "" ? 10_000 : 60_000;
 
 /** Default stop timeout. Short for exclusive agents, because each takeover waits for it. */
-export const stopTime = (draft: Pick<Draft, "class">): number =>
+export const defaultStopTimeoutMs = (draft: Pick<Draft, "class">): number =>
   draft.class === "exclusive" || draft.class === "majority_only" ? 5_000 : 30_000;
 /** Longest stop timeout: a year. */
 export const MAX_STOP_MS = 365 * 86_400_000;
 
 export function emptyDraft(template: Template): Draft {
-  const isOwn = !isBuiltin(template) && template !== "python";
+  const isUserProgram = !isBuiltin(template) && template !== "python";
   const speaks = template === "web" || template === "container" ? "http" : "";
   return {
     template,
-    name: isOwn ? "" : template === "python" ? "greeter" : template,
+    name: isUserProgram ? "" : template === "python" ? "greeter" : template,
     source: PYTHON_SOURCE,
     command: "",
     files: [],
     folder: "",
-    stdio: isOwn ? "log" : "json_rpc",
+    stdio: isUserProgram ? "log" : "json_rpc",
     image: "",
     volumes: "",
     speaks,
@@ -134,8 +135,8 @@ export function emptyDraft(template: Template): Draft {
     secrets: "",
     capabilities: template === "python" ? "greet" : "",
     policy: "permanent",
-    memoryMib: isOwn ? null : 512,
-    startMs: startTime(speaks),
+    memoryMib: isUserProgram ? null : 512,
+    startMs: defaultStartTimeoutMs(speaks),
     stopMs: null,
     os: "",
     labels: "",
@@ -157,13 +158,13 @@ export function emptyDraft(template: Template): Draft {
 }
 
 /** Fields that a template sets, and that its form may hide. */
-const OF_TEMPLATE = ["template", "speaks", "stdio"];
+const TEMPLATE_FIELDS = ["template", "speaks", "stdio"];
 
-/** Returns the form of another template, with the entries of `draft`. */
-export function switched(draft: Draft, template: Template): Draft {
-  const empty = { ...emptyDraft(draft.template), startMs: startTime(draft.speaks) };
+/** Switches the form to another template, and keeps the values that the user has changed. */
+export function switchTemplate(draft: Draft, template: Template): Draft {
+  const empty = { ...emptyDraft(draft.template), startMs: defaultStartTimeoutMs(draft.speaks) };
   const entries = Object.entries(draft).filter(
-    ([field, value]) => !OF_TEMPLATE.includes(field) && value !== empty[field as keyof Draft],
+    ([field, value]) => !TEMPLATE_FIELDS.includes(field) && value !== empty[field as keyof Draft],
   );
   const data = draft.data && !isBuiltin(template);
   return { ...emptyDraft(template), ...Object.fromEntries(entries), data };
@@ -172,9 +173,9 @@ export function switched(draft: Draft, template: Template): Draft {
 export function toSpec(draft: Draft): SpecDraft {
   const capabilities = splitList(draft.capabilities);
   const handoff = keepsState(draft);
-  const asked = splitList(draft.labels);
+  const requirements = splitList(draft.labels);
   const labels = Object.fromEntries(
-    asked
+    requirements
       .filter((label) => label.includes("="))
       .map((label): [string, string] => {
         const [key = "", value = ""] = label.split("=", 2);
@@ -191,12 +192,13 @@ export function toSpec(draft: Draft): SpecDraft {
       os: draft.os === "" ? [] : draft.os.split(","),
       arch: [],
       labels,
-      capabilities: asked.filter((label) => !label.includes("=")),
+      capabilities: requirements.filter((label) => !label.includes("=")),
       free_memory_mib: 0,
       free_cpu_percent: 0,
       near: splitList(draft.near),
       apart: splitList(draft.apart),
-      spread_by: spreads(draft) && draft.spreadBy.trim() !== "" ? draft.spreadBy.trim() : null,
+      spread_by:
+        canSpreadByLabel(draft) && draft.spreadBy.trim() !== "" ? draft.spreadBy.trim() : null,
       redistribute: handoff && draft.redistribute,
     },
     limits: {
@@ -234,13 +236,13 @@ export function keepsState({ handoff, stdio, data }: Draft): boolean {
 
 function portOf({ port, healthPath, healthMs }: Draft, speaks: PortProtocol): Port {
   const path = speaks === "tcp" ? "" : healthPath.trim();
-  const limit = path === "" || healthMs === null ? {} : { timeout_ms: healthMs };
-  const health = { path: path === "" ? null : path, every_ms: 5_000, failures: 3, ...limit };
+  const timeout = path === "" || healthMs === null ? {} : { timeout_ms: healthMs };
+  const health = { path: path === "" ? null : path, every_ms: 5_000, failures: 3, ...timeout };
   return { name: speaks === "tcp" ? "tcp" : "web", speaks, number: port, health };
 }
 
 /** Returns `true` if the replicas can be spread by a label. */
-export function spreads(draft: Pick<Draft, "strategy" | "replicas">): boolean {
+export function canSpreadByLabel(draft: Pick<Draft, "strategy" | "replicas">): boolean {
   return draft.strategy === "spread" && draft.replicas > 1;
 }
 
@@ -294,7 +296,8 @@ function runtime(draft: Draft): SpecDraft["runtime"] {
         kind: "program",
         command: splitCommand(draft.command),
         env: {},
-        // With a working directory, the files would be written elsewhere than the program runs.
+        // With a working directory, the program would not find the files, which are written to
+        // another folder.
         files: folder === "" ? [...draft.files] : [],
         stdio: draft.stdio,
         ...(folder === "" ? {} : { folder }),
@@ -330,8 +333,8 @@ export function splitCommand(text: string): string[] {
 
 export function base64(bytes: Uint8Array): string {
   let text = "";
-  for (let at = 0; at < bytes.length; at += 32_768) {
-    text += String.fromCharCode(...bytes.subarray(at, at + 32_768));
+  for (let offset = 0; offset < bytes.length; offset += 32_768) {
+    text += String.fromCharCode(...bytes.subarray(offset, offset + 32_768));
   }
   return btoa(text);
 }

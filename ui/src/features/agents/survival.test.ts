@@ -11,7 +11,7 @@ const agent: Pick<AgentView, "node" | "owner" | "runtime"> = {
 };
 const node = (id: string, change: Partial<NodeView> = {}) =>
   ({ id, state: "alive", programs: "cluster", ...change }) as NodeView;
-const own = node("laptop", { programs: "own" });
+const restrictedNode = node("laptop", { programs: "own" });
 const scheduling = { cordoned: true, leaving: false, drain: null };
 
 test("remedy is the one action that makes another computer eligible", () => {
@@ -20,8 +20,8 @@ test("remedy is the one action that makes another computer eligible", () => {
 
   expect(remedy([])).toEqual({ kind: "connect" });
   expect(remedy([node("laptop", { state: "down" })])).toEqual({ kind: "connect" });
-  expect(remedy([own])).toEqual({ kind: "allow", node: own });
-  expect(remedy([own], ["one reason", "another"])).toBeUndefined();
-  expect(remedy([own], ["one reason"], "pinned")).toEqual({ kind: "edit" });
+  expect(remedy([restrictedNode])).toEqual({ kind: "allow", node: restrictedNode });
+  expect(remedy([restrictedNode], ["one reason", "another"])).toBeUndefined();
+  expect(remedy([restrictedNode], ["one reason"], "pinned")).toEqual({ kind: "edit" });
   expect(remedy([node("laptop", { scheduling })])?.kind).toBe("uncordon");
 });

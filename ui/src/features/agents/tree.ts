@@ -2,7 +2,7 @@
 
 import type { AgentView, GroupStrategy } from "$lib/ipc/bindings";
 import { byName } from "$lib/format/id";
-import { grouped } from "$lib/format/text";
+import { groupBy } from "$lib/format/text";
 
 export type Branch = {
   /** Name of the group; null: agents that only depend on each other. */
@@ -17,12 +17,15 @@ export const isRelated = ({ group, depends_on: needs }: AgentView): boolean =>
 
 /** Returns the branches of the tree. Unrelated agents are omitted. */
 export function branchesOf(agents: readonly AgentView[]): Branch[] {
-  const needed = new Set(agents.flatMap(({ depends_on: needs }) => needs ?? []));
+  const dependencyIds = new Set(agents.flatMap(({ depends_on: needs }) => needs ?? []));
   const related = agents.filter(
-    (agent) => isRelated(agent) || needed.has(agent.id) || needed.has(agent.replica_of ?? agent.id),
+    (agent) =>
+      isRelated(agent) ||
+      dependencyIds.has(agent.id) ||
+      dependencyIds.has(agent.replica_of ?? agent.id),
   );
   const order = ({ group }: AgentView): number => group?.order ?? 0;
-  return [...grouped(related, ({ group }) => group?.name ?? null)]
+  return [...groupBy(related, ({ group }) => group?.name ?? null)]
     .map(([group, members]) => ({
       group,
       strategy: members[0].group?.strategy ?? "one_for_one",

@@ -8,7 +8,7 @@
   import type { AlertRow, AlertRuleRow, Sentence } from "$lib/ipc/bindings";
   import { ruleKey, SEVERITIES, subjectKey } from "$lib/format/alert";
   import { count } from "$lib/format/number";
-  import { ago, moment, span } from "$lib/format/time";
+  import { ago, formatDateTime, span } from "$lib/format/time";
   import { pageHref } from "$lib/state/route.svelte";
 
   export type AlertActions = {
@@ -18,6 +18,7 @@
   };
   type Props = {
     active: readonly AlertRow[];
+    /** Alerts that have been cleared. */
     over: readonly AlertRow[];
     rules: readonly AlertRuleRow[];
     now: number;
@@ -29,9 +30,9 @@
   };
   const { active, over, rules, now, nodeName, sentence, reason, actions }: Props = $props();
 
-  const HOUR = 3_600_000;
+  const HOUR_MS = 3_600_000;
   /** Maximum number of cleared alerts shown. */
-  const SHOWN = 8;
+  const MAX_CLEARED_SHOWN = 8;
 </script>
 
 {#if active.length === 0}
@@ -51,7 +52,7 @@
           <span>{@render sentence(alert.sentence)}</span>
         </div>
         <div class="quiet small">
-          <time title={moment(alert.raised)}>{ago(alert.raised, now)}</time>
+          <time title={formatDateTime(alert.raised)}>{ago(alert.raised, now)}</time>
           {#if alert.times > 1}· {count(alert.times)} times{/if}
           {#if alert.acknowledged}· acknowledged by {nodeName(alert.acknowledged.by)}{/if}
           {#if alert.muted}· silenced{alert.muted.until === null
@@ -73,7 +74,7 @@
               small
               {reason}
               onclick={() => {
-                actions.mute(alert, HOUR);
+                actions.mute(alert, HOUR_MS);
               }}>Silence for 1 hour</Button
             >
           {:else}
@@ -102,13 +103,13 @@
       </tr>
     </thead>
     <tbody>
-      {#each over.slice(0, SHOWN) as alert (`${ruleKey(alert.rule)} ${subjectKey(alert.subject)}`)}
+      {#each over.slice(0, MAX_CLEARED_SHOWN) as alert (`${ruleKey(alert.rule)} ${subjectKey(alert.subject)}`)}
         <tr>
           <th scope="row" class="wrap">
             {@render sentence(alert.sentence)}
             {#if alert.times > 1}<span class="quiet">{count(alert.times)} times</span>{/if}
           </th>
-          <td><time title={moment(alert.raised)}>{ago(alert.raised, now)}</time></td>
+          <td><time title={formatDateTime(alert.raised)}>{ago(alert.raised, now)}</time></td>
           <td class="number">{span((alert.cleared ?? now) - alert.raised)}</td>
         </tr>
       {/each}

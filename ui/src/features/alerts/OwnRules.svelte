@@ -37,9 +37,9 @@
   let draft = $state({ ...EMPTY });
   let fault = $state<string>();
 
-  const own = $derived(rules.flatMap(({ definition }) => definition ?? []));
+  const definitions = $derived(rules.flatMap(({ definition }) => definition ?? []));
   const unit = $derived(unitLabel(draft));
-  const missing = $derived(
+  const incompleteReason = $derived(
     draft.name === "" ? "Name the rule first." : draft.limit === null ? "State a limit." : null,
   );
 
@@ -51,14 +51,14 @@
 
   async function add(event: SubmitEvent) {
     event.preventDefault();
-    if ((reason ?? missing) !== null) return;
-    if (await change((own) => [...own, ruleText(draft)])) draft = { ...EMPTY };
+    if ((reason ?? incompleteReason) !== null) return;
+    if (await change((definitions) => [...definitions, ruleText(draft)])) draft = { ...EMPTY };
   }
 </script>
 
-{#if own.length > 0}
+{#if definitions.length > 0}
   <ul>
-    {#each own as rule (rule)}
+    {#each definitions as rule (rule)}
       {@const [name = rule] = rule.split(":")}
       <li>
         <code>{rule}</code>
@@ -66,7 +66,9 @@
           small
           {reason}
           aria-label="Remove the rule {name}"
-          onclick={() => change((own) => own.filter((other) => other !== rule))}>Remove</Button
+          onclick={() =>
+            change((definitions) => definitions.filter((definition) => definition !== rule))}
+          >Remove</Button
         >
       </li>
     {/each}
@@ -100,7 +102,7 @@
       bind:value={draft.limit}
     />
     <NumberField label="For seconds" min={1} bind:value={draft.seconds} />
-    <Button type="submit" reason={reason ?? missing}>Add rule</Button>
+    <Button type="submit" reason={reason ?? incompleteReason}>Add rule</Button>
     <datalist id="{id}-names">
       {#each names[draft.kind] as name (name)}<option value={name}></option>{/each}
     </datalist>

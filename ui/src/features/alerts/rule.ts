@@ -8,7 +8,7 @@ export type RuleDraft = {
   kind: MetricSubject;
   /** Agent or computer; `*` for all. */
   subject: string;
-  /** Name of the metric, for agents without `agent_`. */
+  /** Name of the metric; for agents, without the prefix `agent_`. */
   metric: string;
   comparison: "above" | "below";
   limit: number | null;
@@ -25,18 +25,21 @@ const UNITS = {
   milliseconds: "ms",
 } as const satisfies Record<MetricUnit, string>;
 const MIB = 1_048_576;
-const AGENT = "agent_";
+const AGENT_PREFIX = "agent_";
 
 /** Returns the metrics of agents or of computers, as rules name them. */
 export function metricNames(kind: MetricSubject): { name: string; label: string }[] {
   return Object.entries(METRICS)
-    .filter(([key]) => key.startsWith(AGENT) === (kind === "agent"))
-    .map(([key, { label }]) => ({ name: kind === "agent" ? key.slice(AGENT.length) : key, label }));
+    .filter(([key]) => key.startsWith(AGENT_PREFIX) === (kind === "agent"))
+    .map(([key, { label }]) => ({
+      name: kind === "agent" ? key.slice(AGENT_PREFIX.length) : key,
+      label,
+    }));
 }
 
 function unitOf({ kind, metric }: RuleDraft): MetricUnit {
-  const key = kind === "agent" ? AGENT + metric : metric;
-  return Object.entries(METRICS).find(([known]) => known === key)?.[1].unit ?? "count";
+  const key = kind === "agent" ? AGENT_PREFIX + metric : metric;
+  return Object.entries(METRICS).find(([name]) => name === key)?.[1].unit ?? "count";
 }
 
 /** Returns the unit of the threshold; empty for a plain number. */

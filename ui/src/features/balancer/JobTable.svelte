@@ -3,7 +3,7 @@
   import Button from "$design/Button.svelte";
   import StatusMark from "$design/StatusMark.svelte";
   import Table from "$design/Table.svelte";
-  import { quoted } from "$lib/format/shell";
+  import { shellQuote } from "$lib/format/shell";
   import { exitLabel, jobStatus } from "$lib/format/task";
   import { span } from "$lib/format/time";
   import type { JobOutputView, JobView } from "$lib/ipc/bindings";
@@ -21,12 +21,14 @@
   };
   const { jobs, shown, output, nodeName, reason, onshow, oncancel }: Props = $props();
 
-  const commandOf = (job: JobView) => job.spec.command.map(quoted).join(" ");
+  const commandOf = (job: JobView) => job.spec.command.map(shellQuote).join(" ");
 
   /** Duration so far, and the timeout of a job that has not ended. */
   function durationOf({ state, spec, result, elapsed_ms }: JobView): string {
-    const took = span(result?.took_ms ?? elapsed_ms);
-    return state === "running" && spec.timeout_ms ? `${took} of ${span(spec.timeout_ms)}` : took;
+    const elapsed = span(result?.took_ms ?? elapsed_ms);
+    return state === "running" && spec.timeout_ms
+      ? `${elapsed} of ${span(spec.timeout_ms)}`
+      : elapsed;
   }
 </script>
 

@@ -3,7 +3,7 @@
   import Bar from "$design/Bar.svelte";
   import Bars from "$design/Bars.svelte";
   import Table from "$design/Table.svelte";
-  import { count, took } from "$lib/format/number";
+  import { count, formatMicros } from "$lib/format/number";
   import type { AgentLoadView } from "$lib/ipc/bindings";
 
   import { byNode } from "./spread";
@@ -18,7 +18,7 @@
 
   const credits = (thousandths: number | undefined) =>
     thousandths === undefined ? "–" : (thousandths / 1000).toFixed(3);
-  const most = $derived(Math.max(1, ...agents.map((agent) => agent.assigned)));
+  const maxAssigned = $derived(Math.max(1, ...agents.map((agent) => agent.assigned)));
   const nodes = $derived(
     byNode(agents)
       .map(({ node, tasks, share }) => ({
@@ -59,13 +59,13 @@
         <td class="roomy">{agent.node === undefined ? "–" : nodeName(agent.node)}</td>
         <td>
           <span class="bar">
-            <Bar share={(100 * agent.assigned) / most} />
+            <Bar share={(100 * agent.assigned) / maxAssigned} />
             <span class="number">{count(agent.assigned)}</span>
           </span>
         </td>
         <td class="number">{count(agent.in_flight)}{agent.overloaded ? " (full)" : ""}</td>
         <td class={["number", { roomy: auctioned }]}
-          >{agent.latency_us === undefined ? "–" : took(agent.latency_us)}</td
+          >{agent.latency_us === undefined ? "–" : formatMicros(agent.latency_us)}</td
         >
         {#if auctioned}<td class="number">{credits(agent.ask_thousandths)}</td>{/if}
         <td class="number roomy">{count(agent.done)}</td>

@@ -6,7 +6,7 @@
   import Table from "$design/Table.svelte";
   import { STUCK_LABELS } from "$lib/format/task";
   import { count } from "$lib/format/number";
-  import { lineOf } from "$lib/format/shell";
+  import { commandLineOf } from "$lib/format/shell";
   import type { BalancerView, PreviewView, StrategyKind } from "$lib/ipc/bindings";
 
   type Props = {
@@ -22,40 +22,47 @@
   };
   const { balance, reason, preview, onchoose }: Props = $props();
 
+  /** Number of tasks in the previewed burst. */
   const BURST = 100;
 
   let queue = $state<string | null>(null);
-  let other = $state<StrategyKind | null>(null);
-  let tried = $state.raw<PreviewView[]>([]);
+  let chosenStrategy = $state<StrategyKind | null>(null);
+  let forecasts = $state.raw<PreviewView[]>([]);
   let fault = $state<string | null>(null);
 
-  const shown = $derived(queue ?? balance.queues[0]?.queue ?? null);
+  const shownQueue = $derived(queue ?? balance.queues[0]?.queue ?? null);
   const current = $derived(
-    balance.queues.find((one) => one.queue === shown)?.strategy ?? balance.strategy,
+    balance.queues.find((entry) => entry.queue === shownQueue)?.strategy ?? balance.strategy,
   );
-  const candidate = $derived(other ?? current);
-  const about = $derived(balance.strategies.find(({ strategy }) => strategy === candidate));
+  const candidate = $derived(chosenStrategy ?? current);
+  const candidateDetails = $derived(
+    balance.strategies.find(({ strategy }) => strategy === candidate),
+  );
   const label = (kind: StrategyKind) =>
     balance.strategies.find(({ strategy }) => strategy === kind)?.label ?? kind;
-  const most = $derived(Math.max(1, ...tried.flatMap(({ shares }) => shares.map((s) => s.tasks))));
+  const maxTasks = $derived(
+    Math.max(1, ...forecasts.flatMap(({ shares }) => shares.map((s) => s.tasks))),
+  );
 
   /** Current loads, on which the forecast depends. */
   const loads = $derived(balance.agents.map((agent) => agent.in_flight).join());
 
   $effect(() => {
     void loads;
-    if (shown === null) return;
-    let live = true;
-    void preview(shown, candidate, BURST).then((result) => {
-      if (!live) return;
+    if (shownQueue === null) return;
+    let isLatest = true;
+    void preview(shownQueue, candidate, BURST).then((result) => {
+      if (!isLatest) return;
       fault = result.ok ? null : result.text;
       if (result.ok) {
-        tried = result.value.filter(
-          ({ strategy }, place) => place === 0 || strategy !== result.value[0]?.strategy,
+        // The first forecast is for the current strategy. Further ones are kept only if they
+        // differ.
+        forecasts = result.value.filter(
+          ({ strategy }, index) => index === 0 || strategy !== result.value[0]?.strategy,
         );
       }
     });
-    return () => (live = false);
+    return () => (isLatest = false);
   });
 </script>
 
@@ -65,12 +72,12 @@
       {#snippet children({ id })}
         <select
           {id}
-          value={shown}
+          value={shownQueue}
           onchange={(event) => {
             queue = event.currentTarget.value;
           }}
         >
-          {#each balance.queues as one (one.queue)}<option>{one.queue}</option>{/each}
+          {#each balance.queues as entry (entry.queue)}<option>{entry.queue}</option>{/each}
         </select>
       {/snippet}
     </Field>
@@ -82,12 +89,13 @@
         value={candidate}
         onchange={(event) => {
           const chosen = event.currentTarget.value;
-          other = balance.strategies.find(({ strategy }) => strategy === chosen)?.strategy ?? null;
+          chosenStrategy =
+            balance.strategies.find(({ strategy }) => strategy === chosen)?.strategy ?? null;
         }}
       >
-        {#each balance.strategies as one (one.strategy)}
-          <option value={one.strategy}
-            >{one.label}{one.strategy === current ? " (current)" : ""}</option
+        {#each balance.strategies as option (option.strategy)}
+          <option value={option.strategy}
+            >{option.label}{option.strategy === current ? " (current)" : ""}</option
           >
         {/each}
       </select>
@@ -95,41 +103,43 @@
   </Field>
   <Confirm
     action="Change strategy"
-    sentence="Uses “{label(candidate)}” for new tasks of {shown ??
+    sentence="Uses “{label(candidate)}” for new tasks of {shownQueue ??
       'all queues'}. Running tasks stay where they are."
     reason={reason ?? (candidate === current ? "Already in use." : null)}
-    line="{lineOf('balancer.set', candidate)}{shown === null ? '' : ` --queue ${shown}`}"
+    line="{commandLineOf('balancer.set', candidate)}{shownQueue === null
+      ? ''
+      : ` --queue ${shownQueue}`}"
     onconfirm={() => {
-      onchoose(shown, candidate, label(candidate));
+      onchoose(shownQueue, candidate, label(candidate));
     }}>Switch</Confirm
   >
 </div>
-<p class="quiet">{about?.description}</p>
+<p class="quiet">{candidateDetails?.description}</p>
 {#if fault !== null}
   <p role="alert">{fault}</p>
-{:else if shown !== null && tried.length > 0}
+{:else if shownQueue !== null && forecasts.length > 0}
   <p class="quiet">
-    Forecast: {BURST} tasks of {shown} at the current load
+    Forecast: {BURST} tasks of {shownQueue} at the current load
   </p>
   <Table dense label="Forecast for {BURST} tasks">
     <thead>
       <tr>
         <th scope="col">Agent</th>
-        {#each tried as one, place (place)}
-          <th scope="col">{label(one.strategy)}{place === 0 ? " (current)" : ""}</th>
+        {#each forecasts as forecast, index (index)}
+          <th scope="col">{label(forecast.strategy)}{index === 0 ? " (current)" : ""}</th>
         {/each}
       </tr>
     </thead>
     <tbody>
-      {#each tried[0]?.shares ?? [] as share, row (share.agent)}
+      {#each forecasts[0]?.shares ?? [] as share, row (share.agent)}
         <tr>
           <th scope="row">{share.agent}</th>
-          {#each tried as one, place (place)}
-            {@const given = one.shares[row]?.tasks ?? 0}
+          {#each forecasts as forecast, index (index)}
+            {@const taskCount = forecast.shares[row]?.tasks ?? 0}
             <td>
               <span class="bar">
-                <Bar share={(100 * given) / most} tone={place === 0 ? "active" : "quiet"} />
-                <span class="number">{count(given)}</span>
+                <Bar share={(100 * taskCount) / maxTasks} tone={index === 0 ? "active" : "quiet"} />
+                <span class="number">{count(taskCount)}</span>
               </span>
             </td>
           {/each}
@@ -137,9 +147,11 @@
       {/each}
     </tbody>
   </Table>
-  {#each tried as one, place (place)}
-    {#if one.unassigned > 0 && one.stuck !== undefined && place === 0}
-      <p class="quiet">{count(one.unassigned)} would stay queued. {STUCK_LABELS[one.stuck]}</p>
+  {#each forecasts as forecast, index (index)}
+    {#if forecast.unassigned > 0 && forecast.stuck !== undefined && index === 0}
+      <p class="quiet">
+        {count(forecast.unassigned)} would stay queued. {STUCK_LABELS[forecast.stuck]}
+      </p>
     {/if}
   {/each}
 {/if}

@@ -4,7 +4,7 @@
   import Field from "$design/Field.svelte";
   import type { NewTaskRequest, TaskPriority } from "$lib/ipc/bindings";
 
-  import { copies } from "./copies";
+  import { parseBatchParams } from "./copies";
 
   type Props = {
     /** Reason why tasks cannot be submitted. */
@@ -25,30 +25,32 @@
   let pay = $state<number | null>(null);
   let sending = $state(false);
 
-  const some = $derived(Number.isInteger(times) && times >= 1 && times <= 1_000);
-  /** An empty number field is `null` or undefined. */
-  const pays = $derived(auctioned ? (pay ?? undefined) : undefined);
-  const payable = $derived(pays === undefined || (Number.isSafeInteger(pays) && pays >= 1));
-  const each = $derived(copies(params, some ? times : 1));
-  const missing = $derived.by(() => {
+  const isCountValid = $derived(Number.isInteger(times) && times >= 1 && times <= 1_000);
+  /** Payment per task, if any. An empty number field yields `null` or undefined. */
+  const payment = $derived(auctioned ? (pay ?? undefined) : undefined);
+  const isPaymentValid = $derived(
+    payment === undefined || (Number.isSafeInteger(payment) && payment >= 1),
+  );
+  const batch = $derived(parseBatchParams(params, isCountValid ? times : 1));
+  const invalidReason = $derived.by(() => {
     if (capabilities.trim() === "") return "Enter a capability.";
     if (method.trim() === "") return "Enter a method.";
-    if (!each.ok) return "The parameters are not valid JSON.";
-    if (!payable) return "Enter whole credits.";
-    return some ? null : "1 to 1,000 tasks at a time.";
+    if (!batch.ok) return "The parameters are not valid JSON.";
+    if (!isPaymentValid) return "Enter whole credits.";
+    return isCountValid ? null : "1 to 1,000 tasks at a time.";
   });
 
   const submit = async (event: SubmitEvent) => {
     event.preventDefault();
-    if (sending || missing !== null || !each.ok || reason !== null) return;
+    if (sending || invalidReason !== null || !batch.ok || reason !== null) return;
     sending = true;
     const task = {
-      capabilities: capabilities.split(/[\s,+]+/u).filter((one) => one !== ""),
+      capabilities: capabilities.split(/[\s,+]+/u).filter((capability) => capability !== ""),
       method: method.trim(),
       priority,
-      ...(pays === undefined ? {} : { pay: pays }),
+      ...(payment === undefined ? {} : { pay: payment }),
     };
-    await onsubmit(each.params.map((params) => ({ ...task, params })));
+    await onsubmit(batch.params.map((params) => ({ ...task, params })));
     sending = false;
   };
 </script>
@@ -67,7 +69,7 @@
   <Field
     label="Parameters"
     hint="JSON. {'{n}'} is the task number, from 1."
-    fault={each.ok ? null : each.fault}
+    fault={batch.ok ? null : batch.fault}
   >
     {#snippet children({ id, describedby, invalid })}
       <input
@@ -84,11 +86,11 @@
   <Field label="Priority" hint="High runs first.">
     {#snippet children({ id, describedby })}
       <select {id} aria-describedby={describedby} bind:value={priority}>
-        {#each PRIORITIES as one (one)}<option>{one}</option>{/each}
+        {#each PRIORITIES as level (level)}<option>{level}</option>{/each}
       </select>
     {/snippet}
   </Field>
-  <Field label="Number of tasks" fault={some ? null : "1 to 1,000 at a time."}>
+  <Field label="Number of tasks" fault={isCountValid ? null : "1 to 1,000 at a time."}>
     {#snippet children({ id, describedby, invalid })}
       <input
         {id}
@@ -102,7 +104,7 @@
     {/snippet}
   </Field>
   {#if auctioned}
-    <Field label="Budget" hint="Credits per task." fault={payable ? null : "Whole credits."}>
+    <Field label="Budget" hint="Credits per task." fault={isPaymentValid ? null : "Whole credits."}>
       {#snippet children({ id, describedby, invalid })}
         <input
           {id}
@@ -116,7 +118,7 @@
       {/snippet}
     </Field>
   {/if}
-  <Button type="submit" look="primary" reason={reason ?? missing}>
+  <Button type="submit" look="primary" reason={reason ?? invalidReason}>
     {sending ? "Submitting…" : "Submit"}
   </Button>
 </form>

@@ -15,7 +15,7 @@
   };
   const { tasks, reason, oncancel }: Props = $props();
 
-  const pays = $derived(tasks.some((task) => task.pay !== undefined));
+  const hasPaidTasks = $derived(tasks.some((task) => task.pay !== undefined));
   const summary = (task: TaskView) =>
     task.reason ?? (task.value === undefined ? "" : JSON.stringify(task.value));
 </script>
@@ -30,7 +30,7 @@
       <th scope="col">Agent</th>
       <th scope="col" class="number slim roomy">Attempt</th>
       <th scope="col" class="number slim">Age</th>
-      {#if pays}<th scope="col" class="number roomy">Price</th>{/if}
+      {#if hasPaidTasks}<th scope="col" class="number roomy">Price</th>{/if}
       <th scope="col" class="wide roomy">Result</th>
       <th scope="col" class="slim action"><span class="unseen">Cancel</span></th>
     </tr>
@@ -45,7 +45,7 @@
         <td title={task.agent}>{task.agent ?? "–"}</td>
         <td class="number roomy">{task.attempt}</td>
         <td class="number">{span(task.elapsed_ms)}</td>
-        {#if pays}<td class="number roomy">{formatPay(task)}</td>{/if}
+        {#if hasPaidTasks}<td class="number roomy">{formatPay(task)}</td>{/if}
         <td class="roomy" title={summary(task)}>{summary(task)}</td>
         <td>
           {#if task.state === "queued" || task.state === "running"}

@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
 
-import { copies } from "./copies";
+import { parseBatchParams } from "./copies";
 import { byNode } from "./spread";
 
 test("each task of a batch gets its number", () => {
-  expect(copies('{"page": {n}, "name": "page-{n}"}', 2)).toEqual({
+  expect(parseBatchParams('{"page": {n}, "name": "page-{n}"}', 2)).toEqual({
     ok: true,
     params: [
       { page: 1, name: "page-1" },
@@ -14,12 +14,15 @@ test("each task of a batch gets its number", () => {
 });
 
 test("tasks without a number are equal, and empty parameters are null", () => {
-  expect(copies('{"page": 7}', 2)).toEqual({ ok: true, params: [{ page: 7 }, { page: 7 }] });
-  expect(copies(" ", 1)).toEqual({ ok: true, params: [null] });
+  expect(parseBatchParams('{"page": 7}', 2)).toEqual({
+    ok: true,
+    params: [{ page: 7 }, { page: 7 }],
+  });
+  expect(parseBatchParams(" ", 1)).toEqual({ ok: true, params: [null] });
 });
 
 test("invalid JSON is reported with its position", () => {
-  const result = copies("{page: {n}}", 3);
+  const result = parseBatchParams("{page: {n}}", 3);
   expect(result).toMatchObject({ ok: false });
   expect(result.ok ? "" : result.fault).toMatch(/^Invalid JSON at line 1, column 2/u);
 });

@@ -2,7 +2,7 @@
 
 import { jsonFault } from "$lib/format/fault";
 
-const NUMBER = "{n}";
+const NUMBER_PLACEHOLDER = "{n}";
 
 export type Copies = { ok: true; params: readonly unknown[] } | { ok: false; fault: string };
 
@@ -10,18 +10,18 @@ export type Copies = { ok: true; params: readonly unknown[] } | { ok: false; fau
  * Parses the JSON parameters for `times` tasks. `{n}` is replaced by the number of each task, from
  * 1.
  */
-export function copies(text: string, times: number): Copies {
-  const written = text.trim() === "" ? "null" : text;
+export function parseBatchParams(text: string, times: number): Copies {
+  const json = text.trim() === "" ? "null" : text;
   try {
-    if (!written.includes(NUMBER)) {
-      const one: unknown = JSON.parse(written);
-      return { ok: true, params: Array.from({ length: times }, () => one) };
+    if (!json.includes(NUMBER_PLACEHOLDER)) {
+      const sharedParams: unknown = JSON.parse(json);
+      return { ok: true, params: Array.from({ length: times }, () => sharedParams) };
     }
     const params = Array.from({ length: times }, (_, i): unknown =>
-      JSON.parse(written.replaceAll(NUMBER, String(i + 1))),
+      JSON.parse(json.replaceAll(NUMBER_PLACEHOLDER, String(i + 1))),
     );
     return { ok: true, params };
   } catch (error) {
-    return { ok: false, fault: jsonFault(written, error) };
+    return { ok: false, fault: jsonFault(json, error) };
   }
 }

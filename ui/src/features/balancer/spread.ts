@@ -3,7 +3,7 @@
 import type { AgentLoadView } from "$lib/ipc/bindings";
 
 /** Tasks of the agents of one node. A null node collects agents that run nowhere. */
-export type Place = {
+export type NodeTasks = {
   node: string | null;
   tasks: number;
   /** Percentage of the busiest node's tasks. */
@@ -13,10 +13,10 @@ export type Place = {
 /** Sums the tasks by node, in order of first appearance. */
 export function byNode(
   agents: readonly Pick<AgentLoadView, "node" | "assigned">[],
-): readonly Place[] {
+): readonly NodeTasks[] {
   const tasks = new Map<string | null, number>();
   for (const { node = null, assigned } of agents)
     tasks.set(node, (tasks.get(node) ?? 0) + assigned);
-  const most = Math.max(1, ...tasks.values());
-  return [...tasks].map(([node, tasks]) => ({ node, tasks, share: (100 * tasks) / most }));
+  const maxTasks = Math.max(1, ...tasks.values());
+  return [...tasks].map(([node, tasks]) => ({ node, tasks, share: (100 * tasks) / maxTasks }));
 }

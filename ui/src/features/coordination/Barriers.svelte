@@ -3,8 +3,8 @@
   import Confirm from "$design/Confirm.svelte";
   import type { BarrierView } from "$lib/ipc/bindings";
   import { barrierRow } from "$lib/format/coordination";
-  import { counted } from "$lib/format/number";
-  import { lineOf } from "$lib/format/shell";
+  import { pluralize } from "$lib/format/number";
+  import { commandLineOf } from "$lib/format/shell";
 
   import Rows from "./Rows.svelte";
 
@@ -24,10 +24,12 @@
     { title: "Arrived", number: true },
     { title: "Last result", wide: true },
   ]}
-  rows={barriers.map((one) => barrierRow(one, nodeName))}
+  rows={barriers.map((barrier) => barrierRow(barrier, nodeName))}
   what="No barriers in use. A barrier opens once all parties have arrived:"
   hint="covey barrier wait NAME PARTIES"
-  actions={permitted && barriers.some((one) => one.arrived.length > 0) ? actions : undefined}
+  actions={permitted && barriers.some((barrier) => barrier.arrived.length > 0)
+    ? actions
+    : undefined}
 />
 
 {#snippet actions(row: number)}
@@ -35,8 +37,8 @@
   {#if barrier && barrier.arrived.length > 0}
     <Confirm
       action="Break {barrier.name}"
-      line={lineOf("barrier.break", barrier.name)}
-      sentence="{counted(
+      line={commandLineOf("barrier.break", barrier.name)}
+      sentence="{pluralize(
         barrier.arrived.length,
         'party waits',
         'parties wait',

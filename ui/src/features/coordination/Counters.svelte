@@ -3,7 +3,7 @@
   import Button from "$design/Button.svelte";
   import Confirm from "$design/Confirm.svelte";
   import type { CounterView } from "$lib/ipc/bindings";
-  import { lineOf } from "$lib/format/shell";
+  import { commandLineOf } from "$lib/format/shell";
   import { counterRow } from "$lib/format/variable";
 
   import AddTo from "./AddTo.svelte";
@@ -39,7 +39,7 @@
     {#if counter.scope === "cluster"}
       <Confirm
         action="Remove {counter.name}"
-        line={lineOf("counter.remove", counter.name)}
+        line={commandLineOf("counter.remove", counter.name)}
         sentence="Deletes its value, {counter.value}, on every node. The next change starts at 0."
         onconfirm={() => onremove(counter)}>Remove…</Confirm
       >

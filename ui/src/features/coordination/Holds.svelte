@@ -3,9 +3,9 @@
   import Confirm from "$design/Confirm.svelte";
   import type { LockKey, LockView } from "$lib/ipc/bindings";
   import {
-    type Held,
+    type RevocableLockKind,
     formatHolder,
-    holdRow,
+    leaseRow,
     LOCK_TEXTS,
     revokeSentence,
   } from "$lib/format/coordination";
@@ -13,20 +13,21 @@
   import Rows from "./Rows.svelte";
 
   type Props = {
-    kind: Held;
+    kind: RevocableLockKind;
     locks: readonly LockView[];
     nodeName: (id: string) => string;
     /** True if the user may revoke a lease. */
     permitted: boolean;
-    onrevoke: (lock: LockKey, token: number, who: string) => unknown;
+    onrevoke: (lock: LockKey, token: number, holderName: string) => unknown;
   };
   const { kind, locks, nodeName, permitted, onrevoke }: Props = $props();
 
   const texts = $derived(LOCK_TEXTS[kind]);
-  const held = $derived(
+  /** One entry for each lease; `index` is the position of the lease within its lock. */
+  const leases = $derived(
     locks
       .filter(({ lock }) => lock.kind === kind)
-      .flatMap((view) => view.leases.map((hold, at) => ({ view, hold, at }))),
+      .flatMap((view) => view.leases.map((hold, index) => ({ view, hold, index }))),
   );
 </script>
 
@@ -37,20 +38,20 @@
     { title: "Queue", number: true },
     { title: texts.token, number: true },
   ]}
-  rows={held.map(({ view, hold, at }) => holdRow(view, hold, at, nodeName))}
+  rows={leases.map(({ view, hold, index }) => leaseRow(view, hold, index, nodeName))}
   what={texts.none}
   hint={texts.hint}
-  actions={permitted && held.length > 0 ? actions : undefined}
+  actions={permitted && leases.length > 0 ? actions : undefined}
 />
 
 {#snippet actions(row: number)}
-  {@const found = held[row]}
-  {#if found}
+  {@const lease = leases[row]}
+  {#if lease}
     <Confirm
       action={texts.action}
-      sentence={revokeSentence(found.view, found.hold, nodeName)}
+      sentence={revokeSentence(lease.view, lease.hold, nodeName)}
       onconfirm={() =>
-        onrevoke(found.view.lock, found.hold.token, formatHolder(found.hold.holder, nodeName))}
+        onrevoke(lease.view.lock, lease.hold.token, formatHolder(lease.hold.holder, nodeName))}
       >{texts.action}…</Confirm
     >
   {/if}

@@ -5,7 +5,7 @@
   import Modal from "$design/Modal.svelte";
   import type { MergeStrategy, ReplicationScope } from "$lib/ipc/bindings";
   import {
-    MERGING,
+    MERGE_STRATEGIES,
     RULES,
     ruleOf,
     type RuleName,
@@ -25,19 +25,19 @@
   let value = $state("");
   let scope = $state<ReplicationScope>("cluster");
   let strategy = $state<MergeStrategy>("last_write_wins");
-  let label = $state<RuleName>("text");
+  let ruleName = $state<RuleName>("text");
   let bounds = $state("");
   let fault = $state<string | null>(null);
   let busy = $state(false);
 
-  const asked: { bounds: string | null; hint: string } = $derived(RULES[label]);
-  const rule = $derived(ruleOf(label, bounds));
+  const ruleTexts: { bounds: string | null; hint: string } = $derived(RULES[ruleName]);
+  const rule = $derived(ruleOf(ruleName, bounds));
 
   async function make(): Promise<void> {
     if (busy || rule === null) return;
     busy = true;
-    const merged = scope === "global" ? { strategy } : {};
-    const result = await onmake({ variable: name.trim(), value, scope, rule, ...merged });
+    const mergeOptions = scope === "global" ? { strategy } : {};
+    const result = await onmake({ variable: name.trim(), value, scope, rule, ...mergeOptions });
     busy = false;
     fault = result.ok ? null : result.text;
     if (result.ok) onclose();
@@ -83,25 +83,26 @@
       <Field label="Conflicting writes">
         {#snippet children({ id })}
           <select {id} bind:value={strategy}>
-            {#each MERGING as value (value)}<option {value}>{STRATEGIES[value]}</option>{/each}
+            {#each MERGE_STRATEGIES as value (value)}<option {value}>{STRATEGIES[value]}</option
+              >{/each}
           </select>
         {/snippet}
       </Field>
     {/if}
     <Field label="Type">
       {#snippet children({ id })}
-        <select {id} bind:value={label}>
+        <select {id} bind:value={ruleName}>
           {#each Object.entries(RULES) as [value, { choice }] (value)}
             <option {value}>{choice}</option>
           {/each}
         </select>
       {/snippet}
     </Field>
-    {#if asked.bounds !== null}
+    {#if ruleTexts.bounds !== null}
       <Field
-        label={asked.bounds}
-        hint={asked.hint}
-        fault={rule === null && bounds !== "" ? asked.hint : null}
+        label={ruleTexts.bounds}
+        hint={ruleTexts.hint}
+        fault={rule === null && bounds !== "" ? ruleTexts.hint : null}
       >
         {#snippet children({ id, describedby, invalid })}
           <input

@@ -22,13 +22,13 @@
 
   $effect(() => {
     void basis;
-    let current = true;
+    let isCurrent = true;
     void onread().then((result) => {
-      if (!current) return;
+      if (!isCurrent) return;
       recovery = result.ok ? result.value : undefined;
       fault = result.ok ? null : result.text;
     });
-    return () => (current = false);
+    return () => (isCurrent = false);
   });
 </script>
 

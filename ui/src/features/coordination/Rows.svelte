@@ -10,6 +10,7 @@
     rows: readonly (readonly string[])[];
     /** Command line that is suggested if there are no rows. */
     hint: string;
+    /** Text that is shown before `hint` if there are no rows. */
     what: string;
     /** Actions of a row, by its index. */
     actions?: Snippet<[number]> | undefined;
@@ -30,17 +31,18 @@
       </tr>
     </thead>
     <tbody>
-      {#each rows as row, place (`${row[0]} ${place}`)}
+      {#each rows as row, rowIndex (`${row[0]} ${rowIndex}`)}
         <tr>
-          {#each columns as column, at (column.title)}
-            {#if at === 0}
-              <th scope="row" title={row[at]}>{row[at]}</th>
+          {#each columns as column, columnIndex (column.title)}
+            {#if columnIndex === 0}
+              <th scope="row" title={row[columnIndex]}>{row[columnIndex]}</th>
             {:else}
-              <td class={{ number: column.number, wide: column.wide }} title={row[at]}>{row[at]}</td
+              <td class={{ number: column.number, wide: column.wide }} title={row[columnIndex]}
+                >{row[columnIndex]}</td
               >
             {/if}
           {/each}
-          {#if actions}<td class="actions">{@render actions(place)}</td>{/if}
+          {#if actions}<td class="actions">{@render actions(rowIndex)}</td>{/if}
         </tr>
       {/each}
     </tbody>

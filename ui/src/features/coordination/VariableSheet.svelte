@@ -16,7 +16,7 @@
   import Field from "$design/Field.svelte";
   import Modal from "$design/Modal.svelte";
   import type { VariableView } from "$lib/ipc/bindings";
-  import { ruleHint, SCOPES, writtenElsewhere } from "$lib/format/variable";
+  import { ruleHint, SCOPES, isVersionConflict } from "$lib/format/variable";
   import { count } from "$lib/format/number";
 
   import VariableWrites from "./VariableWrites.svelte";
@@ -34,7 +34,7 @@
   let fault = $state<string | null>(null);
   let text = $state("");
   /** Newer value of another writer, shown beside the typed text. */
-  let theirs = $state.raw<VariableView>();
+  let concurrentWrite = $state.raw<VariableView>();
   let busy = $state(false);
 
   const dirty = $derived(view !== undefined && text !== (view.value ?? ""));
@@ -47,34 +47,34 @@
     return undefined;
   }
 
-  async function show(): Promise<void> {
+  async function reload(): Promise<void> {
     view = await read();
     text = view?.value ?? "";
   }
 
-  $effect(() => void show());
+  $effect(() => void reload());
 
-  async function act<T>(request: Promise<Result<T>>, done: () => unknown): Promise<void> {
+  async function submit<T>(request: Promise<Result<T>>, onSuccess: () => unknown): Promise<void> {
     busy = true;
     fault = null;
     const result = await request;
     busy = false;
-    if (result.ok) done();
-    else if (writtenElsewhere(result.fault)) theirs = await read();
+    if (result.ok) onSuccess();
+    else if (isVersionConflict(result.fault)) concurrentWrite = await read();
     else fault = result.text;
   }
 
   function write(expected: number): void {
-    void act(actions.write(row, text, expected), () => {
-      theirs = undefined;
-      void show();
+    void submit(actions.write(row, text, expected), () => {
+      concurrentWrite = undefined;
+      void reload();
     });
   }
 
   function acceptOtherValue(): void {
-    view = theirs;
-    text = theirs?.value ?? "";
-    theirs = undefined;
+    view = concurrentWrite;
+    text = concurrentWrite?.value ?? "";
+    concurrentWrite = undefined;
   }
 </script>
 
@@ -94,9 +94,9 @@
       }}
     >
       <Field
-        label={theirs ? "Your value" : "Value"}
+        label={concurrentWrite ? "Your value" : "Value"}
         hint={ruleHint(view.terms, nodeName)}
-        fault={theirs ? null : fault}
+        fault={concurrentWrite ? null : fault}
       >
         {#snippet children({ id, describedby, invalid })}
           <textarea
@@ -109,19 +109,19 @@
             bind:value={text}></textarea>
         {/snippet}
       </Field>
-      {#if theirs}
-        {@const found = theirs}
+      {#if concurrentWrite}
+        {@const newerView = concurrentWrite}
         <div class="theirs" role="alert">
           <p>
             <strong>Not saved:</strong>
-            {nodeName(found.by)} wrote version {count(found.version)} meanwhile.
+            {nodeName(newerView.by)} wrote version {count(newerView.version)} meanwhile.
           </p>
-          <pre>{found.value ?? "Several conflicting values"}</pre>
+          <pre>{newerView.value ?? "Several conflicting values"}</pre>
           <div class="row">
             <Button onclick={acceptOtherValue}>Use theirs</Button>
             <Button
               onclick={() => {
-                write(found.version);
+                write(newerView.version);
               }}>Overwrite</Button
             >
           </div>
@@ -136,17 +136,17 @@
   {/if}
   {#snippet footer()}
     {#if permitted && view}
-      {@const shown = view}
+      {@const currentView = view}
       <Confirm
         action="Remove {row.name}"
         sentence="Deletes the value and its history {row.scope === 'local'
           ? 'on this node'
-          : 'on every node'}. Fails if the version is no longer {count(shown.version)}."
-        onconfirm={() => act(actions.remove(row, shown.version), onclose)}>Remove…</Confirm
+          : 'on every node'}. Fails if the version is no longer {count(currentView.version)}."
+        onconfirm={() => submit(actions.remove(row, currentView.version), onclose)}>Remove…</Confirm
       >
     {/if}
     <Button onclick={onclose}>Close</Button>
-    {#if permitted && view && !theirs}
+    {#if permitted && view && !concurrentWrite}
       <Button type="submit" form="write" look="primary" reason={dirty ? null : "No changes."}
         >Save</Button
       >

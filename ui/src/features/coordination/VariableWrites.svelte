@@ -2,7 +2,7 @@
 <script lang="ts">
   import type { ConflictView, WrittenView } from "$lib/ipc/bindings";
   import { count } from "$lib/format/number";
-  import { moment } from "$lib/format/time";
+  import { formatDateTime } from "$lib/format/time";
 
   type Props = {
     title: string;
@@ -14,10 +14,10 @@
 
 <h3>{title}</h3>
 <ol>
-  {#each writes as write, place (place)}
+  {#each writes as write, index (index)}
     <li>
       <span class="quiet">
-        {"version" in write ? `Version ${count(write.version)}` : moment(write.at)}, on {nodeName(
+        {"version" in write ? `Version ${count(write.version)}` : formatDateTime(write.at)}, on {nodeName(
           write.by,
         )}
       </span>

@@ -16,7 +16,7 @@
   };
   const { variables, nodeName, permitted, actions }: Props = $props();
 
-  let opened = $state.raw<VariableRow>();
+  let openVariable = $state.raw<VariableRow>();
 </script>
 
 <Rows
@@ -26,7 +26,7 @@
     { title: "Updated on" },
     { title: "Version", number: true },
   ]}
-  rows={variables.map((one) => variableRow(one, nodeName))}
+  rows={variables.map((variable) => variableRow(variable, nodeName))}
   what="No variables yet. Versions prevent lost updates:"
   hint="covey variable set NAME VALUE"
   actions={variables.length > 0 ? open : undefined}
@@ -39,17 +39,17 @@
       small
       aria-label="Open {variable.name}"
       aria-haspopup="dialog"
-      onclick={() => (opened = variable)}>Open…</Button
+      onclick={() => (openVariable = variable)}>Open…</Button
     >
   {/if}
 {/snippet}
 
-{#if opened}
+{#if openVariable}
   <VariableSheet
-    row={opened}
+    row={openVariable}
     {nodeName}
     {permitted}
     {actions}
-    onclose={() => (opened = undefined)}
+    onclose={() => (openVariable = undefined)}
   />
 {/if}

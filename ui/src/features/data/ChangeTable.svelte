@@ -21,22 +21,25 @@
   };
   const { name, from, to, most = Infinity, actions }: Props = $props();
 
-  let read = $state.raw<Result<FileChanges>>();
-  /** Changes only with the ids, and not with each poll of the history. */
+  let response = $state.raw<Result<FileChanges>>();
+  /**
+   * Both ids as one string. The effect below thus reruns only if an id changes, and not with each
+   * poll of the history.
+   */
   const pair = $derived(`${from} ${to}`);
 
   $effect(() => {
     const [from = "", to = ""] = pair.split(" ");
-    let current = true;
+    let isCurrent = true;
     void readChanges(name, from, to).then((result) => {
-      if (current) read = result;
+      if (isCurrent) response = result;
     });
-    return () => (current = false);
+    return () => (isCurrent = false);
   });
 </script>
 
-{#if read?.ok && read.value.total > 0}
-  {@const shown = read.value.changes.slice(0, most)}
+{#if response?.ok && response.value.total > 0}
+  {@const shownChanges = response.value.changes.slice(0, most)}
   <Table dense label="Differences">
     <thead>
       <tr>
@@ -46,7 +49,7 @@
       </tr>
     </thead>
     <tbody>
-      {#each shown as change (change.path)}
+      {#each shownChanges as change (change.path)}
         <tr>
           <th scope="row"><span><Breakable text={change.path} /></span></th>
           <td><span>{CHANGES[change.kind]}</span></td>
@@ -55,12 +58,16 @@
       {/each}
     </tbody>
   </Table>
-  {#if read.value.total > shown.length}
-    <p class="quiet">and {count(read.value.total - shown.length)} more</p>
+  {#if response.value.total > shownChanges.length}
+    <p class="quiet">and {count(response.value.total - shownChanges.length)} more</p>
   {/if}
 {:else}
   <p class="quiet" role="status">
-    {read === undefined ? "Comparing…" : read.ok ? "The same files as the newest." : read.text}
+    {response === undefined
+      ? "Comparing…"
+      : response.ok
+        ? "The same files as the newest."
+        : response.text}
   </p>
 {/if}
 

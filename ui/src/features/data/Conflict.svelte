@@ -1,14 +1,17 @@
-<!-- @component Conflict: changes that the agent runs without, until the user decides. -->
+<!--
+  @component Conflict: a snapshot with changes that the running agent lacks, kept until the user
+  decides.
+-->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Confirm from "$design/Confirm.svelte";
   import Section from "$design/Section.svelte";
   import StatusMark from "$design/StatusMark.svelte";
   import { shortSnapshot, snapshotTime } from "$lib/format/data";
-  import { lineOf } from "$lib/format/shell";
+  import { commandLineOf } from "$lib/format/shell";
   import { formatTime } from "$lib/format/time";
   import type { SnapshotView } from "$lib/ipc/bindings";
-  import { discard, useConflict } from "$lib/state/data";
+  import { discard, restoreConflict } from "$lib/state/data";
 
   import ChangeTable from "./ChangeTable.svelte";
 
@@ -24,15 +27,16 @@
   };
   const { name, snapshot, newest, now, nodeName, reason, onopen }: Props = $props();
 
-  /** Differences shown on the card. The dialog lists all. */
-  const SHOWN = 5;
+  /** Number of differences shown on the card. The dialog lists all. */
+  const MAX_SHOWN_CHANGES = 5;
 
   const { id, since, taken } = $derived(snapshot);
   const isMinor = $derived(snapshot.standing === "last_seconds");
   const computer = $derived(nodeName(snapshot.node));
   const when = $derived(snapshotTime(taken, now));
   const span = $derived.by(() => {
-    // A snapshot after a crash is dated when the computer returned.
+    // A snapshot taken after a crash has the time at which the computer returned, so that time is
+    // not shown.
     if (isMinor) return since === null ? "before it crashed" : `after ${formatTime(since, now)}`;
     const end = formatTime(taken, now);
     return since === null ? `until ${end}` : `between ${formatTime(since, now)} and ${end}`;
@@ -48,7 +52,7 @@
     </span>
   </p>
   {#if newest !== undefined && reason === null}
-    <ChangeTable {name} from={id} to={newest} most={SHOWN} />
+    <ChangeTable {name} from={id} to={newest} most={MAX_SHOWN_CHANGES} />
   {/if}
   <div class="actions">
     <Button small {reason} onclick={onopen}>Open…</Button>
@@ -56,15 +60,15 @@
       action="Use the files of {computer}"
       sentence="Stops {name}, and lets it continue with the files of {computer} as of {when}. The present files stay in the history."
       {reason}
-      line={lineOf("data.restore", name, shortSnapshot(id))}
-      onconfirm={() => useConflict(name, id, when)}>Use this one…</Confirm
+      line={commandLineOf("data.restore", name, shortSnapshot(id))}
+      onconfirm={() => restoreConflict(name, id, when)}>Use this one…</Confirm
     >
     <Confirm
       action="Discard for good"
       sentence="Deletes the changes made on {computer} {span}. This cannot be undone."
       keep="Keep"
       {reason}
-      line={lineOf("data.discard", name, shortSnapshot(id))}
+      line={commandLineOf("data.discard", name, shortSnapshot(id))}
       onconfirm={() => discard(name, id)}>Discard…</Confirm
     >
   </div>

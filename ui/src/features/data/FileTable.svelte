@@ -5,7 +5,7 @@
   import Button from "$design/Button.svelte";
   import Table from "$design/Table.svelte";
   import { bytes, count } from "$lib/format/number";
-  import { moment, formatTime } from "$lib/format/time";
+  import { formatDateTime, formatTime } from "$lib/format/time";
   import type { FileListing } from "$lib/ipc/bindings";
   import type { Result } from "$lib/state/commands";
   import { readFiles } from "$lib/state/data";
@@ -14,15 +14,15 @@
   const { name, snapshot, now, actions }: Props = $props();
 
   let folders = $state.raw<readonly string[]>([]);
-  let read = $state.raw<Result<FileListing>>();
+  let listing = $state.raw<Result<FileListing>>();
 
   $effect(() => {
-    let current = true;
-    read = undefined;
+    let isCurrent = true;
+    listing = undefined;
     void readFiles(name, snapshot, folders.join("/")).then((result) => {
-      if (current) read = result;
+      if (isCurrent) listing = result;
     });
-    return () => (current = false);
+    return () => (isCurrent = false);
   });
 </script>
 
@@ -33,8 +33,8 @@
     </Button>
   {/each}
 </nav>
-{#if read?.ok && read.value.total > 0}
-  {@const { entries, total } = read.value}
+{#if listing?.ok && listing.value.total > 0}
+  {@const { entries, total } = listing.value}
   <Table dense label="Files">
     <thead>
       <tr>
@@ -53,7 +53,7 @@
             {:else}{file}{/if}
           </th>
           <td class="number spare">{kind === "link" ? "link" : bytes(size)}</td>
-          <td class="roomy" title={modified === null ? undefined : moment(modified)}>
+          <td class="roomy" title={modified === null ? undefined : formatDateTime(modified)}>
             {modified === null ? "" : formatTime(modified, now)}
           </td>
           <td class="number">{@render actions([...folders, file].join("/"))}</td>
@@ -66,7 +66,7 @@
   {/if}
 {:else}
   <p class="quiet" role="status">
-    {read === undefined ? "Loading…" : read.ok ? "This folder is empty." : read.text}
+    {listing === undefined ? "Loading…" : listing.ok ? "This folder is empty." : listing.text}
   </p>
 {/if}
 

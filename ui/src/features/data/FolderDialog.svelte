@@ -38,7 +38,7 @@
 
   let folder = $state(untrack(() => first));
   let busy = $state(false);
-  let refusal = $state<string | null>(null);
+  let errorText = $state<string | null>(null);
 
   const path = $derived(folder.trim());
 
@@ -46,9 +46,9 @@
     event.preventDefault();
     if (busy || path === "") return;
     busy = true;
-    refusal = await onsubmit(path);
+    errorText = await onsubmit(path);
     busy = false;
-    if (refusal === null) onclose();
+    if (errorText === null) onclose();
   }
 </script>
 
@@ -62,7 +62,7 @@
       bind:value={folder}
     />
     <CommandLine line={line(path === "" ? "FOLDER" : path)} />
-    {#if refusal !== null}<p class="refusal" role="alert">{refusal}</p>{/if}
+    {#if errorText !== null}<p class="refusal" role="alert">{errorText}</p>{/if}
   </form>
   {#snippet footer()}
     <Button onclick={onclose}>{busy ? "Close" : "Cancel"}</Button>

@@ -1,7 +1,7 @@
 <!-- @component Data of removed agents, and the import of an export. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
-  import { lineOf } from "$lib/format/shell";
+  import { commandLineOf } from "$lib/format/shell";
   import { followData, importData } from "$lib/state/data";
   import { agentHref, route, setQuery } from "$lib/state/route.svelte";
 
@@ -19,9 +19,9 @@
   let removed = $state.raw<readonly string[]>([]);
 
   $effect(() =>
-    followData((read) => {
-      if (!read.ok) return;
-      removed = read.value
+    followData((result) => {
+      if (!result.ok) return;
+      removed = result.value
         .filter(({ snapshots }) => snapshots.some(({ standing }) => standing === "removed"))
         .map(({ name }) => name);
     }),
@@ -33,8 +33,8 @@
     {#if removed.length > 0}
       <p>
         Data of removed agents:
-        {#each removed as name, at (name)}
-          {at > 0 ? ", " : ""}<a href={agentHref(name, { tab: "data" })}>{name}</a>
+        {#each removed as name, index (name)}
+          {index > 0 ? ", " : ""}<a href={agentHref(name, { tab: "data" })}>{name}</a>
         {/each}
       </p>
     {/if}
@@ -48,7 +48,7 @@
     sentence="Starts the agents that were exported to this folder, each with its data. Existing agents are not replaced."
     action="Import"
     {computer}
-    line={(folder) => lineOf("data.import", folder)}
+    line={(folder) => commandLineOf("data.import", folder)}
     onsubmit={importData}
     onclose={() => setQuery({ show: null })}
   />

@@ -6,8 +6,8 @@
   import Confirm from "$design/Confirm.svelte";
   import Modal from "$design/Modal.svelte";
   import Segments from "$design/Segments.svelte";
-  import { extent, shortSnapshot, snapshotTime } from "$lib/format/data";
-  import { lineOf, quoted } from "$lib/format/shell";
+  import { describeSize, shortSnapshot, snapshotTime } from "$lib/format/data";
+  import { commandLineOf, shellQuote } from "$lib/format/shell";
   import type { SnapshotView } from "$lib/ipc/bindings";
   import { discard, restore } from "$lib/state/data";
 
@@ -33,13 +33,14 @@
     { value: "changes", label: "Differences" },
     { value: "files", label: "Files" },
   ] as const;
-  const KEPT = "The present files stay in the history.";
+  const HISTORY_NOTE = "The present files stay in the history.";
 
   const id = $derived(snapshot.id);
-  const other = $derived(newest === id ? undefined : newest);
+  /** Snapshot to compare with; undefined if this one is the newest. */
+  const compareTo = $derived(newest === id ? undefined : newest);
   const when = $derived(snapshotTime(snapshot.taken, now));
-  const line = $derived(lineOf("data.restore", name, shortSnapshot(id)));
-  let part = $state<"changes" | "files">(untrack(() => (other ? "changes" : "files")));
+  const line = $derived(commandLineOf("data.restore", name, shortSnapshot(id)));
+  let part = $state<"changes" | "files">(untrack(() => (compareTo ? "changes" : "files")));
 
   function restoreAndClose(path?: string) {
     void restore(name, id, when, path);
@@ -52,7 +53,7 @@
     action="Restore this path"
     sentence="Stops {name}, puts back {path} as of {when}, and starts it again if it ran. All other files stay as they are."
     {reason}
-    line="{line} --path {quoted(path)}"
+    line="{line} --path {shellQuote(path)}"
     onconfirm={() => restoreAndClose(path)}>Restore…</Confirm
   >
 {/snippet}
@@ -60,15 +61,15 @@
 <Modal title="Snapshot of {when}" wide {onclose}>
   <div class="parts">
     <p class="quiet">
-      {shortSnapshot(id)}, taken on {nodeName(snapshot.node)}: {extent(snapshot)}
+      {shortSnapshot(id)}, taken on {nodeName(snapshot.node)}: {describeSize(snapshot)}
     </p>
-    {#if other !== undefined}
+    {#if compareTo !== undefined}
       <div>
         <Segments label="Show" options={PARTS} value={part} onchange={(next) => (part = next)} />
       </div>
     {/if}
-    {#if part === "changes" && other !== undefined}
-      <ChangeTable {name} from={id} to={other}>
+    {#if part === "changes" && compareTo !== undefined}
+      <ChangeTable {name} from={id} to={compareTo}>
         {#snippet actions({ path, kind })}
           {#if kind !== "added"}{@render restorePath(path)}{/if}
         {/snippet}
@@ -89,7 +90,7 @@
       <Confirm
         action="Discard for good"
         sentence="Deletes the data of the removed agent on all computers. This cannot be undone."
-        line={lineOf("data.discard", name, shortSnapshot(id))}
+        line={commandLineOf("data.discard", name, shortSnapshot(id))}
         onconfirm={() => {
           void discard(name, id);
           onclose();
@@ -100,7 +101,7 @@
     <Confirm
       look="primary"
       action="Restore all files"
-      sentence="Stops {name}, replaces all its files by those of {when}, and starts it again if it ran. {KEPT}"
+      sentence="Stops {name}, replaces all its files by those of {when}, and starts it again if it ran. {HISTORY_NOTE}"
       {reason}
       {line}
       onconfirm={() => restoreAndClose()}>Restore all…</Confirm

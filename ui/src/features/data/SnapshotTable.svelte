@@ -4,7 +4,7 @@
   import Table from "$design/Table.svelte";
   import { SNAPSHOT_STATUSES } from "$lib/format/data";
   import { bytes, count } from "$lib/format/number";
-  import { moment, formatTime } from "$lib/format/time";
+  import { formatDateTime, formatTime } from "$lib/format/time";
   import type { SnapshotView } from "$lib/ipc/bindings";
 
   type Props = {
@@ -35,7 +35,7 @@
       {@const nodes = snapshot.nodes.map(nodeName).join(", ")}
       {@const label = SNAPSHOT_STATUSES[standing]}
       <tr data-snapshot={id} data-status={standing}>
-        <th scope="row" title={moment(taken)}>{formatTime(taken, now)}</th>
+        <th scope="row" title={formatDateTime(taken)}>{formatTime(taken, now)}</th>
         <td class="roomy" title={cause}>
           {#if label !== ""}<b>{label}</b>{/if}
           <span class="quiet">{cause}</span>

@@ -8,7 +8,7 @@
   import Section from "$design/Section.svelte";
   import StatusMark from "$design/StatusMark.svelte";
   import { isConflict, shortSnapshot, snapshotTime } from "$lib/format/data";
-  import { lineOf, quoted } from "$lib/format/shell";
+  import { commandLineOf, shellQuote } from "$lib/format/shell";
   import type { DataHistory, SnapshotView } from "$lib/ipc/bindings";
   import type { Result } from "$lib/state/commands";
   import { download, exportData, followHistory, putFolder } from "$lib/state/data";
@@ -40,22 +40,22 @@
     | { kind: "snapshot"; snapshot: SnapshotView }
     | { kind: "download"; snapshot: SnapshotView; path: string };
 
-  let read = $state.raw<Result<DataHistory>>();
+  let response = $state.raw<Result<DataHistory>>();
   let dialog = $state.raw<Dialog>();
 
-  const history = $derived(read?.ok ? read.value : undefined);
+  const history = $derived(response?.ok ? response.value : undefined);
   const snapshots = $derived(history?.snapshots ?? []);
   const newest = $derived(snapshots.find(({ standing }) => standing === "newest")?.id);
   const conflicts = $derived(
-    snapshots.filter((one) =>
-      shows === "decisions" ? one.standing === "conflict" : isConflict(one),
+    snapshots.filter((snapshot) =>
+      shows === "decisions" ? snapshot.standing === "conflict" : isConflict(snapshot),
     ),
   );
   const changeReason = $derived(
     reason ?? (history?.has_agent ? null : `First start an agent ${name} that keeps its files.`),
   );
 
-  $effect(() => followHistory(name, (result) => (read = result)));
+  $effect(() => followHistory(name, (result) => (response = result)));
 
   const open = (snapshot: SnapshotView) => (dialog = { kind: "snapshot", snapshot });
   const onclose = () => (dialog = undefined);
@@ -86,7 +86,7 @@
       <SnapshotTable {snapshots} {now} {nodeName} {reason} onopen={open} />
     {:else}
       <p class="quiet" role="status">
-        {read === undefined ? "Loading…" : read.ok ? "No snapshot yet." : read.text}
+        {response === undefined ? "Loading…" : response.ok ? "No snapshot yet." : response.text}
       </p>
     {/if}
     {#if history && history.silent.length > 0}
@@ -111,7 +111,7 @@
   />
 {:else if dialog?.kind === "download"}
   {@const { snapshot, path } = dialog}
-  {@const short = shortSnapshot(snapshot.id)}
+  {@const shortId = shortSnapshot(snapshot.id)}
   <FolderDialog
     title="Download"
     sentence="Saves {path === '' ? 'all files' : path} as of {snapshotTime(
@@ -120,9 +120,10 @@
     )} in a new or empty folder. {name} is not changed."
     action="Download"
     {computer}
-    first="~/Downloads/{name}-{short}"
+    first="~/Downloads/{name}-{shortId}"
     line={(folder) =>
-      lineOf("data.get", name, short, folder) + (path === "" ? "" : ` --path ${quoted(path)}`)}
+      commandLineOf("data.get", name, shortId, folder) +
+      (path === "" ? "" : ` --path ${shellQuote(path)}`)}
     onsubmit={(folder) => download(name, snapshot.id, path, folder)}
     {onclose}
   />
@@ -132,7 +133,7 @@
     sentence="Stops {name}, replaces all its files by a copy of this folder, and starts it again if it ran. The present files stay in the history."
     action="Replace the files"
     {computer}
-    line={(folder) => lineOf("data.put", name, folder)}
+    line={(folder) => commandLineOf("data.put", name, folder)}
     onsubmit={(folder) => putFolder(name, folder)}
     {onclose}
   />
@@ -142,7 +143,7 @@
     sentence="Writes the newest snapshot and the specification to a folder outside Covey, best on another disk. A new cluster can continue from it."
     action="Export"
     {computer}
-    line={(folder) => lineOf("data.export", folder, name)}
+    line={(folder) => commandLineOf("data.export", folder, name)}
     onsubmit={(folder) => exportData(name, folder)}
     {onclose}
   />

@@ -6,7 +6,7 @@
   import Confirm from "$design/Confirm.svelte";
   import Section from "$design/Section.svelte";
   import { snapshotTime } from "$lib/format/data";
-  import { lineOf } from "$lib/format/shell";
+  import { commandLineOf } from "$lib/format/shell";
   import type { DataWaitView } from "$lib/ipc/bindings";
   import { acceptLoss } from "$lib/state/data";
 
@@ -40,7 +40,7 @@
     sentence="{name} continues without {loss}. If {holder} returns, its files are kept as a conflict."
     keep="Keep waiting"
     {reason}
-    line={lineOf("data.accept_loss", name)}
+    line={commandLineOf("data.accept_loss", name)}
     onconfirm={() => acceptLoss(name)}>{label}</Confirm
   >
 </Section>

@@ -14,8 +14,8 @@
 </script>
 
 {#snippet withCode(text: string)}
-  {#each text.split("`") as part, place (place)}
-    {#if place % 2 === 1}
+  {#each text.split("`") as part, index (index)}
+    {#if index % 2 === 1}
       <code>{part}</code>{#if isCommand(part)}<Copy text={part} what={part} />{/if}
     {:else}{part}{/if}
   {/each}
@@ -33,8 +33,8 @@
       </span>
       <div class="body">
         <h3>{check.title}</h3>
-        {#each check.evidence as seen, place (place)}
-          <p class="seen">{@render withCode(seen)}</p>
+        {#each check.evidence as observation, index (index)}
+          <p class="seen">{@render withCode(observation)}</p>
         {/each}
         {#if check.fix}
           <p class="fix"><span class="lead">Fix:</span> {@render withCode(check.fix)}</p>

@@ -7,7 +7,7 @@
   import type { EventRecord } from "$lib/ipc/bindings";
   import { eventLabel } from "$lib/format/event";
   import { count } from "$lib/format/number";
-  import { moment, timeOfDay } from "$lib/format/time";
+  import { formatDateTime, timeOfDay } from "$lib/format/time";
 
   import { sequenceOf } from "./causes";
 
@@ -20,27 +20,28 @@
 
   /** Maximum number of events in a readable diagram. */
   const MAX_SHOWN = 100;
-  const STEP = 18;
-  const HEAD = 28;
-  /** Room for the name of a source, and for the label beside the last lifeline. */
-  const LANE = 120;
-  const LABELS = 260;
+  /** Heights in pixels of one event's row, and of the header with the names of the sources. */
+  const ROW_HEIGHT = 18;
+  const HEADER_HEIGHT = 28;
+  /** Widths in pixels of one source's lane, and of the labels beside the last lifeline. */
+  const LANE_WIDTH = 120;
+  const LABELS_WIDTH = 260;
 
-  const shown = $derived(sequenceOf(events.slice(0, MAX_SHOWN), nodeName));
-  const width = $derived(LANE * shown.lanes.length + LABELS);
-  const height = $derived(HEAD + STEP * (shown.steps.length + 1));
-  const x = (lane: number) => LANE * (lane + 0.5);
-  const y = (step: number) => HEAD + STEP * (step + 1);
-  const short = (name: string) => (name.length > 16 ? `${name.slice(0, 15)}…` : name);
+  const diagram = $derived(sequenceOf(events.slice(0, MAX_SHOWN), nodeName));
+  const width = $derived(LANE_WIDTH * diagram.lanes.length + LABELS_WIDTH);
+  const height = $derived(HEADER_HEIGHT + ROW_HEIGHT * (diagram.steps.length + 1));
+  const x = (lane: number) => LANE_WIDTH * (lane + 0.5);
+  const y = (step: number) => HEADER_HEIGHT + ROW_HEIGHT * (step + 1);
+  const truncate = (name: string) => (name.length > 16 ? `${name.slice(0, 15)}…` : name);
 
-  /** Line from the cause of a step to the step. */
-  function arrow(place: number): string {
-    const step = shown.steps[place];
-    const cause = step?.cause === undefined ? undefined : shown.steps[step.cause];
+  /** Returns the SVG path from the cause of a step to the step; empty if the cause is not shown. */
+  function arrow(index: number): string {
+    const step = diagram.steps[index];
+    const cause = step?.cause === undefined ? undefined : diagram.steps[step.cause];
     if (step === undefined || cause === undefined) return "";
     const [from, to] = [x(cause.lane), x(step.lane)];
     const side = to === from ? from + 14 : to;
-    const turn = to === from ? `H${side}V${y(place)}H${to + 5}` : `L${to} ${y(place) - 5}`;
+    const turn = to === from ? `H${side}V${y(index)}H${to + 5}` : `L${to} ${y(index) - 5}`;
     return `M${from} ${y(step.cause ?? 0)}${turn}`;
   }
 </script>
@@ -50,16 +51,16 @@
   <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
   <div class="scroll" tabindex="0" role="group" aria-label="Sequence of events">
     <svg {width} {height} role="img" aria-label="Causes of events: {count(events.length)}">
-      {#each shown.lanes as lane, place (lane)}
-        <text class="head" x={x(place)} y="16">{short(lane)}<title>{lane}</title></text>
-        <line class="lifeline" x1={x(place)} x2={x(place)} y1={HEAD} y2={height} />
+      {#each diagram.lanes as lane, index (lane)}
+        <text class="head" x={x(index)} y="16">{truncate(lane)}<title>{lane}</title></text>
+        <line class="lifeline" x1={x(index)} x2={x(index)} y1={HEADER_HEIGHT} y2={height} />
       {/each}
-      {#each shown.steps as { event, lane }, place (place)}
-        <path class="cause" d={arrow(place)} />
-        <circle cx={x(lane)} cy={y(place)} r="4">
-          <title>{moment(event.stamp.wall)}</title>
+      {#each diagram.steps as { event, lane }, index (index)}
+        <path class="cause" d={arrow(index)} />
+        <circle cx={x(lane)} cy={y(index)} r="4">
+          <title>{formatDateTime(event.stamp.wall)}</title>
         </circle>
-        <text x={x(shown.lanes.length - 1) + 20} y={y(place) + 4}>
+        <text x={x(diagram.lanes.length - 1) + 20} y={y(index) + 4}>
           {timeOfDay(event.stamp.wall)}
           {eventLabel(event)}
         </text>

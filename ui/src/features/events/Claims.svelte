@@ -7,8 +7,8 @@
   import Confirm from "$design/Confirm.svelte";
   import Section from "$design/Section.svelte";
   import Table from "$design/Table.svelte";
-  import { type ClaimLost, compared } from "$lib/format/conflict";
-  import { lineOf } from "$lib/format/shell";
+  import { type ClaimLost, compareClaims } from "$lib/format/conflict";
+  import { commandLineOf } from "$lib/format/shell";
   import { operatorReason } from "$lib/state/actions";
   import { cluster } from "$lib/state/cluster.svelte";
   import { moveAgent } from "$lib/state/commands";
@@ -24,7 +24,7 @@
   const name = $derived(fact.name);
   const node = $derived(cluster.agent(name)?.node);
 
-  const fields = $derived(compared(fact.won, fact.lost));
+  const fields = $derived(compareClaims(fact.won, fact.lost));
 </script>
 
 {#if fields.length > 0 || node}
@@ -57,7 +57,7 @@
             action="Move to {nodeName(loser)}"
             sentence="{name} stops on {nodeName(node)} and continues on {nodeName(loser)}."
             keep="Keep it there"
-            line={lineOf("agent.move", name, nodeName(loser))}
+            line={commandLineOf("agent.move", name, nodeName(loser))}
             reason={operatorReason()}
             onconfirm={() => moveAgent(name, loser)}>Move to {nodeName(loser)}…</Confirm
           >

@@ -22,16 +22,16 @@
     const facets = kindFacets(events);
     const { kind } = filter;
     const label = kind.includes(".") ? kind : kind.replaceAll("_", " ");
-    const missing = kind !== "" && !facets.some(({ key }) => key === kind);
+    const isKindAbsent = kind !== "" && !facets.some(({ key }) => key === kind);
     return [
-      ...(missing ? [{ value: kind, label: `${label} · 0` }] : []),
-      ...facets.map(({ key, label, count: much }) => ({
+      ...(isKindAbsent ? [{ value: kind, label: `${label} · 0` }] : []),
+      ...facets.map(({ key, label, count: eventCount }) => ({
         value: key,
-        label: `${label} · ${count(much)}`,
+        label: `${label} · ${count(eventCount)}`,
       })),
     ];
   });
-  const places = $derived(
+  const nodeOptions = $derived(
     nodes.map(({ id, name }) => ({ value: id, label: `${name} · ${count(counts.get(id) ?? 0)}` })),
   );
   const severities = Object.entries(EVENT_SEVERITIES).map(([value, label]) => ({ value, label }));
@@ -56,6 +56,6 @@
 {/snippet}
 
 {@render choice("Type", "kind", filter.kind, kinds)}
-{@render choice("Computer", "node", filter.node, places)}
+{@render choice("Computer", "node", filter.node, nodeOptions)}
 {@render choice("Severity", "severity", severity, severities)}
 {@render choice("Trigger", "by", filter.by, triggers)}

@@ -3,7 +3,7 @@
   import type { EventRecord } from "$lib/ipc/bindings";
   import { histogram } from "$lib/format/facets";
   import { count } from "$lib/format/number";
-  import { moment, formatTime } from "$lib/format/time";
+  import { formatDateTime, formatTime } from "$lib/format/time";
   import { now } from "$lib/state/clock.svelte";
 
   type Props = { events: readonly EventRecord[] };
@@ -13,13 +13,13 @@
   const HEIGHT = 24;
 
   const bars = $derived(histogram(events, BARS));
-  const most = $derived(bars.reduce((most, bar) => Math.max(most, bar.count), 1));
+  const peak = $derived(bars.reduce((max, bar) => Math.max(max, bar.count), 1));
   const first = $derived(bars[0]);
   const last = $derived(bars[bars.length - 1]);
   const description = $derived(
     first && last
-      ? `Events over time: ${count(events.length)} from ${moment(first.from)} to ${moment(last.until)}, ` +
-          `with a peak of ${count(most)}`
+      ? `Events over time: ${count(events.length)} from ${formatDateTime(first.from)} to ${formatDateTime(last.until)}, ` +
+          `with a peak of ${count(peak)}`
       : "",
   );
 </script>
@@ -33,17 +33,17 @@
       aria-label={description}
     >
       {#each bars as bar, i (i)}
-        {@const height = bar.count === 0 ? 0 : Math.max(2, (bar.count / most) * HEIGHT)}
+        {@const height = bar.count === 0 ? 0 : Math.max(2, (bar.count / peak) * HEIGHT)}
         <rect x={i + 0.1} y={HEIGHT - height} width="0.8" {height}>
-          <title>{count(bar.count)} from {moment(bar.from)}</title>
+          <title>{count(bar.count)} from {formatDateTime(bar.from)}</title>
         </rect>
       {/each}
     </svg>
     <figcaption class="quiet">
-      <time title={moment(first.from)}>{formatTime(first.from, now())}</time><span class="number"
-        >peak: {count(most)}</span
+      <time title={formatDateTime(first.from)}>{formatTime(first.from, now())}</time><span
+        class="number">peak: {count(peak)}</span
       >
-      <time title={moment(last.until)}>{formatTime(last.until, now())}</time>
+      <time title={formatDateTime(last.until)}>{formatTime(last.until, now())}</time>
     </figcaption>
   </figure>
 {/if}

@@ -16,7 +16,7 @@
     recordOf,
   } from "$lib/format/event";
   import { foldOf } from "$lib/format/fold";
-  import { ago, moment, period } from "$lib/format/time";
+  import { ago, formatDateTime, period } from "$lib/format/time";
   import { correlationHref, eventHref, nodeHref } from "$lib/state/route.svelte";
 
   import Claims from "./Claims.svelte";
@@ -48,7 +48,9 @@
     <Properties>
       <dt>Time</dt>
       <dd>
-        {moment(event.stamp.wall)}<br /><span class="quiet">{ago(event.stamp.wall, now)}</span>
+        {formatDateTime(event.stamp.wall)}<br /><span class="quiet"
+          >{ago(event.stamp.wall, now)}</span
+        >
       </dd>
       <dt>Source</dt>
       <dd>

@@ -8,7 +8,7 @@
   import { type Fold, foldOf, lineOf } from "$lib/format/fold";
   import { count } from "$lib/format/number";
   import { sentenceText } from "$lib/format/sentence";
-  import { ago, moment, formatTime } from "$lib/format/time";
+  import { ago, formatDateTime, formatTime } from "$lib/format/time";
 
   import Sentence from "./Sentence.svelte";
 
@@ -33,7 +33,7 @@
       title: "Time",
       width: "92px",
       align: "end",
-      plain: ({ events: [event] }) => moment(event.stamp.wall),
+      plain: ({ events: [event] }) => formatDateTime(event.stamp.wall),
     },
     {
       key: "text",
@@ -47,15 +47,24 @@
   ];
 
   /** Keys of the expanded groups. */
-  let opened = $state.raw<ReadonlySet<string>>(new Set());
+  let expandedKeys = $state.raw<ReadonlySet<string>>(new Set());
   const rows = $derived(
-    folds.flatMap((fold) => (opened.has(fold.key) ? [fold, ...fold.events.map(foldOf)] : [fold])),
+    folds.flatMap((fold) =>
+      expandedKeys.has(fold.key) ? [fold, ...fold.events.map(foldOf)] : [fold],
+    ),
   );
 
+  /**
+   * Selects an event. A group row is expanded or collapsed instead, unless only the focus moved.
+   */
   function choose(id: string, follow: boolean) {
     if (!id.startsWith("fold-")) onselect(id, follow);
     else if (!follow)
-      opened = new Set(opened.has(id) ? [...opened].filter((one) => one !== id) : [...opened, id]);
+      expandedKeys = new Set(
+        expandedKeys.has(id)
+          ? [...expandedKeys].filter((key) => key !== id)
+          : [...expandedKeys, id],
+      );
   }
 </script>
 
@@ -66,14 +75,14 @@
       {@const { tone, label } = lineOf(fold)}
       <StatusMark {tone} {label} bare />
     {:else if key === "time"}
-      <time class="quiet" title={moment(event.stamp.wall)}>
+      <time class="quiet" title={formatDateTime(event.stamp.wall)}>
         {absolute ? formatTime(event.stamp.wall, now) : ago(event.stamp.wall, now)}
       </time>
     {:else if key === "text"}
       <span class="clip"><Sentence parts={lineOf(fold).parts} {nodeName} plain /></span>
       {#if fold.events.length > 1}
         <span class="more">
-          {opened.has(fold.key) ? "Hide" : "Show"}
+          {expandedKeys.has(fold.key) ? "Hide" : "Show"}
           {count(fold.events.length)} events
         </span>
       {/if}

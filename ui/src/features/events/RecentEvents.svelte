@@ -2,7 +2,7 @@
 <script lang="ts">
   import StatusMark from "$design/StatusMark.svelte";
   import { type Fold, lineOf } from "$lib/format/fold";
-  import { ago, moment } from "$lib/format/time";
+  import { ago, formatDateTime } from "$lib/format/time";
 
   import Sentence from "./Sentence.svelte";
 
@@ -10,6 +10,7 @@
     folds: readonly Fold[];
     now: number;
     nodeName: (id: string) => string;
+    /** Text that is shown if there are no events. */
     none: string;
   };
   const { folds, now, nodeName, none }: Props = $props();
@@ -22,7 +23,7 @@
     <li>
       <span class="mark"><StatusMark {tone} {label} bare /></span>
       <p><Sentence {parts} {nodeName} /></p>
-      <time class="number quiet" title={moment(at)}>{ago(at, now)}</time>
+      <time class="number quiet" title={formatDateTime(at)}>{ago(at, now)}</time>
     </li>
   {:else}
     <li class="quiet">{none}</li>

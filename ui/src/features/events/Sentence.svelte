@@ -1,4 +1,7 @@
-<!-- @component A sentence of the node, whose references are links. -->
+<!--
+  @component Sentence composed by the node, with links to the nodes, agents and other objects that
+  it names.
+-->
 <script lang="ts">
   import type { Sentence, SentencePart } from "$lib/ipc/bindings";
   import { partText } from "$lib/format/sentence";

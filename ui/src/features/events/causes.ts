@@ -19,10 +19,11 @@ export function sequenceOf(
     (event.fact.kind === "reported" ? event.fact.source : undefined) ??
     eventSource(event, nodeName);
   const lanes = [...new Set(events.map(source))];
-  const places = new Map(events.map((event, place) => [eventKey(event), place]));
+  const indexByKey = new Map(events.map((event, index) => [eventKey(event), index]));
   const steps = events.map((event) => {
     const parent = event.fact.kind === "reported" ? event.fact.parent : undefined;
-    const cause = parent === undefined ? undefined : places.get(parent.replace("/", "-"));
+    // A parent is written as `ORIGIN/SEQ`, and an event key as `ORIGIN-SEQ`.
+    const cause = parent === undefined ? undefined : indexByKey.get(parent.replace("/", "-"));
     return { event, lane: lanes.indexOf(source(event)), cause };
   });
   return { lanes, steps };

@@ -5,9 +5,9 @@
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Modal from "$design/Modal.svelte";
-  import type { Forcing } from "$lib/state/force.svelte";
+  import type { ForcePrompt } from "$lib/state/force.svelte";
 
-  type Props = { forcing: Forcing };
+  type Props = { forcing: ForcePrompt };
   const { forcing }: Props = $props();
 </script>
 

@@ -21,7 +21,7 @@
   };
   const { page, counts }: Props = $props();
 
-  const places = [
+  const entries = [
     { page: "home", label: "Home", icon: House },
     { page: "agents", label: "Agents", icon: Bot },
     { page: "computers", label: "Computers", icon: Monitor },
@@ -42,8 +42,8 @@
 
 <nav aria-label="Pages" bind:this={bar}>
   <ul>
-    {#each places as place (place.page)}
-      {@const { page: to, label, icon: Icon } = place}
+    {#each entries as entry (entry.page)}
+      {@const { page: to, label, icon: Icon } = entry}
       {#if to === "settings"}
         {#each pins() as { title, hash } (hash)}
           <li class="pin">

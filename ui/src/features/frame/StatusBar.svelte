@@ -3,19 +3,23 @@
   import StatusMark from "$design/StatusMark.svelte";
   import type { NodeView, StatusView } from "$lib/ipc/bindings";
   import { isReachable } from "$lib/format/node";
-  import { count, counted } from "$lib/format/number";
-  import { took } from "$lib/format/number";
+  import { count, pluralize } from "$lib/format/number";
+  import { formatMicros } from "$lib/format/number";
   import { pageHref } from "$lib/state/route.svelte";
 
   /** Holds a figure until it changes by a tenth, so that the bar does not flicker. */
   function damped(read: () => number | undefined): () => number | undefined {
-    let shown: number | undefined;
+    let shownValue: number | undefined;
     return () => {
-      const now = read();
-      if (now === undefined || shown === undefined || Math.abs(now - shown) > shown / 10) {
-        shown = now;
+      const value = read();
+      if (
+        value === undefined ||
+        shownValue === undefined ||
+        Math.abs(value - shownValue) > shownValue / 10
+      ) {
+        shownValue = value;
       }
-      return shown;
+      return shownValue;
     };
   }
 
@@ -35,6 +39,7 @@
     nodes.flatMap(({ state, link }) => (link === null || !isReachable(state) ? [] : [link])),
   );
   const peers = $derived(nodes.filter((node) => !node.this).length);
+  /** Median round-trip time of the links, in microseconds. */
   const rtt = $derived.by(
     damped(() => links.map((link) => link.rtt_us).toSorted((a, b) => a - b)[links.length >> 1]),
   );
@@ -45,7 +50,10 @@
     const { converged, nodes_alive } = status;
     return converged === nodes_alive
       ? ({ tone: "ok", label: `In sync ${count(converged)}/${count(nodes_alive)}` } as const)
-      : ({ tone: "moving", label: `${counted(nodes_alive - converged, "node")} syncing` } as const);
+      : ({
+          tone: "moving",
+          label: `${pluralize(nodes_alive - converged, "node")} syncing`,
+        } as const);
   });
 </script>
 
@@ -55,19 +63,21 @@
   {:else if status && sync}
     <span class="item"><StatusMark {...sync} /></span>
     <span class="item number">
-      peers {count(links.length)}/{count(peers)}{rtt === undefined ? "" : ` · RTT ${took(rtt)}`}
+      peers {count(links.length)}/{count(peers)}{rtt === undefined
+        ? ""
+        : ` · RTT ${formatMicros(rtt)}`}
     </span>
     <span class="item number wide">{count(messages ?? 0)} msgs/s</span>
     <span class="item wide quiet">v{status.version}</span>
     <a class="item problems" href={pageHref("home")}>
       <StatusMark
         tone={problems === 0 ? "ok" : "warn"}
-        label={problems === 0 ? "no problems" : counted(problems, "problem")}
+        label={problems === 0 ? "no problems" : pluralize(problems, "problem")}
       />
     </a>
   {/if}
   <span class="unseen" role="status">
-    {!live ? "" : problems === 0 ? "No problems" : counted(problems, "problem")}
+    {!live ? "" : problems === 0 ? "No problems" : pluralize(problems, "problem")}
   </span>
 </footer>
 

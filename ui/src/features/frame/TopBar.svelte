@@ -11,7 +11,7 @@
   import Keys from "$design/Keys.svelte";
   import StatusMark from "$design/StatusMark.svelte";
   import type { StatusView } from "$lib/ipc/bindings";
-  import { counted } from "$lib/format/number";
+  import { pluralize } from "$lib/format/number";
   import type { Mode } from "$lib/state/modes";
   import { pageHref } from "$lib/state/route.svelte";
 
@@ -19,6 +19,7 @@
 
   type Props = {
     status: StatusView | undefined;
+    /** Number of pending join requests. */
     requests: number;
     live: { tone: "ok" | "warn" | "bad" | "moving"; label: string };
     /** Active modes. A click turns a mode off. */
@@ -56,7 +57,7 @@
           <span class="number">{requests}</span>
           <span class="long">{requests === 1 ? "wants to join" : "want to join"}</span>
         </span>
-        <span class="unseen">{counted(requests, "request")} to join</span>
+        <span class="unseen">{pluralize(requests, "request")} to join</span>
       </a>
     {/if}
     {#each modes as mode (mode.label)}

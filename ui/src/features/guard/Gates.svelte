@@ -9,6 +9,7 @@
 
   type Props = {
     gates: readonly GateView[];
+    /** Bulkhead limit: the maximum number of concurrent calls to one agent. */
     atOnce: number;
     nodeName: (id: string) => string;
     /** Reason why a breaker cannot be reset. */

@@ -3,7 +3,7 @@
   import Segments from "$design/Segments.svelte";
   import Table from "$design/Table.svelte";
   import type { Metric, MetricsNow } from "$lib/ipc/bindings";
-  import { difference, measure, METRICS } from "$lib/format/metric";
+  import { formatChange, formatMetric, METRICS } from "$lib/format/metric";
 
   type Props = {
     rows: readonly MetricsNow[];
@@ -27,14 +27,14 @@
   ] as const;
   const MAX_SHOWN = 20;
 
-  let by = $state<(typeof COLUMNS)[number]>(COLUMNS[0]);
-  let asked = $state<(typeof FORMS)[number]["value"]>("value");
+  let sortMetric = $state<(typeof COLUMNS)[number]>(COLUMNS[0]);
+  let chosenForm = $state<(typeof FORMS)[number]["value"]>("value");
 
   /** Only averages have a change to show. */
   const averaged = $derived(
     rows.some(({ values }) => values.some(({ change }) => change !== null)),
   );
-  const form = $derived(averaged ? asked : "value");
+  const form = $derived(averaged ? chosenForm : "value");
   const valueOf = (row: MetricsNow, metric: Metric) =>
     row.values.find((value) => value.metric === metric);
   const rank = (row: MetricsNow, metric: Metric) => valueOf(row, metric)?.[form] ?? -Infinity;
@@ -43,7 +43,7 @@
       .flatMap((row) => ("agent" in row.subject ? [{ ...row, agent: row.subject.agent }] : []))
       .sort(
         (a, b) =>
-          rank(b, by) - rank(a, by) ||
+          rank(b, sortMetric) - rank(a, sortMetric) ||
           rank(b, "agent_messages") - rank(a, "agent_messages") ||
           a.agent.localeCompare(b.agent),
       ),
@@ -53,7 +53,7 @@
     const value = valueOf(row, metric);
     const { unit } = METRICS[metric];
     if (value === undefined) return "–";
-    return form === "change" ? difference(unit, value.change) : measure(unit, value.value);
+    return form === "change" ? formatChange(unit, value.change) : formatMetric(unit, value.value);
   }
 </script>
 
@@ -61,7 +61,7 @@
   <p class="quiet">No agents running. <code>covey start NAME --builtin counter</code></p>
 {:else}
   {#if averaged}
-    <Segments label="Show" options={FORMS} value={form} onchange={(form) => (asked = form)} />
+    <Segments label="Show" options={FORMS} value={form} onchange={(form) => (chosenForm = form)} />
   {/if}
   <div class="wide">
     <Table dense layout="auto">
@@ -70,9 +70,12 @@
           <th scope="col">Agent</th>
           <th scope="col">Computer</th>
           {#each COLUMNS as metric (metric)}
-            <th scope="col" class="number" aria-sort={metric === by ? "descending" : undefined}
-              ><button class="title" onclick={() => (by = metric)}
-                >{METRICS[metric].label}{metric === by ? " ↓" : ""}</button
+            <th
+              scope="col"
+              class="number"
+              aria-sort={metric === sortMetric ? "descending" : undefined}
+              ><button class="title" onclick={() => (sortMetric = metric)}
+                >{METRICS[metric].label}{metric === sortMetric ? " ↓" : ""}</button
               ></th
             >
           {/each}

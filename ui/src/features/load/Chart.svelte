@@ -5,7 +5,7 @@
 -->
 <script lang="ts">
   import type { SeriesView } from "$lib/ipc/bindings";
-  import { ceiling, measure, metricDisplay } from "$lib/format/metric";
+  import { scaleMax, formatMetric, metricDisplay } from "$lib/format/metric";
   import { formatTime } from "$lib/format/time";
 
   import { band, line } from "./chart";
@@ -22,22 +22,22 @@
 
   const HEIGHT = 88;
   let width = $state(0);
-  let pointed = $state<number | null>(null);
+  let pointerStep = $state<number | null>(null);
 
   const metric = $derived(metricDisplay(series.metric));
   const steps = $derived(series.mean.length);
-  const top = $derived(ceiling(metric.unit, series.max));
+  const top = $derived(scaleMax(metric.unit, series.max));
   const scale = $derived({ width, height: HEIGHT, top, steps });
-  const hovered = $derived(pointed ?? stepAt({ from, step_s: stepS, steps }, moment));
+  const hovered = $derived(pointerStep ?? stepAt({ from, step_s: stepS, steps }, moment));
   const last = $derived(series.mean.findLast((value) => value !== null));
-  const shown = $derived(hovered === null ? last : series.mean[hovered]);
-  const at = (step: number) => from + step * stepS * 1_000;
+  const shownValue = $derived(hovered === null ? last : series.mean[hovered]);
+  const timeOfStep = (step: number) => from + step * stepS * 1_000;
   const empty = $derived(series.mean.every((value) => value === null));
 
   function onpointermove(event: PointerEvent) {
     const { left } = (event.currentTarget as Element).getBoundingClientRect();
     const step = Math.floor(((event.clientX - left) / Math.max(1, width)) * steps);
-    pointed = Math.min(steps - 1, Math.max(0, step));
+    pointerStep = Math.min(steps - 1, Math.max(0, step));
   }
 </script>
 
@@ -45,23 +45,25 @@
   <figcaption>
     <span>{metric.label}</span>
     <span class="number"
-      >{measure(metric.unit, shown)}{#if hovered !== null}
-        <span class="quiet"> at {formatTime(at(hovered), at(steps))}</span>{/if}</span
+      >{formatMetric(metric.unit, shownValue)}{#if hovered !== null}
+        <span class="quiet">
+          at {formatTime(timeOfStep(hovered), timeOfStep(steps))}</span
+        >{/if}</span
     >
   </figcaption>
   <div class="plot">
     <div class="scale number quiet" aria-hidden="true">
-      <span>{measure(metric.unit, top)}</span>
-      <span>{measure(metric.unit, 0)}</span>
+      <span>{formatMetric(metric.unit, top)}</span>
+      <span>{formatMetric(metric.unit, 0)}</span>
     </div>
     <div class="area" bind:clientWidth={width}>
       <svg
         {width}
         height={HEIGHT}
         role="img"
-        aria-label="{metric.label}: last {measure(metric.unit, last)}"
+        aria-label="{metric.label}: last {formatMetric(metric.unit, last)}"
         {onpointermove}
-        onpointerleave={() => (pointed = null)}
+        onpointerleave={() => (pointerStep = null)}
       >
         <line class="grid" x1="0" x2={width} y1="0.5" y2="0.5" />
         <line class="grid" x1="0" x2={width} y1={HEIGHT / 2} y2={HEIGHT / 2} />
@@ -75,8 +77,8 @@
       </svg>
       {#if empty}<p class="none quiet">No data in this time range</p>{/if}
       <div class="axis number quiet" aria-hidden="true">
-        <span>{formatTime(from, at(steps))}</span>
-        <span>{formatTime(at(steps), at(steps))}</span>
+        <span>{formatTime(from, timeOfStep(steps))}</span>
+        <span>{formatTime(timeOfStep(steps), timeOfStep(steps))}</span>
       </div>
     </div>
   </div>

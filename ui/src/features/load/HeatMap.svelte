@@ -5,8 +5,8 @@
 -->
 <script lang="ts">
   import type { HeatView } from "$lib/ipc/bindings";
-  import { ceiling, measure, metricDisplay } from "$lib/format/metric";
-  import { moment as wholeTime, formatTime } from "$lib/format/time";
+  import { scaleMax, formatMetric, metricDisplay } from "$lib/format/metric";
+  import { formatDateTime, formatTime } from "$lib/format/time";
 
   import { type Cell, cellAfter, cellAt, colorsOf, paint } from "./heat";
 
@@ -21,37 +21,37 @@
   };
   const { heat, theme, chosen, moment, onchoose }: Props = $props();
 
-  const ROW = 24;
+  const ROW_HEIGHT = 24;
   let canvas = $state<HTMLCanvasElement>();
   let width = $state(0);
   /** Cell under the pointer or with the focus. */
-  let pointed = $state<Cell | null>(null);
+  let pointedCell = $state<Cell | null>(null);
   /** Counts changes of the system's colours, to trigger a repaint. */
-  let recoloured = $state(0);
+  let schemeChanges = $state(0);
 
   const unit = $derived(metricDisplay(heat.metric).unit);
   const top = $derived(
-    ceiling(
+    scaleMax(
       unit,
       heat.rows.flatMap(({ values }) => values),
     ),
   );
-  const height = $derived(heat.rows.length * ROW);
+  const height = $derived(heat.rows.length * ROW_HEIGHT);
   const until = $derived(heat.from + heat.steps * heat.step_s * 1_000);
-  const at = (step: number) => heat.from + step * heat.step_s * 1_000;
-  const cell = $derived(pointed ?? cellAt(heat, chosen, moment));
+  const timeOfStep = (step: number) => heat.from + step * heat.step_s * 1_000;
+  const cell = $derived(pointedCell ?? cellAt(heat, chosen, moment));
   const description = $derived.by(() => {
     if (cell === null) return "";
     const row = heat.rows[cell.row];
     if (row === undefined) return "";
-    const time = formatTime(at(cell.step), until);
-    return `${row.name}, ${time}: ${measure(unit, row.values[cell.step])}`;
+    const time = formatTime(timeOfStep(cell.step), until);
+    return `${row.name}, ${time}: ${formatMetric(unit, row.values[cell.step])}`;
   });
   const stops = Array.from({ length: 10 }, (_, stop) => stop);
 
   $effect(() => {
     const scheme = matchMedia("(prefers-color-scheme: dark)");
-    const recolour = () => (recoloured += 1);
+    const recolour = () => (schemeChanges += 1);
     scheme.addEventListener("change", recolour);
     return () => {
       scheme.removeEventListener("change", recolour);
@@ -60,24 +60,24 @@
 
   $effect(() => {
     void theme;
-    void recoloured;
+    void schemeChanges;
     const context = canvas?.getContext("2d");
     if (!canvas || !context || width === 0) return;
-    const dense = window.devicePixelRatio;
-    canvas.width = Math.round(width * dense);
-    canvas.height = Math.round(height * dense);
-    context.setTransform(dense, 0, 0, dense, 0, 0);
+    const pixelRatio = window.devicePixelRatio;
+    canvas.width = Math.round(width * pixelRatio);
+    canvas.height = Math.round(height * pixelRatio);
+    context.setTransform(pixelRatio, 0, 0, pixelRatio, 0, 0);
     const { rows, steps } = heat;
-    paint(context, colorsOf(canvas), { rows, steps, top, width, rowHeight: ROW, cell });
+    paint(context, colorsOf(canvas), { rows, steps, top, width, rowHeight: ROW_HEIGHT, cell });
   });
 
-  function point(event: PointerEvent): Cell {
+  function cellUnderPointer(event: PointerEvent): Cell {
     const box = event.currentTarget as HTMLElement;
     const { left, top: above } = box.getBoundingClientRect();
-    const within = (value: number, most: number) => Math.min(most - 1, Math.max(0, value));
+    const clampIndex = (value: number, length: number) => Math.min(length - 1, Math.max(0, value));
     return {
-      row: within(Math.floor((event.clientY - above) / ROW), heat.rows.length),
-      step: within(Math.floor(((event.clientX - left) / width) * heat.steps), heat.steps),
+      row: clampIndex(Math.floor((event.clientY - above) / ROW_HEIGHT), heat.rows.length),
+      step: clampIndex(Math.floor(((event.clientX - left) / width) * heat.steps), heat.steps),
     };
   }
 
@@ -85,17 +85,17 @@
     const next = cellAfter(event.key, cell, heat);
     if (next === null) return;
     event.preventDefault();
-    pointed = next;
+    pointedCell = next;
   }
 
   function choose() {
     const row = heat.rows[cell?.row ?? -1];
-    if (cell !== null && row !== undefined) onchoose(row.node, at(cell.step));
+    if (cell !== null && row !== undefined) onchoose(row.node, timeOfStep(cell.step));
   }
 </script>
 
 <figure>
-  <div class="map" style:--local-row="{ROW}px">
+  <div class="map" style:--local-row="{ROW_HEIGHT}px">
     <ul class="names">
       {#each heat.rows as row (row.node)}
         <li>
@@ -116,9 +116,9 @@
       aria-label="{metricDisplay(heat.metric).label} of {heat.rows
         .length} nodes over time. Use the arrow keys to move between cells."
       {onkeydown}
-      onpointermove={(event) => (pointed = point(event))}
-      onpointerleave={() => (pointed = null)}
-      onblur={() => (pointed = null)}
+      onpointermove={(event) => (pointedCell = cellUnderPointer(event))}
+      onpointerleave={() => (pointedCell = null)}
+      onblur={() => (pointedCell = null)}
       onclick={choose}
     >
       <canvas bind:this={canvas} style:height="{height}px"></canvas>
@@ -133,13 +133,13 @@
     <span class="description" role="status">{description}</span>
     <span class="legend quiet">
       <span class="swatch none"></span> No data
-      <span class="number">{measure(unit, 0)}</span>
+      <span class="number">{formatMetric(unit, 0)}</span>
       <span class="ramp" aria-hidden="true">
         {#each stops as stop (stop)}<span style:background="var(--color-heat-{stop})"></span>{/each}
       </span>
-      <span class="number">{measure(unit, top)}</span>
+      <span class="number">{formatMetric(unit, top)}</span>
     </span>
-    <span class="unseen">From {wholeTime(heat.from)} to {wholeTime(until)}.</span>
+    <span class="unseen">From {formatDateTime(heat.from)} to {formatDateTime(until)}.</span>
   </figcaption>
 </figure>
 

@@ -2,7 +2,7 @@
 <script lang="ts">
   import Table from "$design/Table.svelte";
   import type { HeatView } from "$lib/ipc/bindings";
-  import { measure, metricDisplay } from "$lib/format/metric";
+  import { formatMetric, metricDisplay } from "$lib/format/metric";
 
   type Props = {
     heat: HeatView;
@@ -14,15 +14,15 @@
   const unit = $derived(metricDisplay(heat.metric).unit);
   const rows = $derived(
     heat.rows.map((row) => {
-      const known = row.values.filter((value) => value !== null);
-      const ifMeasured = (value: number) => (known.length === 0 ? null : value);
+      const samples = row.values.filter((value) => value !== null);
+      const ifMeasured = (value: number) => (samples.length === 0 ? null : value);
       return {
         ...row,
         last: row.values.at(-1),
-        least: ifMeasured(Math.min(...known)),
-        mean: ifMeasured(known.reduce((sum, value) => sum + value, 0) / known.length),
-        most: ifMeasured(Math.max(...known)),
-        gaps: heat.steps - known.length,
+        min: ifMeasured(Math.min(...samples)),
+        mean: ifMeasured(samples.reduce((sum, value) => sum + value, 0) / samples.length),
+        max: ifMeasured(Math.max(...samples)),
+        gaps: heat.steps - samples.length,
       };
     }),
   );
@@ -51,10 +51,10 @@
           >
           {#if !row.answered}<span class="quiet">no response</span>{/if}
         </th>
-        <td class="number">{measure(unit, row.last)}</td>
-        <td class="number spare">{measure(unit, row.least)}</td>
-        <td class="number">{measure(unit, row.mean)}</td>
-        <td class="number spare">{measure(unit, row.most)}</td>
+        <td class="number">{formatMetric(unit, row.last)}</td>
+        <td class="number spare">{formatMetric(unit, row.min)}</td>
+        <td class="number">{formatMetric(unit, row.mean)}</td>
+        <td class="number spare">{formatMetric(unit, row.max)}</td>
         <td class="number">{row.gaps} of {heat.steps}</td>
       </tr>
     {/each}

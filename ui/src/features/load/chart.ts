@@ -8,16 +8,17 @@ type Run = { step: number; value: number }[];
 
 /** Returns the runs of consecutive steps with data. */
 export function runs(values: readonly (number | null)[]): Run[] {
-  const found: Run[] = [];
+  const result: Run[] = [];
   values.forEach((value, step) => {
     if (value === null) return;
-    const last = found.at(-1);
+    const last = result.at(-1);
     if (last?.at(-1)?.step === step - 1) last.push({ step, value });
-    else found.push([{ step, value }]);
+    else result.push([{ step, value }]);
   });
-  return found;
+  return result;
 }
 
+/** Returns the SVG path of the line through `values`. */
 export function line(values: readonly (number | null)[], scale: Scale): string {
   // A single step is drawn one step wide, or it would be invisible.
   const path = (run: Run) => {
@@ -30,11 +31,12 @@ export function line(values: readonly (number | null)[], scale: Scale): string {
   return runs(values).map(path).join("");
 }
 
+/** Returns the SVG path of the area between the minimum and the maximum of a series. */
 export function band({ min, max }: SeriesView, scale: Scale): string {
   const path = (run: Run) => {
-    const over = run.map(({ step, value }) => `${x(step, scale)},${y(value, scale)}`);
-    const under = run.map(({ step }) => `${x(step, scale)},${y(min[step] ?? 0, scale)}`);
-    return `M${[...over, ...under.reverse()].join("L")}Z`;
+    const upperPoints = run.map(({ step, value }) => `${x(step, scale)},${y(value, scale)}`);
+    const lowerPoints = run.map(({ step }) => `${x(step, scale)},${y(min[step] ?? 0, scale)}`);
+    return `M${[...upperPoints, ...lowerPoints.reverse()].join("L")}Z`;
   };
   return runs(max).map(path).join("");
 }

@@ -6,6 +6,7 @@ export type Colors = { ramp: readonly string[]; hatch: string; ground: string; f
 export type Cell = { row: number; step: number };
 export type Plan = {
   rows: readonly HeatRow[];
+  /** Value at the upper end of the colour ramp. */
   steps: number;
   top: number;
   width: number;
@@ -17,7 +18,7 @@ const HEAT_STOPS = 10;
 /** Gap between rows, in pixels. */
 const GAP = 2;
 /** Spacing of the hatch lines, in pixels. */
-const HATCH = 5;
+const HATCH_SPACING = 5;
 
 /** Reads the colours of the current theme. */
 export function colorsOf(element: Element): Colors {
@@ -57,18 +58,18 @@ export function cellAfter(
 }
 
 /** Returns the cell of a node at a time; null if it is outside the map. */
-export function cellAt(heat: HeatView, node: string | null, at: number | null): Cell | null {
+export function cellAt(heat: HeatView, node: string | null, time: number | null): Cell | null {
   const row = heat.rows.findIndex((row) => row.node === node);
-  const step = stepAt(heat, at);
+  const step = stepAt(heat, time);
   return row < 0 || step === null ? null : { row, step };
 }
 
 /** Returns the step that covers a time, or null. */
 export function stepAt(
   { from, step_s, steps }: Pick<HeatView, "from" | "step_s" | "steps">,
-  at: number | null,
+  time: number | null,
 ): number | null {
-  const step = at === null ? -1 : Math.floor((at - from) / (step_s * 1_000));
+  const step = time === null ? -1 : Math.floor((time - from) / (step_s * 1_000));
   return step < 0 || step >= steps ? null : step;
 }
 
@@ -79,16 +80,16 @@ export function stopOf(value: number, top: number, stops = HEAT_STOPS): number {
 
 export function paint(context: CanvasRenderingContext2D, colors: Colors, plan: Plan): void {
   const { rows, steps, top, width, rowHeight, cell } = plan;
-  const wide = width / Math.max(1, steps);
+  const cellWidth = width / Math.max(1, steps);
   context.fillStyle = colors.ground;
   context.fillRect(0, 0, width, rows.length * rowHeight);
-  rows.forEach((row, at) => {
-    const y = at * rowHeight;
+  rows.forEach((row, rowIndex) => {
+    const y = rowIndex * rowHeight;
     for (const [first, last] of gaps(row, steps)) {
       hatch(context, colors, {
-        x: first * wide,
+        x: first * cellWidth,
         y,
-        width: (last - first) * wide,
+        width: (last - first) * cellWidth,
         height: rowHeight,
       });
     }
@@ -96,13 +97,18 @@ export function paint(context: CanvasRenderingContext2D, colors: Colors, plan: P
       if (value === null) return;
       context.fillStyle = colors.ramp[stopOf(value, top)] ?? colors.hatch;
       // One pixel of overlap hides the seam between cells.
-      context.fillRect(step * wide, y, wide + 1, rowHeight - GAP);
+      context.fillRect(step * cellWidth, y, cellWidth + 1, rowHeight - GAP);
     });
   });
   if (cell === null) return;
   context.strokeStyle = colors.frame;
   context.lineWidth = 2;
-  context.strokeRect(cell.step * wide, cell.row * rowHeight, Math.max(4, wide), rowHeight - GAP);
+  context.strokeRect(
+    cell.step * cellWidth,
+    cell.row * rowHeight,
+    Math.max(4, cellWidth),
+    rowHeight - GAP,
+  );
 }
 
 /** Sorts the rows by their latest value, highest first. Rows without data come last. */
@@ -113,14 +119,14 @@ export function byLoad(rows: readonly HeatRow[]): HeatRow[] {
 
 /** Returns the ranges of steps without data, with exclusive ends. */
 export function gaps(row: HeatRow, steps: number): [number, number][] {
-  const found: [number, number][] = [];
+  const ranges: [number, number][] = [];
   for (let step = 0; step < steps; step += 1) {
     if ((row.values[step] ?? null) !== null) continue;
-    const last = found.at(-1);
+    const last = ranges.at(-1);
     if (last?.[1] === step) last[1] = step + 1;
-    else found.push([step, step + 1]);
+    else ranges.push([step, step + 1]);
   }
-  return found;
+  return ranges;
 }
 
 type Box = { x: number; y: number; width: number; height: number };
@@ -134,8 +140,8 @@ function hatch(context: CanvasRenderingContext2D, colors: Colors, box: Box): voi
   context.lineWidth = 1;
   context.beginPath();
   // All hatches share one grid, so that adjacent hatches line up.
-  const start = Math.floor((box.x - box.height) / HATCH) * HATCH;
-  for (let x = start; x < box.x + box.width; x += HATCH) {
+  const start = Math.floor((box.x - box.height) / HATCH_SPACING) * HATCH_SPACING;
+  for (let x = start; x < box.x + box.width; x += HATCH_SPACING) {
     context.moveTo(x, box.y + box.height);
     context.lineTo(x + box.height, box.y);
   }

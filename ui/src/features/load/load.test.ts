@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 
-import { ceiling, difference, measure } from "$lib/format/metric";
+import { scaleMax, formatChange, formatMetric } from "$lib/format/metric";
 
 import { line, runs } from "./chart";
 import { byLoad, gaps, stopOf } from "./heat";
@@ -35,17 +35,17 @@ test("rows are sorted by their latest value, rows without data last", () => {
 });
 
 test("values have units, and missing data is not zero", () => {
-  expect(measure("percent", 42)).toBe("42 %");
-  expect(measure("percent", 99.97)).toBe("100 %");
-  expect(measure("percent", 0.0421)).toBe("0.042 %");
-  expect(measure("bytes_per_second", 2_048)).toBe("2.0 KiB/s");
-  expect(measure("milliseconds", null)).toBe("No data");
-  expect(difference("percent", -12)).toBe("−12 %");
+  expect(formatMetric("percent", 42)).toBe("42 %");
+  expect(formatMetric("percent", 99.97)).toBe("100 %");
+  expect(formatMetric("percent", 0.0421)).toBe("0.042 %");
+  expect(formatMetric("bytes_per_second", 2_048)).toBe("2.0 KiB/s");
+  expect(formatMetric("milliseconds", null)).toBe("No data");
+  expect(formatChange("percent", -12)).toBe("−12 %");
 });
 
 test("scale ends at a round value above all", () => {
-  expect(ceiling("percent", [3, null])).toBe(100);
-  expect(ceiling("per_second", [23, 41])).toBe(50);
-  expect(ceiling("bytes", [3_000])).toBe(4_096);
-  expect(ceiling("count", [])).toBe(1);
+  expect(scaleMax("percent", [3, null])).toBe(100);
+  expect(scaleMax("per_second", [23, 41])).toBe(50);
+  expect(scaleMax("bytes", [3_000])).toBe(4_096);
+  expect(scaleMax("count", [])).toBe(1);
 });

@@ -5,7 +5,7 @@
 <script lang="ts">
   import type { AgentView, EventRecord, NodeView, TrafficView } from "$lib/ipc/bindings";
   import { eventTone } from "$lib/format/event";
-  import { counted } from "$lib/format/number";
+  import { pluralize } from "$lib/format/number";
   import { appearance, isMotionEnabled } from "$lib/state/appearance.svelte";
 
   import type { Fill } from "./fill";
@@ -34,13 +34,14 @@
    * Minimum intervals between redraws of the static layers. New metrics can wait. Starts and losses
    * cannot, but twenty redraws a second are enough for a burst of them.
    */
-  const METRICS_MS = 250;
-  const EVENTS_MS = 50;
+  const METRICS_REDRAW_MS = 250;
+  const EVENTS_REDRAW_MS = 50;
 
-  /** Half the width of most hints. */
+  /** Minimum distance of a hint from the edge, in pixels: half the width of most hints. */
   const HINT_MARGIN = 70;
 
   let box: HTMLElement;
+  /** Hidden element through which the theme's colours are resolved. */
   let probe: HTMLElement;
   let canvas: HTMLCanvasElement;
   let width = $state(0);
@@ -52,31 +53,35 @@
   const layers = new Layers();
   let scene: Scene | undefined;
   let colors: Colors | undefined;
-  let zoomed = 1;
+  let previousZoom = 1;
   let drawnAt = 0;
-  let drawn = "";
+  /** Key of the scene that was drawn last; see `outline`. */
+  let drawnOutline = "";
   let dueAt = Infinity;
-  let due: ReturnType<typeof setTimeout> | undefined;
+  let redrawTimer: ReturnType<typeof setTimeout> | undefined;
+  /** Id of the requested animation frame; 0 if none is requested. */
   let frame = 0;
-  let seen: EventRecord | undefined;
+  let lastEvent: EventRecord | undefined;
 
-  const lost = $derived(nodes.filter(({ state }) => state === "down").length);
+  const downCount = $derived(nodes.filter(({ state }) => state === "down").length);
   const summary = $derived(
-    `Map of ${counted(nodes.length, "node")} and ${counted(agents.length, "agent")}. ` +
-      `${lost === 0 ? "" : `${counted(lost, "node")} unreachable. `}Press T for a table.`,
+    `Map of ${pluralize(nodes.length, "node")} and ${pluralize(agents.length, "agent")}. ` +
+      `${downCount === 0 ? "" : `${pluralize(downCount, "node")} unreachable. `}Press T for a table.`,
   );
 
   $effect(() => {
     void [traffic, fill, width, height];
-    scheduleRedraw(drawnAt + (outline(nodes, agents) === drawn ? METRICS_MS : EVENTS_MS));
+    scheduleRedraw(
+      drawnAt + (outline(nodes, agents) === drawnOutline ? METRICS_REDRAW_MS : EVENTS_REDRAW_MS),
+    );
   });
 
   $effect(() => {
     // Zooms around the centre.
-    const by = zoom / zoomed;
-    zoomed = zoom;
-    box.scrollLeft = (box.scrollLeft + box.clientWidth / 2) * by - box.clientWidth / 2;
-    box.scrollTop = (box.scrollTop + box.clientHeight / 2) * by - box.clientHeight / 2;
+    const factor = zoom / previousZoom;
+    previousZoom = zoom;
+    box.scrollLeft = (box.scrollLeft + box.clientWidth / 2) * factor - box.clientWidth / 2;
+    box.scrollTop = (box.scrollTop + box.clientHeight / 2) * factor - box.clientHeight / 2;
     scheduleRedraw(0);
   });
 
@@ -86,18 +91,23 @@
   });
 
   $effect(() => {
-    if (newest !== undefined && seen !== undefined && newest !== seen && isMotionEnabled()) {
+    if (
+      newest !== undefined &&
+      lastEvent !== undefined &&
+      newest !== lastEvent &&
+      isMotionEnabled()
+    ) {
       motion.ripple(newest.origin, eventTone(newest), performance.now());
-      start();
+      startAnimation();
     }
-    seen = newest;
+    lastEvent = newest;
   });
 
   $effect(() => {
-    const end = watchColors(recolour);
+    const stopWatching = watchColors(recolour);
     return () => {
-      end();
-      clearTimeout(due);
+      stopWatching();
+      clearTimeout(redrawTimer);
       cancelAnimationFrame(frame);
     };
   });
@@ -110,18 +120,18 @@
   /** Schedules a redraw of the static layers at `at`, unless an earlier one is scheduled. */
   function scheduleRedraw(at: number) {
     if (at >= dueAt) return;
-    clearTimeout(due);
+    clearTimeout(redrawTimer);
     dueAt = at;
-    due = setTimeout(renew, Math.max(0, at - performance.now()));
+    redrawTimer = setTimeout(rebuildScene, Math.max(0, at - performance.now()));
   }
 
-  function renew() {
+  function rebuildScene() {
     dueAt = Infinity;
     if (width === 0 || height === 0) return;
     drawnAt = performance.now();
-    drawn = outline(nodes, agents);
-    const whole = { width: width * zoom, height: height * zoom };
-    scene = builder.build({ nodes, agents, traffic, fill, ...whole });
+    drawnOutline = outline(nodes, agents);
+    const zoomedSize = { width: width * zoom, height: height * zoom };
+    scene = builder.build({ nodes, agents, traffic, fill, ...zoomedSize });
     const owners = new Map(agents.map((agent) => [agent.id, agent.node ?? ""]));
     if (isMotionEnabled()) motion.trackAgents(scene, owners, drawnAt);
     redraw();
@@ -137,7 +147,7 @@
     if (frame === 0) paint(performance.now());
   }
 
-  function start() {
+  function startAnimation() {
     if (frame === 0) frame = requestAnimationFrame(paint);
   }
 
@@ -145,14 +155,14 @@
     frame = 0;
     const context = canvas.getContext("2d");
     if (context === null || scene === undefined || colors === undefined) return;
-    const lively = isMotionEnabled();
+    const isAnimated = isMotionEnabled();
     context.setTransform(1, 0, 0, 1, 0, 0);
     context.clearRect(0, 0, canvas.width, canvas.height);
     layers.copy("links", context);
-    const pulses = lively && motion.drawBelow(context, scene, colors, at);
+    const hasPulses = isAnimated && motion.drawBelow(context, scene, colors, at);
     layers.copy("nodes", context);
-    const flights = lively && motion.drawAbove(context, scene, colors, at);
-    if (pulses || flights) start();
+    const hasFlights = isAnimated && motion.drawAbove(context, scene, colors, at);
+    if (hasPulses || hasFlights) startAnimation();
   }
 
   function targetUnder(event: MouseEvent): Target | undefined {

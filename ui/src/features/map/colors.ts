@@ -20,8 +20,8 @@ const ROLES = [
 export type Colors = Record<(typeof ROLES)[number], string>;
 
 /**
- * Resolves each role through the colour of `probe`: custom properties leave `light-dark()`
- * unresolved.
+ * Resolves each role by reading the computed colour of `probe`. Reading the custom properties
+ * directly would leave `light-dark()` unresolved.
  */
 export function readColors(probe: HTMLElement): Colors {
   // Otherwise a high-contrast theme resolves every role to the text colour.
@@ -41,11 +41,11 @@ const SCHEMES = [
 ];
 
 /** Calls `act` whenever colours or fonts change. Returns a function that stops watching. */
-export function watchColors(act: () => void): () => void {
+export function watchColors(onChange: () => void): () => void {
   const schemes = SCHEMES.map((query) => matchMedia(query));
-  for (const scheme of schemes) scheme.addEventListener("change", act);
-  void document.fonts.ready.then(act);
+  for (const scheme of schemes) scheme.addEventListener("change", onChange);
+  void document.fonts.ready.then(onChange);
   return () => {
-    for (const scheme of schemes) scheme.removeEventListener("change", act);
+    for (const scheme of schemes) scheme.removeEventListener("change", onChange);
   };
 }

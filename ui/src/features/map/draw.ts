@@ -17,9 +17,9 @@ const TONE_COLORS = {
 } as const satisfies Record<Tone, keyof Colors>;
 
 /** Minimum length of a link with a note, in pixels. The table shows all notes. */
-const NOTE_LENGTH = 36;
+const MIN_LENGTH_FOR_NOTE = 36;
 /** Spacing of the hatch lines, in pixels. */
-const HATCH = 5;
+const HATCH_SPACING = 5;
 
 export function toneColor(tone: Tone, colors: Colors): string {
   return colors[TONE_COLORS[tone]];
@@ -27,7 +27,7 @@ export function toneColor(tone: Tone, colors: Colors): string {
 
 /** Returns `true` if the link has a note and is long enough to show it. */
 export function hasNote({ x1, y1, x2, y2, note }: Edge, { layout }: Scene): boolean {
-  return note !== "" && layout.roomy && Math.hypot(x2 - x1, y2 - y1) >= NOTE_LENGTH;
+  return note !== "" && layout.roomy && Math.hypot(x2 - x1, y2 - y1) >= MIN_LENGTH_FOR_NOTE;
 }
 
 export function drawLinks(context: CanvasRenderingContext2D, scene: Scene, colors: Colors): void {
@@ -115,7 +115,7 @@ function drawNode(
   }
   context.restore();
 
-  const line = {
+  const borderColor = {
     alive: node.this ? colors.accent : colors["line-strong"],
     suspect: colors["status-warn"],
     down: colors["status-bad"],
@@ -124,7 +124,7 @@ function drawNode(
     resuming: colors["line-strong"],
     unseen: colors["status-idle"],
   }[node.state];
-  context.strokeStyle = line;
+  context.strokeStyle = borderColor;
   context.lineWidth = node.this || node.state === "down" ? 2 : 1.5;
   context.setLineDash(node.state === "alive" || node.state === "down" ? [] : [3, 3]);
   context.beginPath();
@@ -135,21 +135,29 @@ function drawNode(
 
   context.textAlign = "center";
   context.textBaseline = "alphabetic";
-  const below = node.y + reach + (roomy ? 15 : 11);
+  const nameY = node.y + reach + (roomy ? 15 : 11);
   context.font = `${node.this ? 640 : 480} ${roomy ? 13 : 11}px "Inter Variable", sans-serif`;
   context.fillStyle = node.state === "alive" ? colors.text : colors["text-quiet"];
-  const name = clipped(context, node.name, layout.label);
-  write(context, name, node.x, below, colors);
+  const name = truncateToWidth(context, node.name, layout.label);
+  drawOutlinedText(context, name, node.x, nameY, colors);
   if (!hasRoomForNotes(layout)) return;
-  const crowd = node.hidden > 0 ? `+${node.hidden} agents` : "";
-  const more = [node.badge, crowd].filter((part) => part !== "").join(" · ") || node.note;
-  const caption = node.state === "alive" ? more : NODE_STATES[node.state].label.toLowerCase();
+  const overflowNote = node.hidden > 0 ? `+${node.hidden} agents` : "";
+  const aliveCaption =
+    [node.badge, overflowNote].filter((part) => part !== "").join(" · ") || node.note;
+  const caption =
+    node.state === "alive" ? aliveCaption : NODE_STATES[node.state].label.toLowerCase();
   context.font = '11px "Inter Variable", sans-serif';
   context.fillStyle = colors["text-quiet"];
-  write(context, clipped(context, caption, layout.label), node.x, below + 15, colors);
+  drawOutlinedText(
+    context,
+    truncateToWidth(context, caption, layout.label),
+    node.x,
+    nameY + 15,
+    colors,
+  );
 }
 
-/** Hatches a node without data: an empty node would read as zero. */
+/** Hatches a node without data, because an empty node would look like a value of zero. */
 function hatch(
   context: CanvasRenderingContext2D,
   { left, top, size }: { left: number; top: number; size: number },
@@ -158,7 +166,7 @@ function hatch(
   context.strokeStyle = colors["map-fill"];
   context.lineWidth = 1.5;
   context.beginPath();
-  for (let x = left - size; x < left + size; x += HATCH) {
+  for (let x = left - size; x < left + size; x += HATCH_SPACING) {
     context.moveTo(x, top + size);
     context.lineTo(x + size, top);
   }
@@ -166,7 +174,7 @@ function hatch(
 }
 
 /** Draws a text with an outline in the background colour, so that it is legible over a link. */
-function write(
+function drawOutlinedText(
   context: CanvasRenderingContext2D,
   text: string,
   x: number,
@@ -230,7 +238,7 @@ function drawDot(context: CanvasRenderingContext2D, dot: Dot, r: number, colors:
   context.fill();
 }
 
-function clipped(context: CanvasRenderingContext2D, text: string, width: number): string {
+function truncateToWidth(context: CanvasRenderingContext2D, text: string, width: number): string {
   if (context.measureText(text).width <= width) return text;
   let end = text.length - 1;
   while (end > 1 && context.measureText(`${text.slice(0, end)}…`).width > width) end -= 1;

@@ -1,7 +1,7 @@
 // Metrics that the fill of a node can show, each with the note below the node's name.
 
 import type { NodeView } from "$lib/ipc/bindings";
-import { count, counted, memory, percent } from "$lib/format/number";
+import { count, pluralize, memory, percent } from "$lib/format/number";
 
 type Measure = {
   label: string;
@@ -24,7 +24,7 @@ export const FILLS = {
   agents: {
     label: "Agents",
     value: (node) => node.agents,
-    note: (node) => counted(node.agents, "agent"),
+    note: (node) => pluralize(node.agents, "agent"),
   },
   messages: {
     label: "Messages",
@@ -40,7 +40,9 @@ export function formatFullValue(nodes: readonly NodeView[], fill: Fill): string 
   const { value, full, note }: Measure = FILLS[fill];
   const [first, ...others] = nodes;
   if (full !== undefined || first === undefined) return "100 %";
-  return note(others.reduce((most, node) => (value(node) > value(most) ? node : most), first));
+  return note(
+    others.reduce((highest, node) => (value(node) > value(highest) ? node : highest), first),
+  );
 }
 
 /** Returns the filled share of each node, by its id. */

@@ -6,7 +6,7 @@ import type { Colors } from "./colors";
 import type { Scene } from "./scene";
 
 /** Visible part of the map in CSS pixels, with the device pixel ratio. */
-export type Part = { left: number; top: number; width: number; height: number; ratio: number };
+export type Viewport = { left: number; top: number; width: number; height: number; ratio: number };
 
 const LAYERS = { links: drawLinks, nodes: drawNodes } as const;
 
@@ -15,13 +15,13 @@ export class Layers {
     links: document.createElement("canvas"),
     nodes: document.createElement("canvas"),
   };
-  #part: Part = { left: 0, top: 0, width: 0, height: 0, ratio: 1 };
+  #viewport: Viewport = { left: 0, top: 0, width: 0, height: 0, ratio: 1 };
 
-  /** Draws `part` of a scene, which `target` will show. */
-  draw(target: HTMLCanvasElement, scene: Scene, colors: Colors, part: Part): void {
-    this.#part = part;
-    const width = Math.round(part.width * part.ratio);
-    const height = Math.round(part.height * part.ratio);
+  /** Draws `viewport` of a scene, which `target` will show. */
+  draw(target: HTMLCanvasElement, scene: Scene, colors: Colors, viewport: Viewport): void {
+    this.#viewport = viewport;
+    const width = Math.round(viewport.width * viewport.ratio);
+    const height = Math.round(viewport.height * viewport.ratio);
     for (const canvas of [this.#canvases.links, this.#canvases.nodes, target]) {
       // Resizing clears a canvas, which would flicker.
       if (canvas.width !== width || canvas.height !== height)
@@ -32,7 +32,7 @@ export class Layers {
       if (context === null) return;
       context.setTransform(1, 0, 0, 1, 0, 0);
       context.clearRect(0, 0, width, height);
-      this.#enter(context);
+      this.#useSceneCoordinates(context);
       LAYERS[layer](context, scene, colors);
     }
   }
@@ -41,11 +41,11 @@ export class Layers {
   copy(layer: keyof typeof LAYERS, context: CanvasRenderingContext2D): void {
     context.setTransform(1, 0, 0, 1, 0, 0);
     context.drawImage(this.#canvases[layer], 0, 0);
-    this.#enter(context);
+    this.#useSceneCoordinates(context);
   }
 
-  #enter(context: CanvasRenderingContext2D): void {
-    const { left, top, ratio } = this.#part;
+  #useSceneCoordinates(context: CanvasRenderingContext2D): void {
+    const { left, top, ratio } = this.#viewport;
     context.setTransform(ratio, 0, 0, ratio, -left * ratio, -top * ratio);
   }
 }

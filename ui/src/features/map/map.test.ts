@@ -155,16 +155,16 @@ test("broken link between two other nodes is drawn, and each sees the other as d
     { ...lost, node: "c" },
   ];
 
-  const here = draw(nodes);
-  const there = draw(seenFrom(nodes, { node: "b", links }));
+  const ownScene = draw(nodes);
+  const peerScene = draw(seenFrom(nodes, { node: "b", links }));
 
-  expect(here.edges.map(({ id, broken }) => [id, broken])).toEqual([
+  expect(ownScene.edges.map(({ id, broken }) => [id, broken])).toEqual([
     ["b c", true],
     ["b", false],
     ["c", false],
   ]);
-  expect(there.edges.map(({ id }) => id)).toEqual(["a"]);
-  expect(there.nodes.map(({ id, fill }) => [id, fill === null])).toEqual([
+  expect(peerScene.edges.map(({ id }) => id)).toEqual(["a"]);
+  expect(peerScene.nodes.map(({ id, fill }) => [id, fill === null])).toEqual([
     ["b", false],
     ["a", false],
     ["c", true],
@@ -172,10 +172,10 @@ test("broken link between two other nodes is drawn, and each sees the other as d
 });
 
 test("link that delays heartbeats is drawn as broken, and its pulses take longer", () => {
-  const other = row("b", false);
-  const link = { ...other.link!, rtt_us: 30_000, late_percent: 25 };
+  const peer = row("b", false);
+  const link = { ...peer.link!, rtt_us: 30_000, late_percent: 25 };
   const scene = new SceneBuilder().build({
-    nodes: [row("a", true), { ...other, link }],
+    nodes: [row("a", true), { ...peer, link }],
     agents: [],
     traffic: [],
     fill: "cpu",

@@ -23,7 +23,7 @@ const scene: Scene = {
  * Draws for five seconds with `gap` milliseconds between frames. Returns `true` if the last frame
  * had pulses.
  */
-function drawn(motion: Motion, gap: number, start: number): boolean {
+function drawFiveSeconds(motion: Motion, gap: number, start: number): boolean {
   const context = { fillRect: () => undefined } as unknown as CanvasRenderingContext2D;
   let pulses = false;
   for (let at = start; at < start + 5_000; at += gap) {
@@ -34,10 +34,10 @@ function drawn(motion: Motion, gap: number, start: number): boolean {
 
 test("pulses end on a machine that draws slowly, unless a person asked for full motion", () => {
   const motion = new Motion();
-  expect(drawn(motion, 16, 1_000)).toBe(true);
+  expect(drawFiveSeconds(motion, 16, 1_000)).toBe(true);
 
-  expect(drawn(motion, 100, 6_000)).toBe(false);
+  expect(drawFiveSeconds(motion, 100, 6_000)).toBe(false);
 
   setAppearance({ motion: "full" });
-  expect(drawn(motion, 100, 11_000)).toBe(true);
+  expect(drawFiveSeconds(motion, 100, 11_000)).toBe(true);
 });

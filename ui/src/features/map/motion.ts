@@ -11,37 +11,48 @@ const FLIGHT_MS = 700;
 const RIPPLE_MS = 1_100;
 /** Maximum numbers of pulses, from fast machines to slow ones. */
 const BUDGETS = [400, 120, 0] as const;
-/** Mean frame time, over a second, above which the next smaller budget applies. */
+/** If the mean frame time over a second exceeds this, the next smaller budget applies. */
 const SLOW_FRAME_MS = 45;
 
 /** Half the size of a link's note, which pulses pass under. */
-const NOTE = { x: 24, y: 10 };
+const NOTE_HALF_SIZE = { x: 24, y: 10 };
 
+/** Animation of an agent's dot from its previous node to the new one. */
 type Flight = { from: { x: number; y: number }; to: { x: number; y: number }; start: number };
+/** Growing ring around a node that recorded an event. */
 type Ripple = { node: string; tone: Tone; start: number };
 
 export class Motion {
   #flights: Flight[] = [];
   #ripples: Ripple[] = [];
-  #homes = new Map<string, { x: number; y: number }>();
+  #positions = new Map<string, { x: number; y: number }>();
+  /** Index into `BUDGETS`. */
   #level = 0;
   #frames = 0;
-  #second = 0;
+  /** Start of the second in which `#frames` are counted. */
+  #windowStart = 0;
 
   /** Records the node of each agent, and animates agents whose node changed. */
   trackAgents(scene: Scene, owners: ReadonlyMap<string, string>, at: number): void {
-    const homes = new Map<string, { x: number; y: number; node: string }>();
+    const positions = new Map<string, { x: number; y: number; node: string }>();
     for (const dot of scene.dots) {
-      homes.set(dot.id, { x: dot.x, y: dot.y, node: owners.get(dot.id) ?? "" });
+      positions.set(dot.id, { x: dot.x, y: dot.y, node: owners.get(dot.id) ?? "" });
     }
-    const before = this.#homes as Map<string, { x: number; y: number; node?: string }>;
-    for (const [id, home] of homes) {
-      const old = before.get(id);
-      if (old?.node !== undefined && old.node !== home.node && this.#flights.length < 60) {
-        this.#flights.push({ from: old, to: home, start: at });
+    const previousPositions = this.#positions as Map<
+      string,
+      { x: number; y: number; node?: string }
+    >;
+    for (const [id, position] of positions) {
+      const previous = previousPositions.get(id);
+      if (
+        previous?.node !== undefined &&
+        previous.node !== position.node &&
+        this.#flights.length < 60
+      ) {
+        this.#flights.push({ from: previous, to: position, start: at });
       }
     }
-    this.#homes = homes;
+    this.#positions = positions;
   }
 
   ripple(node: string, tone: Tone, at: number): void {
@@ -54,7 +65,7 @@ export class Motion {
     this.#ripples = this.#ripples.filter(({ start }) => at - start < RIPPLE_MS);
     context.fillStyle = colors["status-moving"];
     for (const { from, to, start } of this.#flights) {
-      const t = eased((at - start) / FLIGHT_MS);
+      const t = easeInOut((at - start) / FLIGHT_MS);
       const x = from.x + (to.x - from.x) * t;
       const lift = Math.sin(Math.PI * t) * Math.min(60, Math.abs(to.x - from.x) * 0.2);
       context.fillRect(x - 3.5, from.y + (to.y - from.y) * t - lift - 3.5, 7, 7);
@@ -77,36 +88,44 @@ export class Motion {
   /** Draws the pulses on the links, below the nodes. Returns `true` if any was drawn. */
   drawBelow(context: CanvasRenderingContext2D, scene: Scene, colors: Colors, at: number): boolean {
     this.#adaptBudget(at);
-    let left: number = BUDGETS[this.#level] ?? 0;
-    const most = Math.max(1, Math.floor(left / 2 / Math.max(1, 2 * scene.edges.length)));
-    let drawn = 0;
+    let remaining: number = BUDGETS[this.#level] ?? 0;
+    const maxPerDirection = Math.max(
+      1,
+      Math.floor(remaining / 2 / Math.max(1, 2 * scene.edges.length)),
+    );
+    let pulsesDrawn = 0;
     context.fillStyle = colors.accent;
     for (const edge of scene.edges) {
       const length = Math.hypot(edge.x2 - edge.x1, edge.y2 - edge.y1);
       const crossing = crossingMs(edge.rtt_us);
-      const noted = hasNote(edge, scene);
+      const showsNote = hasNote(edge, scene);
       const [mx, my] = [(edge.x1 + edge.x2) / 2, (edge.y1 + edge.y2) / 2];
-      for (const [rate, forth] of [
+      for (const [rate, isOutbound] of [
         [edge.sent, true],
         [edge.received, false],
       ] as const) {
-        const count = Math.min(left, most, pulsesFor(rate));
-        left -= count;
-        drawn += count;
+        const count = Math.min(remaining, maxPerDirection, pulsesFor(rate));
+        remaining -= count;
+        pulsesDrawn += count;
         for (let i = 0; i < count; i += 1) {
           const t = (at / crossing + i / count) % 1;
-          const along = forth ? t : 1 - t;
-          const side = forth ? 3 : -3;
+          const along = isOutbound ? t : 1 - t;
+          const side = isOutbound ? 3 : -3;
           const nx = (-(edge.y2 - edge.y1) / Math.max(1, length)) * side;
           const ny = ((edge.x2 - edge.x1) / Math.max(1, length)) * side;
           const x = edge.x1 + (edge.x2 - edge.x1) * along + nx;
           const y = edge.y1 + (edge.y2 - edge.y1) * along + ny;
-          if (noted && Math.abs(x - mx) < NOTE.x && Math.abs(y - my) < NOTE.y) continue;
+          if (
+            showsNote &&
+            Math.abs(x - mx) < NOTE_HALF_SIZE.x &&
+            Math.abs(y - my) < NOTE_HALF_SIZE.y
+          )
+            continue;
           context.fillRect(x - 1.75, y - 1.75, 3.5, 3.5);
         }
       }
     }
-    return drawn > 0;
+    return pulsesDrawn > 0;
   }
 
   /** Lowers the budget of pulses on a slow machine, unless the user chose full motion. */
@@ -116,13 +135,13 @@ export class Motion {
       return;
     }
     this.#frames += 1;
-    if (this.#second === 0 || at - this.#second > 2_000) {
-      this.#second = at;
+    if (this.#windowStart === 0 || at - this.#windowStart > 2_000) {
+      this.#windowStart = at;
       this.#frames = 0;
-    } else if (at - this.#second >= 1_000) {
-      const gap = (at - this.#second) / this.#frames;
-      if (gap > SLOW_FRAME_MS) this.#level = Math.min(BUDGETS.length - 1, this.#level + 1);
-      this.#second = at;
+    } else if (at - this.#windowStart >= 1_000) {
+      const meanFrameMs = (at - this.#windowStart) / this.#frames;
+      if (meanFrameMs > SLOW_FRAME_MS) this.#level = Math.min(BUDGETS.length - 1, this.#level + 1);
+      this.#windowStart = at;
       this.#frames = 0;
     }
   }
@@ -142,6 +161,6 @@ export function crossingMs(rttUs: number): number {
   return rttUs < 20_000 ? 1_500 : 2_400;
 }
 
-function eased(t: number): number {
+function easeInOut(t: number): number {
   return t < 0.5 ? 2 * t * t : 1 - (2 - 2 * t) ** 2 / 2;
 }

@@ -3,7 +3,7 @@
 import type { AgentView, NodeView, TrafficView } from "$lib/ipc/bindings";
 import { statusOf, STATUSES, type Tone } from "$lib/format/agent";
 import { freshness, isReachable, nodeStatus, schedulingStatus } from "$lib/format/node";
-import { took } from "$lib/format/number";
+import { formatMicros } from "$lib/format/number";
 
 import { type Fill, FILLS, fillsOf } from "./fill";
 import { dotOffset, labelBoxes, layout, type Layout, rimOf } from "./layout";
@@ -23,6 +23,7 @@ export type NodeShape = {
   note: string;
   /** Label of a node that accepts no agents; otherwise empty. */
   badge: string;
+  /** Number of agents for whose dots there is no room. */
   hidden: number;
 };
 export type Dot = { id: string; x: number; y: number; tone: Tone };
@@ -36,6 +37,7 @@ export type Edge = {
   /** `true` for a link that fails or delays heartbeats. */
   broken: boolean;
   rtt_us: number;
+  /** Messages per second in each direction. */
   sent: number;
   received: number;
   note: string;
@@ -52,16 +54,16 @@ export type Input = {
 };
 
 /** Percentage of late heartbeats from which a link is drawn as broken. */
-const POOR_PERCENT = 10;
+const BROKEN_LATE_PERCENT = 10;
 
 /**
  * Returns a key of everything that must be redrawn at once: the nodes, and the node and status of
  * each agent. A change of metrics leaves the key equal.
  */
 export function outline(nodes: readonly NodeView[], agents: readonly AgentView[]): string {
-  const those = nodes.map((node) => `${node.id} ${node.state} ${nodeStatus(node).label}`);
-  const what = agents.map((agent) => `${agent.id} ${agent.node} ${statusOf(agent)}`);
-  return `${those.join()};${what.join()}`;
+  const nodeKeys = nodes.map((node) => `${node.id} ${node.state} ${nodeStatus(node).label}`);
+  const agentKeys = agents.map((agent) => `${agent.id} ${agent.node} ${statusOf(agent)}`);
+  return `${nodeKeys.join()};${agentKeys.join()}`;
 }
 
 export class SceneBuilder {
@@ -75,26 +77,26 @@ export class SceneBuilder {
       if (list === undefined) byNode.set(agent.node, [agent]);
       else list.push(agent);
     }
-    const most = Math.max(0, ...[...byNode.values()].map((list) => list.length));
+    const maxAgents = Math.max(0, ...[...byNode.values()].map((list) => list.length));
     const self = nodes.find((node) => node.this);
     const plan = layout(
       nodes.map((node) => node.id),
       self?.id,
-      { width, height, agents: capacityFor(most) },
+      { width, height, agents: capacityFor(maxAgents) },
     );
-    const known = new Map(nodes.map((node) => [node.id, node]));
-    const filled = fillsOf(nodes, fill);
+    const nodesById = new Map(nodes.map((node) => [node.id, node]));
+    const fillShares = fillsOf(nodes, fill);
     const dots: Dot[] = [];
     const shapes = plan.places.flatMap(({ id, x, y }): NodeShape[] => {
-      const node = known.get(id);
+      const node = nodesById.get(id);
       if (node === undefined) return [];
-      const mine = byNode.get(id) ?? [];
+      const nodeAgents = byNode.get(id) ?? [];
       const slots = this.#slots.assign(
         id,
-        mine.map((agent) => agent.id),
+        nodeAgents.map((agent) => agent.id),
       );
       let hidden = 0;
-      for (const agent of mine) {
+      for (const agent of nodeAgents) {
         const offset = dotOffset(slots.get(agent.id) ?? 0, plan);
         if (offset === undefined) hidden += 1;
         else {
@@ -109,7 +111,7 @@ export class SceneBuilder {
       return [
         {
           ...shape,
-          fill: age === "none" ? null : (filled.get(id) ?? 0),
+          fill: age === "none" ? null : (fillShares.get(id) ?? 0),
           aging: age === "aging",
           note: age === "none" ? "" : FILLS[fill].note(node),
           badge,
@@ -117,8 +119,11 @@ export class SceneBuilder {
         },
       ];
     });
-    const drawn = [...disputedLinks(shapes, known, plan), ...edges(shapes, known, traffic, plan)];
-    return { layout: plan, nodes: shapes, dots, edges: drawn };
+    const links = [
+      ...disputedLinks(shapes, nodesById, plan),
+      ...edges(shapes, nodesById, traffic, plan),
+    ];
+    return { layout: plan, nodes: shapes, dots, edges: links };
   }
 }
 
@@ -128,27 +133,28 @@ export class SceneBuilder {
  */
 function disputedLinks(
   shapes: readonly NodeShape[],
-  known: ReadonlyMap<string, NodeView>,
+  nodesById: ReadonlyMap<string, NodeView>,
   plan: Layout,
 ): Edge[] {
   const byId = new Map(shapes.map((shape) => [shape.id, shape]));
   const pairs = new Map<string, Edge>();
   for (const shape of shapes) {
-    for (const { node, state } of known.get(shape.id)?.seen_by ?? []) {
-      const other = byId.get(node);
-      if (other === undefined || (state !== "alive" && state !== "down")) continue;
+    for (const { node, state } of nodesById.get(shape.id)?.seen_by ?? []) {
+      const reporter = byId.get(node);
+      if (reporter === undefined || (state !== "alive" && state !== "down")) continue;
       const id = [shape.id, node].toSorted().join(" ");
-      const line = between(shape, other, plan);
-      const still = { width: 1.5, rtt_us: 0, sent: 0, received: 0, note: "" };
-      pairs.set(id, { id, ...line, ...still, broken: state === "down" });
+      const line = lineBetween(shape, reporter, plan);
+      const idleLink = { width: 1.5, rtt_us: 0, sent: 0, received: 0, note: "" };
+      pairs.set(id, { id, ...line, ...idleLink, broken: state === "down" });
     }
   }
   return [...pairs.values()];
 }
 
+/** Returns the links from this node to each reachable member. */
 function edges(
   shapes: readonly NodeShape[],
-  known: ReadonlyMap<string, NodeView>,
+  nodesById: ReadonlyMap<string, NodeView>,
   traffic: readonly TrafficView[],
   plan: Layout,
 ): Edge[] {
@@ -156,7 +162,7 @@ function edges(
   if (self === undefined) return [];
   const rates = new Map(traffic.map((row) => [row.id, row]));
   return shapes.flatMap((shape): Edge[] => {
-    const link = known.get(shape.id)?.link;
+    const link = nodesById.get(shape.id)?.link;
     if (shape.this || link == null || !isReachable(shape.state)) return [];
     const rate = rates.get(shape.id);
     const sent = rate?.sent_per_s ?? 0;
@@ -164,13 +170,13 @@ function edges(
     return [
       {
         id: shape.id,
-        ...between(self, shape, plan),
+        ...lineBetween(self, shape, plan),
         width: 1 + Math.min(3, Math.log10(1 + sent + received)),
-        broken: shape.state !== "alive" || link.late_percent >= POOR_PERCENT,
+        broken: shape.state !== "alive" || link.late_percent >= BROKEN_LATE_PERCENT,
         rtt_us: link.rtt_us,
         sent,
         received,
-        note: took(link.rtt_us),
+        note: formatMicros(link.rtt_us),
       },
     ];
   });
@@ -178,7 +184,11 @@ function edges(
 
 type Point = { x: number; y: number };
 
-function between(a: NodeShape, b: NodeShape, plan: Layout): Pick<Edge, "x1" | "y1" | "x2" | "y2"> {
+function lineBetween(
+  a: NodeShape,
+  b: NodeShape,
+  plan: Layout,
+): Pick<Edge, "x1" | "y1" | "x2" | "y2"> {
   const [from, to] = [exitPoint(a, b, plan), exitPoint(b, a, plan)];
   return { x1: from.x, y1: from.y, x2: to.x, y2: to.y };
 }
@@ -188,8 +198,8 @@ function exitPoint(node: NodeShape, target: Point, plan: Layout): Point {
   const { x, y } = node;
   const [dx, dy] = [target.x - x, target.y - y];
   const rim = Math.min(0.45, rimOf(plan) / Math.max(1, Math.hypot(dx, dy)));
-  const part = Math.max(rim, labelExit(node.name, dx, dy, plan));
-  return { x: x + dx * part, y: y + dy * part };
+  const fraction = Math.max(rim, labelExit(node.name, dx, dy, plan));
+  return { x: x + dx * fraction, y: y + dy * fraction };
 }
 
 /**
@@ -198,11 +208,11 @@ function exitPoint(node: NodeShape, target: Point, plan: Layout): Point {
  */
 function labelExit(name: string, dx: number, dy: number, plan: Layout): number {
   if (!plan.roomy || dy <= 0) return 0;
-  const parts = labelBoxes(name, plan).map(({ half, top, bottom }) => {
-    const aside = half / Math.max(1, Math.abs(dx));
-    return aside * dy < top ? 0 : Math.min(aside, bottom / dy, 1);
+  const fractions = labelBoxes(name, plan).map(({ half, top, bottom }) => {
+    const sideFraction = half / Math.max(1, Math.abs(dx));
+    return sideFraction * dy < top ? 0 : Math.min(sideFraction, bottom / dy, 1);
   });
-  return Math.max(...parts);
+  return Math.max(...fractions);
 }
 
 /** Rounds the capacity up in steps, so that one more agent moves nothing. */

@@ -5,21 +5,24 @@ export class Slots {
 
   /** Assigns a slot to each agent of `node`, and frees the slots of agents that left. */
   assign(node: string, agents: readonly string[]): ReadonlyMap<string, number> {
-    const place = this.#byNode.get(node) ?? { slots: new Map<string, number>(), used: new Set() };
-    this.#byNode.set(node, place);
-    const here = new Set(agents);
-    for (const [agent, slot] of place.slots) {
-      if (here.has(agent)) continue;
-      place.slots.delete(agent);
-      place.used.delete(slot);
+    const allocation = this.#byNode.get(node) ?? {
+      slots: new Map<string, number>(),
+      used: new Set(),
+    };
+    this.#byNode.set(node, allocation);
+    const currentAgents = new Set(agents);
+    for (const [agent, slot] of allocation.slots) {
+      if (currentAgents.has(agent)) continue;
+      allocation.slots.delete(agent);
+      allocation.used.delete(slot);
     }
-    let free = 0;
+    let freeSlot = 0;
     for (const agent of agents) {
-      if (place.slots.has(agent)) continue;
-      while (place.used.has(free)) free += 1;
-      place.slots.set(agent, free);
-      place.used.add(free);
+      if (allocation.slots.has(agent)) continue;
+      while (allocation.used.has(freeSlot)) freeSlot += 1;
+      allocation.slots.set(agent, freeSlot);
+      allocation.used.add(freeSlot);
     }
-    return place.slots;
+    return allocation.slots;
   }
 }

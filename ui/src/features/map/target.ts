@@ -3,7 +3,7 @@
 import type { AgentView, NodeView } from "$lib/ipc/bindings";
 import { statusOf, STATUSES } from "$lib/format/agent";
 import { isReachable, nodeStatus } from "$lib/format/node";
-import { counted } from "$lib/format/number";
+import { pluralize } from "$lib/format/number";
 
 import { type Fill, FILLS } from "./fill";
 import type { Scene } from "./scene";
@@ -29,7 +29,7 @@ export function hintOf(
 ): { title: string; note: string } {
   const node = nodes.find((node) => node.id === id);
   if (kind === "node" && node !== undefined) {
-    const parts = [nodeStatus(node).label, counted(node.agents, "agent")];
+    const parts = [nodeStatus(node).label, pluralize(node.agents, "agent")];
     if (fill !== "agents" && isReachable(node.state)) parts.push(FILLS[fill].note(node));
     return { title: node.name, note: parts.join(", ") };
   }

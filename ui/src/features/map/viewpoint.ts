@@ -10,9 +10,9 @@ export function seenFrom(
   nodes: readonly NodeView[],
   { node: viewer, links }: NodeLinks,
 ): NodeView[] {
-  const seen = new Map(links.map((link) => [link.node, link]));
+  const linksByNode = new Map(links.map((link) => [link.node, link]));
   return nodes.map((node) => {
-    const view = seen.get(node.id);
+    const view = linksByNode.get(node.id);
     return {
       ...node,
       this: node.id === viewer,

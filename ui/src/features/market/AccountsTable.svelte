@@ -3,10 +3,10 @@
   import DataGrid from "$design/DataGrid.svelte";
   import type { Column } from "$design/grid";
   import StatusMark from "$design/StatusMark.svelte";
-  import { formatAccount, lastsMs } from "$lib/format/market";
+  import { formatAccount, msUntilEmpty } from "$lib/format/market";
   import { byName } from "$lib/format/id";
   import { count } from "$lib/format/number";
-  import { about } from "$lib/format/time";
+  import { coarseSpan } from "$lib/format/time";
   import type { AccountView, CostView } from "$lib/ipc/bindings";
 
   type Props = {
@@ -20,14 +20,14 @@
   const { accounts, costs, selected, nodeName, onselect }: Props = $props();
 
   const HOUR_MS = 3_600_000;
-  /** An account that is empty sooner is marked. */
-  const SOON_MS = 24 * HOUR_MS;
+  /** An account whose credits last for less than this time is marked. */
+  const LOW_RUNWAY_MS = 24 * HOUR_MS;
 
   const nameOf = ({ account }: AccountView): string => formatAccount(account, nodeName);
-  const lasts = (account: AccountView): number | null => lastsMs(account, costs, HOUR_MS);
+  const runwayMs = (account: AccountView): number | null => msUntilEmpty(account, costs, HOUR_MS);
   const formatRunway = (account: AccountView): string => {
-    const time = lasts(account);
-    return time === null ? "–" : about(time);
+    const time = runwayMs(account);
+    return time === null ? "–" : coarseSpan(time);
   };
 
   const columns: Column<AccountView>[] = [
@@ -69,7 +69,7 @@
       width: "84px",
       align: "end",
       from: 420,
-      order: (a, b) => (lasts(b) ?? Infinity) - (lasts(a) ?? Infinity),
+      order: (a, b) => (runwayMs(b) ?? Infinity) - (runwayMs(a) ?? Infinity),
       plain: formatRunway,
     },
   ];
@@ -84,7 +84,7 @@
   {onselect}
 >
   {#snippet cell(account)}
-    {#if (lasts(account) ?? Infinity) < SOON_MS}
+    {#if (runwayMs(account) ?? Infinity) < LOW_RUNWAY_MS}
       <StatusMark tone="warn" label={formatRunway(account)} />
     {:else}
       <span title="By what tasks cost in the last hour">{formatRunway(account)}</span>

@@ -10,10 +10,10 @@
     closeEffect,
     describeOutcome,
   } from "$lib/format/market";
-  import { counted } from "$lib/format/number";
-  import { lineOf } from "$lib/format/shell";
+  import { pluralize } from "$lib/format/number";
+  import { commandLineOf } from "$lib/format/shell";
   import { span } from "$lib/format/time";
-  import { titled } from "$lib/format/text";
+  import { toTitle } from "$lib/format/text";
   import type { AccountView, AuctionView } from "$lib/ipc/bindings";
 
   import Bid from "./Bid.svelte";
@@ -43,14 +43,16 @@
 
   const bidding = $derived(auction.bidding);
   const open = $derived(auction.phase === "open");
-  const own = $derived(auction.seller === `owner/${me}`);
-  const asked = $derived(auction.solicitations.reduce((sum, { solicited }) => sum + solicited, 0));
+  const isSeller = $derived(auction.seller === `owner/${me}`);
+  const invitedCount = $derived(
+    auction.solicitations.reduce((sum, { solicited }) => sum + solicited, 0),
+  );
   const silent = $derived(auction.solicitations.flatMap(({ silent }) => silent));
 </script>
 
 <div class="sheet">
   <p class="rule">
-    <strong>{titled(auction.kind)}.</strong>
+    <strong>{toTitle(auction.kind)}.</strong>
     {auction.rule} Seller: {formatAccount(auction.seller, nodeName)}.
     {#if auction.remaining_ms !== null}
       <span class="left">{span(auction.remaining_ms)} left.</span>
@@ -72,35 +74,35 @@
     </Section>
   {/if}
 
-  {#if asked > 0}
+  {#if invitedCount > 0}
     <p class="quiet small">
-      {counted(asked, "agent")} invited to bid, {silent.length > 0
+      {pluralize(invitedCount, "agent")} invited to bid, {silent.length > 0
         ? `no response from ${silent.join(", ")}`
         : "all responded"}.
     </p>
   {/if}
 
-  {#if open && !own}
+  {#if open && !isSeller}
     <Bid
       {auction}
       bidders={bidding?.kind === "sealed" ? bidders.slice(0, 1) : bidders}
       {reason}
       {onoffer}
     />
-  {:else if open && own}
+  {:else if open && isSeller}
     {#if !anyCanBid(auction.seller, accounts)}<NoBidders />{/if}
     <div class="actions">
       <Confirm
         action="Close auction {auction.auction}"
         sentence={closeEffect(auction, nodeName)}
-        line={lineOf("auction.close", auction.auction)}
+        line={commandLineOf("auction.close", auction.auction)}
         onconfirm={onclose}>Close now…</Confirm
       >
       <Confirm
         action="Cancel auction {auction.auction}"
         sentence={cancelEffect(auction, nodeName)}
         keep="Keep auction"
-        line={lineOf("auction.cancel", auction.auction)}
+        line={commandLineOf("auction.cancel", auction.auction)}
         onconfirm={oncancel}>Cancel…</Confirm
       >
     </div>

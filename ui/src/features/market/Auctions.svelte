@@ -5,7 +5,7 @@
   import Table from "$design/Table.svelte";
   import { formatAccount, describeAuction, PHASES } from "$lib/format/market";
   import { count } from "$lib/format/number";
-  import { titled } from "$lib/format/text";
+  import { toTitle } from "$lib/format/text";
   import type { AuctionView } from "$lib/ipc/bindings";
 
   type Props = {
@@ -44,7 +44,7 @@
               }}
             />
           </th>
-          <td class="spare">{titled(auction.kind)}</td>
+          <td class="spare">{toTitle(auction.kind)}</td>
           <td class="roomy">{formatAccount(auction.seller, nodeName)}</td>
           <td><StatusMark {...PHASES[auction.phase]} /></td>
           <td class="number roomy">{count(auction.bids)}</td>

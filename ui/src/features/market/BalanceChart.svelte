@@ -1,6 +1,6 @@
 <!-- @component Balance of an account over the time of its statement. -->
 <script lang="ts">
-  import { moment, formatTime } from "$lib/format/time";
+  import { formatDateTime, formatTime } from "$lib/format/time";
   import type { Statement } from "$lib/ipc/bindings";
 
   import { balanceSteps, level, WIDTH } from "./plot";
@@ -13,13 +13,13 @@
   const from = $derived(lines[0]?.at ?? 0);
   const until = $derived(lines.at(-1)?.at ?? 0);
   const most = $derived(Math.max(1, ...lines.map(({ balance }) => balance)));
-  const least = $derived(Math.min(...lines.map(({ balance }) => balance)));
+  const minBalance = $derived(Math.min(...lines.map(({ balance }) => balance)));
   const steps = $derived(balanceSteps(lines, most));
 </script>
 
-<!-- The account that issues credits is below zero. -->
-{#if least >= 0}
-  <figure title="From {moment(from)} to {moment(until)}">
+<!-- No chart for the account that issues credits, whose balance is negative. -->
+{#if minBalance >= 0}
+  <figure title="From {formatDateTime(from)} to {formatDateTime(until)}">
     <Plot
       {most}
       marks={[most, statement.balance]}

@@ -15,7 +15,7 @@
   };
   const { auction, bidders, reason, onoffer }: Props = $props();
 
-  const WAYS = {
+  const BID_TEXTS = {
     ascending: {
       action: "Bid",
       label: "Your bid",
@@ -34,17 +34,17 @@
   } as const;
 
   /** Name of the agent that bids; empty: the user. */
-  let chosen = $state("");
+  let chosenAgent = $state("");
   let text = $state("");
   let fault = $state<string | null>(null);
   let busy = $state(false);
 
-  const way = $derived(WAYS[auction.bidding?.kind ?? "ascending"]);
+  const texts = $derived(BID_TEXTS[auction.bidding?.kind ?? "ascending"]);
   const amount = $derived(Number(text));
-  const whole = $derived(text.trim() !== "" && Number.isSafeInteger(amount) && amount > 0);
-  const bidder = $derived(bidders.find(({ agent }) => agent === chosen) ?? bidders[0]);
+  const isAmountValid = $derived(text.trim() !== "" && Number.isSafeInteger(amount) && amount > 0);
+  const bidder = $derived(bidders.find(({ agent }) => agent === chosenAgent) ?? bidders[0]);
   const credits = $derived(bidder?.credits ?? 0);
-  const owned = $derived(
+  const balanceText = $derived(
     bidder?.agent
       ? `${bidder.agent} has ${formatCredits(credits)}.`
       : `You have ${formatCredits(credits)}.${credits === 0 ? " Ask an admin for some." : ""}`,
@@ -52,10 +52,10 @@
   const names = $derived(
     Object.fromEntries(bidders.map(({ agent }) => [agent ?? "", { label: agent ?? "Yourself" }])),
   );
-  const least = $derived(auction.bidding?.kind === "ascending" ? (auction.min_bid ?? 1) : 1);
+  const minBid = $derived(auction.bidding?.kind === "ascending" ? (auction.min_bid ?? 1) : 1);
 
   async function offer(): Promise<void> {
-    if (busy || !whole) return;
+    if (busy || !isAmountValid) return;
     busy = true;
     fault = await onoffer(amount, bidder?.agent ?? null);
     busy = false;
@@ -70,9 +70,9 @@
   }}
 >
   {#if bidders.length > 1}
-    <SelectField label="Bid as" options={names} bind:value={chosen} />
+    <SelectField label="Bid as" options={names} bind:value={chosenAgent} />
   {/if}
-  <Field label={way.label} hint="{way.hint} {owned}" {fault}>
+  <Field label={texts.label} hint="{texts.hint} {balanceText}" {fault}>
     {#snippet children({ id, describedby, invalid })}
       <span class="line">
         <input
@@ -88,13 +88,13 @@
           type="submit"
           look="primary"
           reason={reason ??
-            (!whole
+            (!isAmountValid
               ? "Enter an amount."
-              : amount < least
-                ? `Minimum bid: ${formatCredits(least)}.`
+              : amount < minBid
+                ? `Minimum bid: ${formatCredits(minBid)}.`
                 : amount > credits
-                  ? owned
-                  : null)}>{way.action}</Button
+                  ? balanceText
+                  : null)}>{texts.action}</Button
         >
       </span>
     {/snippet}

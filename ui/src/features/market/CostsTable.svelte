@@ -17,16 +17,16 @@
   const { costs, nodeName, onselect }: Props = $props();
 
   const nameOf = ({ account }: CostView): string => formatAccount(account, nodeName);
-  const forOf = ({ purpose }: CostView): string => describePurpose(purpose);
-  const idOf = (cost: CostView): string => `${cost.account} ${forOf(cost)}`;
+  const purposeOf = ({ purpose }: CostView): string => describePurpose(purpose);
+  const idOf = (cost: CostView): string => `${cost.account} ${purposeOf(cost)}`;
 
   const columns: Column<CostView>[] = [
     {
       key: "purpose",
       title: "For",
       width: "minmax(110px, 1fr)",
-      order: (a, b) => byName(forOf(a), forOf(b)),
-      text: forOf,
+      order: (a, b) => byName(purposeOf(a), purposeOf(b)),
+      text: purposeOf,
       look: "strong",
     },
     {

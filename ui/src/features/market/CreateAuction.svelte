@@ -9,7 +9,7 @@
   import { optionValue } from "$lib/format/market";
   import { count } from "$lib/format/number";
   import { auctionLine } from "$lib/format/shell";
-  import { titled } from "$lib/format/text";
+  import { toTitle } from "$lib/format/text";
   import type { AuctionKindView } from "$lib/ipc/bindings";
   import type { Args } from "$lib/ipc/protocol";
 
@@ -25,27 +25,27 @@
   };
   const { kinds, biddable, oncreate, onclose }: Props = $props();
 
-  let chosen = $state<string>();
+  let chosenKind = $state<string>();
   let lot = $state("");
   let seconds = $state("60");
   let capability = $state("");
   let solicit = $state(false);
-  let typed = $state<Record<string, string>>({});
+  let optionTexts = $state<Record<string, string>>({});
   let fault = $state<string>();
   let busy = $state(false);
 
-  const kind = $derived(kinds.find(({ name }) => name === chosen) ?? kinds[0]);
+  const kind = $derived(kinds.find(({ name }) => name === chosenKind) ?? kinds[0]);
   const types = $derived(
     Object.fromEntries(
-      kinds.map(({ name, description }) => [name, { label: titled(name), hint: description }]),
+      kinds.map(({ name, description }) => [name, { label: toTitle(name), hint: description }]),
     ),
   );
   const options = $derived(
     (kind?.options ?? []).map((option) => {
-      const text = typed[option.name] ?? "";
+      const text = optionTexts[option.name] ?? "";
       const value = optionValue(option, text);
-      const missing = text.trim() === "" ? option.default === null : value === null;
-      return { option, text, value, missing };
+      const isInvalid = text.trim() === "" ? option.default === null : value === null;
+      return { option, text, value, isInvalid };
     }),
   );
   const duration = $derived(Math.round(Number(seconds) * 1_000));
@@ -54,7 +54,7 @@
       ? "Enter a lot."
       : !Number.isSafeInteger(duration) || duration < 10
         ? "Enter a duration."
-        : options.some(({ missing }) => missing)
+        : options.some(({ isInvalid }) => isInvalid)
           ? "Fill in the required fields."
           : solicit && capability.trim() === ""
             ? "Choose who is invited to bid."
@@ -63,14 +63,14 @@
 
   const terms = $derived.by((): Args<"auction.create"> | null => {
     if (reason !== null || kind === undefined) return null;
-    const given = options.flatMap(({ option, value }): [string, number][] =>
+    const optionEntries = options.flatMap(({ option, value }): [string, number][] =>
       value === null ? [] : [[option.name, value]],
     );
     return {
       kind: kind.name,
       lot: lot.trim(),
       duration_ms: duration,
-      options: Object.fromEntries(given),
+      options: Object.fromEntries(optionEntries),
       ...(capability.trim() === "" ? {} : { capability: capability.trim() }),
       solicit,
     };
@@ -100,7 +100,7 @@
       <SelectField
         label="Type"
         options={types}
-        bind:value={() => kind?.name ?? "", (name) => (chosen = name)}
+        bind:value={() => kind?.name ?? "", (name) => (chosenKind = name)}
       />
       <TextField
         label="Duration (s)"
@@ -111,16 +111,16 @@
     </Columns>
     {#if kind}<p class="quiet small">{kind.rule}</p>{/if}
     <Columns>
-      {#each options as { option, text, missing } (option.name)}
+      {#each options as { option, text, isInvalid } (option.name)}
         <TextField
-          label="{titled(option.name)} ({option.unit})"
+          label="{toTitle(option.name)} ({option.unit})"
           hint={option.description}
-          fault={missing && text !== ""
+          fault={isInvalid && text !== ""
             ? `From ${count(option.min)} to ${count(option.max)}`
             : undefined}
           inputmode="numeric"
           placeholder={option.default === null ? "required" : count(option.default)}
-          bind:value={() => text, (text) => (typed[option.name] = text)}
+          bind:value={() => text, (text) => (optionTexts[option.name] = text)}
         />
       {/each}
     </Columns>

@@ -5,7 +5,7 @@
 
   import Bars from "$design/Bars.svelte";
   import { formatAccount } from "$lib/format/market";
-  import { count, counted } from "$lib/format/number";
+  import { count, pluralize } from "$lib/format/number";
   import { period } from "$lib/format/time";
   import type { AuctionBidsView } from "$lib/ipc/bindings";
 
@@ -20,20 +20,20 @@
   const { bidding, price, nodeName }: Props = $props();
 
   /** Maximum number of bids drawn. The table lists all. */
-  const DRAWN = 24;
+  const MAX_DRAWN = 24;
 
-  const opened = $derived(
+  const revealedBids = $derived(
     bidding.rows
       .flatMap((row) => (row.amount === null ? [] : [{ ...row, amount: row.amount }]))
       .toSorted((a, b) => b.amount - a.amount || a.position - b.position),
   );
-  const most = $derived(Math.max(1, price ?? 0, ...opened.map(({ amount }) => amount)));
+  const maxAmount = $derived(Math.max(1, price ?? 0, ...revealedBids.map(({ amount }) => amount)));
   const bars = $derived(
-    opened.slice(0, DRAWN).map(({ bidder, amount, state }) => ({
+    revealedBids.slice(0, MAX_DRAWN).map(({ bidder, amount, state }) => ({
       label: formatAccount(bidder, nodeName),
       amount: count(amount),
-      share: (100 * amount) / most,
-      mark: price === null ? null : (100 * price) / most,
+      share: (100 * amount) / maxAmount,
+      mark: price === null ? null : (100 * price) / maxAmount,
       tone: state === "won" ? ("ok" as const) : ("quiet" as const),
     })),
   );
@@ -41,7 +41,7 @@
 
 <figure>
   <ul aria-label="Sealed bids">
-    {#each bidding.rows.slice(0, DRAWN) as row (row.position)}
+    {#each bidding.rows.slice(0, MAX_DRAWN) as row (row.position)}
       <li data-state={row.state} title={formatAccount(row.bidder, nodeName)}>
         {#if row.amount === null}<Mail />{:else}<MailOpen />{/if}
         <span>{row.amount === null ? "sealed" : count(row.amount)}</span>
@@ -49,9 +49,8 @@
     {/each}
   </ul>
   <figcaption>
-    {counted(bidding.rows.length, "bid")}, {count(opened.length)} revealed. Bids are revealed within {period(
-      bidding.reveal_ms,
-    )} after the end.
+    {pluralize(bidding.rows.length, "bid")}, {count(revealedBids.length)} revealed. Bids are revealed
+    within {period(bidding.reveal_ms)} after the end.
     {#if bidding.reserve > 0}Reserve: {count(bidding.reserve)}.{/if}
   </figcaption>
 </figure>

@@ -26,7 +26,7 @@
       </tr>
     </thead>
     <tbody>
-      {#each sorted as flow, at (at)}
+      {#each sorted as flow, index (index)}
         <tr>
           <td title={CAUSES[flow.reason]}>{CAUSES[flow.reason]}</td>
           <td>{formatAccount(flow.from, nodeName)}</td>

@@ -4,7 +4,7 @@
 -->
 <script lang="ts">
   import { formatAccount } from "$lib/format/market";
-  import { count, counted } from "$lib/format/number";
+  import { count, pluralize } from "$lib/format/number";
   import { period } from "$lib/format/time";
   import type { AuctionBidsView } from "$lib/ipc/bindings";
 
@@ -20,17 +20,24 @@
   };
   const { bidding, lasts, nodeName }: Props = $props();
 
-  const rising = $derived(bidding.rows.toReversed());
+  const ascendingBids = $derived(bidding.rows.toReversed());
   const most = $derived(
-    Math.max(bidding.reserve, bidding.buy_now ?? 0, ...rising.map(({ amount }) => amount ?? 0), 1),
+    Math.max(
+      bidding.reserve,
+      bidding.buy_now ?? 0,
+      ...ascendingBids.map(({ amount }) => amount ?? 0),
+      1,
+    ),
   );
   const x = (ms: number) => (WIDTH * ms) / Math.max(lasts, 1);
   const y = (credits: number) => level(credits, most);
   const steps = $derived.by(() => {
     const points: string[] = [];
-    for (const { after_ms, amount } of rising) {
-      const at = x(Math.min(after_ms, lasts));
-      points.push(points.length === 0 ? `M${at} ${y(amount ?? 0)}` : `H${at}V${y(amount ?? 0)}`);
+    for (const { after_ms, amount } of ascendingBids) {
+      const stepX = x(Math.min(after_ms, lasts));
+      points.push(
+        points.length === 0 ? `M${stepX} ${y(amount ?? 0)}` : `H${stepX}V${y(amount ?? 0)}`,
+      );
     }
     return points.length === 0 ? "" : `${points.join("")}H${WIDTH}`;
   });
@@ -57,7 +64,7 @@
     {#if bidding.reserve > 0}Reserve (dashed): {count(bidding.reserve)}.{/if}
     {#if bidding.buy_now !== null}Buy now: {count(bidding.buy_now)}.{/if}
     Minimum increment: {count(bidding.increment)}.
-    {#if bidding.extended > 0}Extended {counted(bidding.extended, "time")} by late bids.{/if}
+    {#if bidding.extended > 0}Extended {pluralize(bidding.extended, "time")} by late bids.{/if}
   </figcaption>
 </figure>
 <Bids rows={bidding.rows} {nodeName} />

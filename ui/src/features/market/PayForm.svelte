@@ -3,7 +3,7 @@
   import Button from "$design/Button.svelte";
   import Field from "$design/Field.svelte";
   import TextField from "$design/TextField.svelte";
-  import { accountNamed, formatAccount } from "$lib/format/market";
+  import { findAccount, formatAccount } from "$lib/format/market";
   import type { Account } from "$lib/ipc/bindings";
 
   type PayCommand = "ledger.issue" | "ledger.transfer";
@@ -15,27 +15,30 @@
     me: string;
     mayIssue: boolean;
     mayPay: boolean;
-    onpay: (command: PayCommand, to: Account, amount: number, who: string) => Promise<boolean>;
+    onpay: (
+      command: PayCommand,
+      to: Account,
+      amount: number,
+      accountName: string,
+    ) => Promise<boolean>;
   };
   const { nodes, agents, nodeName, me, mayIssue, mayPay, onpay }: Props = $props();
 
   /** Maximum number of suggested names. */
-  const OFFERED = 50;
-  /** Characters of an account that are shown. */
-  const SHOWN = 24;
+  const MAX_SUGGESTIONS = 50;
+  /** Maximum number of characters of an account id that the hint shows. */
+  const MAX_ID_LENGTH = 24;
 
   let to = $state("");
   let text = $state("");
   let busy = $state(false);
 
   const amount = $derived(Number(text));
-  const target = $derived(
-    to.trim() === "" ? `owner/${me}` : accountNamed(to.trim(), nodes, agents),
-  );
-  const offered = $derived(
+  const target = $derived(to.trim() === "" ? `owner/${me}` : findAccount(to.trim(), nodes, agents));
+  const suggestions = $derived(
     [...nodes.map(({ name }) => name), ...agents.map(({ id }) => id)]
       .filter((name) => name.includes(to.trim()))
-      .slice(0, OFFERED),
+      .slice(0, MAX_SUGGESTIONS),
   );
   const reason = $derived.by(() => {
     if (target === null) return "Name not found, or not unique.";
@@ -65,8 +68,8 @@
       label="Account"
       hint={target === null || to.trim() === ""
         ? "Node or agent. Empty: this node."
-        : target.length > SHOWN
-          ? `${target.slice(0, SHOWN)}…`
+        : target.length > MAX_ID_LENGTH
+          ? `${target.slice(0, MAX_ID_LENGTH)}…`
           : target}
       fault={target === null ? reason : null}
     >
@@ -82,7 +85,7 @@
           bind:value={to}
         />
         <datalist id="{id}-known">
-          {#each offered as name (name)}<option value={name}></option>{/each}
+          {#each suggestions as name (name)}<option value={name}></option>{/each}
         </datalist>
       {/snippet}
     </Field>

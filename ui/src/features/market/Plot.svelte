@@ -4,7 +4,7 @@
 
   import { count } from "$lib/format/number";
 
-  import { HEIGHT, level, numbered, WIDTH } from "./plot";
+  import { HEIGHT, level, axisLabels, WIDTH } from "./plot";
 
   type Props = {
     /** Largest amount in the plot. */
@@ -21,7 +21,7 @@
 <div class="plot number" aria-hidden="true">
   <div class="unit">credits</div>
   <div class="credits">
-    {#each numbered(marks, most) as credits (credits)}
+    {#each axisLabels(marks, most) as credits (credits)}
       <span style:top="{(100 * level(credits, most)) / HEIGHT}%">{count(credits)}</span>
     {/each}
     <span class="room">{count(most)}</span>

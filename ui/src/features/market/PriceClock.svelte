@@ -18,24 +18,28 @@
   const { bidding, elapsed, nodeName }: Props = $props();
 
   /** Maximum number of steps drawn. More look like a straight line. */
-  const STEPS = 400;
-  /** Shown time as a multiple of the time in which the price falls. */
-  const AFTERWARDS = 1.25;
+  const MAX_STEPS = 400;
+  /** Length of the time axis as a multiple of the time that the price takes to reach its floor. */
+  const AXIS_MARGIN_FACTOR = 1.25;
 
-  /** Shown time: the descent with a margin, and at least the elapsed time. */
-  const shown = $derived.by(() => {
+  /** Length of the time axis: the descent with a margin, and at least the elapsed time. */
+  const axisMs = $derived.by(() => {
     const { start, floor, step, interval_ms, duration_ms } = bidding;
-    const falls = Math.ceil((start - floor) / step) * interval_ms;
-    return Math.min(duration_ms, Math.max(AFTERWARDS * falls, elapsed, interval_ms));
+    const descentMs = Math.ceil((start - floor) / step) * interval_ms;
+    return Math.min(duration_ms, Math.max(AXIS_MARGIN_FACTOR * descentMs, elapsed, interval_ms));
   });
-  const x = (ms: number) => (WIDTH * Math.min(ms, shown)) / shown;
+  const x = (ms: number) => (WIDTH * Math.min(ms, axisMs)) / axisMs;
   const y = (credits: number) => level(credits, bidding.start);
-  const falling = $derived.by(() => {
+  const pricePath = $derived.by(() => {
     const { start, floor, step, interval_ms } = bidding;
     let path = `M0 ${y(start)}`;
-    for (let at = 1; at <= STEPS && at * interval_ms <= shown; at += 1) {
-      const price = Math.max(start - step * at, floor);
-      path += `H${x(at * interval_ms)}V${y(price)}`;
+    for (
+      let stepIndex = 1;
+      stepIndex <= MAX_STEPS && stepIndex * interval_ms <= axisMs;
+      stepIndex += 1
+    ) {
+      const price = Math.max(start - step * stepIndex, floor);
+      path += `H${x(stepIndex * interval_ms)}V${y(price)}`;
       if (price === floor) break;
     }
     return `${path}H${WIDTH}`;
@@ -58,9 +62,9 @@
   <Plot
     most={bidding.start}
     marks={[bidding.start, bidding.floor]}
-    times={["opened", `after ${period(shown)}`]}
+    times={["opened", `after ${period(axisMs)}`]}
   >
-    <path class="falling" d={falling} />
+    <path class="falling" d={pricePath} />
     <line class="now" x1={x(elapsed)} x2={x(elapsed)} y1="0" y2={HEIGHT} />
   </Plot>
   <figcaption>

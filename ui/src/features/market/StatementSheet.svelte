@@ -3,7 +3,7 @@
   import Table from "$design/Table.svelte";
   import { formatAccount, describeEntry } from "$lib/format/market";
   import { count } from "$lib/format/number";
-  import { moment, formatTime } from "$lib/format/time";
+  import { formatDateTime, formatTime } from "$lib/format/time";
   import type { Statement } from "$lib/ipc/bindings";
   import { now } from "$lib/state/clock.svelte";
 
@@ -36,7 +36,7 @@
       {#each statement.lines.toReversed() as line (line.posting)}
         <tr>
           <td class="spare">{line.posting}</td>
-          <td title={moment(line.at)}>{formatTime(line.at, now())}</td>
+          <td title={formatDateTime(line.at)}>{formatTime(line.at, now())}</td>
           <td title="{describeEntry(line)}: proposal {line.proposal} of {nodeName(line.by)}"
             >{describeEntry(line)}</td
           >

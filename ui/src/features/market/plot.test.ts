@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 
-import { HEIGHT, level, numbered } from "./plot";
+import { HEIGHT, level, axisLabels } from "./plot";
 
 test("largest amount is near the top, and zero at the bottom", () => {
   expect(level(0, 70)).toBe(HEIGHT);
@@ -9,7 +9,7 @@ test("largest amount is near the top, and zero at the bottom", () => {
 });
 
 test("axis labels do not overlap, and the most important stay", () => {
-  expect(numbered([70, 50], 70)).toEqual([70, 50, 0]);
-  expect(numbered([70, 69, 2], 70)).toEqual([70, 2]);
-  expect(numbered([], 1)).toEqual([0]);
+  expect(axisLabels([70, 50], 70)).toEqual([70, 50, 0]);
+  expect(axisLabels([70, 69, 2], 70)).toEqual([70, 2]);
+  expect(axisLabels([], 1)).toEqual([0]);
 });

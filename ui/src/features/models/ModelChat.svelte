@@ -14,32 +14,32 @@
   };
   const { models, reason, onsend }: Props = $props();
 
-  let picked = $state("");
+  let chosenModel = $state("");
   let text = $state("");
   let messages = $state.raw<readonly ChatMessage[]>([]);
   let fault = $state<string | null>(null);
   let waiting = $state(false);
 
-  const model = $derived(models.includes(picked) ? picked : (models[0] ?? ""));
-  const missing = $derived(text.trim() === "" ? "Enter a message." : null);
+  const model = $derived(models.includes(chosenModel) ? chosenModel : (models[0] ?? ""));
+  const emptyReason = $derived(text.trim() === "" ? "Enter a message." : null);
 
   async function send(event: SubmitEvent) {
     event.preventDefault();
-    if (waiting || reason !== null || missing !== null) return;
-    const sent = text;
-    const asked = [...messages, { role: "user", content: sent }];
+    if (waiting || reason !== null || emptyReason !== null) return;
+    const sentText = text;
+    const conversation = [...messages, { role: "user", content: sentText }];
     waiting = true;
-    const answer = await onsend(model, asked);
+    const response = await onsend(model, conversation);
     waiting = false;
-    fault = answer.ok ? null : answer.text;
-    if (!answer.ok) return;
-    messages = [...asked, { role: "assistant", content: answer.value }];
-    if (text === sent) text = "";
+    fault = response.ok ? null : response.text;
+    if (!response.ok) return;
+    messages = [...conversation, { role: "assistant", content: response.value }];
+    if (text === sentText) text = "";
   }
 </script>
 
 <div class="chat" role="log" aria-label="Chat">
-  {#each messages as { role, content }, place (place)}
+  {#each messages as { role, content }, index (index)}
     <p class={role}>{content}</p>
   {/each}
   {#if fault !== null}<p role="alert">{fault}</p>{/if}
@@ -47,7 +47,7 @@
 <form onsubmit={send}>
   <Field label="Model">
     {#snippet children({ id })}
-      <select {id} value={model} onchange={(event) => (picked = event.currentTarget.value)}>
+      <select {id} value={model} onchange={(event) => (chosenModel = event.currentTarget.value)}>
         {#each models as name (name)}<option>{name}</option>{/each}
       </select>
     {/snippet}
@@ -57,7 +57,7 @@
       <input {id} bind:value={text} autocomplete="off" />
     {/snippet}
   </Field>
-  <Button type="submit" reason={reason ?? missing}>{waiting ? "Answering…" : "Send"}</Button>
+  <Button type="submit" reason={reason ?? emptyReason}>{waiting ? "Answering…" : "Send"}</Button>
 </form>
 
 <style>

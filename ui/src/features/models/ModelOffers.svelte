@@ -1,7 +1,7 @@
 <!-- @component Model servers on this computer that can be shared with the cluster. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
-  import { counted } from "$lib/format/number";
+  import { pluralize } from "$lib/format/number";
   import type { ModelOffer } from "$lib/ipc/bindings";
 
   type Props = {
@@ -19,7 +19,7 @@
       <div>
         <strong>{offer.spec.name}</strong>
         <span class="quiet" title={offer.models.join(", ")}>
-          {counted(offer.models.length, "model")} at port {offer.port}
+          {pluralize(offer.models.length, "model")} at port {offer.port}
         </span>
       </div>
       <Button small {reason} aria-label="Share {offer.spec.name}" onclick={() => onshare(offer)}>

@@ -4,8 +4,8 @@
   import StatusMark from "$design/StatusMark.svelte";
   import type { SchedulingView } from "$lib/ipc/bindings";
   import { schedulingStatus } from "$lib/format/node";
-  import { count, counted } from "$lib/format/number";
-  import { countdown, moment } from "$lib/format/time";
+  import { count, pluralize } from "$lib/format/number";
+  import { countdown, formatDateTime } from "$lib/format/time";
   import { agentHref } from "$lib/state/route.svelte";
 
   type Props = { scheduling: SchedulingView; now: number };
@@ -24,7 +24,7 @@
     {:else if drain.remaining === 0}
       No agents left. The node can be stopped.
     {:else}
-      {counted(drain.remaining, "agent")} left, {count(drain.moved)} moved.
+      {pluralize(drain.remaining, "agent")} left, {count(drain.moved)} moved.
     {/if}
   </p>
 </div>
@@ -34,7 +34,7 @@
     text="{count(drain.moved)} of {count(drain.moved + drain.remaining)}"
     label="Moved"
   />
-  <p class="quiet" title={moment(drain.deadline)}>
+  <p class="quiet" title={formatDateTime(drain.deadline)}>
     {#if drain.deadline > now}
       In <span class="number">{countdown(drain.deadline, now)}</span> the remaining agents restart elsewhere.
     {:else}

@@ -4,22 +4,24 @@
   import Table from "$design/Table.svelte";
   import type { MemberLink } from "$lib/ipc/bindings";
   import { NODE_STATES } from "$lib/format/node";
-  import { count, counted, percent, took } from "$lib/format/number";
+  import { count, pluralize, percent, formatMicros } from "$lib/format/number";
   import { nodeHref } from "$lib/state/route.svelte";
 
   type Props = { links: readonly MemberLink[]; nodeName: (id: string) => string };
   const { links, nodeName }: Props = $props();
 
   /** Maximum number of links shown. */
-  const SHOWN = 12;
+  const MAX_SHOWN = 12;
 
   /** A lost link is worse than any slow one. */
   const sortKey = ({ link }: MemberLink): number => link?.rtt_p95_us ?? Number.MAX_VALUE;
-  const worst = $derived(links.toSorted((a, b) => sortKey(b) - sortKey(a)).slice(0, SHOWN));
+  const worstLinks = $derived(
+    links.toSorted((a, b) => sortKey(b) - sortKey(a)).slice(0, MAX_SHOWN),
+  );
 </script>
 
 <details>
-  <summary>Links to {counted(links.length, "other computer")}</summary>
+  <summary>Links to {pluralize(links.length, "other computer")}</summary>
   <Table dense label="Links">
     <thead>
       <tr>
@@ -32,11 +34,13 @@
       </tr>
     </thead>
     <tbody>
-      {#each worst as { node, state, link, sent_per_s, received_per_s } (node)}
+      {#each worstLinks as { node, state, link, sent_per_s, received_per_s } (node)}
         <tr>
           <th scope="row"><a class="clip" href={nodeHref(node)}>{nodeName(node)}</a></th>
           {#if link}
-            <td class="number" title="95 % within {took(link.rtt_p95_us)}">{took(link.rtt_us)}</td>
+            <td class="number" title="95 % within {formatMicros(link.rtt_p95_us)}"
+              >{formatMicros(link.rtt_us)}</td
+            >
             <td class="number">{percent(link.late_percent)}</td>
             <td class="number">{count(sent_per_s + received_per_s)}</td>
           {:else}
@@ -46,8 +50,8 @@
       {/each}
     </tbody>
   </Table>
-  {#if links.length > SHOWN}
-    <p class="quiet">and {counted(links.length - SHOWN, "more", "more")}</p>
+  {#if links.length > MAX_SHOWN}
+    <p class="quiet">and {pluralize(links.length - MAX_SHOWN, "more", "more")}</p>
   {/if}
 </details>
 

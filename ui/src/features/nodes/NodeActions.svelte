@@ -5,7 +5,7 @@
   import Field from "$design/Field.svelte";
   import Modal from "$design/Modal.svelte";
   import { cordonEffect } from "$lib/format/node";
-  import { lineOf } from "$lib/format/shell";
+  import { commandLineOf } from "$lib/format/shell";
   import type { NodeView } from "$lib/ipc/bindings";
 
   import WhatIf from "./WhatIf.svelte";
@@ -23,10 +23,10 @@
   };
   const { node, basis, reason, nodeName, actions }: Props = $props();
 
-  const MINUTE = 60_000;
-  const DEADLINES = [1, 5, 10, 30, 60];
+  const MINUTE_MS = 60_000;
+  const DEADLINE_MINUTES = [1, 5, 10, 30, 60];
 
-  let asking = $state(false);
+  let isDialogOpen = $state(false);
   let minutes = $state(10);
 
   const scheduling = $derived(node.scheduling);
@@ -38,7 +38,7 @@
     action={draining ? `End drain of ${node.name}` : `Uncordon ${node.name}`}
     sentence="{cordonEffect(node.name, false)}{draining ? ' Agents that moved do not return.' : ''}"
     {reason}
-    line={lineOf("node.uncordon", node.name)}
+    line={commandLineOf("node.uncordon", node.name)}
     onconfirm={() => actions.cordon(node.id, false, node.name)}
     >{draining ? "End drain" : "Uncordon"}</Confirm
   >
@@ -47,16 +47,17 @@
     action="Cordon {node.name}"
     sentence={cordonEffect(node.name, true)}
     {reason}
-    line={lineOf("node.cordon", node.name)}
+    line={commandLineOf("node.cordon", node.name)}
     onconfirm={() => actions.cordon(node.id, true, node.name)}>Cordon</Confirm
   >
 {/if}
 {#if !draining && scheduling?.leaving !== true}
-  <Button small {reason} aria-haspopup="dialog" onclick={() => (asking = true)}>Drain…</Button>
+  <Button small {reason} aria-haspopup="dialog" onclick={() => (isDialogOpen = true)}>Drain…</Button
+  >
 {/if}
 
-{#if asking}
-  <Modal title="Drain {node.name}?" onclose={() => (asking = false)}>
+{#if isDialogOpen}
+  <Modal title="Drain {node.name}?" onclose={() => (isDialogOpen = false)}>
     <div class="body">
       <p>
         Moves all agents off {node.name}. It accepts no new ones until it is uncordoned.
@@ -67,7 +68,7 @@
       >
         {#snippet children({ id, describedby })}
           <select {id} bind:value={minutes} aria-describedby={describedby}>
-            {#each DEADLINES as minutes (minutes)}
+            {#each DEADLINE_MINUTES as minutes (minutes)}
               <option value={minutes}>{minutes === 1 ? "1 minute" : `${minutes} minutes`}</option>
             {/each}
           </select>
@@ -79,12 +80,12 @@
       </section>
     </div>
     {#snippet footer()}
-      <Button onclick={() => (asking = false)}>Cancel</Button>
+      <Button onclick={() => (isDialogOpen = false)}>Cancel</Button>
       <Button
         look="primary"
         onclick={() => {
-          asking = false;
-          actions.drain(node.id, minutes * MINUTE, node.name);
+          isDialogOpen = false;
+          actions.drain(node.id, minutes * MINUTE_MS, node.name);
         }}>Drain {node.name}</Button
       >
     {/snippet}

@@ -20,8 +20,8 @@
     replicationStatus,
     ROLES,
   } from "$lib/format/node";
-  import { counted, percent, took } from "$lib/format/number";
-  import { ago, moment, span } from "$lib/format/time";
+  import { pluralize, percent, formatMicros } from "$lib/format/number";
+  import { ago, formatDateTime, span } from "$lib/format/time";
   import { WITNESSES } from "$lib/format/witness";
   import { cluster } from "$lib/state/cluster.svelte";
   import { agentHref } from "$lib/state/route.svelte";
@@ -54,14 +54,14 @@
   );
   const labels = $derived(Object.entries(node.labels));
   /** Maximum number of agents shown. The page Agents lists all. */
-  const SHOWN = 24;
+  const MAX_SHOWN_AGENTS = 24;
 </script>
 
 <Inspector title={node.name} kind={node.this ? "This computer" : "Computer"} {onclose}>
   {#snippet head()}
     <p class="state">
       <StatusMark {...NODE_STATES[node.state]} />
-      <span class="quiet" title={moment(node.since)}>for {span(now - node.since)}</span>
+      <span class="quiet" title={formatDateTime(node.since)}>for {span(now - node.since)}</span>
     </p>
     {@render actions()}
   {/snippet}
@@ -100,7 +100,7 @@
       <Properties>
         <dt>Round trip</dt>
         <dd class="number">
-          {took(node.link.rtt_us)}, 95 % within {took(node.link.rtt_p95_us)}
+          {formatMicros(node.link.rtt_us)}, 95 % within {formatMicros(node.link.rtt_p95_us)}
         </dd>
         <dt>Late replies</dt>
         <dd class="number">{percent(node.link.late_percent)}</dd>
@@ -142,15 +142,15 @@
       <p class="quiet">No agents.</p>
     {:else}
       <ul class="agents">
-        {#each agents.slice(0, SHOWN) as agent (agent.id)}
+        {#each agents.slice(0, MAX_SHOWN_AGENTS) as agent (agent.id)}
           <li>
             <StatusMark {...STATUSES[statusOf(agent)]} bare />
             <a class="clip" href={agentHref(agent.id)}>{agent.id}</a>
           </li>
         {/each}
       </ul>
-      {#if agents.length > SHOWN}
-        <p class="quiet">and {counted(agents.length - SHOWN, "more", "more")}</p>
+      {#if agents.length > MAX_SHOWN_AGENTS}
+        <p class="quiet">and {pluralize(agents.length - MAX_SHOWN_AGENTS, "more", "more")}</p>
       {/if}
     {/if}
   </Section>
@@ -184,7 +184,7 @@
       <dd>{osLabel(node.os)} {node.arch}</dd>
       <dt>Covey</dt>
       <dd>
-        {node.version}{#if node.started}, <span title={moment(node.started)}
+        {node.version}{#if node.started}, <span title={formatDateTime(node.started)}
             >started {ago(node.started, now)}</span
           >{/if}
       </dd>

@@ -17,7 +17,7 @@
 
   const isHealthy = (node: NodeView): boolean => nodeStatus(node).tone === "ok";
   /** Faulty computers come first if not all fit. */
-  const shown = $derived(
+  const shownNodes = $derived(
     nodes.length > MAX_SHOWN
       ? nodes.toSorted((a, b) => Number(isHealthy(a)) - Number(isHealthy(b))).slice(0, MAX_SHOWN)
       : nodes,
@@ -35,7 +35,7 @@
     </tr>
   </thead>
   <tbody>
-    {#each shown as node (node.id)}
+    {#each shownNodes as node (node.id)}
       <tr>
         <th scope="row" title={node.name}>
           <span class="name">

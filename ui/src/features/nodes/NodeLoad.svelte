@@ -3,23 +3,27 @@
   import Properties from "$design/Properties.svelte";
   import Meter from "$design/Meter.svelte";
   import type { NodeView } from "$lib/ipc/bindings";
-  import { count, counted, memory, percent } from "$lib/format/number";
+  import { count, pluralize, memory, percent } from "$lib/format/number";
 
   type Props = {
     node: NodeView;
-    /** Memory of its agents' programs in MiB; undefined: not measured. */
+    /** Memory that the programs of the node's agents use, in MiB; undefined if not measured. */
     agentMib: number | undefined;
   };
   const { node, agentMib }: Props = $props();
 
-  const cpu = $derived(node.cpus === 0 ? 0 : node.cpu_percent / node.cpus / 100);
+  const cpuShare = $derived(node.cpus === 0 ? 0 : node.cpu_percent / node.cpus / 100);
   const memoryShare = (mib: number) => (node.memory_mib === 0 ? 0 : mib / node.memory_mib);
 </script>
 
 <Properties>
   <dt>CPU</dt>
   <dd>
-    <Meter share={cpu} text="{percent(100 * cpu)} of {counted(node.cpus, 'core')}" label="CPU" />
+    <Meter
+      share={cpuShare}
+      text="{percent(100 * cpuShare)} of {pluralize(node.cpus, 'core')}"
+      label="CPU"
+    />
   </dd>
   <dt>Memory</dt>
   <dd>

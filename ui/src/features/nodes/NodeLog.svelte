@@ -17,35 +17,36 @@
   /** Polling interval: new lines appear soon, and the load on another node stays low. */
   const POLL_MS = 2_000;
 
-  let typed = $state("");
+  let searchInput = $state("");
   let search = $state("");
   let result = $state.raw<Result<readonly string[]>>();
   let setting = $state.raw<SettingView>();
 
   const lines = $derived(result?.ok ? result.value : []);
-  const level = $derived(setting?.nodes.find((one) => one.node === node.id)?.value ?? "");
+  const level = $derived(setting?.nodes.find((entry) => entry.node === node.id)?.value ?? "");
   const levels = $derived(setting?.kind.kind === "choice" ? setting.kind.choices : []);
 
   $effect(() => {
-    const asked = search;
+    const query = search;
     return repeat(
       POLL_MS,
-      () => readNodeLog(node.id, asked),
-      (read) => (result = read),
+      () => readNodeLog(node.id, query),
+      (response) => (result = response),
     );
   });
   $effect(() => void readLevel());
 
   async function readLevel() {
-    const read = await readSettings();
-    if (read.ok) setting = read.value.settings.find(({ key }) => key === "log.level");
+    const response = await readSettings();
+    if (response.ok) setting = response.value.settings.find(({ key }) => key === "log.level");
   }
 
-  async function choose(select: HTMLSelectElement) {
-    const own = (level: string) => (level === "" ? null : level);
-    await setLogLevel(node, own(select.value), own(level));
+  async function changeLevel(select: HTMLSelectElement) {
+    const levelOrNull = (level: string) => (level === "" ? null : level);
+    await setLogLevel(node, levelOrNull(select.value), levelOrNull(level));
     await readLevel();
-    // A rejected change leaves the old level.
+    // The browser shows the new choice even if the node rejected the change, so reset the select to
+    // the effective level.
     select.value = level;
   }
 </script>
@@ -55,14 +56,14 @@
     role="search"
     onsubmit={(event) => {
       event.preventDefault();
-      search = typed;
+      search = searchInput;
     }}
   >
     <input
       type="search"
       aria-label="Search the log of {node.name}"
       placeholder="Search"
-      bind:value={typed}
+      bind:value={searchInput}
       autocomplete="off"
       spellcheck="false"
     />
@@ -71,7 +72,7 @@
       title={reason ?? "Lines of this level and above are logged from now on"}
       disabled={reason !== null || levels.length === 0}
       value={level}
-      onchange={(event) => choose(event.currentTarget)}
+      onchange={(event) => changeLevel(event.currentTarget)}
     >
       <option value="">Level of all nodes</option>
       {#each levels as level (level)}<option value={level}>{level}</option>{/each}

@@ -16,8 +16,8 @@
     versionsOf,
   } from "$lib/format/node";
   import { byName } from "$lib/format/id";
-  import { count, counted, memory, percent, took } from "$lib/format/number";
-  import { about } from "$lib/format/time";
+  import { count, pluralize, memory, percent, formatMicros } from "$lib/format/number";
+  import { coarseSpan } from "$lib/format/time";
   import type { Trend } from "$lib/state/trend.svelte";
 
   type Props = {
@@ -29,15 +29,15 @@
   };
   const { nodes, now, trendOf, selected, onselect }: Props = $props();
 
-  const share = (node: NodeView): number =>
+  const cpuShare = (node: NodeView): number =>
     node.cpus === 0 ? 0 : node.cpu_percent / node.cpus / 100;
-  const filled = (node: NodeView): number =>
+  const memoryShare = (node: NodeView): number =>
     node.memory_mib === 0 ? 0 : node.used_mib / node.memory_mib;
   const states = Object.keys(NODE_STATES);
   const uptimeOf = ({ state, started }: NodeView): string =>
-    started === null || !isReachable(state) ? "–" : about(now - started);
+    started === null || !isReachable(state) ? "–" : coarseSpan(now - started);
 
-  const uptime: Column<NodeView> = {
+  const uptimeColumn: Column<NodeView> = {
     key: "uptime",
     title: "Uptime",
     width: "64px",
@@ -46,7 +46,7 @@
     order: (a, b) => (b.started ?? now) - (a.started ?? now),
     plain: (node) => uptimeOf(node),
   };
-  const version: Column<NodeView> = {
+  const versionColumn: Column<NodeView> = {
     key: "version",
     title: "Version",
     width: "72px",
@@ -74,15 +74,15 @@
       title: "CPU",
       width: "124px",
       from: 400,
-      order: (a, b) => share(a) - share(b),
-      plain: (node) => (isReachable(node.state) ? percent(100 * share(node)) : ""),
+      order: (a, b) => cpuShare(a) - cpuShare(b),
+      plain: (node) => (isReachable(node.state) ? percent(100 * cpuShare(node)) : ""),
     },
     {
       key: "memory",
       title: "Memory",
       width: "148px",
       from: 800,
-      order: (a, b) => filled(a) - filled(b),
+      order: (a, b) => memoryShare(a) - memoryShare(b),
       plain: (node) => (isReachable(node.state) ? memory(node.used_mib) : ""),
     },
     {
@@ -109,7 +109,7 @@
       align: "end",
       from: 560,
       order: (a, b) => (a.link?.rtt_us ?? 0) - (b.link?.rtt_us ?? 0),
-      plain: ({ link }) => (link === null ? "" : took(link.rtt_us)),
+      plain: ({ link }) => (link === null ? "" : formatMicros(link.rtt_us)),
     },
     {
       key: "replication",
@@ -134,15 +134,19 @@
       plain: (node) => `${osLabel(node.os)} ${node.arch}`,
     },
   ];
-  const skewed = $derived(versionsOf(nodes).length > 1);
+  const versionsDiffer = $derived(versionsOf(nodes).length > 1);
   /** The version column appears only while versions differ. */
-  const shown = $derived([...columns, ...(skewed ? [version] : []), uptime]);
+  const visibleColumns = $derived([
+    ...columns,
+    ...(versionsDiffer ? [versionColumn] : []),
+    uptimeColumn,
+  ]);
 </script>
 
 <DataGrid
   label="Computers"
   rows={nodes}
-  columns={shown}
+  columns={visibleColumns}
   id={(node) => node.id}
   {selected}
   {onselect}
@@ -155,7 +159,7 @@
       {#if node.seen_by.length > 0}
         <span
           class="otherwise"
-          title="{counted(node.seen_by.length, 'other member')} {node.seen_by.length === 1
+          title="{pluralize(node.seen_by.length, 'other member')} {node.seen_by.length === 1
             ? 'reports'
             : 'report'} another state">≠{node.seen_by.length}</span
         >
@@ -172,15 +176,15 @@
       <span class="quiet" title="No data while the node is offline">–</span>
     {:else if key === "cpu"}
       <Meter
-        share={share(node)}
+        share={cpuShare(node)}
         past={trendOf(node.id)}
-        text={percent(100 * share(node))}
+        text={percent(100 * cpuShare(node))}
         label="CPU"
         aging={freshness(node.state) === "aging"}
       />
     {:else if key === "memory"}
       <Meter
-        share={filled(node)}
+        share={memoryShare(node)}
         text={memory(node.used_mib)}
         label="Memory"
         aging={freshness(node.state) === "aging"}
@@ -199,7 +203,7 @@
     {:else if node.this}
       <span class="quiet">–</span>
     {:else}
-      {node.link === null ? "–" : took(node.link.rtt_us)}
+      {node.link === null ? "–" : formatMicros(node.link.rtt_us)}
     {/if}
   {/snippet}
 </DataGrid>

@@ -5,7 +5,7 @@
 <script lang="ts">
   import StatusMark from "$design/StatusMark.svelte";
   import type { FailoverTargetView } from "$lib/ipc/bindings";
-  import { count, counted } from "$lib/format/number";
+  import { count, pluralize } from "$lib/format/number";
   import { whatIfLost } from "$lib/state/commands";
   import { agentHref, nodeHref } from "$lib/state/route.svelte";
 
@@ -13,32 +13,35 @@
 
   type Props = {
     node: string;
-    /** Each change of this text reloads the preview. */
+    /**
+     * Fingerprint of the cluster state that the preview depends on. A change reloads the preview.
+     */
     basis: string;
     nodeName: (id: string) => string;
   };
   const { node, basis, nodeName }: Props = $props();
 
   /** Maximum number of names shown for one group. */
-  const FEW = 6;
+  const MAX_NAMES = 6;
 
   let targets = $state.raw<readonly FailoverTargetView[]>();
   let fault = $state<string>();
-  let whole = $state.raw<ReadonlySet<string>>(new Set());
+  let expandedGroups = $state.raw<ReadonlySet<string>>(new Set());
 
   $effect(() => {
+    // Reading `basis` makes the effect depend on it.
     void basis;
-    let current = true;
+    let isCurrent = true;
     void whatIfLost(node).then((result) => {
-      if (!current) return;
+      if (!isCurrent) return;
       fault = result.ok ? undefined : result.text;
       if (result.ok) targets = result.value;
     });
-    return () => (current = false);
+    return () => (isCurrent = false);
   });
 
   const groups = $derived(groupByTarget(targets ?? []));
-  const lost = $derived((targets ?? []).filter((failover) => failover.to === null).length);
+  const strandedCount = $derived((targets ?? []).filter((failover) => failover.to === null).length);
 </script>
 
 {#if fault}
@@ -47,18 +50,18 @@
   <p class="quiet">No agents to move.</p>
 {:else if targets}
   <p class="sum">
-    {#if lost === 0}
-      {targets.length === 1 ? "1 agent" : `All ${count(targets.length)} agents`} would move to {counted(
+    {#if strandedCount === 0}
+      {targets.length === 1 ? "1 agent" : `All ${count(targets.length)} agents`} would move to {pluralize(
         groups.length,
         "other node",
       )}.
     {:else}
-      {count(lost)} of {counted(targets.length, "agent")} could not move.
+      {count(strandedCount)} of {pluralize(targets.length, "agent")} could not move.
     {/if}
   </p>
   <ul class="groups">
     {#each groups as group (group.key)}
-      {@const all = whole.has(group.key) || group.agents.length <= FEW}
+      {@const showsAll = expandedGroups.has(group.key) || group.agents.length <= MAX_NAMES}
       <li>
         <p class="where">
           <StatusMark
@@ -74,16 +77,16 @@
           <span class="number quiet">{count(group.agents.length)}</span>
         </p>
         <p class="names">
-          {#each all ? group.agents : group.agents.slice(0, FEW) as agent (agent)}
+          {#each showsAll ? group.agents : group.agents.slice(0, MAX_NAMES) as agent (agent)}
             <a href={agentHref(agent)}>{agent}</a>
           {/each}
-          {#if !all}
+          {#if !showsAll}
             <button
               type="button"
-              onclick={() => (whole = new Set([...whole, group.key]))}
+              onclick={() => (expandedGroups = new Set([...expandedGroups, group.key]))}
               aria-label="Show all {group.agents.length} agents"
             >
-              {count(group.agents.length - FEW)} more
+              {count(group.agents.length - MAX_NAMES)} more
             </button>
           {/if}
         </p>

@@ -4,18 +4,22 @@ import type { FailoverTargetView } from "$lib/ipc/bindings";
 
 export type FailoverGroup = {
   key: string;
-  /** Target node; null if no target is certain. */
+  /** Target node; null if the agents have no guaranteed target. */
   to: string | null;
-  /** Reason why no target is certain. */
+  /** Reason why the agents have no guaranteed target. */
   why: string;
   agents: string[];
 };
 
-/** Groups agents by target. Agents without a certain target come first, grouped by reason. */
+/**
+ * Groups agents by failover target, the largest group first. Agents without a target precede all
+ * groups, and are grouped by reason.
+ */
 export function groupByTarget(targets: readonly FailoverTargetView[]): FailoverGroup[] {
   const groups = new Map<string, FailoverGroup>();
   for (const { agent, to, waiting } of targets) {
     const why = waiting.join("; ");
+    // The leading space keeps a reason from colliding with a node id.
     const key = to ?? ` ${why}`;
     const group = groups.get(key);
     if (group === undefined) groups.set(key, { key, to, why, agents: [agent] });

@@ -11,8 +11,8 @@
     describeConflict,
     describeReplay,
   } from "$lib/format/joining";
-  import { counted } from "$lib/format/number";
-  import { ago, moment } from "$lib/format/time";
+  import { pluralize } from "$lib/format/number";
+  import { ago, formatDateTime } from "$lib/format/time";
   import type { Archive, ArchiveRow, Replayed } from "$lib/ipc/bindings";
   import type { Result } from "$lib/state/commands";
 
@@ -26,44 +26,44 @@
   };
   const { archives, now, reason, onread, onreplay }: Props = $props();
 
-  let open = $state.raw<{ id: number; lines: ArchiveLine[] }>();
-  let done = $state.raw<{ id: number; replayed: Replayed }>();
+  let openArchive = $state.raw<{ id: number; lines: ArchiveLine[] }>();
+  let lastReplay = $state.raw<{ id: number; replayed: Replayed }>();
   let fault = $state<string | null>(null);
 
-  async function show(id: number): Promise<void> {
-    if (open?.id === id) {
-      open = undefined;
+  async function toggleArchive(id: number): Promise<void> {
+    if (openArchive?.id === id) {
+      openArchive = undefined;
       return;
     }
-    const read = await onread(id);
-    fault = read.ok ? null : read.text;
-    if (read.ok) open = { id, lines: archiveLines(read.value) };
+    const result = await onread(id);
+    fault = result.ok ? null : result.text;
+    if (result.ok) openArchive = { id, lines: archiveLines(result.value) };
   }
 
   async function replay(id: number): Promise<void> {
     const result = await onreplay(id);
     fault = result.ok ? null : result.text;
-    if (result.ok) done = { id, replayed: result.value };
+    if (result.ok) lastReplay = { id, replayed: result.value };
   }
 </script>
 
 <ul>
   {#each archives as archive (archive.id)}
-    {@const shown = open?.id === archive.id ? open.lines : undefined}
-    {@const replayed = done?.id === archive.id ? done.replayed : undefined}
+    {@const lines = openArchive?.id === archive.id ? openArchive.lines : undefined}
+    {@const replayed = lastReplay?.id === archive.id ? lastReplay.replayed : undefined}
     <li>
       <header>
         <h3>{archive.cluster_name}</h3>
-        <span class="quiet" title={moment(archive.id)}>left {ago(archive.id, now)}</span>
+        <span class="quiet" title={formatDateTime(archive.id)}>left {ago(archive.id, now)}</span>
         {#if archive.others > 0}
-          <span class="quiet">{counted(archive.others, "other member")}</span>
+          <span class="quiet">{pluralize(archive.others, "other member")}</span>
         {/if}
         <span class="actions">
           <Button
             small
-            aria-expanded={shown !== undefined}
+            aria-expanded={lines !== undefined}
             aria-label="Show archive of {archive.cluster_name}"
-            onclick={() => show(archive.id)}>{shown ? "Hide" : "Show"}</Button
+            onclick={() => toggleArchive(archive.id)}>{lines ? "Hide" : "Show"}</Button
           >
           <Button
             small
@@ -73,12 +73,12 @@
           >
         </span>
       </header>
-      {#if shown?.length === 0}
+      {#if lines?.length === 0}
         <p class="quiet">Nothing to restore.</p>
-      {:else if shown}
+      {:else if lines}
         <Table dense label="Archive of {archive.cluster_name}">
           <tbody>
-            {#each shown as line (`${line.kind} ${line.name}`)}
+            {#each lines as line (`${line.kind} ${line.name}`)}
               <tr>
                 <th scope="row" title={line.name}>{line.name}</th>
                 <td class="quiet">{line.kind}</td>

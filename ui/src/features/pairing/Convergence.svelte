@@ -7,7 +7,7 @@
   import Table from "$design/Table.svelte";
   import type { NodeView } from "$lib/ipc/bindings";
   import { NODE_STATES, replicationStatus } from "$lib/format/node";
-  import { count, counted } from "$lib/format/number";
+  import { count, pluralize } from "$lib/format/number";
   import { span } from "$lib/format/time";
   import type { Lag } from "$lib/state/replication.svelte";
   import { nodeHref } from "$lib/state/route.svelte";
@@ -19,28 +19,29 @@
   };
   const { nodes, nodeName, lagOf }: Props = $props();
 
-  const others = $derived(nodes.filter((node) => !node.this));
-  const same = $derived(others.filter((node) => node.link?.converged === true).length);
+  const otherNodes = $derived(nodes.filter((node) => !node.this));
+  const inSyncCount = $derived(otherNodes.filter((node) => node.link?.converged === true).length);
   /** Time since the latest heartbeat of each connected member. */
-  const connected = $derived(
-    others.flatMap(({ link }) => (link === null ? [] : [link.silence_ms])),
+  const silencesMs = $derived(
+    otherNodes.flatMap(({ link }) => (link === null ? [] : [link.silence_ms])),
   );
-  const doubted = $derived(nodes.filter((node) => node.seen_by.length > 0));
+  /** Nodes for which some member reports a different state than this node does. */
+  const disputedNodes = $derived(nodes.filter((node) => node.seen_by.length > 0));
 
-  function lag(ms: number): string {
+  function formatLag(ms: number): string {
     return ms < 1_000 ? `${count(ms)} ms` : span(ms);
   }
 </script>
 
 <p class="sum">
-  {#if others.length === 0}
+  {#if otherNodes.length === 0}
     No other members.
   {:else}
-    In sync with {count(same)} of {counted(others.length, "other member")}.
-    {#if connected.length > 0}The slowest was heard {lag(Math.max(...connected))} ago.{/if}
+    In sync with {count(inSyncCount)} of {pluralize(otherNodes.length, "other member")}.
+    {#if silencesMs.length > 0}The slowest was heard {formatLag(Math.max(...silencesMs))} ago.{/if}
   {/if}
 </p>
-{#if others.length > 0}
+{#if otherNodes.length > 0}
   <Table dense label="Sync">
     <thead>
       <tr>
@@ -54,7 +55,7 @@
       </tr>
     </thead>
     <tbody>
-      {#each others as node (node.id)}
+      {#each otherNodes as node (node.id)}
         {@const replication = replicationStatus(node)}
         <tr>
           <th scope="row"><a class="clip" href={nodeHref(node.id)}>{node.name}</a></th>
@@ -63,27 +64,29 @@
                 >Not connected</span
               >{/if}
           </td>
-          {#each [lagOf(node.id).entries, lagOf(node.id).events] as missing, kind (kind)}
+          {#each [lagOf(node.id).entries, lagOf(node.id).events] as missingCount, kind (kind)}
             <td class="spare">
-              {#if missing === null}
+              {#if missingCount === null}
                 <span class="quiet">–</span>
-              {:else if missing === 0}
+              {:else if missingCount === 0}
                 <StatusMark tone="ok" label="Complete" />
               {:else}
-                <StatusMark tone="moving" label="{count(missing)} behind" />
+                <StatusMark tone="moving" label="{count(missingCount)} behind" />
               {/if}
             </td>
           {/each}
-          <td class="number">{node.link === null ? "–" : `${lag(node.link.silence_ms)} ago`}</td>
+          <td class="number"
+            >{node.link === null ? "–" : `${formatLag(node.link.silence_ms)} ago`}</td
+          >
         </tr>
       {/each}
     </tbody>
   </Table>
 {/if}
-{#if doubted.length > 0}
+{#if disputedNodes.length > 0}
   <h3>Conflicting reports</h3>
   <ul>
-    {#each doubted as node (node.id)}
+    {#each disputedNodes as node (node.id)}
       <li>
         <a href={nodeHref(node.id)}>{node.name}</a>
         <span class="view">

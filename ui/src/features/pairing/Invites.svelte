@@ -9,79 +9,86 @@
   import type { Result } from "$lib/state/commands";
   import { saveFile } from "$lib/state/save";
 
-  type Made = { link: string; id: string; expires: number };
+  type CreatedInvite = { link: string; id: string; expires: number };
   type Props = {
     invites: readonly InviteView[];
     now: number;
     /** Default role of an invite. */
     newcomer: Role;
     reason: string | null;
-    oncreate: (role: Role, ttl_ms: number) => Promise<Result<Made>>;
+    oncreate: (role: Role, ttl_ms: number) => Promise<Result<CreatedInvite>>;
     onrevoke: (id: string) => unknown;
   };
   const { invites, now, newcomer, reason, oncreate, onrevoke }: Props = $props();
 
-  const TIMES = [
+  const LIFETIMES = [
     { ms: 600_000, label: "10 minutes" },
     { ms: 3_600_000, label: "1 hour" },
     { ms: 86_400_000, label: "1 day" },
   ];
 
-  let chosen = $state<Role>();
-  /** An open invite may already admit the second admin. */
-  const admits = $derived(invites.some((invite) => invite.role === "admin"));
-  const role = $derived(chosen ?? (admits && newcomer === "admin" ? "operator" : newcomer));
-  let ttl = $state(600_000);
-  let made = $state.raw<Made>();
-  let refusal = $state<string>();
+  let selectedRole = $state<Role>();
+  /**
+   * True if an open invite grants the role admin. The default role is then lowered to operator,
+   * because that invite may already admit the second admin.
+   */
+  const hasAdminInvite = $derived(invites.some((invite) => invite.role === "admin"));
+  const role = $derived(
+    selectedRole ?? (hasAdminInvite && newcomer === "admin" ? "operator" : newcomer),
+  );
+  let ttlMs = $state(600_000);
+  let createdInvite = $state.raw<CreatedInvite>();
+  let fault = $state<string>();
 
   /** The new invite, until it is used, revoked or expired. */
-  const shown = $derived(invites.some(({ id }) => id === made?.id) ? made : undefined);
+  const visibleInvite = $derived(
+    invites.some(({ id }) => id === createdInvite?.id) ? createdInvite : undefined,
+  );
 
   async function create() {
-    const result = await oncreate(role, ttl);
-    made = result.ok ? result.value : undefined;
-    refusal = result.ok ? undefined : result.text;
+    const result = await oncreate(role, ttlMs);
+    createdInvite = result.ok ? result.value : undefined;
+    fault = result.ok ? undefined : result.text;
   }
 </script>
 
 <div class="make">
   <label>
     <span>Role</span>
-    <select bind:value={() => role, (next) => (chosen = next)} title={ROLES[role].can}>
+    <select bind:value={() => role, (next) => (selectedRole = next)} title={ROLES[role].can}>
       {#each ROLE_ORDER as role (role)}<option value={role}>{ROLES[role].label}</option>{/each}
     </select>
   </label>
   <label>
     <span>Expires in</span>
-    <select bind:value={ttl}>
-      {#each TIMES as { ms, label } (ms)}<option value={ms}>{label}</option>{/each}
+    <select bind:value={ttlMs}>
+      {#each LIFETIMES as { ms, label } (ms)}<option value={ms}>{label}</option>{/each}
     </select>
   </label>
   <Button small {reason} onclick={create}>Create invite</Button>
 </div>
 
-{#if refusal}<p class="refusal" role="alert">{refusal}</p>{/if}
+{#if fault}<p class="refusal" role="alert">{fault}</p>{/if}
 
-{#if shown}
+{#if visibleInvite}
   <div class="made" role="status">
     <p>
       Paste this on the other computer. Single use. Expires in
-      <span class="number">{countdown(shown.expires, now)}</span>. Copy it now: it is not shown
-      again.
+      <span class="number">{countdown(visibleInvite.expires, now)}</span>. Copy it now: it is not
+      shown again.
     </p>
     <div class="line">
-      <code class="link">{shown.link}</code>
-      <Copy text={shown.link} what="invite link" label="Copy" />
+      <code class="link">{visibleInvite.link}</code>
+      <Copy text={visibleInvite.link} what="invite link" label="Copy" />
       <QrCode
-        link={shown.link}
+        link={visibleInvite.link}
         what="the invite link"
         hint="Scan it with the camera of the other computer. Covey opens there with the link."
       />
       <Button
         small
         title="For a computer that you reach by a USB stick"
-        onclick={() => saveFile("covey-invite.txt", `${shown.link}\n`, "text/plain")}
+        onclick={() => saveFile("covey-invite.txt", `${visibleInvite.link}\n`, "text/plain")}
       >
         Save as file
       </Button>

@@ -12,36 +12,39 @@
   };
   const { onlink, onaddress }: Props = $props();
 
-  /** Any website can open such a link, so it only fills the field. Joining takes a click. */
-  const opened = $derived((route().query["link"] ?? "").trim());
-  let text = $derived(opened);
+  /**
+   * Invite link from the address of the page. Any website can open such an address, so the link
+   * only fills the field, and joining needs a confirmation.
+   */
+  const openedLink = $derived((route().query["link"] ?? "").trim());
+  let text = $derived(openedLink);
   let busy = $state(false);
-  /** True while the user is asked about the opened link. */
-  let asks = $state(false);
+  /** True while the dialog asks the user to confirm `openedLink`. */
+  let isConfirming = $state(false);
 
-  const given = $derived(text.trim());
+  const input = $derived(text.trim());
   /** `true` for an invite link; any other text is an address. */
-  const isLink = $derived(/^covey:/i.test(given));
-  const target = $derived(inviteAddresses(given).join(" or ") || "an unknown address");
+  const isLink = $derived(/^covey:/i.test(input));
+  const target = $derived(inviteAddresses(input).join(" or ") || "an unknown address");
 
-  async function read(event: Event & { currentTarget: HTMLInputElement }) {
+  async function readInviteFile(event: Event & { currentTarget: HTMLInputElement }) {
     const file = event.currentTarget.files?.item(0);
     if (file) text = (await file.text()).trim();
   }
 
   async function submit(event: SubmitEvent) {
     event.preventDefault();
-    if (given === "" || busy) return;
-    if (isLink && given === opened) asks = true;
-    else await go();
+    if (input === "" || busy) return;
+    if (isLink && input === openedLink) isConfirming = true;
+    else await connect();
   }
 
-  async function go() {
-    asks = false;
+  async function connect() {
+    isConfirming = false;
     busy = true;
-    const done = await (isLink ? onlink(given) : onaddress(given));
+    const succeeded = await (isLink ? onlink(input) : onaddress(input));
     busy = false;
-    if (done) text = "";
+    if (succeeded) text = "";
   }
 </script>
 
@@ -62,24 +65,24 @@
       />
     {/snippet}
   </Field>
-  <Button type="submit" reason={given === "" ? "Paste a link or an address first." : null}>
+  <Button type="submit" reason={input === "" ? "Paste a link or an address first." : null}>
     {busy ? "Connecting…" : isLink ? "Join" : "Connect"}
   </Button>
   <label>
     Open an invite file
-    <input type="file" accept=".txt,text/plain" class="unseen" onchange={read} />
+    <input type="file" accept=".txt,text/plain" class="unseen" onchange={readInviteFile} />
   </label>
 </form>
 
-{#if asks}
-  <Modal title="Join the cluster at {target}?" onclose={() => (asks = false)}>
+{#if isConfirming}
+  <Modal title="Join the cluster at {target}?" onclose={() => (isConfirming = false)}>
     <p>
       A website or another program opened this invite. Members of that cluster can run programs on
       this computer. Join only if you know whose computer has this address.
     </p>
     {#snippet footer()}
-      <Button onclick={() => (asks = false)}>Cancel</Button>
-      <Button look="primary" onclick={go}>Join</Button>
+      <Button onclick={() => (isConfirming = false)}>Cancel</Button>
+      <Button look="primary" onclick={connect}>Join</Button>
     {/snippet}
   </Modal>
 {/if}

@@ -9,7 +9,7 @@
   type Props = { plan: JoinPlan; onanswer: (confirmed: boolean) => void };
   const { plan, onanswer }: Props = $props();
 
-  /** A computer that is alone gives up its own cluster for the one that it joins. */
+  /** True if this computer is the only member, so that the dialog is about joining, not leaving. */
   const alone = $derived(plan.others === 0);
 </script>
 

@@ -37,11 +37,11 @@
   }: Props = $props();
   const id = $props.id();
 
-  let chosen = $state<Role>();
-  const role = $derived(chosen ?? newcomer);
+  let selectedRole = $state<Role>();
+  const role = $derived(selectedRole ?? newcomer);
   let busy = $state(false);
 
-  async function answer(send: () => unknown) {
+  async function respond(send: () => unknown) {
     busy = true;
     await send();
     busy = false;
@@ -62,7 +62,7 @@
   <div class="answer">
     <label>
       <span>Role</span>
-      <select bind:value={() => role, (next) => (chosen = next)} title={ROLES[role].can}>
+      <select bind:value={() => role, (next) => (selectedRole = next)} title={ROLES[role].can}>
         {#each ROLE_ORDER as role (role)}
           <option value={role}>{ROLES[role].label}</option>
         {/each}
@@ -74,7 +74,7 @@
       <Button
         look="primary"
         reason={busy ? "In progress." : reason}
-        onclick={() => answer(() => onaccept(role))}
+        onclick={() => respond(() => onaccept(role))}
       >
         Accept {request.name}
       </Button>
@@ -88,7 +88,7 @@
           look="ghost"
           title="Declines the request"
           reason={busy ? "In progress." : reason}
-          onclick={() => answer(onrefuse)}>Decline</Button
+          onclick={() => respond(onrefuse)}>Decline</Button
         >
       {/if}
     </div>

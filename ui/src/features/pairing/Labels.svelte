@@ -9,14 +9,15 @@
   };
   const { labels, onset }: Props = $props();
 
-  let typed = $state<string>();
+  /** Text that the user typed; undefined while the field shows the saved labels. */
+  let draft = $state<string>();
 
-  const known = $derived(
+  const savedText = $derived(
     Object.entries(labels)
       .map(([key, value]) => `${key}=${value}`)
       .join(", "),
   );
-  const text = $derived(typed ?? known);
+  const text = $derived(draft ?? savedText);
   const pairs = $derived(
     text
       .split(",")
@@ -31,12 +32,12 @@
 
   async function submit(event: SubmitEvent) {
     event.preventDefault();
-    if (typed === undefined || fault !== undefined) return;
-    const chosen = pairs.map((pair): [string, string] => {
-      const at = pair.indexOf("=");
-      return [pair.slice(0, at), pair.slice(at + 1)];
+    if (draft === undefined || fault !== undefined) return;
+    const entries = pairs.map((pair): [string, string] => {
+      const separator = pair.indexOf("=");
+      return [pair.slice(0, separator), pair.slice(separator + 1)];
     });
-    if (await onset(Object.fromEntries(chosen))) typed = undefined;
+    if (await onset(Object.fromEntries(entries))) draft = undefined;
   }
 </script>
 
@@ -46,7 +47,7 @@
       <input
         {id}
         value={text}
-        oninput={(event) => (typed = event.currentTarget.value)}
+        oninput={(event) => (draft = event.currentTarget.value)}
         placeholder="gpu=yes, room=lab"
         aria-describedby={describedby}
         aria-invalid={invalid}
@@ -55,7 +56,7 @@
       />
     {/snippet}
   </Field>
-  <Button type="submit" reason={typed === undefined || typed === known ? "No changes." : fault}>
+  <Button type="submit" reason={draft === undefined || draft === savedText ? "No changes." : fault}>
     Save
   </Button>
 </form>

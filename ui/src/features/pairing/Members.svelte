@@ -10,8 +10,8 @@
   import type { NodeView, Role } from "$lib/ipc/bindings";
   import { fingerprint, shortId } from "$lib/format/id";
   import { lastSeenAt, addressHost, nodeStatus, ROLE_ORDER, ROLES } from "$lib/format/node";
-  import { counted } from "$lib/format/number";
-  import { ago, moment } from "$lib/format/time";
+  import { pluralize } from "$lib/format/number";
+  import { ago, formatDateTime } from "$lib/format/time";
   import { nodeHref } from "$lib/state/route.svelte";
 
   type Props = {
@@ -63,13 +63,16 @@
             </select>
           {/if}
         </td>
-        <td class="spare" title={lastSeen === null ? undefined : moment(lastSeen)}>
+        <td class="spare" title={lastSeen === null ? undefined : formatDateTime(lastSeen)}>
           {lastSeen === null ? "–" : ago(lastSeen, now)}
         </td>
         <td class="roomy">{node.version || "–"}</td>
         <td class="roomy" title={node.addresses.join("\n")}>{addressHost(node.addresses)}</td>
         <td class="roomy" title={fingerprint(node.id)}><code>{shortId(node.id)}</code></td>
-        <td class="roomy" title={node.certified === null ? undefined : moment(node.certified)}>
+        <td
+          class="roomy"
+          title={node.certified === null ? undefined : formatDateTime(node.certified)}
+        >
           {node.certified === null ? "–" : ago(node.certified, now)}
           {node.certified_by === null ? "as founder" : `by ${nodeName(node.certified_by)}`}
         </td>
@@ -85,7 +88,7 @@
                 `${node.name} is disconnected immediately. To return, it must join again.`,
                 node.agents === 0
                   ? "No agents run there."
-                  : `${counted(node.agents, "agent")} there ${node.agents === 1 ? "moves" : "move"} to other eligible nodes, or ${node.agents === 1 ? "waits" : "wait"}.`,
+                  : `${pluralize(node.agents, "agent")} there ${node.agents === 1 ? "moves" : "move"} to other eligible nodes, or ${node.agents === 1 ? "waits" : "wait"}.`,
                 "Computers that it admitted stay members. Remove unknown ones.",
               ]}
               onconfirm={() => onrevoke(node.id, node.name)}>Remove…</Danger

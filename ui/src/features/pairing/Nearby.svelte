@@ -6,7 +6,7 @@
   import Button from "$design/Button.svelte";
   import type { NearbyView } from "$lib/ipc/bindings";
   import { FOUND_BY, osLabel } from "$lib/format/node";
-  import { counted } from "$lib/format/number";
+  import { pluralize } from "$lib/format/number";
   import { ago } from "$lib/format/time";
 
   type Props = {
@@ -14,7 +14,7 @@
     now: number;
     /** True if this computer is alone. Only then can it join a cluster. */
     alone: boolean;
-    /** Node that this computer has already asked. */
+    /** Node to which this computer has already sent a join request. */
     asked: string | undefined;
     /** Reason why this computer cannot add others. */
     reason: string | null;
@@ -25,13 +25,16 @@
   const { nearby, now, alone, asked, reason, onask, onadd }: Props = $props();
 
   /** Computers that were sent an offer. */
-  let added = $state.raw<readonly string[]>([]);
+  let invitedNodes = $state.raw<readonly string[]>([]);
 
-  /** One row per cluster, with a member that can admit others. */
+  /**
+   * One row per cluster. The row's `host` is the member that invites this computer, or else a
+   * member that can admit computers, or else the first member.
+   */
   const clusters = $derived(
     nearby
       .filter(({ node, cluster }) => {
-        const members = nearby.filter((one) => one.cluster === cluster);
+        const members = nearby.filter((peer) => peer.cluster === cluster);
         const host = members.find(({ offers }) => offers) ?? members.find(({ admits }) => admits);
         return node === (host ?? members[0])?.node;
       })
@@ -43,7 +46,7 @@
   const nameOf = (host: NearbyView) => (host.members > 1 ? host.cluster_name : host.name);
 
   async function add({ node, name }: NearbyView) {
-    if (await onadd(node, name)) added = [...added, node];
+    if (await onadd(node, name)) invitedNodes = [...invitedNodes, node];
   }
 </script>
 
@@ -60,7 +63,7 @@
           <strong class="clip">{nameOf(host)}</strong>
           <span class="note">
             {host.members > 1
-              ? `Cluster of ${counted(host.members, "computer")}`
+              ? `Cluster of ${pluralize(host.members, "computer")}`
               : `${osLabel(host.os)} · not in a cluster`} · {FOUND_BY[host.discovered_by]} ·
             <span class="whole">{ago(host.seen, now)}</span>{host.join_key === "other"
               ? " · different join key"
@@ -70,7 +73,7 @@
             <strong>{host.name} invites this computer</strong>
           {:else if !alone && host.members > 1}
             <span class="note">To join it, leave this cluster first.</span>
-          {:else if added.includes(host.node)}
+          {:else if invitedNodes.includes(host.node)}
             <span class="note">Press Ask to join on {host.name}, and compare the codes.</span>
           {/if}
         </div>

@@ -3,13 +3,13 @@
   import Button from "$design/Button.svelte";
   import StatusMark from "$design/StatusMark.svelte";
   import type { OwnRequestView, ProgramPolicy } from "$lib/ipc/bindings";
-  import { ASK_PHASES, REFUSALS } from "$lib/format/node";
+  import { REQUEST_PHASES, REFUSALS } from "$lib/format/node";
 
   import Code from "./Code.svelte";
   import EitherComputer from "./EitherComputer.svelte";
 
   type Props = {
-    ask: OwnRequestView;
+    ownRequest: OwnRequestView;
     /** Advice on which computer to update if the versions are incompatible. */
     update: string;
     /** Program policy of this computer. */
@@ -19,38 +19,43 @@
     onwithdraw: () => unknown;
     onagain: () => unknown;
   };
-  const { ask, update, programs, onprograms, onconfirm, onwithdraw, onagain }: Props = $props();
+  const { ownRequest, update, programs, onprograms, onconfirm, onwithdraw, onagain }: Props =
+    $props();
   const id = $props.id();
 
-  const over = $derived(ask.phase.kind === "refused" || ask.phase.kind === "unreachable");
+  const hasFailed = $derived(
+    ownRequest.phase.kind === "refused" || ownRequest.phase.kind === "unreachable",
+  );
 </script>
 
-<section aria-labelledby={id} class={{ over }}>
-  <h2 {id}>Joining <strong>{ask.cluster_name}</strong></h2>
-  <StatusMark tone={over ? "bad" : "moving"} label={ASK_PHASES[ask.phase.kind]} />
-  {#if ask.digits && !over}
-    <Code digits={ask.digits} words={ask.words} />
+<section aria-labelledby={id} class={{ over: hasFailed }}>
+  <h2 {id}>Joining <strong>{ownRequest.cluster_name}</strong></h2>
+  <StatusMark tone={hasFailed ? "bad" : "moving"} label={REQUEST_PHASES[ownRequest.phase.kind]} />
+  {#if ownRequest.digits && !hasFailed}
+    <Code digits={ownRequest.digits} words={ownRequest.words} />
     <p class="soft">
-      {#if ask.unconfirmed}
-        Compare this code with the one on {ask.name}. If they are the same, press Codes match here
-        and Accept there.
+      {#if ownRequest.unconfirmed}
+        Compare this code with the one on {ownRequest.name}. If they are the same, press Codes match
+        here and Accept there.
       {:else}
-        {ask.name} shows the same code: press Accept there.
+        {ownRequest.name} shows the same code: press Accept there.
       {/if}
       If the codes differ, cancel: someone may be intercepting.
     </p>
     <EitherComputer {programs} onchange={onprograms} />
-  {:else if ask.phase.kind === "refused"}
-    <p class="soft">{ask.phase.reason === "version" ? update : REFUSALS[ask.phase.reason]}</p>
-  {:else if ask.phase.kind === "unreachable"}
+  {:else if ownRequest.phase.kind === "refused"}
+    <p class="soft">
+      {ownRequest.phase.reason === "version" ? update : REFUSALS[ownRequest.phase.reason]}
+    </p>
+  {:else if ownRequest.phase.kind === "unreachable"}
     <p class="soft">Check that Covey runs there, and that both computers are on one network.</p>
   {/if}
   <div class="row">
-    {#if ask.unconfirmed && ask.digits && !over}
+    {#if ownRequest.unconfirmed && ownRequest.digits && !hasFailed}
       <Button look="primary" onclick={onconfirm}>Codes match</Button>
     {/if}
-    {#if over}<Button look="primary" onclick={onagain}>Try again</Button>{/if}
-    <Button onclick={onwithdraw}>{over ? "Dismiss" : "Cancel request"}</Button>
+    {#if hasFailed}<Button look="primary" onclick={onagain}>Try again</Button>{/if}
+    <Button onclick={onwithdraw}>{hasFailed ? "Dismiss" : "Cancel request"}</Button>
   </div>
 </section>
 

@@ -19,41 +19,42 @@
   };
   const { node, cluster, onrename }: Props = $props();
 
-  let typed = $state<string>();
+  /** Name in the rename form; undefined while the form is closed. */
+  let draftName = $state<string>();
   let form = $state<HTMLFormElement>();
 
   $effect(() => {
-    if (takeIntent("rename")) void rename();
+    if (takeIntent("rename")) void startRename();
   });
 
-  async function rename() {
-    typed = node.name;
+  async function startRename() {
+    draftName = node.name;
     await tick();
     form?.querySelector("input")?.select();
   }
 
   async function submit(event: SubmitEvent) {
     event.preventDefault();
-    const name = typed?.trim() ?? "";
-    if (name === "" || name === node.name || (await onrename(name))) typed = undefined;
+    const name = draftName?.trim() ?? "";
+    if (name === "" || name === node.name || (await onrename(name))) draftName = undefined;
   }
 </script>
 
-{#if typed === undefined}
+{#if draftName === undefined}
   <div class="name">
     <strong>{node.name}</strong>
-    <Button small look="ghost" onclick={rename}>Rename</Button>
+    <Button small look="ghost" onclick={startRename}>Rename</Button>
   </div>
 {:else}
   <form bind:this={form} class="rename" onsubmit={submit}>
     <Field label="Name of this computer">
       {#snippet children({ id })}
-        <input {id} bind:value={typed} maxlength="40" autocomplete="off" />
+        <input {id} bind:value={draftName} maxlength="40" autocomplete="off" />
       {/snippet}
     </Field>
     <div class="row">
       <Button small look="primary" type="submit">Rename</Button>
-      <Button small onclick={() => (typed = undefined)}>Cancel</Button>
+      <Button small onclick={() => (draftName = undefined)}>Cancel</Button>
     </div>
   </form>
 {/if}

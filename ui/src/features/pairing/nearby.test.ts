@@ -22,15 +22,15 @@ const member = (name: string, admits: boolean): NearbyView => ({
 
 test("cluster has one row, whose button asks a member that admits others", () => {
   const nearby = [member("operator", false), member("admin", true)];
-  const rows = (asked?: string) => {
+  const renderRows = (asked?: string) => {
     const actions = { onask: () => undefined, onadd: () => Promise.resolve(true) };
     const props = { nearby, now: 0, alone: true, asked, reason: null, ...actions };
     return render(Nearby, { props }).body.match(/<li.*?<\/li>/gs) ?? [];
   };
 
-  const [row, ...others] = rows();
-  expect(others).toEqual([]);
+  const [row, ...otherRows] = renderRows();
+  expect(otherRows).toEqual([]);
   expect(row).toMatch(/studio.*Cluster of 2 computers.*on this network.*Ask to join/s);
   expect(row).toContain("admin invites this computer");
-  expect(rows("operator").join()).toContain("Requested studio");
+  expect(renderRows("operator").join()).toContain("Requested studio");
 });

@@ -15,8 +15,10 @@
 
   const pinned = $derived(pins().some(({ hash }) => hash === pageHash()));
 
-  /** Finds the tables whose columns can be hidden, except for the first column. */
-  const grids = () =>
+  /**
+   * Returns each data grid of the page with the titles of its hideable columns: all but the first.
+   */
+  const findGrids = () =>
     tablesIn(document)
       .filter((table) => table.getAttribute("role") === "grid")
       .map((table) => ({
@@ -52,7 +54,7 @@
           openSheet("notices");
         }}>Recent notices</Button
       >
-      {#each untrack(grids) as { label, titles } (label)}
+      {#each untrack(findGrids) as { label, titles } (label)}
         <details>
           <summary>Columns of {label}</summary>
           {#each titles as title (title)}

@@ -19,12 +19,12 @@
 
   let dialog: HTMLDialogElement;
   let query = $state("");
-  let at = $state(0);
-  /** Entry that awaits confirmation. */
-  let asked = $state<string>();
+  let selectedIndex = $state(0);
+  /** Id of the entry that awaits confirmation. */
+  let confirmingId = $state<string>();
 
-  const found = $derived(search(query, entries, verbs));
-  const current = $derived(found[Math.min(at, found.length - 1)]);
+  const results = $derived(search(query, entries, verbs));
+  const selectedEntry = $derived(results[Math.min(selectedIndex, results.length - 1)]);
 
   $effect(() => {
     const opener = document.activeElement;
@@ -36,22 +36,22 @@
   });
 
   $effect(() => {
-    void current;
+    void selectedEntry;
     dialog.querySelector('[aria-selected="true"]')?.scrollIntoView({ block: "nearest" });
   });
 
-  function restart(text: string) {
+  function resetQuery(text: string) {
     query = text;
-    at = 0;
-    asked = undefined;
+    selectedIndex = 0;
+    confirmingId = undefined;
   }
 
   function run(entry: PaletteEntry | undefined) {
     if (entry === undefined || entry.reason) return;
     if (entry.next !== undefined) {
-      restart(entry.next);
-    } else if (entry.effect !== undefined && asked !== entry.id) {
-      asked = entry.id;
+      resetQuery(entry.next);
+    } else if (entry.effect !== undefined && confirmingId !== entry.id) {
+      confirmingId = entry.id;
     } else {
       onclose();
       entry.run();
@@ -60,11 +60,12 @@
 
   function onkeydown(event: KeyboardEvent) {
     const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
-    if (step !== undefined && found.length > 0) {
-      at = (Math.min(at, found.length - 1) + step + found.length) % found.length;
+    if (step !== undefined && results.length > 0) {
+      selectedIndex =
+        (Math.min(selectedIndex, results.length - 1) + step + results.length) % results.length;
     } else if (event.key === "Enter") {
-      // Key repeat must not confirm.
-      if (!event.repeat) run(current);
+      // A held Enter key repeats, and must not count as the confirmation.
+      if (!event.repeat) run(selectedEntry);
     } else return;
     event.preventDefault();
   }
@@ -84,31 +85,31 @@
   <div class="sheet">
     <input
       value={query}
-      oninput={(event) => restart(event.currentTarget.value)}
+      oninput={(event) => resetQuery(event.currentTarget.value)}
       {onkeydown}
       role="combobox"
       aria-label="Search or command"
       aria-expanded="true"
       aria-controls="palette-list"
-      aria-activedescendant={current ? `palette-${current.id}` : undefined}
+      aria-activedescendant={selectedEntry ? `palette-${selectedEntry.id}` : undefined}
       placeholder="Search   > actions   @ nodes   # agents   % settings"
       autocomplete="off"
       spellcheck="false"
     />
     <div class="list" id="palette-list" role="listbox" aria-label="Results">
-      {#each found as entry, i (entry.id)}
+      {#each results as entry, i (entry.id)}
         <!-- The input keeps the focus and handles the keys. -->
         <div
           id="palette-{entry.id}"
           class={["entry", { off: entry.reason }]}
           role="option"
           tabindex="-1"
-          aria-selected={entry === current}
+          aria-selected={entry === selectedEntry}
           aria-disabled={entry.reason ? "true" : undefined}
-          onpointermove={() => (at = i)}
+          onpointermove={() => (selectedIndex = i)}
           onmousedown={(event) => event.preventDefault()}
           onclick={(event) => {
-            // A double click must not confirm.
+            // The second click of a double click must not count as the confirmation.
             if (event.detail < 2) run(entry);
           }}
           onkeydown={undefined}
@@ -124,13 +125,13 @@
       {/each}
     </div>
     <footer>
-      {#if current?.effect !== undefined}
+      {#if selectedEntry?.effect !== undefined}
         <p role="status">
-          {current.effect}
-          {#if asked === current.id}<strong>Choose it again to confirm.</strong>{/if}
+          {selectedEntry.effect}
+          {#if confirmingId === selectedEntry.id}<strong>Choose it again to confirm.</strong>{/if}
         </p>
       {/if}
-      {#if current?.line !== undefined}<code class="clip">{current.line}</code>{/if}
+      {#if selectedEntry?.line !== undefined}<code class="clip">{selectedEntry.line}</code>{/if}
     </footer>
   </div>
 </dialog>

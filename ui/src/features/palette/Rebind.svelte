@@ -4,27 +4,27 @@
   import Field from "$design/Field.svelte";
   import { ACTIONS, keyedActions } from "$lib/state/actions";
   import { appearance, setAppearance } from "$lib/state/appearance.svelte";
-  import { conflicts, pressed } from "$lib/state/keys";
+  import { conflicts, formatKeyPress } from "$lib/state/keys";
 
-  /** Modifier keys. */
+  /** Keys that cannot form a shortcut by themselves. */
   const MODIFIERS = ["Shift", "Control", "Alt", "Meta", "AltGraph"];
 
   let id = $state(ACTIONS[0]?.id ?? "");
   let keys = $state("");
 
-  const taken = $derived(
+  const conflictingAction = $derived(
     keys === ""
       ? undefined
       : keyedActions().find(
-          (other) => other.id !== id && conflicts([{ id, keys }, other]).length > 0,
+          (action) => action.id !== id && conflicts([{ id, keys }, action]).length > 0,
         ),
   );
-  const changed = $derived(Object.keys(appearance().keys).length > 0);
+  const hasCustomKeys = $derived(Object.keys(appearance().keys).length > 0);
 
   function onkeydown(event: KeyboardEvent) {
     if (event.key === "Tab" || MODIFIERS.includes(event.key)) return;
     event.preventDefault();
-    const press = pressed(event);
+    const press = formatKeyPress(event);
     if (press === "backspace") keys = "";
     // A sequence has two keys, separated by a space.
     else if (press !== " ") keys = keys === "" || keys.includes(" ") ? press : `${keys} ${press}`;
@@ -32,7 +32,7 @@
 
   function save(event: SubmitEvent) {
     event.preventDefault();
-    if (taken !== undefined || keys === "") return;
+    if (conflictingAction !== undefined || keys === "") return;
     setAppearance({ keys: { ...appearance().keys, [id]: keys } });
     keys = "";
   }
@@ -53,7 +53,7 @@
     <Field
       label="Shortcut"
       hint="Press one key, two in a row, or a key with Ctrl or ⌘."
-      fault={taken && `Used by “${taken.title}”.`}
+      fault={conflictingAction && `Used by “${conflictingAction.title}”.`}
     >
       {#snippet children({ id, describedby, invalid })}
         <input
@@ -70,9 +70,10 @@
       <Button
         type="submit"
         look="primary"
-        reason={keys === "" || taken ? "Press keys that no other action has." : null}>Save</Button
+        reason={keys === "" || conflictingAction ? "Press keys that no other action has." : null}
+        >Save</Button
       >
-      {#if changed}<Button onclick={() => setAppearance({ keys: {} })}>Reset all</Button>{/if}
+      {#if hasCustomKeys}<Button onclick={() => setAppearance({ keys: {} })}>Reset all</Button>{/if}
     </div>
   </form>
 </details>

@@ -5,7 +5,7 @@ import type { Verb } from "$lib/state/verbs";
 
 import { search } from "./entries";
 
-function entry(title: string, more: Partial<PaletteEntry> = {}): PaletteEntry {
+function entry(title: string, overrides: Partial<PaletteEntry> = {}): PaletteEntry {
   return {
     id: title,
     kind: "action",
@@ -13,7 +13,7 @@ function entry(title: string, more: Partial<PaletteEntry> = {}): PaletteEntry {
     note: "",
     keywords: "",
     run: () => undefined,
-    ...more,
+    ...overrides,
   };
 }
 
@@ -25,9 +25,10 @@ const stop: Verb = {
   act: (name) => ({ effect: `Stops ${name}.`, run: () => undefined }),
 };
 
-const found = (query: string, entries: readonly PaletteEntry[]) => search(query, entries, [stop]);
+const searchWithStop = (query: string, entries: readonly PaletteEntry[]) =>
+  search(query, entries, [stop]);
 const titles = (query: string, entries: readonly PaletteEntry[]) =>
-  found(query, entries).map(({ title }) => title);
+  searchWithStop(query, entries).map(({ title }) => title);
 
 test("disabled actions come last while the query is empty", () => {
   const entries = [
@@ -52,7 +53,7 @@ test("verb finds the objects that it acts on, with the consequence and the comma
   expect(titles("stop", entries)).toEqual(["Stop an agent…"]);
   expect(titles("stop ", entries)).toEqual(["Stop greeter", "Stop planner-3"]);
   expect(titles("halt gre", entries)).toEqual(["Stop greeter"]);
-  expect(found("stop plan", entries)[0]).toMatchObject({
+  expect(searchWithStop("stop plan", entries)[0]).toMatchObject({
     effect: "Stops planner-3.",
     line: "covey stop planner-3",
   });

@@ -1,10 +1,11 @@
-// Search of the palette, which ranks actions and objects alike.
+// Search of the palette. Actions and objects (nodes, agents, settings) are ranked in one list.
 
-import { lineOf } from "$lib/format/shell";
+import { commandLineOf } from "$lib/format/shell";
 import type { PaletteEntry } from "$lib/state/palette";
-import { ranked } from "$lib/state/rank";
+import { rankItems } from "$lib/state/rank";
 import type { Verb } from "$lib/state/verbs";
 
+/** Kind of entry that each first character of a query selects. */
 const PREFIXES: Record<string, PaletteEntry["kind"]> = {
   ">": "action",
   "@": "node",
@@ -14,9 +15,9 @@ const PREFIXES: Record<string, PaletteEntry["kind"]> = {
   $: "auction",
 };
 /** Maximum number of results: about one screen. */
-const SHOWN = 40;
+const MAX_RESULTS = 40;
 /** Maximum number of objects for one verb. */
-const FEW = 8;
+const MAX_OBJECTS_PER_VERB = 8;
 
 /**
  * Returns the best matches. A prefix such as `>` or `@` selects one kind of entry. With an empty
@@ -30,15 +31,17 @@ export function search(
 ): PaletteEntry[] {
   const kind = PREFIXES[query.charAt(0)];
   const text = (kind === undefined ? query : query.slice(1)).trimStart();
-  const among = entries.filter((entry) =>
+  const candidates = entries.filter((entry) =>
     kind === undefined ? text !== "" || entry.kind === "action" : entry.kind === kind,
   );
   const disabledLast = (entry: PaletteEntry): number => (text === "" && entry.reason ? 1 : 0);
-  const inOrder = among.toSorted((a, b) => disabledLast(a) - disabledLast(b));
-  const acts = kind === undefined || kind === "action" ? objectActions(text, entries, verbs) : [];
-  // The bare verb is omitted, since it only leads to these entries.
-  const others = acts.length > 0 ? inOrder.filter(({ next }) => next === undefined) : inOrder;
-  return ranked(text, [...others, ...acts], searchTexts).slice(0, SHOWN);
+  const sortedEntries = candidates.toSorted((a, b) => disabledLast(a) - disabledLast(b));
+  const verbEntries =
+    kind === undefined || kind === "action" ? objectActions(text, entries, verbs) : [];
+  // Entries such as "Stop an agent…" are omitted, because they only lead to `verbEntries`.
+  const plainEntries =
+    verbEntries.length > 0 ? sortedEntries.filter(({ next }) => next === undefined) : sortedEntries;
+  return rankItems(text, [...plainEntries, ...verbEntries], searchTexts).slice(0, MAX_RESULTS);
 }
 
 const searchTexts = ({ title, keywords }: PaletteEntry): [string, string] => [title, keywords];
@@ -49,14 +52,14 @@ function objectActions(
   entries: readonly PaletteEntry[],
   verbs: readonly Verb[],
 ): PaletteEntry[] {
-  const [first = "", ...rest] = text.toLowerCase().split(/\s+/);
-  if (rest.length === 0) return [];
+  const [firstWord = "", ...otherWords] = text.toLowerCase().split(/\s+/);
+  if (otherWords.length === 0) return [];
   return verbs
-    .filter(({ keywords }) => keywords.includes(first))
+    .filter(({ keywords }) => keywords.includes(firstWord))
     .flatMap((verb) => {
       const objects = entries.filter(({ kind }) => kind === verb.on);
-      return ranked(rest.join(" "), objects, searchTexts)
-        .slice(0, FEW)
+      return rankItems(otherWords.join(" "), objects, searchTexts)
+        .slice(0, MAX_OBJECTS_PER_VERB)
         .map((object) => objectAction(object, verb));
     });
 }
@@ -67,8 +70,8 @@ function objectAction(entry: PaletteEntry, { id, label, keywords, act }: Verb): 
     kind: "action",
     title: `${label} ${entry.title}`,
     note: entry.note,
-    keywords: keywords.map((other) => `${other} ${entry.title}`).join(", "),
-    line: lineOf(id, entry.title),
+    keywords: keywords.map((keyword) => `${keyword} ${entry.title}`).join(", "),
+    line: commandLineOf(id, entry.title),
     ...act(entry.object ?? entry.title),
   };
 }

@@ -7,31 +7,31 @@ import { saveFile } from "$lib/state/save";
 
 /** Every export that the page offers, as entries of the palette. */
 export function exportEntries(page: ParentNode): PaletteEntry[] {
-  const tables = tablesIn(page).flatMap((table, at) => [
-    entry(`${at}-csv`, `${nameOf(table)} as CSV`, () => {
-      saveFile(`${fileOf(table)}.csv`, csvOf(cellsOf(table)), "text/csv");
+  const tables = tablesIn(page).flatMap((table, index) => [
+    entry(`${index}-csv`, `${nameOf(table)} as CSV`, () => {
+      saveFile(`${fileNameOf(table)}.csv`, csvOf(cellsOf(table)), "text/csv");
     }),
-    entry(`${at}-json`, `${nameOf(table)} as JSON`, () => {
-      saveFile(`${fileOf(table)}.json`, jsonOf(cellsOf(table)), "application/json");
+    entry(`${index}-json`, `${nameOf(table)} as JSON`, () => {
+      saveFile(`${fileNameOf(table)}.json`, jsonOf(cellsOf(table)), "application/json");
     }),
   ]);
-  const pictures = [...page.querySelectorAll("canvas")].map((canvas, at) =>
-    entry(`${at}-png`, `${nameOf(canvas)} as PNG`, () => {
+  const pictures = [...page.querySelectorAll("canvas")].map((canvas, index) =>
+    entry(`${index}-png`, `${nameOf(canvas)} as PNG`, () => {
       canvas.toBlob((image) => {
-        if (image !== null) saveFile(`${fileOf(canvas)}.png`, image, "image/png");
+        if (image !== null) saveFile(`${fileNameOf(canvas)}.png`, image, "image/png");
       });
     }),
   );
-  const drawings = [...page.querySelectorAll<SVGElement>("figure svg")].map((drawing, at) =>
-    entry(`${at}-svg`, `${nameOf(drawing)} as SVG`, () => {
-      saveFile(`${fileOf(drawing)}.svg`, svgOf(drawing), "image/svg+xml");
+  const drawings = [...page.querySelectorAll<SVGElement>("figure svg")].map((drawing, index) =>
+    entry(`${index}-svg`, `${nameOf(drawing)} as SVG`, () => {
+      saveFile(`${fileNameOf(drawing)}.svg`, svgOf(drawing), "image/svg+xml");
     }),
   );
   return [...tables, ...pictures, ...drawings];
 }
 
 /** Style properties to inline, because the exported file has no style sheet. */
-const LOOK = [
+const INLINED_STYLES = [
   ...["fill", "stroke", "stroke-width", "stroke-dasharray", "opacity", "visibility"],
   ...["font-family", "font-size", "font-weight", "text-anchor", "paint-order"],
 ];
@@ -40,18 +40,19 @@ const LOOK = [
 function svgOf(drawing: SVGElement): string {
   const copy = drawing.cloneNode(true) as SVGElement;
   const copies = [copy, ...copy.querySelectorAll<SVGElement>("*")];
-  [drawing, ...drawing.querySelectorAll("*")].forEach((element, at) => {
+  [drawing, ...drawing.querySelectorAll("*")].forEach((element, index) => {
     const style = getComputedStyle(element);
-    for (const name of LOOK) copies[at]?.style.setProperty(name, style.getPropertyValue(name));
+    for (const name of INLINED_STYLES)
+      copies[index]?.style.setProperty(name, style.getPropertyValue(name));
   });
   copy.style.background = getComputedStyle(document.body).backgroundColor;
   return new XMLSerializer().serializeToString(copy);
 }
 
-const entry = (id: string, what: string, run: () => void): PaletteEntry => ({
+const entry = (id: string, description: string, run: () => void): PaletteEntry => ({
   id: `export-${id}`,
   kind: "action",
-  title: `Export ${what}`,
+  title: `Export ${description}`,
   note: "This page",
   keywords: "save download file table chart",
   run,
@@ -65,11 +66,11 @@ function nameOf(element: Element): string {
     element.closest("section")?.querySelector("h2")?.textContent ??
     element.closest("[aria-label]")?.getAttribute("aria-label") ??
     "";
-  // The label of a chart ends with its contents.
+  // The label of a chart goes on to describe the data, so cut it at the first punctuation mark.
   return name.replace(/[.:,].*/s, "");
 }
 
-const fileOf = (element: Element): string =>
+const fileNameOf = (element: Element): string =>
   nameOf(element)
     .toLowerCase()
     .replaceAll(/[^a-z0-9]+/g, "-");

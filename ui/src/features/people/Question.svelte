@@ -5,7 +5,7 @@
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import { formatAnswer, askerOf, describeDefault } from "$lib/format/question";
-  import { moment, span } from "$lib/format/time";
+  import { formatDateTime, span } from "$lib/format/time";
   import type { QuestionView } from "$lib/ipc/bindings";
 
   import QuestionForm from "./QuestionForm.svelte";
@@ -31,8 +31,12 @@
   const disabledReason = $derived(busy ? "In progress." : reason);
 </script>
 
-{#snippet choice(value: unknown, label: string, first: boolean)}
-  <Button look={first ? "primary" : "plain"} reason={disabledReason} onclick={() => answer(value)}>
+{#snippet choice(value: unknown, label: string, isPrimary: boolean)}
+  <Button
+    look={isPrimary ? "primary" : "plain"}
+    reason={disabledReason}
+    onclick={() => answer(value)}
+  >
     {label}
   </Button>
 {/snippet}
@@ -41,7 +45,7 @@
   <h2 {id}>{question.text}</h2>
   <p class="soft">
     {askerOf(question, nodeName)} waits for an answer; the first one counts.
-    <span title={moment(question.deadline)}>
+    <span title={formatDateTime(question.deadline)}>
       In {span(question.deadline - now)}: {describeDefault(question)}.
     </span>
   </p>

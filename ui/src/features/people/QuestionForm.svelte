@@ -14,10 +14,10 @@
   };
   const { schema, reason, onanswer }: Props = $props();
 
-  let typed = $state<Record<string, string>>({});
+  let inputs = $state<Record<string, string>>({});
 
   const fields = $derived(fieldsOf(schema));
-  const answer = $derived(formAnswer(fields, typed));
+  const answer = $derived(formAnswer(fields, inputs));
   const disabledReason = $derived(
     reason ?? (answer === null ? "Fill in the required fields." : null),
   );
@@ -34,7 +34,7 @@
       <Field label={required ? `${label} (required)` : label} {hint}>
         {#snippet children({ id, describedby })}
           {#if options.length > 0}
-            <select {id} aria-describedby={describedby} bind:value={typed[name]}>
+            <select {id} aria-describedby={describedby} bind:value={inputs[name]}>
               <option value=""></option>
               {#each options as option (option)}
                 <option value={option}>
@@ -48,8 +48,8 @@
               aria-describedby={describedby}
               inputmode={kind === "number" ? "decimal" : "text"}
               autocomplete="off"
-              value={typed[name] ?? ""}
-              oninput={(event) => (typed[name] = event.currentTarget.value)}
+              value={inputs[name] ?? ""}
+              oninput={(event) => (inputs[name] = event.currentTarget.value)}
             />
           {/if}
         {/snippet}

@@ -6,8 +6,8 @@
   import StatusMark from "$design/StatusMark.svelte";
   import type { ProblemKind, ProblemView, Remedy, RemedyAction } from "$lib/ipc/bindings";
   import { count } from "$lib/format/number";
-  import { folded, isNotice, remedyLabel } from "$lib/format/problem";
-  import { moment, formatTime } from "$lib/format/time";
+  import { foldProblems, isNotice, remedyLabel } from "$lib/format/problem";
+  import { formatDateTime, formatTime } from "$lib/format/time";
 
   type Props = {
     problems: readonly ProblemView[];
@@ -24,7 +24,7 @@
     notice: { tone: "idle", label: "Notice" },
   } as const satisfies Record<ProblemView["severity"], object>;
 
-  let unfolded = $state.raw<ProblemKind[]>([]);
+  let unfoldedKinds = $state.raw<ProblemKind[]>([]);
 </script>
 
 {#snippet button(remedy: Remedy)}
@@ -51,14 +51,14 @@
 {/snippet}
 
 <ul>
-  {#each folded(problems, unfolded) as { key, kind, shown, more } (key)}
+  {#each foldProblems(problems, unfoldedKinds) as { key, kind, shown, more } (key)}
     {#each shown as problem (JSON.stringify([problem.subject, problem.text]))}
       <li>
         <span class="mark"><StatusMark {...MARKS[problem.severity]} bare /></span>
         <p>
           <strong class={isNotice(problem) ? "notice" : "what"}>{problem.text}</strong>
           {#if problem.since !== null}
-            <time class="quiet" title={moment(problem.since)}
+            <time class="quiet" title={formatDateTime(problem.since)}
               >since {formatTime(problem.since, now)}</time
             >
           {/if}
@@ -69,7 +69,7 @@
     {/each}
     {#if more > 0}
       <li>
-        <Button small onclick={() => (unfolded = [...unfolded, kind])}>
+        <Button small onclick={() => (unfoldedKinds = [...unfoldedKinds, kind])}>
           Show {count(more)} more like these
         </Button>
       </li>

@@ -8,8 +8,11 @@
   type Props = { changes: readonly Change[]; nodeName: (id: string) => string };
   const { changes, nodeName }: Props = $props();
 
-  const most = $derived(Math.max(1, ...changes.flatMap(({ before, after }) => [before, after])));
-  const share = (of: number): string => `${((100 * of) / most).toFixed(1)}%`;
+  const maxAgents = $derived(
+    Math.max(1, ...changes.flatMap(({ before, after }) => [before, after])),
+  );
+  const barWidth = (agentCount: number): string =>
+    `${((100 * agentCount) / maxAgents).toFixed(1)}%`;
 </script>
 
 <Table dense>
@@ -27,8 +30,8 @@
         <th scope="row">{nodeName(node)}</th>
         <td class="bars" aria-hidden="true">
           <span class="bar">
-            {#if before > 0}<i class="before" style:width={share(before)}></i>{/if}
-            <i class="after" style:width={share(after)}></i>
+            {#if before > 0}<i class="before" style:width={barWidth(before)}></i>{/if}
+            <i class="after" style:width={barWidth(after)}></i>
           </span>
         </td>
         <td class="number">{count(before)}</td>

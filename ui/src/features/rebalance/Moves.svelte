@@ -3,7 +3,7 @@
   import Button from "$design/Button.svelte";
   import StatusMark from "$design/StatusMark.svelte";
   import { MOVE_STATES } from "$lib/format/plan";
-  import { counted } from "$lib/format/number";
+  import { pluralize } from "$lib/format/number";
   import type { PlannedMove, PlannedMoveView } from "$lib/ipc/bindings";
   import { agentHref } from "$lib/state/route.svelte";
 
@@ -17,10 +17,10 @@
   const { label, moves, over = false, nodeName }: Props = $props();
 
   /** Number of moves shown at first. */
-  const FEW = 20;
+  const INITIAL_MOVES = 20;
 
-  let whole = $state(false);
-  const shown = $derived(whole ? moves : moves.slice(0, FEW));
+  let showsAll = $state(false);
+  const visibleMoves = $derived(showsAll ? moves : moves.slice(0, INITIAL_MOVES));
 
   function markOf(move: PlannedMove | PlannedMoveView) {
     if (!("state" in move)) return null;
@@ -30,7 +30,7 @@
 </script>
 
 <ol aria-label={label}>
-  {#each shown as move (move.name)}
+  {#each visibleMoves as move (move.name)}
     {@const mark = markOf(move)}
     <li>
       <p class="line">
@@ -49,9 +49,9 @@
     </li>
   {/each}
 </ol>
-{#if shown.length < moves.length}
-  <Button small look="ghost" onclick={() => (whole = true)}>
-    Show {counted(moves.length - FEW, "more move")}
+{#if visibleMoves.length < moves.length}
+  <Button small look="ghost" onclick={() => (showsAll = true)}>
+    Show {pluralize(moves.length - INITIAL_MOVES, "more move")}
   </Button>
 {/if}
 

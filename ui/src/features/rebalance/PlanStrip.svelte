@@ -11,17 +11,17 @@
   const { plan }: Props = $props();
 
   const status = $derived(PLAN_STATUSES[planStatus(plan)]);
-  const sums = $derived(tally(plan));
+  const counts = $derived(tally(plan));
 </script>
 
 <section aria-label="Planned moves">
   <StatusMark tone={status.tone} label="Rebalance {status.label.toLowerCase()}" />
   <Meter
-    share={sums.done / sums.all}
-    text="{count(sums.done)} of {count(sums.all)} moved"
+    share={counts.done / counts.all}
+    text="{count(counts.done)} of {count(counts.all)} moved"
     label="Agents moved"
   />
-  {#if sums.failed > 0}<span class="number">{count(sums.failed)} failed</span>{/if}
+  {#if counts.failed > 0}<span class="number">{count(counts.failed)} failed</span>{/if}
   <a href={pageHref("computers", { show: "rebalance" })}>Show moves</a>
 </section>
 

@@ -4,18 +4,20 @@
   import Confirm from "$design/Confirm.svelte";
   import Empty from "$design/Empty.svelte";
   import Field from "$design/Field.svelte";
-  import { count, counted } from "$lib/format/number";
+  import { count, pluralize } from "$lib/format/number";
   import { describeDuration, RATES, rateLabel } from "$lib/format/plan";
   import type { NodeView, PlannedMove, RebalancePreview } from "$lib/ipc/bindings";
   import { previewRebalance } from "$lib/state/commands";
 
-  import { changes } from "./balance";
+  import { agentCountChanges } from "./balance";
   import Balance from "./Balance.svelte";
   import Moves from "./Moves.svelte";
 
   type Props = {
     nodes: readonly NodeView[];
-    /** Each change of this text reloads the preview. */
+    /**
+     * Fingerprint of the cluster state that the preview depends on. A change reloads the preview.
+     */
     basis: string;
     /** Reason why the rebalance cannot be started. */
     reason: string | null;
@@ -26,30 +28,31 @@
 
   let preview = $state.raw<RebalancePreview>();
   let fault = $state<string>();
-  let asked = $state(0);
-  let interval = $state<number>(RATES[0].interval_ms);
+  let retryCount = $state(0);
+  let intervalMs = $state<number>(RATES[0].interval_ms);
 
   const moves = $derived(preview?.moves);
-  const gains = $derived(changes(nodes, moves ?? []));
+  const countChanges = $derived(agentCountChanges(nodes, moves ?? []));
   const restarts = $derived(preview?.restarts ?? 0);
   const immovable = $derived(preview?.immovable ?? []);
 
   $effect(() => {
+    // Reading both values makes the effect depend on them.
     void basis;
-    void asked;
-    let current = true;
+    void retryCount;
+    let isCurrent = true;
     void previewRebalance().then((result) => {
-      if (!current) return;
+      if (!isCurrent) return;
       fault = result.ok ? undefined : result.text;
       if (result.ok) preview = result.value;
     });
-    return () => (current = false);
+    return () => (isCurrent = false);
   });
 </script>
 
 {#if fault}
   <p class="fault" role="alert">{fault}</p>
-  <Button small onclick={() => (asked += 1)}>Try again</Button>
+  <Button small onclick={() => (retryCount += 1)}>Try again</Button>
 {:else if moves === undefined}
   <p class="quiet" role="status">Calculating moves…</p>
 {:else if moves.length === 0}
@@ -65,15 +68,15 @@
   </div>
 {:else}
   <p class="sum" role="status">
-    {counted(moves.length, "agent")} would move.
-    {#if restarts > 0}{counted(restarts, "agent")} would restart without state.{/if}
+    {pluralize(moves.length, "agent")} would move.
+    {#if restarts > 0}{pluralize(restarts, "agent")} would restart without state.{/if}
     {#if restarts < moves.length}Calls wait while an agent moves with its state.{/if}
   </p>
-  <Balance changes={gains} {nodeName} />
+  <Balance changes={countChanges} {nodeName} />
   <div class="start">
-    <Field label="Rate" hint="Takes {describeDuration(moves.length, interval)}.">
+    <Field label="Rate" hint="Takes {describeDuration(moves.length, intervalMs)}.">
       {#snippet children({ id, describedby })}
-        <select {id} bind:value={interval} aria-describedby={describedby}>
+        <select {id} bind:value={intervalMs} aria-describedby={describedby}>
           {#each RATES as rate (rate.interval_ms)}
             <option value={rate.interval_ms}>{rate.label}</option>
           {/each}
@@ -81,13 +84,13 @@
       {/snippet}
     </Field>
     <Confirm
-      action="Move {counted(moves.length, 'agent')}"
-      sentence="{counted(moves.length, 'agent moves', 'agents move')}{moves.length === 1
+      action="Move {pluralize(moves.length, 'agent')}"
+      sentence="{pluralize(moves.length, 'agent moves', 'agents move')}{moves.length === 1
         ? ''
-        : `, ${rateLabel(interval)}`}. You can pause or end this at any time. Moved agents do not return."
+        : `, ${rateLabel(intervalMs)}`}. You can pause or end this at any time. Moved agents do not return."
       look="primary"
       {reason}
-      onconfirm={() => onstart(moves, interval)}>Start…</Confirm
+      onconfirm={() => onstart(moves, intervalMs)}>Start…</Confirm
     >
   </div>
   {#if reason}<p class="quiet reason">{reason}</p>{/if}

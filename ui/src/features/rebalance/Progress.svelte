@@ -7,10 +7,10 @@
   import Confirm from "$design/Confirm.svelte";
   import Meter from "$design/Meter.svelte";
   import StatusMark from "$design/StatusMark.svelte";
-  import { count, counted } from "$lib/format/number";
+  import { count, pluralize } from "$lib/format/number";
   import { dueTimes, isOpen, PLAN_STATUSES, planStatus, rateLabel, tally } from "$lib/format/plan";
-  import { lineOf } from "$lib/format/shell";
-  import { ago, countdown, moment } from "$lib/format/time";
+  import { commandLineOf } from "$lib/format/shell";
+  import { ago, countdown, formatDateTime } from "$lib/format/time";
   import type { PlanView, RebalanceStep } from "$lib/ipc/bindings";
 
   import Moves from "./Moves.svelte";
@@ -27,16 +27,16 @@
 
   const status = $derived(planStatus(plan));
   const open = $derived(isOpen(plan));
-  const sums = $derived(tally(plan));
+  const counts = $derived(tally(plan));
   const due = $derived(dueTimes(plan, now));
-  const left = $derived(sums.waiting + sums.moving);
-  /** Counts of the moves that did not succeed, as text. */
-  const rest = $derived(
+  const remainingMoves = $derived(counts.waiting + counts.moving);
+  /** Captions with the number of moves in progress, failed, skipped, or never started. */
+  const countCaptions = $derived(
     [
-      sums.moving > 0 ? `${count(sums.moving)} moving` : "",
-      sums.failed > 0 ? `${count(sums.failed)} failed` : "",
-      sums.superseded > 0 ? `${count(sums.superseded)} skipped` : "",
-      !open && sums.waiting > 0 ? `${count(sums.waiting)} not started` : "",
+      counts.moving > 0 ? `${count(counts.moving)} moving` : "",
+      counts.failed > 0 ? `${count(counts.failed)} failed` : "",
+      counts.superseded > 0 ? `${count(counts.superseded)} skipped` : "",
+      !open && counts.waiting > 0 ? `${count(counts.waiting)} not started` : "",
     ].filter((caption) => caption !== ""),
   );
 </script>
@@ -44,12 +44,12 @@
 <div class="state">
   <span role="status"><StatusMark {...PLAN_STATUSES[status]} /></span>
   <Meter
-    share={sums.done / sums.all}
-    text="{count(sums.done)} of {count(sums.all)} moved"
+    share={counts.done / counts.all}
+    text="{count(counts.done)} of {count(counts.all)} moved"
     label="Agents moved"
   />
 </div>
-{#if rest.length > 0}<p class="rest">{rest.join(", ")}</p>{/if}
+{#if countCaptions.length > 0}<p class="rest">{countCaptions.join(", ")}</p>{/if}
 <p class="quiet when">
   {#if status === "running"}
     Rate: {rateLabel(plan.interval_ms)}.
@@ -57,12 +57,12 @@
       Next in <span class="number">{countdown(due.next, now)}</span>, last in
       <span class="number">{countdown(due.last, now)}</span>.
     {:else}
-      {counted(left, "agent")} left; a node moves up to 4 at a time.
+      {pluralize(remainingMoves, "agent")} left; a node moves up to 4 at a time.
     {/if}
   {:else if status === "paused"}
     No new moves until resumed. Current moves finish.
   {:else}
-    <span title={moment(plan.started)}
+    <span title={formatDateTime(plan.started)}
       >Started {ago(plan.started, now)}, {rateLabel(plan.interval_ms)}.</span
     >
   {/if}
@@ -76,23 +76,24 @@
     {/if}
     <Confirm
       action="End rebalance"
-      sentence="{counted(left, 'agent stays', 'agents stay')} where {left === 1
+      sentence="{pluralize(remainingMoves, 'agent stays', 'agents stay')} where {remainingMoves ===
+      1
         ? 'it is'
         : 'they are'}. Moved agents do not return."
       {reason}
-      line={lineOf("rebalance.abort")}
+      line={commandLineOf("rebalance.abort")}
       onconfirm={() => onsteer("abort")}>End…</Confirm
     >
   </div>
   {#if reason}<p class="quiet reason">{reason}</p>{/if}
 {/if}
-{#if sums.superseded > 0}
+{#if counts.superseded > 0}
   <p class="quiet reason">
     Skipped: the agent was moved or stopped meanwhile, or its node is offline.
   </p>
 {/if}
-<details open={open || sums.failed > 0}>
-  <summary>{counted(sums.all, "move")}</summary>
+<details open={open || counts.failed > 0}>
+  <summary>{pluralize(counts.all, "move")}</summary>
   <Moves label="Planned moves" moves={plan.moves} over={status === "ended"} {nodeName} />
 </details>
 

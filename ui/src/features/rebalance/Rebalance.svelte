@@ -27,7 +27,10 @@
   const { plan, fault, nodes, now, reason, nodeName, actions, onclose }: Props = $props();
 
   const open = $derived(isOpen(plan));
-  /** Changes with the agent counts and the eligible nodes, and not with each metric sample. */
+  /**
+   * Fingerprint that reloads the preview. It changes with the agent counts and the eligible nodes,
+   * but not with each metric sample.
+   */
   const basis = $derived(
     nodes
       .map(

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 
-import { changes } from "./balance";
+import { agentCountChanges } from "./balance";
 
 const nodes = [
   { id: "a", agents: 9 },
@@ -15,7 +15,7 @@ test("nodes that lose agents come before nodes that gain agents", () => {
     { from: "a", to: "c" },
   ];
 
-  expect(changes(nodes, moves)).toEqual([
+  expect(agentCountChanges(nodes, moves)).toEqual([
     { node: "a", before: 9, after: 6 },
     { node: "c", before: 4, after: 5 },
     { node: "b", before: 2, after: 4 },
@@ -28,5 +28,5 @@ test("node that gains as many agents as it loses is omitted", () => {
     { from: "c", to: "b" },
   ];
 
-  expect(changes(nodes, moves).map(({ node }) => node)).toEqual(["a", "b"]);
+  expect(agentCountChanges(nodes, moves).map(({ node }) => node)).toEqual(["a", "b"]);
 });

@@ -5,12 +5,12 @@
   import StatusMark from "$design/StatusMark.svelte";
   import Table from "$design/Table.svelte";
   import { runMark, describeRun } from "$lib/format/schedule";
-  import { lineOf } from "$lib/format/shell";
-  import { moment, span, formatTime } from "$lib/format/time";
+  import { commandLineOf } from "$lib/format/shell";
+  import { formatDateTime, span, formatTime } from "$lib/format/time";
   import type { ScheduleView } from "$lib/ipc/bindings";
 
   /** Number of latest runs shown in a row. */
-  const SHOWN = 5;
+  const MAX_RUNS = 5;
 
   type Props = {
     schedules: readonly ScheduleView[];
@@ -44,11 +44,11 @@
         >
         <td class="roomy" title={work}>{work}</td>
         <td class="roomy">{timeout_ms ? span(timeout_ms) : "–"}</td>
-        <td title={next === null ? undefined : moment(next)}>
+        <td title={next === null ? undefined : formatDateTime(next)}>
           {next === null ? "–" : formatTime(next, now)}
         </td>
         <td>
-          {#each runs.slice(-SHOWN) as run, i (i)}
+          {#each runs.slice(-MAX_RUNS) as run, i (i)}
             <span title={describeRun(run, now)}><StatusMark {...runMark(run)} bare /></span>
           {:else}–{/each}
         </td>
@@ -61,7 +61,7 @@
             sentence="Its current run continues."
             keep="Keep schedule"
             {reason}
-            line={lineOf("schedule.remove", name)}
+            line={commandLineOf("schedule.remove", name)}
             onconfirm={() => onremove(name)}>Remove…</Confirm
           >
         </td>

@@ -13,18 +13,18 @@
   };
   const { agents, invited, onchange }: Props = $props();
 
-  let sought = $state("");
+  let query = $state("");
 
-  const matching = $derived.by(() => {
-    const text = sought.trim().toLowerCase();
-    const fits = (label: string) => label.toLowerCase().includes(text);
+  const matchingAgents = $derived.by(() => {
+    const text = query.trim().toLowerCase();
+    const matchesQuery = (label: string) => label.toLowerCase().includes(text);
     return agents
-      .filter(({ id, capabilities }) => [id, ...capabilities].some(fits))
+      .filter(({ id, capabilities }) => [id, ...capabilities].some(matchesQuery))
       .map(({ id }) => id);
   });
 
-  const invite = (agent: string, on: boolean) =>
-    onchange(on ? [...invited, agent] : invited.filter((other) => other !== agent));
+  const setInvited = (agent: string, on: boolean) =>
+    onchange(on ? [...invited, agent] : invited.filter((invitee) => invitee !== agent));
 </script>
 
 {#if agents.length > 0}
@@ -36,7 +36,7 @@
           aria-describedby={describedby}
           type="search"
           autocomplete="off"
-          bind:value={sought}
+          bind:value={query}
           onkeydown={(event) => {
             // Enter would submit the form and start the session.
             if (event.key === "Enter") event.preventDefault();
@@ -44,8 +44,8 @@
         />
       {/snippet}
     </Field>
-    <Button onclick={() => onchange([...new Set([...invited, ...matching])])}>
-      Select {count(matching.length)}
+    <Button onclick={() => onchange([...new Set([...invited, ...matchingAgents])])}>
+      Select {count(matchingAgents.length)}
     </Button>
     <Button
       reason={invited.length === 0 ? "No participant selected." : null}
@@ -55,13 +55,13 @@
 {/if}
 <fieldset>
   <legend>Participants</legend>
-  {#each matching as agent (agent)}
+  {#each matchingAgents as agent (agent)}
     <label>
       <input
         type="checkbox"
         checked={invited.includes(agent)}
         onchange={(event) => {
-          invite(agent, event.currentTarget.checked);
+          setInvited(agent, event.currentTarget.checked);
         }}
       />
       {agent}

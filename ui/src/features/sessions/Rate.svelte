@@ -12,13 +12,13 @@
   };
   const { agents, onrate }: Props = $props();
 
-  let chosen = $state("");
+  let selectedAgent = $state("");
   let accuracy = $state<number | null>(null);
   let efficiency = $state<number | null>(100);
 
-  const agent = $derived(agents.includes(chosen) ? chosen : (agents[0] ?? ""));
+  const agent = $derived(agents.includes(selectedAgent) ? selectedAgent : (agents[0] ?? ""));
   const options = $derived(Object.fromEntries(agents.map((label) => [label, { label }])));
-  const isShare = (value: number | null): value is number =>
+  const isPercentage = (value: number | null): value is number =>
     value !== null && Number.isInteger(value) && value >= 0 && value <= 100;
 </script>
 
@@ -30,7 +30,7 @@
     <form
       onsubmit={(event) => {
         event.preventDefault();
-        if (!isShare(accuracy) || !isShare(efficiency)) return;
+        if (!isPercentage(accuracy) || !isPercentage(efficiency)) return;
         close();
         onrate(agent, accuracy, efficiency);
         accuracy = null;
@@ -39,7 +39,7 @@
       <SelectField
         label="Participant"
         {options}
-        bind:value={() => agent, (agent) => (chosen = agent)}
+        bind:value={() => agent, (agent) => (selectedAgent = agent)}
       />
       <NumberField
         label="Accuracy (%)"
@@ -58,8 +58,9 @@
       <Button
         type="submit"
         look="primary"
-        reason={isShare(accuracy) && isShare(efficiency) ? null : "Enter two numbers up to 100."}
-        >Rate {agent}</Button
+        reason={isPercentage(accuracy) && isPercentage(efficiency)
+          ? null
+          : "Enter two numbers up to 100."}>Rate {agent}</Button
       >
     </form>
   {/snippet}

@@ -13,12 +13,13 @@
 
   type Props = {
     records: readonly ParticipantRecordView[];
-    /** Receives the last session of a record. */
+    /** Called with the id of the latest session of the selected agent. */
     onselect: (session: string, follow: boolean) => void;
   };
   const { records, onselect }: Props = $props();
 
-  const rate = (part: number, whole: number): number => (whole === 0 ? -1 : part / whole);
+  /** Returns -1 for an empty `total`, so that agents without data sort below all rates. */
+  const ratio = (part: number, total: number): number => (total === 0 ? -1 : part / total);
 
   const columns: Column<ParticipantRecordView>[] = [
     {
@@ -34,7 +35,7 @@
       title: "Agreed",
       width: "84px",
       align: "end",
-      order: (a, b) => rate(a.agreed, a.judged) - rate(b.agreed, b.judged),
+      order: (a, b) => ratio(a.agreed, a.judged) - ratio(b.agreed, b.judged),
       text: ({ agreed, judged }) => formatShare(agreed, judged),
       hint: ({ agreed, judged }) => `With ${count(agreed)} of ${count(judged)} results`,
     },
@@ -43,7 +44,7 @@
       title: "On time",
       width: "84px",
       align: "end",
-      order: (a, b) => rate(a.answered, a.asked) - rate(b.answered, b.asked),
+      order: (a, b) => ratio(a.answered, a.asked) - ratio(b.answered, b.asked),
       text: ({ answered, asked }) => formatShare(answered, asked),
       hint: ({ answered, asked }) => `In ${count(answered)} of ${count(asked)} sessions`,
     },

@@ -5,8 +5,8 @@
 -->
 <script lang="ts">
   import Bars from "$design/Bars.svelte";
-  import { count, took } from "$lib/format/number";
-  import { acceptances, describeNote, share } from "$lib/format/session";
+  import { count, formatMicros } from "$lib/format/number";
+  import { acceptances, describeNote, percentOf } from "$lib/format/session";
   import type { SessionView } from "$lib/ipc/bindings";
 
   import Sequence from "./Sequence.svelte";
@@ -15,19 +15,19 @@
   const { session }: Props = $props();
 
   /** Last event that is drawn in full; undefined follows the newest. */
-  let chosen = $state<number>();
+  let selectedStep = $state<number>();
 
-  const last = $derived(session.journal.length - 1);
-  const step = $derived(Math.min(chosen ?? last, last));
+  const lastStep = $derived(session.journal.length - 1);
+  const step = $derived(Math.min(selectedStep ?? lastStep, lastStep));
   const note = $derived(session.journal[step]);
   const caption = $derived(
-    note === undefined ? "" : `After ${took(note.after_us)}: ${describeNote(note, null)}`,
+    note === undefined ? "" : `After ${formatMicros(note.after_us)}: ${describeNote(note, null)}`,
   );
   const rounds = $derived(
     acceptances(session.journal).map(({ round, accepted, asked }) => ({
       label: `Accepted in round ${round}`,
       amount: `${count(accepted)} of ${count(asked)}`,
-      share: share(accepted, asked),
+      share: percentOf(accepted, asked),
     })),
   );
 </script>
@@ -35,17 +35,17 @@
 {#if rounds.length > 1}<div class="rounds"><Bars rows={rounds} /></div>{/if}
 
 <Sequence {session} {step} />
-{#if last > 0}
+{#if lastStep > 0}
   <label>
-    <span class="number">Event {count(step + 1)} of {count(last + 1)}</span>
+    <span class="number">Event {count(step + 1)} of {count(lastStep + 1)}</span>
     <input
       type="range"
       min="0"
-      max={last}
+      max={lastStep}
       value={step}
       aria-valuetext={caption}
       oninput={({ currentTarget: { valueAsNumber } }) =>
-        (chosen = valueAsNumber === last ? undefined : valueAsNumber)}
+        (selectedStep = valueAsNumber === lastStep ? undefined : valueAsNumber)}
     />
   </label>
   <p class="quiet">{caption}</p>

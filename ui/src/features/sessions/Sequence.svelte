@@ -5,7 +5,7 @@
 -->
 <script lang="ts">
   import { utterancesOf } from "$lib/format/session";
-  import { took } from "$lib/format/number";
+  import { formatMicros } from "$lib/format/number";
   import type { SessionView } from "$lib/ipc/bindings";
 
   type Props = {
@@ -15,10 +15,10 @@
   };
   const { session, step }: Props = $props();
 
-  const STEP = 18;
-  /** Minimum width of a name. */
-  const LEAST = 52;
-  const HEAD = 28;
+  const ROW_HEIGHT = 18;
+  /** Minimum width of a lane in pixels, which leaves room for a name. */
+  const MIN_LANE_WIDTH = 52;
+  const HEADER_HEIGHT = 28;
 
   const agents = $derived([
     ...new Set([
@@ -26,11 +26,11 @@
       ...utterancesOf(session.journal).map(({ agent }) => agent),
     ]),
   ]);
-  let room = $state(0);
-  const lane = $derived(Math.max(LEAST, room / (agents.length + 1)));
-  const width = $derived(lane * (agents.length + 1));
-  const x = (agent: string) => lane * (agents.indexOf(agent) + 1.5);
-  const middle = $derived(lane / 2);
+  let availableWidth = $state(0);
+  const laneWidth = $derived(Math.max(MIN_LANE_WIDTH, availableWidth / (agents.length + 1)));
+  const width = $derived(laneWidth * (agents.length + 1));
+  const x = (agent: string) => laneWidth * (agents.indexOf(agent) + 1.5);
+  const sessionX = $derived(laneWidth / 2);
   const lines = $derived(
     session.journal.flatMap((note, at) => {
       if (note.kind === "asked") {
@@ -44,13 +44,13 @@
       return note.kind === "replaced" ? [] : [{ kind: note.kind, agent: note.agent, note, at }];
     }),
   );
-  const height = $derived(HEAD + STEP * (lines.length + 1));
-  const y = (place: number) => HEAD + STEP * (place + 1);
-  const short = (name: string) => (name.length > 10 ? `${name.slice(0, 9)}…` : name);
+  const height = $derived(HEADER_HEIGHT + ROW_HEIGHT * (lines.length + 1));
+  const y = (row: number) => HEADER_HEIGHT + ROW_HEIGHT * (row + 1);
+  const shortName = (name: string) => (name.length > 10 ? `${name.slice(0, 9)}…` : name);
 </script>
 
 <figure>
-  <div class="scroll" bind:clientWidth={room}>
+  <div class="scroll" bind:clientWidth={availableWidth}>
     <svg
       {width}
       {height}
@@ -58,39 +58,39 @@
       role="img"
       aria-label="Sequence of messages"
     >
-      <text class="head" x={middle} y="16">session {session.row.id}</text>
-      <line class="lifeline" x1={middle} x2={middle} y1={HEAD} y2={height} />
+      <text class="head" x={sessionX} y="16">session {session.row.id}</text>
+      <line class="lifeline" x1={sessionX} x2={sessionX} y1={HEADER_HEIGHT} y2={height} />
       {#each agents as agent (agent)}
-        <text class="head" x={x(agent)} y="16">{short(agent)}<title>{agent}</title></text>
-        <line class="lifeline" x1={x(agent)} x2={x(agent)} y1={HEAD} y2={height} />
+        <text class="head" x={x(agent)} y="16">{shortName(agent)}<title>{agent}</title></text>
+        <line class="lifeline" x1={x(agent)} x2={x(agent)} y1={HEADER_HEIGHT} y2={height} />
       {/each}
-      {#each lines as { kind, agent, note, at }, place (place)}
+      {#each lines as { kind, agent, note, at }, row (row)}
         {@const later = at > step}
         {#if kind === "phase" || kind === "ended"}
           <g class={{ later }}>
-            <line class="phase" x1="0" x2={width} y1={y(place)} y2={y(place)} />
-            <text class="caption" x={width - 4} y={y(place) - 4}
+            <line class="phase" x1="0" x2={width} y1={y(row)} y2={y(row)} />
+            <text class="caption" x={width - 4} y={y(row) - 4}
               >{kind === "ended" ? "ended" : note.text}{note.after_us === 0
                 ? ""
-                : `, after ${took(note.after_us)}`}</text
+                : `, after ${formatMicros(note.after_us)}`}</text
             >
           </g>
         {:else if kind === "asked"}
           <g class={["asked", { later }]}>
-            <line x1={middle} x2={x(agent)} y1={y(place)} y2={y(place)} />
-            <path d="M{x(agent)} {y(place)}l-6 -3v6z" />
-            <title>Request to {agent} after {took(note.after_us)}</title>
+            <line x1={sessionX} x2={x(agent)} y1={y(row)} y2={y(row)} />
+            <path d="M{x(agent)} {y(row)}l-6 -3v6z" />
+            <title>Request to {agent} after {formatMicros(note.after_us)}</title>
           </g>
         {:else}
           <g class={[kind, { later }]}>
-            <line x1={x(agent)} x2={middle} y1={y(place)} y2={y(place)} />
+            <line x1={x(agent)} x2={sessionX} y1={y(row)} y2={y(row)} />
             {#if kind === "answered"}
-              <path d="M{middle} {y(place)}l6 -3v6z" />
-              <circle cx={x(agent)} cy={y(place)} r="4" />
+              <path d="M{sessionX} {y(row)}l6 -3v6z" />
+              <circle cx={x(agent)} cy={y(row)} r="4" />
             {:else}
-              <path class="cross" d="M{x(agent) - 4} {y(place) - 4}l8 8m0 -8l-8 8" />
+              <path class="cross" d="M{x(agent) - 4} {y(row) - 4}l8 8m0 -8l-8 8" />
             {/if}
-            <title>{agent} after {took(note.after_us)}: {note.text}</title>
+            <title>{agent} after {formatMicros(note.after_us)}: {note.text}</title>
           </g>
         {/if}
       {/each}

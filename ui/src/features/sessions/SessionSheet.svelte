@@ -3,7 +3,7 @@
   import Button from "$design/Button.svelte";
   import Confirm from "$design/Confirm.svelte";
   import Section from "$design/Section.svelte";
-  import { counted, took } from "$lib/format/number";
+  import { pluralize, formatMicros } from "$lib/format/number";
   import {
     describeNote,
     formatReply,
@@ -11,8 +11,8 @@
     participantLabel,
     utterancesOf,
   } from "$lib/format/session";
-  import { lineOf } from "$lib/format/shell";
-  import { spaced, titled } from "$lib/format/text";
+  import { commandLineOf } from "$lib/format/shell";
+  import { withSpaces, toTitle } from "$lib/format/text";
   import type { SessionView } from "$lib/ipc/bindings";
   import { saveFile } from "$lib/state/save";
 
@@ -36,46 +36,47 @@
   const { session, nodeName, permitted, oncancel, onrate, onrepeat }: Props = $props();
 
   const row = $derived(session.row);
-  const name = (id: string | null) => (id === null ? "" : nodeName(id));
+  const optionalNodeName = (id: string | null) => (id === null ? "" : nodeName(id));
   const options = $derived(
     Object.entries(session.options)
       .filter(([, value]) => value !== "")
-      .map(([option, value]) => `${option} ${spaced(value)}`)
+      .map(([option, value]) => `${option} ${withSpaces(value)}`)
       .join("; "),
   );
-  const over = $derived(row.state !== "running");
+  const hasEnded = $derived(row.state !== "running");
   const tokens = $derived(session.text?.tokens ?? 0);
   const credits = $derived((session.text?.cost_thousandths ?? 0) / 1000);
   const cost = $derived(
-    counted(session.messages, "message") +
-      (tokens > 0 ? `, ${counted(tokens, "token")}` : "") +
+    pluralize(session.messages, "message") +
+      (tokens > 0 ? `, ${pluralize(tokens, "token")}` : "") +
       (credits > 0 ? `, ${credits.toFixed(3)} credits` : ""),
   );
-  const answered = $derived(
+  /** Agents that responded in any round. */
+  const responders = $derived(
     new Set(
       utterancesOf(session.journal).flatMap(({ note }) =>
         note.kind === "answered" ? note.agent : [],
       ),
     ),
   );
-  const save = () =>
+  const exportJson = () =>
     saveFile(`session-${row.id}.json`, JSON.stringify(session, null, 2), "application/json");
-  const unrated = $derived(
+  const unratedAgents = $derived(
     session.participants
-      .filter(({ agent, assessed }) => assessed === null && answered.has(agent))
+      .filter(({ agent, assessed }) => assessed === null && responders.has(agent))
       .map(({ agent }) => agent),
   );
   const participants = $derived(
     session.participants.map(({ agent, node, state, remark }) => [
       agent,
-      name(node),
-      participantLabel(state, answered.has(agent), row.state),
+      optionalNodeName(node),
+      participantLabel(state, responders.has(agent), row.state),
       remark,
     ]),
   );
   const journal = $derived(
     session.journal.map((note) => [
-      took(note.after_us),
+      formatMicros(note.after_us),
       describeNote(note, note.submitted_by === null ? null : nodeName(note.submitted_by)),
       formatReply(note.text),
     ]),
@@ -85,9 +86,9 @@
 <div class="sheet">
   <p class="description" role="status">{describeSession(row)}</p>
   <p class="quiet small">
-    {titled(row.protocol)}, version {session.version}: {options}.
-    {#if row.quorum > 0}Quorum: {counted(row.quorum, "response")}.{/if}
-    {cost}{over ? "" : " so far"}. Started by {name(row.by)}.
+    {toTitle(row.protocol)}, version {session.version}: {options}.
+    {#if row.quorum > 0}Quorum: {pluralize(row.quorum, "response")}.{/if}
+    {cost}{hasEnded ? "" : " so far"}. Started by {optionalNodeName(row.by)}.
   </p>
   {#if session.text}
     {@const { text, dissent } = session.text}
@@ -113,7 +114,7 @@
     />
   </Section>
   <Section title="Event history">
-    {#snippet tools()}<Button small onclick={save}>Export JSON</Button>{/snippet}
+    {#snippet tools()}<Button small onclick={exportJson}>Export JSON</Button>{/snippet}
     <TextTable
       label="Journal"
       columns={[
@@ -125,17 +126,20 @@
     />
   </Section>
   <div class="actions">
-    {#if !over && permitted}
+    {#if !hasEnded && permitted}
       <Confirm
         action="Cancel session {row.id}"
         sentence="The session ends without a result."
         keep="Keep session"
-        line={lineOf("session.cancel", row.id)}
+        line={commandLineOf("session.cancel", row.id)}
         onconfirm={oncancel}>Cancel…</Confirm
       >
     {/if}
-    {#if over && onrepeat}<Button small onclick={onrepeat}>Start again…</Button>{/if}
-    {#if over && permitted && unrated.length > 0}<Rate agents={unrated} {onrate} />{/if}
+    {#if hasEnded && onrepeat}<Button small onclick={onrepeat}>Start again…</Button>{/if}
+    {#if hasEnded && permitted && unratedAgents.length > 0}<Rate
+        agents={unratedAgents}
+        {onrate}
+      />{/if}
   </div>
 </div>
 

@@ -4,10 +4,10 @@
   import type { Column } from "$design/grid";
   import StatusMark from "$design/StatusMark.svelte";
   import { byName } from "$lib/format/id";
-  import { count, counted, took } from "$lib/format/number";
+  import { count, pluralize, formatMicros } from "$lib/format/number";
   import { sessionTitle, describeSession, stateMark, STATES } from "$lib/format/session";
   import { span } from "$lib/format/time";
-  import { spaced } from "$lib/format/text";
+  import { withSpaces } from "$lib/format/text";
   import type { SessionRow } from "$lib/ipc/bindings";
 
   type Props = {
@@ -17,7 +17,7 @@
   };
   const { rows, selected, onselect }: Props = $props();
 
-  const ranks = Object.keys(STATES);
+  const stateOrder = Object.keys(STATES);
 
   const columns: Column<SessionRow>[] = [
     {
@@ -42,13 +42,13 @@
       width: "minmax(80px, 0.6fr)",
       from: 560,
       order: (a, b) => byName(a.protocol, b.protocol),
-      text: ({ protocol }) => spaced(protocol),
+      text: ({ protocol }) => withSpaces(protocol),
     },
     {
       key: "state",
       title: "State",
       width: "116px",
-      order: (a, b) => ranks.indexOf(a.state) - ranks.indexOf(b.state),
+      order: (a, b) => stateOrder.indexOf(a.state) - stateOrder.indexOf(b.state),
       plain: (row) => stateMark(row).label,
     },
     {
@@ -59,7 +59,7 @@
       from: 480,
       order: (a, b) => a.answered - b.answered,
       text: ({ answered, participants }) => `${count(answered)} of ${count(participants)}`,
-      hint: ({ quorum }) => (quorum === 0 ? "" : `${counted(quorum, "response")} needed`),
+      hint: ({ quorum }) => (quorum === 0 ? "" : `${pluralize(quorum, "response")} needed`),
     },
     {
       key: "time",
@@ -69,7 +69,7 @@
       from: 420,
       order: (a, b) => a.elapsed_ms - b.elapsed_ms,
       text: ({ state, remaining_ms, elapsed_ms }) =>
-        state === "running" ? `${span(remaining_ms)} left` : took(elapsed_ms * 1_000),
+        state === "running" ? `${span(remaining_ms)} left` : formatMicros(elapsed_ms * 1_000),
       hint: ({ state }) => (state === "running" ? "Until the deadline" : "Duration"),
     },
     {

@@ -9,9 +9,9 @@
   import SelectField from "$design/SelectField.svelte";
   import TextField from "$design/TextField.svelte";
   import { count } from "$lib/format/number";
-  import { formatDoc, type SessionModel } from "$lib/format/session";
+  import { formatDoc, type SessionPreset } from "$lib/format/session";
   import { sessionLine } from "$lib/format/shell";
-  import { spaced, titled } from "$lib/format/text";
+  import { withSpaces, toTitle } from "$lib/format/text";
   import type { AgentView, ProtocolView } from "$lib/ipc/bindings";
   import type { Args } from "$lib/ipc/protocol";
 
@@ -23,33 +23,37 @@
     /** The agents that may take part. */
     agents: readonly Pick<AgentView, "id" | "capabilities">[];
     /** Initial values of the form. */
-    model: SessionModel | undefined;
+    preset: SessionPreset | undefined;
     onbegin: (plan: Args<"session.start">) => Promise<Outcome>;
     onclose: () => void;
   };
-  const { protocols, agents, model, onbegin, onclose }: Props = $props();
+  const { protocols, agents, preset, onbegin, onclose }: Props = $props();
 
-  const first = untrack(() => model);
-  let chosen = $state(first?.protocol);
-  let subject = $state(first?.subject ?? "");
-  let seconds = $state("10");
-  let typed = $state<Record<string, string>>({ ...first?.options });
+  const initialValues = untrack(() => preset);
+  let selectedProtocol = $state(initialValues?.protocol);
+  let subject = $state(initialValues?.subject ?? "");
+  let timeoutSeconds = $state("10");
+  let optionInputs = $state<Record<string, string>>({ ...initialValues?.options });
   let invited = $state<readonly string[]>(
-    untrack(() => agents.map(({ id }) => id).filter((id) => first?.participants?.includes(id))),
+    untrack(() =>
+      agents.map(({ id }) => id).filter((id) => initialValues?.participants?.includes(id)),
+    ),
   );
   let fault = $state<string>();
   let busy = $state(false);
 
-  const protocol = $derived(protocols.find(({ name }) => name === chosen) ?? protocols[0]);
-  const kinds = $derived(
+  const protocol = $derived(
+    protocols.find(({ name }) => name === selectedProtocol) ?? protocols[0],
+  );
+  const protocolChoices = $derived(
     Object.fromEntries(
       protocols.map(({ name, description }) => [
         name,
-        { label: spaced(name), hint: formatDoc(description) },
+        { label: withSpaces(name), hint: formatDoc(description) },
       ]),
     ),
   );
-  const answer = $derived(Math.round(Number(seconds) * 1_000));
+  const responseTimeoutMs = $derived(Math.round(Number(timeoutSeconds) * 1_000));
   const reason = $derived(
     protocol === undefined
       ? "Loading protocols."
@@ -57,31 +61,31 @@
         ? "Choose participants."
         : invited.length > protocol.max_participants
           ? `At most ${count(protocol.max_participants)} participants.`
-          : !Number.isSafeInteger(answer) || answer < 10
+          : !Number.isSafeInteger(responseTimeoutMs) || responseTimeoutMs < 10
             ? "Enter a timeout."
             : null,
   );
   const plan = $derived.by((): Args<"session.start"> | null => {
     if (reason !== null || protocol === undefined) return null;
-    const given = protocol.options.flatMap(({ name }): [string, string][] => {
-      const text = (typed[name] ?? "").trim();
+    const filledOptions = protocol.options.flatMap(({ name }): [string, string][] => {
+      const text = (optionInputs[name] ?? "").trim();
       return text === "" ? [] : [[name, text]];
     });
     return {
       protocol: protocol.name,
       subject: subject.trim(),
-      options: Object.fromEntries(given),
+      options: Object.fromEntries(filledOptions),
       participants: [...invited],
       spares: [],
       tags: [],
-      answer_timeout_ms: answer,
-      timeout_ms: answer * 6,
+      answer_timeout_ms: responseTimeoutMs,
+      timeout_ms: responseTimeoutMs * 6,
     };
   });
 
-  function choose(name: string) {
-    chosen = name;
-    typed = {};
+  function selectProtocol(name: string) {
+    selectedProtocol = name;
+    optionInputs = {};
   }
 
   async function begin(): Promise<void> {
@@ -112,28 +116,29 @@
     <Columns>
       <SelectField
         label="Protocol"
-        options={kinds}
-        bind:value={() => protocol?.name ?? "", choose}
+        options={protocolChoices}
+        bind:value={() => protocol?.name ?? "", selectProtocol}
       />
       <TextField
         label="Timeout (s)"
         hint="For each response."
         inputmode="decimal"
-        bind:value={seconds}
+        bind:value={timeoutSeconds}
       />
     </Columns>
     <Columns>
       {#each protocol?.options ?? [] as option (option.name)}
-        {@const label = `${titled(option.name)}${option.unit === "" ? "" : ` (${option.unit})`}`}
+        {@const label = `${toTitle(option.name)}${option.unit === "" ? "" : ` (${option.unit})`}`}
         {#if option.kind === "choice"}
           <SelectField
             {label}
             hint={formatDoc(option.description)}
             options={Object.fromEntries(
-              option.choices.map((choice) => [choice, { label: spaced(choice) }]),
+              option.choices.map((choice) => [choice, { label: withSpaces(choice) }]),
             )}
             bind:value={
-              () => typed[option.name] ?? option.default, (text) => (typed[option.name] = text)
+              () => optionInputs[option.name] ?? option.default,
+              (text) => (optionInputs[option.name] = text)
             }
           />
         {:else}
@@ -142,7 +147,9 @@
             hint={formatDoc(option.description)}
             placeholder={option.default}
             inputmode={option.kind === "integer" ? "numeric" : "text"}
-            bind:value={() => typed[option.name] ?? "", (text) => (typed[option.name] = text)}
+            bind:value={
+              () => optionInputs[option.name] ?? "", (text) => (optionInputs[option.name] = text)
+            }
           />
         {/if}
       {/each}

@@ -2,7 +2,7 @@
 <script lang="ts">
   import Bars from "$design/Bars.svelte";
   import { count } from "$lib/format/number";
-  import { share } from "$lib/format/session";
+  import { percentOf } from "$lib/format/session";
   import type { RunTally } from "$lib/ipc/bindings";
 
   type Props = { tally: RunTally };
@@ -13,8 +13,8 @@
     tally.rows.map(({ label, amount, max }) => ({
       label,
       amount: `${count(amount)} of ${count(max)}`,
-      share: share(amount, max),
-      mark: threshold && max > 0 ? share(threshold.amount, max) : null,
+      share: percentOf(amount, max),
+      mark: threshold && max > 0 ? percentOf(threshold.amount, max) : null,
     })),
   );
 </script>

@@ -20,7 +20,7 @@
     </tr>
   </thead>
   <tbody>
-    {#each rows as cells, place (place)}
+    {#each rows as cells, index (index)}
       <tr>
         {#each cells as cell, column (column)}<td class="wrap">{cell}</td>{/each}
       </tr>

@@ -4,9 +4,9 @@
   import type { AppSwitch } from "$lib/state/device.svelte";
 
   type Props = {
-    /** The start at login, then the notifications. */
+    /** The switch for the start at login, followed by the switches for notifications. */
     switches: readonly AppSwitch[];
-    ontoggle: (which: AppSwitch) => unknown;
+    ontoggle: (appSwitch: AppSwitch) => unknown;
   };
   const { switches, ontoggle }: Props = $props();
 

@@ -2,7 +2,7 @@
 <script lang="ts">
   import Button from "$design/Button.svelte";
 
-  type Props = { onanswer: (starts: boolean) => unknown };
+  type Props = { onanswer: (startsAtLogin: boolean) => unknown };
   const { onanswer }: Props = $props();
   const id = $props.id();
 </script>

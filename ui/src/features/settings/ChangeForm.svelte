@@ -3,6 +3,7 @@
   import type { Target } from "$lib/format/setting";
   import type { Result } from "$lib/state/commands";
 
+  /** Sets a value, or unsets it with null. With `queue`, the change waits for a majority. */
   export type Onset = (
     key: string,
     target: Target,
@@ -29,9 +30,11 @@
   // The field starts with the effective value, and does not follow later changes.
   // svelte-ignore state_referenced_locally
   let value = $state(setting.value);
-  let where = $state("cluster");
+  /** `cluster`, `here` (this node, until restart), or the id of a node. */
+  let selectedScope = $state("cluster");
   let fault = $state<string | null>(null);
-  let mayWait = $state(false);
+  /** True if the last change failed for lack of a majority or a leader. */
+  let canQueue = $state(false);
   let busy = $state(false);
 
   const choices = $derived(
@@ -42,9 +45,11 @@
         : null,
   );
   const target = $derived<Target>(
-    where === "cluster" || where === "here" ? where : { node: where },
+    selectedScope === "cluster" || selectedScope === "here"
+      ? selectedScope
+      : { node: selectedScope },
   );
-  const me = $derived(nodes.find((node) => node.this)?.id);
+  const ownId = $derived(nodes.find((node) => node.this)?.id);
   const isSet = $derived(
     target === "cluster"
       ? setting.layers.some(({ layer }) => layer === "cluster")
@@ -53,12 +58,12 @@
         : setting.nodes.some(({ node }) => node === target.node),
   );
 
-  async function set(to: string | null, queue: boolean) {
+  async function submitValue(newValue: string | null, queue: boolean) {
     busy = true;
-    const result = await onset(setting.key, target, to, queue);
+    const result = await onset(setting.key, target, newValue, queue);
     busy = false;
     fault = result.ok ? null : result.text;
-    mayWait =
+    canQueue =
       !result.ok && (result.fault.code === "no_quorum" || result.fault.code === "no_leader");
     if (result.ok) onclose();
   }
@@ -67,7 +72,7 @@
 <form
   onsubmit={(event) => {
     event.preventDefault();
-    if (reason === null && !busy) void set(value, false);
+    if (reason === null && !busy) void submitValue(value, false);
   }}
 >
   <Field label="Value" hint={kindHint(setting.kind)} {fault}>
@@ -96,10 +101,10 @@
       : "A value for one node takes precedence there"}
   >
     {#snippet children({ id, describedby })}
-      <select {id} aria-describedby={describedby} bind:value={where}>
+      <select {id} aria-describedby={describedby} bind:value={selectedScope}>
         <option value="cluster">All nodes</option>
         {#if setting.scope === "node"}
-          {#if me !== undefined}<option value={me}>This node</option>{/if}
+          {#if ownId !== undefined}<option value={ownId}>This node</option>{/if}
           <option value="here">This node, until restart</option>
           {#each nodes.filter((node) => !node.this) as node (node.id)}
             <option value={node.id}>{node.name}</option>
@@ -110,12 +115,12 @@
   </Field>
   <div class="actions">
     <Button type="submit" look="primary" {reason}>Save</Button>
-    {#if isSet}<Button {reason} onclick={() => set(null, false)}>Reset</Button>{/if}
-    {#if mayWait}
+    {#if isSet}<Button {reason} onclick={() => submitValue(null, false)}>Reset</Button>{/if}
+    {#if canQueue}
       <Button
         {reason}
         title="Applied once a majority is reachable, within 10 minutes"
-        onclick={() => set(value, true)}>Queue change</Button
+        onclick={() => submitValue(value, true)}>Queue change</Button
       >
     {/if}
   </div>

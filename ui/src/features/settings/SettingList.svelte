@@ -17,11 +17,11 @@
   const { view, now, nodes, reason, onset }: Props = $props();
 
   const text = $derived(route().query["q"] ?? "");
-  const shown = $derived.by(() => {
+  const matchingSettings = $derived.by(() => {
     const terms = text.toLowerCase().split(/\s+/u).filter(Boolean);
     return view.settings.filter(({ key, description }) => {
-      const where = `${key} ${description}`.toLowerCase();
-      return terms.every((term) => where.includes(term));
+      const searchText = `${key} ${description}`.toLowerCase();
+      return terms.every((term) => searchText.includes(term));
     });
   });
 </script>
@@ -41,11 +41,11 @@
     />
   {/snippet}
 </Field>
-{#if shown.length === 0}
+{#if matchingSettings.length === 0}
   <p class="quiet none" role="status">No matching settings.</p>
 {:else}
   <ul>
-    {#each shown as setting (setting.key)}
+    {#each matchingSettings as setting (setting.key)}
       <SettingRow {setting} {now} {nodes} {reason} {onset} />
     {/each}
   </ul>

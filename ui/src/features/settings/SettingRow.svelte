@@ -1,7 +1,7 @@
 <!-- @component One setting: value, source, and a form to change it. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
-  import { ago, moment } from "$lib/format/time";
+  import { ago, formatDateTime } from "$lib/format/time";
   import { LAYERS } from "$lib/format/setting";
   import type { SettingView } from "$lib/ipc/bindings";
 
@@ -17,10 +17,10 @@
   const { setting, now, nodes, reason, onset }: Props = $props();
 
   let open = $state(false);
-  const last = $derived(setting.layers.at(-1));
-  const name = (id: string) => nodes.find((node) => node.id === id)?.name ?? id.slice(0, 8);
-  const others = $derived(
-    setting.nodes.filter(({ node }) => !nodes.some((n) => n.this && n.id === node)),
+  const effectiveLayer = $derived(setting.layers.at(-1));
+  const nodeName = (id: string) => nodes.find((node) => node.id === id)?.name ?? id.slice(0, 8);
+  const otherNodeValues = $derived(
+    setting.nodes.filter(({ node }) => !nodes.some((member) => member.this && member.id === node)),
   );
 </script>
 
@@ -33,11 +33,13 @@
     <div class="value">
       <code>{setting.value}</code>
       <p class="quiet from">
-        {LAYERS[setting.layer]}{#if last?.by && last.at !== null}, by {name(last.by)}
-          <time title={moment(last.at)}>{ago(last.at, now)}</time>{/if}
+        {LAYERS[setting.layer]}{#if effectiveLayer?.by && effectiveLayer.at !== null}, by {nodeName(
+            effectiveLayer.by,
+          )}
+          <time title={formatDateTime(effectiveLayer.at)}>{ago(effectiveLayer.at, now)}</time>{/if}
       </p>
-      {#each others as other (other.node)}
-        <p class="quiet from"><code>{other.value}</code> on {name(other.node ?? "")}</p>
+      {#each otherNodeValues as nodeValue (nodeValue.node)}
+        <p class="quiet from"><code>{nodeValue.value}</code> on {nodeName(nodeValue.node ?? "")}</p>
       {/each}
     </div>
     <Button

@@ -2,8 +2,8 @@
 <script lang="ts">
   import Confirm from "$design/Confirm.svelte";
   import { describeEdit, describeChangeKind, formatTarget } from "$lib/format/setting";
-  import { lineOf } from "$lib/format/shell";
-  import { ago, moment } from "$lib/format/time";
+  import { commandLineOf } from "$lib/format/shell";
+  import { ago, formatDateTime } from "$lib/format/time";
   import type { SettingsVersionView } from "$lib/ipc/bindings";
 
   type Props = {
@@ -17,40 +17,42 @@
   const { versions, now, nodeName, reason, onrollback }: Props = $props();
 
   /** Maximum number of edits shown for one version. */
-  const SHOWN = 6;
+  const MAX_EDITS = 6;
 </script>
 
 {#if versions.length === 0}
   <p class="quiet">No changes yet. Every change is listed here and can be reverted.</p>
 {:else}
   <ol>
-    {#each versions as { version, by, at, how, edits }, place (version)}
+    {#each versions as { version, by, at, how, edits }, index (version)}
       <li>
         <div class="head">
           <span>
             <span class="number">{version}</span>
             {describeChangeKind(how)} by {nodeName(by)}
-            <time class="quiet" title={moment(at)}>{ago(at, now)}</time>
+            <time class="quiet" title={formatDateTime(at)}>{ago(at, now)}</time>
           </span>
-          {#if place > 0}
+          {#if index > 0}
             <Confirm
               action="Roll back"
               sentence="Restores all settings of version {version}. This can be reverted."
               {reason}
-              line={lineOf("setting.roll_back", version)}
+              line={commandLineOf("setting.roll_back", version)}
               onconfirm={() => onrollback(version)}>Roll back…</Confirm
             >
           {:else}
             <span class="quiet">Current</span>
           {/if}
         </div>
-        {#each edits.slice(0, SHOWN) as edit (JSON.stringify([edit.key, edit.target]))}
+        {#each edits.slice(0, MAX_EDITS) as edit (JSON.stringify([edit.key, edit.target]))}
           <p class="edit">
             <code>{edit.key}</code>
             {describeEdit(edit)} <span class="quiet">{formatTarget(edit.target, nodeName)}</span>
           </p>
         {/each}
-        {#if edits.length > SHOWN}<p class="quiet edit">and {edits.length - SHOWN} more</p>{/if}
+        {#if edits.length > MAX_EDITS}<p class="quiet edit">
+            and {edits.length - MAX_EDITS} more
+          </p>{/if}
       </li>
     {/each}
   </ol>

@@ -1,7 +1,7 @@
 <!--
   @component
-  Hatching for a period in which a node was cordoned or unreachable. Fills its parent, or the given
-  part.
+  Hatching for a period in which a node was cordoned or unreachable. Fills its parent, unless `left`
+  and `width` are set.
 -->
 <script lang="ts">
   type Props = { away?: boolean; left?: number; width?: number; title?: string };

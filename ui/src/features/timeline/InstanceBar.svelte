@@ -10,18 +10,21 @@
     /** Day whose times are shown without a date. */
     today: number;
     /** True for the bar that the Tab key reaches. */
-    stop: boolean;
+    isTabStop: boolean;
     nodeName: (id: string) => string;
     /** Receives `true` on hover or focus, and `false` afterwards. */
     onhover: (hovered: boolean) => void;
     onfocus: () => void;
   };
-  const { bar, today, stop, nodeName, onhover, onfocus }: Props = $props();
+  const { bar, today, isTabStop, nodeName, onhover, onfocus }: Props = $props();
 
   /** Minimum width of a bar with a label, in pixels. */
-  const LABEL = 44;
+  const MIN_LABELLED_WIDTH = 44;
 
-  /** Stays the same object while the bar moves, so that the label is computed once. */
+  /**
+   * The instance keeps its identity while the bar moves, so deriving the label from it avoids
+   * recomputing the label on each tick.
+   */
   const instance = $derived(bar.instance);
   const label = $derived(instanceLabel(instance, today, nodeName));
 </script>
@@ -32,7 +35,7 @@
   data-end={instance.end}
   class={{ open: instance.until === null }}
   href={agentHref(instance.agent)}
-  tabindex={stop ? 0 : -1}
+  tabindex={isTabStop ? 0 : -1}
   aria-label={label}
   style:left="{bar.left}px"
   style:top="{bar.top}px"
@@ -46,7 +49,7 @@
   onblur={() => onhover(false)}
 >
   {#if bar.arrived}<i class="diamond"></i>{/if}
-  {#if bar.width > LABEL}<span>{instance.agent}</span>{/if}
+  {#if bar.width > MIN_LABELLED_WIDTH}<span>{instance.agent}</span>{/if}
   {#each bar.restarts as left, i (i)}<i class="notch" style:left="{left}px"></i>{/each}
 </a>
 

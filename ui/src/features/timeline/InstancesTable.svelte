@@ -4,7 +4,7 @@
   import type { Column } from "$design/grid";
   import { byName } from "$lib/format/id";
   import { count } from "$lib/format/number";
-  import { moment, span, formatTime } from "$lib/format/time";
+  import { formatDateTime, span, formatTime } from "$lib/format/time";
 
   import type { Instance } from "./instances";
 
@@ -39,7 +39,7 @@
       width: "96px",
       align: "end",
       order: (a, b) => a.from - b.from,
-      plain: (instance) => (instance.known ? moment(instance.from) : "earlier"),
+      plain: (instance) => (instance.isStartKnown ? formatDateTime(instance.from) : "earlier"),
     },
     {
       key: "lasted",
@@ -48,7 +48,7 @@
       align: "end",
       from: 420,
       order: (a, b) => durationOf(a) - durationOf(b),
-      plain: (instance) => (instance.known ? span(durationOf(instance)) : ""),
+      plain: (instance) => (instance.isStartKnown ? span(durationOf(instance)) : ""),
     },
     {
       key: "restarts",
@@ -71,7 +71,7 @@
       title: "Ended",
       width: "minmax(120px, 1.6fr)",
       from: 640,
-      plain: (instance) => (instance.until === null ? "running" : instance.how),
+      plain: (instance) => (instance.until === null ? "running" : instance.endDescription),
     },
   ];
 </script>
@@ -93,13 +93,13 @@
     {:else if key === "node"}
       <span class="clip">{nodeName(instance.node)}</span>
     {:else if key === "from"}
-      {#if instance.known}
-        <span title={moment(instance.from)}>{formatTime(instance.from, now)}</span>
+      {#if instance.isStartKnown}
+        <span title={formatDateTime(instance.from)}>{formatTime(instance.from, now)}</span>
       {:else}
         <span class="quiet">earlier</span>
       {/if}
     {:else if key === "lasted"}
-      {instance.known ? span(durationOf(instance)) : "–"}
+      {instance.isStartKnown ? span(durationOf(instance)) : "–"}
     {:else if key === "restarts"}
       {count(instance.restarts.length)}
     {:else if key === "came"}
@@ -108,8 +108,8 @@
         {from === null ? "–" : `${nodeName(from.node)}${from.why === "" ? "" : `: ${from.why}`}`}
       </span>
     {:else}
-      <span class="clip quiet" title={instance.how}
-        >{instance.until === null ? "running" : instance.how}</span
+      <span class="clip quiet" title={instance.endDescription}
+        >{instance.until === null ? "running" : instance.endDescription}</span
       >
     {/if}
   {/snippet}

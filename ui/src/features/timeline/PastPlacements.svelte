@@ -3,7 +3,7 @@
   import { untrack } from "svelte";
 
   import Properties from "$design/Properties.svelte";
-  import { grouped, several } from "$lib/format/text";
+  import { groupBy, listOrCount } from "$lib/format/text";
   import type { AgentView, NodeView } from "$lib/ipc/bindings";
   import { Past } from "$lib/state/past.svelte";
 
@@ -17,28 +17,30 @@
   };
   const { at, agents, nodes, nodeName }: Props = $props();
 
-  /** Pages of a thousand events: a day of a busy cluster. */
-  const PAGES = 8;
+  /** Maximum number of pages of 1,000 events to load. They cover a day of a busy cluster. */
+  const MAX_PAGES = 8;
 
   const past = new Past(INSTANCE_KINDS);
   let ready = $state(false);
 
   $effect(() => {
-    let current = true;
+    let isCurrent = true;
     ready = false;
-    void past.load(at, PAGES).then(() => {
-      if (current) ready = true;
+    void past.load(at, MAX_PAGES).then(() => {
+      if (isCurrent) ready = true;
     });
-    return () => (current = false);
+    return () => (isCurrent = false);
   });
 
-  const places = $derived.by(() => {
+  const placements = $derived.by(() => {
     if (!ready || past.fault !== undefined) return [];
     // Untracked, because current metrics change each second and do not affect the past.
     const present = untrack(() => ({ agents, nodes }));
     const { instances } = instancesOf(past.events, present, at);
-    const then = instances.filter(({ from, until }) => from <= at && (until ?? Infinity) > at);
-    return [...grouped(then, ({ node }) => node)].map(([node, instances]) => ({
+    const runningInstances = instances.filter(
+      ({ from, until }) => from <= at && (until ?? Infinity) > at,
+    );
+    return [...groupBy(runningInstances, ({ node }) => node)].map(([node, instances]) => ({
       node,
       names: instances.map(({ agent }) => agent),
     }));
@@ -47,13 +49,13 @@
 
 {#if past.fault}
   <p class="quiet">Older events are not available. {past.fault}</p>
-{:else if past.cut}
+{:else if past.isTruncated}
   <p class="quiet">Too many events since then to tell where agents ran.</p>
 {:else if ready}
   <Properties>
-    {#each places as { node, names } (node)}
+    {#each placements as { node, names } (node)}
       <dt>{nodeName(node)}</dt>
-      <dd title={names.join(", ")}>{several(names, "agent").join("")}</dd>
+      <dd title={names.join(", ")}>{listOrCount(names, "agent").join("")}</dd>
     {:else}
       <dt>Agents</dt>
       <dd>None ran.</dd>

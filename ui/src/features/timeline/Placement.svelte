@@ -2,7 +2,7 @@
 <script lang="ts">
   import { untrack } from "svelte";
 
-  import { counted } from "$lib/format/number";
+  import { pluralize } from "$lib/format/number";
   import { formatTime } from "$lib/format/time";
   import type { AgentView, NodeView } from "$lib/ipc/bindings";
   import { Past } from "$lib/state/past.svelte";
@@ -21,7 +21,7 @@
     asTable: boolean;
     /** Name filter. All agents are shown if none matches. */
     text?: string;
-    /** Names of the agents to show, with the nodes that ran them. */
+    /** Names of the agents to show. Only the nodes that ran these agents get a lane. */
     only?: readonly string[];
     nodeName: (id: string) => string;
     onselect: (agent: string) => void;
@@ -38,51 +38,61 @@
     onselect,
   }: Props = $props();
 
-  /** Pages of a thousand events: more than a quarter of an hour of a busy cluster. */
-  const PAGES = 8;
+  /**
+   * Maximum number of pages of 1,000 events to load. They cover more than a quarter of an hour of a
+   * busy cluster.
+   */
+  const MAX_PAGES = 8;
   /** Minimum span of the axis, in milliseconds. */
-  const LEAST = 60_000;
+  const MIN_SPAN_MS = 60_000;
 
   const past = new Past(INSTANCE_KINDS);
   /** Start of the range of events to request. */
   const since = $derived(range.ms === null ? 0 : Date.now() - range.ms);
 
   $effect(() => {
-    void past.load(since, PAGES);
+    void past.load(since, MAX_PAGES);
   });
 
-  const oldest = $derived(past.events[0]?.stamp.wall);
+  const oldestEventTime = $derived(past.events[0]?.stamp.wall);
   /** Start of the timeline if all events are shown. */
-  const beginning = $derived(Math.min(oldest ?? now, now - LEAST));
-  const shown = $derived(range.ms ?? now - beginning);
+  const beginning = $derived(Math.min(oldestEventTime ?? now, now - MIN_SPAN_MS));
+  const visibleSpanMs = $derived(range.ms ?? now - beginning);
   const start = $derived(range.ms === null ? beginning : since);
-  /** Changes with the state of agents and nodes, and not with each metric sample. */
-  const present = $derived(
+  /**
+   * Fingerprint that changes with the state of agents and nodes, but not with each metric sample.
+   */
+  const stateKey = $derived(
     [
       ...agents.map(({ id, node, since, phase }) => `${id} ${node} ${since} ${phase}`),
       ...nodes.map(({ id, scheduling }) => `${id} ${JSON.stringify(scheduling)}`),
     ].join("\n"),
   );
-  /** Reading thousands of events each second would take longer than a frame. */
+  /**
+   * Depends on `stateKey` instead of `agents` and `nodes`, which change each second. Processing
+   * thousands of events that often would take longer than a frame.
+   */
   const history = $derived.by(() => {
-    void present;
+    void stateKey;
     return instancesOf(
       past.events,
       untrack(() => ({ agents, nodes })),
       start,
     );
   });
-  const recent = $derived(
-    history.instances.filter((instance) => (instance.until ?? now) >= now - shown),
+  const recentInstances = $derived(
+    history.instances.filter((instance) => (instance.until ?? now) >= now - visibleSpanMs),
   );
-  const named = $derived(
-    recent.filter(({ agent }) => only?.includes(agent) ?? agent.includes(text)),
+  const matchingInstances = $derived(
+    recentInstances.filter(({ agent }) => only?.includes(agent) ?? agent.includes(text)),
   );
-  const instances = $derived(named.length > 0 || only ? named : recent);
+  const instances = $derived(
+    matchingInstances.length > 0 || only ? matchingInstances : recentInstances,
+  );
   const lanes = $derived(
     only ? nodes.filter(({ id }) => instances.some((instance) => instance.node === id)) : nodes,
   );
-  const what = $derived(
+  const rangeLabel = $derived(
     range.ms === null
       ? `all events since ${formatTime(beginning, now)}`
       : range.hint.replace("The", "the"),
@@ -91,9 +101,9 @@
 
 {#if past.fault}
   <p class="note">Older events are not available. {past.fault}</p>
-{:else if past.cut}
+{:else if past.isTruncated}
   <p class="note">
-    Shows the newest {counted(PAGES * 1_000, "event")} only.
+    Shows the newest {pluralize(MAX_PAGES * 1_000, "event")} only.
   </p>
 {/if}
 {#if asTable}
@@ -107,8 +117,8 @@
     cordons={history.cordons}
     absences={absencesOf(past.events)}
     {now}
-    range={shown}
-    {what}
+    range={visibleSpanMs}
+    {rangeLabel}
     {nodeName}
   />
 {/if}

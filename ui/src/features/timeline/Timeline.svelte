@@ -2,8 +2,8 @@
 <script lang="ts">
   import StatusMark from "$design/StatusMark.svelte";
   import { nodeStatus } from "$lib/format/node";
-  import { count, counted } from "$lib/format/number";
-  import { moment, formatTime } from "$lib/format/time";
+  import { count, pluralize } from "$lib/format/number";
+  import { formatDateTime, formatTime } from "$lib/format/time";
   import type { NodeView } from "$lib/ipc/bindings";
   import { nodeHref } from "$lib/state/route.svelte";
 
@@ -24,25 +24,28 @@
     now: number;
     /** Span of time shown, in milliseconds. */
     range: number;
-    /** Description of that span. */
-    what: string;
+    /** Description of `range` for screen readers, such as "the last hour". */
+    rangeLabel: string;
     nodeName: (id: string) => string;
   };
-  const { nodes, instances, cordons, absences, now, range, what, nodeName }: Props = $props();
+  const { nodes, instances, cordons, absences, now, range, rangeLabel, nodeName }: Props = $props();
 
   /** Width of an axis label, in pixels. */
-  const LABEL = 64;
-  /** Labels are centred on their ticks. These are the margins at the left edge and before `now`. */
-  const [EDGE, BEFORE_NOW] = [22, 56];
+  const LABEL_WIDTH = 64;
+  /**
+   * Margins in pixels without axis labels. Labels are centred on their ticks, and would otherwise
+   * be clipped at the left edge or overlap the label "now".
+   */
+  const [LEFT_MARGIN, RIGHT_MARGIN] = [22, 56];
 
   let width = $state(0);
   let chart = $state<HTMLElement>();
   let hoveredId = $state<string>();
-  let stop = $state(0);
+  let tabStopIndex = $state(0);
 
   const scale = $derived({ start: now - range, now, width });
   const today = $derived(new Date(now).setHours(0, 0, 0, 0));
-  const axis = $derived(axisOf([scale.start, now], { width, room: LABEL }));
+  const axis = $derived(axisOf([scale.start, now], { width, minGap: LABEL_WIDTH }));
   const marks = $derived(axis.marks.map((at) => ({ at, left: leftOf(at, scale) })));
   const shades = $derived(shadesOf(cordons, absences));
   const lanes = $derived(lanesOf(nodes, { instances, shades }, scale));
@@ -56,28 +59,29 @@
   /** Roving focus: one bar is a tab stop, and arrow keys move to the others. */
   function onkeydown(event: KeyboardEvent) {
     if (event.ctrlKey || event.metaKey || event.altKey) return;
-    const all = [...(chart?.querySelectorAll<HTMLElement>("[data-stop]") ?? [])];
-    const at = all.indexOf(document.activeElement as HTMLElement);
-    if (at < 0) return;
-    const lane = (index: number) => all[index]?.dataset["lane"];
-    const beyond = (step: 1 | -1): number => {
-      let next = at;
-      while (lane(next) === lane(at) && next >= 0 && next < all.length) next += step;
+    const barElements = [...(chart?.querySelectorAll<HTMLElement>("[data-stop]") ?? [])];
+    const focusedIndex = barElements.indexOf(document.activeElement as HTMLElement);
+    if (focusedIndex < 0) return;
+    const laneAt = (index: number) => barElements[index]?.dataset["lane"];
+    const firstInAdjacentLane = (step: 1 | -1): number => {
+      let next = focusedIndex;
+      while (laneAt(next) === laneAt(focusedIndex) && next >= 0 && next < barElements.length)
+        next += step;
       return next;
     };
     const targets: Record<string, number> = {
-      ArrowRight: at + 1,
-      ArrowLeft: at - 1,
-      ArrowDown: beyond(1),
-      ArrowUp: beyond(-1),
+      ArrowRight: focusedIndex + 1,
+      ArrowLeft: focusedIndex - 1,
+      ArrowDown: firstInAdjacentLane(1),
+      ArrowUp: firstInAdjacentLane(-1),
       Home: 0,
-      End: all.length - 1,
+      End: barElements.length - 1,
     };
     const target = targets[event.key];
     if (target === undefined) return;
     event.preventDefault();
-    stop = Math.max(0, Math.min(all.length - 1, target));
-    all[stop]?.focus();
+    tabStopIndex = Math.max(0, Math.min(barElements.length - 1, target));
+    barElements[tabStopIndex]?.focus();
   }
 </script>
 
@@ -89,8 +93,8 @@
   <div class="scroller">
     <div class="axis" aria-hidden="true">
       {#each marks as { at, left } (at)}
-        {#if left > EDGE && left < width - BEFORE_NOW}
-          <span style:left="{left}px" title={moment(at)}>{tickLabel(at, axis.step)}</span>
+        {#if left > LEFT_MARGIN && left < width - RIGHT_MARGIN}
+          <span style:left="{left}px" title={formatDateTime(at)}>{tickLabel(at, axis.step)}</span>
         {/if}
       {/each}
       <span class="now">now</span>
@@ -101,7 +105,7 @@
       bind:clientWidth={width}
       class="chart"
       role="group"
-      aria-label="Placement of {what}, {counted(nodes.length, 'lane')}"
+      aria-label="Placement of {rangeLabel}, {pluralize(nodes.length, 'lane')}"
       style:height="{height}px"
       {onkeydown}
     >
@@ -139,10 +143,10 @@
         <InstanceBar
           {bar}
           {today}
-          stop={i === Math.min(stop, bars.length - 1)}
+          isTabStop={i === Math.min(tabStopIndex, bars.length - 1)}
           {nodeName}
           onhover={(on) => (hoveredId = on ? bar.instance.id : undefined)}
-          onfocus={() => (stop = i)}
+          onfocus={() => (tabStopIndex = i)}
         />
       {/each}
     </div>

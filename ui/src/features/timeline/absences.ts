@@ -7,31 +7,31 @@ export type Absence = {
   from: number;
   until: number | null;
   /** True for a partition, in which the node kept running. */
-  cut: boolean;
+  isPartition: boolean;
 };
 
 /**
- * Rebuilds absences from `events`, oldest first. After a partition, each side reports the other as
- * down.
+ * Rebuilds absences from `events`, which are ordered oldest first. A node that records an event
+ * during its absence kept running, so that absence is a partition.
  */
 export function absencesOf(events: readonly EventRecord[]): Absence[] {
-  const all: Absence[] = [];
-  const open = new Map<string, Absence>();
-  const end = (node: string, until: number): void => {
-    const absence = open.get(node);
+  const absences: Absence[] = [];
+  const openAbsences = new Map<string, Absence>();
+  const endAbsence = (node: string, until: number): void => {
+    const absence = openAbsences.get(node);
     if (absence !== undefined) absence.until = until;
-    open.delete(node);
+    openAbsences.delete(node);
   };
   for (const { origin, stamp, fact } of events) {
     const at = fact.since ?? stamp.wall;
-    if (fact.kind === "node_started") end(origin, at);
-    const own = open.get(origin);
-    if (own !== undefined) own.cut = true;
-    if (fact.kind === "member_up") end(fact.node, at);
-    if (fact.kind !== "member_down" || open.has(fact.node)) continue;
-    const absence = { node: fact.node, from: at, until: null, cut: false };
-    all.push(absence);
-    open.set(fact.node, absence);
+    if (fact.kind === "node_started") endAbsence(origin, at);
+    const originAbsence = openAbsences.get(origin);
+    if (originAbsence !== undefined) originAbsence.isPartition = true;
+    if (fact.kind === "member_up") endAbsence(fact.node, at);
+    if (fact.kind !== "member_down" || openAbsences.has(fact.node)) continue;
+    const absence = { node: fact.node, from: at, until: null, isPartition: false };
+    absences.push(absence);
+    openAbsences.set(fact.node, absence);
   }
-  return all;
+  return absences;
 }

@@ -13,27 +13,27 @@ const STEPS = [
 ];
 
 /** Returns the offset of local time from UTC, in milliseconds. */
-const zone = (at: number): number => -new Date(at).getTimezoneOffset() * MINUTE;
+const utcOffsetAt = (at: number): number => -new Date(at).getTimezoneOffset() * MINUTE;
 
 export type Axis = { marks: number[]; step: number };
 
 /**
- * Returns the ticks of an axis of `width` pixels, at least `room` pixels apart, on round local
+ * Returns the ticks of an axis of `width` pixels, at least `minGap` pixels apart, on round local
  * times.
  */
 export function axisOf(
   [from, until]: readonly [number, number],
-  { width, room }: { width: number; room: number },
-  ahead = zone(until),
+  { width, minGap }: { width: number; minGap: number },
+  utcOffset = utcOffsetAt(until),
 ): Axis {
-  const most = Math.max(1, Math.floor(width / room));
-  const step = STEPS.find((step) => (until - from) / step <= most) ?? 365 * DAY;
-  const first = Math.ceil((from + ahead) / step) * step - ahead;
-  const count = Math.max(0, Math.floor((until - first) / step) + 1);
-  return { marks: Array.from({ length: count }, (_, i) => first + i * step), step };
+  const maxTicks = Math.max(1, Math.floor(width / minGap));
+  const step = STEPS.find((step) => (until - from) / step <= maxTicks) ?? 365 * DAY;
+  const firstTick = Math.ceil((from + utcOffset) / step) * step - utcOffset;
+  const count = Math.max(0, Math.floor((until - firstTick) / step) + 1);
+  return { marks: Array.from({ length: count }, (_, i) => firstTick + i * step), step };
 }
 
 /** Formats a tick as the time of day, or as the date at midnight and for steps of whole days. */
-export function tickLabel(at: number, step: number, ahead = zone(at)): string {
-  return step >= DAY || (at + ahead) % DAY === 0 ? dayOfYear(at) : minuteOfDay(at);
+export function tickLabel(at: number, step: number, utcOffset = utcOffsetAt(at)): string {
+  return step >= DAY || (at + utcOffset) % DAY === 0 ? dayOfYear(at) : minuteOfDay(at);
 }

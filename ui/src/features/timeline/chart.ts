@@ -8,12 +8,12 @@ import { type CordonPeriod, type Instance, packLane } from "./instances";
 
 /** Maximum number of rows in a lane. Further instances are only counted. */
 const MAX_ROWS = 8;
-/** Heights of a row, a bar, the name of a lane, and the space below it. */
-const [ROW, BAR, NAME, FOOT] = [20, 16, 24, 8];
+/** Heights in pixels of a row, a bar, the name of a lane, and the space below a lane. */
+const [ROW_HEIGHT, BAR_HEIGHT, NAME_HEIGHT, FOOTER_HEIGHT] = [20, 16, 24, 8];
 /** Minimum width of a bar. */
-const LEAST = 4;
-/** Minimum bend of an arrow. */
-const BEND = 10;
+const MIN_BAR_WIDTH = 4;
+/** Minimum horizontal distance between an end of an arrow and its control point, in pixels. */
+const MIN_BEND = 10;
 
 /** Time that the chart covers, and its width. */
 export type Scale = { start: number; now: number; width: number };
@@ -24,6 +24,7 @@ export type Shade = {
   from: number;
   until: number | null;
   label: string;
+  /** True if the node was unreachable; false if it was cordoned. */
   away: boolean;
 };
 
@@ -40,7 +41,7 @@ export type Bar = {
 
 export type Move = { id: string; path: string };
 
-/** Distance of a time from the left edge. */
+/** Returns the distance of the time `at` from the left edge, in pixels. */
 export function leftOf(at: number, { start, now, width }: Scale): number {
   return (width * (Math.max(at, start) - start)) / (now - start);
 }
@@ -52,20 +53,20 @@ export function stripOf(
 ): { left: number; width: number } {
   const left = leftOf(from, scale);
   const right = leftOf(Math.min(until ?? scale.now, scale.now), scale);
-  return { left, width: Math.max(LEAST, right - left) };
+  return { left, width: Math.max(MIN_BAR_WIDTH, right - left) };
 }
 
 export function shadesOf(cordons: readonly CordonPeriod[], absences: readonly Absence[]): Shade[] {
   return [
-    ...cordons.map(({ drain, ...time }) => ({
-      ...time,
+    ...cordons.map(({ drain, ...period }) => ({
+      ...period,
       away: false,
       label: drain ? "Drained" : "Cordoned",
     })),
-    ...absences.map(({ cut, ...time }) => ({
-      ...time,
+    ...absences.map(({ isPartition, ...period }) => ({
+      ...period,
       away: true,
-      label: cut ? "Cut off" : "Offline",
+      label: isPartition ? "Cut off" : "Offline",
     })),
   ];
 }
@@ -89,15 +90,19 @@ export function lanesOf(
     (until ?? scale.now) >= scale.start;
   let top = 0;
   return nodes.map((view) => {
-    const own = instances.filter((instance) => instance.node === view.id && isShown(instance));
-    const { bars, rows, hidden } = packLane(view.id, own, scale.now, MAX_ROWS);
+    const laneInstances = instances.filter(
+      (instance) => instance.node === view.id && isShown(instance),
+    );
+    const { bars, rows, hidden } = packLane(view.id, laneInstances, scale.now, MAX_ROWS);
     const lane = {
       view,
       shades: shades.filter((shade) => shade.node === view.id && isShown(shade)),
       top,
-      height: NAME + rows * ROW + FOOT,
+      height: NAME_HEIGHT + rows * ROW_HEIGHT + FOOTER_HEIGHT,
       hidden,
-      bars: bars.map(({ instance, row }) => barOf(instance, top + NAME + row * ROW, scale)),
+      bars: bars.map(({ instance, row }) =>
+        barOf(instance, top + NAME_HEIGHT + row * ROW_HEIGHT, scale),
+      ),
     };
     top += lane.height;
     return lane;
@@ -118,18 +123,19 @@ function barOf(instance: Instance, top: number, scale: Scale): Bar {
 
 /** Returns an arrow for each move whose source and target bars are both drawn. */
 export function movesOf(bars: readonly Bar[], scale: Scale): Move[] {
-  const endOf = (agent: string, node: string, at: number | null): string =>
+  const endKey = (agent: string, node: string, at: number | null): string =>
     `${agent} ${node} ${at}`;
-  const ends = new Map(
-    bars.map((bar) => [endOf(bar.instance.agent, bar.instance.node, bar.instance.until), bar]),
+  const barsByEnd = new Map(
+    bars.map((bar) => [endKey(bar.instance.agent, bar.instance.node, bar.instance.until), bar]),
   );
   return bars.flatMap(({ instance, left, top, arrived }) => {
     const from = instance.cameFrom;
-    const source = from === null ? undefined : ends.get(endOf(instance.agent, from.node, from.at));
+    const source =
+      from === null ? undefined : barsByEnd.get(endKey(instance.agent, from.node, from.at));
     if (!arrived || from === null || source === undefined) return [];
     const start = leftOf(from.at, scale);
-    const [y0, y1] = [source.top + BAR / 2, top + BAR / 2];
-    const bend = Math.max(BEND, Math.abs(left - start) / 2);
+    const [y0, y1] = [source.top + BAR_HEIGHT / 2, top + BAR_HEIGHT / 2];
+    const bend = Math.max(MIN_BEND, Math.abs(left - start) / 2);
     const [x0, x1, x2, x3] = [start, start + bend, left - bend, left].map((x) => x.toFixed(1));
     return [{ id: instance.id, path: `M${x0} ${y0} C${x1} ${y0}, ${x2} ${y1}, ${x3} ${y1}` }];
   });

@@ -6,12 +6,12 @@ import type { EventRecord, EventKind } from "$lib/ipc/bindings";
 import { absencesOf } from "./absences";
 import { type Instance, instancesOf, packLane } from "./instances";
 
-const NOTHING_PRESENT = { agents: [], nodes: [] };
+const EMPTY_CLUSTER = { agents: [], nodes: [] };
 
 function eventsOf(
-  ...kinds: [wall: number, origin: string, fact: EventRecord["fact"]][]
+  ...entries: [wall: number, origin: string, fact: EventRecord["fact"]][]
 ): EventRecord[] {
-  return kinds.map(([wall, origin, fact], seq) => ({
+  return entries.map(([wall, origin, fact], seq) => ({
     origin,
     seq,
     stamp: { wall, counter: 0, node: origin },
@@ -30,7 +30,7 @@ test("loss of a node ends its instances, and each move has a source and a reason
       [60, "b", { kind: "agent_placed", name: "x", reason: "node_down" }],
       [70, "b", started("x")],
     ),
-    NOTHING_PRESENT,
+    EMPTY_CLUSTER,
     0,
   );
 
@@ -46,8 +46,8 @@ test("loss of a node ends its instances, and each move has a source and a reason
 });
 
 test("event about several agents starts an instance of each", () => {
-  const both = { ...started("y"), times: 2, since: 9, names: ["x", "y"] };
-  const { instances } = instancesOf(eventsOf([10, "a", both]), NOTHING_PRESENT, 0);
+  const groupEvent = { ...started("y"), times: 2, since: 9, names: ["x", "y"] };
+  const { instances } = instancesOf(eventsOf([10, "a", groupEvent]), EMPTY_CLUSTER, 0);
 
   expect(instances.map(({ agent, from }) => [agent, from])).toEqual([
     ["x", 9],
@@ -72,13 +72,13 @@ test("instance that exits before it runs begins at its placement", () => {
       [80, "b", { ...placed, times: 1, since: 60 }],
       [81, "b", { ...failed("failed"), times: 1, since: 61 }],
     ),
-    NOTHING_PRESENT,
+    EMPTY_CLUSTER,
     0,
   );
 
   expect(instances).toMatchObject([
-    { node: "a", from: 50, known: true, until: 53, end: "failed" },
-    { node: "b", from: 60, known: true, until: 61, end: "failed" },
+    { node: "a", from: 50, isStartKnown: true, until: 53, end: "failed" },
+    { node: "b", from: 60, isStartKnown: true, until: 61, end: "failed" },
   ]);
 });
 
@@ -96,7 +96,7 @@ test("restarts belong to one instance, which the last failure ends", () => {
       [21, "a", started("x")],
       [30, "a", failed("failed")],
     ),
-    NOTHING_PRESENT,
+    EMPTY_CLUSTER,
     0,
   );
 
@@ -108,11 +108,11 @@ test("instance without a start event has an unknown start", () => {
   const reason = { kind: "stopped" } as const;
   const { instances } = instancesOf(
     eventsOf([50, "a", { kind: "agent_exited", name: "x", reason, next: "stopping" }]),
-    NOTHING_PRESENT,
+    EMPTY_CLUSTER,
     20,
   );
 
-  expect(instances[0]).toMatchObject({ from: 20, known: false, until: 50, end: "ended" });
+  expect(instances[0]).toMatchObject({ from: 20, isStartKnown: false, until: 50, end: "ended" });
 });
 
 test("agent that is handed over leaves one lane and enters the other", () => {
@@ -122,7 +122,7 @@ test("agent that is handed over leaves one lane and enters the other", () => {
       [40, "a", { kind: "agent_handed_over", name: "x", to: "b" }],
       [41, "b", started("x")],
     ),
-    NOTHING_PRESENT,
+    EMPTY_CLUSTER,
     0,
   );
 
@@ -145,11 +145,13 @@ test("late exit of a moved or removed agent adds no instance", () => {
       [60, "a", { kind: "agent_removed", name: "x" }],
       [61, "b", exited],
     ),
-    NOTHING_PRESENT,
+    EMPTY_CLUSTER,
     0,
   );
 
-  expect(instances.map(({ node, from, until, how }) => [node, from, until, how])).toEqual([
+  expect(
+    instances.map(({ node, from, until, endDescription }) => [node, from, until, endDescription]),
+  ).toEqual([
     ["a", 10, 40, "moved to another node"],
     ["b", 40, 60, "removed"],
   ]);
@@ -191,14 +193,14 @@ test("both sides of a partition kept running, and a crashed node did not", () =>
   const up = (node: string): EventKind => ({ kind: "member_up", node });
   const restarted: EventKind = { kind: "node_started", version: "0.1.0" };
 
-  const cut = eventsOf([10, "a", down("b")], [11, "b", down("a")], [50, "a", up("b")]);
-  const crash = eventsOf([10, "a", down("b")], [50, "b", restarted], [51, "a", up("b")]);
+  const partitionEvents = eventsOf([10, "a", down("b")], [11, "b", down("a")], [50, "a", up("b")]);
+  const crashEvents = eventsOf([10, "a", down("b")], [50, "b", restarted], [51, "a", up("b")]);
 
-  expect(absencesOf(cut)).toEqual([
-    { node: "b", from: 10, until: 50, cut: true },
-    { node: "a", from: 11, until: null, cut: true },
+  expect(absencesOf(partitionEvents)).toEqual([
+    { node: "b", from: 10, until: 50, isPartition: true },
+    { node: "a", from: 11, until: null, isPartition: true },
   ]);
-  expect(absencesOf(crash)).toEqual([{ node: "b", from: 10, until: 50, cut: false }]);
+  expect(absencesOf(crashEvents)).toEqual([{ node: "b", from: 10, until: 50, isPartition: false }]);
 });
 
 test("drain follows a cordon, and uncordoning ends both", () => {
@@ -208,7 +210,7 @@ test("drain follows a cordon, and uncordoning ends both", () => {
       [20, "a", { kind: "drain_requested", node: "b", until: 900 }],
       [30, "a", { kind: "node_cordoned", node: "b", cordoned: false }],
     ),
-    NOTHING_PRESENT,
+    EMPTY_CLUSTER,
     0,
   );
 
@@ -223,20 +225,26 @@ test("bars of a row do not overlap, and hidden bars are counted", () => {
     .record({ from: fc.nat(900), length: fc.nat(200), open: fc.boolean(), id: fc.uuid() })
     .map(({ from, length, open, id }): Instance => {
       const until = open ? null : from + length;
-      const fixed = { agent: id, node: "a", restarts: [], end: "runs", how: "" } as const;
-      return { ...fixed, id, from, known: true, until, restarts: [], cameFrom: null };
+      const fixedFields = {
+        agent: id,
+        node: "a",
+        restarts: [],
+        end: "runs",
+        endDescription: "",
+      } as const;
+      return { ...fixedFields, id, from, isStartKnown: true, until, restarts: [], cameFrom: null };
     });
 
   fc.assert(
-    fc.property(fc.array(instance), fc.integer({ min: 1, max: 6 }), (instances, most) => {
-      const lane = packLane("a", instances, 1_000, most);
+    fc.property(fc.array(instance), fc.integer({ min: 1, max: 6 }), (instances, maxRows) => {
+      const lane = packLane("a", instances, 1_000, maxRows);
 
       expect(lane.bars.length + lane.hidden).toBe(instances.length);
-      expect(lane.rows).toBeLessThanOrEqual(most);
+      expect(lane.rows).toBeLessThanOrEqual(maxRows);
       for (let row = 0; row < lane.rows; row += 1) {
-        const line = lane.bars.filter((bar) => bar.row === row).map((bar) => bar.instance);
-        for (const [i, next] of line.slice(1).entries()) {
-          expect(line[i]?.until ?? 1_001).toBeLessThanOrEqual(next.from);
+        const rowInstances = lane.bars.filter((bar) => bar.row === row).map((bar) => bar.instance);
+        for (const [i, next] of rowInstances.slice(1).entries()) {
+          expect(rowInstances[i]?.until ?? 1_001).toBeLessThanOrEqual(next.from);
         }
       }
     }),
@@ -244,21 +252,25 @@ test("bars of a row do not overlap, and hidden bars are counted", () => {
 });
 
 test("instances that moved take precedence when rows are scarce", () => {
-  const plain = (id: string): Instance => ({
+  const uneventfulInstance = (id: string): Instance => ({
     id,
     agent: id,
     node: "a",
     from: 0,
-    known: true,
+    isStartKnown: true,
     until: null,
     restarts: [],
     end: "runs",
-    how: "",
+    endDescription: "",
     cameFrom: null,
   });
-  const moved = { ...plain("z"), from: 500, cameFrom: { node: "b", at: 400, why: "" } };
+  const moved = {
+    ...uneventfulInstance("z"),
+    from: 500,
+    cameFrom: { node: "b", at: 400, why: "" },
+  };
 
-  const lane = packLane("a", [plain("x"), plain("y"), moved], 1_000, 2);
+  const lane = packLane("a", [uneventfulInstance("x"), uneventfulInstance("y"), moved], 1_000, 2);
 
   expect(lane.bars.map(({ instance }) => instance.id)).toEqual(["x", "z"]);
   expect(lane.hidden).toBe(1);

@@ -2,7 +2,7 @@
 
 import type { AgentView, EventRecord, EventKind, NodeView, PlacedFor } from "$lib/ipc/bindings";
 import { exitCause } from "$lib/format/agent";
-import { eachAgent } from "$lib/format/event";
+import { splitByAgent } from "$lib/format/event";
 
 /** Kinds of events about instances, and about cordoned or unreachable nodes. */
 export const INSTANCE_KINDS = [
@@ -36,15 +36,17 @@ export type Instance = {
   agent: string;
   node: string;
   from: number;
-  /** True if `from` is the start. Otherwise the instance started earlier. */
-  known: boolean;
+  /**
+   * True if `from` is the actual start. Otherwise the instance started at an unknown earlier time.
+   */
+  isStartKnown: boolean;
   /** End time; null while the instance runs. */
   until: number | null;
   /** Times of restarts on the same node. */
   restarts: number[];
   end: End;
   /** Description of the end. */
-  how: string;
+  endDescription: string;
   /** Previous node and the reason for the move, if the agent came from another node. */
   cameFrom: { node: string; at: number; why: string } | null;
 };
@@ -54,203 +56,229 @@ export type CordonPeriod = { node: string; from: number; until: number | null; d
 
 export type History = { instances: Instance[]; cordons: CordonPeriod[] };
 
-type Present = {
+type CurrentState = {
   agents: readonly Pick<AgentView, "id" | "node" | "since" | "phase">[];
   nodes: readonly Pick<NodeView, "id" | "scheduling">[];
 };
 
 /**
- * Rebuilds instances from `events`, oldest first. `present` supplies agents that started before the
+ * Rebuilds instances from `events`, oldest first. `currentState` supplies agents that started before the
  * first event. An instance without a start event begins at `start`.
  */
 export function instancesOf(
   events: readonly EventRecord[],
-  present: Present,
+  currentState: CurrentState,
   start: number,
 ): History {
-  const book = new Book(start);
-  for (const event of events.flatMap(eachAgent)) book.read(event);
-  return book.close(present);
+  const builder = new HistoryBuilder(start);
+  for (const event of events.flatMap(splitByAgent)) builder.addEvent(event);
+  return builder.finish(currentState);
 }
 
-class Book {
+/** Replays events in order, and collects instances and cordon periods. */
+class HistoryBuilder {
   readonly #start: number;
   readonly #instances: Instance[] = [];
   readonly #cordons: CordonPeriod[] = [];
   /** Running instances, by `NODE AGENT`. */
-  readonly #open = new Map<string, Instance>();
+  readonly #running = new Map<string, Instance>();
   /** Keys `NODE AGENT` of all instances seen so far. */
-  readonly #known = new Set<string>();
+  readonly #seenKeys = new Set<string>();
   /** Newest instance of each agent. */
-  readonly #last = new Map<string, Instance>();
-  readonly #reasons = new Map<string, string>();
+  readonly #latest = new Map<string, Instance>();
+  /** Reason for the latest placement or hand-off, by `NODE AGENT` of the target. */
+  readonly #moveReasons = new Map<string, string>();
   /** Placement times of agents that have not started yet, by `NODE AGENT`. */
-  readonly #placed = new Map<string, number>();
-  readonly #closed = new Map<string, CordonPeriod>();
+  readonly #placedAt = new Map<string, number>();
+  /** Cordon periods that have not ended, by node. */
+  readonly #activeCordons = new Map<string, CordonPeriod>();
 
   constructor(start: number) {
     this.#start = start;
   }
 
-  read({ origin, stamp, fact }: EventRecord): void {
-    // A repeated event is recorded late, and may stand for several occurrences.
-    const first = fact.since ?? stamp.wall;
-    const at = fact.times === 1 ? first : stamp.wall;
+  addEvent({ origin, stamp, fact }: EventRecord): void {
+    // Repeats of an event are merged into one record, which is stamped later. `since` is then the
+    // time of the first occurrence, and `times` their number.
+    const firstAt = fact.since ?? stamp.wall;
+    const at = fact.times === 1 ? firstAt : stamp.wall;
     switch (fact.kind) {
       case "agent_placed":
-        this.#reasons.set(`${origin} ${fact.name}`, PLACEMENT_REASONS[fact.reason]);
-        this.#placed.set(`${origin} ${fact.name}`, first);
+        this.#moveReasons.set(`${origin} ${fact.name}`, PLACEMENT_REASONS[fact.reason]);
+        this.#placedAt.set(`${origin} ${fact.name}`, firstAt);
         return;
       case "agent_started":
-        this.#started(origin, fact.name, first);
+        this.#recordStart(origin, fact.name, firstAt);
         return;
       case "agent_exited":
         if (fact.next === "starting" || fact.next === "backing_off") {
+          // The agent restarts, so its instance continues. Create it if its start was not recorded.
           this.#currentInstance(origin, fact.name);
           return;
         }
-        this.#ended(origin, fact.name, at, {
+        this.#recordEnd(origin, fact.name, at, {
           end: fact.next === "failed" ? "failed" : "ended",
-          how: exitCause(fact.reason),
+          endDescription: exitCause(fact.reason),
         });
         return;
       case "agent_handed_over":
-        this.#reasons.set(`${fact.to} ${fact.name}`, "moved with its state");
-        this.#ended(origin, fact.name, at, { end: "moved", how: "handed over" });
+        this.#moveReasons.set(`${fact.to} ${fact.name}`, "moved with its state");
+        this.#recordEnd(origin, fact.name, at, { end: "moved", endDescription: "handed over" });
         return;
       case "claim_lost":
-        if (this.#open.has(`${origin} ${fact.name}`)) {
-          this.#ended(origin, fact.name, at, { end: "ended", how: "stopped as a duplicate" });
+        if (this.#running.has(`${origin} ${fact.name}`)) {
+          this.#recordEnd(origin, fact.name, at, {
+            end: "ended",
+            endDescription: "stopped as a duplicate",
+          });
         }
         return;
       case "agent_removed":
-        for (const instance of this.#of((instance) => instance.agent === fact.name)) {
-          this.#ended(instance.node, instance.agent, at, { end: "ended", how: "removed" });
+        for (const instance of this.#runningWhere((instance) => instance.agent === fact.name)) {
+          this.#recordEnd(instance.node, instance.agent, at, {
+            end: "ended",
+            endDescription: "removed",
+          });
         }
         return;
       case "node_started":
-        this.#nodeGone(origin, at, "its node restarted");
+        this.#recordNodeLoss(origin, at, "its node restarted");
         return;
       case "member_down":
-        this.#nodeGone(fact.node, at, "its node went offline");
+        this.#recordNodeLoss(fact.node, at, "its node went offline");
         return;
       case "node_cordoned":
-        this.#schedule(fact.node, at, fact.cordoned ? "cordon" : "open");
+        this.#recordScheduling(fact.node, at, fact.cordoned ? "cordon" : "open");
         return;
       case "drain_requested":
-        this.#schedule(fact.node, at, "drain");
+        this.#recordScheduling(fact.node, at, "drain");
         return;
       default:
         return;
     }
   }
 
-  close({ agents, nodes }: Present): History {
+  /** Adds the running agents and the cordons that no event reported, and returns the history. */
+  finish({ agents, nodes }: CurrentState): History {
     for (const { id, node, since, phase } of agents) {
       if (node === null || phase === null || phase === "failed" || phase === "finished") continue;
-      if (!this.#open.has(`${node} ${id}`)) this.#addUnrecorded(node, id, since ?? 0);
+      if (!this.#running.has(`${node} ${id}`)) this.#addUnrecorded(node, id, since ?? 0);
     }
     for (const { id, scheduling } of nodes) {
-      if (scheduling === undefined || this.#closed.has(id)) continue;
-      this.#schedule(id, this.#start, scheduling.drain === null ? "cordon" : "drain");
+      if (scheduling === undefined || this.#activeCordons.has(id)) continue;
+      this.#recordScheduling(id, this.#start, scheduling.drain === null ? "cordon" : "drain");
     }
     return { instances: this.#instances, cordons: this.#cordons };
   }
 
-  #started(node: string, agent: string, at: number): void {
-    const instance = this.#open.get(`${node} ${agent}`);
+  #recordStart(node: string, agent: string, at: number): void {
+    const instance = this.#running.get(`${node} ${agent}`);
     if (instance === undefined) this.#begin(node, agent, at);
     else if (instance.from < at) instance.restarts.push(at);
   }
 
   /**
-   * Adds a running agent without a start event: it started earlier, or its node was not lost after
-   * all.
+   * Adds a running agent without an open instance. Either the agent started before the first event,
+   * or its node was wrongly declared down, in which case the lost instance is reopened.
    */
   #addUnrecorded(node: string, agent: string, since: number): void {
-    const last = this.#last.get(agent);
-    if (last?.node === node && last.end === "lost" && since <= (last.until ?? 0)) {
-      Object.assign(last, { until: null, end: "runs", how: "" });
+    const latest = this.#latest.get(agent);
+    if (latest?.node === node && latest.end === "lost" && since <= (latest.until ?? 0)) {
+      Object.assign(latest, { until: null, end: "runs", endDescription: "" });
     } else this.#begin(node, agent, since === 0 ? this.#start : since, since !== 0);
   }
 
-  #begin(node: string, agent: string, from: number, known = true): Instance {
-    const before = this.#last.get(agent);
+  #begin(node: string, agent: string, from: number, isStartKnown = true): Instance {
+    const previous = this.#latest.get(agent);
     const key = `${node} ${agent}`;
     let cameFrom: Instance["cameFrom"] = null;
-    if (before !== undefined && before.node !== node) {
-      if (before.until === null) {
-        this.#ended(before.node, agent, from, { end: "moved", how: "moved to another node" });
+    if (previous !== undefined && previous.node !== node) {
+      if (previous.until === null) {
+        this.#recordEnd(previous.node, agent, from, {
+          end: "moved",
+          endDescription: "moved to another node",
+        });
       }
-      const why = this.#reasons.get(key) ?? "";
-      cameFrom = { node: before.node, at: before.until ?? from, why };
+      const why = this.#moveReasons.get(key) ?? "";
+      cameFrom = { node: previous.node, at: previous.until ?? from, why };
     }
     const instance: Instance = {
       id: `${key} ${from}`,
       agent,
       node,
       from,
-      known,
+      isStartKnown,
       until: null,
       restarts: [],
       end: "runs",
-      how: "",
+      endDescription: "",
       cameFrom,
     };
     this.#instances.push(instance);
-    this.#placed.delete(key);
-    this.#open.set(key, instance);
-    this.#known.add(key);
-    this.#last.set(agent, instance);
+    this.#placedAt.delete(key);
+    this.#running.set(key, instance);
+    this.#seenKeys.add(key);
+    this.#latest.set(agent, instance);
     return instance;
   }
 
   /**
-   * Returns the running instance, or creates one whose start was not recorded. A program that exits
-   * before it runs has no start event, so its instance begins at its placement. Returns undefined
-   * if the instance has ended: the program of a removed, moved or lost agent exits later.
+   * Returns the running instance, or creates an instance whose start was not recorded. A program
+   * that exits during startup has no start event, so its instance begins at its placement.
+   *
+   * Returns undefined if the instance has already ended. That happens because the exit of a
+   * removed, moved or lost agent is reported after the event that ended the instance.
    */
   #currentInstance(node: string, agent: string): Instance | undefined {
     const key = `${node} ${agent}`;
-    const [instance, placed] = [this.#open.get(key), this.#placed.get(key)];
-    if (instance !== undefined || (placed === undefined && this.#known.has(key))) return instance;
-    return this.#begin(node, agent, placed ?? this.#start, placed !== undefined);
+    const [instance, placedAt] = [this.#running.get(key), this.#placedAt.get(key)];
+    if (instance !== undefined || (placedAt === undefined && this.#seenKeys.has(key)))
+      return instance;
+    return this.#begin(node, agent, placedAt ?? this.#start, placedAt !== undefined);
   }
 
-  #ended(node: string, agent: string, at: number, how: { end: End; how: string }): void {
+  #recordEnd(
+    node: string,
+    agent: string,
+    at: number,
+    outcome: { end: End; endDescription: string },
+  ): void {
     const instance = this.#currentInstance(node, agent);
     if (instance === undefined) return;
-    this.#open.delete(`${node} ${agent}`);
-    this.#placed.delete(`${node} ${agent}`);
-    Object.assign(instance, how, { until: Math.max(at, instance.from) });
+    this.#running.delete(`${node} ${agent}`);
+    this.#placedAt.delete(`${node} ${agent}`);
+    Object.assign(instance, outcome, { until: Math.max(at, instance.from) });
   }
 
-  #of(which: (instance: Instance) => boolean): Instance[] {
-    return [...this.#open.values()].filter(which);
+  #runningWhere(predicate: (instance: Instance) => boolean): Instance[] {
+    return [...this.#running.values()].filter(predicate);
   }
 
-  #nodeGone(node: string, at: number, how: string): void {
-    for (const instance of this.#of((instance) => instance.node === node && instance.from < at)) {
-      this.#ended(node, instance.agent, at, { end: "lost", how });
+  #recordNodeLoss(node: string, at: number, endDescription: string): void {
+    for (const instance of this.#runningWhere(
+      (instance) => instance.node === node && instance.from < at,
+    )) {
+      this.#recordEnd(node, instance.agent, at, { end: "lost", endDescription });
     }
   }
 
-  #schedule(node: string, at: number, to: "open" | "cordon" | "drain"): void {
-    const current = this.#closed.get(node);
-    const drain = to === "drain";
-    if (to !== "open" && current?.drain === drain) return;
-    if (to === "cordon" && current !== undefined) return;
-    if (current !== undefined) current.until = at;
-    this.#closed.delete(node);
-    if (to === "open") {
-      if (current === undefined) {
+  #recordScheduling(node: string, at: number, newState: "open" | "cordon" | "drain"): void {
+    const activePeriod = this.#activeCordons.get(node);
+    const drain = newState === "drain";
+    if (newState !== "open" && activePeriod?.drain === drain) return;
+    if (newState === "cordon" && activePeriod !== undefined) return;
+    if (activePeriod !== undefined) activePeriod.until = at;
+    this.#activeCordons.delete(node);
+    if (newState === "open") {
+      // An uncordon without a known cordon means that the cordon predates the first event.
+      if (activePeriod === undefined) {
         this.#cordons.push({ node, from: this.#start, until: at, drain: false });
       }
       return;
     }
-    const closure = { node, from: at, until: null, drain };
-    this.#cordons.push(closure);
-    this.#closed.set(node, closure);
+    const period = { node, from: at, until: null, drain };
+    this.#cordons.push(period);
+    this.#activeCordons.set(node, period);
   }
 }
 
@@ -264,24 +292,26 @@ export type Lane = {
 };
 
 /**
- * Packs the instances of one node into at most `most` rows without overlap. If not all fit,
- * instances with events take precedence.
+ * Packs the instances of one node into at most `maxRows` rows without overlap. If not all fit,
+ * instances that moved, ended or restarted take precedence.
  */
 export function packLane(
   node: string,
   instances: readonly Instance[],
   now: number,
-  most: number,
+  maxRows: number,
 ): Lane {
-  const all = assignRows(instances, now, most);
-  if (all.length === instances.length) return laneOf(node, all, 0);
-  const eventful = instances.filter(
+  const allBars = assignRows(instances, now, maxRows);
+  if (allBars.length === instances.length) return laneOf(node, allBars, 0);
+  const eventfulInstances = instances.filter(
     ({ cameFrom, end, restarts }) => cameFrom !== null || end !== "runs" || restarts.length > 0,
   );
-  const taken = new Set(eventful);
-  const spare = most - laneOf(node, assignRows(eventful, now, most), 0).rows;
-  const plain = instances.filter((instance) => !taken.has(instance)).slice(0, spare);
-  const bars = assignRows([...eventful, ...plain], now, most);
+  const eventfulSet = new Set(eventfulInstances);
+  const spareRows = maxRows - laneOf(node, assignRows(eventfulInstances, now, maxRows), 0).rows;
+  const uneventfulInstances = instances
+    .filter((instance) => !eventfulSet.has(instance))
+    .slice(0, spareRows);
+  const bars = assignRows([...eventfulInstances, ...uneventfulInstances], now, maxRows);
   return laneOf(node, bars, instances.length - bars.length);
 }
 
@@ -289,14 +319,14 @@ function laneOf(node: string, bars: Lane["bars"], hidden: number): Lane {
   return { node, bars, rows: 1 + Math.max(0, ...bars.map(({ row }) => row)), hidden };
 }
 
-function assignRows(instances: readonly Instance[], now: number, most: number): Lane["bars"] {
-  const ends: number[] = [];
-  const inOrder = instances.toSorted((a, b) => a.from - b.from || (a.id < b.id ? -1 : 1));
-  return inOrder.flatMap((instance) => {
-    const free = ends.findIndex((end) => end <= instance.from);
-    const row = free < 0 ? ends.length : free;
-    if (row >= most) return [];
-    ends[row] = instance.until ?? now + 1;
+function assignRows(instances: readonly Instance[], now: number, maxRows: number): Lane["bars"] {
+  const rowEnds: number[] = [];
+  const sortedInstances = instances.toSorted((a, b) => a.from - b.from || (a.id < b.id ? -1 : 1));
+  return sortedInstances.flatMap((instance) => {
+    const freeRow = rowEnds.findIndex((end) => end <= instance.from);
+    const row = freeRow < 0 ? rowEnds.length : freeRow;
+    if (row >= maxRows) return [];
+    rowEnds[row] = instance.until ?? now + 1;
     return [{ instance, row }];
   });
 }

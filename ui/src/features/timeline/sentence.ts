@@ -1,6 +1,6 @@
 // Descriptions of an instance, for tooltips and screen readers.
 
-import { counted } from "$lib/format/number";
+import { pluralize } from "$lib/format/number";
 import { formatTime } from "$lib/format/time";
 
 import type { End, Instance } from "./instances";
@@ -19,16 +19,18 @@ export function describeInstance(
   today: number,
   nodeName: (id: string) => string,
 ): string {
-  const begun = instance.known ? `from ${formatTime(instance.from, today)}` : "from earlier";
-  const over =
+  const startText = instance.isStartKnown
+    ? `from ${formatTime(instance.from, today)}`
+    : "from earlier";
+  const endText =
     instance.until === null
       ? "until now"
-      : `until ${formatTime(instance.until, today)}: ${instance.how}`;
-  const again =
+      : `until ${formatTime(instance.until, today)}: ${instance.endDescription}`;
+  const restartsText =
     instance.restarts.length === 0
       ? ""
-      : `, restarted ${counted(instance.restarts.length, "time")}`;
-  return `${instance.agent} on ${nodeName(instance.node)} ${begun} ${over}${again}.${arrival(instance, nodeName)}`;
+      : `, restarted ${pluralize(instance.restarts.length, "time")}`;
+  return `${instance.agent} on ${nodeName(instance.node)} ${startText} ${endText}${restartsText}.${describeArrival(instance, nodeName)}`;
 }
 
 /** Returns the accessible name of a bar: the description and the outcome. */
@@ -38,7 +40,7 @@ export const instanceLabel = (
   nodeName: (id: string) => string,
 ): string => `${describeInstance(instance, today, nodeName)} ${ENDS[instance.end]}`;
 
-function arrival({ cameFrom }: Instance, nodeName: (id: string) => string): string {
+function describeArrival({ cameFrom }: Instance, nodeName: (id: string) => string): string {
   if (cameFrom === null) return "";
   const why = cameFrom.why === "" ? "" : `: ${cameFrom.why}`;
   return ` Moved from ${nodeName(cameFrom.node)}${why}.`;

@@ -4,7 +4,7 @@
   import Button from "$design/Button.svelte";
   import Section from "$design/Section.svelte";
   import Table from "$design/Table.svelte";
-  import { count, took } from "$lib/format/number";
+  import { count, formatMicros } from "$lib/format/number";
   import { ago } from "$lib/format/time";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
@@ -13,8 +13,8 @@
   import { stepsOf } from "./steps";
 
   const steps = $derived(stepsOf(traces.spans));
-  const chosen = $derived(traces.list?.find(({ trace }) => trace === traces.chosen));
-  const silent = $derived(traces.silent.map((id) => cluster.nodeName(id)).join(", "));
+  const selectedTrace = $derived(traces.list?.find(({ trace }) => trace === traces.selectedId));
+  const silentNodeNames = $derived(traces.silentNodes.map((id) => cluster.nodeName(id)).join(", "));
 
   $effect(() => void traces.load());
 </script>
@@ -45,16 +45,16 @@
       </thead>
       <tbody>
         {#each traces.list as trace (trace.trace)}
-          <tr class={{ chosen: trace.trace === traces.chosen }}>
+          <tr class={{ chosen: trace.trace === traces.selectedId }}>
             <th scope="row" title={trace.name}>
               <button
                 class="link"
-                aria-pressed={trace.trace === traces.chosen}
+                aria-pressed={trace.trace === traces.selectedId}
                 onclick={() => traces.choose(trace.trace)}>{trace.name}</button
               >
             </th>
             <td class="number">{ago(trace.start_us / 1_000, now())}</td>
-            <td class="number">{took(trace.duration_us)}</td>
+            <td class="number">{formatMicros(trace.duration_us)}</td>
             <td class="number roomy">{count(trace.spans)}</td>
             <td class="number">{trace.errors === 0 ? "–" : count(trace.errors)}</td>
           </tr>
@@ -62,13 +62,13 @@
       </tbody>
     </Table>
   {/if}
-  {#if silent !== ""}
-    <p class="quiet">Steps may be missing: no response from {silent}.</p>
+  {#if silentNodeNames !== ""}
+    <p class="quiet">Steps may be missing: no response from {silentNodeNames}.</p>
   {/if}
 </Section>
 
 {#if steps.length > 0}
-  <Section title={chosen?.name ?? "Trace"} card>
+  <Section title={selectedTrace?.name ?? "Trace"} card>
     <Table dense label="Steps of the trace">
       <thead>
         <tr>
@@ -92,7 +92,7 @@
               ></i>
               {#if span.error !== null}<span class="error">{span.error}</span>{/if}
             </td>
-            <td class="number">{took(span.duration_us)}</td>
+            <td class="number">{formatMicros(span.duration_us)}</td>
           </tr>
         {/each}
       </tbody>

@@ -7,7 +7,7 @@ import { stepsOf } from "./steps";
 const span = (id: string, parent: string | null, start_us: number, duration_us: number) =>
   ({ id, parent, start_us, duration_us }) as TraceSpan;
 
-test("steps are placed below the step that caused them, and where they ran", () => {
+test("step is indented below its parent, and positioned by its start and duration", () => {
   const steps = stepsOf([
     span("a", "client", 1_000, 400),
     span("b", "a", 1_100, 100),

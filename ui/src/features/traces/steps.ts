@@ -11,16 +11,16 @@ export type Step = {
   width: number;
 };
 
-/** Lays out steps that are ordered as a tree. */
+/** Lays out `spans`, in which each parent must precede its children. */
 export function stepsOf(spans: readonly TraceSpan[]): Step[] {
-  const begun = Math.min(...spans.map((span) => span.start_us));
-  const ends = spans.map((span) => span.start_us + span.duration_us - begun);
-  const share = 100 / Math.max(1, ...ends);
+  const startUs = Math.min(...spans.map((span) => span.start_us));
+  const endOffsets = spans.map((span) => span.start_us + span.duration_us - startUs);
+  const percentPerUs = 100 / Math.max(1, ...endOffsets);
   const depths = new Map<string | null, number>();
   return spans.map((span) => {
     const depth = (depths.get(span.parent) ?? -1) + 1;
     depths.set(span.id, depth);
-    const left = (span.start_us - begun) * share;
-    return { span, depth, left, width: span.duration_us * share };
+    const left = (span.start_us - startUs) * percentPerUs;
+    return { span, depth, left, width: span.duration_us * percentPerUs };
   });
 }

@@ -4,7 +4,7 @@
   the same content as text.
 -->
 <script lang="ts">
-  import { counted } from "$lib/format/number";
+  import { pluralize } from "$lib/format/number";
   import { stepMark } from "$lib/format/workflow";
   import type { StepView } from "$lib/ipc/bindings";
 
@@ -14,8 +14,9 @@
   const { steps }: Props = $props();
 
   const graph = $derived(graphOf(steps));
-  const short = (name: string) => (name.length > 17 ? `${name.slice(0, 16)}…` : name);
-  const progress = ({ ended, total }: StepView) => (total === 0 ? 0 : (BOX.width * ended) / total);
+  const shortName = (name: string) => (name.length > 17 ? `${name.slice(0, 16)}…` : name);
+  const progressWidth = ({ ended, total }: StepView) =>
+    total === 0 ? 0 : (BOX.width * ended) / total;
 </script>
 
 <!-- A region that scrolls must be reachable by keyboard. -->
@@ -25,15 +26,15 @@
     width={graph.width}
     height={graph.height}
     role="img"
-    aria-label="Graph of {counted(steps.length, 'step')}"
+    aria-label="Graph of {pluralize(steps.length, 'step')}"
   >
     {#each graph.lines as line (line)}<path d={line} />{/each}
     {#each graph.places as { step, x, y } (step.name)}
       <g data-tone={stepMark(step).tone} transform="translate({x} {y})">
         <title>{step.name}: {stepMark(step).label}</title>
         <rect class="box" width={BOX.width} height={BOX.height} rx="4" />
-        <rect class="bar" y={BOX.height - 3} width={progress(step)} height="3" />
-        <text x="8" y={BOX.height / 2 + 4}>{short(step.name)}</text>
+        <rect class="bar" y={BOX.height - 3} width={progressWidth(step)} height="3" />
+        <text x="8" y={BOX.height / 2 + 4}>{shortName(step.name)}</text>
       </g>
     {/each}
   </svg>

@@ -6,8 +6,8 @@
   import StatusMark from "$design/StatusMark.svelte";
   import Table from "$design/Table.svelte";
   import { count } from "$lib/format/number";
-  import { lineOf } from "$lib/format/shell";
-  import { ago, moment, span } from "$lib/format/time";
+  import { commandLineOf } from "$lib/format/shell";
+  import { ago, formatDateTime, span } from "$lib/format/time";
   import { stepMark, workflowMark } from "$lib/format/workflow";
   import { operatorReason, workerReason } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
@@ -37,12 +37,12 @@
       </thead>
       <tbody>
         {#each workflows.list as row (row.name)}
-          {@const isChosen = row.name === workflows.chosen}
+          {@const isChosen = row.name === workflows.selectedName}
           <tr data-workflow={row.name} aria-selected={isChosen}>
             <th scope="row" title={row.name}>{row.name}</th>
             <td title={row.reason}><StatusMark {...workflowMark(row)} /></td>
             <td class="number">{count(row.ended)} of {count(row.total)}</td>
-            <td class="number roomy" title={moment(row.at)}>{ago(row.at, now())}</td>
+            <td class="number roomy" title={formatDateTime(row.at)}>{ago(row.at, now())}</td>
             <td class="number roomy">{span(row.elapsed_ms)}</td>
             <td>
               <Button
@@ -57,7 +57,7 @@
                   sentence="Running steps stop, and the effects of the others are undone."
                   keep="Keep workflow"
                   reason={row.owner === cluster.self?.id ? workerReason() : operatorReason()}
-                  line={lineOf("workflow.cancel", row.name)}
+                  line={commandLineOf("workflow.cancel", row.name)}
                   onconfirm={() => workflows.cancel(row.name)}>Cancel…</Confirm
                 >
               {/if}

@@ -4,7 +4,7 @@ import type { StepView } from "$lib/ipc/bindings";
 
 import { BOX, graphOf } from "./graph";
 
-test("step stands right of those that it needs, with a line from each", () => {
+test("step is placed to the right of its dependencies, with a line from each", () => {
   const step = (name: string, layer: number, needs: string[]): StepView => ({
     name,
     layer,

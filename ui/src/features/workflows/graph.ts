@@ -1,5 +1,5 @@
-// Steps of a workflow as a graph: a column for each layer, and a line from each step to those that
-// need it.
+// Layout of a workflow as a graph: a column for each layer, and a line from each step to the steps
+// that depend on it.
 
 import type { StepView } from "$lib/ipc/bindings";
 
@@ -7,7 +7,7 @@ export type Place = { step: StepView; x: number; y: number };
 
 export type Graph = {
   places: readonly Place[];
-  /** Paths of the lines. */
+  /** SVG path of each dependency line. */
   lines: readonly string[];
   width: number;
   height: number;
@@ -17,12 +17,12 @@ export type Graph = {
 export const BOX = { width: 132, height: 26 } as const;
 const GAP = { width: 44, height: 10 } as const;
 
-/** Graph of `steps`, which are given layer by layer. */
+/** Lays out `steps`, which are ordered by layer. */
 export function graphOf(steps: readonly StepView[]): Graph {
-  const rows: number[] = [];
+  const rowsPerLayer: number[] = [];
   const places = steps.map((step) => {
-    const row = rows[step.layer] ?? 0;
-    rows[step.layer] = row + 1;
+    const row = rowsPerLayer[step.layer] ?? 0;
+    rowsPerLayer[step.layer] = row + 1;
     const x = step.layer * (BOX.width + GAP.width);
     return { step, x, y: row * (BOX.height + GAP.height) };
   });
@@ -39,7 +39,7 @@ export function graphOf(steps: readonly StepView[]): Graph {
   return {
     places,
     lines,
-    width: rows.length * (BOX.width + GAP.width) - GAP.width,
-    height: Math.max(0, ...rows) * (BOX.height + GAP.height) - GAP.height,
+    width: rowsPerLayer.length * (BOX.width + GAP.width) - GAP.width,
+    height: Math.max(0, ...rowsPerLayer) * (BOX.height + GAP.height) - GAP.height,
   };
 }

@@ -15,8 +15,8 @@ import { span } from "./time";
 export type Tone = "ok" | "active" | "warn" | "bad" | "moving" | "idle";
 
 /**
- * Status shown for an agent. Extends `phase`, which does not show that the agent was stopped on
- * purpose.
+ * Status shown for an agent: its `phase`, or `stopped` if it should not run, or `unplaced` if it
+ * should run and has no phase.
  */
 export type AgentStatus = AgentPhase | "stopped" | "unplaced";
 
@@ -76,7 +76,7 @@ function programName(command: readonly string[]): string {
   return (script ?? command[0] ?? "program").split("/").at(-1) ?? "program";
 }
 
-/** Returns `true` for agents that answer calls. The output of other programs is their log. */
+/** Returns `true` for agents that answer calls. Programs without JSON-RPC only write a log. */
 export function acceptsMessages(runtime: Runtime): boolean {
   if (runtime.kind === "endpoint") return false;
   return runtime.kind === "builtin" || runtime.stdio === "json_rpc";
@@ -95,7 +95,10 @@ declare global {
   var coveyPort: number | undefined;
 }
 
-/** Host and port at which every computer reaches the agent `name`: the port is that of the panel. */
+/**
+ * Returns the host and port at which every computer reaches the agent `name`. The port is that of
+ * the panel.
+ */
 export function hostOf(name: string, port = String(globalThis.coveyPort ?? location.port)): string {
   return `${name}.localhost${port === "" ? "" : `:${port}`}`;
 }
@@ -131,19 +134,20 @@ export function lanAddressOf({
 /** Describes the effect of preferring the computer `node`; null: no preference. */
 export function pinSentence(node: string | null, strategy?: PlacementStrategy): string {
   if (node === null) return "Covey picks a computer, and another if that one is lost.";
-  const preferred = `Runs on ${node} while ${node} is online`;
-  if (strategy === undefined) return `${preferred}.`;
+  const preferenceText = `Runs on ${node} while ${node} is online`;
+  if (strategy === undefined) return `${preferenceText}.`;
   return strategy === "pinned"
-    ? `${preferred}, and waits otherwise.`
-    : `${preferred}, and continues elsewhere if it is lost.`;
+    ? `${preferenceText}, and waits otherwise.`
+    : `${preferenceText}, and continues elsewhere if it is lost.`;
 }
 
 /** Describes the effect of a stop, for its confirmation. */
-export const stopEffect = (what: string): string => `Stops ${what}. Calls fail until it resumes.`;
+export const stopEffect = (subject: string): string =>
+  `Stops ${subject}. Calls fail until it resumes.`;
 
 /** Describes the effect of a restart. */
-export const restartEffect = (what: string): string =>
-  `Restarts ${what}. State in memory is lost, and waiting messages are rejected.`;
+export const restartEffect = (subject: string): string =>
+  `Restarts ${subject}. State in memory is lost, and waiting messages are rejected.`;
 
 const EXITS = {
   stopped: () => "stopped",
@@ -184,7 +188,7 @@ export const POLICIES = {
 
 export function restartSentence({ restart: rule, group }: AgentView): string {
   if (rule.policy === "temporary") return "Never restarts";
-  const times = `up to ${rule.max_restarts} times in ${span(rule.window_ms)}`;
-  const then = rule.policy === "permanent" && group === undefined ? ", then every 30 s" : "";
-  return `Restarts ${POLICIES[rule.policy]}, ${times}${then}`;
+  const limitText = `up to ${rule.max_restarts} times in ${span(rule.window_ms)}`;
+  const suffix = rule.policy === "permanent" && group === undefined ? ", then every 30 s" : "";
+  return `Restarts ${POLICIES[rule.policy]}, ${limitText}${suffix}`;
 }

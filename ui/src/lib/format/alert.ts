@@ -1,4 +1,4 @@
-// Keys and marks of alerts. The node has written their sentences.
+// Keys, labels and tones of alerts. The node supplies the sentences.
 
 import type { AlertRule, AlertSeverity, Subject } from "$lib/ipc/bindings";
 

@@ -7,7 +7,7 @@ export type ClaimLost = Extract<EventKind, { kind: "claim_lost" }>;
 type ClaimFields = Record<string, string | string[]>;
 
 /** Compares two claims: a line for each field that either has. */
-export function compared(
+export function compareClaims(
   kept: ClaimFields,
   dropped: ClaimFields,
 ): { field: string; kept: string; dropped: string }[] {

@@ -4,7 +4,7 @@ import type { NameLeaseView, LockView } from "$lib/ipc/bindings";
 
 import { nameRow } from "./coordination";
 
-const named = (id: string) => `node ${id}`;
+const nodeName = (id: string) => `node ${id}`;
 
 const lease: LockView = {
   lock: { kind: "names", name: "b" },
@@ -19,16 +19,16 @@ const lease: LockView = {
   queue: [],
 };
 
-const held: NameLeaseView = { name: "desk/printer", node: "b", holder: null, token: 12 };
+const nameLease: NameLeaseView = { name: "desk/printer", node: "b", holder: null, token: 12 };
 
 test("a name shows its holder, the lease of its node and its token", () => {
-  const row = nameRow(held, [lease], named);
+  const row = nameRow(nameLease, [lease], nodeName);
 
   expect(row).toEqual(["desk/printer", "node b", "6 s", "12"]);
 });
 
 test("name held for an agent shows the agent, and an unknown lease is omitted", () => {
-  const row = nameRow({ ...held, holder: "keeper" }, [], named);
+  const row = nameRow({ ...nameLease, holder: "keeper" }, [], nodeName);
 
   expect(row).toEqual(["desk/printer", "keeper on node b", "–", "12"]);
 });

@@ -13,7 +13,7 @@ import type {
 } from "$lib/ipc/bindings";
 
 import type { Tone } from "./agent";
-import { count, counted } from "./number";
+import { count, pluralize } from "./number";
 import { span } from "./time";
 
 export const RAFT_ROLES = {
@@ -45,14 +45,14 @@ export function groupSentence(group: GroupView): string {
   }
   if (group.leader === null) return "This takes about a second.";
   const voters = group.members.filter(({ role }) => ["leader", "voter"].includes(role));
-  return `Quorum: ${count(group.voters_needed)} of ${counted(voters.length, "voter")}`;
+  return `Quorum: ${count(group.voters_needed)} of ${pluralize(voters.length, "voter")}`;
 }
 
 /**
  * Kinds of lease that a user may revoke. Only nodes acquire and release the leases of exclusive
  * agents and names.
  */
-export type Held = Exclude<LockKind, "agent" | "names">;
+export type RevocableLockKind = Exclude<LockKind, "agent" | "names">;
 
 /** Texts for each kind of lock. */
 export const LOCK_TEXTS = {
@@ -80,7 +80,7 @@ export const LOCK_TEXTS = {
     none: "No permits held. A semaphore limits the number of holders:",
     hint: "covey semaphore acquire NAME PERMITS",
   },
-} as const satisfies Record<Held, Record<string, string>>;
+} as const satisfies Record<RevocableLockKind, Record<string, string>>;
 
 /** Formats a holder or waiter with its node. */
 export function formatHolder(
@@ -90,17 +90,19 @@ export function formatHolder(
   return `${session} on ${nodeName(node)}`;
 }
 
-/** Returns the row of a lease. The first row of a lock shows the length of its queue. */
-export function holdRow(
+/**
+ * Returns the table row of a lease. Only the first lease of a lock shows the length of the queue.
+ */
+export function leaseRow(
   { lock, permits, queue }: LockView,
   { holder, token }: LeaseView,
-  at: number,
+  leaseIndex: number,
   nodeName: (id: string) => string,
 ): string[] {
   return [
     lock.kind === "semaphore" ? `${lock.name} (${count(permits)})` : lock.name,
     formatHolder(holder, nodeName),
-    at === 0 ? count(queue.length) : "",
+    leaseIndex === 0 ? count(queue.length) : "",
     count(token),
   ];
 }
@@ -111,15 +113,15 @@ export function revokeSentence(
   { holder, token }: LeaseView,
   nodeName: (id: string) => string,
 ): string {
-  const who = formatHolder(holder, nodeName);
+  const holderText = formatHolder(holder, nodeName);
   const [next] = queue;
-  const loses =
+  const lossText =
     lock.kind === "election"
-      ? `${who} no longer leads ${lock.name}, and term ${count(token)} is rejected.`
-      : `${who} loses ${lock.name}, and token ${count(token)} is rejected.`;
-  const follows =
+      ? `${holderText} no longer leads ${lock.name}, and term ${count(token)} is rejected.`
+      : `${holderText} loses ${lock.name}, and token ${count(token)} is rejected.`;
+  const queueText =
     next === undefined ? "The queue is empty." : `Next: ${formatHolder(next, nodeName)}.`;
-  return `${loses} It learns this with its next request; unfenced work continues. ${follows}`;
+  return `${lossText} It learns this with its next request; unfenced work continues. ${queueText}`;
 }
 
 /** Returns the rows of an exclusive agent's lease: its node and the remaining time. */
@@ -138,28 +140,28 @@ export function nameRow(
   locks: LockView[],
   nodeName: (id: string) => string,
 ): string[] {
-  const lease = locks.find(({ lock }) => lock.kind === "names" && lock.name === node);
-  const [hold] = lease?.leases ?? [];
+  const nodeLock = locks.find(({ lock }) => lock.kind === "names" && lock.name === node);
+  const [nodeLease] = nodeLock?.leases ?? [];
   return [
     name,
     holder === null ? nodeName(node) : `${holder} on ${nodeName(node)}`,
-    hold === undefined ? "–" : span(hold.lease_ms),
+    nodeLease === undefined ? "–" : span(nodeLease.lease_ms),
     count(token),
   ];
 }
 
 /** Returns the row of a barrier: participants that arrived, and the last outcome. */
 export function barrierRow(view: BarrierView, nodeName: (id: string) => string): string[] {
-  const there = `${count(view.arrived.length)} of ${count(view.parties)}`;
-  return [view.name, there, lastTime(view, nodeName)];
+  const arrivals = `${count(view.arrived.length)} of ${count(view.parties)}`;
+  return [view.name, arrivals, describeLastOutcome(view, nodeName)];
 }
 
-function lastTime({ last }: BarrierView, nodeName: (id: string) => string): string {
+function describeLastOutcome({ last }: BarrierView, nodeName: (id: string) => string): string {
   if (last === null) return "–";
   if (last === "opened") return "Opened";
   const { by, cause } = last.broken;
-  const who = formatHolder(by, nodeName);
-  return cause === "timed_out" ? `Timed out: ${who}` : `Broken by ${who}`;
+  const holderText = formatHolder(by, nodeName);
+  return cause === "timed_out" ? `Timed out: ${holderText}` : `Broken by ${holderText}`;
 }
 
 /** Lists what a forced recovery keeps and loses. */
@@ -168,9 +170,9 @@ export function recoveryEffects(
   nodeName: (id: string) => string,
 ): string[] {
   const voters = lost.map(nodeName).join(", ");
-  const kept = `Kept: ${counted(revision, "change")} on this node`;
+  const keptText = `Kept: ${pluralize(revision, "change")} on this node`;
   return [
-    unconfirmed === 0 ? `${kept}.` : `${kept}, ${count(unconfirmed)} of them unconfirmed.`,
+    unconfirmed === 0 ? `${keptText}.` : `${keptText}, ${count(unconfirmed)} of them unconfirmed.`,
     `Lost: changes that ${voters} acknowledged while this node was offline.`,
     "Computers that return adopt this state. Changes that only they hold are archived on their disks.",
   ];

@@ -2,7 +2,7 @@
 
 import type { PathChange, SnapshotStanding, SnapshotView } from "$lib/ipc/bindings";
 
-import { bytes, counted } from "./number";
+import { bytes, pluralize } from "./number";
 import { dayOfYear, minuteOfDay } from "./time";
 
 export const SNAPSHOT_STATUSES = {
@@ -14,22 +14,25 @@ export const SNAPSHOT_STATUSES = {
   aside: "Other history",
 } as const satisfies Record<SnapshotStanding, string>;
 
-/** Changes from an earlier snapshot to the newest, as seen from the earlier one. */
+/**
+ * Labels for the differences between an earlier snapshot and the newest, worded for the view of the
+ * earlier snapshot.
+ */
 export const CHANGES = {
   removed: "Only in this snapshot",
   added: "Only in the newest",
   changed: "Differs",
 } as const satisfies Record<PathChange["kind"], string>;
 
-/** `21:58`, with the day if that is not today. */
+/** Formats the time of a snapshot as `21:58`, with the day if that is not today. */
 export function snapshotTime(at: number, now: number): string {
   const isToday = new Date(at).toDateString() === new Date(now).toDateString();
   return isToday ? minuteOfDay(at) : `${dayOfYear(at)} ${minuteOfDay(at)}`;
 }
 
-/** `12 files, 3.0 MiB`. */
-export const extent = ({ files, size }: SnapshotView): string =>
-  `${counted(files, "file")}, ${bytes(size)}`;
+/** Describes the size of a snapshot: `12 files, 3.0 MiB`. */
+export const describeSize = ({ files, size }: SnapshotView): string =>
+  `${pluralize(files, "file")}, ${bytes(size)}`;
 
 /** First digits of an id, as the command line prints them. */
 export const shortSnapshot = (id: string): string => id.slice(0, 8);

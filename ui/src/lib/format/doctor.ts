@@ -3,7 +3,7 @@
 import type { SourceKind, SourceReport, SourceState, Verdict } from "$lib/ipc/bindings";
 
 import type { Tone } from "./agent";
-import { counted } from "./number";
+import { pluralize } from "./number";
 import { span } from "./time";
 
 export const VERDICTS = {
@@ -42,7 +42,7 @@ export function isCommand(text: string): boolean {
 
 /** Summarizes the result of a discovery method. */
 export function sourceNote(source: SourceReport): string {
-  const found = source.found > 0 ? counted(source.found, "node") : "";
-  const tried = source.tried_ms_ago === null ? "" : `tried ${span(source.tried_ms_ago)} ago`;
-  return [found, tried].filter((part) => part !== "").join(" · ");
+  const foundText = source.found > 0 ? pluralize(source.found, "node") : "";
+  const triedText = source.tried_ms_ago === null ? "" : `tried ${span(source.tried_ms_ago)} ago`;
+  return [foundText, triedText].filter((part) => part !== "").join(" · ");
 }

@@ -4,22 +4,22 @@ import type { EventKind, EventView, Sentence } from "$lib/ipc/bindings";
 
 import { eventCategory, eventLabel, eventSentence, eventTone, mentions } from "./event";
 import { sentenceText } from "./sentence";
-import { moment } from "./time";
+import { formatDateTime } from "./time";
 
 test("sentence shows nodes by name and times in the viewer's zone", () => {
   const sentence: Sentence = [{ node: "n1" }, " ends ", { session: 7 }, " at ", { time: 5 }];
 
-  expect(sentenceText(sentence, () => "attic")).toBe(`attic ends 7 at ${moment(5)}`);
+  expect(sentenceText(sentence, () => "attic")).toBe(`attic ends 7 at ${formatDateTime(5)}`);
 });
 
 test("sentence is followed by its repeats, or by the body of an application event", () => {
   const started = event({ kind: "agent_started", name: "web" }, ["web runs"]);
-  const paid = (body: Record<string, unknown>) =>
+  const paidSentence = (body: Record<string, unknown>) =>
     eventSentence(event({ kind: "reported", type: "shop.paid", body }, ["shop.paid"]));
 
   expect(eventSentence({ ...started, repeats: "9 times" })).toEqual(["web runs", " (9 times)"]);
-  expect(paid({ total: 3 })).toEqual(["shop.paid", '  {"total":3}']);
-  expect(paid({})).toEqual(["shop.paid"]);
+  expect(paidSentence({ total: 3 })).toEqual(["shop.paid", '  {"total":3}']);
+  expect(paidSentence({})).toEqual(["shop.paid"]);
 });
 
 test("event concerns its origin and the nodes and agents of its sentence", () => {
@@ -31,11 +31,11 @@ test("event concerns its origin and the nodes and agents of its sentence", () =>
 });
 
 test.each(["agent_cloned", "constructor"])("kind %s of a later version is neutral", (kind) => {
-  const unknown = event({ kind } as EventKind, ["text of the node"]);
+  const unknownEvent = event({ kind } as EventKind, ["text of the node"]);
 
-  expect(eventLabel(unknown)).toBe(kind.replace("_", " "));
-  expect([eventCategory(unknown), eventTone(unknown)]).toEqual(["Computers", "idle"]);
-  expect(mentions(unknown)).toEqual({ nodes: ["n1"], agents: [] });
+  expect(eventLabel(unknownEvent)).toBe(kind.replace("_", " "));
+  expect([eventCategory(unknownEvent), eventTone(unknownEvent)]).toEqual(["Computers", "idle"]);
+  expect(mentions(unknownEvent)).toEqual({ nodes: ["n1"], agents: [] });
 });
 
 function event(fact: EventKind, sentence: Sentence): EventView {

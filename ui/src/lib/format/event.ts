@@ -1,9 +1,9 @@
-// Category, tone and subjects of events. The node has written their sentences.
+// Category, tone and subjects of events. The node supplies the sentences.
 
 import type { EventKind, EventRecord, EventView, Sentence } from "$lib/ipc/bindings";
 
 import type { Tone } from "./agent";
-import { shortened, spaced } from "./text";
+import { truncate, withSpaces } from "./text";
 
 const CATEGORIES = {
   agents: "Agents",
@@ -117,7 +117,9 @@ function appearanceOf({ fact: { kind } }: EventRecord): Appearance {
 export const eventCategory = (event: EventRecord): string =>
   CATEGORIES[appearanceOf(event).category];
 
-/** Returns the tone of the kind, unless the reason of an exit or a severity changes it. */
+/**
+ * Returns the tone of an event. The kind determines the tone, except for exits and raised alerts.
+ */
 export function eventTone(event: EventRecord): Tone {
   const { fact } = event;
   if (fact.kind === "agent_exited") {
@@ -137,7 +139,7 @@ export const eventType = ({ fact }: EventRecord): string =>
 
 /** Returns the type of an event for people: `shop.order`, `agent move requested`. */
 export const eventLabel = ({ fact }: EventRecord): string =>
-  fact.kind === "reported" ? fact.type : spaced(fact.kind);
+  fact.kind === "reported" ? fact.type : withSpaces(fact.kind);
 
 /** Returns the correlation id of an application event, or the name of the changed object. */
 export function correlationOf({ fact }: EventRecord): string | undefined {
@@ -192,11 +194,14 @@ export function eventSource(event: EventRecord, nodeName: (id: string) => string
   return isClusterChange(event) ? "All computers" : nodeName(event.origin);
 }
 
-/** Returns the node's sentence, followed by the repeats, or by the start of an application's body. */
+/**
+ * Returns the sentence of an event, followed by the number of repeats or by the truncated body of
+ * an application event.
+ */
 export function eventSentence({ fact, sentence, repeats }: EventView): Sentence {
   if (repeats !== undefined) return [...sentence, ` (${repeats})`];
   const body = fact.kind === "reported" ? JSON.stringify(fact.body) : "{}";
-  return body === "{}" ? sentence : [...sentence, `  ${shortened(body)}`];
+  return body === "{}" ? sentence : [...sentence, `  ${truncate(body)}`];
 }
 
 /** Returns an event as it is stored, without its description. */
@@ -204,8 +209,8 @@ export function recordOf({ origin, seq, stamp, actor, fact }: EventRecord): Even
   return { origin, seq, stamp, actor, fact };
 }
 
-/** Splits an event that stands for several agents into one for each. */
-export function eachAgent<E extends EventRecord>(event: E): E[] {
+/** Splits an event that covers several agents into one event per agent. */
+export function splitByAgent<E extends EventRecord>(event: E): E[] {
   const { names, ...fact } = event.fact;
   if (names === undefined) return [event];
   return names.map((name) => ({ ...event, fact: { ...fact, name } as EventKind }));

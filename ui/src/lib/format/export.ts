@@ -1,10 +1,10 @@
-// Events as files for other programs.
+// Export of events and tables as NDJSON, CSV and JSON.
 
 import type { EventRecord } from "$lib/ipc/bindings";
 
 import { recordOf } from "./event";
 
-const HEAD = ["origin", "seq", "time", "kind", "type", "correlation", "parent", "fact"];
+const CSV_HEADER = ["origin", "seq", "time", "kind", "type", "correlation", "parent", "fact"];
 
 /** Serializes events as JSON, one on each line. */
 export function toNdjson(events: readonly EventRecord[]): string {
@@ -26,27 +26,27 @@ export function toCsv(events: readonly EventRecord[]): string {
       JSON.stringify(fact),
     ];
   };
-  return csvOf([HEAD, ...events.map(row)]);
+  return csvOf([CSV_HEADER, ...events.map(row)]);
 }
 
 /** Serializes rows as specified by RFC 4180. */
 export function csvOf(rows: readonly (readonly string[])[]): string {
-  return rows.map((cells) => `${cells.map(quoted).join(",")}\r\n`).join("");
+  return rows.map((cells) => `${cells.map(quoteCell).join(",")}\r\n`).join("");
 }
 
 /** Serializes rows as JSON objects, keyed by the titles in the first row. */
 export function jsonOf([titles = [], ...rows]: readonly (readonly string[])[]): string {
-  const object = (row: readonly string[]) =>
-    Object.fromEntries(titles.map((title, at) => [title, row[at] ?? ""]));
-  return JSON.stringify(rows.map(object), null, 2);
+  const toObject = (row: readonly string[]) =>
+    Object.fromEntries(titles.map((title, index) => [title, row[index] ?? ""]));
+  return JSON.stringify(rows.map(toObject), null, 2);
 }
 
 /**
  * Quotes a cell that contains a separator, and marks as text a cell that a spreadsheet would run as
  * a formula.
  */
-function quoted(cell: string): string {
-  const runs = /^[=+\-@]/.test(cell) && !/^[+-][\d., ]+$/.test(cell);
-  const text = runs ? `'${cell}` : cell;
+function quoteCell(cell: string): string {
+  const isFormula = /^[=+\-@]/.test(cell) && !/^[+-][\d., ]+$/.test(cell);
+  const text = isFormula ? `'${cell}` : cell;
   return /[",\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }

@@ -23,7 +23,7 @@ test("loss of a node is more severe than a start", () => {
   expect(severityOf(eventTone(event(1, { kind: "agent_started", name: "a" })))).toBe("info");
 });
 
-test("histogram holds every event once, the last one too", () => {
+test("histogram counts every event once, including the last", () => {
   const events = [0, 1, 50, 99, 100].map((wall) => event(wall, reported("a.b")));
 
   const bars = histogram(events, 10);
@@ -32,7 +32,7 @@ test("histogram holds every event once, the last one too", () => {
   expect(histogram([], 10)).toEqual([]);
 });
 
-test("events of one moment are one bar", () => {
+test("histogram counts events that all have the same time", () => {
   const bars = histogram([event(7, reported("a.b")), event(7, reported("a.b"))], 4);
 
   expect(bars.reduce((sum, bar) => sum + bar.count, 0)).toBe(2);
@@ -47,7 +47,7 @@ test("exports have one event on each line, quoted where needed", () => {
   expect(row).toContain('n1,1,1970-01-01T00:00:00.000Z,reported,shop.order,,,"{""kind""');
 });
 
-test("table is a file of rows or of objects, where numbers stay numbers", () => {
+test("table exports as CSV and JSON, and CSV escapes formulas but not negative numbers", () => {
   const cells = [
     ["Account", "Change"],
     ["=cmd()", "-85"],

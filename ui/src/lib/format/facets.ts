@@ -17,7 +17,7 @@ export type Facet = { key: string; label: string; count: number };
 
 /** Counts the events of each kind and type, the most frequent first. */
 export function kindFacets(events: readonly EventRecord[]): Facet[] {
-  return counted(events.map(eventType));
+  return countFacets(events.map(eventType));
 }
 
 /** Counts the events that mention each node. */
@@ -28,7 +28,7 @@ export function nodeCounts(events: readonly EventView[]): ReadonlyMap<string, nu
   return counts;
 }
 
-function counted(keys: readonly string[]): Facet[] {
+function countFacets(keys: readonly string[]): Facet[] {
   const counts = new Map<string, number>();
   for (const key of keys) counts.set(key, (counts.get(key) ?? 0) + 1);
   const label = (key: string) => (key.includes(".") ? key : key.replaceAll("_", " "));
@@ -41,14 +41,14 @@ export type Bar = { from: number; until: number; count: number };
 
 /** Counts the events in each of `bars` equal intervals, from the first event to the last. */
 export function histogram(events: readonly EventRecord[], bars: number): Bar[] {
-  const walls = events.map((event) => event.stamp.wall);
-  if (walls.length === 0) return [];
-  const from = walls.reduce((least, wall) => Math.min(least, wall));
-  const last = walls.reduce((most, wall) => Math.max(most, wall));
+  const times = events.map((event) => event.stamp.wall);
+  if (times.length === 0) return [];
+  const from = times.reduce((min, time) => Math.min(min, time));
+  const last = times.reduce((max, time) => Math.max(max, time));
   const span = Math.max(1, (last - from + 1) / bars);
   const counts = new Array<number>(bars).fill(0);
-  for (const wall of walls) {
-    const bar = Math.min(bars - 1, Math.floor((wall - from) / span));
+  for (const time of times) {
+    const bar = Math.min(bars - 1, Math.floor((time - from) / span));
     counts[bar] = (counts[bar] ?? 0) + 1;
   }
   return counts.map((count, i) => ({ from: from + i * span, until: from + (i + 1) * span, count }));

@@ -4,7 +4,7 @@ import { CommandFault } from "$lib/ipc/backend";
 
 import { faultSentence, jsonFault } from "./fault";
 
-test("refusal names computers, and shows no key", () => {
+test("error message shows names of computers in place of their keys", () => {
   const key = "81aa".repeat(16);
   const why = `The balance of owner/${key} is 0 credits, and 5 are needed.`;
   const fault = new CommandFault("market_rejected", "", {
@@ -18,10 +18,10 @@ test("refusal names computers, and shows no key", () => {
   expect(sentence).toBe("No bid was made. The balance of studio is 0 credits, and 5 are needed.");
   expect(faultSentence(fault)).not.toContain(key);
 
-  const lost = new CommandFault("interrupted", "", {
+  const connectionFault = new CommandFault("interrupted", "", {
     why: "The connection to node 81aa81aa was lost.",
   });
-  expect(faultSentence(lost, (id) => (key.startsWith(id) ? "studio" : id))).toBe(
+  expect(faultSentence(connectionFault, (id) => (key.startsWith(id) ? "studio" : id))).toBe(
     "The connection to node studio was lost.",
   );
 });

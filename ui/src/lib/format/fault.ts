@@ -9,10 +9,11 @@ export function faultSentence(
   const { what, why, next } = fields;
   const parts = [what, why, next].filter((part) => typeof part === "string" && part !== "");
   const text = parts.length > 0 ? parts.join(" ") : message;
-  // The node writes an owner's account as a whole key, and another node as the start of its key.
+  // Replace node ids with names. An owner's account contains a full id (`owner/ID`), and a node is
+  // written as the first eight digits of its id (`node ID`).
   return text.replaceAll(
     /(?:owner\/)?\b([0-9a-f]{64})\b|(?<=\bnode )([0-9a-f]{8})\b/gu,
-    (_, id?: string, short?: string) => nodeName(id ?? short ?? ""),
+    (_, id?: string, idPrefix?: string) => nodeName(id ?? idPrefix ?? ""),
   );
 }
 

@@ -26,18 +26,18 @@ const member = (kind: "member_up" | "member_suspected", node: string): EventKind
   node,
 });
 const down = (node: string): EventKind => ({ kind: "member_down", node, cause: "silent" });
-const lost = (kind: "alert_raised" | "alert_cleared", node: string): EventKind =>
+const nodeLostAlert = (kind: "alert_raised" | "alert_cleared", node: string): EventKind =>
   kind === "alert_raised"
     ? { kind, rule: "node_lost", subject: { node }, severity: "critical", value: null, episode: 1 }
     : { kind, rule: "node_lost", subject: { node }, raised: 0, episode: 1 };
-const names = (many: number) => Array.from({ length: many }, (_, i) => `worker.${i}`);
+const names = (agentCount: number) => Array.from({ length: agentCount }, (_, i) => `worker.${i}`);
 
 const text = (fold: Fold): string => sentenceText(lineOf(fold).parts, (id) => id);
 const lines = (events: EventView[]) =>
   foldEvents(events.toSorted((a, b) => b.stamp.wall - a.stamp.wall)).map(text);
 
 /** Returns the events that three nodes record when `c` is unplugged for half a minute. */
-function outage(many: number): { before: EventView[]; after: EventView[] } {
+function outage(agentCount: number): { before: EventView[]; after: EventView[] } {
   const pairs = [
     ["a", "c"],
     ["b", "c"],
@@ -45,13 +45,13 @@ function outage(many: number): { before: EventView[]; after: EventView[] } {
     ["c", "b"],
   ] as const;
   const before = [
-    ...pairs.map(([by, of]) => event(by, 1, member("member_suspected", of))),
-    ...pairs.map(([by, of]) => event(by, 6, down(of))),
-    ...names(many).flatMap((name) => [
+    ...pairs.map(([reporter, subject]) => event(reporter, 1, member("member_suspected", subject))),
+    ...pairs.map(([reporter, subject]) => event(reporter, 6, down(subject))),
+    ...names(agentCount).flatMap((name) => [
       event("a", 6, { kind: "agent_placed", name, reason: "node_down" }),
       event("a", 7, { kind: "agent_started", name }),
     ]),
-    event("a", 16, lost("alert_raised", "c")),
+    event("a", 16, nodeLostAlert("alert_raised", "c")),
     event("c", 8, {
       kind: "alert_raised",
       rule: "no_quorum",
@@ -62,9 +62,9 @@ function outage(many: number): { before: EventView[]; after: EventView[] } {
     }),
   ];
   const after = [
-    ...pairs.map(([by, of]) => event(by, 31, member("member_up", of))),
-    event("b", 32, lost("alert_cleared", "c")),
-    ...names(many).flatMap((name) => [
+    ...pairs.map(([reporter, subject]) => event(reporter, 31, member("member_up", subject))),
+    event("b", 32, nodeLostAlert("alert_cleared", "c")),
+    ...names(agentCount).flatMap((name) => [
       event("a", 31, { kind: "claim_lost", name, winner: "c", reason: "epoch", won: {}, lost: {} }),
       event("a", 32, { kind: "agent_exited", name, reason: { kind: "stopped" }, next: "stopping" }),
     ]),
@@ -86,10 +86,10 @@ test("partition of half a minute is two lines, with 311 agents", () => {
 });
 
 test("node that lost all others at once is cut off, and two that lost each other share a line", () => {
-  const alone = [event("c", 6, down("a")), event("c", 6, down("b"))];
-  expect(lines(alone)).toEqual(["c was cut off"]);
-  const pair = [event("a", 6, down("b")), event("b", 7, down("a"))];
-  expect(lines(pair)).toEqual(["a and b were disconnected"]);
+  const cutOffEvents = [event("c", 6, down("a")), event("c", 6, down("b"))];
+  expect(lines(cutOffEvents)).toEqual(["c was cut off"]);
+  const pairEvents = [event("a", 6, down("b")), event("b", 7, down("a"))];
+  expect(lines(pairEvents)).toEqual(["a and b were disconnected"]);
 });
 
 test("each of a few agents has a line with its last event", () => {
@@ -102,15 +102,15 @@ test("each of a few agents has a line with its last event", () => {
     "agent_started cache",
     "agent_started greeter",
   ]);
-  const crowd = names(5).flatMap((name) => started(name, 1));
-  expect(lines([...crowd, ...started("greeter", 20)])).toEqual([
+  const groupEvents = names(5).flatMap((name) => started(name, 1));
+  expect(lines([...groupEvents, ...started("greeter", 20)])).toEqual([
     "agent_started greeter",
     "5 agents started",
   ]);
   expect(lines(names(5).flatMap((name) => started(name, 1)))).toEqual(["5 agents started"]);
 });
 
-test("what led to the failure of an agent is part of its line alone", () => {
+test("events that precede the failure of an agent are folded into the failure's line", () => {
   const reason = { kind: "exited", code: 3 } as const;
   const exited = (at: number, next: "backing_off" | "failed") =>
     event("a", at, { kind: "agent_exited", name: "crashy", reason, next });
@@ -128,10 +128,10 @@ test("what led to the failure of an agent is part of its line alone", () => {
 });
 
 test("alerts of one rule are one line, and name each node once", () => {
-  const about = (node: string) => ({ rule: "cpu", subject: { node }, episode: 1 }) as const;
+  const alertFields = (node: string) => ({ rule: "cpu", subject: { node }, episode: 1 }) as const;
   const raised = (node: string, at: number) =>
-    event("a", at, { kind: "alert_raised", ...about(node), severity: "warning", value: 100 });
-  const cleared = event("a", 9, { kind: "alert_cleared", ...about("b"), raised: 0 });
+    event("a", at, { kind: "alert_raised", ...alertFields(node), severity: "warning", value: 100 });
+  const cleared = event("a", 9, { kind: "alert_cleared", ...alertFields("b"), raised: 0 });
   expect(lines([raised("a", 1), raised("b", 2), raised("a", 3), cleared])).toEqual([
     "alert_cleared on b: value",
     "alert_raised on a and b",
@@ -139,7 +139,7 @@ test("alerts of one rule are one line, and name each node once", () => {
   expect(lines([raised("a", 1)])).toEqual(["alert_raised on a: value"]);
 });
 
-test("events that stand for several count for as many", () => {
+test("merged event counts once per occurrence or agent", () => {
   const flapped = (kind: "member_up" | "member_down", at: number) =>
     event("a", at, {
       ...(kind === "member_up" ? member(kind, "c") : down("c")),
@@ -153,13 +153,13 @@ test("events that stand for several count for as many", () => {
   expect(lines([{ ...event("a", 9, started), repeats: "9 times in 8 s" }])).toEqual([
     "agent_started worker.1 (9 times in 8 s)",
   ]);
-  const all = { ...started, names: names(9) };
-  expect(lines([event("a", 9, all), event("a", 8, { kind: "agent_started", name: "x" })])).toEqual([
-    "10 agents started",
-  ]);
+  const groupEvent = { ...started, names: names(9) };
+  expect(
+    lines([event("a", 9, groupEvent), event("a", 8, { kind: "agent_started", name: "x" })]),
+  ).toEqual(["10 agents started"]);
 });
 
-test("equal events are one line with a count, and a pause begins another", () => {
+test("equal events fold into one line with a count, and a long gap starts a new line", () => {
   const paid = (at: number) =>
     event("a", at, { kind: "reported", type: "shop.paid", body: {}, class: "local" });
   expect(lines([paid(1), paid(2), paid(3), paid(200)])).toEqual([

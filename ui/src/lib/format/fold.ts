@@ -4,14 +4,14 @@ import type { EventRecord, EventView, Sentence, SentencePart } from "$lib/ipc/bi
 
 import type { Tone } from "./agent";
 import { ruleKey, subjectKey } from "./alert";
-import { eachAgent, eventKey, eventLabel, eventSentence, eventTone } from "./event";
+import { splitByAgent, eventKey, eventLabel, eventSentence, eventTone } from "./event";
 import { count } from "./number";
 import { span } from "./time";
-import { grouped, listed, several } from "./text";
+import { groupBy, joinList, listOrCount } from "./text";
 
-/** One event, or several of one cause. */
+/** One event, or several events with a common cause. */
 export type Fold = {
-  /** Stays the same as events are added. */
+  /** Identifier that stays the same when newer events join the fold. */
   key: string;
   /** Newest first; never empty. */
   events: readonly [EventView, ...EventView[]];
@@ -24,100 +24,113 @@ export type Line = { tone: Tone; label: string; parts: Sentence };
  * Maximum gap between events of one cause. A node is declared down within seconds, and duplicates
  * are found as soon as it returns.
  */
-const PAUSE_MS = 60_000;
+const MAX_GAP_MS = 60_000;
 /** Maximum gap between agents that count as started together. */
 const START_GAP_MS = 5_000;
 
 /** Wraps a single event. */
 export const foldOf = (event: EventView): Fold => ({ key: eventKey(event), events: [event] });
 
-/** Folds `events`, newest first, into at most `most` lines. */
-export function foldEvents(events: Iterable<EventView>, most = Infinity): Fold[] {
+/** Folds `events`, newest first, into at most `maxLines` lines. */
+export function foldEvents(events: Iterable<EventView>, maxLines = Infinity): Fold[] {
   const bursts: Burst[] = [];
-  const open = new Map<string, Burst>();
-  /** Bursts with a failure, by the agent that failed. Earlier events belong to the failure. */
+  const openBursts = new Map<string, Burst>();
+  /**
+   * Bursts that contain a failure, by failed agent. Earlier events of that agent join this burst.
+   */
   const failures = new Map<string | null, Burst>();
   for (const event of events) {
     const topic = topicOf(event);
     const failure = topic === "agents" ? failures.get(agentOf(event)) : undefined;
-    let burst = [failure, open.get(topic)].find((burst) => burst && isNear(burst, event));
+    let burst = [failure, openBursts.get(topic)].find(
+      (burst) => burst && isWithinGap(burst, event),
+    );
     if (burst) {
       burst.push(event);
     } else {
-      if (bursts.length >= most) break;
+      if (bursts.length >= maxLines) break;
       burst = [event];
-      open.set(topic, burst);
+      openBursts.set(topic, burst);
       bursts.push(burst);
     }
     if (topic === "failed") {
-      for (const each of eachAgent(event)) failures.set(agentOf(each), burst);
+      for (const agentEvent of splitByAgent(event)) failures.set(agentOf(agentEvent), burst);
     }
   }
   return bursts
     .flatMap(splitBurst)
     .sort((a, b) => b.events[0].stamp.wall - a.events[0].stamp.wall)
-    .slice(0, most);
+    .slice(0, maxLines);
 }
 
+/** Events of one topic in close succession, newest first. */
 type Burst = [EventView, ...EventView[]];
 
-function isNear(burst: Burst, event: EventRecord): boolean {
+function isWithinGap(burst: Burst, event: EventRecord): boolean {
   const last = burst.at(-1) ?? burst[0];
-  return last.stamp.wall - event.stamp.wall <= PAUSE_MS;
+  return last.stamp.wall - event.stamp.wall <= MAX_GAP_MS;
 }
 
 /** Agent of an event; null if the event is about several, or none. */
 const agentOf = ({ fact }: EventRecord): string | null =>
   fact.names === undefined && "name" in fact ? fact.name : null;
 
-/** Maximum number of agents with a line each, and of computers named in one line. */
-const FEW = 3;
+/** Maximum number of agents that get a line each, and of computers that one line names. */
+const MAX_NAMED = 3;
 
 /**
- * Splits a burst into the events of an outage or failure, and the unrelated events of other agents.
+ * Splits a burst about agents into folds. Agents affected by an outage or failure share one part;
+ * the remaining events are split at gaps above `START_GAP_MS`. A part with few agents yields one
+ * fold per agent.
  */
 function splitBurst(burst: Burst): Fold[] {
-  if (!isAboutAgents(burst[0])) return [folded(burst)];
+  if (!isAboutAgents(burst[0])) return [toFold(burst)];
   const agents = byAgent(burst);
-  const struck = new Set(agents.filter((own) => own.some(isDisruption)).flat());
+  const disruptedEvents = new Set(
+    agents.filter((agentEvents) => agentEvents.some(isDisruption)).flat(),
+  );
   const parts: Burst[] = [];
   let outage: Burst | undefined;
-  let last: Burst | undefined;
+  let unrelated: Burst | undefined;
   for (const event of burst) {
-    const struckToo = struck.has(event);
-    const open = struckToo ? outage : last;
-    const before = open?.at(-1)?.stamp.wall ?? Infinity;
-    if (open && (struckToo || before - event.stamp.wall <= START_GAP_MS)) {
-      open.push(event);
+    const isDisrupted = disruptedEvents.has(event);
+    const target = isDisrupted ? outage : unrelated;
+    const previousTime = target?.at(-1)?.stamp.wall ?? Infinity;
+    if (target && (isDisrupted || previousTime - event.stamp.wall <= START_GAP_MS)) {
+      target.push(event);
       continue;
     }
-    const fresh: Burst = [event];
-    parts.push(fresh);
-    if (struckToo) outage = fresh;
-    else last = fresh;
+    const newBurst: Burst = [event];
+    parts.push(newBurst);
+    if (isDisrupted) outage = newBurst;
+    else unrelated = newBurst;
   }
   return parts.flatMap((part) => {
-    const own = byAgent(part);
-    const shared = part.some(({ fact }) => fact.names !== undefined);
-    return own.length <= FEW && !shared ? own.map(folded) : [folded(part)];
+    const agentBursts = byAgent(part);
+    const hasGroupEvent = part.some(({ fact }) => fact.names !== undefined);
+    return agentBursts.length <= MAX_NAMED && !hasGroupEvent
+      ? agentBursts.map(toFold)
+      : [toFold(part)];
   });
 }
 
-/** Returns `true` for the effect of an outage on an agent, and for a failure. */
+/** Returns `true` if an event reports the failure of an agent, or the effect of an outage on it. */
 const isDisruption = ({ fact }: EventRecord): boolean =>
   fact.kind === "claim_lost" ||
   (fact.kind === "agent_placed" && fact.reason === "node_down") ||
   (fact.kind === "agent_exited" && fact.next === "failed");
 
-function folded(events: Burst): Fold {
+function toFold(events: Burst): Fold {
   if (events.length === 1) return foldOf(events[0]);
-  // The oldest event gives the key, because it does not change.
+  // The key derives from the oldest event, which stays the same as newer events join.
   return { key: `fold-${eventKey(events.at(-1) ?? events[0])}`, events };
 }
 
 /** Groups events by agent. Every event about an agent has a name. */
 const byAgent = (events: readonly EventView[]): Burst[] => [
-  ...grouped(events.flatMap(eachAgent), ({ fact }) => ("name" in fact ? fact.name : null)).values(),
+  ...groupBy(events.flatMap(splitByAgent), ({ fact }) =>
+    "name" in fact ? fact.name : null,
+  ).values(),
 ];
 
 const isAboutAgents = (event: EventRecord) => ["agents", "failed"].includes(topicOf(event));
@@ -155,137 +168,145 @@ export function lineOf({ events }: Fold): Line {
   const { fact } = newest;
   const line = singleLine(newest);
   if (events.length === 1 && fact.names === undefined) return line;
-  if (topicOf(newest) === "connection") return connection(newest, events);
+  if (topicOf(newest) === "connection") return connectionLine(newest, events);
   if (fact.kind === "alert_raised" || fact.kind === "alert_cleared") {
     const subjects = subjectsOf(events);
     if (subjects.length > 1) {
       // The sentence of an alert is its title, its subject, and then its value.
       const title = newest.sentence.slice(0, 1);
       const noun = "node" in fact.subject ? "computer" : Object.keys(fact.subject).join();
-      return { ...line, parts: [...title, ...several(subjects, noun)] };
+      return { ...line, parts: [...title, ...listOrCount(subjects, noun)] };
     }
   }
   if (fact.kind === "node_started") {
     const nodes = [...new Set(events.map(({ origin }) => origin))];
-    const names = listed(nodes.map((node): SentencePart => ({ node })));
-    const subject = nodes.length > FEW ? [`${count(nodes.length)} computers`] : names;
+    const names = joinList(nodes.map((node): SentencePart => ({ node })));
+    const subject = nodes.length > MAX_NAMED ? [`${count(nodes.length)} computers`] : names;
     if (nodes.length > 1)
       return { ...line, parts: [...subject, ` started, version ${fact.version}`] };
   }
   if (!isAboutAgents(newest)) {
-    const what = fact.kind === "reported" ? [fact.type] : newest.sentence;
-    return { ...line, parts: [...what, ` (${count(timesOf(events))} times)`] };
+    const description = fact.kind === "reported" ? [fact.type] : newest.sentence;
+    return { ...line, parts: [...description, ` (${count(countOccurrences(events))} times)`] };
   }
   const agents = byAgent(events);
-  return agents.length === 1 ? line : crowdLine(topicOf(newest) === "failed", agents);
+  return agents.length === 1 ? line : summarizeAgents(topicOf(newest) === "failed", agents);
 }
 
 function singleLine(event: EventView): Line {
   return { tone: eventTone(event), label: eventLabel(event), parts: eventSentence(event) };
 }
 
-/** Nodes, agents or schedules of alerts, each once. */
+/** Returns the distinct subjects (nodes, agents or schedules) of the alerts in `events`. */
 function subjectsOf(events: readonly EventRecord[]): SentencePart[] {
-  const all = events.flatMap(({ fact }) =>
+  const subjects = events.flatMap(({ fact }) =>
     fact.kind === "alert_raised" || fact.kind === "alert_cleared" ? [fact.subject] : [],
   );
-  return [...grouped(all, subjectKey).values()].flatMap(([subject]) =>
+  return [...groupBy(subjects, subjectKey).values()].flatMap(([subject]) =>
     "cluster" in subject ? [] : [subject],
   );
 }
 
 /** Counts the occurrences that `events` stand for. */
-const timesOf = (events: readonly EventRecord[]) =>
+const countOccurrences = (events: readonly EventRecord[]) =>
   events.reduce((times, { fact }) => times + (fact.times ?? 1), 0);
 
-/** Many agents in one line. */
-function crowdLine(failed: boolean, agents: readonly Burst[]): Line {
-  const having = (test: (event: EventRecord) => boolean) =>
-    agents.filter((own) => own.some(test)).length;
-  const all = `${count(agents.length)} agents`;
-  if (failed) return { tone: "bad", label: "Failed", parts: [`${all} keep crashing`] };
-  const twice = having(({ fact }) => fact.kind === "claim_lost");
-  if (twice > 0) {
-    const text = `${count(twice)} agents ran twice during a network split. Duplicates were stopped.`;
+/** Summarizes the events of many agents in one line. `agents` holds one burst per agent. */
+function summarizeAgents(failed: boolean, agents: readonly Burst[]): Line {
+  const countAgentsWith = (test: (event: EventRecord) => boolean) =>
+    agents.filter((agentEvents) => agentEvents.some(test)).length;
+  const agentsText = `${count(agents.length)} agents`;
+  if (failed) return { tone: "bad", label: "Failed", parts: [`${agentsText} keep crashing`] };
+  const duplicateCount = countAgentsWith(({ fact }) => fact.kind === "claim_lost");
+  if (duplicateCount > 0) {
+    const text = `${count(duplicateCount)} agents ran twice during a network split. Duplicates were stopped.`;
     return { tone: "idle", label: "Resolved", parts: [text] };
   }
-  const moved = having(({ fact }) => fact.kind === "agent_placed" && fact.reason === "node_down");
-  if (moved > 0) {
-    const text = `${count(moved)} agents restarted on other computers: theirs went offline`;
+  const movedCount = countAgentsWith(
+    ({ fact }) => fact.kind === "agent_placed" && fact.reason === "node_down",
+  );
+  if (movedCount > 0) {
+    const text = `${count(movedCount)} agents restarted on other computers: theirs went offline`;
     return { tone: "moving", label: "Moved", parts: [text] };
   }
-  const started = agents.filter(([{ fact }]) => fact.kind === "agent_started").length;
-  const stopped = agents.filter(([{ fact }]) => fact.kind === "agent_exited").length;
-  const tone = started + stopped < agents.length ? "moving" : "ok";
-  if (started === agents.length) return { tone, label: "Started", parts: [`${all} started`] };
-  if (stopped === agents.length)
-    return { tone: "idle", label: "Stopped", parts: [`${all} stopped`] };
+  const startedCount = agents.filter(([{ fact }]) => fact.kind === "agent_started").length;
+  const stoppedCount = agents.filter(([{ fact }]) => fact.kind === "agent_exited").length;
+  const tone = startedCount + stoppedCount < agents.length ? "moving" : "ok";
+  if (startedCount === agents.length)
+    return { tone, label: "Started", parts: [`${agentsText} started`] };
+  if (stoppedCount === agents.length)
+    return { tone: "idle", label: "Stopped", parts: [`${agentsText} stopped`] };
   const outcomes = [
-    { label: "started", many: started },
-    { label: "stopped", many: stopped },
-    { label: "starting", many: agents.length - started - stopped },
+    { label: "started", agentCount: startedCount },
+    { label: "stopped", agentCount: stoppedCount },
+    { label: "starting", agentCount: agents.length - startedCount - stoppedCount },
   ];
-  const found = outcomes.filter(({ many }) => many > 0);
-  const text = found.map(({ label, many }) => `${count(many)} ${label}`).join(", ");
-  return { tone, label: "Changed", parts: [`${all}: ${text}`] };
+  const nonEmptyOutcomes = outcomes.filter(({ agentCount }) => agentCount > 0);
+  const text = nonEmptyOutcomes
+    .map(({ label, agentCount }) => `${count(agentCount)} ${label}`)
+    .join(", ");
+  return { tone, label: "Changed", parts: [`${agentsText}: ${text}`] };
 }
 
 /**
- * Returns one line for all reports of an outage, naming their common node, if any. The line states
- * the past, and not the current state: repeats are recorded minutes later.
+ * Returns one line for all reports of an outage, naming the node that all reports involve, if any.
+ * The line is in the past tense, because repeated events are recorded minutes late and may not
+ * reflect the current state.
  */
-function connection(newest: EventView, events: readonly EventRecord[]): Line {
-  const reports: { by: string; of: string }[] = [];
-  const up = new Set<string>();
-  let lost = false;
-  let often = 1;
+function connectionLine(newest: EventView, events: readonly EventRecord[]): Line {
+  // Each report states that `reporter` suspected `subject`, or declared it down.
+  const reports: { reporter: string; subject: string }[] = [];
+  const recoveredNodes = new Set<string>();
+  let wasLost = false;
+  let outageCount = 1;
   let from = newest.stamp.wall;
   let until: number | undefined;
   for (const { origin, fact, stamp } of events) {
     if (fact.kind === "member_up") {
       // Events are newest first: a node that went down again later does not count as up.
-      if (!reports.some(({ by, of }) => by === origin && of === fact.node)) up.add(fact.node);
+      if (!reports.some(({ reporter, subject }) => reporter === origin && subject === fact.node))
+        recoveredNodes.add(fact.node);
       until ??= stamp.wall;
     } else if (fact.kind === "member_down" || fact.kind === "member_suspected") {
-      lost ||= fact.kind === "member_down";
-      reports.push({ by: origin, of: fact.node });
-      often = Math.max(often, fact.times ?? 1);
+      wasLost ||= fact.kind === "member_down";
+      reports.push({ reporter: origin, subject: fact.node });
+      outageCount = Math.max(outageCount, fact.times ?? 1);
       from = Math.min(from, fact.since ?? stamp.wall);
     } else if (fact.kind === "alert_raised") {
-      lost ||= fact.rule === "node_lost";
+      wasLost ||= fact.rule === "node_lost";
     }
   }
-  const [first] = reports;
-  if (first === undefined) {
-    if (up.size === 0) return singleLine(newest);
-    const nodes = [...up].map((node): SentencePart => ({ node }));
-    const are = up.size === 1 ? " is online" : " are online";
-    return { tone: "ok", label: "Online", parts: [...listed(nodes), are] };
+  const [latestReport] = reports;
+  if (latestReport === undefined) {
+    if (recoveredNodes.size === 0) return singleLine(newest);
+    const nodes = [...recoveredNodes].map((node): SentencePart => ({ node }));
+    const predicate = recoveredNodes.size === 1 ? " is online" : " are online";
+    return { tone: "ok", label: "Online", parts: [...joinList(nodes), predicate] };
   }
-  const back = until !== undefined && reports.every(({ of }) => up.has(of));
-  const once = back && until !== undefined ? ` for ${span(until - from)}` : "";
-  const time = often > 1 ? ` ${count(often)} times` : once;
-  const mark = back
+  const isBack = until !== undefined && reports.every(({ subject }) => recoveredNodes.has(subject));
+  const durationText = isBack && until !== undefined ? ` for ${span(until - from)}` : "";
+  const timeText = outageCount > 1 ? ` ${count(outageCount)} times` : durationText;
+  const mark = isBack
     ? ({ tone: "idle", label: "Resolved" } as const)
-    : ({ tone: lost ? "bad" : "warn", label: "Offline" } as const);
-  const subjects = new Set(reports.map(({ of }) => of));
-  const common = [first.of, first.by].filter((node) =>
-    reports.every(({ by, of }) => by === node || of === node),
+    : ({ tone: wasLost ? "bad" : "warn", label: "Offline" } as const);
+  const subjects = new Set(reports.map(({ subject }) => subject));
+  const commonNodes = [latestReport.subject, latestReport.reporter].filter((node) =>
+    reports.every(({ reporter, subject }) => reporter === node || subject === node),
   );
-  const [node] = common;
+  const [node] = commonNodes;
   let parts: Sentence;
   if (node === undefined) {
-    parts = [`The network was split${time}`];
-  } else if (common.length === 2 && subjects.size === 2) {
+    parts = [`The network was split${timeText}`];
+  } else if (commonNodes.length === 2 && subjects.size === 2) {
     parts = [
-      ...listed(common.map((node): SentencePart => ({ node }))),
-      ` were disconnected${time}`,
+      ...joinList(commonNodes.map((node): SentencePart => ({ node }))),
+      ` were disconnected${timeText}`,
     ];
   } else {
-    const state = lost ? (subjects.has(node) ? "offline" : "cut off") : "slow to respond";
+    const state = wasLost ? (subjects.has(node) ? "offline" : "cut off") : "slow to respond";
     parts = [
       { node },
-      time === "" && state === "offline" ? " went offline" : ` was ${state}${time}`,
+      timeText === "" && state === "offline" ? " went offline" : ` was ${state}${timeText}`,
     ];
   }
   return { ...mark, parts };

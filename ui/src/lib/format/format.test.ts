@@ -4,11 +4,11 @@ import type { Port } from "$lib/ipc/bindings";
 
 import { addressOf, exitSentence, lanAddressOf, statusOf } from "./agent";
 import { codeDigits, fingerprint, nameFault } from "./id";
-import { bytes, counted, memory, took } from "./number";
-import { folded } from "./problem";
-import { about, ago, countdown, period, span } from "./time";
+import { bytes, pluralize, memory, formatMicros } from "./number";
+import { foldProblems } from "./problem";
+import { coarseSpan, ago, countdown, period, span } from "./time";
 
-test("spans name their greatest unit, and two below ten minutes", () => {
+test("duration shows its largest unit, and two units below ten minutes", () => {
   expect(span(4_900)).toBe("4 s");
   expect(span(200_000)).toBe("3 min 20 s");
   expect(span(3_599_000)).toBe("59 min");
@@ -16,13 +16,13 @@ test("spans name their greatest unit, and two below ten minutes", () => {
   expect(span(-5)).toBe("0 s");
 });
 
-test("spans in a column name their greatest unit alone", () => {
-  expect(about(4_900)).toBe("4 s");
-  expect(about(200_000)).toBe("3 min");
-  expect(about(-5)).toBe("0 s");
+test("coarse duration shows only its largest unit", () => {
+  expect(coarseSpan(4_900)).toBe("4 s");
+  expect(coarseSpan(200_000)).toBe("3 min");
+  expect(coarseSpan(-5)).toBe("0 s");
 });
 
-test("periods that are set keep what is below a second", () => {
+test("configured duration keeps fractions of a second", () => {
   expect(period(500)).toBe("500 ms");
   expect(period(2_500)).toBe("2.5 s");
   expect(period(2_000)).toBe("2 s");
@@ -43,14 +43,14 @@ test("countdown ends at zero", () => {
 });
 
 test("sizes and short times carry their units", () => {
-  expect(took(340)).toBe("340 µs");
-  expect(took(1_240)).toBe("1.2 ms");
-  expect(took(3_400_000)).toBe("3.4 s");
+  expect(formatMicros(340)).toBe("340 µs");
+  expect(formatMicros(1_240)).toBe("1.2 ms");
+  expect(formatMicros(3_400_000)).toBe("3.4 s");
   expect(memory(512)).toBe("512 MiB");
   expect(memory(16_384)).toBe("16.0 GiB");
   expect(bytes(900)).toBe("900 B");
-  expect(counted(1, "agent")).toBe("1 agent");
-  expect(counted(2, "agent")).toBe("2 agents");
+  expect(pluralize(1, "agent")).toBe("1 agent");
+  expect(pluralize(2, "agent")).toBe("2 agents");
 });
 
 test("keys and codes are cut into groups", () => {
@@ -88,11 +88,11 @@ test("address of an agent has the port of the panel, and replicas share one", ()
   expect(addressOf({ ...photos, ports: [tcp] })?.url).toBe("localhost:5432");
 
   expect(lanAddressOf(photos)).toBeUndefined();
-  const shared = ports.map((port) => ({ ...port, reach: "lan" as const }));
-  expect(lanAddressOf({ ...photos, ports: shared })?.url).toBe("http://photos.local:4703");
+  const lanPorts = ports.map((port) => ({ ...port, reach: "lan" as const }));
+  expect(lanAddressOf({ ...photos, ports: lanPorts })?.url).toBe("http://photos.local:4703");
 });
 
-test("agent that failed its health check says why", () => {
+test("exit after a failed health check states the port and the error", () => {
   const reason = { kind: "unhealthy", port: "web", error: "status 503" } as const;
   expect(exitSentence(reason)).toBe("failed the health check of port web: status 503");
 });
@@ -102,7 +102,7 @@ test("many problems of a kind are folded, and hide no other kind", () => {
   const failed = { kind: "schedule_failed", severity: "warning" } as const;
   const problems = [...Array.from({ length: 9 }, () => crashing), failed];
   const counts = (unfolded: (typeof crashing.kind)[]) =>
-    folded(problems, unfolded).map(({ shown, more }) => `${shown.length}+${more}`);
+    foldProblems(problems, unfolded).map(({ shown, more }) => `${shown.length}+${more}`);
 
   expect(counts([])).toEqual(["3+6", "1+0"]);
   expect(counts([crashing.kind])).toEqual(["9+0", "1+0"]);

@@ -31,18 +31,18 @@ export function describeBreaker(breaker: BreakerPhase, nodeName: (id: string) =>
 }
 
 /** Formats the usage of an agent's bulkhead. */
-export function formatUsage({ running, queued }: GateView, atOnce: number): string {
-  const wait = queued > 0 ? `, ${count(queued)} queued` : "";
-  return `${count(running)} of ${count(atOnce)}${wait}`;
+export function formatUsage({ running, queued }: GateView, concurrency: number): string {
+  const queueText = queued > 0 ? `, ${count(queued)} queued` : "";
+  return `${count(running)} of ${count(concurrency)}${queueText}`;
 }
 
 /** Formats the remaining calls of a rate limit. */
 export function formatRemaining(rate: RateView): string {
-  const here = `${count(rate.remaining)} of ${count(rate.burst)}`;
-  if (rate.scope === "node") return here;
+  const localText = `${count(rate.remaining)} of ${count(rate.burst)}`;
+  if (rate.scope === "node") return localText;
   if (rate.no_majority) return "No majority";
-  const all = rate.cluster_remaining === null ? "?" : count(rate.cluster_remaining);
-  return `${all} of ${count(rate.burst)}, ${count(rate.remaining)} reserved here`;
+  const clusterText = rate.cluster_remaining === null ? "?" : count(rate.cluster_remaining);
+  return `${clusterText} of ${count(rate.burst)}, ${count(rate.remaining)} reserved here`;
 }
 
 /** Formats the time until an unused rate limit is full again. */

@@ -18,19 +18,20 @@ export function healthSentence(
   if (status.problems.some(({ kind }) => kind === "cut_off")) {
     return "Only this computer is reachable";
   }
-  const wanted = agents.filter((agent) => agent.should_run);
-  const healthy = wanted.filter((agent) => !UNHEALTHY.includes(statusOf(agent)));
+  const expectedAgents = agents.filter((agent) => agent.should_run);
+  const healthyAgents = expectedAgents.filter((agent) => !UNHEALTHY.includes(statusOf(agent)));
   const parts: string[] = [];
-  if (wanted.length > 0) parts.push(share(healthy.length, wanted.length, "agent", "healthy"));
+  if (expectedAgents.length > 0)
+    parts.push(describeShare(healthyAgents.length, expectedAgents.length, "agent", "healthy"));
   if (status.nodes_known > 1) {
-    parts.push(share(status.nodes_alive, status.nodes_known, "computer", "reachable"));
+    parts.push(describeShare(status.nodes_alive, status.nodes_known, "computer", "reachable"));
   }
   const sentence = parts.length === 0 ? "this computer is ready" : parts.join(", ");
   return sentence.charAt(0).toUpperCase() + sentence.slice(1);
 }
 
-function share(good: number, all: number, noun: string, label: string): string {
-  if (all === 1) return `1 ${noun} is ${good === 1 ? "" : "not "}${label}`;
-  if (good === all) return `all ${count(all)} ${noun}s are ${label}`;
-  return `${count(good)} of ${count(all)} ${noun}s ${good === 1 ? "is" : "are"} ${label}`;
+function describeShare(goodCount: number, total: number, noun: string, label: string): string {
+  if (total === 1) return `1 ${noun} is ${goodCount === 1 ? "" : "not "}${label}`;
+  if (goodCount === total) return `all ${count(total)} ${noun}s are ${label}`;
+  return `${count(goodCount)} of ${count(total)} ${noun}s ${goodCount === 1 ? "is" : "are"} ${label}`;
 }

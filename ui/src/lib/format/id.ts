@@ -1,6 +1,6 @@
 // Formatting and ordering of ids and names.
 
-/** The first eight digits, as Covey's logs show them. */
+/** Returns the first eight digits of an id, as Covey's logs show them. */
 export function shortId(id: string): string {
   return id.slice(0, 8);
 }
@@ -10,27 +10,29 @@ export function fingerprint(id: string): string {
   return id.match(/.{1,4}/g)?.join(" ") ?? id;
 }
 
-/** `123456` → `123 456`. */
+/** Splits a pairing code into two groups: `123456` → `123 456`. */
 export function codeDigits(digits: string): string {
   return digits.replace(/^(\d{3})(\d{3})$/, "$1 $2");
 }
 
-const NAME = /^(?:[a-z0-9][a-z0-9._-]*\/)?[a-z0-9][a-z0-9._-]*$/;
+const NAME_PATTERN = /^(?:[a-z0-9][a-z0-9._-]*\/)?[a-z0-9][a-z0-9._-]*$/;
 
 /** Validates the name of an agent. Returns the error, or undefined. */
 export function nameFault(text: string): string | undefined {
   if (text === "") return "Enter a name.";
   if (text.length > 64) return "At most 64 characters.";
-  if (!NAME.test(text)) return "Use a–z, 0–9, '.', '_' and '-', with at most one '/' in between.";
+  if (!NAME_PATTERN.test(text))
+    return "Use a–z, 0–9, '.', '_' and '-', with at most one '/' in between.";
   return undefined;
 }
 
-const keys = new Map<string, string>();
+const sortKeyCache = new Map<string, string>();
 /** Maximum cached names; beyond it the cache is cleared. */
 const MAX_KEYS = 50_000;
 
 /**
- * Compares names in natural order: `echo-2` before `echo-10`. A collator takes fifty times as long.
+ * Compares names in natural order: `echo-2` before `echo-10`. Uses cached sort keys, because
+ * `Intl.Collator` takes fifty times as long.
  */
 export function byName(a: string, b: string): number {
   const x = sortKey(a);
@@ -39,10 +41,10 @@ export function byName(a: string, b: string): number {
 }
 
 function sortKey(name: string): string {
-  const known = keys.get(name);
-  if (known !== undefined) return known;
-  if (keys.size >= MAX_KEYS) keys.clear();
+  const cachedKey = sortKeyCache.get(name);
+  if (cachedKey !== undefined) return cachedKey;
+  if (sortKeyCache.size >= MAX_KEYS) sortKeyCache.clear();
   const key = name.toLowerCase().replaceAll(/\d+/g, (digits) => digits.padStart(12, "0"));
-  keys.set(name, key);
+  sortKeyCache.set(name, key);
   return key;
 }

@@ -28,13 +28,13 @@ const EMPTY: JoinPlan = {
   secrets: NONE,
 };
 
-test("invite names the addresses that it leads to", () => {
+test("addresses are parsed from an invite link", () => {
   const link = "covey://join/Bw?at=10.0.0.1:4700&at=[fd77::1]:4700";
   expect(inviteAddresses(link)).toEqual(["10.0.0.1:4700", "[fd77::1]:4700"]);
   expect(inviteAddresses("covey://join/Bw")).toEqual([]);
 });
 
-test("computer with nothing of its own joins without a question", () => {
+test("join needs no review if the computer is alone and has no data", () => {
   expect(needsReview(EMPTY)).toBe(false);
   expect(needsReview({ ...EMPTY, others: 1 })).toBe(true);
   expect(needsReview({ ...EMPTY, secrets: { count: 1, names: ["API_TOKEN"] } })).toBe(true);

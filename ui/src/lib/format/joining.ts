@@ -2,7 +2,7 @@
 
 import type { Archive, JoinPlan, Listed, Replayed } from "$lib/ipc/bindings";
 
-import { count, counted } from "./number";
+import { count, pluralize } from "./number";
 
 /** Returns the addresses in an invite link. */
 export function inviteAddresses(link: string): string[] {
@@ -12,6 +12,7 @@ export function inviteAddresses(link: string): string[] {
 /** A line of a plan. */
 export type PlanLine = { what: string; names: string; fate: string };
 
+/** Field of `JoinPlan`, its label, and the outcome for its items. */
 const LINES = [
   ["agents", "Your agents", "move along if this computer joins as an operator"],
   ["secrets", "Your secrets", "are shared there if this computer joins as an operator"],
@@ -28,13 +29,13 @@ const LINES = [
 /** Returns the non-empty lines of a plan. */
 export function planLines(plan: JoinPlan): PlanLine[] {
   return LINES.flatMap(([key, what, fate]) => {
-    const listed: Listed = plan[key];
-    if (listed.count === 0) return [];
-    const more = listed.count > listed.names.length ? ", …" : "";
+    const items: Listed = plan[key];
+    if (items.count === 0) return [];
+    const ellipsis = items.count > items.names.length ? ", …" : "";
     return [
       {
-        what: `${what} (${count(listed.count)})`,
-        names: `${listed.names.join(", ")}${more}`,
+        what: `${what} (${count(items.count)})`,
+        names: `${items.names.join(", ")}${ellipsis}`,
         fate,
       },
     ];
@@ -69,7 +70,7 @@ export function archiveLines({ group, state }: Archive): ArchiveLine[] {
 
 /** Summarizes the result of a replay. */
 export function describeReplay({ restored, existing, conflicts }: Replayed): string {
-  return `${count(restored.length)} restored, ${count(existing.length)} already present, ${counted(conflicts.length, "conflict")}`;
+  return `${count(restored.length)} restored, ${count(existing.length)} already present, ${pluralize(conflicts.length, "conflict")}`;
 }
 
 /** Describes an archived item that differs from the cluster, and why it was not restored. */
@@ -78,6 +79,6 @@ export function describeConflict({
   existing,
   reason,
 }: Replayed["conflicts"][number]): string {
-  const here = existing === null ? "" : `, ${existing} here`;
-  return `was ${archived ?? "several values"}${here}: ${reason}`;
+  const existingText = existing === null ? "" : `, ${existing} here`;
+  return `was ${archived ?? "several values"}${existingText}: ${reason}`;
 }

@@ -15,9 +15,9 @@ import type {
 } from "$lib/ipc/bindings";
 
 import type { Tone } from "./agent";
-import { count, counted } from "./number";
+import { count, pluralize } from "./number";
 import { span } from "./time";
-import { several } from "./text";
+import { listOrCount } from "./text";
 
 export const PHASES = {
   open: { label: "Open", tone: "active" },
@@ -46,54 +46,54 @@ export const CAUSES = {
 
 /** Returns the name of an account's owner. */
 export function formatAccount(account: Account, nodeName: (id: string) => string): string {
-  const [sort, ...rest] = account.split("/");
-  if (sort === "owner") return nodeName(rest.join("/"));
-  if (sort === "agent") return rest.join("/");
+  const [prefix, ...rest] = account.split("/");
+  if (prefix === "owner") return nodeName(rest.join("/"));
+  if (prefix === "agent") return rest.join("/");
   return { issue: "Issued credits", fees: "Fees", escrow: "Escrow" }[account] ?? account;
 }
 
 /** Finds an account by its id, or by the name of a node or an agent. */
-export function accountNamed(
+export function findAccount(
   text: string,
   nodes: readonly { id: string; name: string }[],
   agents: readonly { id: string }[],
 ): Account | null {
   if (text.includes("/")) return text;
-  const owned = nodes.filter(({ name }) => name === text);
-  const agent = agents.some(({ id }) => id === text);
-  const [node] = owned;
-  if (node !== undefined) return owned.length === 1 && !agent ? `owner/${node.id}` : null;
-  return agent ? `agent/${text}` : null;
+  const matchingNodes = nodes.filter(({ name }) => name === text);
+  const isAgent = agents.some(({ id }) => id === text);
+  const [node] = matchingNodes;
+  if (node !== undefined) return matchingNodes.length === 1 && !isAgent ? `owner/${node.id}` : null;
+  return isAgent ? `agent/${text}` : null;
 }
 
 export function formatCredits(amount: number): string {
-  return counted(amount, "credit");
+  return pluralize(amount, "credit");
 }
 
 /** Returns the credits that an account may bid, including holds, which a higher bid releases. */
 export function creditsOf(account: Account, accounts: readonly AccountView[]): number {
-  const found = accounts.find((one) => one.account === account);
-  return found === undefined ? 0 : found.balance + found.held;
+  const view = accounts.find((candidate) => candidate.account === account);
+  return view === undefined ? 0 : view.balance + view.held;
 }
 
 /** Party that may bid at this node. */
 export type Bidder = {
-  /** Null: the user of the node. */
+  /** Bidding agent; null for the user of the node. */
   agent: string | null;
   credits: number;
 };
 
-/** Returns the user of the node `me`, and the user's agents there that have credits. */
+/** Returns the user of the node `ownId`, and the user's agents on that node that have credits. */
 export function biddersOf(
-  me: string,
+  ownId: string,
   agents: readonly Pick<AgentView, "id" | "node" | "owner">[],
   accounts: readonly AccountView[],
 ): Bidder[] {
-  const own = agents.filter(({ node, owner }) => node === me && owner === me);
-  const rich = own
+  const ownAgents = agents.filter(({ node, owner }) => node === ownId && owner === ownId);
+  const agentBidders = ownAgents
     .map(({ id }) => ({ agent: id, credits: creditsOf(`agent/${id}`, accounts) }))
     .filter(({ credits }) => credits > 0);
-  return [{ agent: null, credits: creditsOf(`owner/${me}`, accounts) }, ...rich];
+  return [{ agent: null, credits: creditsOf(`owner/${ownId}`, accounts) }, ...agentBidders];
 }
 
 /** Returns `true` if an account other than the seller has credits. */
@@ -107,28 +107,28 @@ export function anyCanBid(seller: Account, accounts: readonly AccountView[]): bo
 /** Describes the effect of closing the bidding early. */
 export function closeEffect({ bidding }: AuctionView, nodeName: (id: string) => string): string {
   if (bidding?.kind === "sealed") {
-    return `Bidding ends, and ${counted(bidding.rows.length, "bid")} will be revealed.`;
+    return `Bidding ends, and ${pluralize(bidding.rows.length, "bid")} will be revealed.`;
   }
-  const best = bidding?.kind === "ascending" ? bidding.rows[0] : undefined;
-  if (bidding?.kind !== "ascending" || best === undefined)
+  const bestBid = bidding?.kind === "ascending" ? bidding.rows[0] : undefined;
+  if (bidding?.kind !== "ascending" || bestBid === undefined)
     return "Nothing is sold: there is no bid.";
-  const amount = best.amount ?? 0;
+  const amount = bestBid.amount ?? 0;
   return amount < bidding.reserve
     ? `Nothing is sold: the best bid of ${count(amount)} is below the reserve.`
-    : `${formatAccount(best.bidder, nodeName)} wins for ${formatCredits(amount)}.`;
+    : `${formatAccount(bestBid.bidder, nodeName)} wins for ${formatCredits(amount)}.`;
 }
 
 /** Describes the refunds of a cancellation. */
 export function cancelEffect({ bidding }: AuctionView, nodeName: (id: string) => string): string {
-  const best = bidding?.kind === "ascending" ? bidding.rows[0] : undefined;
-  if (best !== undefined) {
-    const leader = formatAccount(best.bidder, nodeName);
-    return `Nothing is sold. ${formatCredits(best.amount ?? 0)} go back to ${leader}.`;
+  const bestBid = bidding?.kind === "ascending" ? bidding.rows[0] : undefined;
+  if (bestBid !== undefined) {
+    const leader = formatAccount(bestBid.bidder, nodeName);
+    return `Nothing is sold. ${formatCredits(bestBid.amount ?? 0)} go back to ${leader}.`;
   }
-  const sealed = bidding?.kind === "sealed" ? bidding.rows : [];
-  if (sealed.length === 0) return "Nothing is sold. No credits are held.";
-  const names = sealed.map(({ bidder }) => formatAccount(bidder, nodeName));
-  return `Nothing is sold. The deposits of ${several(names, "bidder").join("")} go back.`;
+  const sealedBids = bidding?.kind === "sealed" ? bidding.rows : [];
+  if (sealedBids.length === 0) return "Nothing is sold. No credits are held.";
+  const names = sealedBids.map(({ bidder }) => formatAccount(bidder, nodeName));
+  return `Nothing is sold. The deposits of ${listOrCount(names, "bidder").join("")} go back.`;
 }
 
 /** Formats the ask of a node, which is given in thousandths of a credit per second. */
@@ -146,17 +146,19 @@ export function describePurpose(purpose: CostPurpose): string {
   return PURPOSES[purpose.kind];
 }
 
-/** Time until an account is empty, if tasks go on to cost what they did within `span`
- * milliseconds; null: they cost it nothing. */
-export function lastsMs(
+/**
+ * Returns the milliseconds until an account is empty, if tasks keep costing as much as in the last
+ * `spanMs`. Returns null if tasks cost the account nothing on balance.
+ */
+export function msUntilEmpty(
   { account, balance }: Pick<AccountView, "account" | "balance">,
   costs: readonly CostView[],
-  span: number,
+  spanMs: number,
 ): number | null {
-  const loss = costs
+  const netCost = costs
     .filter((cost) => cost.account === account && cost.purpose.kind === "task")
     .reduce((sum, { paid, received }) => sum + paid - received, 0);
-  return loss <= 0 ? null : (span * balance) / loss;
+  return netCost <= 0 ? null : (spanMs * balance) / netCost;
 }
 
 /** Returns the remaining bidding time, or the outcome. */
@@ -164,9 +166,9 @@ export function describeAuction(auction: AuctionView, nodeName: (id: string) => 
   const sale = auction.outcome?.sale;
   if (sale) return `${formatAccount(sale.winner, nodeName)} for ${count(sale.price)}`;
   if (auction.remaining_ms !== null) {
-    const leads =
+    const leaderText =
       auction.leader === null ? "" : `, ${formatAccount(auction.leader, nodeName)} leads`;
-    return `${span(auction.remaining_ms)} left${leads}`;
+    return `${span(auction.remaining_ms)} left${leaderText}`;
   }
   return auction.reason === null || auction.reason === "" ? "Not sold" : auction.reason;
 }
@@ -182,11 +184,11 @@ export function describeOutcome(auction: AuctionView, nodeName: (id: string) => 
   return `${winner} won with a bid of ${count(sale.bid)} and pays ${count(sale.price)} to ${seller}.`;
 }
 
-export function describeTaken(taken: OfferTaken): string {
-  if (taken === "revealed") return "Bid revealed";
-  if ("leads" in taken) return "Your bid leads";
-  if ("won" in taken) return `You won for ${formatCredits(taken.won.price)}`;
-  return `Sealed bid sent. ${formatCredits(taken.committed.deposit)} held until it is revealed`;
+export function describeOfferOutcome(outcome: OfferTaken): string {
+  if (outcome === "revealed") return "Bid revealed";
+  if ("leads" in outcome) return "Your bid leads";
+  if ("won" in outcome) return `You won for ${formatCredits(outcome.won.price)}`;
+  return `Sealed bid sent. ${formatCredits(outcome.committed.deposit)} held until it is revealed`;
 }
 
 /** Describes the purpose of a statement line. */
@@ -201,6 +203,6 @@ export function describeEntry(line: StatementLine): string {
 /** Parses the number typed for an option; null if it is invalid or out of bounds. */
 export function optionValue(option: AuctionOptionView, text: string): number | null {
   const value = Number(text);
-  const whole = text.trim() !== "" && Number.isSafeInteger(value);
-  return whole && value >= option.min && value <= option.max ? value : null;
+  const isInteger = text.trim() !== "" && Number.isSafeInteger(value);
+  return isInteger && value >= option.min && value <= option.max ? value : null;
 }

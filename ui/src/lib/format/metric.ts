@@ -42,7 +42,7 @@ export function metricDisplay(metric: Metric): Display {
 }
 
 /** Metrics of nodes that a heat map shows well. */
-export const HEAT = [
+export const HEAT_METRICS = [
   "cpu",
   "memory_share",
   "disk_share",
@@ -53,46 +53,46 @@ export const HEAT = [
   "latency_p95",
 ] as const satisfies Metric[];
 
-const twoDigits = new Intl.NumberFormat(LANGUAGE, { maximumSignificantDigits: 2 });
+const twoDigitFormat = new Intl.NumberFormat(LANGUAGE, { maximumSignificantDigits: 2 });
 
 /** Rounds to two significant digits, and to whole numbers from 100 on. */
-function short(value: number): string {
-  return value >= 100 || Number.isInteger(value) ? count(value) : twoDigits.format(value);
+function formatCompact(value: number): string {
+  return value >= 100 || Number.isInteger(value) ? count(value) : twoDigitFormat.format(value);
 }
 
-/** A value with its unit; `No data` where nothing was measured. */
-export function measure(unit: MetricUnit, value: number | null | undefined): string {
+/** Formats a value with its unit; `No data` if it was not measured. */
+export function formatMetric(unit: MetricUnit, value: number | null | undefined): string {
   if (value === null || value === undefined) return "No data";
   switch (unit) {
     case "percent":
-      return `${short(value)} %`;
+      return `${formatCompact(value)} %`;
     case "bytes":
       return bytes(value);
     case "bytes_per_second":
       return `${bytes(value)}/s`;
     case "per_second":
-      return `${short(value)}/s`;
+      return `${formatCompact(value)}/s`;
     case "count":
-      return short(value);
+      return formatCompact(value);
     case "milliseconds":
-      return `${short(value)} ms`;
+      return `${formatCompact(value)} ms`;
   }
 }
 
-/** A change with its sign: `+12 %`. */
-export function difference(unit: MetricUnit, change: number | null | undefined): string {
+/** Formats a change with its sign: `+12 %`. */
+export function formatChange(unit: MetricUnit, change: number | null | undefined): string {
   if (change === null || change === undefined) return "–";
   const sign = change === 0 ? "" : change > 0 ? "+" : "−";
-  return `${sign}${measure(unit, Math.abs(change))}`;
+  return `${sign}${formatMetric(unit, Math.abs(change))}`;
 }
 
 /** Returns the top of a scale: 100 for percentages, or a round number above all values. */
-export function ceiling(unit: MetricUnit, values: readonly (number | null)[]): number {
-  const most = Math.max(0, ...values.filter((value) => value !== null));
-  if (unit === "percent") return Math.max(100, most);
-  if (most === 0) return 1;
+export function scaleMax(unit: MetricUnit, values: readonly (number | null)[]): number {
+  const max = Math.max(0, ...values.filter((value) => value !== null));
+  if (unit === "percent") return Math.max(100, max);
+  if (max === 0) return 1;
   const step = unit.startsWith("bytes")
-    ? 2 ** Math.floor(Math.log2(most))
-    : 10 ** Math.floor(Math.log10(most));
-  return Math.ceil(most / step) * step;
+    ? 2 ** Math.floor(Math.log2(max))
+    : 10 ** Math.floor(Math.log10(max));
+  return Math.ceil(max / step) * step;
 }

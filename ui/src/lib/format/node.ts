@@ -17,7 +17,7 @@ import { byName } from "./id";
 export const NODE_STATES = {
   alive: { label: "Up", tone: "ok" },
   suspect: { label: "Slow", tone: "warn" },
-  // The label also holds if this computer is the one that is cut off.
+  // "Unreachable" is also true if this computer is the one that is cut off.
   down: { label: "Unreachable", tone: "bad" },
   left: { label: "Shut down", tone: "idle" },
   sleeping: { label: "Sleeping", tone: "idle" },
@@ -25,7 +25,7 @@ export const NODE_STATES = {
   unseen: { label: "Unknown", tone: "idle" },
 } as const satisfies Record<NodeState, { label: string; tone: Tone }>;
 
-/** Label, description and remedy for each state of a disk. */
+/** Label, tone and advice (`now`) for each state of a disk. */
 export const DISK_STATES = {
   healthy: { label: "Healthy", tone: "ok", now: "" },
   filling: {
@@ -55,7 +55,10 @@ export const DISK_STATES = {
   },
 } as const satisfies Record<DiskState, { label: string; tone: Tone; now: string }>;
 
-/** Returns the status of a node that accepts no agents. A drain takes precedence over its cause. */
+/**
+ * Returns the status of a node that accepts no agents. A drain takes precedence over leaving and
+ * cordoned.
+ */
 export function schedulingStatus({ leaving, drain }: SchedulingView): {
   label: string;
   tone: Tone;
@@ -171,17 +174,20 @@ export const REFUSALS = {
   version: "Incompatible versions of Covey. Update the older one.",
 } as const satisfies Record<Refusal, string>;
 
-/** Names the computer whose Covey is too old, as far as both versions are known. */
-export function updateAdvice(own: string, other: { name: string; version?: string }): string {
-  const { name, version = own } = other;
-  const order = byName(own, version);
+/**
+ * Returns advice that names the computer to update, or generic advice if the peer's version is
+ * unknown.
+ */
+export function updateAdvice(ownVersion: string, peer: { name: string; version?: string }): string {
+  const { name, version = ownVersion } = peer;
+  const order = byName(ownVersion, version);
   if (order === 0) return REFUSALS.version;
   return order < 0
-    ? `Update Covey on this computer: it has version ${own}, and ${name} has ${version}.`
-    : `Update Covey on ${name}: it has version ${version}, and this computer has ${own}.`;
+    ? `Update Covey on this computer: it has version ${ownVersion}, and ${name} has ${version}.`
+    : `Update Covey on ${name}: it has version ${version}, and this computer has ${ownVersion}.`;
 }
 
-export const ASK_PHASES = {
+export const REQUEST_PHASES = {
   sent: "Connecting…",
   waiting: "Waiting for approval",
   refused: "Not admitted",
@@ -198,8 +204,8 @@ export function osLabel(os: string): string {
   return OS_LABELS[os] ?? os;
 }
 
-/** Returns `true` if `role` has at least the rights of `needs`. */
-export function hasRole(role: Role | undefined, needs: Role): boolean {
+/** Returns `true` if `role` has at least the rights of `requiredRole`. */
+export function hasRole(role: Role | undefined, requiredRole: Role): boolean {
   if (role === undefined) return false;
-  return ROLE_ORDER.indexOf(role) <= ROLE_ORDER.indexOf(needs);
+  return ROLE_ORDER.indexOf(role) <= ROLE_ORDER.indexOf(requiredRole);
 }

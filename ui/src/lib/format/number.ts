@@ -10,37 +10,39 @@ export const LANGUAGE: string | undefined = (() => {
   }
 })();
 
-const whole = new Intl.NumberFormat(LANGUAGE, { maximumFractionDigits: 0 });
-const tenths = new Intl.NumberFormat(LANGUAGE, {
+const integerFormat = new Intl.NumberFormat(LANGUAGE, { maximumFractionDigits: 0 });
+const tenthsFormat = new Intl.NumberFormat(LANGUAGE, {
   minimumFractionDigits: 1,
   maximumFractionDigits: 1,
 });
 
 export function count(value: number): string {
-  return whole.format(value);
+  return integerFormat.format(value);
 }
 
-/** `1 agent`, `2 agents`. */
-export function counted(value: number, one: string, many = `${one}s`): string {
-  return `${count(value)} ${value === 1 ? one : many}`;
+/** Formats a number with its noun: `1 agent`, `2 agents`. */
+export function pluralize(value: number, singular: string, plural = `${singular}s`): string {
+  return `${count(value)} ${value === 1 ? singular : plural}`;
 }
 
 export function percent(value: number): string {
-  return `${whole.format(value)} %`;
+  return `${integerFormat.format(value)} %`;
 }
 
 export function memory(mib: number): string {
-  return mib < 1_024 ? `${whole.format(mib)} MiB` : `${tenths.format(mib / 1_024)} GiB`;
+  return mib < 1_024
+    ? `${integerFormat.format(mib)} MiB`
+    : `${tenthsFormat.format(mib / 1_024)} GiB`;
 }
 
 export function bytes(size: number): string {
-  if (size < 1_024) return `${whole.format(size)} B`;
-  return size < 1_048_576 ? `${tenths.format(size / 1_024)} KiB` : memory(size / 1_048_576);
+  if (size < 1_024) return `${integerFormat.format(size)} B`;
+  return size < 1_048_576 ? `${tenthsFormat.format(size / 1_024)} KiB` : memory(size / 1_048_576);
 }
 
 /** Formats a short measured duration: `340 µs`, `1.2 ms`, `3.4 s`. */
-export function took(us: number): string {
-  if (us < 1_000) return `${whole.format(us)} µs`;
-  if (us < 1_000_000) return `${tenths.format(us / 1_000)} ms`;
-  return `${tenths.format(us / 1_000_000)} s`;
+export function formatMicros(us: number): string {
+  if (us < 1_000) return `${integerFormat.format(us)} µs`;
+  if (us < 1_000_000) return `${tenthsFormat.format(us / 1_000)} ms`;
+  return `${tenthsFormat.format(us / 1_000_000)} s`;
 }

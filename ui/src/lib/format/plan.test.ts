@@ -48,18 +48,18 @@ test("moves in progress continue after a pause and after an end", () => {
 });
 
 test("every move is counted once", () => {
-  const sums = tally(plan("running", "done", "done", "failed", "waiting"));
+  const counts = tally(plan("running", "done", "done", "failed", "waiting"));
 
-  expect(sums).toEqual({ all: 4, done: 2, failed: 1, waiting: 1, moving: 0, superseded: 0 });
+  expect(counts).toEqual({ all: 4, done: 2, failed: 1, waiting: 1, moving: 0, superseded: 0 });
 });
 
 test("next and last move have due times while moves are pending", () => {
-  const three = plan("running", "done", "waiting", "waiting");
+  const runningPlan = plan("running", "done", "waiting", "waiting");
 
-  expect(dueTimes(three, 100_001)).toEqual({ next: 110_000, last: 120_000 });
-  expect(dueTimes(three, 99_000)).toEqual({ next: 100_000, last: 120_000 });
-  expect(dueTimes(three, 120_000)).toBeNull();
-  expect(dueTimes({ ...three, phase: "paused" }, 100_001)).toBeNull();
+  expect(dueTimes(runningPlan, 100_001)).toEqual({ next: 110_000, last: 120_000 });
+  expect(dueTimes(runningPlan, 99_000)).toEqual({ next: 100_000, last: 120_000 });
+  expect(dueTimes(runningPlan, 120_000)).toBeNull();
+  expect(dueTimes({ ...runningPlan, phase: "paused" }, 100_001)).toBeNull();
 });
 
 test("every rate has a label, including custom rates", () => {

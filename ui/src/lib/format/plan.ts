@@ -14,8 +14,8 @@ export const MOVE_STATES = {
 } as const satisfies Record<MoveState, { label: string; tone: Tone }>;
 
 /**
- * Status of a plan. The node records only an abort, so a plan counts as finished once no move is
- * open.
+ * Status of a plan. The node has no phase for a finished plan, so a plan counts as finished once no
+ * move is waiting or in progress.
  */
 export type PlanStatus = "running" | "paused" | "finished" | "ended";
 
@@ -29,9 +29,9 @@ export const PLAN_STATUSES = {
 export type Tally = Record<MoveState, number> & { all: number };
 
 export function tally({ moves }: Pick<PlanView, "moves">): Tally {
-  const sums = { waiting: 0, moving: 0, done: 0, failed: 0, superseded: 0, all: moves.length };
-  for (const { state } of moves) sums[state] += 1;
-  return sums;
+  const counts = { waiting: 0, moving: 0, done: 0, failed: 0, superseded: 0, all: moves.length };
+  for (const { state } of moves) counts[state] += 1;
+  return counts;
 }
 
 export function planStatus(plan: Pick<PlanView, "phase" | "moves">): PlanStatus {
@@ -65,8 +65,8 @@ export function dueTimes(
 ): { next: number; last: number } | null {
   const last = started + (moves.length - 1) * interval_ms;
   if (phase !== "running" || last <= now || interval_ms === 0) return null;
-  const begun = Math.max(0, Math.floor((now - started) / interval_ms) + 1);
-  return { next: started + begun * interval_ms, last };
+  const startedMoves = Math.max(0, Math.floor((now - started) / interval_ms) + 1);
+  return { next: started + startedMoves * interval_ms, last };
 }
 
 /** Choices for the interval between moves. */
@@ -78,13 +78,13 @@ export const RATES = [
 ] as const;
 
 export function rateLabel(interval_ms: number): string {
-  const known = RATES.find((rate) => rate.interval_ms === interval_ms);
-  if (known !== undefined) return known.label;
+  const preset = RATES.find((rate) => rate.interval_ms === interval_ms);
+  if (preset !== undefined) return preset.label;
   return interval_ms < 1_000 ? `1 every ${interval_ms} ms` : `1 every ${span(interval_ms)}`;
 }
 
 /** Minimum duration of planned moves: `at least 1 min 50 s`. */
 export function describeDuration(moves: number, interval_ms: number): string {
-  const whole = (moves - 1) * interval_ms;
-  return whole < 1_000 ? "a few seconds" : `at least ${span(whole)}`;
+  const totalMs = (moves - 1) * interval_ms;
+  return totalMs < 1_000 ? "a few seconds" : `at least ${span(totalMs)}`;
 }

@@ -1,12 +1,12 @@
-// Layout of the node's list of problems; the node has written the sentences.
+// Layout of the node's list of problems. The node supplies the sentences.
 
 import type { ProblemKind, ProblemView, Remedy } from "$lib/ipc/bindings";
 
 import { formatTime } from "./time";
-import { grouped } from "./text";
+import { groupBy } from "./text";
 
 /** Number of problems of one kind that are shown before the rest is folded. */
-const SHOWN = 3;
+const MAX_PER_KIND = 3;
 
 export const isNotice = ({ severity }: Pick<ProblemView, "severity">): boolean =>
   severity === "notice";
@@ -16,16 +16,20 @@ export const remedyLabel = ({ label, snapshot_taken }: Remedy, now: number): str
     ? label
     : `${label} from the snapshot of ${formatTime(snapshot_taken, now)}`;
 
-/** Groups problems by kind. A large group is cut unless it is `unfolded`; `more` counts the rest. */
-export function folded<P extends Pick<ProblemView, "kind" | "severity">>(
+/**
+ * Groups problems by severity and kind. A large group is truncated unless its kind is in
+ * `unfoldedKinds`; `more` counts the hidden problems.
+ */
+export function foldProblems<P extends Pick<ProblemView, "kind" | "severity">>(
   problems: readonly P[],
-  unfolded: readonly ProblemKind[],
+  unfoldedKinds: readonly ProblemKind[],
 ): { key: string; kind: ProblemKind; shown: readonly P[]; more: number }[] {
-  const kinds = grouped(problems, ({ kind, severity }) => `${severity} ${kind}`);
-  return [...kinds].map(([key, alike]) => {
-    const [{ kind }] = alike;
-    const isWhole = unfolded.includes(kind) || alike.length <= SHOWN + 1;
-    const shown = isWhole ? alike : alike.slice(0, SHOWN);
-    return { key, kind, shown, more: alike.length - shown.length };
+  const groups = groupBy(problems, ({ kind, severity }) => `${severity} ${kind}`);
+  return [...groups].map(([key, group]) => {
+    const [{ kind }] = group;
+    // A single extra problem is shown, because a "show more" row would take the same space.
+    const showsAll = unfoldedKinds.includes(kind) || group.length <= MAX_PER_KIND + 1;
+    const shown = showsAll ? group : group.slice(0, MAX_PER_KIND);
+    return { key, kind, shown, more: group.length - shown.length };
   });
 }

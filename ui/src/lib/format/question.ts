@@ -2,7 +2,7 @@
 
 import type { QuestionView } from "$lib/ipc/bindings";
 
-import { titled } from "./text";
+import { toTitle } from "./text";
 
 /** Field of a form. */
 export type QuestionField = {
@@ -10,7 +10,7 @@ export type QuestionField = {
   label: string;
   hint: string;
   kind: "text" | "number" | "boolean";
-  /** Values to choose from; empty: any. */
+  /** Values to choose from; empty if any value is allowed. */
   options: readonly string[];
   required: boolean;
 };
@@ -23,10 +23,10 @@ export function fieldsOf(schema: string): QuestionField[] {
   const { properties = {}, required = [] } = JSON.parse(schema) as Schema;
   return Object.entries(properties).map(([name, property]) => ({
     name,
-    label: property.title ?? titled(name),
+    label: property.title ?? toTitle(name),
     hint: property.description ?? "",
     kind: property.type === "string" ? "text" : property.type === "boolean" ? "boolean" : "number",
-    // A schema distinguishes a number from its text, but the user sees one option.
+    // A schema may list both `1` and `"1"`, which the user sees as the same option.
     options:
       property.type === "boolean"
         ? ["true", "false"]
@@ -35,21 +35,21 @@ export function fieldsOf(schema: string): QuestionField[] {
   }));
 }
 
-/** Answer as typed into a form; null while a required field is empty. */
+/** Converts the inputs of a form to an answer; null while a required field is empty. */
 export function formAnswer(
   fields: readonly QuestionField[],
-  typed: Readonly<Record<string, string>>,
+  inputs: Readonly<Record<string, string>>,
 ): Record<string, unknown> | null {
-  const value = (kind: QuestionField["kind"], text: string): unknown => {
+  const parseValue = (kind: QuestionField["kind"], text: string): unknown => {
     if (kind === "text") return text;
     return kind === "number" ? Number(text) : text === "true";
   };
-  if (fields.some(({ name, required }) => required && !typed[name])) return null;
-  const given = fields.flatMap(({ name, kind }) => {
-    const text = typed[name] ?? "";
-    return text === "" ? [] : [[name, value(kind, text)] as const];
+  if (fields.some(({ name, required }) => required && !inputs[name])) return null;
+  const entries = fields.flatMap(({ name, kind }) => {
+    const text = inputs[name] ?? "";
+    return text === "" ? [] : [[name, parseValue(kind, text)] as const];
   });
-  return Object.fromEntries(given);
+  return Object.fromEntries(entries);
 }
 
 /** Formats an answer. */

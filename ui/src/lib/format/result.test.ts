@@ -10,15 +10,15 @@ const event = (fact: object, origin = "00a1") =>
 
 test("result of an action is the first outcome of its subject", () => {
   const start = event({ kind: "agent_start_requested", name: "web" });
-  const other = event({ kind: "agent_started", name: "db" });
+  const unrelatedEvent = event({ kind: "agent_started", name: "db" });
   const started = event({ kind: "agent_started", name: "web", names: ["db", "web"] });
   const drain = event({ kind: "drain_requested", node: "00a2" });
   const drained = event({ kind: "drained", moved: 3 }, "00a2");
-  const events = [start, other, started, drain, drained];
+  const events = [start, unrelatedEvent, started, drain, drained];
 
   expect(resultOf(start, events)).toBe(started);
   expect(resultOf(drain, events)).toBe(drained);
-  expect(resultOf(other, events)).toBeUndefined();
+  expect(resultOf(unrelatedEvent, events)).toBeUndefined();
 });
 
 test("action that was superseded has no result", () => {

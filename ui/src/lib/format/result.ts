@@ -3,43 +3,48 @@
 import type { EventKind, EventRecord } from "$lib/ipc/bindings";
 
 type Kind = EventKind["kind"];
-type Ending = {
+/** Kinds of events that conclude an action, and the field that links them to the action. */
+type ResultRule = {
   /** Field that names the subject in the action and in its result. */
-  by: "name" | "node" | "session" | "auction";
+  subjectField: "name" | "node" | "session" | "auction";
   kinds: readonly Kind[];
 };
 
-const ENDINGS: Partial<Record<Kind, Ending>> = {
-  agent_start_requested: { by: "name", kinds: ["agent_started", "agent_exited"] },
-  agent_restart_requested: { by: "name", kinds: ["agent_started"] },
-  agent_stop_requested: { by: "name", kinds: ["agent_exited"] },
+const RESULT_RULES: Partial<Record<Kind, ResultRule>> = {
+  agent_start_requested: { subjectField: "name", kinds: ["agent_started", "agent_exited"] },
+  agent_restart_requested: { subjectField: "name", kinds: ["agent_started"] },
+  agent_stop_requested: { subjectField: "name", kinds: ["agent_exited"] },
   agent_move_requested: {
-    by: "name",
+    subjectField: "name",
     kinds: ["agent_handed_over", "hand_over_failed", "agent_started"],
   },
-  drain_requested: { by: "node", kinds: ["drained"] },
-  join_requested: { by: "node", kinds: ["member_admitted", "join_refused"] },
-  session_started: { by: "session", kinds: ["session_ended"] },
-  auction_opened: { by: "auction", kinds: ["auction_closed", "auction_cancelled"] },
+  drain_requested: { subjectField: "node", kinds: ["drained"] },
+  join_requested: { subjectField: "node", kinds: ["member_admitted", "join_refused"] },
+  session_started: { subjectField: "session", kinds: ["session_ended"] },
+  auction_opened: { subjectField: "auction", kinds: ["auction_closed", "auction_cancelled"] },
 };
 
-/** Result of `action` among `events`, oldest first; undefined if none is known, or if another action
- * on the same subject came before. */
+/**
+ * Returns the event in `events` (oldest first) that concludes `action`. Returns undefined if no
+ * such event is known, or if a later action on the same subject precedes it.
+ */
 export function resultOf<E extends EventRecord>(action: E, events: readonly E[]): E | undefined {
-  const ending = ENDINGS[action.fact.kind];
-  if (ending === undefined) return undefined;
-  const { by, kinds } = ending;
-  const subject = fieldOf(action, by);
-  const next = events
+  const rule = RESULT_RULES[action.fact.kind];
+  if (rule === undefined) return undefined;
+  const { subjectField, kinds } = rule;
+  const subject = subjectOf(action, subjectField);
+  const nextEvent = events
     .slice(events.indexOf(action) + 1)
     .find(
       (event) =>
-        (fieldOf(event, by) === subject || event.fact.names?.includes(String(subject))) &&
-        (kinds.includes(event.fact.kind) || ENDINGS[event.fact.kind]?.by === by),
+        (subjectOf(event, subjectField) === subject ||
+          event.fact.names?.includes(String(subject))) &&
+        (kinds.includes(event.fact.kind) ||
+          RESULT_RULES[event.fact.kind]?.subjectField === subjectField),
     );
-  return next && kinds.includes(next.fact.kind) ? next : undefined;
+  return nextEvent && kinds.includes(nextEvent.fact.kind) ? nextEvent : undefined;
 }
 
-function fieldOf({ origin, fact }: EventRecord, field: Ending["by"]): unknown {
+function subjectOf({ origin, fact }: EventRecord, field: ResultRule["by"]): unknown {
   return fact.kind === "drained" ? origin : (fact as Record<string, unknown>)[field];
 }

@@ -2,13 +2,13 @@
 
 import type { Sentence, SentencePart } from "$lib/ipc/bindings";
 
-import { moment } from "./time";
+import { formatDateTime } from "./time";
 
 /** Renders a part as text: a node by its current name, a time in the viewer's zone. */
 export function partText(part: SentencePart, nodeName: (id: string) => string): string {
   if (typeof part === "string") return part;
   if ("node" in part) return nodeName(part.node);
-  if ("time" in part) return moment(part.time);
+  if ("time" in part) return formatDateTime(part.time);
   return Object.values(part).join("");
 }
 

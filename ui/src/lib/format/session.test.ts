@@ -14,9 +14,9 @@ import {
   stateMark,
 } from "./session";
 
-const note = (more: Partial<NoteView>): NoteView => ({
+const note = (overrides: Partial<NoteView>): NoteView => ({
   ...{ at: 0, after_us: 0, round: 2, kind: "answered", agent: null },
-  ...{ node: null, epoch: null, submitted_by: null, participants: [], text: "", ...more },
+  ...{ node: null, epoch: null, submitted_by: null, participants: [], text: "", ...overrides },
 });
 
 test("reply is shown without JSON punctuation, and other text unchanged", () => {

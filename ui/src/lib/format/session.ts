@@ -14,7 +14,7 @@ import type {
 import { acceptsMessages, type Tone } from "./agent";
 import { count, percent } from "./number";
 import { span } from "./time";
-import { titled } from "./text";
+import { toTitle } from "./text";
 
 type Mark = { label: string; tone: Tone };
 
@@ -31,7 +31,7 @@ export const STATES = {
 
 /** Returns the state of a session, or its phase while it runs. */
 export function stateMark({ state, phase }: Pick<SessionRow, "state" | "phase">): Mark {
-  return state === "running" ? { ...STATES.running, label: titled(phase) } : STATES[state];
+  return state === "running" ? { ...STATES.running, label: toTitle(phase) } : STATES[state];
 }
 
 export const PARTICIPANT_STATES = {
@@ -54,7 +54,9 @@ export function formatDoc(doc: string): string {
   return doc.replaceAll(/`([^`]+)`/gu, "“$1”");
 }
 
-/** Formats an agent's reply without JSON punctuation. Other texts than objects stay unchanged. */
+/**
+ * Formats an agent's reply without JSON punctuation. A text that is no JSON object stays unchanged.
+ */
 export function formatReply(text: string): string {
   try {
     const answer: unknown = JSON.parse(text);
@@ -97,25 +99,25 @@ export function participantLabel(
 
 /** Describes an entry of the journal. */
 export function describeNote(note: NoteView, relay: string | null): string {
-  const who = note.agent ?? note.participants.join(", ");
-  if (note.kind === "asked") return `Round ${note.round}, asked: ${who}`;
-  const what = `${NOTES[note.kind]} ${who}`.trim();
-  return relay === null ? what : `${what}, relayed by ${relay}`;
+  const agentNames = note.agent ?? note.participants.join(", ");
+  if (note.kind === "asked") return `Round ${note.round}, asked: ${agentNames}`;
+  const description = `${NOTES[note.kind]} ${agentNames}`.trim();
+  return relay === null ? description : `${description}, relayed by ${relay}`;
 }
 
 /** Describes the progress or the outcome of a session. */
 export function describeSession(row: SessionRow): string {
   if (row.state !== "running") return row.summary;
-  const needed = row.quorum === 0 ? "" : `, ${count(row.quorum)} needed`;
-  const answered = `${count(row.answered)} of ${count(row.participants)} responded${needed}`;
-  return `${row.phase}, ${answered}, ${span(row.remaining_ms)} left`;
+  const quorumText = row.quorum === 0 ? "" : `, ${count(row.quorum)} needed`;
+  const progressText = `${count(row.answered)} of ${count(row.participants)} responded${quorumText}`;
+  return `${row.phase}, ${progressText}, ${span(row.remaining_ms)} left`;
 }
 
 export const sessionTitle = ({ id, subject }: Pick<SessionRow, "id" | "subject">): string =>
   subject === "" ? `Session ${id}` : subject;
 
 /** Initial values for a new session. The user chooses the missing values. */
-export type SessionModel = {
+export type SessionPreset = {
   protocol: string;
   subject?: string;
   options?: Readonly<Record<string, string>>;
@@ -123,7 +125,7 @@ export type SessionModel = {
 };
 
 /** Returns the values that repeat a session. */
-export const modelOf = ({ row, options, participants }: SessionView): SessionModel => ({
+export const presetOf = ({ row, options, participants }: SessionView): SessionPreset => ({
   protocol: row.protocol,
   subject: row.subject,
   options,
@@ -135,26 +137,26 @@ export function readSession(text: string): SessionView | undefined {
   try {
     const view = JSON.parse(text) as Partial<SessionView> | null;
     const lists = [view?.journal, view?.participants, view?.tally?.rows];
-    const whole = typeof view?.row?.id === "number" && typeof view.options === "object";
-    return whole && lists.every(Array.isArray) ? (view as SessionView) : undefined;
+    const hasHeader = typeof view?.row?.id === "number" && typeof view.options === "object";
+    return hasHeader && lists.every(Array.isArray) ? (view as SessionView) : undefined;
   } catch {
     return undefined;
   }
 }
 
-/** Formats a percentage; a dash if `whole` is zero. */
-export const formatShare = (part: number, whole: number): string =>
-  whole === 0 ? "–" : percent((100 * part) / whole);
+/** Formats a percentage; a dash if `total` is zero. */
+export const formatShare = (part: number, total: number): string =>
+  total === 0 ? "–" : percent((100 * part) / total);
 
-/** Mean of the latest ratings of an agent's answers, in percent; null: it has none. */
+/** Returns the mean accuracy in an agent's latest ratings, in percent; null without ratings. */
 export function ratingOf({ feedback }: Pick<ParticipantRecordView, "feedback">): number | null {
   const sum = feedback.reduce((sum, { accuracy }) => sum + accuracy, 0);
   return feedback.length === 0 ? null : sum / feedback.length;
 }
 
-/** Returns a percentage for a bar. */
-export function share(amount: number, of: number): number {
-  return of === 0 ? 0 : Math.min(100, (100 * amount) / of);
+/** Returns `amount` as a percentage of `total`, capped at 100. */
+export function percentOf(amount: number, total: number): number {
+  return total === 0 ? 0 : Math.min(100, (100 * amount) / total);
 }
 
 /** Entry of the journal in which a participant replied or failed. */
@@ -164,8 +166,8 @@ export type Utterance = { note: NoteView; agent: string; asked: NoteView | undef
 export function utterancesOf(journal: readonly NoteView[]): Utterance[] {
   return journal.flatMap((note) => {
     if (note.agent === null || (note.kind !== "answered" && note.kind !== "failed")) return [];
-    const asked = journal.find(({ kind, round }) => kind === "asked" && round === note.round);
-    return [{ note, agent: note.agent, asked }];
+    const request = journal.find(({ kind, round }) => kind === "asked" && round === note.round);
+    return [{ note, agent: note.agent, asked: request }];
   });
 }
 
@@ -173,12 +175,12 @@ export function utterancesOf(journal: readonly NoteView[]): Utterance[] {
 export function acceptances(
   journal: readonly NoteView[],
 ): { round: number; accepted: number; asked: number }[] {
-  const asked = journal.filter(
+  const requests = journal.filter(
     ({ kind, participants }) => kind === "asked" && participants.length > 1,
   );
-  return asked.flatMap(({ round, participants }) => {
-    const own = journal.filter((note) => note.round === round && note.kind === "answered");
-    const verdicts = own.flatMap(({ text }) => verdictOf(text) ?? []);
+  return requests.flatMap(({ round, participants }) => {
+    const responses = journal.filter((note) => note.round === round && note.kind === "answered");
+    const verdicts = responses.flatMap(({ text }) => verdictOf(text) ?? []);
     const accepted = verdicts.filter(Boolean).length;
     return verdicts.length === 0 ? [] : [{ round, accepted, asked: participants.length }];
   });

@@ -50,14 +50,14 @@ export function formatTarget(target: SettingTarget, nodeName: (id: string) => st
   return target === "cluster" ? "for all nodes" : `for ${nodeName(target.node)}`;
 }
 
-export function describeChangeKind(how: SettingsHow): string {
-  if (how === "changed") return "Changed";
-  return how === "reset" ? "Reset" : `Rolled back to ${how.rolled_back.to}`;
+export function describeChangeKind(changeKind: SettingsHow): string {
+  if (changeKind === "changed") return "Changed";
+  return changeKind === "reset" ? "Reset" : `Rolled back to ${changeKind.rolled_back.to}`;
 }
 
 /** Formats an edit, such as `30s → 1m`, and marks unset values. */
-export function describeEdit({ old, new: fresh }: Pick<SettingEdit, "old" | "new">): string {
-  return `${old ?? "not set"} → ${fresh ?? "not set"}`;
+export function describeEdit({ old, new: newValue }: Pick<SettingEdit, "old" | "new">): string {
+  return `${old ?? "not set"} → ${newValue ?? "not set"}`;
 }
 
 /** Returns the change that sets or unsets `key` in the scope `target`. */

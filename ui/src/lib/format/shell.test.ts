@@ -1,13 +1,13 @@
 import { expect, test } from "vitest";
 
-import { auctionLine, lineOf, sessionLine } from "./shell";
+import { auctionLine, commandLineOf, sessionLine } from "./shell";
 
-test("command line names what the action is about, quoted for a shell", () => {
-  expect(lineOf("agent.move", "greeter", "Ada's laptop")).toBe(
+test("placeholders of a command line are replaced by shell-quoted arguments", () => {
+  expect(commandLineOf("agent.move", "greeter", "Ada's laptop")).toBe(
     "covey move greeter 'Ada'\\''s laptop'",
   );
-  expect(lineOf("session.cancel", 7)).toBe("covey session cancel 7");
-  expect(lineOf("agent.stop")).toBe("covey stop NAME");
+  expect(commandLineOf("session.cancel", 7)).toBe("covey session cancel 7");
+  expect(commandLineOf("agent.stop")).toBe("covey stop NAME");
 });
 
 test("form of a session or an auction is one command line", () => {

@@ -3,7 +3,7 @@
 
 import type { Args } from "$lib/ipc/protocol";
 
-/** By the name of a command, or the id of an action. A person fills in what is in capitals. */
+/** Command lines by command name or action id. Words in capitals are placeholders. */
 const LINES = {
   "agent.start": `covey start NAME -- PROGRAM`,
   "agent.stop": `covey stop NAME`,
@@ -89,44 +89,47 @@ const LINES = {
   "model.chat": `covey model chat MODEL PROMPT`,
 } as const;
 
-export type Lined = keyof typeof LINES;
+export type CommandLineId = keyof typeof LINES;
 
 /** Command line of an action, if it has one. */
 export function actionLine(id: string): string | undefined {
-  return Object.hasOwn(LINES, id) ? LINES[id as Lined] : undefined;
+  return Object.hasOwn(LINES, id) ? LINES[id as CommandLineId] : undefined;
 }
 
-/** Command line with `words` in place of its first capitals. */
-export function lineOf(id: Lined, ...words: readonly (string | number)[]): string {
-  const rest = words.map((word) => quoted(String(word)));
-  return LINES[id].replaceAll(/\b[A-Z]{2,}\b/g, (place) => rest.shift() ?? place);
+/** Returns the command line of `id`, with its placeholders replaced by `words` in order. */
+export function commandLineOf(id: CommandLineId, ...words: readonly (string | number)[]): string {
+  const remainingWords = words.map((word) => shellQuote(String(word)));
+  return LINES[id].replaceAll(
+    /\b[A-Z]{2,}\b/g,
+    (placeholder) => remainingWords.shift() ?? placeholder,
+  );
 }
 
-/** Command line that starts a session as its form does. */
+/** Returns the command line that is equivalent to the form for a new session. */
 export function sessionLine(plan: Args<"session.start">): string {
   const { protocol, subject = "", participants = [], options = {}, answer_timeout_ms } = plan;
   return [
-    lineOf("session.start", protocol, participants.join(",")),
-    ...(subject === "" ? [] : ["--about", quoted(subject)]),
-    ...Object.entries(options).flatMap(([name, value]) => ["-o", quoted(`${name}=${value}`)]),
+    commandLineOf("session.start", protocol, participants.join(",")),
+    ...(subject === "" ? [] : ["--about", shellQuote(subject)]),
+    ...Object.entries(options).flatMap(([name, value]) => ["-o", shellQuote(`${name}=${value}`)]),
     ...(answer_timeout_ms === undefined ? [] : ["--answer", spanArgument(answer_timeout_ms)]),
   ].join(" ");
 }
 
-/** Command line that starts an auction as its form does. */
+/** Returns the command line that is equivalent to the form for a new auction. */
 export function auctionLine(terms: Args<"auction.create">): string {
   const { kind, lot, duration_ms, options = {}, capability, solicit = false } = terms;
   return [
-    lineOf("auction.create", kind, lot, spanArgument(duration_ms)),
+    commandLineOf("auction.create", kind, lot, spanArgument(duration_ms)),
     ...Object.entries(options).flatMap(([name, value]) => ["--set", `${name}=${value}`]),
-    ...(capability === undefined ? [] : ["--cap", quoted(capability)]),
+    ...(capability === undefined ? [] : ["--cap", shellQuote(capability)]),
     ...(solicit ? ["--solicit"] : []),
   ].join(" ");
 }
 
 const spanArgument = (ms: number): string => (ms % 1_000 === 0 ? `${ms / 1_000}s` : `${ms}ms`);
 
-/** A word as a POSIX shell hands it over unchanged. */
-export function quoted(word: string): string {
+/** Quotes a word if a POSIX shell would otherwise split or expand it. */
+export function shellQuote(word: string): string {
   return /^[\w.,:/@%+=-]+$/u.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }

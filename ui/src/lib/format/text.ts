@@ -1,43 +1,43 @@
 // Formatting of identifiers and lists of names.
 
-import { counted } from "./number";
+import { pluralize } from "./number";
 
 /** Maximum number of names in a sentence. */
 const MAX_NAMES = 3;
 /** Maximum length of a text quoted in a sentence. */
 const MAX_CHARACTERS = 160;
 
-/** `contract_net` as `contract net`. */
-export function spaced(name: string): string {
+/** Replaces underscores with spaces: `contract_net` → `contract net`. */
+export function withSpaces(name: string): string {
   return name.replaceAll("_", " ");
 }
 
-/** `first_price` as `First price`. */
-export function titled(name: string): string {
-  const words = spaced(name);
+/** Formats an identifier as a title: `first_price` → `First price`. */
+export function toTitle(name: string): string {
+  const words = withSpaces(name);
   return words.charAt(0).toUpperCase() + words.slice(1);
 }
 
 /** Truncates a text for use in a sentence. */
-export function shortened(text: string): string {
+export function truncate(text: string): string {
   return text.length > MAX_CHARACTERS ? `${text.slice(0, MAX_CHARACTERS)}…` : text;
 }
 
-/** `a`, `a and b`, `a, b and c`. */
-export function listed<T>(items: readonly T[]): (T | string)[] {
+/** Inserts the separators of a list between `items`: `a`, `a and b`, `a, b and c`. */
+export function joinList<T>(items: readonly T[]): (T | string)[] {
   return items.flatMap((item, i): (T | string)[] => {
     if (i === 0) return [item];
     return [i === items.length - 1 ? " and " : ", ", item];
   });
 }
 
-/** `a, b and c`, or `4 agents` if there are more than three. */
-export function several<T>(items: readonly T[], noun: string): (T | string)[] {
-  return items.length > MAX_NAMES ? [counted(items.length, noun)] : listed(items);
+/** Lists up to three items as `a, b and c`, and counts more as `4 agents`. */
+export function listOrCount<T>(items: readonly T[], noun: string): (T | string)[] {
+  return items.length > MAX_NAMES ? [pluralize(items.length, noun)] : joinList(items);
 }
 
 /** Groups `items` by a key, in order of first appearance. */
-export function grouped<K, T>(items: Iterable<T>, keyOf: (item: T) => K): Map<K, [T, ...T[]]> {
+export function groupBy<K, T>(items: Iterable<T>, keyOf: (item: T) => K): Map<K, [T, ...T[]]> {
   const groups = new Map<K, [T, ...T[]]>();
   for (const item of items) {
     const key = keyOf(item);

@@ -10,7 +10,7 @@ import type {
   VariableTerms,
 } from "$lib/ipc/bindings";
 
-import { count, counted } from "./number";
+import { count, pluralize } from "./number";
 
 export const SCOPES = {
   local: "This node",
@@ -38,8 +38,8 @@ export function variableRow(view: VariableRow, nodeName: (id: string) => string)
 /** Describes the scope and merge strategy of a variable, and the number of concurrent writes. */
 function describeScope({ scope, strategy, writes }: VariableRow): string {
   if (scope !== "global" || strategy === null) return SCOPES[scope];
-  const merged = `${SCOPES[scope]}: ${STRATEGIES[strategy]}`;
-  return writes > 1 ? `${merged}, ${counted(writes, "value")}` : merged;
+  const scopeText = `${SCOPES[scope]}: ${STRATEGIES[strategy]}`;
+  return writes > 1 ? `${scopeText}, ${pluralize(writes, "value")}` : scopeText;
 }
 
 /** Scopes, as choices for a new variable. */
@@ -52,8 +52,8 @@ export const SCOPE_CHOICES = {
   local: { label: "This node only", hint: "Other nodes have their own value." },
 } as const satisfies Record<ReplicationScope, { label: string; hint: string }>;
 
-/** The strategies of scope `global`. */
-export const MERGING = [
+/** Merge strategies that a variable of scope `global` can have. */
+export const MERGE_STRATEGIES = [
   "last_write_wins",
   "max",
   "min",
@@ -73,8 +73,8 @@ export const RULES = {
 export type RuleName = keyof typeof RULES;
 
 /** Returns the chosen rule; null if its bounds are invalid. */
-export function ruleOf(label: RuleName, bounds: string): ValueRule | null {
-  switch (label) {
+export function ruleOf(ruleName: RuleName, bounds: string): ValueRule | null {
+  switch (ruleName) {
     case "integer": {
       const [, min, max] = /^\s*(-?\d+)\s*\.\.\s*(-?\d+)\s*$/.exec(bounds) ?? [];
       return min === undefined || max === undefined
@@ -89,7 +89,7 @@ export function ruleOf(label: RuleName, bounds: string): ValueRule | null {
       return values.length === 0 ? null : { one_of: { values } };
     }
     default:
-      return label;
+      return ruleName;
   }
 }
 
@@ -98,8 +98,9 @@ export function ruleHint(
   { rule, writers }: VariableTerms,
   nodeName: (id: string) => string,
 ): string {
-  const who = writers.length === 0 ? "" : ` Written on ${writers.map(nodeName).join(", ")} only.`;
-  return `${describeRule(rule)}.${who}`;
+  const writersText =
+    writers.length === 0 ? "" : ` Written on ${writers.map(nodeName).join(", ")} only.`;
+  return `${describeRule(rule)}.${writersText}`;
 }
 
 function describeRule(rule: ValueRule): string {
@@ -111,7 +112,7 @@ function describeRule(rule: ValueRule): string {
 }
 
 /** Returns `true` if a write was rejected because another write came first. */
-export function writtenElsewhere({ code, fields }: CommandFault): boolean {
+export function isVersionConflict({ code, fields }: CommandFault): boolean {
   const { reason } = fields;
   return (
     code === "coordination_rejected" &&

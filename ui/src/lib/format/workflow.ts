@@ -25,7 +25,7 @@ const WORKFLOWS = {
   failed: { tone: "bad", label: "Failed" },
 } as const satisfies Record<WorkflowPhase, Mark>;
 
-/** Mark of a step, with the progress of a list. */
+/** Returns the tone and label of a step, with its progress if the step has several tasks. */
 export function stepMark({ state, ended, total }: StepView): Mark {
   const { tone, label } = STEPS[state];
   return { tone, label: total > 1 ? `${label}, ${count(ended)} of ${count(total)}` : label };

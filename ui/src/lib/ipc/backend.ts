@@ -20,8 +20,8 @@ export type Subscription = {
   /** Ends the subscription. */
   end(): void;
   /**
-   * Sets the visible rows by their ids; null: all. Metrics of other rows arrive up to five seconds
-   * late.
+   * Sets the ids of the visible rows; null means all rows. Metrics of the remaining rows arrive up
+   * to five seconds late.
    */
   see(rows: readonly string[] | null): void;
 };

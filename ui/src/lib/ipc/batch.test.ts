@@ -11,37 +11,37 @@ afterEach(() => {
 });
 
 test("frames that arrive together run as one batch, in order", () => {
-  const seen: string[] = [];
-  batch(() => seen.push("nodes"));
+  const calls: string[] = [];
+  batch(() => calls.push("nodes"));
   vi.advanceTimersByTime(30);
-  batch(() => seen.push("agents"));
-  expect(seen).toEqual([]);
+  batch(() => calls.push("agents"));
+  expect(calls).toEqual([]);
 
   vi.advanceTimersByTime(30);
-  expect(seen).toEqual(["nodes", "agents"]);
+  expect(calls).toEqual(["nodes", "agents"]);
 });
 
 test("later frames form the next batch", () => {
-  const seen: string[] = [];
-  batch(() => seen.push("first"));
+  const calls: string[] = [];
+  batch(() => calls.push("first"));
   vi.advanceTimersByTime(1_000);
-  batch(() => seen.push("second"));
+  batch(() => calls.push("second"));
 
-  expect(seen).toEqual(["first"]);
+  expect(calls).toEqual(["first"]);
   vi.advanceTimersByTime(1_000);
-  expect(seen).toEqual(["first", "second"]);
+  expect(calls).toEqual(["first", "second"]);
 });
 
 test("failing callback is reported, and the rest of the batch runs", () => {
-  const reported = vi.fn();
-  vi.stubGlobal("reportError", reported);
-  const taken = vi.fn();
+  const reportError = vi.fn();
+  vi.stubGlobal("reportError", reportError);
+  const callback = vi.fn();
   batch(() => {
     throw new Error("garbled");
   });
-  batch(taken);
+  batch(callback);
 
   vi.advanceTimersByTime(1_000);
-  expect(taken).toHaveBeenCalledOnce();
-  expect(reported).toHaveBeenCalledOnce();
+  expect(callback).toHaveBeenCalledOnce();
+  expect(reportError).toHaveBeenCalledOnce();
 });

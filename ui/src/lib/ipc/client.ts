@@ -1,17 +1,17 @@
-// The back end in use.
+// Selects the back end: IPC in the desktop app, and HTTP in a browser.
 
 import type { Backend } from "./backend";
 import { insideDesktop, tauriBackend } from "./tauri";
 import { takeToken, webBackend } from "./web";
 
-let chosen: Backend | undefined;
+let activeBackend: Backend | undefined;
 
 export function backend(): Backend {
-  chosen ??= insideDesktop() ? tauriBackend() : webBackend(takeToken());
-  return chosen;
+  activeBackend ??= insideDesktop() ? tauriBackend() : webBackend(takeToken());
+  return activeBackend;
 }
 
 /** Replaces the back end, for tests. */
-export function useBackend(other: Backend): void {
-  chosen = other;
+export function useBackend(replacement: Backend): void {
+  activeBackend = replacement;
 }

@@ -12,18 +12,18 @@ type Reader = {
 export class FakeBackend implements Backend {
   /** Subscriptions so far; `false` for those that ended. */
   readonly readers: (Reader | false)[] = [];
-  /** Visible rows as set, in order. */
-  readonly seen: (readonly string[] | null)[] = [];
+  /** Arguments of all calls to `see`, in order. */
+  readonly visibleRowUpdates: (readonly string[] | null)[] = [];
   /** Executed commands, in order. */
-  readonly called: { name: string; args: unknown }[] = [];
+  readonly calls: { name: string; args: unknown }[] = [];
   answer: (name: string, args: unknown) => unknown = () => null;
 
   #setState: (state: LinkState) => void = () => undefined;
 
   call<Reply>(name: string, args: unknown): Promise<Reply> {
-    this.called.push({ name, args });
-    return new Promise((done) => {
-      done(this.answer(name, args) as Reply);
+    this.calls.push({ name, args });
+    return new Promise((resolve) => {
+      resolve(this.answer(name, args) as Reply);
     });
   }
 
@@ -33,13 +33,13 @@ export class FakeBackend implements Backend {
     onFrame: (frame: never) => void,
     onFault?: (fault: CommandFault) => void,
   ): Subscription {
-    const at = this.readers.push({ topic, onFrame: onFrame as Reader["onFrame"], onFault }) - 1;
+    const index = this.readers.push({ topic, onFrame: onFrame as Reader["onFrame"], onFault }) - 1;
     return {
       end: () => {
-        this.readers[at] = false;
+        this.readers[index] = false;
       },
       see: (rows) => {
-        this.seen.push(rows);
+        this.visibleRowUpdates.push(rows);
       },
     };
   }
@@ -59,7 +59,7 @@ export class FakeBackend implements Backend {
     if (reader) reader.onFrame(frame as Frame<never>);
   }
 
-  refuse(fault: CommandFault): void {
+  failSubscription(fault: CommandFault): void {
     const reader = this.readers.findLast((reader) => reader !== false);
     if (reader) reader.onFault?.(fault);
   }

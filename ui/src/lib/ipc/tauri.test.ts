@@ -2,13 +2,13 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 
 import { tauriBackend } from "./tauri";
 
-type Take = (frame: unknown) => void;
+type FrameHandler = (frame: unknown) => void;
 
-const channels = vi.hoisted((): Take[] => []);
+const channels = vi.hoisted((): FrameHandler[] => []);
 
 vi.mock("@tauri-apps/api/core", () => ({
   Channel: class {
-    constructor(readonly onmessage: Take) {
+    constructor(readonly onmessage: FrameHandler) {
       channels.push(onmessage);
     }
   },

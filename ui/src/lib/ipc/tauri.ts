@@ -22,13 +22,13 @@ export const setSwitch = (caption: string, on: boolean): Promise<AppSwitch[]> =>
 
 export function tauriBackend(): Backend {
   let setState: (state: LinkState) => void = () => undefined;
-  let silence: ReturnType<typeof setTimeout> | undefined;
+  let silenceTimer: ReturnType<typeof setTimeout> | undefined;
   let live = true;
 
-  /** Records a sign of life. After a silence, the link counts as lost. */
+  /** Restarts the silence timer. The link counts as lost after `SILENCE_MS` without a call. */
   const onHeartbeat = (): void => {
-    clearTimeout(silence);
-    silence = setTimeout(() => {
+    clearTimeout(silenceTimer);
+    silenceTimer = setTimeout(() => {
       live = false;
       setState({ kind: "lost", retry_at: Date.now(), attempt: 1 });
     }, SILENCE_MS);
@@ -46,11 +46,11 @@ export function tauriBackend(): Backend {
       }
     },
     subscribe(topic, params, onFrame, onFault) {
-      let wanted = true;
+      let isSubscribed = true;
       const channel = new Channel<Frame<never> | { kind: "error" }>((frame) => {
         onHeartbeat();
         batch(() => {
-          if (!wanted) return;
+          if (!isSubscribed) return;
           if (frame.kind === "error") onFault?.(CommandFault.from(frame));
           else (onFrame as (frame: Frame<never>) => void)(frame);
         });
@@ -59,7 +59,7 @@ export function tauriBackend(): Backend {
       id.catch((fault: unknown) => onFault?.(CommandFault.from(fault)));
       return {
         end() {
-          wanted = false;
+          isSubscribed = false;
           id.then((id) => invoke("unsubscribe", { id })).catch(() => undefined);
         },
         see(rows) {

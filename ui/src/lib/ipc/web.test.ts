@@ -10,7 +10,7 @@ test("commands that wait get the longest timeout that the node permits", () => {
   expect(timeoutOf("task.list")).toBe(15_000);
 });
 
-test("join by invite and replay of an archive are not cut off", () => {
+test("join by invite and replay of an archive get a long timeout", () => {
   expect(timeoutOf("cluster.join")).toBeGreaterThan(60_000);
   expect(timeoutOf("archive.replay")).toBeGreaterThan(60_000);
 });

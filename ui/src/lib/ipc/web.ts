@@ -1,34 +1,34 @@
 // Back end of a browser: commands by POST, frames over one WebSocket.
 
 import { type Backend, CommandFault, isRecord, type LinkState, SILENCE_MS } from "./backend";
-import { nodeCheck } from "./proof";
+import { createNodeCheck } from "./proof";
 import type { CommandName, Commands, Frame } from "./protocol";
 
 type Reader = {
   topic: string;
   params: unknown;
-  /** Ids of the visible rows; null: all. */
-  seen: readonly string[] | null;
+  /** Ids of the visible rows; null means all rows. */
+  visibleRows: readonly string[] | null;
   onFrame: (frame: Frame<never>) => void;
   onFault: ((fault: CommandFault) => void) | undefined;
 };
 
 /** Name of the token in the storage of a tab, and of the channel between tabs. */
-const TOKEN = "covey.token";
-/** Initial reconnect delay, which doubles up to {@link LONGEST_WAIT_MS}. */
-const FIRST_WAIT_MS = 500;
-const LONGEST_WAIT_MS = 10_000;
+const TOKEN_KEY = "covey.token";
+/** Initial reconnect delay, which doubles up to {@link MAX_RECONNECT_DELAY_MS}. */
+const INITIAL_RECONNECT_DELAY_MS = 500;
+const MAX_RECONNECT_DELAY_MS = 10_000;
 /** Interval of the checks for silence. */
-const LISTEN_MS = 5_000;
-/** Timeout of a command, as on the command line: the limit of the node plus a margin. */
-const ANSWER_MS = 15_000;
+const SILENCE_CHECK_INTERVAL_MS = 5_000;
+/** Timeout of a command: the node's own timeout plus a margin, as on the command line. */
+const COMMAND_TIMEOUT_MS = 15_000;
 /** Timeout of a command that waits: the longest wait that the node permits, plus the margin. */
-const LONGEST_MS = 3_600_000 + ANSWER_MS;
+const LONG_COMMAND_TIMEOUT_MS = 3_600_000 + COMMAND_TIMEOUT_MS;
 /**
- * Commands that wait for an agent, a model, a person or an event, or that take many steps. The node
- * aborts a command whose request is dropped.
+ * Commands that wait for an agent, a model, a person or an event, or that take many steps. They
+ * need the long timeout, because the node aborts a command when its request is dropped.
  */
-const WAITING: readonly CommandName[] = [
+const LONG_COMMANDS: readonly CommandName[] = [
   "agent.broadcast",
   "agent.call",
   "agent.result",
@@ -60,7 +60,7 @@ const WAITING: readonly CommandName[] = [
 
 /** Returns the timeout of a command, in milliseconds. */
 export const timeoutOf = (name: CommandName): number =>
-  WAITING.includes(name) ? LONGEST_MS : ANSWER_MS;
+  LONG_COMMANDS.includes(name) ? LONG_COMMAND_TIMEOUT_MS : COMMAND_TIMEOUT_MS;
 
 export function webBackend(token: string): Backend {
   const subscriptions = new Map<number, Reader>();
@@ -69,11 +69,11 @@ export function webBackend(token: string): Backend {
   let socket: WebSocket | undefined;
   let attempt = 0;
   let nextId = 1;
-  let timer: ReturnType<typeof setTimeout> | undefined;
+  let reconnectTimer: ReturnType<typeof setTimeout> | undefined;
   let lastFrameAt = 0;
   /** True while the page closes and sends its last requests. */
-  let closes = false;
-  const answerer = nodeCheck(token);
+  let isPageClosing = false;
+  const checkResponder = createNodeCheck(token);
 
   const setState = (next: LinkState): void => {
     state = next;
@@ -84,78 +84,82 @@ export function webBackend(token: string): Backend {
     if (socket?.readyState === WebSocket.OPEN) socket.send(JSON.stringify(message));
   };
 
-  const watch = (id: number, { topic, params, seen }: Reader): void => {
+  const sendSubscribe = (id: number, { topic, params, visibleRows }: Reader): void => {
     send({ subscribe: { id, topic, params } });
-    if (seen !== null) send({ see: { id, rows: seen } });
+    if (visibleRows !== null) send({ see: { id, rows: visibleRows } });
   };
 
-  const open = async (): Promise<void> => {
-    clearTimeout(timer);
-    const found = await answerer();
+  const verifyAndConnect = async (): Promise<void> => {
+    clearTimeout(reconnectTimer);
+    const responder = await checkResponder();
     if (socket !== undefined) return;
-    if (found === "node") connect();
-    else if (found === "nobody") lost();
+    if (responder === "node") connect();
+    else if (responder === "nobody") scheduleReconnect();
     else {
-      // A reload would give the stored token to the page of that program.
-      sessionStorage.removeItem(TOKEN);
+      // Another program has taken the port. A reload would load that program's page, which could
+      // then read the stored token.
+      sessionStorage.removeItem(TOKEN_KEY);
       setState({ kind: "refused" });
     }
   };
 
   const connect = (): void => {
     const scheme = location.protocol === "https:" ? "wss" : "ws";
-    const mine = new WebSocket(`${scheme}://${location.host}/api/subscribe`, ["covey", token]);
-    socket = mine;
-    mine.onopen = () => {
+    const newSocket = new WebSocket(`${scheme}://${location.host}/api/subscribe`, ["covey", token]);
+    socket = newSocket;
+    newSocket.onopen = () => {
       attempt = 0;
       lastFrameAt = Date.now();
       setState({ kind: "live" });
-      for (const [id, reader] of subscriptions) watch(id, reader);
+      for (const [id, reader] of subscriptions) sendSubscribe(id, reader);
     };
-    mine.onmessage = (event: MessageEvent<string>) => {
+    newSocket.onmessage = (event: MessageEvent<string>) => {
       lastFrameAt = Date.now();
-      for (const frame of JSON.parse(event.data) as unknown[]) take(frame);
+      for (const frame of JSON.parse(event.data) as unknown[]) dispatchFrame(frame);
     };
-    mine.onclose = () => {
-      if (socket === mine) lost();
+    newSocket.onclose = () => {
+      if (socket === newSocket) scheduleReconnect();
     };
   };
 
-  const take = (frame: unknown): void => {
+  const dispatchFrame = (frame: unknown): void => {
     if (!isRecord(frame) || typeof frame["id"] !== "number") return;
     const reader = subscriptions.get(frame["id"]);
     if (frame["kind"] === "error") reader?.onFault?.(CommandFault.from(frame));
     else reader?.onFrame(frame as Frame<never>);
   };
 
-  const lost = (): void => {
+  const scheduleReconnect = (): void => {
     socket = undefined;
     attempt += 1;
-    const wait = Math.min(LONGEST_WAIT_MS, FIRST_WAIT_MS * 2 ** (attempt - 1));
-    setState({ kind: "lost", retry_at: Date.now() + wait, attempt });
-    clearTimeout(timer);
-    timer = setTimeout(() => void open(), wait);
+    const delayMs = Math.min(
+      MAX_RECONNECT_DELAY_MS,
+      INITIAL_RECONNECT_DELAY_MS * 2 ** (attempt - 1),
+    );
+    setState({ kind: "lost", retry_at: Date.now() + delayMs, attempt });
+    clearTimeout(reconnectTimer);
+    reconnectTimer = setTimeout(() => void verifyAndConnect(), delayMs);
   };
 
   const post = async (name: CommandName, args: unknown): Promise<Response> => {
-    if (state.kind !== "live" && (await answerer()) !== "node") throw new Error("no node");
+    if (state.kind !== "live" && (await checkResponder()) !== "node") throw new Error("no node");
     return fetch(`/api/command/${name}`, {
       method: "POST",
       headers: { "content-type": "application/json", authorization: `Bearer ${token}` },
       body: JSON.stringify(args),
-      keepalive: closes,
+      keepalive: isPageClosing,
       signal: AbortSignal.timeout(timeoutOf(name)),
     });
   };
 
-  addEventListener("pagehide", () => (closes = true));
-  addEventListener("pageshow", () => (closes = false));
+  addEventListener("pagehide", () => (isPageClosing = true));
+  addEventListener("pageshow", () => (isPageClosing = false));
   setInterval(() => {
     if (state.kind === "live" && Date.now() - lastFrameAt > SILENCE_MS) socket?.close();
-  }, LISTEN_MS);
+  }, SILENCE_CHECK_INTERVAL_MS);
   shareToken(token, () => state.kind === "live" || state.kind === "connecting");
   if (token === "") setState({ kind: "refused" });
-  else void open();
+  else void verifyAndConnect();
 
   return {
     async call(name, args) {
@@ -184,16 +188,16 @@ export function webBackend(token: string): Backend {
     },
     subscribe(topic, params, onFrame, onFault) {
       const id = nextId++;
-      const reader: Reader = { topic, params, seen: null, onFrame, onFault };
+      const reader: Reader = { topic, params, visibleRows: null, onFrame, onFault };
       subscriptions.set(id, reader);
-      watch(id, reader);
+      sendSubscribe(id, reader);
       return {
         end() {
           subscriptions.delete(id);
           send({ unsubscribe: id });
         },
         see(rows) {
-          reader.seen = rows;
+          reader.visibleRows = rows;
           send({ see: { id, rows } });
         },
       };
@@ -203,34 +207,34 @@ export function webBackend(token: string): Backend {
       listener(state);
     },
     retry() {
-      if (state.kind === "lost") void open();
+      if (state.kind === "lost") void verifyAndConnect();
     },
   };
 }
 
 /**
- * Shares the token with other tabs of this origin, which links open without a token, but only while
- * the link to the node is up.
+ * Exchanges the token between tabs of this origin, because a tab opened from a link has no token.
+ * Such a tab posts null, and tabs whose link to the node is up respond with the token.
  */
 function shareToken(token: string, isLinked: () => boolean): void {
-  const others = new BroadcastChannel(TOKEN);
-  others.onmessage = ({ data }: MessageEvent<string | null>) => {
-    if (token !== "" && data === null && isLinked()) others.postMessage(token);
+  const channel = new BroadcastChannel(TOKEN_KEY);
+  channel.onmessage = ({ data }: MessageEvent<string | null>) => {
+    if (token !== "" && data === null && isLinked()) channel.postMessage(token);
     if (token === "" && data !== null) {
-      sessionStorage.setItem(TOKEN, data);
+      sessionStorage.setItem(TOKEN_KEY, data);
       location.reload();
     }
   };
-  if (token === "") others.postMessage(null);
+  if (token === "") channel.postMessage(null);
 }
 
 /** Removes the token from the address bar, so that it is neither copied nor kept in the history. */
 export function takeToken(): string {
   const fragment = new URLSearchParams(location.hash.replace(/^#/, ""));
-  const given = fragment.get("token");
-  if (given !== null) {
-    sessionStorage.setItem(TOKEN, given);
+  const urlToken = fragment.get("token");
+  if (urlToken !== null) {
+    sessionStorage.setItem(TOKEN_KEY, urlToken);
     history.replaceState(null, "", location.pathname + location.search);
   }
-  return given ?? sessionStorage.getItem(TOKEN) ?? "";
+  return urlToken ?? sessionStorage.getItem(TOKEN_KEY) ?? "";
 }

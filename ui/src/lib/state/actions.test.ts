@@ -11,7 +11,7 @@ test("no shortcut hides another", () => {
   expect(conflicts(keyedActions())).toEqual([]);
 });
 
-test("every action has a name and a title of its own", () => {
+test("every action has a unique id and a unique title", () => {
   expect(new Set(ACTIONS.map((action) => action.id)).size).toBe(ACTIONS.length);
   expect(new Set(ACTIONS.map((action) => action.title)).size).toBe(ACTIONS.length);
 });
@@ -23,17 +23,19 @@ const SOURCES = import.meta.glob<string>(["./*.ts", "!./*.test.ts", "!./offers.t
   eager: true,
 });
 /** Titles of read-only commands begin with these verbs. */
-const READS = /^(Show|List|Read|Preview|Search|Trace|Explain|Compare) /;
+const READ_ONLY_TITLE = /^(Show|List|Read|Preview|Search|Trace|Explain|Compare) /;
 /** Commands whose actions have other ids. */
-const STEPS = ["rebalance.start", "rebalance.steer"];
+const ALIASED_COMMANDS = ["rebalance.start", "rebalance.steer"];
 
 test("palette reaches every command that the panel sends, and shows its command line", () => {
   const code = Object.values(SOURCES).join("\n");
-  const sent = COMMANDS.filter(
-    ({ name, title }) => code.includes(`"${name}"`) && !READS.test(title),
+  const sentCommands = COMMANDS.filter(
+    ({ name, title }) => code.includes(`"${name}"`) && !READ_ONLY_TITLE.test(title),
   ).map(({ name }) => name);
   const lines = new Map(paletteEntries().map(({ id, line }) => [id, line]));
 
-  expect(sent.length).toBeGreaterThan(40);
-  expect(sent.filter((name) => !lines.get(name) && !STEPS.includes(name))).toEqual([]);
+  expect(sentCommands.length).toBeGreaterThan(40);
+  expect(
+    sentCommands.filter((name) => !lines.get(name) && !ALIASED_COMMANDS.includes(name)),
+  ).toEqual([]);
 });

@@ -11,10 +11,10 @@ import { freezePlacement, isFrozen } from "./modes";
 import { type Group, OFFERS } from "./offers";
 import { togglePin } from "./pins.svelte";
 import { steerReason, steerRebalance } from "./rebalance.svelte";
-import { timeRangeOf, steppedTimeRange } from "./range";
+import { timeRangeOf, adjacentTimeRange } from "./range";
 import { go, inspect, type Page, route, setQuery } from "./route.svelte";
 import { closeSheet, openSheet } from "./ui.svelte";
-import { steppedZoom, zoomOf } from "./zoom";
+import { adjacentZoom, zoomOf } from "./zoom";
 
 export type Action = {
   id: string;
@@ -37,11 +37,11 @@ const goTo = (page: Page, title: string, keys: string, keywords = ""): Action =>
   run: () => go({ page }),
 });
 
-/** Returns the reason why this node lacks the role `needs`, or null. */
-function roleReason(needs: Role): string | null {
-  if (appearance().observing && needs !== "observer") return "This panel only observes.";
-  if (hasRole(cluster.status?.role, needs)) return null;
-  return `Requires the role ${ROLES[needs].label}.`;
+/** Returns the reason why this node lacks the role `requiredRole`, or null. */
+function roleReason(requiredRole: Role): string | null {
+  if (appearance().observing && requiredRole !== "observer") return "This panel only observes.";
+  if (hasRole(cluster.status?.role, requiredRole)) return null;
+  return `Requires the role ${ROLES[requiredRole].label}.`;
 }
 
 /** Returns the reason why this node may not act as a worker, or null. */
@@ -58,9 +58,9 @@ const joinReason = (): string | null =>
 export const adminReason = (): string | null => roleReason("admin");
 
 /** Builds the action of one command. Title, keywords and role come from the table of commands. */
-function command(
+function commandAction(
   name: (typeof COMMANDS)[number]["name"],
-  rest: Pick<Action, "group" | "run" | "keys" | "reason">,
+  fields: Pick<Action, "group" | "run" | "keys" | "reason">,
 ): Action {
   const entry = COMMANDS.find((entry) => entry.name === name);
   return {
@@ -68,17 +68,17 @@ function command(
     title: entry?.title ?? name,
     keywords: entry?.keywords.join(" ") ?? "",
     reason: () => (entry === undefined ? null : roleReason(entry.role)),
-    ...rest,
+    ...fields,
   };
 }
 
-/** Opens the part of the page Computers that `intent` names. */
-const membership = (intent: string) => () => {
+/** Returns a handler that opens the membership view at the section that `intent` names. */
+const openMembership = (intent: string) => () => {
   go({ page: "computers", query: { view: "membership", do: intent } });
 };
 
 /** Builds the action that pauses, resumes or ends the planned moves. */
-const steer = (step: RebalanceStep, title: string, keywords: string): Action => ({
+const steerAction = (step: RebalanceStep, title: string, keywords: string): Action => ({
   id: `rebalance.${step}`,
   title,
   group: "Cluster",
@@ -88,18 +88,18 @@ const steer = (step: RebalanceStep, title: string, keywords: string): Action => 
 });
 
 /** Returns the query for the next zoom level of the map or the timeline; null at the limit. */
-function zoomed(step: 1 | -1): Record<string, string> | null {
+function zoomQuery(step: 1 | -1): Record<string, string> | null {
   const { page, query } = route();
   if (page === "computers") {
-    const next = steppedZoom(zoomOf(query["zoom"]), step);
+    const next = adjacentZoom(zoomOf(query["zoom"]), step);
     return next === zoomOf(query["zoom"]) ? null : { zoom: String(next) };
   }
-  const next = steppedTimeRange(timeRangeOf(query["range"]), step);
+  const next = adjacentTimeRange(timeRangeOf(query["range"]), step);
   return next === timeRangeOf(query["range"]) ? null : { range: next.value };
 }
 
 /** Builds the action that zooms the map or the timeline. */
-function zoom(id: string, [title, keys]: [string, string], step: 1 | -1): Action {
+function zoomAction(id: string, title: string, keys: string, step: 1 | -1): Action {
   return {
     id,
     title,
@@ -110,14 +110,14 @@ function zoom(id: string, [title, keys]: [string, string], step: 1 | -1): Action
       const { page } = route();
       const isMap = page === "computers" && computersView() === "map";
       if (page !== "activity" && !isMap) return "Only on the map and the placement timeline.";
-      return zoomed(step) === null ? "Already at the limit." : null;
+      return zoomQuery(step) === null ? "Already at the limit." : null;
     },
-    run: () => setQuery(zoomed(step) ?? {}),
+    run: () => setQuery(zoomQuery(step) ?? {}),
   };
 }
 
 /** Returns the query that switches between chart and table; null if the page has no chart. */
-function toggledView(): Record<string, string | null> | null {
+function toggleViewQuery(): Record<string, string | null> | null {
   const { page, query } = route();
   const view = computersView();
   if (page === "computers" && view !== "membership")
@@ -154,7 +154,7 @@ export const ACTIONS: readonly Action[] = [
     keywords: "coordination consensus raft leader quorum locks counters variables breakers rates",
     run: () => go({ page: "settings", query: { tab: "developer" } }),
   },
-  command("agent.start", { group: "Agents", keys: "n", run: () => openSheet("create") }),
+  commandAction("agent.start", { group: "Agents", keys: "n", run: () => openSheet("create") }),
   {
     id: "agents.failed",
     title: "Show failed agents",
@@ -170,10 +170,10 @@ export const ACTIONS: readonly Action[] = [
     keywords: "even spread planned moves preview progress balance",
     run: () => go({ page: "computers", query: { show: "rebalance" } }),
   },
-  steer("pause", "Pause rebalance", "stop hold"),
-  steer("resume", "Resume rebalance", "continue go on"),
-  steer("abort", "End rebalance", "abort stop cancel"),
-  command("placement.freeze", {
+  steerAction("pause", "Pause rebalance", "stop hold"),
+  steerAction("resume", "Resume rebalance", "continue go on"),
+  steerAction("abort", "End rebalance", "abort stop cancel"),
+  commandAction("placement.freeze", {
     group: "Cluster",
     reason: () => operatorReason() ?? (isFrozen() ? "Already frozen." : null),
     run: () => void freezePlacement(true),
@@ -186,37 +186,37 @@ export const ACTIONS: readonly Action[] = [
     reason: () => operatorReason() ?? (isFrozen() ? null : "Not frozen."),
     run: () => void freezePlacement(false),
   },
-  command("doctor.run", {
+  commandAction("doctor.run", {
     group: "Cluster",
     run: () => go({ page: "computers", query: { do: "check" } }),
   }),
-  command("invite.create", { group: "Cluster", run: membership("invite") }),
-  command("lobby.dial", {
+  commandAction("invite.create", { group: "Cluster", run: openMembership("invite") }),
+  commandAction("lobby.dial", {
     group: "Cluster",
     reason: joinReason,
     run: () => go({ page: "computers", query: { do: "join" } }),
   }),
-  command("node.label", { group: "Cluster", run: membership("label") }),
-  command("node.programs", { group: "Cluster", run: membership("programs") }),
-  command("node.portable", { group: "Cluster", run: membership("portable") }),
-  command("node.home", { group: "Cluster", run: membership("portable") }),
-  command("cluster.join", {
+  commandAction("node.label", { group: "Cluster", run: openMembership("label") }),
+  commandAction("node.programs", { group: "Cluster", run: openMembership("programs") }),
+  commandAction("node.portable", { group: "Cluster", run: openMembership("portable") }),
+  commandAction("node.home", { group: "Cluster", run: openMembership("portable") }),
+  commandAction("cluster.join", {
     group: "Cluster",
     reason: joinReason,
     run: () => go({ page: "computers", query: { do: "join" } }),
   }),
-  command("node.rename", { group: "Cluster", run: membership("rename") }),
+  commandAction("node.rename", { group: "Cluster", run: openMembership("rename") }),
   {
     id: "view.table",
     title: "Switch between chart and table",
     group: "View",
     keys: "T",
     keywords: "map table accessible",
-    reason: () => (toggledView() === null ? "This page has no chart." : null),
-    run: () => setQuery(toggledView() ?? {}),
+    reason: () => (toggleViewQuery() === null ? "This page has no chart." : null),
+    run: () => setQuery(toggleViewQuery() ?? {}),
   },
-  zoom("view.nearer", ["Zoom in", "+"], -1),
-  zoom("view.farther", ["Zoom out", "-"], 1),
+  zoomAction("view.nearer", "Zoom in", "+", -1),
+  zoomAction("view.farther", "Zoom out", "-", 1),
   {
     id: "view.observe",
     title: "Observe only",
@@ -297,7 +297,7 @@ export const ACTIONS: readonly Action[] = [
     },
   },
   ...OFFERS.flatMap(({ group, commands, ...target }) =>
-    commands.map((name) => command(name, { group, run: () => go(target) })),
+    commands.map((name) => commandAction(name, { group, run: () => go(target) })),
   ),
   {
     id: "palette",
@@ -332,9 +332,9 @@ export const ACTIONS: readonly Action[] = [
 
 /** Returns the actions that have a shortcut, with the user's bindings applied. */
 export function keyedActions(): readonly (Binding & Pick<Action, "title" | "group">)[] {
-  const chosen = appearance().keys;
+  const customKeys = appearance().keys;
   return ACTIONS.flatMap(({ id, title, group, keys: fallback }) => {
-    const keys = chosen[id] ?? fallback;
+    const keys = customKeys[id] ?? fallback;
     return keys === undefined ? [] : [{ id, title, group, keys }];
   });
 }
@@ -350,6 +350,7 @@ export function perform(id: string): void {
   action.run();
 }
 
+/** Focuses the active row of the page's table. With an open inspector, also forwards `key`. */
 function stepIntoTable(key: "j" | "k"): void {
   const row = document.querySelector<HTMLElement>('main [role="row"][data-active="true"]');
   row?.focus();

@@ -17,7 +17,7 @@ test("route survives a round trip through the address", () => {
   );
 });
 
-test("address that names no page leads home", () => {
+test("address with an unknown page resolves to the home page", () => {
   expect(parseRoute("#/nonsense/x")).toEqual({ page: "home", id: null, query: {} });
   expect(parseRoute("").page).toBe("home");
 });

@@ -22,11 +22,11 @@ export type Route = {
 
 export function parseRoute(hash: string): Route {
   const [path = "", search = ""] = hash.replace(/^#?\/?/, "").split("?", 2);
-  const [first = "", ...rest] = path.split("/");
-  const page = PAGES.find((page) => page === first) ?? "home";
-  const id = rest.map(decoded).join("/");
+  const [firstSegment = "", ...idSegments] = path.split("/");
+  const page = PAGES.find((page) => page === firstSegment) ?? "home";
+  const id = idSegments.map(decodeSegment).join("/");
   const query = Object.fromEntries(new URLSearchParams(search));
-  return { page, id: id === "" || page !== first ? null : id, query };
+  return { page, id: id === "" || page !== firstSegment ? null : id, query };
 }
 
 export function formatRoute(route: Partial<Route> & { page: Page }): string {
@@ -36,7 +36,7 @@ export function formatRoute(route: Partial<Route> & { page: Page }): string {
   return `#/${path}${id}${search === "" ? "" : `?${search}`}`;
 }
 
-function decoded(part: string): string {
+function decodeSegment(part: string): string {
   try {
     return decodeURIComponent(part);
   } catch {

@@ -2,7 +2,7 @@
 
 import type { AlertRow, AlertRuleRow, Subject } from "$lib/ipc/bindings";
 
-import { ask, runCommand, type Result } from "./commands";
+import { tryCommand, runCommand, type Result } from "./commands";
 import { settings } from "./settings.svelte";
 import { Topic } from "./topic.svelte";
 
@@ -13,17 +13,13 @@ class Alerts {
 
   /** Active alerts, the latest first. */
   readonly active = $derived(
-    topic.rows
-      .filter(({ state }) => state !== "cleared")
-      .toSorted((one, other) => other.raised - one.raised),
+    topic.rows.filter(({ state }) => state !== "cleared").toSorted((a, b) => b.raised - a.raised),
   );
   /** Cleared alerts, the latest first. */
-  readonly over = $derived(
-    topic.rows
-      .filter(({ state }) => state === "cleared")
-      .toSorted((one, other) => other.raised - one.raised),
+  readonly cleared = $derived(
+    topic.rows.filter(({ state }) => state === "cleared").toSorted((a, b) => b.raised - a.raised),
   );
-  /** Active alerts that call for attention. */
+  /** Active alerts that are neither acknowledged nor muted. */
   readonly raised = $derived(
     this.active.filter(({ state, muted }) => state === "active" && muted === null),
   );
@@ -43,7 +39,7 @@ class Alerts {
 
   /** Loads the rules. */
   async loadRules(): Promise<void> {
-    const rules = await ask("alert.rules", {});
+    const rules = await tryCommand("alert.rules", {});
     if (rules.ok) this.rules = rules.value;
   }
 
@@ -51,36 +47,36 @@ class Alerts {
   async change(edit: RulesEdit): Promise<Result<unknown>> {
     // Reads the version before the rules, so that a concurrent edit fails this change instead of
     // being lost.
-    const known = await ask("setting.list", {});
-    if (!known.ok) return known;
-    const { version } = known.value;
-    const rules = await ask("alert.rules", {});
+    const settingList = await tryCommand("setting.list", {});
+    if (!settingList.ok) return settingList;
+    const { version } = settingList.value;
+    const rules = await tryCommand("alert.rules", {});
     if (!rules.ok) return rules;
-    const own = edit(rules.value.flatMap(({ definition }) => definition ?? []));
-    const value = own.length === 0 ? null : own.join("; ");
+    const customRules = edit(rules.value.flatMap(({ definition }) => definition ?? []));
+    const value = customRules.length === 0 ? null : customRules.join("; ");
     const result = await settings.set("alerts.rules", "cluster", value, false, version);
     await this.loadRules();
     return result;
   }
 
-  async mute({ rule, subject }: Of, forMs: number | null): Promise<void> {
-    const span = forMs === null ? {} : { duration_ms: forMs };
-    await runCommand("Alert silenced", "alert.mute", { rule, subject, ...span }, () =>
+  async mute({ rule, subject }: AlertKey, durationMs: number | null): Promise<void> {
+    const duration = durationMs === null ? {} : { duration_ms: durationMs };
+    await runCommand("Alert silenced", "alert.mute", { rule, subject, ...duration }, () =>
       this.unmute({ rule, subject }),
     );
   }
 
-  async unmute({ rule, subject }: Of): Promise<void> {
+  async unmute({ rule, subject }: AlertKey): Promise<void> {
     await runCommand("Silence ended", "alert.unmute", { rule, subject });
   }
 
-  async acknowledge({ rule, subject }: Of): Promise<void> {
+  async acknowledge({ rule, subject }: AlertKey): Promise<void> {
     await runCommand("Alert acknowledged", "alert.acknowledge", { rule, subject });
   }
 }
 
-type Of = { rule: AlertRow["rule"]; subject: Subject };
+type AlertKey = { rule: AlertRow["rule"]; subject: Subject };
 /** Maps the current rules to the new rules. */
-export type RulesEdit = (own: readonly string[]) => readonly string[];
+export type RulesEdit = (customRules: readonly string[]) => readonly string[];
 
 export const alerts = new Alerts();

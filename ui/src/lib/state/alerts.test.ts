@@ -6,7 +6,7 @@ import { FakeBackend } from "$lib/ipc/fake";
 
 import { alerts } from "./alerts.svelte";
 
-test("new alert rule keeps those of others, and is refused if they change meanwhile", async () => {
+test("adding an alert rule keeps the existing rules, and sends the expected settings version", async () => {
   const fake = new FakeBackend();
   fake.answer = (name) => {
     if (name === "alert.rules") return [{ definition: null }, { definition: "late: of another" }];
@@ -15,10 +15,10 @@ test("new alert rule keeps those of others, and is refused if they change meanwh
   };
   useBackend(fake);
 
-  await alerts.change((own) => [...own, "hot: of mine"]);
+  await alerts.change((rules) => [...rules, "hot: of mine"]);
 
   const value = "late: of another; hot: of mine";
-  expect(fake.called).toContainEqual({
+  expect(fake.calls).toContainEqual({
     name: "setting.change",
     args: {
       changes: [{ key: "alerts.rules", target: "cluster", value }],

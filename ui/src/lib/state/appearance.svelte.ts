@@ -18,8 +18,8 @@ export type Appearance = {
   keys: Readonly<Record<string, string>>;
 };
 
-const STORE = "covey.appearance";
-const PLAIN: Appearance = {
+const STORAGE_KEY = "covey.appearance";
+const DEFAULTS: Appearance = {
   theme: "system",
   contrast: "system",
   density: "standard",
@@ -29,7 +29,7 @@ const PLAIN: Appearance = {
   keys: {},
 };
 
-let reduced: MediaQueryList | undefined;
+let reducedMotionQuery: MediaQueryList | undefined;
 let current = $state.raw<Appearance>(load());
 
 export function appearance(): Appearance {
@@ -38,12 +38,12 @@ export function appearance(): Appearance {
 
 export function setAppearance(change: Partial<Appearance>): void {
   current = { ...current, ...change };
-  localStorage.setItem(STORE, JSON.stringify(current));
-  apply();
+  localStorage.setItem(STORAGE_KEY, JSON.stringify(current));
+  applyAppearance();
 }
 
 /** Writes the choices to the document, where the style sheets read them. */
-export function apply(): void {
+export function applyAppearance(): void {
   const { dataset } = document.documentElement;
   if (current.theme === "system") delete dataset["theme"];
   else dataset["theme"] = current.theme;
@@ -64,25 +64,25 @@ export function toggleTheme(): void {
 export function isMotionEnabled(): boolean {
   if (current.motion !== "system") return current.motion === "full";
   // Called for each frame, so the media query is cached. Its result stays live.
-  reduced ??= matchMedia("(prefers-reduced-motion: reduce)");
-  return !reduced.matches;
+  reducedMotionQuery ??= matchMedia("(prefers-reduced-motion: reduce)");
+  return !reducedMotionQuery.matches;
 }
 
 function load(): Appearance {
   try {
-    const stored: unknown = JSON.parse(localStorage.getItem(STORE) ?? "{}");
-    const given = typeof stored === "object" && stored !== null ? stored : {};
-    const merged = { ...PLAIN, ...given };
+    const storedValue: unknown = JSON.parse(localStorage.getItem(STORAGE_KEY) ?? "{}");
+    const storedFields = typeof storedValue === "object" && storedValue !== null ? storedValue : {};
+    const merged = { ...DEFAULTS, ...storedFields };
     return {
-      theme: THEMES.includes(merged.theme) ? merged.theme : PLAIN.theme,
-      contrast: CONTRASTS.includes(merged.contrast) ? merged.contrast : PLAIN.contrast,
-      density: DENSITIES.includes(merged.density) ? merged.density : PLAIN.density,
-      motion: MOTIONS.includes(merged.motion) ? merged.motion : PLAIN.motion,
+      theme: THEMES.includes(merged.theme) ? merged.theme : DEFAULTS.theme,
+      contrast: CONTRASTS.includes(merged.contrast) ? merged.contrast : DEFAULTS.contrast,
+      density: DENSITIES.includes(merged.density) ? merged.density : DEFAULTS.density,
+      motion: MOTIONS.includes(merged.motion) ? merged.motion : DEFAULTS.motion,
       singleKeys: merged.singleKeys,
       observing: merged.observing,
       keys: merged.keys,
     };
   } catch {
-    return PLAIN;
+    return DEFAULTS;
   }
 }

@@ -2,14 +2,14 @@
 
 import type { ArchiveRow } from "$lib/ipc/bindings";
 
-import { ask } from "./commands";
+import { tryCommand } from "./commands";
 
 class Archives {
   rows = $state.raw<readonly ArchiveRow[]>([]);
 
   /** Loads the list, and keeps the old list on failure. */
   async load(): Promise<void> {
-    const list = await ask("archive.list", {});
+    const list = await tryCommand("archive.list", {});
     if (list.ok) this.rows = list.value;
   }
 }

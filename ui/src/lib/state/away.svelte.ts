@@ -4,7 +4,7 @@ import type { CommandName } from "$lib/ipc/protocol";
 
 import { cluster } from "./cluster.svelte";
 
-const CHANGES: readonly CommandName[] = [
+const AGENT_CHANGES: readonly CommandName[] = [
   "agent.start",
   "agent.stop",
   "agent.resume",
@@ -13,13 +13,17 @@ const CHANGES: readonly CommandName[] = [
   "agent.remove",
 ];
 
-/** Returns `true` if this computer is away, and sees the agent on no node. */
-function isUnseen(name: string): boolean {
-  const up = cluster.nodes.filter((node) => node.state === "alive");
-  const inTouch = up.length === cluster.nodes.length || up.some((node) => node.away !== true);
+/**
+ * Returns `true` if the agent may run on a node that this computer cannot reach: this computer is
+ * away, reaches no member at home, and sees the agent on no node.
+ */
+function mayRunAtHome(name: string): boolean {
+  const liveNodes = cluster.nodes.filter((node) => node.state === "alive");
+  const reachesHome =
+    liveNodes.length === cluster.nodes.length || liveNodes.some((node) => node.away !== true);
   return (
     cluster.status?.away === true &&
-    !inTouch &&
+    !reachesHome &&
     cluster.agents.some(
       (agent) => agent.node === null && (agent.id === name || agent.replica_of === name),
     )
@@ -30,25 +34,25 @@ class AwayQuestion {
   /** Agent whose change awaits confirmation. */
   agent = $state<string>();
 
-  #answer: ((confirmed: boolean) => void) | undefined;
+  #resolve: ((confirmed: boolean) => void) | undefined;
 
   /** Returns the user's answer; undefined if the command needs no confirmation. */
   ask(command: CommandName, args: unknown): Promise<boolean> | undefined {
-    if (!CHANGES.includes(command)) return undefined;
+    if (!AGENT_CHANGES.includes(command)) return undefined;
     const { name, spec } = args as { name?: string; spec?: { name: string } };
     const agent = name ?? spec?.name;
-    if (agent === undefined || !isUnseen(agent)) return undefined;
+    if (agent === undefined || !mayRunAtHome(agent)) return undefined;
     this.answer(false);
     this.agent = agent;
     return new Promise((resolve) => {
-      this.#answer = resolve;
+      this.#resolve = resolve;
     });
   }
 
   answer(confirmed: boolean): void {
     this.agent = undefined;
-    this.#answer?.(confirmed);
-    this.#answer = undefined;
+    this.#resolve?.(confirmed);
+    this.#resolve = undefined;
   }
 }
 

@@ -1,8 +1,8 @@
 // Runs one command for several agents in sequence. Each succeeds or fails independently.
 
-import { counted } from "$lib/format/number";
+import { pluralize } from "$lib/format/number";
 
-import { ask, pinOf, type Result } from "./commands";
+import { tryCommand, pinOf, type Result } from "./commands";
 import { notify } from "./notices.svelte";
 
 /** Command for several agents, as a verb. */
@@ -15,8 +15,8 @@ export type BulkStep = {
 };
 type VerbAction = (name: string) => Promise<Result<unknown>>;
 
-const stop: VerbAction = (name) => ask("agent.stop", { name });
-const resume: VerbAction = (name) => ask("agent.resume", { name });
+const stop: VerbAction = (name) => tryCommand("agent.stop", { name });
+const resume: VerbAction = (name) => tryCommand("agent.resume", { name });
 
 class Bulk {
   verb = $state<BulkVerb>("Stop");
@@ -44,17 +44,21 @@ class Bulk {
   }
 
   restart(names: readonly string[]): Promise<void> {
-    return this.#run("Restart", names, (name) => ask("agent.restart", { name }));
+    return this.#run("Restart", names, (name) => tryCommand("agent.restart", { name }));
   }
 
   move(names: readonly string[], to: string | null): Promise<void> {
     const pins = new Map(names.map((name) => [name, pinOf(name) ?? null]));
-    const back: VerbAction = (name) => ask("agent.move", { name, to: pins.get(name) ?? null });
-    return this.#run("Move", names, (name) => ask("agent.move", { name, to }), ["Move", back]);
+    const moveBack: VerbAction = (name) =>
+      tryCommand("agent.move", { name, to: pins.get(name) ?? null });
+    return this.#run("Move", names, (name) => tryCommand("agent.move", { name, to }), [
+      "Move",
+      moveBack,
+    ]);
   }
 
   remove(names: readonly string[]): Promise<void> {
-    return this.#run("Remove", names, (name) => ask("agent.remove", { name }));
+    return this.#run("Remove", names, (name) => tryCommand("agent.remove", { name }));
   }
 
   clear(): void {
@@ -62,11 +66,11 @@ class Bulk {
     this.#faults = [];
   }
 
-  /** Runs `act` for each agent. `inverse` undoes the successful commands. */
+  /** Runs `action` for each agent. `inverse` is offered as the undo of the successful commands. */
   async #run(
     verb: BulkVerb,
     names: readonly string[],
-    act: VerbAction,
+    action: VerbAction,
     inverse?: [BulkVerb, VerbAction],
   ): Promise<void> {
     if (this.running) return;
@@ -74,13 +78,13 @@ class Bulk {
     this.#faults = [];
     this.#names = names;
     for (const name of names) {
-      const result = await act(name);
+      const result = await action(name);
       this.#faults = [...this.#faults, result.ok ? "" : result.text];
     }
-    const done = names.filter((_, i) => this.#faults[i] === "");
-    if (inverse === undefined || done.length === 0) return;
-    notify("ok", `${verb}: ${counted(done.length, "agent")} done`, () =>
-      this.#run(inverse[0], done, inverse[1]),
+    const succeededNames = names.filter((_, i) => this.#faults[i] === "");
+    if (inverse === undefined || succeededNames.length === 0) return;
+    notify("ok", `${verb}: ${pluralize(succeededNames.length, "agent")} done`, () =>
+      this.#run(inverse[0], succeededNames, inverse[1]),
     );
   }
 }

@@ -7,21 +7,21 @@ import { FakeBackend } from "$lib/ipc/fake";
 import { bulk } from "./bulk.svelte";
 
 test("failing agent is listed with its cause, and the others still run", async () => {
-  const gone = "There is no agent b.";
+  const message = "There is no agent b.";
   const fake = new FakeBackend();
   fake.answer = (_, args) => {
     if ((args as { name: string }).name === "b") {
-      throw new CommandFault("unknown_agent", gone);
+      throw new CommandFault("unknown_agent", message);
     }
     return null;
   };
   useBackend(fake);
 
-  const done = bulk.stop(["a", "b", "c"]);
+  const completion = bulk.stop(["a", "b", "c"]);
   expect(bulk.steps.map(({ state }) => state)).toEqual(["running", "waiting", "waiting"]);
-  await done;
+  await completion;
 
   expect(bulk.running).toBe(false);
   expect(bulk.steps.map(({ state }) => state)).toEqual(["done", "failed", "done"]);
-  expect(bulk.steps[1]?.fault).toBe(gone);
+  expect(bulk.steps[1]?.fault).toBe(message);
 });

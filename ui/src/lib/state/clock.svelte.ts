@@ -1,19 +1,20 @@
 // Reactive clock that ticks about once a second, for all displayed ages.
 
 /**
- * Longer than a second, so that the node's frames usually drive the tick: see {@link refreshClock}.
+ * Maximum time between two ticks. It exceeds a second, so that the node's frames usually trigger
+ * the tick through {@link refreshClock}.
  */
-const LONGEST_MS = 1_100;
+const MAX_TICK_INTERVAL_MS = 1_100;
 /** Minimum time between two ticks. */
-const LEAST_MS = 700;
+const MIN_TICK_INTERVAL_MS = 700;
 
-let current = $state(Date.now());
-let timer = setTimeout(renew, LONGEST_MS);
+let currentTime = $state(Date.now());
+let timer = setTimeout(tick, MAX_TICK_INTERVAL_MS);
 
-function renew(): void {
+function tick(): void {
   clearTimeout(timer);
-  timer = setTimeout(renew, LONGEST_MS);
-  current = Date.now();
+  timer = setTimeout(tick, MAX_TICK_INTERVAL_MS);
+  currentTime = Date.now();
 }
 
 /**
@@ -21,10 +22,10 @@ function renew(): void {
  * each tick.
  */
 export function now(): number {
-  return current;
+  return currentTime;
 }
 
 /** Ticks early if a tick is nearly due. Called for each frame, when the page is redrawn anyway. */
 export function refreshClock(): void {
-  if (Date.now() - current >= LEAST_MS) renew();
+  if (Date.now() - currentTime >= MIN_TICK_INTERVAL_MS) tick();
 }

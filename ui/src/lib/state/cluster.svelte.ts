@@ -6,24 +6,24 @@ import { byName } from "$lib/format/id";
 
 import { Topic } from "./topic.svelte";
 
-/** Events kept in the panel. Older events are requested. */
-const EVENTS_KEPT = 5_000;
-/** Number of recent events. Scanning all kept events would take longer than a frame. */
-const EVENTS_RECENT = 500;
+/** Maximum number of live events in the panel. Older events are queried from the node. */
+const MAX_EVENTS = 5_000;
+/** Maximum length of `Cluster.recent`. Scanning all live events would take longer than a frame. */
+const MAX_RECENT_EVENTS = 500;
 
 const statusTopic = new Topic("status", {});
-const nodesTopic = new Topic("nodes", {}, { order: byStatus });
+const nodesTopic = new Topic("nodes", {}, { order: bySelfThenName });
 const agentsTopic = new Topic(
   "agents",
   {},
   {
-    lasting: true,
+    updatesInPlace: true,
     order: (a, b) => byName(a.id, b.id),
   },
 );
 const pairingTopic = new Topic("pairing", {});
 const trafficTopic = new Topic("traffic", {});
-const eventsTopic = new Topic("events", {}, { keep: EVENTS_KEPT });
+const eventsTopic = new Topic("events", {}, { maxRows: MAX_EVENTS });
 /** Topics that every page needs. */
 const TOPICS = [statusTopic, nodesTopic, agentsTopic, pairingTopic, eventsTopic];
 
@@ -31,20 +31,20 @@ const NO_PAIRING: PairingView = { nearby: [], requests: [], own_request: null, i
 
 class Cluster {
   status = $derived<StatusView | undefined>(statusTopic.rows[0]);
-  nodes = $derived(nodesTopic.rows.toSorted(byStatus));
+  nodes = $derived(nodesTopic.rows.toSorted(bySelfThenName));
   /**
-   * Agents for counting, filtering and sorting. Rows change in place, so components must draw the
-   * copies from {@link Cluster.agent} or {@link agentsOf}.
+   * Agents for counting, filtering and sorting. Rows change in place, which Svelte does not detect,
+   * so components must render the copies from {@link Cluster.agent} or {@link agentsOf}.
    */
   agents = $derived(agentsTopic.rows);
   pairing = $derived(pairingTopic.rows[0] ?? NO_PAIRING);
   traffic = $derived(trafficTopic.rows);
-  /** Events in order of arrival, which needs no sorting. */
+  /** Events in order of arrival. Cheaper than `events`, which is sorted. */
   arrived = $derived(eventsTopic.rows);
-  /** Newest last. */
+  /** Events ordered by stamp, oldest first. */
   events = $derived(eventsTopic.rows.toSorted(byStamp));
   /** Recent events, newest first, for views that are redrawn with each event. */
-  recent = $derived(this.events.slice(-EVENTS_RECENT).toReversed());
+  recent = $derived(this.events.slice(-MAX_RECENT_EVENTS).toReversed());
 
   self = $derived(this.nodes.find((node) => node.this));
   nearby = $derived(this.pairing.nearby);
@@ -80,12 +80,12 @@ class Cluster {
     return this.nodeById.get(id)?.name ?? id.slice(0, 8);
   }
 
-  /** Sets the visible agents by name; null: all. Metrics of other agents may be stale. */
+  /** Sets the names of the visible agents; null means all. Metrics of the rest may be stale. */
   seeAgents(names: readonly string[] | null): void {
     agentsTopic.see(names);
   }
 
-  /** Sets the visible nodes by id; null: all. */
+  /** Sets the ids of the visible nodes; null means all. */
   seeNodes(ids: readonly string[] | null): void {
     nodesTopic.see(ids);
   }
@@ -97,11 +97,11 @@ class Cluster {
 
   start(): void {
     for (const topic of TOPICS) topic.start();
-    const hide = (): void => {
-      for (const topic of [...TOPICS, trafficTopic]) topic.hide(document.hidden);
+    const updateVisibility = (): void => {
+      for (const topic of [...TOPICS, trafficTopic]) topic.setHidden(document.hidden);
     };
-    hide();
-    document.addEventListener("visibilitychange", hide);
+    updateVisibility();
+    document.addEventListener("visibilitychange", updateVisibility);
   }
 }
 
@@ -116,7 +116,7 @@ export function replicasOf(agents: readonly AgentView[], name: string): AgentVie
   return agents.filter((agent) => agent.replica_of === name).map((agent) => ({ ...agent }));
 }
 
-function byStatus(a: NodeView, b: NodeView): number {
+function bySelfThenName(a: NodeView, b: NodeView): number {
   if (a.this !== b.this) return a.this ? -1 : 1;
   return byName(a.name, b.name) || (a.id < b.id ? -1 : 1);
 }

@@ -6,10 +6,11 @@ import { route } from "./route.svelte";
 export type ComputersView = "list" | "map" | "membership";
 
 /** Number of computers from which the map is the default view. */
-const MAP_FROM = 4;
+const MIN_NODES_FOR_MAP = 4;
 
 export function computersView(): ComputersView {
-  const asked = route().query["view"];
-  if (asked === "list" || asked === "map" || asked === "membership") return asked;
-  return cluster.nodes.length < MAP_FROM ? "list" : "map";
+  const requestedView = route().query["view"];
+  if (requestedView === "list" || requestedView === "map" || requestedView === "membership")
+    return requestedView;
+  return cluster.nodes.length < MIN_NODES_FOR_MAP ? "list" : "map";
 }

@@ -7,7 +7,7 @@ import type { Args } from "$lib/ipc/protocol";
 
 import {
   addToCounter,
-  ask,
+  tryCommand,
   makeVariable,
   readVariable,
   removeVariable,
@@ -26,14 +26,14 @@ class Coordination {
   /** Error of the last poll. */
   fault = $state<string | null>(null);
 
-  readonly #live = $derived(link().kind === "live");
-  #asking = false;
+  readonly #isLive = $derived(link().kind === "live");
+  #requestInFlight = false;
 
   /** Starts polling. Returns a function that stops it. */
   start(): () => void {
-    const end = $effect.root(() => {
+    const stop = $effect.root(() => {
       $effect(() => {
-        if (!this.#live) return;
+        if (!this.#isLive) return;
         untrack(() => void this.#read());
         const timer = setInterval(() => void this.#read(), POLL_MS);
         return () => {
@@ -41,20 +41,26 @@ class Coordination {
         };
       });
     });
-    return end;
+    return stop;
   }
 
   /** Actions of the variable sheet, which shows errors itself. */
   readonly variables = {
     read: ({ name, scope }: VariableRow) => readVariable(name, scope),
-    write: ({ name: variable, scope }: VariableRow, value: string, expected: number) =>
-      this.#notifyResult(writeVariable({ variable, scope, value, expected }), `${variable} saved`),
-    remove: ({ name: variable, scope }: VariableRow, expected: number) =>
-      this.#notifyResult(removeVariable({ variable, scope, expected }), `${variable} removed`),
+    write: ({ name: variable, scope }: VariableRow, value: string, expectedVersion: number) =>
+      this.#notifyResult(
+        writeVariable({ variable, scope, value, expected: expectedVersion }),
+        `${variable} saved`,
+      ),
+    remove: ({ name: variable, scope }: VariableRow, expectedVersion: number) =>
+      this.#notifyResult(
+        removeVariable({ variable, scope, expected: expectedVersion }),
+        `${variable} removed`,
+      ),
   };
 
   /** Creates a variable. */
-  make(draft: Args<"variable.register">) {
+  createVariable(draft: Args<"variable.register">) {
     return this.#notifyResult(makeVariable(draft), `${draft.variable} created`);
   }
 
@@ -67,20 +73,20 @@ class Coordination {
   }
 
   /** Shows a notice on success, and polls again. */
-  async #notifyResult<T>(request: Promise<Result<T>>, done: string): Promise<Result<T>> {
+  async #notifyResult<T>(request: Promise<Result<T>>, successText: string): Promise<Result<T>> {
     const result = await request;
     if (result.ok) {
-      notify("ok", done);
+      notify("ok", successText);
       void this.#read();
     }
     return result;
   }
 
   async #read(): Promise<void> {
-    if (this.#asking) return;
-    this.#asking = true;
-    const result = await ask("coordination.get", {});
-    this.#asking = false;
+    if (this.#requestInFlight) return;
+    this.#requestInFlight = true;
+    const result = await tryCommand("coordination.get", {});
+    this.#requestInFlight = false;
     if (result.ok) this.view = result.value;
     this.fault = result.ok ? null : result.text;
   }

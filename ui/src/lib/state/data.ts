@@ -1,9 +1,9 @@
 // Queries and actions for the snapshots of agents' data folders.
 
 import type { DataHistory } from "$lib/ipc/bindings";
-import { counted } from "$lib/format/number";
+import { pluralize } from "$lib/format/number";
 
-import { ask, runCommand, type Result } from "./commands";
+import { tryCommand, runCommand, type Result } from "./commands";
 import { notify } from "./notices.svelte";
 import { repeat } from "./repeat";
 
@@ -11,41 +11,48 @@ import { repeat } from "./repeat";
 const POLL_MS = 3_000;
 
 /** Polls the history of an agent. Returns a function that stops polling. */
-export const followHistory = (name: string, take: (read: Result<DataHistory>) => void) =>
-  repeat(POLL_MS, () => ask("data.history", { name }), take);
+export const followHistory = (name: string, onResult: (result: Result<DataHistory>) => void) =>
+  repeat(POLL_MS, () => tryCommand("data.history", { name }), onResult);
 
 /** Polls the agents that have data. Returns a function that stops polling. */
-export const followData = (take: (read: Result<DataHistory[]>) => void) =>
-  repeat(POLL_MS, () => ask("data.list", {}), take);
+export const followData = (onResult: (result: Result<DataHistory[]>) => void) =>
+  repeat(POLL_MS, () => tryCommand("data.list", {}), onResult);
 
 export const readFiles = (name: string, snapshot: string, path: string) =>
-  ask("data.files", { name, snapshot, path });
+  tryCommand("data.files", { name, snapshot, path });
 export const readChanges = (name: string, from: string, to: string) =>
-  ask("data.diff", { name, from, to });
+  tryCommand("data.diff", { name, from, to });
 
-/** Restores a snapshot, or one path of it. `when` is its formatted time. */
-export function restore(name: string, snapshot: string, when: string, path?: string) {
-  const what = path ?? name;
-  notify("ok", `Restoring ${what}…`);
+/** Restores a snapshot, or one path of it. `timeText` is the snapshot's time for the notice. */
+export function restore(name: string, snapshot: string, timeText: string, path?: string) {
+  const target = path ?? name;
+  notify("ok", `Restoring ${target}…`);
   const args = { name, snapshot, ...(path === undefined ? {} : { path }) };
-  return runCommand(`${what} restored as of ${when}`, "data.restore", args);
+  return runCommand(`${target} restored as of ${timeText}`, "data.restore", args);
 }
 
 export const discard = (name: string, id: string) =>
   runCommand("Snapshot discarded", "data.discard", { name, id });
 
-/** Resolves a conflict by continuing with the other side. */
-export async function useConflict(name: string, id: string, when: string): Promise<boolean> {
+/** Resolves a conflict in favour of the snapshot `id`: restores it, then discards the conflict. */
+export async function restoreConflict(
+  name: string,
+  id: string,
+  timeText: string,
+): Promise<boolean> {
   return (
-    (await restore(name, id, when)) && runCommand("Conflict decided", "data.discard", { name, id })
+    (await restore(name, id, timeText)) &&
+    runCommand("Conflict decided", "data.discard", { name, id })
   );
 }
 
 export const acceptLoss = (name: string) =>
   runCommand(`Starting ${name}…`, "data.accept_loss", { name });
 
-/** Shows a notice on success. Returns the error message, which the dialog shows. */
-function confirmed<T>(result: Result<T>, format: (value: T) => string): string | null {
+/**
+ * Shows a notice and returns null on success. Returns the error message for the dialog otherwise.
+ */
+function reportResult<T>(result: Result<T>, format: (value: T) => string): string | null {
   if (!result.ok) return result.text;
   notify("ok", format(result.value));
   return null;
@@ -53,27 +60,32 @@ function confirmed<T>(result: Result<T>, format: (value: T) => string): string |
 
 export async function download(name: string, snapshot: string, path: string, folder: string) {
   const args = { name, snapshot, folder, ...(path === "" ? {} : { path }) };
-  const result = await ask("data.get", args);
+  const result = await tryCommand("data.get", args);
   if (result.ok && result.value.left_out.total > 0) {
     const { paths, total } = result.value.left_out;
-    const lacking = `${counted(total, "damaged file")}: ${paths.slice(0, 5).join(", ")}`;
-    return `Saved in ${result.value.folder}, except for ${lacking}.`;
+    const omittedText = `${pluralize(total, "damaged file")}: ${paths.slice(0, 5).join(", ")}`;
+    return `Saved in ${result.value.folder}, except for ${omittedText}.`;
   }
-  return confirmed(result, ({ folder }) => `Saved in ${folder}`);
+  return reportResult(result, ({ folder }) => `Saved in ${folder}`);
 }
 
 export const putFolder = async (name: string, folder: string) =>
-  confirmed(
-    await ask("data.put", { name, folder }),
-    ({ files }) => `${counted(files, "file")} put into ${name}`,
+  reportResult(
+    await tryCommand("data.put", { name, folder }),
+    ({ files }) => `${pluralize(files, "file")} put into ${name}`,
   );
 
 export const exportData = async (name: string, folder: string) =>
-  confirmed(await ask("data.export", { name, folder }), ({ folder }) => `Exported to ${folder}`);
+  reportResult(
+    await tryCommand("data.export", { name, folder }),
+    ({ folder }) => `Exported to ${folder}`,
+  );
 
 export const importData = async (folder: string) =>
-  confirmed(await ask("data.import", { folder }), (agents) => {
+  reportResult(await tryCommand("data.import", { folder }), (agents) => {
     const secrets = [...new Set(agents.flatMap(({ missing_secrets }) => missing_secrets))];
-    const imported = `Imported ${agents.map(({ name }) => name).join(", ")}`;
-    return secrets.length === 0 ? imported : `${imported}. Set the secrets ${secrets.join(", ")}.`;
+    const importedText = `Imported ${agents.map(({ name }) => name).join(", ")}`;
+    return secrets.length === 0
+      ? importedText
+      : `${importedText}. Set the secrets ${secrets.join(", ")}.`;
   });

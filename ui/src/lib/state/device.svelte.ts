@@ -5,16 +5,16 @@ import { type AppSwitch, insideDesktop, readSwitches, setSwitch } from "$lib/ipc
 export type { AppSwitch };
 
 /** Storage key that records that the user answered the question about the start at login. */
-const ANSWERED = "covey.autostart";
+const ANSWERED_KEY = "covey.autostart";
 
 let switches = $state.raw<readonly AppSwitch[]>([]);
-let answered = $state(insideDesktop() && localStorage.getItem(ANSWERED) !== null);
+let answered = $state(insideDesktop() && localStorage.getItem(ANSWERED_KEY) !== null);
 
-/** The start at login, then the notifications. */
+/** Returns the switch for the start at login, followed by the switches for notifications. */
 export const appSwitches = (): readonly AppSwitch[] => switches;
 
 /** Returns `true` if the app does not start at login, and the user has not been asked. */
-export const asksAutostart = (): boolean => !answered && switches[0]?.on === false;
+export const shouldAskAutostart = (): boolean => !answered && switches[0]?.on === false;
 
 export async function loadSwitches(): Promise<void> {
   if (insideDesktop()) switches = await readSwitches();
@@ -25,9 +25,9 @@ export async function toggleSwitch({ caption, on }: AppSwitch): Promise<void> {
 }
 
 /** Applies the answer about the start at login. The question is not asked again. */
-export async function answerAutostart(starts: boolean): Promise<void> {
-  localStorage.setItem(ANSWERED, "yes");
+export async function answerAutostart(startsAtLogin: boolean): Promise<void> {
+  localStorage.setItem(ANSWERED_KEY, "yes");
   const [autostart] = switches;
-  if (starts && autostart) await toggleSwitch(autostart);
+  if (startsAtLogin && autostart) await toggleSwitch(autostart);
   answered = true;
 }

@@ -2,9 +2,9 @@
 
 import type { DoctorReport } from "$lib/ipc/bindings";
 
-import { ask } from "./commands";
+import { tryCommand } from "./commands";
 
-type Doctor = {
+type DoctorState = {
   report: DoctorReport | null;
   /** Time of the report, by this computer's clock. */
   at: number | null;
@@ -13,26 +13,26 @@ type Doctor = {
   fault: string | null;
 };
 
-/** Age from which a report is renewed. A check takes seconds on every interface. */
-const RECENT_MS = 60_000;
+/** Age after which a report is renewed. Reports are reused because a check takes seconds. */
+const MAX_REPORT_AGE_MS = 60_000;
 
-let current = $state.raw<Doctor>({ report: null, at: null, running: false, fault: null });
+let doctorState = $state.raw<DoctorState>({ report: null, at: null, running: false, fault: null });
 
-export function doctor(): Doctor {
-  return current;
+export function doctor(): DoctorState {
+  return doctorState;
 }
 
 /** Runs the check unless its last report is recent. */
 export async function renewDoctor(): Promise<void> {
-  if (current.at === null || Date.now() - current.at > RECENT_MS) await runDoctor();
+  if (doctorState.at === null || Date.now() - doctorState.at > MAX_REPORT_AGE_MS) await runDoctor();
 }
 
 /** Runs the check. The previous report stays until the new one arrives. */
 export async function runDoctor(): Promise<void> {
-  if (current.running) return;
-  current = { ...current, running: true, fault: null };
-  const result = await ask("doctor.run", {});
-  current = result.ok
+  if (doctorState.running) return;
+  doctorState = { ...doctorState, running: true, fault: null };
+  const result = await tryCommand("doctor.run", {});
+  doctorState = result.ok
     ? { report: result.value, at: Date.now(), running: false, fault: null }
-    : { ...current, running: false, fault: result.text };
+    : { ...doctorState, running: false, fault: result.text };
 }

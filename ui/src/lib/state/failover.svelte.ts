@@ -3,7 +3,7 @@
 import type { AgentView } from "$lib/ipc/bindings";
 
 import { cluster } from "./cluster.svelte";
-import { ask, pinOf, notifyError } from "./commands";
+import { tryCommand, pinOf, notifyError } from "./commands";
 import { notify } from "./notices.svelte";
 
 export type FailoverTest = {
@@ -13,18 +13,21 @@ export type FailoverTest = {
   phase: "leaving" | "away" | "returning";
 };
 
-/** Long enough to open the address of a service and to read its page. */
+/** Time that the agent stays on the target: long enough to open a service and read its page. */
 const STAY_MS = 10_000;
 /** Timeout of a move. A web service has a minute to start. */
-const TIMEOUT_MS = 75_000;
-/** Time after which an agent that runs on another node counts as not moving. */
-const SETTLED_MS = 5_000;
-const LOOK_MS = 250;
+const MOVE_TIMEOUT_MS = 75_000;
+/**
+ * Time after which a move counts as failed if the agent keeps running on a node that is not the
+ * target.
+ */
+const STALL_TIMEOUT_MS = 5_000;
+const POLL_MS = 250;
 
-let current = $state.raw<FailoverTest>();
+let activeTest = $state.raw<FailoverTest>();
 
 /** Test that is in progress; one at a time. */
-export const failoverTest = (): FailoverTest | undefined => current;
+export const failoverTest = (): FailoverTest | undefined => activeTest;
 
 /** Returns the progress of an agent's move to `to`. */
 export function progressOf(
@@ -37,55 +40,57 @@ export function progressOf(
 
 /** Moves an agent to `to` for a test, and back. */
 export async function testFailover(agent: string, to: string): Promise<void> {
-  const [home, pin] = [cluster.agent(agent)?.node ?? null, pinOf(agent)];
-  if (current !== undefined || home === null || pin === undefined) return;
-  const [there, here] = [cluster.nodeName(to), cluster.nodeName(home)];
-  current = { agent, to, phase: "leaving" };
+  const [homeNode, pin] = [cluster.agent(agent)?.node ?? null, pinOf(agent)];
+  if (activeTest !== undefined || homeNode === null || pin === undefined) return;
+  const [targetName, homeName] = [cluster.nodeName(to), cluster.nodeName(homeNode)];
+  activeTest = { agent, to, phase: "leaving" };
   // Closing the page would leave the agent on the other computer.
-  const warn = (event: Event): void => event.preventDefault();
-  // The agent stays where it runs, and moves on if that computer is lost.
-  const release = (): void => void ask("agent.move", { name: agent, to: pin });
-  addEventListener("beforeunload", warn);
-  addEventListener("pagehide", release);
+  const warnBeforeUnload = (event: Event): void => event.preventDefault();
+  // If the page closes anyway, restore the agent's preferred node. The agent keeps running where it
+  // is, and can fail over again.
+  const restorePin = (): void => void tryCommand("agent.move", { name: agent, to: pin });
+  addEventListener("beforeunload", warnBeforeUnload);
+  addEventListener("pagehide", restorePin);
   if (await move(agent, to)) {
-    const ran = await arrives(agent, to);
-    if (ran) {
-      current = { agent, to, phase: "away" };
-      await pause(STAY_MS);
+    const hasArrived = await waitForArrival(agent, to);
+    if (hasArrived) {
+      activeTest = { agent, to, phase: "away" };
+      await sleep(STAY_MS);
     }
-    current = { agent, to: home, phase: "returning" };
-    const isBack = (await move(agent, home)) && (await arrives(agent, home));
-    // Restores the preference. The agent stays where it runs.
+    activeTest = { agent, to: homeNode, phase: "returning" };
+    const isBack = (await move(agent, homeNode)) && (await waitForArrival(agent, homeNode));
+    // Restore the original preferred node, which the test moves have overwritten.
     await move(agent, pin);
-    if (!ran) notify("bad", `${agent} did not run on ${there}. Its activity has the reason.`);
-    else if (isBack) notify("ok", `${agent} ran on ${there}, and is back on ${here}`);
-    else notify("bad", `${agent} ran on ${there}, but did not return to ${here}`);
+    if (!hasArrived)
+      notify("bad", `${agent} did not run on ${targetName}. Its activity has the reason.`);
+    else if (isBack) notify("ok", `${agent} ran on ${targetName}, and is back on ${homeName}`);
+    else notify("bad", `${agent} ran on ${targetName}, but did not return to ${homeName}`);
   }
-  removeEventListener("beforeunload", warn);
-  removeEventListener("pagehide", release);
-  current = undefined;
+  removeEventListener("beforeunload", warnBeforeUnload);
+  removeEventListener("pagehide", restorePin);
+  activeTest = undefined;
 }
 
 async function move(name: string, to: string | null): Promise<boolean> {
-  const result = await ask("agent.move", { name, to });
+  const result = await tryCommand("agent.move", { name, to });
   if (!result.ok) notifyError(result);
   return result.ok;
 }
 
 /** Waits for the end of a move; true if the agent runs on `to`. */
-async function arrives(name: string, to: string): Promise<boolean> {
-  const end = Date.now() + TIMEOUT_MS;
-  let settled = Date.now() + SETTLED_MS;
-  while (Date.now() < Math.min(end, settled)) {
+async function waitForArrival(name: string, to: string): Promise<boolean> {
+  const deadline = Date.now() + MOVE_TIMEOUT_MS;
+  let stallDeadline = Date.now() + STALL_TIMEOUT_MS;
+  while (Date.now() < Math.min(deadline, stallDeadline)) {
     const progress = progressOf(cluster.agent(name), to);
     if (progress === "there") return true;
-    if (progress === "moving") settled = Date.now() + SETTLED_MS;
-    await pause(LOOK_MS);
+    if (progress === "moving") stallDeadline = Date.now() + STALL_TIMEOUT_MS;
+    await sleep(POLL_MS);
   }
   return false;
 }
 
-const pause = (ms: number): Promise<void> =>
-  new Promise((done) => {
-    setTimeout(done, ms);
+const sleep = (ms: number): Promise<void> =>
+  new Promise((resolve) => {
+    setTimeout(resolve, ms);
   });

@@ -35,7 +35,7 @@ test("closing the page during a failover test restores the agent's preference", 
   void testFailover("web", "studio");
   dispatchEvent(new Event("pagehide"));
 
-  expect(fake.called.map(({ args }) => args)).toEqual([
+  expect(fake.calls.map(({ args }) => args)).toEqual([
     { name: "web", to: "studio" },
     { name: "web", to: null },
   ]);

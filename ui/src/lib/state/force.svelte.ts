@@ -2,7 +2,7 @@
 
 import type { CommandFault } from "$lib/ipc/backend";
 
-export type Forcing = {
+export type ForcePrompt = {
   /** Title of the command. */
   title: string;
   /** Data that would be lost or stranded, as sentences. */
@@ -10,19 +10,19 @@ export type Forcing = {
   answer: (forced: boolean) => void;
 };
 
-let open = $state.raw<Forcing>();
+let activePrompt = $state.raw<ForcePrompt>();
 
-export const forcing = (): Forcing | undefined => open;
+export const forcePrompt = (): ForcePrompt | undefined => activePrompt;
 
 /** Returns `true` if the user forces the rejected command. */
 export function askToForce(title: string, { fields }: CommandFault): Promise<boolean> {
-  open?.answer(false);
+  activePrompt?.answer(false);
   const risks = Array.isArray(fields["risks"]) ? fields["risks"].map(String) : [];
   return new Promise((resolve) => {
     const answer = (forced: boolean) => {
-      open = undefined;
+      activePrompt = undefined;
       resolve(forced);
     };
-    open = { title, risks, answer };
+    activePrompt = { title, risks, answer };
   });
 }

@@ -3,30 +3,30 @@ import { expect, test } from "vitest";
 
 import type { Frame } from "$lib/ipc/protocol";
 
-import { emptyTable, step, type Table } from "./frames";
+import { emptyTable, applyFrame, type Table } from "./frames";
 
-type Row = { id: string; value: number; stays: string };
+type Row = { id: string; value: number; unchanged: string };
 
 /** Returns the frames that a node sends for `writes`, and the final rows. */
-function history(writes: [string, number | null][]): {
+function framesFor(writes: [string, number | null][]): {
   frames: Frame<Row>[];
   truth: Map<string, Row>;
 } {
-  const truth = new Map<string, Row>();
+  const expectedRows = new Map<string, Row>();
   const frames: Frame<Row>[] = [{ seq: 1, at: 0, kind: "snapshot", rows: [], removed: [] }];
   for (const [id, value] of writes) {
-    const known = truth.has(id);
-    if (value === null) truth.delete(id);
-    else truth.set(id, { id, value, stays: id });
+    const exists = expectedRows.has(id);
+    if (value === null) expectedRows.delete(id);
+    else expectedRows.set(id, { id, value, unchanged: id });
     frames.push({
       seq: frames.length + 1,
       at: 0,
       kind: "patch",
-      rows: value === null ? [] : [(known ? { id, value } : { id, value, stays: id }) as Row],
+      rows: value === null ? [] : [(exists ? { id, value } : { id, value, unchanged: id }) as Row],
       removed: value === null ? [id] : [],
     });
   }
-  return { frames, truth };
+  return { frames, truth: expectedRows };
 }
 
 const write = fc.tuple(
@@ -40,21 +40,25 @@ test("lost, duplicated or reordered frames converge to the true rows", () => {
       fc.array(write, { maxLength: 30 }),
       fc.array(fc.nat(30), { maxLength: 60 }),
       (writes, order) => {
-        const { frames, truth } = history(writes);
-        const last: Frame<Row> = { ...frames[0]!, seq: frames.length, rows: [...truth.values()] };
+        const { frames, truth: expectedRows } = framesFor(writes);
+        const finalSnapshot: Frame<Row> = {
+          ...frames[0]!,
+          seq: frames.length,
+          rows: [...expectedRows.values()],
+        };
         let table: Table<Row> = emptyTable();
-        const take = (frame: Frame<Row>): void => {
-          const next = step(table, frame);
-          if (next.kind === "applied") table = next.table;
+        const deliver = (frame: Frame<Row>): void => {
+          const outcome = applyFrame(table, frame);
+          if (outcome.kind === "applied") table = outcome.table;
           // After a gap, a new subscription begins with a snapshot.
-          if (next.kind === "gap") take(last);
+          if (outcome.kind === "gap") deliver(finalSnapshot);
         };
 
-        for (const at of order) take(frames[at % frames.length]!);
-        take({ ...last, seq: frames.length + 1, kind: "patch", rows: [], removed: [] });
-        take(last);
+        for (const index of order) deliver(frames[index % frames.length]!);
+        deliver({ ...finalSnapshot, seq: frames.length + 1, kind: "patch", rows: [], removed: [] });
+        deliver(finalSnapshot);
 
-        expect(table.rows).toEqual(truth);
+        expect(table.rows).toEqual(expectedRows);
       },
     ),
   );
@@ -63,16 +67,16 @@ test("lost, duplicated or reordered frames converge to the true rows", () => {
 test("frames in order need no second snapshot", () => {
   fc.assert(
     fc.property(fc.array(write, { maxLength: 40 }), (writes) => {
-      const { frames, truth } = history(writes);
+      const { frames, truth: expectedRows } = framesFor(writes);
       let table: Table<Row> = emptyTable();
 
       for (const frame of frames) {
-        const next = step(table, frame);
-        if (next.kind !== "applied") throw new Error(next.kind);
-        table = next.table;
+        const outcome = applyFrame(table, frame);
+        if (outcome.kind !== "applied") throw new Error(outcome.kind);
+        table = outcome.table;
       }
 
-      expect(table.rows).toEqual(truth);
+      expect(table.rows).toEqual(expectedRows);
     }),
   );
 });
@@ -80,34 +84,34 @@ test("frames in order need no second snapshot", () => {
 test("patch before any snapshot is a gap", () => {
   const patch: Frame<Row> = { seq: 1, at: 0, kind: "patch", rows: [], removed: [] };
 
-  expect(step(emptyTable<Row>(), patch).kind).toBe("gap");
+  expect(applyFrame(emptyTable<Row>(), patch).kind).toBe("gap");
 });
 
 test("frame that was applied already changes nothing", () => {
-  const { frames } = history([["a", 1]]);
+  const { frames } = framesFor([["a", 1]]);
   let table: Table<Row> = emptyTable();
   for (const frame of frames) {
-    const next = step(table, frame);
-    if (next.kind === "applied") table = next.table;
+    const outcome = applyFrame(table, frame);
+    if (outcome.kind === "applied") table = outcome.table;
   }
 
-  expect(step(table, frames[1]!).kind).toBe("known");
+  expect(applyFrame(table, frames[1]!).kind).toBe("known");
 });
 
-test("lasting row is the same object after a patch, another is not", () => {
-  const { frames } = history([
+test("patch keeps the identity of a row only with in-place updates", () => {
+  const { frames } = framesFor([
     ["a", 1],
     ["a", 2],
   ]);
-  for (const lasting of [true, false]) {
+  for (const updatesInPlace of [true, false]) {
     let table: Table<Row> = emptyTable();
-    const seen = frames.map((frame) => {
-      const next = step(table, structuredClone(frame), lasting);
-      if (next.kind === "applied") table = next.table;
+    const rowVersions = frames.map((frame) => {
+      const outcome = applyFrame(table, structuredClone(frame), updatesInPlace);
+      if (outcome.kind === "applied") table = outcome.table;
       return table.rows.get("a");
     });
 
-    expect(seen[2]).toEqual({ id: "a", value: 2, stays: "a" });
-    expect(seen[2] === seen[1]).toBe(lasting);
+    expect(rowVersions[2]).toEqual({ id: "a", value: 2, unchanged: "a" });
+    expect(rowVersions[2] === rowVersions[1]).toBe(updatesInPlace);
   }
 });

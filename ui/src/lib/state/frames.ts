@@ -3,10 +3,14 @@
 
 import type { Frame } from "$lib/ipc/protocol";
 
-/** Rows by their ids, as of the frame `seq`. `step` consumes the table that it is given. */
+/**
+ * Rows by id, as of frame number `seq`. Applying a patch mutates `rows`, so the old table must not
+ * be reused.
+ */
 export type Table<Row> = { seq: number; rows: Map<string, Row> };
 
-export type Step<Row> =
+/** Result of applying a frame. `known` is a duplicate frame, and `gap` needs a new snapshot. */
+export type FrameOutcome<Row> =
   { kind: "applied"; table: Table<Row> } | { kind: "known" } | { kind: "gap" };
 
 export function emptyTable<Row>(): Table<Row> {
@@ -14,14 +18,14 @@ export function emptyTable<Row>(): Table<Row> {
 }
 
 /**
- * Applies one frame. A patch holds only the changed fields of an existing row. The row becomes a
- * new object, or changes in place if the table is `lasting`.
+ * Applies one frame. A patch holds only the changed fields of an existing row. The row is replaced
+ * by a new object, unless `updatesInPlace` is set.
  */
-export function step<Row extends { id: string }>(
+export function applyFrame<Row extends { id: string }>(
   table: Table<Row>,
   frame: Frame<Row>,
-  lasting = false,
-): Step<Row> {
+  updatesInPlace = false,
+): FrameOutcome<Row> {
   if (frame.kind === "snapshot") {
     const rows = new Map(frame.rows.map((row) => [row.id, row]));
     return { kind: "applied", table: { seq: frame.seq, rows } };
@@ -31,9 +35,9 @@ export function step<Row extends { id: string }>(
   const { rows } = table;
   for (const id of frame.removed) rows.delete(id);
   for (const row of frame.rows) {
-    const known = rows.get(row.id);
-    if (known !== undefined && lasting) Object.assign(known, row);
-    else rows.set(row.id, known === undefined ? row : { ...known, ...row });
+    const existingRow = rows.get(row.id);
+    if (existingRow !== undefined && updatesInPlace) Object.assign(existingRow, row);
+    else rows.set(row.id, existingRow === undefined ? row : { ...existingRow, ...row });
   }
   return { kind: "applied", table: { seq: frame.seq, rows } };
 }

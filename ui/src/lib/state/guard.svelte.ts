@@ -4,7 +4,7 @@ import { untrack } from "svelte";
 
 import type { GuardView } from "$lib/ipc/bindings";
 
-import { ask, notifyError } from "./commands";
+import { tryCommand, notifyError } from "./commands";
 import { link } from "./link.svelte";
 import { notify } from "./notices.svelte";
 
@@ -16,14 +16,14 @@ class Guard {
   /** Error of the last poll. */
   fault = $state<string | null>(null);
 
-  readonly #live = $derived(link().kind === "live");
-  #asking = false;
+  readonly #isLive = $derived(link().kind === "live");
+  #requestInFlight = false;
 
   /** Starts polling. Returns a function that stops it. */
   start(): () => void {
     return $effect.root(() => {
       $effect(() => {
-        if (!this.#live) return;
+        if (!this.#isLive) return;
         untrack(() => void this.#read());
         const timer = setInterval(() => void this.#read(), POLL_MS);
         return () => {
@@ -35,7 +35,7 @@ class Guard {
 
   /** Closes the circuit breaker of an agent, on every node. */
   async reset(name: string): Promise<void> {
-    const result = await ask("guard.reset", { name });
+    const result = await tryCommand("guard.reset", { name });
     if (result.ok) notify("ok", `Breaker of ${name} reset`);
     else notifyError(result);
     void this.#read();
@@ -43,17 +43,20 @@ class Guard {
 
   /** Resets a rate limit on every node, for one caller or for all. */
   async resetRate(operation: string, actor: string | null): Promise<void> {
-    const result = await ask("rate.reset", { operation, ...(actor === null ? {} : { actor }) });
+    const result = await tryCommand("rate.reset", {
+      operation,
+      ...(actor === null ? {} : { actor }),
+    });
     if (result.ok) notify("ok", `Rate limit of ${operation} reset`);
     else notifyError(result);
     void this.#read();
   }
 
   async #read(): Promise<void> {
-    if (this.#asking) return;
-    this.#asking = true;
-    const result = await ask("guard.get", {});
-    this.#asking = false;
+    if (this.#requestInFlight) return;
+    this.#requestInFlight = true;
+    const result = await tryCommand("guard.get", {});
+    this.#requestInFlight = false;
     if (result.ok) this.view = result.value;
     this.fault = result.ok ? null : result.text;
   }

@@ -1,21 +1,22 @@
 // Shows shortcuts beside their buttons while the user holds Alt.
 
 /** Delay before the hints appear, longer than a chord with Alt takes. */
-const HELD_MS = 400;
+const HOLD_DELAY_MS = 400;
 
 /** Marks the document while Alt is held; the style sheet shows `data-keys` then. */
 export function watchHints(): void {
   let timer: ReturnType<typeof setTimeout> | undefined;
-  const mark = (on: boolean) => document.documentElement.toggleAttribute("data-hints", on);
-  const end = () => {
+  const setHintsVisible = (on: boolean) =>
+    document.documentElement.toggleAttribute("data-hints", on);
+  const hideHints = () => {
     clearTimeout(timer);
-    mark(false);
+    setHintsVisible(false);
   };
   addEventListener("keydown", (event) => {
     if (event.repeat) return;
-    end();
-    if (event.key === "Alt") timer = setTimeout(() => mark(true), HELD_MS);
+    hideHints();
+    if (event.key === "Alt") timer = setTimeout(() => setHintsVisible(true), HOLD_DELAY_MS);
   });
-  addEventListener("keyup", end);
-  addEventListener("blur", end);
+  addEventListener("keyup", hideHints);
+  addEventListener("blur", hideHints);
 }

@@ -17,21 +17,21 @@ import { byStamp } from "./cluster.svelte";
 import { queryEvents, readEventStatistics, traceEvents } from "./commands";
 
 /** Number of events in one page. */
-const PAGE = 500;
-const RELATED = 12;
-/** Fewer events do not fill a screen. */
-const FEW = 100;
+const PAGE_SIZE = 500;
+const MAX_RELATED = 12;
+/** Number of events that fill a screen. With fewer live events, a stored page is loaded at once. */
+const MIN_INITIAL_EVENTS = 100;
 
 export type Filter = {
   text: string;
   kind: string;
   node: string;
   correlation: string;
-  /** Trigger: `people`, `automatic`, or the id of a person's node. */
+  /** Filter by actor: `people`, `automatic`, or the id of a person's node. */
   by: string;
 };
 
-export function fits(
+export function matchesFilter(
   event: EventView,
   { text, kind, node, correlation, by }: Filter,
   nodeName: (id: string) => string,
@@ -49,119 +49,127 @@ function plainText(event: EventView, nodeName: (id: string) => string): string {
   return `${sentenceText(eventSentence(event), nodeName)} ${eventLabel(event)}`.toLowerCase();
 }
 
-function without(events: readonly EventView[], others: readonly EventView[]): readonly EventView[] {
-  const known = new Set(others.map(eventKey));
-  return events.filter((event) => !known.has(eventKey(event)));
+function without(
+  events: readonly EventView[],
+  excluded: readonly EventView[],
+): readonly EventView[] {
+  const excludedKeys = new Set(excluded.map(eventKey));
+  return events.filter((event) => !excludedKeys.has(eventKey(event)));
 }
 
 export class EventHistory {
-  reading = $state(false);
-  more = $state(true);
+  isLoading = $state(false);
+  hasOlder = $state(true);
   fault = $state<string>();
   /** Description of the retention, loaded with the oldest page. */
-  kept = $state("");
+  retentionText = $state("");
 
-  #filled = false;
-  #older = $state.raw<readonly EventView[]>([]);
-  #held = $state.raw<readonly EventView[]>();
-  #next: string | undefined;
+  #hasFilled = false;
+  #olderEvents = $state.raw<readonly EventView[]>([]);
+  /** Live events as of the pause; undefined while not paused. */
+  #pausedEvents = $state.raw<readonly EventView[]>();
+  #nextCursor: string | undefined;
   /** Stored events of the selected correlation. */
-  #traced = $state.raw<readonly EventView[]>([]);
+  #tracedEvents = $state.raw<readonly EventView[]>([]);
   /** Selected correlation. */
-  #tracing = "";
+  #correlation = "";
 
   get paused(): boolean {
-    return this.#held !== undefined;
+    return this.#pausedEvents !== undefined;
   }
 
-  pause(live: readonly EventView[]): void {
-    this.#held = live;
+  pause(liveEvents: readonly EventView[]): void {
+    this.#pausedEvents = liveEvents;
   }
 
   resume(): void {
-    this.#held = undefined;
+    this.#pausedEvents = undefined;
   }
 
   /** Counts the events that arrived during the pause. */
-  missed(live: readonly EventView[]): number {
-    if (this.#held === undefined) return 0;
-    const seen = new Set(this.#held.map(eventKey));
-    return live.filter((event) => !seen.has(eventKey(event))).length;
+  missedCount(liveEvents: readonly EventView[]): number {
+    if (this.#pausedEvents === undefined) return 0;
+    const seenKeys = new Set(this.#pausedEvents.map(eventKey));
+    return liveEvents.filter((event) => !seenKeys.has(eventKey(event))).length;
   }
 
-  /** Returns all known events, oldest first. */
-  with(live: readonly EventView[]): readonly EventView[] {
-    const fresh = this.#held ?? live;
-    if (this.#older.length === 0) return fresh;
-    return [...without(this.#older, fresh), ...fresh];
+  /** Returns the loaded older events followed by the live events, oldest first. */
+  withOlder(liveEvents: readonly EventView[]): readonly EventView[] {
+    const recentEvents = this.#pausedEvents ?? liveEvents;
+    if (this.#olderEvents.length === 0) return recentEvents;
+    return [...without(this.#olderEvents, recentEvents), ...recentEvents];
   }
 
-  /** Returns `known` with the events of the selected correlation, oldest first. */
-  withTraced(known: readonly EventView[]): readonly EventView[] {
-    const more = without(this.#traced, known);
-    return more.length === 0 ? known : [...more, ...known].toSorted(byStamp);
+  /** Returns `knownEvents` with the events of the selected correlation, oldest first. */
+  withTraced(knownEvents: readonly EventView[]): readonly EventView[] {
+    const tracedEvents = without(this.#tracedEvents, knownEvents);
+    return tracedEvents.length === 0
+      ? knownEvents
+      : [...tracedEvents, ...knownEvents].toSorted(byStamp);
   }
 
   /** Loads all events of a correlation. */
   async trace(correlation: string): Promise<void> {
-    this.#tracing = correlation;
-    this.#traced = [];
+    this.#correlation = correlation;
+    this.#tracedEvents = [];
     if (correlation === "") return;
     const result = await traceEvents(correlation);
-    if (this.#tracing !== correlation) return;
+    if (this.#correlation !== correlation) return;
     this.fault = result.ok ? undefined : result.text;
-    if (result.ok) this.#traced = result.value.events;
+    if (result.ok) this.#tracedEvents = result.value.events;
   }
 
-  /** Loads the first page if few events are `known`, as after a start of the node. */
-  async fill(known: readonly EventView[]): Promise<void> {
-    if (this.#filled) return;
-    this.#filled = true;
-    if (known.length < FEW) await this.loadOlder(known);
+  /** Loads the first stored page once, if `knownEvents` is short, as after a start of the node. */
+  async loadInitial(knownEvents: readonly EventView[]): Promise<void> {
+    if (this.#hasFilled) return;
+    this.#hasFilled = true;
+    if (knownEvents.length < MIN_INITIAL_EVENTS) await this.loadOlder(knownEvents);
   }
 
-  /** Loads the page before the `known` events. */
-  async loadOlder(known: readonly EventView[]): Promise<void> {
-    this.reading = true;
-    const oldest = known[0]?.stamp.wall;
-    const from =
-      this.#next !== undefined
-        ? { before: this.#next }
-        : oldest === undefined
+  /** Loads the page of events that precedes `knownEvents`. */
+  async loadOlder(knownEvents: readonly EventView[]): Promise<void> {
+    this.isLoading = true;
+    const oldestTime = knownEvents[0]?.stamp.wall;
+    const position =
+      this.#nextCursor !== undefined
+        ? { before: this.#nextCursor }
+        : oldestTime === undefined
           ? {}
-          : { until: oldest + 1 };
-    const result = await queryEvents({ ...from, limit: PAGE });
-    this.reading = false;
+          : { until: oldestTime + 1 };
+    const result = await queryEvents({ ...position, limit: PAGE_SIZE });
+    this.isLoading = false;
     this.fault = result.ok ? undefined : result.text;
     if (!result.ok) return;
-    this.#next = result.value.next ?? undefined;
-    this.more = result.value.next !== null;
-    const have = new Set(this.#older.map(eventKey));
-    const fresh = result.value.events.filter((event) => !have.has(eventKey(event))).toReversed();
-    this.#older = [...fresh, ...this.#older];
-    if (this.more) return;
-    const stored = await readEventStatistics();
-    if (!stored.ok) return;
-    const { max_age_ms, max_bytes } = stored.value;
-    this.kept = `Events are kept for ${span(max_age_ms)}, at most ${bytes(max_bytes)}.`;
+    this.#nextCursor = result.value.next ?? undefined;
+    this.hasOlder = result.value.next !== null;
+    const loadedKeys = new Set(this.#olderEvents.map(eventKey));
+    const newEvents = result.value.events
+      .filter((event) => !loadedKeys.has(eventKey(event)))
+      .toReversed();
+    this.#olderEvents = [...newEvents, ...this.#olderEvents];
+    if (this.hasOlder) return;
+    const statistics = await readEventStatistics();
+    if (!statistics.ok) return;
+    const { max_age_ms, max_bytes } = statistics.value;
+    this.retentionText = `Events are kept for ${span(max_age_ms)}, at most ${bytes(max_bytes)}.`;
   }
 
   /** Returns the events nearest to `event` that mention the same agent, or else the same nodes. */
-  related(event: EventView, known: readonly EventView[]): EventView[] {
+  related(event: EventView, knownEvents: readonly EventView[]): EventView[] {
     const { nodes, agents } = mentions(event);
-    const about = known.filter((other) => {
-      if (other === event) return false;
-      const theirs = mentions(other);
+    const relatedEvents = knownEvents.filter((candidate) => {
+      if (candidate === event) return false;
+      const candidateMentions = mentions(candidate);
       return agents.length > 0
-        ? theirs.agents.some((agent) => agents.includes(agent))
-        : theirs.nodes.some((node) => nodes.includes(node));
+        ? candidateMentions.agents.some((agent) => agents.includes(agent))
+        : candidateMentions.nodes.some((node) => nodes.includes(node));
     });
-    return about
+    return relatedEvents
       .toSorted(
         (a, b) =>
           Math.abs(a.stamp.wall - event.stamp.wall) - Math.abs(b.stamp.wall - event.stamp.wall),
       )
-      .slice(0, RELATED)
+      .slice(0, MAX_RELATED)
       .toSorted((a, b) => b.stamp.wall - a.stamp.wall);
   }
 }

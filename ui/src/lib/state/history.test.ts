@@ -25,28 +25,28 @@ test("node that was restarted shows its stored events, and how long they are kep
   const history = new EventHistory();
   const live = [event(3)];
 
-  await history.fill(live);
-  await history.fill(live);
+  await history.loadInitial(live);
+  await history.loadInitial(live);
 
-  expect(history.with(live).map(({ seq }) => seq)).toEqual([1, 2, 3]);
-  expect(history.more).toBe(false);
-  expect(history.kept).toBe("Events are kept for 30 d, at most 1.0 GiB.");
-  expect(fake.called.map(({ name }) => name)).toEqual(["event.query", "event.statistics"]);
+  expect(history.withOlder(live).map(({ seq }) => seq)).toEqual([1, 2, 3]);
+  expect(history.hasOlder).toBe(false);
+  expect(history.retentionText).toBe("Events are kept for 30 d, at most 1.0 GiB.");
+  expect(fake.calls.map(({ name }) => name)).toEqual(["event.query", "event.statistics"]);
 });
 
-test("events of a correlation stay while those of an earlier one arrive late", async () => {
-  const answers = new Map<unknown, (reply: unknown) => void>();
+test("late response for an earlier correlation does not replace the selected one", async () => {
+  const resolvers = new Map<unknown, (reply: unknown) => void>();
   const fake = new FakeBackend();
   fake.answer = (_, args) =>
-    new Promise((done) => {
-      answers.set((args as { correlation: string }).correlation, done);
+    new Promise((resolve) => {
+      resolvers.set((args as { correlation: string }).correlation, resolve);
     });
   useBackend(fake);
   const history = new EventHistory();
 
   const traces = [history.trace("slow"), history.trace("fast")];
-  answers.get("fast")!({ events: [event(2)] });
-  answers.get("slow")!({ events: [event(1)] });
+  resolvers.get("fast")!({ events: [event(2)] });
+  resolvers.get("slow")!({ events: [event(1)] });
   await Promise.all(traces);
 
   expect(history.withTraced([]).map(({ seq }) => seq)).toEqual([2]);

@@ -3,37 +3,37 @@
 import type { JoinPlan } from "$lib/ipc/bindings";
 import { needsReview } from "$lib/format/joining";
 
-import { ask, notifyError } from "./commands";
+import { tryCommand, notifyError } from "./commands";
 
 class Joining {
   /** Plan that awaits confirmation, if any. */
   plan = $state.raw<JoinPlan>();
 
-  #answer: ((confirmed: boolean) => void) | undefined;
+  #resolve: ((confirmed: boolean) => void) | undefined;
 
-  /** Runs `go` once the user has confirmed the plan. */
-  async begin(go: () => Promise<boolean>): Promise<boolean> {
-    const read = await ask("cluster.plan", {});
-    if (!read.ok) {
-      notifyError(read);
+  /** Runs `action`, after the user has confirmed the plan if it needs a review. */
+  async begin(action: () => Promise<boolean>): Promise<boolean> {
+    const result = await tryCommand("cluster.plan", {});
+    if (!result.ok) {
+      notifyError(result);
       return false;
     }
-    if (needsReview(read.value) && !(await this.#confirmed(read.value))) return false;
-    return await go();
+    if (needsReview(result.value) && !(await this.#askForConfirmation(result.value))) return false;
+    return await action();
   }
 
-  /** Passes on the user's answer. */
+  /** Closes the dialog, and resolves the pending confirmation. */
   answer(confirmed: boolean): void {
     this.plan = undefined;
-    this.#answer?.(confirmed);
-    this.#answer = undefined;
+    this.#resolve?.(confirmed);
+    this.#resolve = undefined;
   }
 
-  #confirmed(plan: JoinPlan): Promise<boolean> {
+  #askForConfirmation(plan: JoinPlan): Promise<boolean> {
     this.answer(false);
     this.plan = plan;
     return new Promise((resolve) => {
-      this.#answer = resolve;
+      this.#resolve = resolve;
     });
   }
 }

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 
-import { conflicts, KeyReader, pressed } from "./keys";
+import { conflicts, KeyReader, formatKeyPress } from "./keys";
 
 const BINDINGS = [
   { id: "home", keys: "g h" },
@@ -8,7 +8,7 @@ const BINDINGS = [
   { id: "filter", keys: "/" },
 ];
 
-const plain = { ctrlKey: false, metaKey: false, altKey: false, shiftKey: false };
+const noModifiers = { ctrlKey: false, metaKey: false, altKey: false, shiftKey: false };
 
 test("two keys in a row make a sequence", () => {
   const reader = new KeyReader();
@@ -17,32 +17,34 @@ test("two keys in a row make a sequence", () => {
   expect(reader.read("h", 100, BINDINGS)).toMatchObject({ id: "home" });
 });
 
-test("sequence that pauses too long is forgotten", () => {
+test("sequence is reset after its timeout", () => {
   const reader = new KeyReader();
   reader.read("g", 0, BINDINGS);
 
   expect(reader.read("h", 2_000, BINDINGS)).toBeUndefined();
 });
 
-test("key that ends no sequence starts a new one", () => {
+test("key that continues no sequence starts a new sequence", () => {
   const reader = new KeyReader();
   reader.read("g", 0, BINDINGS);
 
   expect(reader.read("/", 100, BINDINGS)).toMatchObject({ id: "filter" });
 });
 
-test("command key of a Mac and Ctrl elsewhere read alike", () => {
-  expect(pressed({ ...plain, key: "k", metaKey: true })).toBe("mod+k");
-  expect(pressed({ ...plain, key: "K", ctrlKey: true, shiftKey: true })).toBe("mod+shift+k");
-  expect(pressed({ ...plain, key: "T", shiftKey: true })).toBe("T");
+test("command key and Ctrl both map to mod", () => {
+  expect(formatKeyPress({ ...noModifiers, key: "k", metaKey: true })).toBe("mod+k");
+  expect(formatKeyPress({ ...noModifiers, key: "K", ctrlKey: true, shiftKey: true })).toBe(
+    "mod+shift+k",
+  );
+  expect(formatKeyPress({ ...noModifiers, key: "T", shiftKey: true })).toBe("T");
 });
 
 test("binding that hides another is a conflict", () => {
-  const hidden = [
+  const shadowedBindings = [
     { id: "go", keys: "g" },
     { id: "home", keys: "g h" },
   ];
 
-  expect(conflicts(hidden)).toHaveLength(1);
+  expect(conflicts(shadowedBindings)).toHaveLength(1);
   expect(conflicts(BINDINGS)).toHaveLength(0);
 });

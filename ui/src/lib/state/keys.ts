@@ -3,10 +3,10 @@
 export type Binding = { id: string; keys: string };
 
 /** Timeout between the keys of a sequence. */
-const PAUSE_MS = 900;
+const SEQUENCE_TIMEOUT_MS = 900;
 
 /** Formats a key press as in a binding. `mod` is ⌘ on a Mac and Ctrl elsewhere. */
-export function pressed(event: {
+export function formatKeyPress(event: {
   key: string;
   ctrlKey: boolean;
   metaKey: boolean;
@@ -26,28 +26,29 @@ export function isPlain(keys: string): boolean {
 
 /** Matches key presses against bindings. */
 export class KeyReader {
-  #typed: string[] = [];
-  #at = 0;
+  #prefix: string[] = [];
+  #lastPressAt = 0;
 
   /**
    * Returns the binding that `press` completes, `"more"` for a prefix of a binding, or undefined.
    */
   read(press: string, at: number, bindings: readonly Binding[]): Binding | "more" | undefined {
-    if (at - this.#at > PAUSE_MS) this.#typed = [];
-    this.#at = at;
-    const sequence = [...this.#typed, press].join(" ");
-    const found = bindings.find((binding) => binding.keys === sequence);
-    if (found !== undefined) {
-      this.#typed = [];
-      return found;
+    if (at - this.#lastPressAt > SEQUENCE_TIMEOUT_MS) this.#prefix = [];
+    this.#lastPressAt = at;
+    const sequence = [...this.#prefix, press].join(" ");
+    const match = bindings.find((binding) => binding.keys === sequence);
+    if (match !== undefined) {
+      this.#prefix = [];
+      return match;
     }
     if (bindings.some((binding) => binding.keys.startsWith(`${sequence} `))) {
-      this.#typed.push(press);
+      this.#prefix.push(press);
       return "more";
     }
-    const fresh = this.#typed.length > 0;
-    this.#typed = [];
-    return fresh ? this.read(press, at, bindings) : undefined;
+    // The key does not continue the prefix, so retry it as the start of a new sequence.
+    const hadPrefix = this.#prefix.length > 0;
+    this.#prefix = [];
+    return hadPrefix ? this.read(press, at, bindings) : undefined;
   }
 }
 

@@ -1,11 +1,11 @@
-// Links between all members, as each of them measures its own.
+// Links between all members, as measured by each member.
 
 import type { NodeLinks } from "$lib/ipc/bindings";
 
-import { ask } from "./commands";
+import { tryCommand } from "./commands";
 import { repeat } from "./repeat";
 
-/** Polling interval. A round trip is the median of a minute, and changes slowly. */
+/** Polling interval. The round-trip time is a median over a minute, and so changes slowly. */
 const POLL_MS = 5_000;
 
 let reports = $state.raw<ReadonlyMap<string, NodeLinks>>(new Map());
@@ -19,9 +19,9 @@ export function linksOf(node: string): NodeLinks | undefined {
 export function followLinks(): () => void {
   return repeat(
     POLL_MS,
-    () => ask("node.links", {}),
-    (answer) => {
-      if (answer.ok) reports = new Map(answer.value.map((report) => [report.node, report]));
+    () => tryCommand("node.links", {}),
+    (result) => {
+      if (result.ok) reports = new Map(result.value.map((report) => [report.node, report]));
     },
   );
 }

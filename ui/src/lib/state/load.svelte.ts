@@ -4,7 +4,7 @@ import { untrack } from "svelte";
 
 import type { HeatView, Metric, MetricsNow, MetricsRead, Subject } from "$lib/ipc/bindings";
 
-import { ask } from "./commands";
+import { tryCommand } from "./commands";
 import { link } from "./link.svelte";
 import { repeat } from "./repeat";
 
@@ -12,7 +12,7 @@ import { repeat } from "./repeat";
 export const SPANS = { "15m": 900, "1h": 3_600, "24h": 86_400 } as const;
 export type Span = keyof typeof SPANS;
 
-/** Polling interval: one step of a chart of a quarter of an hour. */
+/** Polling interval, equal to one step of the 15-minute chart. */
 const POLL_MS = 5_000;
 
 /** Averaging windows for the busiest agents, in seconds; null: the latest sample. */
@@ -23,49 +23,51 @@ export type { Subject };
 
 /** Series, and the node or agent that they describe. */
 type Series = MetricsRead & { subject: Subject };
-type Shown = { metric: Metric; span: Span; subject: Subject | null; average: Average };
+type MetricSelection = { metric: Metric; span: Span; subject: Subject | null; average: Average };
 
 class Load {
   heat = $state.raw<HeatView>();
   series = $state.raw<Series>();
-  /** Undefined until loaded. */
+  /** Current metrics for the list of busiest agents; undefined until loaded. */
   now = $state.raw<MetricsNow[]>();
   /** Error of the last poll. */
   fault = $state<string | null>(null);
 
-  readonly #live = $derived(link().kind === "live");
-  #turn = 0;
+  readonly #isLive = $derived(link().kind === "live");
+  #latestRequestId = 0;
 
   /**
-   * Polls the metrics that `shown` selects, and at once when the selection changes. Returns a
-   * function that stops polling.
+   * Polls the metrics that `getSelection` selects, and at once when the selection changes. Returns
+   * a function that stops polling.
    */
-  start(shown: () => Shown): () => void {
+  start(getSelection: () => MetricSelection): () => void {
     return $effect.root(() => {
       $effect(() => {
-        const wanted = shown();
-        if (!this.#live) return;
-        const read = () => this.read(wanted);
+        const selection = getSelection();
+        if (!this.#isLive) return;
+        const read = () => this.read(selection);
         return untrack(() => repeat(POLL_MS, read, () => undefined));
       });
     });
   }
 
-  async read({ metric, span, subject, average }: Shown): Promise<void> {
-    const turn = ++this.#turn;
+  async read({ metric, span, subject, average }: MetricSelection): Promise<void> {
+    const requestId = ++this.#latestRequestId;
     const span_s = SPANS[span];
     const average_s = AVERAGES[average];
     const [heat, now, series] = await Promise.all([
-      ask("metrics.heat", { metric, span_s }),
-      ask("metrics.now", average_s === null ? {} : { average_s }),
-      subject === null ? null : ask("metrics.get", { subject, span_s }),
+      tryCommand("metrics.heat", { metric, span_s }),
+      tryCommand("metrics.now", average_s === null ? {} : { average_s }),
+      subject === null ? null : tryCommand("metrics.get", { subject, span_s }),
     ]);
-    // The selection changed during the request.
-    if (turn !== this.#turn) return;
+    // Discard the responses if a newer request has started in the meantime.
+    if (requestId !== this.#latestRequestId) return;
     if (heat.ok) this.heat = heat.value;
     if (now.ok) this.now = now.value;
     this.series = series?.ok && subject !== null ? { ...series.value, subject } : undefined;
-    const faults = [heat, series].flatMap((read) => (read === null || read.ok ? [] : read.text));
+    const faults = [heat, series].flatMap((result) =>
+      result === null || result.ok ? [] : result.text,
+    );
     this.fault = faults[0] ?? null;
   }
 }

@@ -6,20 +6,25 @@ import { FakeBackend } from "$lib/ipc/fake";
 
 import { load } from "./load.svelte";
 
-test("series carry their subject, and a failure carries its cause", async () => {
+test("loaded series record their subject, and a failed request sets the error", async () => {
   const fake = new FakeBackend();
   fake.answer = () => ({ series: [] });
   useBackend(fake);
-  const shown = { metric: "cpu", span: "15m", average: "now", subject: { agent: "web" } } as const;
+  const selection = {
+    metric: "cpu",
+    span: "15m",
+    average: "now",
+    subject: { agent: "web" },
+  } as const;
 
-  await load.read(shown);
+  await load.read(selection);
   expect(load.series?.subject).toEqual({ agent: "web" });
 
   fake.answer = (name) => {
     if (name !== "metrics.get") return {};
     throw new CommandFault("busy", "", { what: "Nothing was read.", why: "Busy.", next: "" });
   };
-  await load.read(shown);
+  await load.read(selection);
   expect(load.series).toBeUndefined();
   expect(load.fault).toBe("Nothing was read. Busy.");
 });

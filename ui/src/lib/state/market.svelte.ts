@@ -11,9 +11,9 @@ import type {
   Statement,
 } from "$lib/ipc/bindings";
 import type { Args } from "$lib/ipc/protocol";
-import { formatCredits, describeTaken } from "$lib/format/market";
+import { formatCredits, describeOfferOutcome } from "$lib/format/market";
 
-import { ask, runCommand, type Result } from "./commands";
+import { tryCommand, runCommand, type Result } from "./commands";
 import { link } from "./link.svelte";
 import { notify } from "./notices.svelte";
 import { repeat } from "./repeat";
@@ -21,8 +21,8 @@ import { seal } from "./sealing";
 
 /** Polling interval, short enough to follow bids and a falling price. */
 const POLL_MS = 500;
-/** Costs are sums over an hour and more. */
-const COSTS_MS = 5_000;
+/** Polling interval of the costs, which are sums over at least an hour and change slowly. */
+const COSTS_POLL_MS = 5_000;
 
 class Market {
   /** Open auctions first; undefined until loaded. */
@@ -30,24 +30,24 @@ class Market {
   accounts = $state.raw<readonly AccountView[]>([]);
   kinds = $state.raw<readonly AuctionKindView[]>([]);
   /** Selected auction. */
-  shown = $state.raw<AuctionView>();
+  selected = $state.raw<AuctionView>();
   /** Auction that failed to load, with the error. */
   missing = $state.raw<{ auction: number; why: string }>();
   statement = $state.raw<Statement>();
-  /** Payments within the time that is followed. */
+  /** Payments within the span that `followCosts` polls. */
   costs = $state.raw<readonly CostView[]>([]);
   /** Error of the last poll. */
   fault = $state<string | null>(null);
 
-  readonly #live = $derived(link().kind === "live");
-  #asking = false;
+  readonly #isLive = $derived(link().kind === "live");
+  #requestInFlight = false;
 
   /** Starts polling, with the selected auction or account. Returns a function that stops it. */
-  start(watched: () => { auction: number | null; account: string | null }): () => void {
+  start(getSelection: () => { auction: number | null; account: string | null }): () => void {
     return $effect.root(() => {
       $effect(() => {
-        if (!this.#live) return;
-        const { auction, account } = watched();
+        if (!this.#isLive) return;
+        const { auction, account } = getSelection();
         untrack(() => void this.read(auction, account));
         const timer = setInterval(() => void this.read(auction, account), POLL_MS);
         return () => {
@@ -60,8 +60,8 @@ class Market {
   /** Polls the costs of the last `span_s` seconds. Returns a function that stops polling. */
   followCosts(span_s: number): () => void {
     return repeat(
-      COSTS_MS,
-      () => ask("ledger.costs", { span_s, stale: true }),
+      COSTS_POLL_MS,
+      () => tryCommand("ledger.costs", { span_s, stale: true }),
       (costs) => {
         if (costs.ok) this.costs = costs.value;
       },
@@ -70,21 +70,24 @@ class Market {
 
   /** Opens an auction, and returns its number. */
   async create(terms: Args<"auction.create">): Promise<Result<{ auction: number }>> {
-    const result = await ask("auction.create", terms);
+    const result = await tryCommand("auction.create", terms);
     if (result.ok) notify("ok", `Auction ${result.value.auction} started`);
     return result;
   }
 
-  /** Bids, or takes the lot, or seals a bid: as the kind has it. Only the user's bids are sealed; an
-   * `agent` of this node may make the others. */
+  /**
+   * Makes an offer as the auction's kind requires: an open bid, the acceptance of a falling price,
+   * or a sealed bid. An `agent` of this node can make the first two; a sealed bid is always the
+   * user's. Returns the error message, or null on success.
+   */
   async offer(
     auction: AuctionView,
     amount: number,
-    { me, agent }: { me: string; agent: string | null },
+    { ownId, agent }: { ownId: string; agent: string | null },
   ): Promise<string | null> {
-    const result = await this.#offer(auction, amount, me, agent === null ? {} : { agent });
+    const result = await this.#sendOffer(auction, amount, ownId, agent === null ? {} : { agent });
     if (!result.ok) return result.text;
-    notify("ok", describeTaken(result.value.outcome));
+    notify("ok", describeOfferOutcome(result.value.outcome));
     return null;
   }
 
@@ -94,47 +97,58 @@ class Market {
     runCommand(`Auction ${auction} cancelled`, "auction.cancel", { auction });
 
   /** Transfers credits of this node's user, or issues new credits. */
-  pay(command: "ledger.issue" | "ledger.transfer", to: Account, amount: number, who: string) {
-    const done = command === "ledger.issue" ? "issued" : "transferred";
-    return runCommand(`${formatCredits(amount)} ${done} to ${who}`, command, { to, amount });
+  pay(
+    command: "ledger.issue" | "ledger.transfer",
+    to: Account,
+    amount: number,
+    recipientName: string,
+  ) {
+    const verb = command === "ledger.issue" ? "issued" : "transferred";
+    return runCommand(`${formatCredits(amount)} ${verb} to ${recipientName}`, command, {
+      to,
+      amount,
+    });
   }
 
-  async #offer(
+  async #sendOffer(
     { auction, bidding }: AuctionView,
     amount: number,
-    me: string,
-    by: { agent?: string },
+    ownId: string,
+    bidder: { agent?: string },
   ) {
     if (bidding?.kind === "descending")
-      return ask("auction.accept", { auction, max_price: amount, ...by });
-    if (bidding?.kind === "ascending") return ask("auction.bid", { auction, amount, ...by });
-    const sealed = await seal(auction, `owner/${me}`, amount);
-    return ask("auction.commit", { auction, ...sealed });
+      return tryCommand("auction.accept", { auction, max_price: amount, ...bidder });
+    if (bidding?.kind === "ascending")
+      return tryCommand("auction.bid", { auction, amount, ...bidder });
+    const sealedBid = await seal(auction, `owner/${ownId}`, amount);
+    return tryCommand("auction.commit", { auction, ...sealedBid });
   }
 
-  /** Reads the lists, and one auction or one account. */
+  /**
+   * Loads the lists of auctions and accounts, and the details of the selected auction or account.
+   */
   async read(auction: number | null, account: string | null): Promise<void> {
-    if (this.#asking) return;
-    this.#asking = true;
+    if (this.#requestInFlight) return;
+    this.#requestInFlight = true;
     const stale = true;
     if (this.kinds.length === 0) {
-      const kinds = await ask("auction.kinds", {});
+      const kinds = await tryCommand("auction.kinds", {});
       if (kinds.ok) this.kinds = kinds.value;
     }
     const [auctions, accounts] = await Promise.all([
-      ask("auction.list", { stale }),
-      ask("ledger.accounts", { stale }),
+      tryCommand("auction.list", { stale }),
+      tryCommand("ledger.accounts", { stale }),
     ]);
     if (auction !== null) {
-      const shown = await ask("auction.get", { auction, stale });
-      if (shown.ok) this.shown = shown.value;
-      this.missing = shown.ok ? undefined : { auction, why: shown.text };
+      const details = await tryCommand("auction.get", { auction, stale });
+      if (details.ok) this.selected = details.value;
+      this.missing = details.ok ? undefined : { auction, why: details.text };
     }
     if (account !== null) {
-      const statement = await ask("ledger.statement", { account, stale });
+      const statement = await tryCommand("ledger.statement", { account, stale });
       if (statement.ok) this.statement = statement.value;
     }
-    this.#asking = false;
+    this.#requestInFlight = false;
     if (auctions.ok) this.auctions = auctions.value;
     if (accounts.ok) this.accounts = accounts.value;
     this.fault = auctions.ok ? null : auctions.text;

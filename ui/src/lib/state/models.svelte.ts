@@ -2,7 +2,7 @@
 
 import type { ChatMessage, ModelCatalog, ModelOffer } from "$lib/ipc/bindings";
 
-import { ask, runCommand, type Result } from "./commands";
+import { tryCommand, runCommand, type Result } from "./commands";
 import { repeat } from "./repeat";
 
 const POLL_MS = 2_000;
@@ -16,26 +16,26 @@ class Models {
   start(): () => void {
     return repeat(
       POLL_MS,
-      () => ask("model.list", {}),
-      (answer) => {
-        if (answer.ok) this.catalog = answer.value;
-        this.fault = answer.ok ? null : answer.text;
+      () => tryCommand("model.list", {}),
+      (result) => {
+        if (result.ok) this.catalog = result.value;
+        this.fault = result.ok ? null : result.text;
       },
     );
   }
 
   /** Shares a model server of this computer with the cluster. */
   async share({ spec }: ModelOffer): Promise<void> {
-    const done = await runCommand(`${spec.name} is shared with the cluster`, "agent.start", {
+    const succeeded = await runCommand(`${spec.name} is shared with the cluster`, "agent.start", {
       spec,
     });
-    if (!done || this.catalog === undefined) return;
+    if (!succeeded || this.catalog === undefined) return;
     const offers = this.catalog.offers.filter((offer) => offer.spec.name !== spec.name);
     this.catalog = { ...this.catalog, offers };
   }
 
   chat(model: string, messages: ChatMessage[]): Promise<Result<string>> {
-    return ask("model.chat", { model, messages });
+    return tryCommand("model.chat", { model, messages });
   }
 }
 

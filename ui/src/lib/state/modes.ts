@@ -1,6 +1,6 @@
 // Modes that block changes: frozen placement, and the read-only panel.
 
-import { moment } from "$lib/format/time";
+import { formatDateTime } from "$lib/format/time";
 
 import { appearance, setAppearance } from "./appearance.svelte";
 import { cluster } from "./cluster.svelte";
@@ -25,10 +25,10 @@ export const freezePlacement = (on: boolean): Promise<boolean> =>
 /** Modes that are on, for the top bar. */
 export function modes(): Mode[] {
   const frozen = cluster.status?.frozen;
-  const all: (Mode | false | undefined)[] = [
+  const candidates: (Mode | false | undefined)[] = [
     frozen && {
       label: "Placement frozen",
-      hint: `Running agents stay on their computers, since ${moment(frozen.since)} by ${cluster.nodeName(frozen.by)}. Click to resume.`,
+      hint: `Running agents stay on their computers, since ${formatDateTime(frozen.since)} by ${cluster.nodeName(frozen.by)}. Click to resume.`,
       end: () => freezePlacement(false),
     },
     cluster.status?.away && {
@@ -42,5 +42,5 @@ export function modes(): Mode[] {
       end: () => setAppearance({ observing: false }),
     },
   ];
-  return all.filter((mode): mode is Mode => typeof mode === "object");
+  return candidates.filter((mode): mode is Mode => typeof mode === "object");
 }

@@ -11,25 +11,25 @@ export type Notice = {
   at: number;
 };
 
-/** Long enough to read two lines. */
-const OK_MS = 4_000;
-/** Long enough to notice a mistake and undo it. */
-const UNDO_MS = 10_000;
-const BAD_MS = 12_000;
+/** Display time of a success notice: long enough to read two lines. */
+const SUCCESS_DISPLAY_MS = 4_000;
+/** Display time of a notice with an undo: long enough to notice a mistake and undo it. */
+const UNDO_DISPLAY_MS = 10_000;
+const ERROR_DISPLAY_MS = 12_000;
 
 /** Maximum number of past notices. */
-const PAST = 50;
+const MAX_PAST_NOTICES = 50;
 
-let current = $state.raw<readonly Notice[]>([]);
-let past = $state.raw<readonly Notice[]>([]);
+let visibleNotices = $state.raw<readonly Notice[]>([]);
+let noticeHistory = $state.raw<readonly Notice[]>([]);
 let nextId = 1;
 
 export function notices(): readonly Notice[] {
-  return current;
+  return visibleNotices;
 }
 
 /** Notices that were shown, newest first. */
-export const pastNotices = (): readonly Notice[] => past;
+export const pastNotices = (): readonly Notice[] => noticeHistory;
 
 export function notify(
   tone: Notice["tone"],
@@ -39,12 +39,12 @@ export function notify(
 ): void {
   const id = nextId++;
   const notice = { id, tone, text, undo, code, at: Date.now() };
-  current = [...current.slice(-3), notice];
-  past = [notice, ...past.slice(0, PAST - 1)];
-  const done = undo === undefined ? OK_MS : UNDO_MS;
-  setTimeout(() => dismiss(id), tone === "ok" ? done : BAD_MS);
+  visibleNotices = [...visibleNotices.slice(-3), notice];
+  noticeHistory = [notice, ...noticeHistory.slice(0, MAX_PAST_NOTICES - 1)];
+  const successMs = undo === undefined ? SUCCESS_DISPLAY_MS : UNDO_DISPLAY_MS;
+  setTimeout(() => dismiss(id), tone === "ok" ? successMs : ERROR_DISPLAY_MS);
 }
 
 export function dismiss(id: number): void {
-  current = current.filter((notice) => notice.id !== id);
+  visibleNotices = visibleNotices.filter((notice) => notice.id !== id);
 }

@@ -1,5 +1,5 @@
-// Actions that a page offers, and their place on it. The palette finds each by the title and the
-// keywords of its command.
+// Commands that pages offer, each with the route that leads to its control. The palette finds an
+// entry by the title and the keywords of the command.
 
 import type { CommandName } from "$lib/ipc/protocol";
 

@@ -6,7 +6,7 @@ import { actionLine } from "$lib/format/shell";
 
 import { ACTIONS, keyedActions, perform } from "./actions";
 import { cluster } from "./cluster.svelte";
-import { ask, readSettings } from "./commands";
+import { tryCommand, readSettings } from "./commands";
 import { link } from "./link.svelte";
 import { pins } from "./pins.svelte";
 import { go } from "./route.svelte";
@@ -22,9 +22,12 @@ export type PaletteEntry = {
   reason?: string | null;
   /** Equivalent command line. */
   line?: string;
-  /** Effect, which the user confirms. */
+  /** Description of the effect. An entry with an effect needs a confirmation. */
   effect?: string;
-  /** Query to continue with, which names no object yet. */
+  /**
+   * Text that replaces the query when the entry is chosen, such as `stop `, to which the user adds
+   * a name.
+   */
   next?: string;
   /** Id of the node or agent. */
   object?: string;
@@ -36,8 +39,8 @@ const withCommandLine = (id: string): { line?: string } => {
   return line === undefined ? {} : { line };
 };
 
-/** Actions without their object. */
-const openVerbs = VERBS.map(({ id, label, keywords, on }): PaletteEntry => ({
+/** Entries such as "Stop an agent…", which prompt for their object. */
+const verbEntries = VERBS.map(({ id, label, keywords, on }): PaletteEntry => ({
   id,
   kind: "action",
   title: `${label} ${on === "agent" ? "an agent" : "a node"}…`,
@@ -76,18 +79,18 @@ export function paletteEntries(): PaletteEntry[] {
     run: () => go({ page: "computers", id: node.id }),
   }));
   const agents = cluster.agents.map((agent): PaletteEntry => {
-    const where = agent.node === null ? "" : ` on ${cluster.nodeName(agent.node)}`;
+    const locationText = agent.node === null ? "" : ` on ${cluster.nodeName(agent.node)}`;
     return {
       id: `agent-${agent.id}`,
       kind: "agent",
       title: agent.id,
-      note: `Agent, ${STATUSES[statusOf(agent)].label.toLowerCase()}${where}`,
+      note: `Agent, ${STATUSES[statusOf(agent)].label.toLowerCase()}${locationText}`,
       keywords: agent.capabilities.join(" "),
       object: agent.id,
       run: () => go({ page: "agents", id: agent.id }),
     };
   });
-  const pinned = pins().map(({ title, hash }): PaletteEntry => ({
+  const pinEntries = pins().map(({ title, hash }): PaletteEntry => ({
     id: `pin-${hash}`,
     kind: "action",
     title,
@@ -97,7 +100,7 @@ export function paletteEntries(): PaletteEntry[] {
       location.hash = hash;
     },
   }));
-  return [...actions, ...openVerbs, ...pinned, ...nodes, ...agents];
+  return [...actions, ...verbEntries, ...pinEntries, ...nodes, ...agents];
 }
 
 /** Loads the entries that have no live topic: settings, sessions and auctions. */
@@ -105,28 +108,30 @@ export async function readEntries(): Promise<PaletteEntry[]> {
   if (link().kind !== "live") return [];
   const [settings, sessions, auctions] = await Promise.all([
     readSettings(),
-    ask("session.list", {}),
-    ask("auction.list", { stale: true }),
+    tryCommand("session.list", {}),
+    tryCommand("auction.list", { stale: true }),
   ]);
   const entry = (
     kind: PaletteEntry["kind"],
-    [id, title]: [id: string, title: string],
-    [note, keywords]: [note: string, keywords: string],
+    id: string,
+    title: string,
+    note: string,
+    keywords: string,
     run: () => void,
   ): PaletteEntry => ({ id: `${kind}-${id}`, kind, title, note, keywords, run });
   return [
     ...(settings.ok ? settings.value.settings : []).map(({ key, value, description }) =>
-      entry("setting", [key, key], [`Setting, ${value}`, description], () =>
+      entry("setting", key, key, `Setting, ${value}`, description, () =>
         go({ page: "settings", query: { tab: "cluster", q: key } }),
       ),
     ),
     ...(sessions.ok ? sessions.value : []).map(({ id, protocol, subject }) =>
-      entry("session", [String(id), subject], [`Session ${id}`, protocol], () =>
+      entry("session", String(id), subject, `Session ${id}`, protocol, () =>
         go({ page: "sessions", id: String(id) }),
       ),
     ),
     ...(auctions.ok ? auctions.value : []).map(({ auction, kind, lot }) =>
-      entry("auction", [String(auction), lot], [`Auction ${auction}`, kind], () =>
+      entry("auction", String(auction), lot, `Auction ${auction}`, kind, () =>
         go({ page: "auctions", id: String(auction) }),
       ),
     ),

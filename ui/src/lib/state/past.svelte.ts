@@ -1,4 +1,5 @@
-// Events of some kinds or about an agent: live events, and older events that are loaded once.
+// Event history filtered by kind or agent: the live events, merged with older events that are
+// queried from the node.
 
 import { eventKey } from "$lib/format/event";
 import type { EventKind, EventQuery, EventView } from "$lib/ipc/bindings";
@@ -6,63 +7,68 @@ import type { EventKind, EventQuery, EventView } from "$lib/ipc/bindings";
 import { byStamp, cluster } from "./cluster.svelte";
 import { queryEvents } from "./commands";
 
-const PAGE = 1_000;
+const PAGE_SIZE = 1_000;
 
 export class Past {
   /** Error of the request for older events. */
   fault = $state<string>();
   /** True if events older than the loaded pages may exist. */
-  cut = $state(false);
-  #older = $state.raw<readonly EventView[]>([]);
-  #reading = 0;
+  isTruncated = $state(false);
+  #olderEvents = $state.raw<readonly EventView[]>([]);
+  #latestLoadId = 0;
   readonly #kinds: ReadonlySet<EventKind["kind"]> | null;
-  readonly #about: Pick<EventQuery, "name" | "text">;
+  readonly #filter: Pick<EventQuery, "name" | "text">;
 
-  /** A null `kinds` selects all kinds. `about` filters only the older events. */
+  /** A null `kinds` selects all kinds. `filter` filters only the older events. */
   constructor(
     kinds: readonly EventKind["kind"][] | null,
-    about: Pick<EventQuery, "name" | "text"> = {},
+    filter: Pick<EventQuery, "name" | "text"> = {},
   ) {
     this.#kinds = kinds && new Set(kinds);
-    this.#about = about;
+    this.#filter = filter;
   }
 
   /** All known events, oldest first. */
   events = $derived.by(() => {
-    const all = new Map(this.#older.map((event) => [eventKey(event), event]));
+    const eventsByKey = new Map(this.#olderEvents.map((event) => [eventKey(event), event]));
     for (const event of cluster.events) {
-      if (this.#kinds?.has(event.fact.kind) ?? true) all.set(eventKey(event), event);
+      if (this.#kinds?.has(event.fact.kind) ?? true) eventsByKey.set(eventKey(event), event);
     }
-    return [...all.values()].sort(byStamp);
+    return [...eventsByKey.values()].sort(byStamp);
   });
 
   /**
-   * Loads older events back to one page before `since`, at most `pages` pages. Of concurrent loads,
-   * the later wins.
+   * Loads pages of older events until one reaches back before `since`, up to `maxPages` pages. Of
+   * concurrent loads, only the latest takes effect.
    */
-  async load(since: number, pages: number): Promise<void> {
-    const reading = (this.#reading += 1);
-    const found: EventView[] = [];
+  async load(since: number, maxPages: number): Promise<void> {
+    const loadId = (this.#latestLoadId += 1);
+    const loadedEvents: EventView[] = [];
     let before: string | undefined;
-    let cut = false;
+    let isTruncated = false;
     let fault: string | undefined;
-    for (let page = 0; page < pages; page += 1) {
+    for (let page = 0; page < maxPages; page += 1) {
       const kinds = this.#kinds && { kinds: [...this.#kinds] };
-      const place = before === undefined ? {} : { before };
-      const result = await queryEvents({ ...this.#about, ...kinds, limit: PAGE, ...place });
+      const position = before === undefined ? {} : { before };
+      const result = await queryEvents({
+        ...this.#filter,
+        ...kinds,
+        limit: PAGE_SIZE,
+        ...position,
+      });
       if (!result.ok) {
         fault = result.text;
         break;
       }
-      found.push(...result.value.events);
+      loadedEvents.push(...result.value.events);
       before = result.value.next ?? undefined;
-      const reached = (found.at(-1)?.stamp.wall ?? 0) < since;
-      if (before === undefined || reached) break;
-      cut = page + 1 === pages;
+      const reachedSince = (loadedEvents.at(-1)?.stamp.wall ?? 0) < since;
+      if (before === undefined || reachedSince) break;
+      isTruncated = page + 1 === maxPages;
     }
-    if (reading !== this.#reading) return;
+    if (loadId !== this.#latestLoadId) return;
     this.fault = fault;
-    this.cut = cut;
-    this.#older = found;
+    this.isTruncated = isTruncated;
+    this.#olderEvents = loadedEvents;
   }
 }

@@ -6,21 +6,21 @@ import { route } from "./route.svelte";
 
 export type Pin = { title: string; hash: string };
 
-const STORE = "covey.pins";
+const STORAGE_KEY = "covey.pins";
 
-let current = $state.raw<readonly Pin[]>(load());
+let pinList = $state.raw<readonly Pin[]>(load());
 
-export const pins = (): readonly Pin[] => current;
+export const pins = (): readonly Pin[] => pinList;
 
 /** Returns the address of the page with its filters, without one-time intents. */
 export function pageHash(): string {
   const { query, ...place } = route();
-  const lasting = Object.entries(query).filter(([key]) => key !== "do");
-  return formatRoute({ ...place, query: Object.fromEntries(lasting) });
+  const filterEntries = Object.entries(query).filter(([key]) => key !== "do");
+  return formatRoute({ ...place, query: Object.fromEntries(filterEntries) });
 }
 
-/** Name of the object of a page, or else of the page. */
-export function placeName({ page, id }: Pick<Route, "page" | "id">): string {
+/** Returns the name of the object that a route shows, or else the name of its page. */
+export function routeTitle({ page, id }: Pick<Route, "page" | "id">): string {
   const label = page.charAt(0).toUpperCase() + page.slice(1);
   if (id === null) return label;
   if (page === "agents") return id;
@@ -34,16 +34,16 @@ export function togglePin(): void {
   const filters = Object.entries(route().query)
     .filter(([key]) => key !== "do")
     .map(([, value]) => cluster.nodeById.get(value)?.name ?? value.replaceAll("_", " "));
-  const title = [placeName(route()), ...filters].join(" · ");
-  const others = current.filter((pin) => pin.hash !== hash);
-  current = others.length < current.length ? others : [...current, { title, hash }];
-  localStorage.setItem(STORE, JSON.stringify(current));
+  const title = [routeTitle(route()), ...filters].join(" · ");
+  const otherPins = pinList.filter((pin) => pin.hash !== hash);
+  pinList = otherPins.length < pinList.length ? otherPins : [...pinList, { title, hash }];
+  localStorage.setItem(STORAGE_KEY, JSON.stringify(pinList));
 }
 
 function load(): readonly Pin[] {
   try {
-    const stored: unknown = JSON.parse(localStorage.getItem(STORE) ?? "[]");
-    return Array.isArray(stored) ? stored.filter(isPin) : [];
+    const storedValue: unknown = JSON.parse(localStorage.getItem(STORAGE_KEY) ?? "[]");
+    return Array.isArray(storedValue) ? storedValue.filter(isPin) : [];
   } catch {
     return [];
   }

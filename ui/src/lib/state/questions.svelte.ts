@@ -1,40 +1,42 @@
-// Open questions to people with their forms. The status lists only the questions, because it is
-// sent with each change and a form takes some KB.
+// Open questions to people, with their forms. The status topic omits the forms, because it is sent
+// with each change and a form takes several KB.
 
 import type { OpenQuestionView, QuestionView } from "$lib/ipc/bindings";
 
-import { ask } from "./commands";
+import { tryCommand } from "./commands";
 
 class Questions {
-  #found = $state.raw<ReadonlyMap<string, QuestionView>>(new Map());
-  /** Questions that were read, or are being read. */
-  readonly #begun = new Set<string>();
+  #loaded = $state.raw<ReadonlyMap<string, QuestionView>>(new Map());
+  /** Keys of the questions that are loaded or loading. */
+  readonly #requestedKeys = new Set<string>();
 
-  /** A question with its form; undefined until it is read. */
-  of(asked: OpenQuestionView): QuestionView | undefined {
-    return this.#found.get(keyOf(asked));
+  /** Returns a question with its form; undefined until it is loaded. */
+  get(summary: OpenQuestionView): QuestionView | undefined {
+    return this.#loaded.get(keyOf(summary));
   }
 
-  /** Loads the shown questions that are new, and drops all others. */
-  async read(shown: readonly OpenQuestionView[]): Promise<void> {
-    const keys = new Set(shown.map(keyOf));
-    for (const key of this.#begun) if (!keys.has(key)) this.#begun.delete(key);
-    const fresh = shown.filter((asked) => !this.#begun.has(keyOf(asked)));
-    for (const asked of fresh) this.#begun.add(keyOf(asked));
-    await Promise.all(fresh.map((asked) => this.#readOne(asked)));
+  /** Loads the questions in `summaries` that are not loaded yet, and forgets the rest. */
+  async read(summaries: readonly OpenQuestionView[]): Promise<void> {
+    const keys = new Set(summaries.map(keyOf));
+    for (const key of this.#requestedKeys) if (!keys.has(key)) this.#requestedKeys.delete(key);
+    const newSummaries = summaries.filter((summary) => !this.#requestedKeys.has(keyOf(summary)));
+    for (const summary of newSummaries) this.#requestedKeys.add(keyOf(summary));
+    await Promise.all(newSummaries.map((summary) => this.#readOne(summary)));
   }
 
-  async #readOne(asked: OpenQuestionView): Promise<void> {
-    const key = keyOf(asked);
-    const answer = await ask("person.questions", { question: asked.id });
-    const question = answer.ok ? answer.value[0] : undefined;
+  async #readOne(summary: OpenQuestionView): Promise<void> {
+    const key = keyOf(summary);
+    const result = await tryCommand("person.questions", { question: summary.id });
+    const question = result.ok ? result.value[0] : undefined;
     if (question === undefined) {
-      // The next status retries the request.
-      this.#begun.delete(key);
+      // Forget the key, so that the next status update retries the request.
+      this.#requestedKeys.delete(key);
       return;
     }
-    const kept = [...this.#found].filter(([other]) => this.#begun.has(other));
-    this.#found = new Map([...kept, [key, question]]);
+    const retainedEntries = [...this.#loaded].filter(([loadedKey]) =>
+      this.#requestedKeys.has(loadedKey),
+    );
+    this.#loaded = new Map([...retainedEntries, [key, question]]);
   }
 }
 

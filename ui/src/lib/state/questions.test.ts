@@ -9,16 +9,16 @@ test("form of a shown question is read once, and again in another cluster", asyn
   const fake = new FakeBackend();
   fake.answer = () => [{ id: 3, form: "approval" }];
   useBackend(fake);
-  const asked = { id: 3, text: "Deploy?", agent: null, at: 1 };
+  const summary = { id: 3, text: "Deploy?", agent: null, at: 1 };
 
-  await questions.read([asked]);
-  await questions.read([asked]);
-  expect(fake.called).toEqual([{ name: "person.questions", args: { question: 3 } }]);
-  expect(questions.of(asked)?.form).toBe("approval");
+  await questions.read([summary]);
+  await questions.read([summary]);
+  expect(fake.calls).toEqual([{ name: "person.questions", args: { question: 3 } }]);
+  expect(questions.get(summary)?.form).toBe("approval");
 
-  const other = { ...asked, at: 2 };
-  expect(questions.of(other)).toBeUndefined();
-  await questions.read([other]);
-  expect(questions.of(other)?.form).toBe("approval");
-  expect(questions.of(asked)).toBeUndefined();
+  const otherClusterSummary = { ...summary, at: 2 };
+  expect(questions.get(otherClusterSummary)).toBeUndefined();
+  await questions.read([otherClusterSummary]);
+  expect(questions.get(otherClusterSummary)?.form).toBe("approval");
+  expect(questions.get(summary)).toBeUndefined();
 });

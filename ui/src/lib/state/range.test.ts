@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 
-import { TIME_RANGES, timeRangeOf, steppedTimeRange } from "./range";
+import { TIME_RANGES, timeRangeOf, adjacentTimeRange } from "./range";
 
 test("time range defaults to a quarter of an hour", () => {
   expect(timeRangeOf(undefined).ms).toBe(900_000);
@@ -9,10 +9,10 @@ test("time range defaults to a quarter of an hour", () => {
 });
 
 test("steps between time ranges stop at both ends", () => {
-  const [nearest, second] = TIME_RANGES;
+  const [shortest, second] = TIME_RANGES;
 
-  expect(steppedTimeRange(nearest, 1)).toBe(second);
-  expect(steppedTimeRange(second, -1)).toBe(nearest);
-  expect(steppedTimeRange(nearest, -1)).toBe(nearest);
-  expect(steppedTimeRange(timeRangeOf("all"), 1)).toBe(timeRangeOf("all"));
+  expect(adjacentTimeRange(shortest, 1)).toBe(second);
+  expect(adjacentTimeRange(second, -1)).toBe(shortest);
+  expect(adjacentTimeRange(shortest, -1)).toBe(shortest);
+  expect(adjacentTimeRange(timeRangeOf("all"), 1)).toBe(timeRangeOf("all"));
 });

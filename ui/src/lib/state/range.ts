@@ -15,6 +15,6 @@ export function timeRangeOf(param: string | undefined): TimeRange {
 }
 
 /** Returns the next wider or narrower range, or the same range at the limit. */
-export function steppedTimeRange(range: TimeRange, step: 1 | -1): TimeRange {
+export function adjacentTimeRange(range: TimeRange, step: 1 | -1): TimeRange {
   return TIME_RANGES[TIME_RANGES.indexOf(range) + step] ?? range;
 }

@@ -8,9 +8,9 @@ import { eventKey } from "$lib/format/event";
 import { isInProgress, isOpen, planStatus } from "$lib/format/plan";
 
 import { cluster } from "./cluster.svelte";
-import { runCommand, ask } from "./commands";
+import { runCommand, tryCommand } from "./commands";
 import { link } from "./link.svelte";
-import { counted } from "$lib/format/number";
+import { pluralize } from "$lib/format/number";
 
 /** Polling interval, equal to the tick of the clock. */
 const POLL_MS = 1_000;
@@ -26,16 +26,16 @@ class Rebalance {
   /** Error of the last request. */
   fault = $state<string>();
 
-  readonly #live = $derived(link().kind === "live");
-  /** Changes when anyone starts, pauses, resumes or ends planned moves. */
-  readonly #change = $derived.by(() => {
+  readonly #isLive = $derived(link().kind === "live");
+  /** Key of the latest event that started, paused, resumed or ended a plan; empty without one. */
+  readonly #lastChangeKey = $derived.by(() => {
     const event = cluster.arrived.findLast(({ fact }) => fact.kind === "rebalance_set");
     return event === undefined ? "" : eventKey(event);
   });
   #timer: ReturnType<typeof setTimeout> | undefined;
-  #asking = false;
-  #again = false;
-  #settled = 0;
+  #requestInFlight = false;
+  #needsReread = false;
+  #pollUntil = 0;
 
   /** True if the plan can be paused, resumed or ended. */
   get open(): boolean {
@@ -44,40 +44,43 @@ class Rebalance {
 
   /** Follows the plan. Returns a function that stops following. */
   start(): () => void {
-    const end = $effect.root(() => {
+    const stopEffect = $effect.root(() => {
       $effect(() => {
-        const change = this.#change;
-        if (this.#live) untrack(() => void (change === "" ? this.read() : this.expect()));
+        const changeKey = this.#lastChangeKey;
+        if (this.#isLive)
+          untrack(() => void (changeKey === "" ? this.read() : this.followChange()));
       });
     });
     return () => {
-      end();
+      stopEffect();
       clearTimeout(this.#timer);
     };
   }
 
-  /** Loads the plan, and keeps polling until a recent change must have arrived. */
-  expect(): Promise<void> {
-    this.#settled = Date.now() + SETTLE_MS;
+  /**
+   * Loads the plan, and keeps polling for `SETTLE_MS`, until a recent change must have replicated.
+   */
+  followChange(): Promise<void> {
+    this.#pollUntil = Date.now() + SETTLE_MS;
     return this.read();
   }
 
   /** Loads the plan. A call during a request causes one more request afterwards. */
   async read(): Promise<void> {
     clearTimeout(this.#timer);
-    if (this.#asking) {
-      this.#again = true;
+    if (this.#requestInFlight) {
+      this.#needsReread = true;
       return;
     }
-    this.#asking = true;
-    const result = await ask("rebalance.get", {});
-    this.#asking = false;
+    this.#requestInFlight = true;
+    const result = await tryCommand("rebalance.get", {});
+    this.#requestInFlight = false;
     this.fault = result.ok ? undefined : result.text;
     if (result.ok) this.plan = result.value;
-    if (this.#again) {
-      this.#again = false;
+    if (this.#needsReread) {
+      this.#needsReread = false;
       await this.read();
-    } else if (this.#live && (isInProgress(this.plan) || Date.now() < this.#settled)) {
+    } else if (this.#isLive && (isInProgress(this.plan) || Date.now() < this.#pollUntil)) {
       this.#timer = setTimeout(() => void this.read(), POLL_MS);
     }
   }
@@ -95,7 +98,7 @@ export function steerReason(step: RebalanceStep): string | null {
   return null;
 }
 
-const STEERED = {
+const STEP_NOTICES = {
   pause: "Rebalance paused",
   resume: "Rebalance resumed",
   abort: "Rebalance ended",
@@ -105,14 +108,17 @@ export async function startRebalance(
   moves: readonly PlannedMove[],
   interval_ms: number,
 ): Promise<boolean> {
-  const done = `Moving ${counted(moves.length, "agent")}…`;
-  const taken = await runCommand(done, "rebalance.start", { moves: [...moves], interval_ms });
-  await rebalance.expect();
-  return taken;
+  const successText = `Moving ${pluralize(moves.length, "agent")}…`;
+  const succeeded = await runCommand(successText, "rebalance.start", {
+    moves: [...moves],
+    interval_ms,
+  });
+  await rebalance.followChange();
+  return succeeded;
 }
 
 export async function steerRebalance(step: RebalanceStep): Promise<boolean> {
-  const taken = await runCommand(STEERED[step], "rebalance.steer", { step });
-  await rebalance.expect();
-  return taken;
+  const succeeded = await runCommand(STEP_NOTICES[step], "rebalance.steer", { step });
+  await rebalance.followChange();
+  return succeeded;
 }

@@ -24,14 +24,14 @@ beforeEach(() => {
 });
 
 test("plan that changes while it is read is read again", async () => {
-  const answers = [plan("waiting"), plan("done")];
-  fake.answer = () => answers.shift();
+  const responses = [plan("waiting"), plan("done")];
+  fake.answer = () => responses.shift();
 
-  const first = rebalance.read();
+  const firstRead = rebalance.read();
   await rebalance.read();
-  await first;
+  await firstRead;
 
-  expect(fake.called).toHaveLength(2);
+  expect(fake.calls).toHaveLength(2);
   expect(rebalance.plan).toEqual(plan("done"));
   expect(rebalance.open).toBe(false);
 });
@@ -49,11 +49,11 @@ test("failed request keeps the known plan, and shows the error", async () => {
   expect(rebalance.plan).toEqual(plan("waiting"));
 });
 
-test("plan is reloaded right after a pause", async () => {
-  let now = plan("waiting");
+test("plan is reloaded right after it is resumed", async () => {
+  let currentPlan = plan("waiting");
   fake.answer = (name) => {
-    if (name !== "rebalance.steer") return now;
-    now = plan("waiting", "running");
+    if (name !== "rebalance.steer") return currentPlan;
+    currentPlan = plan("waiting", "running");
     return null;
   };
 

@@ -8,25 +8,25 @@ afterEach(() => {
 
 test("polling awaits a slow response, and drops one that arrives after the stop", async () => {
   vi.useFakeTimers();
-  const asked: ((answer: number) => void)[] = [];
-  const taken: number[] = [];
+  const resolvers: ((response: number) => void)[] = [];
+  const responses: number[] = [];
   const read = () =>
-    new Promise<number>((done) => {
-      asked.push(done);
+    new Promise<number>((resolve) => {
+      resolvers.push(resolve);
     });
-  const end = repeat(1_000, read, (answer) => taken.push(answer));
+  const stop = repeat(1_000, read, (response) => responses.push(response));
 
   await vi.advanceTimersByTimeAsync(3_000);
-  expect(asked).toHaveLength(1);
+  expect(resolvers).toHaveLength(1);
 
-  asked[0]!(7);
+  resolvers[0]!(7);
   await vi.advanceTimersByTimeAsync(1_000);
-  expect(taken).toEqual([7]);
-  expect(asked).toHaveLength(2);
+  expect(responses).toEqual([7]);
+  expect(resolvers).toHaveLength(2);
 
-  end();
-  asked[1]!(8);
+  stop();
+  resolvers[1]!(8);
   await vi.advanceTimersByTimeAsync(1_000);
-  expect(taken).toEqual([7]);
-  expect(asked).toHaveLength(2);
+  expect(responses).toEqual([7]);
+  expect(resolvers).toHaveLength(2);
 });

@@ -1,27 +1,27 @@
 // Polling of values that the node does not push.
 
 /**
- * Polls now and every `ms` milliseconds, and returns a function that stops polling. Requests never
+ * Polls now and every `intervalMs` milliseconds, and returns a function that stops polling. Requests never
  * overlap, so a slow response cannot replace a newer one.
  */
 export function repeat<T>(
-  ms: number,
+  intervalMs: number,
   read: () => Promise<T>,
-  take: (answer: T) => void,
+  onResponse: (response: T) => void,
 ): () => void {
-  let current = true;
-  let asking = false;
-  const next = async () => {
-    if (asking) return;
-    asking = true;
-    const answer = await read();
-    asking = false;
-    if (current) take(answer);
+  let isActive = true;
+  let requestInFlight = false;
+  const poll = async () => {
+    if (requestInFlight) return;
+    requestInFlight = true;
+    const response = await read();
+    requestInFlight = false;
+    if (isActive) onResponse(response);
   };
-  void next();
-  const timer = setInterval(() => void next(), ms);
+  void poll();
+  const timer = setInterval(() => void poll(), intervalMs);
   return () => {
-    current = false;
+    isActive = false;
     clearInterval(timer);
   };
 }

@@ -1,9 +1,9 @@
 // Replication lag of each member: entries of the Raft log, and events of this node.
 
-import { ask, readEventStatistics } from "./commands";
+import { tryCommand, readEventStatistics } from "./commands";
 import { repeat } from "./repeat";
 
-/** Missing entries and events; null: not known to this node. */
+/** Numbers of log entries and events that a member lacks; null if this node does not know. */
 export type Lag = { entries: number | null; events: number | null };
 
 /** Polling interval. A member that lags catches up within seconds. */
@@ -18,10 +18,10 @@ export function lagOf(node: string): Lag {
 
 /** Starts polling. Returns a function that stops it. */
 export function followLags(): () => void {
-  const read = () => Promise.all([ask("coordination.get", {}), readEventStatistics()]);
-  return repeat(POLL_MS, read, ([group, stored]) => {
-    const members = group.ok ? (group.value.group?.members ?? []) : [];
-    const lags = stored.ok ? stored.value.lags : [];
+  const read = () => Promise.all([tryCommand("coordination.get", {}), readEventStatistics()]);
+  return repeat(POLL_MS, read, ([coordination, statistics]) => {
+    const members = coordination.ok ? (coordination.value.group?.members ?? []) : [];
+    const lags = statistics.ok ? statistics.value.lags : [];
     entries = new Map(members.map(({ node, lag }) => [node, lag]));
     events = new Map(lags.map(({ node, events }) => [node, events]));
   });

@@ -4,13 +4,13 @@ import { isRecord } from "$lib/ipc/backend";
 import type { EventRecord } from "$lib/ipc/bindings";
 
 import { cluster } from "./cluster.svelte";
-import { ask, queryEvents, readNodeLog, readSettings, type Result } from "./commands";
+import { tryCommand, queryEvents, readNodeLog, readSettings, type Result } from "./commands";
 
-const EVENTS = 500;
+const MAX_EVENTS = 500;
 /** Number of log lines: about 100 KiB, which fits into a mail. */
-const LINES = 1_000;
+const MAX_LOG_LINES = 1_000;
 /** Fields of agents that may hold passwords or the data of programs. */
-const PRIVATE = new Set(["command", "env", "files", "tail"]);
+const PRIVATE_FIELDS = new Set(["command", "env", "files", "tail"]);
 /**
  * Matches a URL and captures its host. Credentials may precede the host, and the path of a webhook
  * is a secret.
@@ -19,16 +19,26 @@ const URLS = /(https?:\/\/)(?:[^\s/@]*@)?([^\s/?#]+)\S*/gu;
 /** Address of a mail server, whose password may contain any character. */
 const MAIL_SERVERS = /(smtps?:\/\/)\S*/gu;
 /** Fields of events that hold no private data. */
-const PUBLIC = ["kind", "name", "node", "cause", "reason", "next", "rule", "severity", "times"];
+const PUBLIC_FIELDS = [
+  "kind",
+  "name",
+  "node",
+  "cause",
+  "reason",
+  "next",
+  "rule",
+  "severity",
+  "times",
+];
 
 /** Parts of a report by name. */
 export type Report = Record<string, unknown>;
 
 export async function supportReport(): Promise<Report> {
   const [connection, settings, events, log] = await Promise.all([
-    ask("doctor.run", {}),
+    tryCommand("doctor.run", {}),
     readSettings(),
-    queryEvents({ limit: EVENTS }),
+    queryEvents({ limit: MAX_EVENTS }),
     readNodeLog(cluster.status?.node ?? "", ""),
   ]);
   return {
@@ -38,14 +48,17 @@ export async function supportReport(): Promise<Report> {
     connection: valueOf(connection),
     settings: withoutPrivate(valueOf(settings)),
     events: events.ok ? events.value.events.map(publicPart) : valueOf(events),
-    log: log.ok ? withoutPrivate(log.value.slice(-LINES)) : valueOf(log),
+    log: log.ok ? withoutPrivate(log.value.slice(-MAX_LOG_LINES)) : valueOf(log),
   };
 }
 
 const valueOf = (result: Result<unknown>): unknown =>
   result.ok ? result.value : { fault: result.text };
 
-/** `value` with a note in place of each private field, and hosts in place of URLs, at any depth. */
+/**
+ * Returns `value` with private fields replaced by a placeholder and URLs reduced to their hosts, at
+ * any depth.
+ */
 export function withoutPrivate(value: unknown): unknown {
   if (typeof value === "string") {
     return value.replaceAll(MAIL_SERVERS, "$1…").replaceAll(URLS, "$1$2/…");
@@ -54,13 +67,13 @@ export function withoutPrivate(value: unknown): unknown {
   if (!isRecord(value)) return value;
   const fields = Object.entries(value).map(([field, inner]) => [
     field,
-    PRIVATE.has(field) ? "removed" : withoutPrivate(inner),
+    PRIVATE_FIELDS.has(field) ? "removed" : withoutPrivate(inner),
   ]);
   return Object.fromEntries(fields) as unknown;
 }
 
-/** An event without the texts of applications and people. */
+/** Returns an event with only its `PUBLIC_FIELDS`, which omits texts of applications and people. */
 export function publicPart({ origin, seq, stamp, fact }: EventRecord): unknown {
-  const kept = Object.entries(fact).filter(([field]) => PUBLIC.includes(field));
-  return { origin, seq, stamp, fact: Object.fromEntries(kept) as unknown };
+  const publicEntries = Object.entries(fact).filter(([field]) => PUBLIC_FIELDS.includes(field));
+  return { origin, seq, stamp, fact: Object.fromEntries(publicEntries) as unknown };
 }

@@ -4,18 +4,22 @@ import type { RequestView } from "$lib/ipc/bindings";
 
 import { notify } from "./notices.svelte";
 
-let putOff = $state.raw<ReadonlySet<string>>(new Set());
+let postponedKeys = $state.raw<ReadonlySet<string>>(new Set());
 
-/** Each request of a computer has another code. */
+/** The key includes the pairing code, so that a new request of the same computer is shown again. */
 const keyOf = ({ node, digits }: RequestView): string => `${node} ${digits}`;
 
 export function postpone(request: RequestView): void {
-  const before = putOff;
-  putOff = new Set([...putOff, keyOf(request)]);
-  notify("ok", `The request of ${request.name} waits under Computers`, () => (putOff = before));
+  const previousKeys = postponedKeys;
+  postponedKeys = new Set([...postponedKeys, keyOf(request)]);
+  notify(
+    "ok",
+    `The request of ${request.name} waits under Computers`,
+    () => (postponedKeys = previousKeys),
+  );
 }
 
 /** Returns the requests that were not postponed. */
-export function waiting(requests: readonly RequestView[]): RequestView[] {
-  return requests.filter((request) => !putOff.has(keyOf(request)));
+export function withoutPostponed(requests: readonly RequestView[]): RequestView[] {
+  return requests.filter((request) => !postponedKeys.has(keyOf(request)));
 }

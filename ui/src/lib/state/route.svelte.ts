@@ -4,33 +4,36 @@ import { formatRoute, type Page, parseRoute, type Route } from "./address";
 
 export { type Page } from "./address";
 
-let current = $state.raw<Route>(parseRoute(""));
+let currentRoute = $state.raw<Route>(parseRoute(""));
 
 export function watchRoute(): void {
   addEventListener("hashchange", () => {
-    current = parseRoute(location.hash);
+    currentRoute = parseRoute(location.hash);
   });
-  current = parseRoute(location.hash);
+  currentRoute = parseRoute(location.hash);
 }
 
 export function route(): Route {
-  return current;
+  return currentRoute;
 }
 
-/** Navigates without waiting for the browser's event, because a filter may change next. */
+/**
+ * Navigates, and updates the route at once. A `setQuery` before the `hashchange` event would
+ * otherwise build on the old route.
+ */
 export function go(to: Partial<Route> & { page: Page }): void {
   location.hash = formatRoute(to);
-  current = parseRoute(formatRoute(to));
+  currentRoute = parseRoute(formatRoute(to));
 }
 
 /** Changes the query without adding a history entry. */
 export function setQuery(change: Record<string, string | null>): void {
-  const merged = Object.entries({ ...current.query, ...change });
+  const entries = Object.entries({ ...currentRoute.query, ...change });
   const query = Object.fromEntries(
-    merged.filter((pair): pair is [string, string] => pair[1] !== null && pair[1] !== ""),
+    entries.filter((pair): pair is [string, string] => pair[1] !== null && pair[1] !== ""),
   );
-  current = { ...current, query };
-  history.replaceState(null, "", formatRoute(current));
+  currentRoute = { ...currentRoute, query };
+  history.replaceState(null, "", formatRoute(currentRoute));
 }
 
 /**
@@ -38,15 +41,17 @@ export function setQuery(change: Record<string, string | null>): void {
  * that case.
  */
 export function takeIntent(intent: string): boolean {
-  if (current.query["do"] !== intent) return false;
+  if (currentRoute.query["do"] !== intent) return false;
   setQuery({ do: null });
   return true;
 }
 
 /** Opens an object, or closes it with null. Keeps the filters of the page, and resets the tab. */
 export function inspect(id: string | null): void {
-  const query = Object.fromEntries(Object.entries(current.query).filter(([key]) => key !== "tab"));
-  go({ ...current, id, query });
+  const query = Object.fromEntries(
+    Object.entries(currentRoute.query).filter(([key]) => key !== "tab"),
+  );
+  go({ ...currentRoute, id, query });
 }
 
 export const agentHref = (name: string, query: Record<string, string> = {}): string =>
@@ -62,6 +67,6 @@ export const pageHref = (page: Page, query: Record<string, string> = {}): string
 
 /** Shows another object in the open inspector, without adding a history entry. */
 export function follow(id: string): void {
-  current = { ...current, id };
-  history.replaceState(null, "", formatRoute(current));
+  currentRoute = { ...currentRoute, id };
+  history.replaceState(null, "", formatRoute(currentRoute));
 }

@@ -2,7 +2,7 @@
 
 import type { ScheduleView } from "$lib/ipc/bindings";
 
-import { ask, runCommand } from "./commands";
+import { tryCommand, runCommand } from "./commands";
 import { repeat } from "./repeat";
 
 const POLL_MS = 2_000;
@@ -17,10 +17,10 @@ class Schedules {
   start(): () => void {
     return repeat(
       POLL_MS,
-      () => ask("schedule.list", {}),
-      (answer) => {
-        if (answer.ok) this.list = answer.value;
-        this.fault = answer.ok ? null : answer.text;
+      () => tryCommand("schedule.list", {}),
+      (result) => {
+        if (result.ok) this.list = result.value;
+        this.fault = result.ok ? null : result.text;
       },
     );
   }
@@ -30,8 +30,8 @@ class Schedules {
   }
 
   async remove(name: string): Promise<void> {
-    const done = await runCommand(`Schedule ${name} removed`, "schedule.remove", { name });
-    if (done) this.list = this.list?.filter((schedule) => schedule.name !== name);
+    const succeeded = await runCommand(`Schedule ${name} removed`, "schedule.remove", { name });
+    if (succeeded) this.list = this.list?.filter((schedule) => schedule.name !== name);
   }
 }
 

@@ -14,9 +14,9 @@ test("failed request is not shown as an empty list of schedules", async () => {
   };
   useBackend(fake);
 
-  const end = schedules.start();
+  const stop = schedules.start();
   await vi.waitFor(() => expect(schedules.fault).toBe("Nothing was read. Busy."));
-  end();
+  stop();
 
   expect(schedules.list).toBeUndefined();
 });

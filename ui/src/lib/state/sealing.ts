@@ -1,8 +1,9 @@
-// Sealed bids: other nodes learn only the commitment; this node reveals the bid in time.
+// Sealed bids. Other nodes learn only the commitment, until this node reveals the bid after the
+// bidding ends.
 
-import { hex, text } from "$lib/ipc/bytes";
+import { hex, utf8Bytes } from "$lib/ipc/bytes";
 
-/** The commitment to a bid, as `docs/market.md` says. */
+/** Computes the commitment to a bid, as specified in `docs/market.md`. */
 export async function commitment(
   auction: number,
   account: string,
@@ -10,7 +11,7 @@ export async function commitment(
   nonce: string,
 ): Promise<string> {
   const lines = `covey sealed bid 1\n${auction}\n${account}\n${amount}\n${nonce}\n`;
-  return hex(await crypto.subtle.digest("SHA-256", text(lines)));
+  return hex(await crypto.subtle.digest("SHA-256", utf8Bytes(lines)));
 }
 
 /** Returns the commitment to a bid, and the opening that the node keeps until the reveal. */

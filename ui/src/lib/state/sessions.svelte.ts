@@ -10,22 +10,22 @@ import type {
 } from "$lib/ipc/bindings";
 import type { Args } from "$lib/ipc/protocol";
 
-import { ask, runCommand, type Result } from "./commands";
+import { tryCommand, runCommand, type Result } from "./commands";
 import { link } from "./link.svelte";
 import { notify } from "./notices.svelte";
 import { repeat } from "./repeat";
 
 /** Polling interval, short enough to follow a running session. */
 const POLL_MS = 500;
-/** A record changes with the end of a session. */
-const RECORDS_MS = 5_000;
+/** Polling interval of the participants' records, which change only when a session ends. */
+const RECORDS_POLL_MS = 5_000;
 
 class Sessions {
   /** Running sessions first; undefined until loaded. */
   rows = $state.raw<readonly SessionRow[]>();
   protocols = $state.raw<readonly ProtocolView[]>([]);
   /** Selected session. */
-  shown = $state.raw<SessionView>();
+  selected = $state.raw<SessionView>();
   /** Session that failed to load, with the error. */
   missing = $state.raw<{ session: number; why: string }>();
   /** Records of the participants; undefined until loaded. */
@@ -33,15 +33,15 @@ class Sessions {
   /** Error of the last poll. */
   fault = $state<string | null>(null);
 
-  readonly #live = $derived(link().kind === "live");
-  #asking = false;
+  readonly #isLive = $derived(link().kind === "live");
+  #requestInFlight = false;
 
   /** Starts polling, with the selected session. Returns a function that stops it. */
-  start(watched: () => number | null): () => void {
+  start(getSelection: () => number | null): () => void {
     return $effect.root(() => {
       $effect(() => {
-        if (!this.#live) return;
-        const session = watched();
+        if (!this.#isLive) return;
+        const session = getSelection();
         untrack(() => void this.read(session));
         const timer = setInterval(() => void this.read(session), POLL_MS);
         return () => {
@@ -54,8 +54,8 @@ class Sessions {
   /** Polls the records of the participants. Returns a function that stops polling. */
   followRecords(): () => void {
     return repeat(
-      RECORDS_MS,
-      () => ask("session.records", {}),
+      RECORDS_POLL_MS,
+      () => tryCommand("session.records", {}),
       (records) => {
         if (records.ok) this.records = records.value;
       },
@@ -64,7 +64,7 @@ class Sessions {
 
   /** Starts a session, and returns its number. */
   async begin(plan: Args<"session.start">): Promise<Result<{ session: number }>> {
-    const result = await ask("session.start", plan);
+    const result = await tryCommand("session.start", plan);
     if (result.ok) notify("ok", `Session ${result.value.session} started`);
     return result;
   }
@@ -78,19 +78,19 @@ class Sessions {
 
   /** Loads the list and the selected session. */
   async read(session: number | null): Promise<void> {
-    if (this.#asking) return;
-    this.#asking = true;
+    if (this.#requestInFlight) return;
+    this.#requestInFlight = true;
     if (this.protocols.length === 0) {
-      const protocols = await ask("protocol.list", {});
+      const protocols = await tryCommand("protocol.list", {});
       if (protocols.ok) this.protocols = protocols.value;
     }
-    const rows = await ask("session.list", {});
+    const rows = await tryCommand("session.list", {});
     if (session !== null) {
-      const shown = await ask("session.get", { session });
-      if (shown.ok) this.shown = shown.value;
-      this.missing = shown.ok ? undefined : { session, why: shown.text };
+      const details = await tryCommand("session.get", { session });
+      if (details.ok) this.selected = details.value;
+      this.missing = details.ok ? undefined : { session, why: details.text };
     }
-    this.#asking = false;
+    this.#requestInFlight = false;
     if (rows.ok) this.rows = rows.value;
     this.fault = rows.ok ? null : rows.text;
   }

@@ -8,7 +8,7 @@ import { FakeBackend } from "$lib/ipc/fake";
 import { market } from "./market.svelte";
 import { sessions } from "./sessions.svelte";
 
-test("unknown session or auction is missing beside its list", async () => {
+test("unknown session or auction is reported as missing, and the list still loads", async () => {
   const fake = new FakeBackend();
   fake.answer = (name) => {
     if (!name.endsWith(".get")) return [];

@@ -5,7 +5,7 @@ import { untrack } from "svelte";
 import type { SettingsVersionView, SettingsView } from "$lib/ipc/bindings";
 import { changeFor, type Target } from "$lib/format/setting";
 
-import { ask, type Result, notifyError } from "./commands";
+import { tryCommand, type Result, notifyError } from "./commands";
 import { link } from "./link.svelte";
 import { notify } from "./notices.svelte";
 
@@ -19,16 +19,17 @@ class Settings {
   /** Error of the last poll. */
   fault = $state<string | null>(null);
 
-  readonly #live = $derived(link().kind === "live");
-  #asking = false;
-  #read = -1;
+  readonly #isLive = $derived(link().kind === "live");
+  #requestInFlight = false;
+  /** Version of the settings for which `versions` was loaded; -1 forces a reload. */
+  #historyVersion = -1;
 
   /** Starts polling. Returns a function that stops it. */
   start(): () => void {
     return $effect.root(() => {
       $effect(() => {
-        if (!this.#live) return;
-        this.#read = -1;
+        if (!this.#isLive) return;
+        this.#historyVersion = -1;
         untrack(() => void this.#refresh());
         const timer = setInterval(() => void this.#refresh(), POLL_MS);
         return () => {
@@ -53,30 +54,33 @@ class Settings {
       return this.#notifyResult(
         key,
         value,
-        await ask("setting.override", { changes: [{ key, value }] }),
+        await tryCommand("setting.override", { changes: [{ key, value }] }),
       );
     }
-    const before = expected ?? this.view?.version;
+    const previousVersion = expected ?? this.view?.version;
     const changes = [changeFor(key, target, value)];
-    const still = expected === undefined ? {} : { expected };
-    const result = await ask("setting.change", { changes, queue, ...still });
+    const precondition = expected === undefined ? {} : { expected };
+    const result = await tryCommand("setting.change", { changes, queue, ...precondition });
     const version = result.ok && result.value.outcome === "committed" && result.value.version;
     // The undo fails if the settings have changed since.
-    const undo = version && before !== undefined ? () => this.rollBack(before, version) : undefined;
+    const undo =
+      version && previousVersion !== undefined
+        ? () => this.rollBack(previousVersion, version)
+        : undefined;
     return this.#notifyResult(key, value, result, undo);
   }
 
   /** Restores the version `to`, if the settings still have the version `expected`. */
   async rollBack(to: number, expected?: number): Promise<void> {
-    const still = expected === undefined ? {} : { expected };
-    const result = await ask("setting.roll_back", { to, ...still });
+    const precondition = expected === undefined ? {} : { expected };
+    const result = await tryCommand("setting.roll_back", { to, ...precondition });
     if (result.ok) notify("ok", `Settings rolled back to version ${to}`);
     else notifyError(result);
     void this.#refresh();
   }
 
   async withdraw(id: string): Promise<void> {
-    const result = await ask("setting.withdraw", { id });
+    const result = await tryCommand("setting.withdraw", { id });
     if (!result.ok) notifyError(result);
     void this.#refresh();
   }
@@ -88,32 +92,32 @@ class Settings {
     undo?: () => unknown,
   ): Result<T> {
     if (result.ok) {
-      const waits = isWaiting(result.value);
-      const done = value === null ? `${key} reset` : `${key} set to ${value}`;
-      notify("ok", waits ? `${key} will change once a majority is reachable` : done, undo);
+      const queued = isQueued(result.value);
+      const successText = value === null ? `${key} reset` : `${key} set to ${value}`;
+      notify("ok", queued ? `${key} will change once a majority is reachable` : successText, undo);
     }
     void this.#refresh();
     return result;
   }
 
   async #refresh(): Promise<void> {
-    if (this.#asking) return;
-    this.#asking = true;
-    const result = await ask("setting.list", {});
+    if (this.#requestInFlight) return;
+    this.#requestInFlight = true;
+    const result = await tryCommand("setting.list", {});
     if (result.ok) this.view = result.value;
     this.fault = result.ok ? null : result.text;
-    if (result.ok && result.value.version !== this.#read) {
-      const versions = await ask("setting.history", {});
+    if (result.ok && result.value.version !== this.#historyVersion) {
+      const versions = await tryCommand("setting.history", {});
       if (versions.ok) {
         this.versions = versions.value.toReversed();
-        this.#read = result.value.version;
+        this.#historyVersion = result.value.version;
       }
     }
-    this.#asking = false;
+    this.#requestInFlight = false;
   }
 }
 
-function isWaiting(outcome: unknown): boolean {
+function isQueued(outcome: unknown): boolean {
   return (
     typeof outcome === "object" &&
     outcome !== null &&

@@ -10,14 +10,14 @@ import type {
   StrategyKind,
   TaskPage,
 } from "$lib/ipc/bindings";
-import { counted } from "$lib/format/number";
+import { pluralize } from "$lib/format/number";
 
-import { ask, runCommand } from "./commands";
+import { tryCommand, runCommand } from "./commands";
 import { link } from "./link.svelte";
 
 const POLL_MS = 1_000;
 /** Maximum number of tasks shown. */
-const SHOWN = 100;
+const MAX_ROWS = 100;
 
 class Tasks {
   /** Newest tasks; undefined until loaded. */
@@ -26,21 +26,21 @@ class Tasks {
   balance = $state.raw<BalancerView>();
   /** The newest jobs. */
   jobs = $state.raw<JobView[]>([]);
-  /** Job whose output is read. */
-  shown = $state<number | null>(null);
-  /** Tail of that output; undefined until loaded. */
+  /** Job whose output is shown. */
+  selectedJob = $state<number | null>(null);
+  /** Tail of the output of `selectedJob`; undefined until loaded. */
   output = $state.raw<JobOutputView>();
   /** Error of the last poll. */
   fault = $state<string | null>(null);
 
-  readonly #live = $derived(link().kind === "live");
-  #asking = false;
+  readonly #isLive = $derived(link().kind === "live");
+  #requestInFlight = false;
 
   /** Starts polling. Returns a function that stops it. */
   start(): () => void {
     return $effect.root(() => {
       $effect(() => {
-        if (!this.#live) return;
+        if (!this.#isLive) return;
         untrack(() => void this.#read());
         const timer = setInterval(() => void this.#read(), POLL_MS);
         return () => {
@@ -51,11 +51,15 @@ class Tasks {
   }
 
   async submit(tasks: NewTaskRequest[]): Promise<boolean> {
-    const done = await runCommand(`${counted(tasks.length, "task")} accepted`, "task.submit", {
-      tasks,
-    });
+    const succeeded = await runCommand(
+      `${pluralize(tasks.length, "task")} accepted`,
+      "task.submit",
+      {
+        tasks,
+      },
+    );
     void this.#read();
-    return done;
+    return succeeded;
   }
 
   async cancel(task: number): Promise<void> {
@@ -65,37 +69,37 @@ class Tasks {
 
   /** Shows the output of a job, or of none. */
   show(job: number | null): void {
-    this.shown = job;
+    this.selectedJob = job;
     this.output = undefined;
     void this.#read();
   }
 
   /** Sets the balancing strategy of one queue, or the default of all queues. */
   async choose(queue: string | null, strategy: StrategyKind, label: string): Promise<void> {
-    const whose = queue ?? "all queues";
+    const scopeText = queue ?? "all queues";
     const args = { strategy, ...(queue === null ? {} : { queue }) };
-    await runCommand(`Strategy of ${whose}: ${label}`, "balancer.set", args);
+    await runCommand(`Strategy of ${scopeText}: ${label}`, "balancer.set", args);
     void this.#read();
   }
 
   /** Previews how the current strategy and `strategy` would spread a burst. */
   preview(queue: string, strategy: StrategyKind, burst: number) {
-    return ask("balancer.preview", { capabilities: queue.split("+"), strategy, burst });
+    return tryCommand("balancer.preview", { capabilities: queue.split("+"), strategy, burst });
   }
 
   async #read(): Promise<void> {
-    if (this.#asking) return;
-    this.#asking = true;
-    const shown = this.shown;
+    if (this.#requestInFlight) return;
+    this.#requestInFlight = true;
+    const selectedJob = this.selectedJob;
     const [page, balance, jobs, output] = [
-      await ask("task.list", { limit: SHOWN }),
-      await ask("balancer.get", {}),
-      await ask("job.list", { limit: SHOWN }),
-      shown === null ? null : await ask("job.output", { job: shown }),
+      await tryCommand("task.list", { limit: MAX_ROWS }),
+      await tryCommand("balancer.get", {}),
+      await tryCommand("job.list", { limit: MAX_ROWS }),
+      selectedJob === null ? null : await tryCommand("job.output", { job: selectedJob }),
     ];
-    this.#asking = false;
+    this.#requestInFlight = false;
     if (jobs.ok) this.jobs = jobs.value;
-    if (output !== null && this.shown === shown) {
+    if (output !== null && this.selectedJob === selectedJob) {
       this.output = output.ok ? output.value : { text: output.text, is_cut: false };
     }
     if (page.ok) this.page = page.value;

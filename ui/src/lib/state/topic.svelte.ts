@@ -6,15 +6,15 @@ import type { CommandFault, Subscription } from "$lib/ipc/backend";
 import type { Frame, TopicName, Topics } from "$lib/ipc/protocol";
 
 import { refreshClock } from "./clock.svelte";
-import { emptyTable, step, type Table } from "./frames";
+import { emptyTable, applyFrame, type Table } from "./frames";
 
 type Row<Name extends TopicName> = Topics[Name]["row"];
 type Order<Row> = (a: Row, b: Row) => number;
 type Options<Row> = {
-  /** Number of newest rows to keep of an append-only topic. */
-  keep?: number;
+  /** Maximum number of rows of an append-only topic. The oldest rows are dropped. */
+  maxRows?: number;
   /** Changes rows in place, which saves thousands of new objects a second. */
-  lasting?: boolean;
+  updatesInPlace?: boolean;
   /** Order for the rows of a snapshot. Nearly sorted rows make later sorts fast. */
   order?: Order<Row>;
 };
@@ -32,23 +32,23 @@ export class Topic<Name extends TopicName> {
 
   readonly #name: Name;
   readonly #params: Topics[Name]["params"];
-  readonly #keep: number;
-  readonly #lasting: boolean;
+  readonly #maxRows: number;
+  readonly #updatesInPlace: boolean;
   readonly #order: Order<Row<Name>> | undefined;
   #subscription: Subscription | undefined;
-  /** Ids of the visible rows; null: all. */
-  #seen: readonly string[] | null = null;
+  /** Ids of the visible rows; null means all rows. */
+  #visibleRows: readonly string[] | null = null;
   #hidden = false;
 
   constructor(
     name: Name,
     params: Topics[Name]["params"],
-    { keep = Infinity, lasting = false, order }: Options<Row<Name>> = {},
+    { maxRows = Infinity, updatesInPlace = false, order }: Options<Row<Name>> = {},
   ) {
     this.#name = name;
     this.#params = params;
-    this.#keep = keep;
-    this.#lasting = lasting;
+    this.#maxRows = maxRows;
+    this.#updatesInPlace = updatesInPlace;
     this.#order = order;
   }
 
@@ -66,36 +66,37 @@ export class Topic<Name extends TopicName> {
     };
   }
 
-  /** Sets the visible rows by their ids; null: all. Metrics of other rows may be stale. */
+  /** Sets the ids of the visible rows; null means all. Metrics of the rest may be stale. */
   see(rows: readonly string[] | null): void {
-    this.#seen = rows;
+    this.#visibleRows = rows;
     if (!this.#hidden) this.#subscription?.see(rows);
   }
 
   /** Sets whether the whole page is hidden. */
-  hide(hidden: boolean): void {
+  setHidden(hidden: boolean): void {
     if (hidden === this.#hidden) return;
     this.#hidden = hidden;
-    this.#subscription?.see(hidden ? [] : this.#seen);
+    this.#subscription?.see(hidden ? [] : this.#visibleRows);
   }
 
   #subscribe(): void {
     this.#subscription?.end();
     const onFault = (fault: CommandFault): void => {
-      // A read that timed out leaves nothing in doubt, and the node retries.
+      // The usual timeout message warns of an unknown outcome. That does not apply to a
+      // subscription, which changes nothing and which the node retries.
       this.fault = fault.code === "no_answer" ? "No answer yet. Retrying…" : faultSentence(fault);
     };
     const onFrame = (frame: Frame<Row<Name>>): void => {
       if (frame.kind === "snapshot" && this.#order) frame.rows.sort(this.#order);
-      const next = step(this.#table, frame, this.#lasting);
-      if (next.kind === "gap") {
+      const outcome = applyFrame(this.#table, frame, this.#updatesInPlace);
+      if (outcome.kind === "gap") {
         // Known rows stay on screen until the snapshot arrives.
         this.#table = { seq: -1, rows: this.#table.rows };
         this.#subscribe();
         return;
       }
-      if (next.kind === "known") return;
-      this.#table = this.#trimmed(next.table);
+      if (outcome.kind === "known") return;
+      this.#table = this.#trim(outcome.table);
       this.at = frame.at;
       this.loaded = true;
       this.fault = undefined;
@@ -103,11 +104,11 @@ export class Topic<Name extends TopicName> {
     };
     this.#subscription = backend().subscribe(this.#name, this.#params, onFrame, onFault);
     if (this.#hidden) this.#subscription.see([]);
-    else if (this.#seen !== null) this.#subscription.see(this.#seen);
+    else if (this.#visibleRows !== null) this.#subscription.see(this.#visibleRows);
   }
 
-  #trimmed(table: Table<Row<Name>>): Table<Row<Name>> {
-    const surplus = table.rows.size - this.#keep;
+  #trim(table: Table<Row<Name>>): Table<Row<Name>> {
+    const surplus = table.rows.size - this.#maxRows;
     if (surplus <= 0) return table;
     return { seq: table.seq, rows: new Map([...table.rows].slice(surplus)) };
   }

@@ -4,7 +4,7 @@ import { CommandFault } from "$lib/ipc/backend";
 import { useBackend } from "$lib/ipc/client";
 import { FakeBackend } from "$lib/ipc/fake";
 
-import { ask } from "./commands";
+import { tryCommand } from "./commands";
 import { Topic } from "./topic.svelte";
 
 let fake: FakeBackend;
@@ -22,10 +22,10 @@ const frame = (seq: number, kind: "snapshot" | "patch", rows: unknown[]) => ({
   rows,
   removed: [],
 });
-const logs = (keep = Infinity) => new Topic("logs", { name: "echo" }, { keep });
+const logsTopic = (maxRows = Infinity) => new Topic("logs", { name: "echo" }, { maxRows });
 
-test("patch is seen at once, with the time it was made", () => {
-  const topic = logs();
+test("patch updates the rows and the time of the topic at once", () => {
+  const topic = logsTopic();
   topic.start();
 
   fake.push(frame(1, "snapshot", [line(1)]));
@@ -37,7 +37,7 @@ test("patch is seen at once, with the time it was made", () => {
 });
 
 test("gap ends the subscription and begins another", () => {
-  const topic = logs();
+  const topic = logsTopic();
   topic.start();
   fake.push(frame(1, "snapshot", [line(1)]));
 
@@ -50,21 +50,21 @@ test("gap ends the subscription and begins another", () => {
 });
 
 test("visible rows are sent, again after a gap, and none while the page is hidden", () => {
-  const topic = logs();
+  const topic = logsTopic();
   topic.start();
   fake.push(frame(1, "snapshot", [line(1)]));
 
   topic.see(["1"]);
   fake.push(frame(3, "patch", [line(3)]));
-  topic.hide(true);
+  topic.setHidden(true);
   topic.see(["2"]);
-  topic.hide(false);
+  topic.setHidden(false);
 
-  expect(fake.seen).toEqual([["1"], ["1"], [], ["2"]]);
+  expect(fake.visibleRowUpdates).toEqual([["1"], ["1"], [], ["2"]]);
 });
 
-test("topic that only grows keeps its newest rows", () => {
-  const topic = logs(2);
+test("append-only topic keeps only its newest rows", () => {
+  const topic = logsTopic(2);
   topic.start();
 
   fake.push(frame(1, "snapshot", [line(1), line(2), line(3)]));
@@ -73,10 +73,10 @@ test("topic that only grows keeps its newest rows", () => {
 });
 
 test("subscription error is shown until frames arrive", () => {
-  const topic = logs();
+  const topic = logsTopic();
   topic.start();
 
-  fake.refuse(
+  fake.failSubscription(
     new CommandFault("unknown_agent", "", { what: "Nothing is shown.", why: "Gone.", next: "" }),
   );
   expect(topic.fault).toBe("Nothing is shown. Gone.");
@@ -86,10 +86,12 @@ test("subscription error is shown until frames arrive", () => {
 });
 
 test("subscription timeout is not reported as an uncertain change", () => {
-  const topic = logs();
+  const topic = logsTopic();
   topic.start();
 
-  fake.refuse(new CommandFault("no_answer", "", { what: "It is not known whether it was done." }));
+  fake.failSubscription(
+    new CommandFault("no_answer", "", { what: "It is not known whether it was done." }),
+  );
 
   expect(topic.fault).toBe("No answer yet. Retrying…");
 });
@@ -106,7 +108,7 @@ test("rejected command returns its error as a value", async () => {
     });
   };
 
-  const result = await ask("member.revoke", { node: "n" });
+  const result = await tryCommand("member.revoke", { node: "n" });
 
   expect(result).toMatchObject({ ok: false, text: "Nothing was done. It is you. Ask another." });
 });

@@ -11,9 +11,9 @@ test("steps of one trace are never shown under another", async () => {
   useBackend(fake);
   await traces.choose("a");
 
-  const chosen = traces.choose("b");
+  const selection = traces.choose("b");
   expect(traces.spans).toEqual([]);
-  await chosen;
+  await selection;
 
   expect(traces.spans).toEqual([{ trace: "b" }]);
 });

@@ -1,6 +1,6 @@
 // CPU load of each computer over the last quarter of an hour, for its row in a list.
 
-import { ask } from "./commands";
+import { tryCommand } from "./commands";
 import { repeat } from "./repeat";
 
 /** Shares of the CPU, oldest first; null: not measured. */
@@ -18,10 +18,10 @@ export function trendOf(node: string): Trend | undefined {
 
 /** Starts polling. Returns a function that stops it. */
 export function followTrends(): () => void {
-  const read = () => ask("metrics.heat", { metric: "cpu", span_s: SPAN_S, step_s: STEP_S });
-  const share = (value: number | null): number | null => (value === null ? null : value / 100);
+  const read = () => tryCommand("metrics.heat", { metric: "cpu", span_s: SPAN_S, step_s: STEP_S });
+  const toFraction = (value: number | null): number | null => (value === null ? null : value / 100);
   return repeat(STEP_S * 1_000, read, (heat) => {
     if (!heat.ok) return;
-    trends = new Map(heat.value.rows.map(({ node, values }) => [node, values.map(share)]));
+    trends = new Map(heat.value.rows.map(({ node, values }) => [node, values.map(toFraction)]));
   });
 }

@@ -5,27 +5,30 @@ import type { AgentSpec } from "$lib/ipc/bindings";
 export type Sheet = "palette" | "keys" | "create" | "notices" | null;
 /** Templates of a first agent, with which the sheet `create` can open. */
 export type FirstTemplate = "web" | "program";
-/** Agent with which the sheet `create` can open: to edit it, or to start another like it. */
+/**
+ * Existing agent that prefills the sheet `create`. With `edits`, the sheet edits that agent;
+ * otherwise it starts a similar agent.
+ */
 export type AgentModel = { spec: AgentSpec; pin: string | null; edits: boolean };
 
 let sheet = $state<Sheet>(null);
 let template = $state<FirstTemplate>("web");
 let model = $state.raw<AgentModel>();
 
-export function openSheet(which: Exclude<Sheet, null>): void {
-  sheet = which;
+export function openSheet(newSheet: Exclude<Sheet, null>): void {
+  sheet = newSheet;
   template = "web";
   model = undefined;
 }
 
-export function openCreate(first: FirstTemplate): void {
+export function openCreate(initialTemplate: FirstTemplate): void {
   openSheet("create");
-  template = first;
+  template = initialTemplate;
 }
 
-export function openModel(of: AgentModel): void {
+export function openModel(newModel: AgentModel): void {
   openSheet("create");
-  model = of;
+  model = newModel;
 }
 
 export function closeSheet(): void {

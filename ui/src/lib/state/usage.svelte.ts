@@ -1,6 +1,6 @@
 // Memory of the agents of one computer.
 
-import { ask } from "./commands";
+import { tryCommand } from "./commands";
 import { repeat } from "./repeat";
 
 /** Polling interval, equal to that of the charts on the page Load. */
@@ -18,14 +18,14 @@ export function agentMemoryOf(node: string): number | undefined {
 export function followUsage(node: string): () => void {
   return repeat(
     POLL_MS,
-    () => ask("metrics.now", { node }),
-    (answer) => {
-      if (!answer.ok) return;
-      const used = answer.value.flatMap(({ values }) =>
+    () => tryCommand("metrics.now", { node }),
+    (result) => {
+      if (!result.ok) return;
+      const agentBytes = result.value.flatMap(({ values }) =>
         values.filter(({ metric }) => metric === "agent_memory").map(({ value }) => value),
       );
-      const sum = used.reduce((sum, value) => sum + value, 0);
-      usage = used.length === 0 ? undefined : { node, mib: sum / MIB };
+      const sum = agentBytes.reduce((sum, value) => sum + value, 0);
+      usage = agentBytes.length === 0 ? undefined : { node, mib: sum / MIB };
     },
   );
 }

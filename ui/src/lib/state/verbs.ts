@@ -2,8 +2,8 @@
 
 import { isIdle, restartEffect, stopEffect } from "$lib/format/agent";
 import { canWake, cordonEffect } from "$lib/format/node";
-import { counted } from "$lib/format/number";
-import type { Lined } from "$lib/format/shell";
+import { pluralize } from "$lib/format/number";
+import type { CommandLineId } from "$lib/format/shell";
 
 import { operatorReason } from "./actions";
 import { cluster } from "./cluster.svelte";
@@ -19,7 +19,7 @@ export type VerbAction = {
 };
 
 export type Verb = {
-  id: Lined;
+  id: CommandLineId;
   /** First word of the title; the name of the object follows. */
   label: string;
   /** Search terms. */
@@ -31,23 +31,23 @@ export type Verb = {
 const DRAIN_MINUTES = 10;
 
 /** Opens a tab of the agent's page. */
-const toAgent =
+const openAgentTab =
   (tab: "overview" | "logs" | "try") =>
   (id: string): VerbAction => ({ run: () => go({ page: "agents", id, query: { tab } }) });
 
-/** Returns the reason why a stopped agent cannot be stopped, or null. */
+/** Returns the reason "not running" if the agent is idle, or null. */
 function idleReason(name: string): string | null {
   const agent = cluster.agent(name);
   return agent !== undefined && isIdle(agent) ? `${name} is not running.` : null;
 }
 
-function cordon(id: string, on: boolean): VerbAction {
+function cordonAction(id: string, on: boolean): VerbAction {
   const name = cluster.nodeName(id);
   const cordoned = cluster.nodeById.get(id)?.scheduling?.cordoned ?? false;
-  const done = cordoned === on ? `${name} is ${on ? "already" : "not"} cordoned.` : null;
+  const noChangeReason = cordoned === on ? `${name} is ${on ? "already" : "not"} cordoned.` : null;
   return {
     effect: cordonEffect(name, on),
-    reason: operatorReason() ?? done,
+    reason: operatorReason() ?? noChangeReason,
     run: () => void cordonNode(id, on, name),
   };
 }
@@ -91,42 +91,42 @@ export const VERBS: readonly Verb[] = [
     label: "Move",
     keywords: ["move", "migrate", "pin"],
     on: "agent",
-    act: toAgent("overview"),
+    act: openAgentTab("overview"),
   },
   {
     id: "agent.remove",
     label: "Remove",
     keywords: ["remove", "delete"],
     on: "agent",
-    act: toAgent("overview"),
+    act: openAgentTab("overview"),
   },
   {
     id: "agent.call",
     label: "Call",
     keywords: ["call", "send", "test"],
     on: "agent",
-    act: toAgent("try"),
+    act: openAgentTab("try"),
   },
   {
     id: "agent.logs",
     label: "Logs of",
     keywords: ["logs", "log", "output"],
     on: "agent",
-    act: toAgent("logs"),
+    act: openAgentTab("logs"),
   },
   {
     id: "node.cordon",
     label: "Cordon",
     keywords: ["cordon", "freeze", "pause"],
     on: "node",
-    act: (id) => cordon(id, true),
+    act: (id) => cordonAction(id, true),
   },
   {
     id: "node.uncordon",
     label: "Uncordon",
     keywords: ["uncordon", "unfreeze", "resume"],
     on: "node",
-    act: (id) => cordon(id, false),
+    act: (id) => cordonAction(id, false),
   },
   {
     id: "node.drain",
@@ -135,7 +135,7 @@ export const VERBS: readonly Verb[] = [
     on: "node",
     act: (id) => {
       const name = cluster.nodeName(id);
-      const agents = counted(cluster.nodeById.get(id)?.agents ?? 0, "agent");
+      const agents = pluralize(cluster.nodeById.get(id)?.agents ?? 0, "agent");
       return {
         effect: `Moves ${agents} off ${name} within ${DRAIN_MINUTES} minutes. It accepts no new ones until it is uncordoned.`,
         reason: operatorReason(),

@@ -2,7 +2,7 @@
 
 import type { WorkflowRow, WorkflowView } from "$lib/ipc/bindings";
 
-import { ask, runCommand } from "./commands";
+import { tryCommand, runCommand } from "./commands";
 import { repeat } from "./repeat";
 
 const POLL_MS = 2_000;
@@ -11,7 +11,7 @@ class Workflows {
   /** Undefined until loaded. */
   list = $state.raw<WorkflowRow[]>();
   /** Name of the workflow whose steps are shown. */
-  chosen = $state<string | null>(null);
+  selectedName = $state<string | null>(null);
   /** Steps of the chosen workflow; undefined until loaded. */
   view = $state.raw<WorkflowView>();
   /** Error of the last poll. */
@@ -21,10 +21,10 @@ class Workflows {
   start(): () => void {
     return repeat(
       POLL_MS,
-      () => ask("workflow.list", {}),
-      (answer) => {
-        if (answer.ok) this.list = answer.value;
-        this.fault = answer.ok ? null : answer.text;
+      () => tryCommand("workflow.list", {}),
+      (result) => {
+        if (result.ok) this.list = result.value;
+        this.fault = result.ok ? null : result.text;
         void this.#readSteps();
       },
     );
@@ -32,7 +32,7 @@ class Workflows {
 
   /** Shows the steps of a workflow, or of none. */
   choose(name: string | null): void {
-    this.chosen = name;
+    this.selectedName = name;
     this.view = undefined;
     void this.#readSteps();
   }
@@ -42,10 +42,10 @@ class Workflows {
   }
 
   async #readSteps(): Promise<void> {
-    const name = this.chosen;
+    const name = this.selectedName;
     if (name === null) return;
-    const answer = await ask("workflow.get", { name });
-    if (answer.ok && this.chosen === name) this.view = answer.value;
+    const result = await tryCommand("workflow.get", { name });
+    if (result.ok && this.selectedName === name) this.view = result.value;
   }
 }
 

@@ -11,6 +11,6 @@ export function zoomOf(param: string | undefined): Zoom {
 }
 
 /** Returns the next zoom level, or the same level at the limit. */
-export function steppedZoom(zoom: Zoom, step: 1 | -1): Zoom {
+export function adjacentZoom(zoom: Zoom, step: 1 | -1): Zoom {
   return ZOOMS[ZOOMS.indexOf(zoom) - step] ?? zoom;
 }
