@@ -119,7 +119,7 @@ fn start(app: &App, arguments: &Arguments) {
         Ok(subscriptions) => {
             app.manage(subscriptions);
         }
-        Err(error) => tracing::error!(%error, "node cannot be followed"),
+        Err(error) => tracing::error!(%error, "cannot subscribe to the node's status"),
     }
     app.manage(core);
     if !arguments.hidden || !tray_support::is_shown(app) {

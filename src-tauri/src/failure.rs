@@ -24,7 +24,7 @@ impl StartFailure {
             ),
             Self::Node(_) | Self::Endpoint(_) | Self::Thread(_) => (
                 "Covey could not start",
-                "The text below says what stood in the way. Nothing in the data folder was deleted.",
+                "The text below names the cause. Nothing in the data folder was deleted.",
             ),
         };
         Notice {

@@ -52,7 +52,7 @@ fn main() -> ExitCode {
     }
 }
 
-#[expect(clippy::print_stderr, reason = "there is no window to say it in")]
+#[expect(clippy::print_stderr, reason = "there is no window in which to show the error")]
 fn print_error(text: &str) {
     eprintln!("{text}");
 }

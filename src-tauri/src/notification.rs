@@ -97,7 +97,7 @@ mod linux {
         let listener_bus = bus.clone();
         thread::spawn(move || {
             if let Err(error) = handle_clicks(&app, &listener_bus) {
-                tracing::debug!(%error, "clicks on notifications are not followed");
+                tracing::debug!(%error, "cannot listen for clicks on notifications");
             }
         });
         Ok(bus)

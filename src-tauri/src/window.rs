@@ -55,7 +55,7 @@ pub(crate) fn show_at(app: &AppHandle, location: &str) {
         None => open(app, location).map(drop),
     };
     if let Err(error) = result {
-        tracing::warn!(%error, place = location, "panel could not be led to a place");
+        tracing::warn!(%error, place = location, "cannot navigate the panel");
     }
     show(app);
 }
@@ -99,7 +99,7 @@ pub(crate) fn save_size(app: &AppHandle) {
             preferences.window =
                 if size.maximized { WindowSize { maximized: true, ..before } } else { size };
         }),
-        Err(error) => tracing::debug!(%error, "window has no size to keep"),
+        Err(error) => tracing::debug!(%error, "cannot read the window size"),
     }
 }
 
@@ -216,7 +216,7 @@ fn configure(window: &WebviewWindow) -> tauri::Result<()> {
             context.set_preferred_languages(&["en-US"]);
         }
         view.connect_web_process_terminated(|view, reason| {
-            tracing::warn!(?reason, "page died and is loaded again");
+            tracing::warn!(?reason, "page crashed; reloading");
             view.reload();
         });
     })

@@ -24,7 +24,7 @@ const CLEARED_BOUND: Duration = Duration::from_secs(90);
 #[test]
 fn killed_node_raises_one_alert_on_every_survivor_until_it_returns() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
-    eventually("everyone has measured", CLEARED_BOUND, || {
+    eventually("every node has metrics", CLEARED_BOUND, || {
         let heat = cluster.nodes[0].get("metrics.heat", &json!({ "metric": "memory_share" }));
         let rows = heat["rows"].as_array().unwrap();
         let has_samples =
@@ -36,7 +36,7 @@ fn killed_node_raises_one_alert_on_every_survivor_until_it_returns() {
 
     for node in &cluster.nodes[..2] {
         let (_, elapsed) =
-            eventually("it is raised", RAISED_BOUND, || check_loss_alert(node, "active"));
+            eventually("the alert is raised", RAISED_BOUND, || check_loss_alert(node, "active"));
         println!("{} shows the alert after {} ms", node.name(), elapsed.as_millis());
     }
     let heat = cluster.nodes[0].get("metrics.heat", &json!({ "metric": "memory_share" }));
@@ -51,16 +51,16 @@ fn killed_node_raises_one_alert_on_every_survivor_until_it_returns() {
         assert_eq!(sample_count(row) > 0, row["answered"] == true, "{row}");
     }
     assert_eq!(rows.iter().filter(|row| row["answered"] == true).count(), 2);
-    assert!(rows.iter().all(|row| sample_count(row) < 180), "nobody has measured for so long");
+    assert!(rows.iter().all(|row| sample_count(row) < 180), "no node has run for that long");
 
     cluster.nodes[2].start();
     cluster.await_all();
 
     for node in &cluster.nodes {
-        eventually("it is over", CLEARED_BOUND, || check_loss_alert(node, "cleared"));
+        eventually("the alert is cleared", CLEARED_BOUND, || check_loss_alert(node, "cleared"));
     }
     for node in &cluster.nodes {
-        eventually("it is told", RAISED_BOUND, || {
+        eventually("the alert is reported", RAISED_BOUND, || {
             let counts = (
                 count_loss_episodes(node, "alert_raised"),
                 count_loss_episodes(node, "alert_cleared"),
@@ -92,7 +92,7 @@ fn check_agent_metric_alert(cluster: &Cluster) -> Receiver<Value> {
     ];
     let changes = changes.map(|(key, value)| json!({ "key": key, "value": value }));
     let changes = json!({ "changes": changes });
-    eventually("the group agrees", CLEARED_BOUND, || {
+    eventually("the Raft group commits", CLEARED_BOUND, || {
         node.ask("setting.change", &changes).map_err(|error| error.text)
     });
 
@@ -106,7 +106,7 @@ fn check_agent_metric_alert(cluster: &Cluster) -> Receiver<Value> {
             (&notification["change"], &notification["subject"]),
             (&json!(change), &json!("worker"))
         );
-        assert_eq!(notification["value"], 200.0, "what it was when the alert was raised");
+        assert_eq!(notification["value"], 200.0, "the value at the time the alert was raised");
     }
     notifications
 }

@@ -114,7 +114,7 @@ fn emptied_folder_is_recoverable_and_a_damaged_snapshot_yields_its_intact_files(
     assert_eq!(fs::read_to_string(path("rest/customers")).unwrap(), "ann\n");
     let running_since = node.agent("shop")["since"].clone();
     assert_eq!(node.cli(&["data", "restore", "shop", full_snapshot]).code, Some(1));
-    assert_eq!(node.agent("shop")["since"], running_since, "it has not even stopped");
+    assert_eq!(node.agent("shop")["since"], running_since, "the agent has not even stopped");
 }
 
 /// Runs the console block of the guide whose first command begins with `first_command`. Returns the

@@ -56,7 +56,7 @@ pub(crate) fn create_filled_node() -> Option<Node> {
     ada.start();
     // This counter belongs to the node's own cluster, whose state is archived when the node joins
     // its peer's cluster.
-    eventually("it agrees with itself", TIMEOUT, || increment_counter(&ben));
+    eventually("the single node commits", TIMEOUT, || increment_counter(&ben));
     pair(&ben, &ada);
     run(&ada, "node role ben admin");
     // The node stores its peer's addresses when it stops.
@@ -72,7 +72,7 @@ pub(crate) fn create_filled_node() -> Option<Node> {
         spec["class"] = json!("any_partition");
         drop(ben.get("agent.start", &json!({ "spec": spec, "pin": ben.id() })));
         let name = spec["name"].as_str()?;
-        eventually("its agents run", TIMEOUT, || {
+        eventually("the node's agents run", TIMEOUT, || {
             let row = ben.agent(name);
             if row["phase"] == "running" { Ok(()) } else { Err(row.to_string()) }
         });
@@ -81,7 +81,7 @@ pub(crate) fn create_filled_node() -> Option<Node> {
         run(&ben, &line.replace("BEN", ben.id()));
     }
     run(&ada, "counter add taps 5 --scope global");
-    eventually("it has what the other added", TIMEOUT, || {
+    eventually("the node has the other node's increment", TIMEOUT, || {
         let taps = run(&ben, "counter get taps");
         if taps["found"]["value"] == "9" { Ok(()) } else { Err(taps.to_string()) }
     });
@@ -94,18 +94,18 @@ pub(crate) fn create_filled_node() -> Option<Node> {
 
     run(&ada, "node stop");
     ada.await_exit(TIMEOUT);
-    eventually("it agrees without the other", TIMEOUT, || increment_counter(&ben));
+    eventually("the node commits without the other", TIMEOUT, || increment_counter(&ben));
     ben.kill();
     Some(ben)
 }
 
 /// Checks all data that [`filled`] put into a data folder.
 pub(crate) fn check(node: &Node) {
-    let (tally, _) = eventually("its agent goes on", TIMEOUT, || {
+    let (tally, _) = eventually("the node's agent keeps running", TIMEOUT, || {
         node.call("tally", "get", Duration::from_secs(1)).map_err(|error| error.text)
     });
     assert_eq!(tally["value"], 9);
-    eventually("it agrees with itself", TIMEOUT, || match read_counter(node) {
+    eventually("the single node commits", TIMEOUT, || match read_counter(node) {
         Ok(1) => Ok(()),
         other => Err(format!("{other:?}")),
     });

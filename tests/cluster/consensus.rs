@@ -47,7 +47,11 @@ fn writes_continue_after_the_leader_is_killed() {
         cluster.await_all();
         await_voters(&cluster, 5);
         let result = read_counter(&cluster.nodes[leader_index]);
-        assert_eq!(result, Ok(last_acknowledged), "round {round}: the one that was lost reads it");
+        assert_eq!(
+            result,
+            Ok(last_acknowledged),
+            "round {round}: the restarted node reads the acknowledged value"
+        );
     }
 }
 
@@ -85,15 +89,15 @@ fn two_nodes_survive_the_loss_of_the_learner() {
         let group = group(node);
         if group["role"] == "learner" { Ok(()) } else { Err(group.to_string()) }
     };
-    eventually("the second learns", TIMEOUT, || check_is_learner(&cluster.nodes[1]));
-    assert_eq!(increment_counter(&cluster.nodes[1]), Ok(1), "a learner hands a wish on");
+    eventually("the second node is a learner", TIMEOUT, || check_is_learner(&cluster.nodes[1]));
+    assert_eq!(increment_counter(&cluster.nodes[1]), Ok(1), "a learner forwards a proposal");
 
     cluster.nodes[1].kill();
 
     assert_eq!(increment_counter(&cluster.nodes[0]), Ok(2));
     cluster.nodes[1].start();
     let (value, _) =
-        eventually("it reads what was written", TIMEOUT, || read_counter(&cluster.nodes[1]));
+        eventually("the node reads the written value", TIMEOUT, || read_counter(&cluster.nodes[1]));
     assert_eq!(value, 2);
 }
 
@@ -102,7 +106,7 @@ fn two_nodes_survive_the_loss_of_the_learner() {
 #[test]
 fn two_nodes_recover_from_the_loss_of_the_voter() {
     let Some(mut cluster) = Cluster::of_admins(2) else { return };
-    eventually("the second learns", TIMEOUT, || {
+    eventually("the second node is a learner", TIMEOUT, || {
         let group = group(&cluster.nodes[1]);
         if group["role"] == "learner" { Ok(()) } else { Err(group.to_string()) }
     });
@@ -121,7 +125,7 @@ fn two_nodes_recover_from_the_loss_of_the_voter() {
     assert_eq!(recovery["lost"], json!([cluster.nodes[0].id()]), "{recovery}");
     drop(survivor.get("coordination.recover", &json!({})));
 
-    let (value, _) = eventually("it agrees alone", TIMEOUT, || increment_counter(survivor));
+    let (value, _) = eventually("the node commits alone", TIMEOUT, || increment_counter(survivor));
     assert_eq!(value, 51, "nothing that was acknowledged is lost");
     cluster.nodes[0].start();
     eventually("the old voter follows", TIMEOUT, || match read_counter(&cluster.nodes[0]) {
@@ -136,7 +140,7 @@ fn two_nodes_recover_from_the_loss_of_the_voter() {
 #[test]
 fn lock_passes_on_when_its_holder_is_killed() {
     let Some(mut cluster) = Cluster::new(2, 0) else { return };
-    eventually("the second is in the group", TIMEOUT, || {
+    eventually("the second node is in the Raft group", TIMEOUT, || {
         let group = group(&cluster.nodes[1]);
         if group["leader"].is_string() { Ok(()) } else { Err(group.to_string()) }
     });
@@ -152,7 +156,11 @@ fn lock_passes_on_when_its_holder_is_killed() {
     }
     let foreign_release =
         cluster.nodes[0].cli(&["lock", "release", "door", &first_token.to_string()]);
-    assert_eq!(foreign_release.code, Some(1), "only its holder gives it up: {foreign_release:#?}");
+    assert_eq!(
+        foreign_release.code,
+        Some(1),
+        "only the holder can release the lock: {foreign_release:#?}"
+    );
 
     cluster.nodes[1].kill();
     let waiting_acquire = ["lock", "acquire", "door", "--lease", "3s", "--wait", "20s"];
@@ -187,7 +195,7 @@ fn parse_counter_value(response: &Value) -> Result<u64, String> {
 /// Waits until the Raft group of a node reports `count` reachable voters. The group learns this
 /// later than the node's status does.
 pub(crate) fn await_reachable_voters(node: &Node, count: u64) {
-    eventually("the group learns whom it reaches", TIMEOUT, || {
+    eventually("the Raft group reports the reachable voters", TIMEOUT, || {
         let reachable_count = group(node)["voters_reachable"].clone();
         if reachable_count == count { Ok(()) } else { Err(reachable_count.to_string()) }
     });
@@ -208,7 +216,7 @@ pub(crate) fn leader_of(node: &Node) -> String {
 
 /// Shortens the probation from 30 seconds to one, and waits until all nodes of the cluster vote.
 pub(crate) fn await_full_voter_set(cluster: &Cluster) {
-    eventually("the group agrees", TIMEOUT, || {
+    eventually("the Raft group commits", TIMEOUT, || {
         let output = cluster.nodes[0].cli(&["setting", "set", "voters.probation=1s"]);
         if output.code == Some(0) { Ok(()) } else { Err(format!("{output:?}")) }
     });
@@ -218,7 +226,7 @@ pub(crate) fn await_full_voter_set(cluster: &Cluster) {
 /// Waits until every node reports `count` voters and a leader.
 pub(crate) fn await_voters(cluster: &Cluster, count: usize) {
     for node in &cluster.nodes {
-        eventually("enough of them vote", PROMOTION_TIMEOUT, || {
+        eventually("there are enough voters", PROMOTION_TIMEOUT, || {
             let group = group(node);
             let members = group["members"].as_array().cloned().unwrap_or_default();
             let is_voter = |member: &&Value| member["role"] != "learner";

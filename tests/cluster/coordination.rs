@@ -42,7 +42,7 @@ fn death_of_a_party_is_reported_to_all() {
         let victim_party = scope.spawn(|| arrive(victim, "doomed", present_parties + 1));
         let waiters = scope
             .spawn(|| arrive_concurrently(survivors, present_parties - 1, present_parties + 1));
-        eventually("all but one are there", TIMEOUT, || {
+        eventually("all parties but one have arrived", TIMEOUT, || {
             let view = survivors[0].get("coordination.get", &json!({}));
             let arrived_count = view["barriers"][0]["arrived"].as_array().map_or(0, Vec::len);
             if arrived_count == present_parties { Ok(()) } else { Err(arrived_count.to_string()) }
@@ -83,7 +83,7 @@ fn queue_of_a_hundred_advances_though_holders_die() {
                 release(node, token).unwrap();
                 token
             }));
-            eventually("it stands in line", TIMEOUT, || {
+            eventually("the waiter is queued", TIMEOUT, || {
                 let length = queue_length(node);
                 if length == number + 1 { Ok(()) } else { Err(length.to_string()) }
             });
@@ -152,7 +152,7 @@ fn arrive(node: &Node, session: &str, parties: usize) -> Result<Value, ErrorResp
 /// Waits until every node has joined the Raft group and knows the leader.
 fn await_group(nodes: &[Node]) {
     for node in nodes {
-        eventually("it is in the group", TIMEOUT, || {
+        eventually("the node is in the Raft group", TIMEOUT, || {
             let group = node.get("coordination.get", &json!({}))["group"].clone();
             let has_joined = group["role"] != "outside" && group["leader"].is_string();
             if has_joined { Ok(()) } else { Err(group.to_string()) }

@@ -65,6 +65,6 @@ fn load_duration() -> Duration {
     let Some(value) = std::env::var_os("COVEY_BUSY_MINUTES") else { return DEFAULT_LOAD_DURATION };
     let minutes = value.to_str().and_then(|text| text.parse().ok()).filter(|minutes| *minutes > 0);
     let minutes: u64 =
-        minutes.unwrap_or_else(|| panic!("COVEY_BUSY_MINUTES={} is no count", value.display()));
+        minutes.unwrap_or_else(|| panic!("COVEY_BUSY_MINUTES={} is not a number", value.display()));
     Duration::from_mins(minutes)
 }

@@ -21,7 +21,7 @@ fn minority_keeps_counting_and_all_nodes_converge() {
     });
     // Only the first node votes so far, so the test cuts off another one.
     cluster.lan.split(&[&[1, 2], &[3]]);
-    eventually("the last holds the others to be down", TIMEOUT, || {
+    eventually("the last node considers the others down", TIMEOUT, || {
         let alive = cluster.nodes[2].get("status.get", &json!({}))["nodes_alive"].clone();
         if alive == 1 { Ok(()) } else { Err(alive.to_string()) }
     });
@@ -42,7 +42,7 @@ fn minority_keeps_counting_and_all_nodes_converge() {
     cluster.lan.heal();
     cluster.await_all();
 
-    eventually("all are at one sum", TIMEOUT, || {
+    eventually("all nodes have the same sum", TIMEOUT, || {
         let sums: Vec<_> = cluster.nodes.iter().map(visits).collect();
         if sums.iter().all(|sum| sum == "30") { Ok(()) } else { Err(json!(sums).to_string()) }
     });

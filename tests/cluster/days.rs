@@ -111,7 +111,7 @@ fn person_continues_from_the_standby_after_a_power_cut() {
     let standby = &mut cluster.nodes[1 - holder_index];
     standby.plug();
     standby.start();
-    eventually("it waits for a person", RECOVERY_TIMEOUT, || {
+    eventually("the agent waits for a person", RECOVERY_TIMEOUT, || {
         let history = standby.cli_ok(&["data", "ls", "sqlite"]);
         history["wait"]["offer"].is_object().then_some(()).ok_or_else(|| history.to_string())
     });
@@ -275,7 +275,7 @@ fn settle_conflicts(
             }
             match missing_entries.difference(&conflict_entries).count() {
                 0 => Ok((missing_entries, conflicts)),
-                count => Err(format!("{count} entries of {name} are nowhere")),
+                count => Err(format!("{count} entries of {name} are lost")),
             }
         });
     for id in conflicts {

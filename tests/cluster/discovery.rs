@@ -48,7 +48,7 @@ fn node_of_another_cluster_is_reported_and_changes_nothing() {
         }
     });
     for (node, peer) in [(a, stranger), (stranger, a)] {
-        eventually("the other key is told of", TIMEOUT, || {
+        eventually("the different join key is reported", TIMEOUT, || {
             let pairing = node.get("pairing.get", &json!({}));
             let nearby = pairing["nearby"].as_array().unwrap();
             let row = nearby.iter().find(|row| row["node"] == peer.id()).cloned();
@@ -72,7 +72,7 @@ fn rediscovered_member_is_reported_once() {
     b.start();
     pair(&b, &a);
 
-    eventually("it was found by its address, too", TIMEOUT, || {
+    eventually("the node was also found by its address", TIMEOUT, || {
         let report = b.get("doctor.run", &json!({}));
         let has_found = |kind: &str| {
             let sources = report["sources"].as_array().unwrap();
@@ -137,7 +137,7 @@ fn joining_by_address_works_where_multicast_is_blocked() {
     eventually("the joiner accepts an agent", TIMEOUT, || {
         host.ask("agent.start", &request).map_err(|error| error.to_string())
     });
-    eventually("agents are called across", TIMEOUT, || {
+    eventually("agents are called across nodes", TIMEOUT, || {
         host.call("echo", "echo", TIMEOUT).map_err(|error| error.text)
     });
 }

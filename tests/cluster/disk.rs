@@ -35,7 +35,7 @@ fn full_disk_is_reported_and_recovers_when_space_is_freed() {
 
     volume.fill();
     for value in 2..=20 {
-        assert_eq!(increment_counter(first), Ok(value), "the others go on");
+        assert_eq!(increment_counter(first), Ok(value), "the other nodes keep committing");
     }
 
     let (code, _) = eventually("a change is refused", TIMEOUT, || {
@@ -45,14 +45,14 @@ fn full_disk_is_reported_and_recovers_when_space_is_freed() {
         }
     });
     assert_eq!(code, "read_only");
-    eventually("it says what is full", TIMEOUT, || check_problem(full_node, "disk_full"));
-    eventually("another says whose disk is full", TIMEOUT, || {
+    eventually("the node reports the full disk", TIMEOUT, || check_problem(full_node, "disk_full"));
+    eventually("another node reports whose disk is full", TIMEOUT, || {
         check_disk_state(first, full_node, "full")
     });
     assert_eq!(increment_counter(first), Ok(21));
 
     volume.free();
-    eventually("it takes writes again", TIMEOUT, || {
+    eventually("the node accepts writes again", TIMEOUT, || {
         let status = full_node.get("status.get", &json!({}));
         let problems = status["problems"].to_string();
         if status["writable"] == true && !problems.contains("disk_full") {
@@ -61,16 +61,22 @@ fn full_disk_is_reported_and_recovers_when_space_is_freed() {
             Err(status.to_string())
         }
     });
-    eventually("it has what the others agreed on", TIMEOUT, || match read_counter(full_node) {
-        Ok(21) => Ok(()),
-        other => Err(format!("{other:?}")),
+    eventually("the node has what the others committed", TIMEOUT, || {
+        match read_counter(full_node) {
+            Ok(21) => Ok(()),
+            other => Err(format!("{other:?}")),
+        }
     });
     assert_eq!(increment_counter(full_node), Ok(22));
-    eventually("the others see it sound", TIMEOUT, || {
+    eventually("the other nodes see a healthy disk", TIMEOUT, || {
         check_disk_state(first, full_node, "healthy")
     });
     drop(full_node.get("node.label", &json!({ "labels": { "rack": "2" } })));
-    assert_eq!(full_node.member(full_node.id())["started"], incarnation, "it was not restarted");
+    assert_eq!(
+        full_node.member(full_node.id())["started"],
+        incarnation,
+        "the node was not restarted"
+    );
     assert_no_panic(full_node);
 }
 
@@ -85,21 +91,21 @@ fn flipped_bit_in_one_raft_store_of_three_is_repaired_by_peers() {
     }
     cluster.nodes[2].kill();
     corrupt_raft_store(&cluster.nodes[2]);
-    assert_eq!(increment_counter(&cluster.nodes[0]), Ok(21), "the others go on");
+    assert_eq!(increment_counter(&cluster.nodes[0]), Ok(21), "the other nodes keep committing");
 
     cluster.nodes[2].start();
 
     let repaired_node = &cluster.nodes[2];
-    eventually("it has what was agreed on", TIMEOUT, || match read_counter(repaired_node) {
+    eventually("the node has the committed state", TIMEOUT, || match read_counter(repaired_node) {
         Ok(21) => Ok(()),
         other => Err(format!("{other:?}")),
     });
-    eventually("an event tells of it, on another node", TIMEOUT, || {
+    eventually("another node has an event about the damage", TIMEOUT, || {
         let query = json!({ "kinds": ["store_quarantined"], "limit": 1 });
         let events = cluster.nodes[0].get("event.query", &query).to_string();
         if events.contains("-damaged-") { Ok(()) } else { Err(events) }
     });
-    eventually("it votes again", PROMOTION_TIMEOUT, || {
+    eventually("the node is a voter again", PROMOTION_TIMEOUT, || {
         let group = group(repaired_node);
         let is_voter = group["role"] == "voter" || group["role"] == "leader";
         if is_voter && group["members"].as_array().is_some_and(|members| members.len() == 3) {
@@ -108,7 +114,7 @@ fn flipped_bit_in_one_raft_store_of_three_is_repaired_by_peers() {
             Err(group.to_string())
         }
     });
-    eventually("nothing is said any more", TIMEOUT, || {
+    eventually("the problem is no longer reported", TIMEOUT, || {
         match check_problem(repaired_node, "group_filling") {
             Ok(()) => Err("it is".to_owned()),
             Err(_) => Ok(()),
@@ -129,14 +135,14 @@ fn damaged_raft_store_of_a_lone_node_is_quarantined_by_one_command() {
     corrupt_raft_store(node);
 
     node.start();
-    eventually("it says what is damaged", TIMEOUT, || check_problem(node, "group_damaged"));
+    eventually("the node reports the damage", TIMEOUT, || check_problem(node, "group_damaged"));
     assert!(increment_counter(node).is_err());
     let output = node.cli_ok(&["coordination", "quarantine", "--yes"]);
 
     assert!(fs::exists(output["path"].as_str().unwrap()).unwrap(), "{output}");
-    let first_value = eventually("another group agrees", TIMEOUT, || increment_counter(node)).0;
-    assert_eq!(first_value, 1, "it begins with nothing");
-    eventually("nothing is said any more", TIMEOUT, || {
+    let first_value = eventually("a new Raft group commits", TIMEOUT, || increment_counter(node)).0;
+    assert_eq!(first_value, 1, "the new Raft group starts empty");
+    eventually("the problem is no longer reported", TIMEOUT, || {
         match check_problem(node, "group_damaged") {
             Ok(()) => Err("it is".to_owned()),
             Err(_) => Ok(()),
@@ -183,7 +189,7 @@ fn disk_that_becomes_read_only_is_reported_and_recovers() {
 
     volume.trigger_error();
     for value in 2..=20 {
-        assert_eq!(increment_counter(first), Ok(value), "the others go on");
+        assert_eq!(increment_counter(first), Ok(value), "the other nodes keep committing");
     }
 
     let (code, _) = eventually("a change is refused", TIMEOUT, || {
@@ -193,8 +199,10 @@ fn disk_that_becomes_read_only_is_reported_and_recovers() {
         }
     });
     assert_eq!(code, "read_only");
-    eventually("it says why", TIMEOUT, || check_problem(broken_node, "disk_read_only"));
-    eventually("another says it, too", TIMEOUT, || {
+    eventually("the node reports the reason", TIMEOUT, || {
+        check_problem(broken_node, "disk_read_only")
+    });
+    eventually("another node reports the problem, too", TIMEOUT, || {
         check_disk_state(first, broken_node, "read_only")
     });
     assert_eq!(increment_counter(first), Ok(21));
@@ -205,13 +213,15 @@ fn disk_that_becomes_read_only_is_reported_and_recovers() {
     volume.remount();
     cluster.nodes[2].start();
     let repaired_node = &cluster.nodes[2];
-    eventually("it has what the others agreed on", TIMEOUT, || match read_counter(repaired_node) {
-        Ok(21) => Ok(()),
-        other => Err(format!("{other:?}")),
+    eventually("the node has what the others committed", TIMEOUT, || {
+        match read_counter(repaired_node) {
+            Ok(21) => Ok(()),
+            other => Err(format!("{other:?}")),
+        }
     });
     assert_eq!(increment_counter(repaired_node), Ok(22));
     drop(repaired_node.get("node.label", &json!({ "labels": { "rack": "2" } })));
-    eventually("the others see it sound", TIMEOUT, || {
+    eventually("the other nodes see a healthy disk", TIMEOUT, || {
         check_disk_state(&cluster.nodes[0], repaired_node, "healthy")
     });
 }

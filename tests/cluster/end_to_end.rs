@@ -44,7 +44,7 @@ fn three_machines_run_a_program_that_survives_the_loss_of_one() {
     nodes[2].kill();
 
     for survivor in &nodes[..2] {
-        eventually("it answers from a survivor", TIMEOUT, || {
+        eventually("the agent answers from a survivor", TIMEOUT, || {
             let responder = responding_node(survivor)?;
             if responder == nodes[2].id() { Err("the lost node".to_owned()) } else { Ok(()) }
         });
@@ -52,7 +52,7 @@ fn three_machines_run_a_program_that_survives_the_loss_of_one() {
     let events = nodes[0].cli_ok(&["event", "query", "--kind", "member_down"]);
     assert!(!events["events"].as_array().unwrap().is_empty(), "{events}");
     nodes[2].start();
-    eventually("it is back", TIMEOUT, || {
+    eventually("the node is back", TIMEOUT, || {
         let status = nodes[0].cli_ok(&["status"]);
         if status["nodes_alive"] == 3 { Ok(()) } else { Err(status.to_string()) }
     });
@@ -127,7 +127,7 @@ fn await_programs_allowed(nodes: &[Node]) {
 fn check_crash_is_reported(observer: &Node, caller: &Node) {
     let output = caller.cli(&["agent", "call", "greeter", "crash"]);
     assert_eq!(output.code, Some(1), "{output:?}");
-    eventually("the crash is told", TIMEOUT, || {
+    eventually("the crash is reported", TIMEOUT, || {
         let agent = find_agent_row(observer, "greeter");
         let exit = &agent["last_exit"];
         let last_line = json!("RuntimeError: this agent was asked to crash");
@@ -159,7 +159,7 @@ fn check_crash_loop_ends_as_failed(node: &Node) {
 
 fn check_stop_and_restart(node: &Node) {
     node.cli_ok(&["stop", "greeter"]);
-    eventually("it is stopped", TIMEOUT, || {
+    eventually("the agent is stopped", TIMEOUT, || {
         let agent = find_agent_row(node, "greeter");
         if agent["phase"].is_null() && agent["should_run"] == false {
             Ok(())
@@ -169,7 +169,7 @@ fn check_stop_and_restart(node: &Node) {
     });
     assert_eq!(node.cli(&["agent", "call", "greeter", "top", "--timeout", "1s"]).code, Some(1));
     node.cli_ok(&["agent", "restart", "greeter"]);
-    eventually("it answers again", TIMEOUT, || responding_node(node));
+    eventually("the agent answers again", TIMEOUT, || responding_node(node));
 }
 
 fn await_log_line(node: &Node, agent: &str, prefix: &str) {
@@ -185,7 +185,7 @@ fn await_log_line(node: &Node, agent: &str, prefix: &str) {
 }
 
 fn await_running_on(caller: &Node, node: &Node) {
-    eventually(&format!("it runs on {}", node.name()), TIMEOUT, || {
+    eventually(&format!("the agent runs on {}", node.name()), TIMEOUT, || {
         let responder = responding_node(caller)?;
         if responder == node.id() { Ok(()) } else { Err(responder) }
     });

@@ -41,7 +41,7 @@ fn old_instance_stops_before_the_new_one_starts() {
         cluster.lan.split(&[&[host], &other_hosts]);
         scenario.await_new_instance(old_pid);
         println!(
-            "round {round}: it runs elsewhere {} ms after the split",
+            "round {round}: the agent runs elsewhere {} ms after the split",
             split_at.elapsed().as_millis()
         );
         let result = cluster.nodes[victim_index].ask(
@@ -80,12 +80,13 @@ fn node_frozen_past_its_lease_stops_the_agent() {
             json!({ "lock": { "kind": "agent", "name": "keeper" }, "token": old_heartbeat.token });
         let request = json!({ "variable": "page", "value": "late", "fence": fence });
         cluster.await_all();
-        let (fencing_error, _) = eventually("it is told that it was fenced", TIMEOUT, || {
-            match cluster.nodes[victim_index].ask("variable.set", &request) {
-                Err(error) if error.code == "coordination_rejected" => Ok(error),
-                other => Err(format!("{other:?}")),
-            }
-        });
+        let (fencing_error, _) =
+            eventually("the fencing of the agent is reported", TIMEOUT, || {
+                match cluster.nodes[victim_index].ask("variable.set", &request) {
+                    Err(error) if error.code == "coordination_rejected" => Ok(error),
+                    other => Err(format!("{other:?}")),
+                }
+            });
         println!("round {round}: {}", fencing_error.text);
         hold(Duration::from_secs(2));
 
@@ -165,7 +166,7 @@ fn start_waits_for_a_majority_until_its_timeout() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
     let [_, learner] = &cluster.nodes[..] else { panic!("two nodes") };
     // The node must know the voter in order to miss it.
-    eventually("it knows the voter", TIMEOUT, || {
+    eventually("the node knows the voter", TIMEOUT, || {
         let group = learner.get("coordination.get", &json!({}))["group"].clone();
         if group["role"] == "learner" { Ok(()) } else { Err(group.to_string()) }
     });
@@ -242,7 +243,7 @@ impl Scenario {
 
     /// Returns the index of the agent's node, once all nodes agree on it.
     fn host_index(&self) -> usize {
-        let (node, _) = eventually("all know who runs it", TIMEOUT, || {
+        let (node, _) = eventually("all nodes know where the agent runs", TIMEOUT, || {
             let reported_nodes: Vec<Value> = self
                 .cluster
                 .nodes
@@ -278,7 +279,7 @@ impl Scenario {
     }
 
     fn await_new_instance(&self, old_pid: u32) {
-        eventually("another one runs", TAKEOVER_TIMEOUT, || match self.last_heartbeat() {
+        eventually("another instance runs", TAKEOVER_TIMEOUT, || match self.last_heartbeat() {
             Some(beat) if beat.pid != old_pid => Ok(()),
             beat => Err(format!("{beat:?}")),
         });
@@ -300,7 +301,7 @@ impl Scenario {
     fn assert_single_instance(&self) {
         let lifetimes = self.lifetimes();
         for pair in lifetimes.windows(2) {
-            assert!(pair[0].to < pair[1].from, "two at once: {pair:?}");
+            assert!(pair[0].to < pair[1].from, "two instances at once: {pair:?}");
             assert!(pair[0].token <= pair[1].token, "an older token: {pair:?}");
         }
     }

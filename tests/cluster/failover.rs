@@ -74,7 +74,7 @@ fn agent_of_a_node_that_leaves_answers_from_another_node() {
     cluster.nodes[leaver_index].cli_ok(&["node", "stop"]);
     let elapsed = await_response_from_survivor(&cluster, leaver_index, KILL_BOUND);
 
-    println!("goodbye: answers every survivor after {} ms", elapsed.as_millis());
+    println!("graceful leave: answers every survivor after {} ms", elapsed.as_millis());
     assert_eq!(cluster.nodes[leaver_index].await_exit(TIMEOUT), Some(0));
     assert_single_instance_serves_all(&cluster);
     for node in cluster.nodes.iter().filter(|node| node.is_running()) {
@@ -147,7 +147,7 @@ fn await_response_from_survivor(
     for (index, node) in
         cluster.nodes.iter().enumerate().filter(|(index, _)| *index != victim_index)
     {
-        let what = format!("node {index} hears the agent from a survivor");
+        let what = format!("node {index} gets the agent's answer from a survivor");
         eventually(&what, bound.saturating_sub(start.elapsed()), || {
             responding_node(node).and_then(|responder| {
                 if responder == cluster.nodes[victim_index].id() {

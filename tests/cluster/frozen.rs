@@ -17,7 +17,7 @@ fn frozen_node_is_replaced_and_its_instance_stops_when_it_resumes() {
     // All nodes must know the instance on the third node before the preference is removed.
     // Otherwise a node might start a second instance.
     for (index, node) in cluster.nodes.iter().enumerate() {
-        eventually(&format!("{} hears it on the third", node.name()), TIMEOUT, || {
+        eventually(&format!("{} gets an answer from the third node", node.name()), TIMEOUT, || {
             check_responder(&cluster, index, third.id())
         });
     }
@@ -26,8 +26,10 @@ fn frozen_node_is_replaced_and_its_instance_stops_when_it_resumes() {
 
     third.freeze();
     for (index, node) in [(0, first), (1, second)] {
-        eventually(&format!("{} hears it elsewhere", node.name()), TAKEOVER_TIMEOUT, || {
-            match check_responder(&cluster, index, third.id()) {
+        eventually(
+            &format!("{} gets an answer from another node", node.name()),
+            TAKEOVER_TIMEOUT,
+            || match check_responder(&cluster, index, third.id()) {
                 Ok(()) => Err("the frozen node answered".to_owned()),
                 Err(responder_or_error)
                     if [first.id(), second.id()].contains(&responder_or_error.as_str()) =>
@@ -35,8 +37,8 @@ fn frozen_node_is_replaced_and_its_instance_stops_when_it_resumes() {
                     Ok(())
                 }
                 Err(responder_or_error) => Err(responder_or_error),
-            }
-        });
+            },
+        );
     }
     assert_eq!(processes_of("pupil", &cluster.nodes).len(), 2, "the frozen copy and its successor");
     third.thaw();

@@ -32,7 +32,7 @@ fn cluster_wide_rate_limit_holds_although_the_leader_dies() {
         &format!("rates.rules=counter.get {RATE}/s burst {BURST} cluster together"),
     );
     for node in &cluster.nodes {
-        eventually("it has the rule", TIMEOUT, || {
+        eventually("the node has the rule", TIMEOUT, || {
             let rates = node.get("guard.get", &json!({}))["rates"].clone();
             if rates[0]["burst"] == BURST { Ok(()) } else { Err(rates.to_string()) }
         });
@@ -75,7 +75,7 @@ fn breaker_opens_for_all_nodes_and_is_reset_on_all() {
     let [first, second, third] = [0, 1, 2].map(|index| &cluster.nodes[index]);
     let spec = json!({ "name": "sleeper", "runtime": { "kind": "builtin", "agent": "echo" } });
     first.get("agent.start", &json!({ "spec": spec }));
-    eventually("all reach it", TIMEOUT, || {
+    eventually("all nodes reach the agent", TIMEOUT, || {
         let successes =
             [first, second, third].map(|node| node.ask("agent.call", &echo_call()).is_ok());
         if successes == [true; 3] { Ok(()) } else { Err(format!("{successes:?}")) }
@@ -95,10 +95,10 @@ fn breaker_opens_for_all_nodes_and_is_reset_on_all() {
     let failures = fail_until_refused(second);
     assert!((20..=30).contains(&failures), "{failures} failed");
     for node in [first, third] {
-        let (error, elapsed) = eventually("it is told", TIMEOUT, || {
+        let (error, elapsed) = eventually("the open breaker rejects the call", TIMEOUT, || {
             node.ask("agent.call", &echo_call()).err().ok_or_else(|| "it passed".to_owned())
         });
-        println!("{} is told within {} ms", node.name(), elapsed.as_millis());
+        println!("{} is notified within {} ms", node.name(), elapsed.as_millis());
         assert_eq!(error.code, "guard_rejected", "{error}");
     }
     let breaker = third.get("guard.get", &json!({}))["gates"][0]["breaker"].clone();
@@ -111,7 +111,7 @@ fn breaker_opens_for_all_nodes_and_is_reset_on_all() {
             node.ask("agent.call", &echo_call()).map_err(|error| error.to_string())
         });
     }
-    eventually("each turn is told once", TIMEOUT, || {
+    eventually("each transition is reported once", TIMEOUT, || {
         let query = json!({ "kinds": ["breaker_changed"] });
         let events = first.get("event.query", &query)["events"].clone();
         let transitions = events.as_array().into_iter().flatten();
@@ -135,7 +135,7 @@ fn rate_that_is_reset_on_one_node_is_refilled_on_all() {
     set_setting(first, &format!("rates.rules={rules}"));
     let nodes = [first, second, third];
     for node in nodes {
-        eventually("it has the rules", TIMEOUT, || {
+        eventually("the node has the rules", TIMEOUT, || {
             let rates = rates_of(node);
             if rates.as_array().map(Vec::len) == Some(2) { Ok(()) } else { Err(rates.to_string()) }
         });
@@ -163,11 +163,11 @@ fn rate_that_is_reset_on_one_node_is_refilled_on_all() {
             if is_admitted(node, "decision.get") { Ok(()) } else { Err(rates_of(node).to_string()) }
         });
     }
-    eventually("so does the cluster's", Duration::from_secs(2), || {
+    eventually("the cluster-wide rate is reset as well", Duration::from_secs(2), || {
         if is_admitted(first, "counter.get") { Ok(()) } else { Err(rates_of(first).to_string()) }
     });
-    assert!(!is_admitted(second, "counter.get"), "it was one for all");
-    eventually("it is told who did it", TIMEOUT, || {
+    assert!(!is_admitted(second, "counter.get"), "all nodes shared one rate");
+    eventually("the event names the actor", TIMEOUT, || {
         let events =
             first.get("event.query", &json!({ "kinds": ["rate_reset"] }))["events"].clone();
         let is_by_third = events[0]["actor"] == third.id() && events[1]["actor"] == third.id();
@@ -222,7 +222,7 @@ fn send_until(node: &Node, admissions: &Mutex<Vec<Instant>>, end: Instant) {
 }
 
 fn set_setting(node: &Node, setting: &str) {
-    eventually("the group agrees", TIMEOUT, || {
+    eventually("the Raft group commits", TIMEOUT, || {
         let output = node.cli(&["setting", "set", setting]);
         if output.code == Some(0) { Ok(()) } else { Err(format!("{output:?}")) }
     });

@@ -17,7 +17,7 @@ fn hosts_reach_each_other_unless_a_cable_is_cut_or_the_network_is_split() {
     lan.unplug(2);
     assert_eq!(receives(&one, [&two, &three]), [false, true]);
     lan.plug(2);
-    eventually("the cable is mended", Duration::from_secs(5), || check_reachable(&one, &two));
+    eventually("the link is restored", Duration::from_secs(5), || check_reachable(&one, &two));
     lan.split(&[&[1], &[2, 3]]);
     assert_eq!(receives(&one, [&two, &three]), [false, false]);
     assert_eq!(receives(&two, [&three]), [true]);

@@ -296,7 +296,7 @@ fn request_for(object: &str, operation: &Operation, session: usize) -> (&'static
             ("variable.set", arguments)
         }
         Operation::Variable(VariableOp::Read) => ("variable.get", json!({ "variable": object })),
-        Operation::Lock(_) | Operation::Variable(_) => panic!("nobody asks for {operation:?}"),
+        Operation::Lock(_) | Operation::Variable(_) => panic!("no client issues {operation:?}"),
     }
 }
 

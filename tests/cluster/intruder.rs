@@ -140,7 +140,7 @@ fn await_close(mut stream: &TcpStream) {
     let start = Instant::now();
     stream.set_read_timeout(Some(TIMEOUT)).unwrap();
     while stream.read(&mut [0; 64]).is_ok_and(|count| count > 0) {}
-    assert!(start.elapsed() < TIMEOUT, "it is held without a word for {TIMEOUT:?}");
+    assert!(start.elapsed() < TIMEOUT, "the silent connection stays open for {TIMEOUT:?}");
 }
 
 /// Returns up to 1,200 bytes of garbage. Some begin like the messages of a real peer.

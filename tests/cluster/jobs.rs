@@ -95,14 +95,14 @@ fn job_does_not_begin_again_when_its_node_replays_the_log() {
     let gate = folder.path().join("gate");
     let script = r#"echo begun >> "$0"; until [ -e "$1" ]; do sleep 0.1; done"#;
     let spec = json!({ "command": ["sh", "-c", script, starts, gate], "node": node.id() });
-    eventually("the group agrees", TIMEOUT, || read_counter(node));
+    eventually("the Raft group commits", TIMEOUT, || read_counter(node));
     let job = node.get("job.run", &json!({ "jobs": [spec] }))["tasks"][0].clone();
     eventually("the job begins", TIMEOUT, || fs::read(&starts).map_err(|error| error.to_string()));
     voter.kill();
     eventually("the recovery is accepted", TIMEOUT, || {
         node.ask("coordination.recover", &json!({})).map_err(|error| error.text)
     });
-    eventually("the new group agrees", TIMEOUT, || read_counter(node));
+    eventually("the new Raft group commits", TIMEOUT, || read_counter(node));
     fs::write(&gate, "").unwrap();
     eventually("the end is recorded", TIMEOUT, || {
         let markers = fs::read_dir(node.data().join("jobs")).unwrap().count();
@@ -113,7 +113,7 @@ fn job_does_not_begin_again_when_its_node_replays_the_log() {
     node.kill();
     node.start();
 
-    eventually("the group agrees again", TIMEOUT, || read_counter(node));
+    eventually("the Raft group commits again", TIMEOUT, || read_counter(node));
     let timed_out_script = "covey run --timeout 3s -- sh -c 'echo so far; sleep 9999' || echo $?";
     assert_eq!(shell(node, folder.path(), timed_out_script), ["so far", "124"]);
     assert_eq!(fs::read_to_string(starts).unwrap(), "begun\n");

@@ -38,8 +38,8 @@ fn joiner_brings_its_agents_and_replays_what_the_cluster_lacks() {
         (names("counters"), names("variables")),
         (json!(["hits", "own", "merged"]), json!(["mode"]),)
     );
-    eventually("the agents are one set on both", TIMEOUT, || check_merged_agents(&nodes));
-    eventually("the conflict is told", TIMEOUT, || {
+    eventually("both nodes have the same agents", TIMEOUT, || check_merged_agents(&nodes));
+    eventually("the conflict is reported", TIMEOUT, || {
         let query = json!({ "kinds": ["agent_conflicted"] });
         let events = host.get("event.query", &query)["events"].clone();
         if events[0]["fact"]["name"] == "shared" { Ok(()) } else { Err(events.to_string()) }
@@ -52,7 +52,7 @@ fn joiner_brings_its_agents_and_replays_what_the_cluster_lacks() {
     let archive = guest.cli_ok(&["coordination", "archive", &id]);
     assert_eq!(archive["group"]["locks"][0]["lock"]["name"], "door", "{archive}");
     assert_eq!(archive["state"]["agents"].as_array().map(Vec::len), Some(2));
-    eventually("the group has let it in", TIMEOUT, || {
+    eventually("the Raft group has admitted the node", TIMEOUT, || {
         guest.ask("counter.get", &json!({ "counter": "hits" })).map_err(|error| error.text)
     });
     // The first replay restores two counters; the second finds that both exist.
@@ -65,7 +65,7 @@ fn joiner_brings_its_agents_and_replays_what_the_cluster_lacks() {
     }
 
     let values = ["hits", "own", "merged"].map(|counter| await_counter_value(host, counter));
-    assert_eq!(values, ["1", "3", "4"], "the host's stands, what it lacked is there");
+    assert_eq!(values, ["1", "3", "4"], "the host's values stay, and missing ones are restored");
     assert_eq!(host.cli_ok(&["variable", "get", "mode"])["found"]["value"], "host's");
 }
 
@@ -84,7 +84,7 @@ fn fill(node: &Node, label: &str) {
 }
 
 fn retry_cli(node: &Node, arguments: &[&str]) {
-    eventually("the group agrees", TIMEOUT, || {
+    eventually("the Raft group commits", TIMEOUT, || {
         let output = node.cli(arguments);
         if output.code == Some(0) { Ok(()) } else { Err(format!("{output:?}")) }
     });

@@ -87,13 +87,13 @@ fn refused_node_stays_outside_and_is_notified() {
         if nearby(&joiner) == ["host"] { Ok(()) } else { Err(format!("{:?}", nearby(&joiner))) }
     });
     drop(joiner.get("pairing.request", &json!({ "node": host.id() })));
-    eventually("the host is asked", Duration::from_secs(10), || {
+    eventually("the host has the join request", Duration::from_secs(10), || {
         confirmation_code(&pairing(&host)["requests"][0]).ok_or_else(|| pairing(&host).to_string())
     });
 
     drop(host.get("pairing.refuse", &json!({ "node": joiner.id() })));
 
-    eventually("the joiner is told", Duration::from_secs(5), || {
+    eventually("the joiner is notified", Duration::from_secs(5), || {
         let joiner_pairing = pairing(&joiner);
         if joiner_pairing["own_request"]["phase"]["kind"] == "refused" {
             Ok(())
@@ -115,7 +115,7 @@ fn codes_differ_with_a_man_in_the_middle() {
     nodes.iter_mut().for_each(Node::await_endpoint);
     let [host, fake_joiner, fake_host, joiner] = &nodes;
     for node in [joiner, fake_joiner] {
-        eventually("all see all", Duration::from_secs(10), || {
+        eventually("all nodes see each other", Duration::from_secs(10), || {
             if nearby(node).len() == 3 { Ok(()) } else { Err(format!("{:?}", nearby(node))) }
         });
     }

@@ -80,7 +80,7 @@ fn full_disk_damage_and_quota_stop_nothing_else() {
     assert_eq!(error.kind(), ErrorKind::Other, "no answer: {error}");
     let status = full_node.get("status.get", &json!({}));
     assert_eq!(status["writable"], true, "{status}");
-    eventually("it takes part in decisions", TIMEOUT, || increment_counter(full_node));
+    eventually("the node takes part in consensus", TIMEOUT, || increment_counter(full_node));
 
     let small_file = StoredFile::new(&source_caller, SMALL_FILE_BYTES, TIMEOUT).unwrap();
     drop(small_file.fetch(&holder_caller, TIMEOUT).unwrap());

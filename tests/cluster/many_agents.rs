@@ -90,7 +90,7 @@ fn short_outages_and_a_crash_loop_restart_and_move_none_of_hundreds() {
         drop(cluster.nodes[0].get("agent.start", &json!({ "spec": spec, "pin": null })));
 
         for node in &cluster.nodes {
-            eventually("it has failed", TIMEOUT, || {
+            eventually("the agent has failed", TIMEOUT, || {
                 let agent = node.agent(&name);
                 if agent["phase"] == "failed" { Ok(()) } else { Err(agent.to_string()) }
             });
@@ -114,9 +114,13 @@ fn agents_of_a_frozen_node_fail_over_and_stale_instances_stop() {
 
         println!("freeze, round {round}: all run elsewhere after {} ms", elapsed.as_millis());
         cluster.await_all();
-        let (census_after, _) = eventually("the stale ones stop", TIMEOUT, || census(&cluster));
+        let (census_after, _) =
+            eventually("the stale instances stop", TIMEOUT, || census(&cluster));
         let thawed_id = cluster.nodes[frozen_index].id();
-        assert!(census_after.values().all(|process| process.node != thawed_id), "a stale one won");
+        assert!(
+            census_after.values().all(|process| process.node != thawed_id),
+            "a stale instance won"
+        );
     }
 }
 
@@ -137,7 +141,9 @@ fn healed_partition_leaves_one_instance_of_each_agent() {
 
         cluster.lan.heal();
         let (_, elapsed) =
-            eventually("one of each is left", DEDUPLICATION_TIMEOUT, || census(&cluster));
+            eventually("one instance of each agent is left", DEDUPLICATION_TIMEOUT, || {
+                census(&cluster)
+            });
 
         println!("split, round {round}: one of each after {} ms", elapsed.as_millis());
         cluster.await_all();
@@ -200,7 +206,7 @@ fn census_without(
                 reported.iter().find(|reported| reported.get(agent) != Some(&process.node))
             {
                 let reported_node = wrong_report.get(agent);
-                return Err(format!("{} says {reported_node:?} of {process:?}", node.name()));
+                return Err(format!("{} reports {reported_node:?} for {process:?}", node.name()));
             }
         }
     }

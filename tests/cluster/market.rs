@@ -65,7 +65,7 @@ fn auction_ends_once_whichever_node_dies() {
             );
             for node in &cluster.nodes {
                 assert_eq!(node.get("ledger.audit", &json!({}))["faults"], json!([]));
-                assert_eq!(balances(node), balances_after, "{kind}: all nodes are alike");
+                assert_eq!(balances(node), balances_after, "{kind}: all nodes have the same view");
             }
         }
     }
@@ -98,7 +98,7 @@ fn sealed_amount_stays_on_the_bidders_node_until_the_reveal() {
     let is_private = matches!(&locations[..], [file] if Path::new(file).starts_with(&openings));
     assert!(is_private, "before the reveal: {locations:?}");
     let view = bidder.get("auction.get", &json!({ "auction": auction }));
-    assert_eq!(view["phase"], "open", "the search was in time: {view:#}");
+    assert_eq!(view["phase"], "open", "the search ended before the reveal: {view:#}");
 
     let taps = tap(&cluster);
     seller.cli_ok(&["auction", "close", &auction.to_string()]);
@@ -220,7 +220,7 @@ fn open_auction(seller: &Node, kind: &str) -> u64 {
 fn bid(node: &Node, auction: u64, amount: u32) {
     let key = format!("bid-{auction}-{amount}");
     let request = json!({ "auction": auction, "amount": amount, "key": key });
-    eventually("a bid is taken", TIMEOUT, || {
+    eventually("a bid is accepted", TIMEOUT, || {
         node.ask("auction.bid", &request).map_err(|error| error.text)
     });
 }
@@ -228,7 +228,7 @@ fn bid(node: &Node, auction: u64, amount: u32) {
 fn accept(node: &Node, auction: u64) {
     let request =
         json!({ "auction": auction, "max_price": 100, "key": format!("accept-{auction}") });
-    eventually("the lot is taken", TIMEOUT, || {
+    eventually("the price is accepted", TIMEOUT, || {
         node.ask("auction.accept", &request).map_err(|error| error.text)
     });
 }
@@ -254,7 +254,7 @@ fn await_end(cluster: &Cluster, auction: u64) -> Value {
 
 /// Returns the balance of every account.
 fn balances(node: &Node) -> Value {
-    let (accounts, _) = eventually("accounts are told", TIMEOUT, || {
+    let (accounts, _) = eventually("the accounts are listed", TIMEOUT, || {
         node.ask("ledger.accounts", &json!({})).map_err(|error| error.text)
     });
     let rows = accounts.as_array().unwrap().iter();
@@ -297,7 +297,11 @@ fn search(cluster: &Cluster, auction: u64, amount: u64, taps: Vec<Tap>) -> Vec<S
             }
         }
         let traffic = tap.finish();
-        assert!(contains(&traffic, b"auction.get"), "the tap of {} hears", node.name());
+        assert!(
+            contains(&traffic, b"auction.get"),
+            "the packet capture of {} records traffic",
+            node.name()
+        );
         if encodings(amount).iter().any(|form| contains(&traffic, form)) {
             locations.push(format!("{}: wire", node.name()));
         }

@@ -92,7 +92,7 @@ fn subscribers_on_all_nodes_receive_a_publication() {
     for kind in ["bank.paid", "shop.order"] {
         ask(&cluster, 1, "event.append", &json!({ "events": [{ "type": kind }] }));
     }
-    eventually("it hears of the event", TIMEOUT, || {
+    eventually("the agent receives the event", TIMEOUT, || {
         let event_kind = received_messages(&cluster, 0)[3]["fact"].clone();
         let is_expected =
             (&event_kind["type"], &event_kind["source"]) == (&json!("shop.order"), &json!("m2"));

@@ -54,14 +54,16 @@ fn partitioned_holder_releases_the_name_before_it_is_granted_again() {
                 last_held_at
             });
             let (second_token, _) =
-                eventually("another is granted it", EXPIRY_TIMEOUT, || claim(&cluster, new_holder));
+                eventually("another node is granted the name", EXPIRY_TIMEOUT, || {
+                    claim(&cluster, new_holder)
+                });
             let granted_at = Instant::now();
             is_granted.store(true, Ordering::Relaxed);
             (watch.join().unwrap(), second_token, granted_at)
         });
 
         println!(
-            "round {round}: let go {} ms after the cut, granted {} ms after that",
+            "round {round}: released {} ms after the cut, granted {} ms after that",
             (last_held_at - cut_at).as_millis(),
             (granted_at - last_held_at).as_millis()
         );
@@ -72,7 +74,7 @@ fn partitioned_holder_releases_the_name_before_it_is_granted_again() {
             granted_at - last_held_at
         );
         assert_eq!(reported_token(&cluster, old_holder, old_holder), None, "round {round}");
-        eventually("it holds the others to be down", TIMEOUT, || {
+        eventually("the node considers the others down", TIMEOUT, || {
             let alive =
                 cluster.nodes[old_holder].get("status.get", &json!({}))["nodes_alive"].clone();
             if alive == 1 { Ok(()) } else { Err(alive.to_string()) }
@@ -80,7 +82,7 @@ fn partitioned_holder_releases_the_name_before_it_is_granted_again() {
         // The node refreshes its reachable voters ten times a second. Until then, the error is
         // `no_leader`.
         let (elapsed, _) =
-            eventually("a claim is refused for want of a majority", EXPIRY_TIMEOUT, || {
+            eventually("a claim is refused without a majority", EXPIRY_TIMEOUT, || {
                 let started_at = Instant::now();
                 match register(&cluster, old_holder, "desk/other") {
                     Err(code) if code == "no_quorum" => Ok(started_at.elapsed()),
@@ -91,7 +93,7 @@ fn partitioned_holder_releases_the_name_before_it_is_granted_again() {
 
         cluster.nodes[old_holder].plug();
         cluster.await_all();
-        eventually("it hears who holds the name", TIMEOUT, || {
+        eventually("the node learns who holds the name", TIMEOUT, || {
             reported_token(&cluster, old_holder, new_holder).ok_or_else(|| "not yet".to_owned())
         });
         release(&cluster, new_holder);
@@ -111,14 +113,16 @@ fn frozen_holder_has_lost_the_name_when_it_resumes() {
 
         cluster.nodes[old_holder].freeze();
         let (second_token, _) =
-            eventually("another is granted it", EXPIRY_TIMEOUT, || claim(&cluster, new_holder));
+            eventually("another node is granted the name", EXPIRY_TIMEOUT, || {
+                claim(&cluster, new_holder)
+            });
         cluster.nodes[old_holder].thaw();
         let stale_token = reported_token(&cluster, old_holder, old_holder);
 
         assert!(second_token > first_token, "round {round}: {first_token}, then {second_token}");
         assert_eq!(stale_token, None, "round {round}");
         cluster.await_all();
-        eventually("it hears who holds the name", TIMEOUT, || {
+        eventually("the node learns who holds the name", TIMEOUT, || {
             reported_token(&cluster, old_holder, new_holder).ok_or_else(|| "not yet".to_owned())
         });
         let lookup = cluster.nodes[old_holder].get(
@@ -144,7 +148,7 @@ fn names_of_a_killed_node_are_free_after_its_restart() {
     cluster.nodes[2].kill();
     cluster.nodes[2].start();
     let (second_token, elapsed) =
-        eventually("another is granted it", EXPIRY_TIMEOUT, || claim(&cluster, 0));
+        eventually("another node is granted the name", EXPIRY_TIMEOUT, || claim(&cluster, 0));
 
     println!("granted {} ms after the start", elapsed.as_millis());
     assert!(elapsed < EARLY_RELEASE_BOUND, "{elapsed:?}");
@@ -156,7 +160,7 @@ fn consensus_cluster() -> Option<Cluster> {
     let cluster = Cluster::new(3, 0)?;
     await_full_voter_set(&cluster);
     cluster.nodes[0].cli_ok(&["name", "namespace", "set", "desk", "consensus"]);
-    eventually("every node hears of it", TIMEOUT, || {
+    eventually("every node learns of the name", TIMEOUT, || {
         let has_namespace = |node: &covey_cluster::Node| {
             let namespaces = node.get("namespace.list", &json!({}));
             let rows = namespaces.as_array().cloned().unwrap_or_default();
@@ -169,13 +173,13 @@ fn consensus_cluster() -> Option<Cluster> {
 
 /// Lets a node acquire the name, and returns the token.
 fn await_grant(cluster: &Cluster, node: usize) -> u64 {
-    eventually("it is granted the name", TIMEOUT, || claim(cluster, node)).0
+    eventually("the node is granted the name", TIMEOUT, || claim(cluster, node)).0
 }
 
 fn claim(cluster: &Cluster, node: usize) -> Result<u64, String> {
     let token = register(cluster, node, NAME)?;
     assert_eq!(token, reported_token(cluster, node, node), "the token is that of the name");
-    token.ok_or_else(|| "granted, and not there".to_owned())
+    token.ok_or_else(|| "the name was granted without a token".to_owned())
 }
 
 /// Returns the token, or the error code.

@@ -122,7 +122,7 @@ fn relocate(cluster: &mut Cluster, to: usize, client: usize) {
     let caller = &cluster.nodes[client];
     let to = &cluster.nodes[to];
     caller.cli_ok(&["agent", "move", "photos", to.name()]);
-    eventually("it has moved", TIMEOUT, || {
+    eventually("the agent has moved", TIMEOUT, || {
         let responder = responding_node(caller, "photos")?;
         if responder == to.id() { Ok(()) } else { Err(responder) }
     });
@@ -159,7 +159,7 @@ fn drain(cluster: &mut Cluster, victim: usize, client: usize) {
 
 /// Waits until `photos` answers from another node than `old_host`.
 fn await_failover(caller: &Node, old_host: &str) {
-    eventually("it answers from another node", TIMEOUT, || {
+    eventually("the agent answers from another node", TIMEOUT, || {
         let responder = responding_node(caller, "photos")?;
         if responder == old_host { Err(responder) } else { Ok(()) }
     });

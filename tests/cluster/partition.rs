@@ -16,7 +16,7 @@ fn name_claimed_on_both_sides_has_one_holder_after_healing() {
     cluster.run(&spec, None);
 
     cluster.lan.split(&[&[1], &[2, 3]]);
-    eventually("each side holds the other to be down", TIMEOUT, || {
+    eventually("each side considers the other down", TIMEOUT, || {
         check_down(left, right)
             .and(check_down(left, middle))
             .and(check_down(middle, left))
@@ -35,12 +35,12 @@ fn name_claimed_on_both_sides_has_one_holder_after_healing() {
     let responders = [left, middle, right].map(|node| {
         node.call("pupil", "where", TIMEOUT).unwrap()["node"].as_str().unwrap().to_owned()
     });
-    assert_eq!(responders[0], left.id(), "the left side answers itself");
+    assert_eq!(responders[0], left.id(), "the left side answers from its own instance");
     assert_eq!(responders[1], responders[2], "the right side agrees");
     cluster.lan.heal();
 
     cluster.await_all();
-    let (holder, _) = eventually("all name one holder", TIMEOUT, || {
+    let (holder, _) = eventually("all nodes report the same holder", TIMEOUT, || {
         let holders: Vec<_> = cluster.nodes.iter().map(|node| holder(node, "printer")).collect();
         let has_one_holder =
             !holders[0].is_null() && holders.iter().all(|holder| *holder == holders[0]);
@@ -54,7 +54,7 @@ fn name_claimed_on_both_sides_has_one_holder_after_healing() {
         }
     });
     for node in &cluster.nodes {
-        let what = format!("{} hears the winner", node.name());
+        let what = format!("{} gets an answer from the winner", node.name());
         eventually(&what, TIMEOUT, || {
             let response = node.call("pupil", "where", Duration::from_secs(1));
             let response = response.map_err(|error| error.text)?;

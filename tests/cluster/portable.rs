@@ -89,7 +89,7 @@ fn fixed_computer_serves_another_network_once_a_person_names_it() {
     lan.readdress(DESKTOP, new_address);
 
     assert!(!is_album_open(&lan, new_address));
-    until("a problem says so", || status(&desktop).to_string().contains("unknown_network"));
+    until("a problem is reported", || status(&desktop).to_string().contains("unknown_network"));
     desktop.cli_ok(&["node", "home"]);
     desktop.kill();
     desktop.start();
@@ -119,7 +119,7 @@ fn logind_waits_for_the_hand_over_and_for_jobs() {
     until("the desktop knows why", || desktop.member(laptop.id())["state"] == "sleeping");
     assert_eq!(desktop.agent("bot")["node"], desktop.id());
     laptop.thaw();
-    assert_ne!(laptop.agent("bot")["node"], laptop.id(), "it has left before the sleep");
+    assert_ne!(laptop.agent("bot")["node"], laptop.id(), "the node has left before the sleep");
     logind.announce("PrepareForSleep", "false");
     until("the node holds a new lock", || logind.has_lock("sleep"));
     start(&desktop, &site("late"), &laptop);

@@ -51,23 +51,24 @@ fn damaged_database_of_a_member_is_filled_by_the_others() {
         (&status["cluster"], &status["role"])
     );
     assert_eq!(first.member(&id)["labels"]["rack"], "7");
-    eventually("it has the sum", TIMEOUT, || check_visits(first, "2"));
+    eventually("the node has the sum", TIMEOUT, || check_visits(first, "2"));
     first.cli_ok(&["counter", "add", "visits", "3", "--scope", "global"]);
     for node in &cluster.nodes {
         eventually("all have the new sum", TIMEOUT, || check_visits(node, "5"));
     }
     let agent = first.agent("tally");
     assert_eq!(agent["should_run"], true, "{agent}");
-    eventually("it has its own events again", TIMEOUT, || order_seq(first, &id).map(drop));
+    eventually("the node has its own events again", TIMEOUT, || order_seq(first, &id).map(drop));
     let loss_seq =
-        eventually("it says that it lost its disk", TIMEOUT, || loss_event_seq(third, &id)).0;
+        eventually("the node reports the loss of its disk", TIMEOUT, || loss_event_seq(third, &id))
+            .0;
     assert!(loss_seq > order, "event {loss_seq} after {order}");
     for node in [first, second, third] {
         assert_eq!(order_seq(node, &id), Ok(order), "{} keeps the event", node.name());
         let check = node.get("event.check", &json!({}));
         assert_eq!(check["faults"], json!([]), "{}: {check}", node.name());
     }
-    eventually("it takes events again", TIMEOUT, || {
+    eventually("the node accepts events again", TIMEOUT, || {
         let result =
             first.ask("event.append", &json!({ "events": [{ "type": "shop.paid", "body": {} }] }));
         result.map(drop).map_err(|error| error.text)
@@ -86,7 +87,7 @@ fn truncated_database_log_is_detected_by_peers() {
     for order in 1..=ORDERS {
         first.cli_ok(&["event", "append", "shop.order", &json!({ "order": order }).to_string()]);
     }
-    let last_order = eventually("the other has the last", TIMEOUT, || {
+    let last_order = eventually("the other node has the last event", TIMEOUT, || {
         let last_order = order_seq(second, &id)?;
         if order_seq(first, &id) == Ok(last_order) {
             Ok(last_order)
@@ -104,14 +105,18 @@ fn truncated_database_log_is_detected_by_peers() {
     cluster.nodes[0].start();
 
     let [first, second] = cluster.nodes.as_slice() else { panic!("two nodes") };
-    eventually("it says what is lost", TIMEOUT, || {
+    eventually("the node reports the lost events", TIMEOUT, || {
         let status = first.get("status.get", &json!({}));
         let problems = status["problems"].to_string();
         if problems.contains("store_damaged") { Ok(()) } else { Err(problems) }
     });
     let result = first.ask("event.append", &json!({ "events": [{ "type": "a.b", "body": {} }] }));
     assert!(result.is_err(), "{result:?}");
-    assert_eq!(order_seq(second, &id), Ok(last_order.0), "what was acknowledged is where it was");
+    assert_eq!(
+        order_seq(second, &id),
+        Ok(last_order.0),
+        "acknowledged events keep their positions"
+    );
     cluster.nodes[0].kill();
     let start = cluster.nodes[0].cli(&["node"]);
     assert_eq!(start.code, Some(1), "{start:?}");
@@ -119,7 +124,7 @@ fn truncated_database_log_is_detected_by_peers() {
     cluster.nodes[0].cli_ok(&["node", "store", "quarantine"]);
     cluster.nodes[0].start();
     let first = &cluster.nodes[0];
-    eventually("it has its events again", TIMEOUT, || match order_seq(first, &id) {
+    eventually("the node has its events again", TIMEOUT, || match order_seq(first, &id) {
         Ok(seq) if seq == last_order.0 => Ok(()),
         other => Err(format!("{other:?}")),
     });

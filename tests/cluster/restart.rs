@@ -52,7 +52,7 @@ fn cluster_that_lost_all_power_comes_back_as_it_was() {
             processes => Err(format!("{processes:?}")),
         }
     });
-    assert!(survivor.epoch > epoch, "{survivor:?} is no later life than {epoch}");
+    assert!(survivor.epoch > epoch, "{survivor:?} is not a later instance than epoch {epoch}");
 }
 
 fn check_phase(node: &Node, agent: &str, phase: &str) -> Result<(), String> {

@@ -67,7 +67,7 @@ fn rolling_restart_loses_and_doubles_no_count() {
     });
 
     let calls: u64 = counts.iter().sum();
-    println!("{calls} calls, {} of them asked twice", retries.load(Ordering::Relaxed));
+    println!("{calls} calls, {} of them retried", retries.load(Ordering::Relaxed));
     assert!(calls > 200 * restarts as u64, "{calls} calls");
     for (n, count) in counts.iter().enumerate() {
         let node = nodes[n % nodes.len()].read().unwrap();

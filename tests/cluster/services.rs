@@ -124,7 +124,7 @@ fn check_log_outlives_its_node(cluster: &mut Cluster) {
     let lost_id = cluster.nodes[0].id().to_owned();
     let spec = json!({ "name": "clock", "runtime": runtime });
     cluster.nodes[0].get("agent.start", &json!({ "spec": spec, "pin": lost_id }));
-    let (last_tick, _) = eventually("it wrote enough", TIMEOUT, || {
+    let (last_tick, _) = eventually("the agent has logged enough lines", TIMEOUT, || {
         let (_, last_tick) = ticks(&cluster.nodes[2], "tick").pop().unwrap_or_default();
         if last_tick >= SAFE_LINE + MAX_LOST_LINES {
             Ok(last_tick)

@@ -29,7 +29,7 @@ fn session_of_each_protocol_ends_once_although_its_steward_is_killed() {
         });
         let session = cluster.nodes[0].get("session.start", &start)["session"].clone();
         let query = json!({ "session": session });
-        let (before, _) = eventually("the first words are in the log", TIMEOUT, || {
+        let (before, _) = eventually("the first responses are in the log", TIMEOUT, || {
             let view = cluster.nodes[0].get("session.get", &query);
             if accepted_responses(&view).is_empty() { Err(view.to_string()) } else { Ok(view) }
         });
@@ -51,7 +51,7 @@ fn session_of_each_protocol_ends_once_although_its_steward_is_killed() {
         assert_eq!(
             responses[..early_responses.len()],
             early_responses[..],
-            "{protocol}: no word is lost"
+            "{protocol}: no response is lost"
         );
         let mut responders: Vec<_> = responses
             .iter()
@@ -80,7 +80,7 @@ fn votes_that_do_not_count_are_refused_each_for_its_reason() {
     let Some(cluster) = cluster_with_agents("5") else { return };
     let start = json!({ "protocol": "vote", "participants": ["d1", "p2", "p3"], "options": { "early": "no" } });
     let session = cluster.nodes[1].get("session.start", &start)["session"].clone();
-    eventually("the first word is in the log", TIMEOUT, || {
+    eventually("the first response is in the log", TIMEOUT, || {
         let view = cluster.nodes[2].get("session.get", &json!({ "session": session }));
         if accepted_responses(&view).is_empty() { Err(view.to_string()) } else { Ok(()) }
     });

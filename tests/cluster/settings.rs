@@ -24,7 +24,7 @@ fn setting_applies_on_all_nodes_and_survives_a_restart() {
     await_voters(&cluster, 3);
     let elapsed = started_at.elapsed();
     // The default is 30 seconds.
-    assert!(elapsed < Duration::from_secs(20), "three vote after {elapsed:?}");
+    assert!(elapsed < Duration::from_secs(20), "three voters after {elapsed:?}");
 
     set(&cluster.nodes[1], &["locks.lease=90s", "logs.lines=20"]);
 
@@ -50,10 +50,10 @@ fn setting_applies_on_all_nodes_and_survives_a_restart() {
     set(&cluster.nodes[up_index], &["logs.lines=30", "--node", &name]);
     cluster.nodes[down_index].start();
     let restarted_node = &cluster.nodes[down_index];
-    eventually("it has what it missed", TIMEOUT, || {
+    eventually("the node has the change that it missed", TIMEOUT, || {
         check_setting(restarted_node, "locks.lease", "45s")
     });
-    eventually("and what is its own", TIMEOUT, || {
+    eventually("the node has its node-specific setting", TIMEOUT, || {
         check_setting(restarted_node, "logs.lines", "30")
     });
     check_setting(&cluster.nodes[up_index], "logs.lines", "20").unwrap();
@@ -66,7 +66,7 @@ fn setting_applies_on_all_nodes_and_survives_a_restart() {
         .and_then(|history| history.last())
         .map(|oldest| oldest["version"].clone());
     restarted_node.cli_ok(&["setting", "rollback", &target_version.unwrap().to_string()]);
-    eventually("it is undone on all", PROPAGATION_TIMEOUT, || {
+    eventually("the change is undone on all nodes", PROPAGATION_TIMEOUT, || {
         check_setting(&cluster.nodes[0], "locks.lease", "30s")
     });
 }
@@ -89,7 +89,8 @@ fn log_lines_in_memory_follow_the_setting() {
         let lines = lines();
         if lines.iter().any(|line| line["text"] == text) { Ok(lines) } else { Err(String::new()) }
     };
-    let (before, _) = eventually("it wrote its last line", TIMEOUT, || lines_if_logged("line 60"));
+    let (before, _) =
+        eventually("the agent has logged its last line", TIMEOUT, || lines_if_logged("line 60"));
     assert!(before.len() >= 60, "{before:?}");
 
     set(node, &["logs.lines=15"]);
@@ -144,7 +145,7 @@ fn change_without_a_majority_waits_and_is_made_in_order() {
         .collect();
     assert_eq!(leases, ["1m", "3m"]);
     let kinds = ["settings_queued", "settings_dropped", "setting_changed"];
-    let (counts, _) = eventually("the outcomes are told", TIMEOUT, || {
+    let (counts, _) = eventually("the outcomes are recorded as events", TIMEOUT, || {
         let count = |kind| {
             let page = survivor.get("event.query", &json!({ "kinds": [kind] }));
             page["events"].as_array().map_or(0, Vec::len)
@@ -190,7 +191,7 @@ fn lost_voter_is_replaced_after_the_configured_time() {
 /// Changes settings by the command line, once the Raft group is ready.
 fn set(node: &Node, arguments: &[&str]) {
     let command: Vec<&str> = ["setting", "set"].iter().chain(arguments).copied().collect();
-    eventually("the group agrees", TIMEOUT, || {
+    eventually("the Raft group commits", TIMEOUT, || {
         let output = node.cli(&command);
         if output.code == Some(0) { Ok(()) } else { Err(format!("{output:#?}")) }
     });

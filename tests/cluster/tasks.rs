@@ -185,7 +185,7 @@ fn check_ledger(cluster: &Cluster, payer: &str, ended_tasks: &[Value]) {
     }
     let balance =
         entry_node.get("ledger.statement", &json!({ "account": payer }))["balance"].clone();
-    assert_eq!(balance, FUNDS - paid_to_others, "what others earned is gone, and no more");
+    assert_eq!(balance, FUNDS - paid_to_others, "the balance fell by exactly what others earned");
 }
 
 /// Waits until every task has ended, and returns them.

@@ -84,7 +84,7 @@ pub(crate) fn export_to(cluster: &Cluster, endpoint: &str) {
     let has_endpoint =
         |node: &Node| node.get("setting.list", &json!({})).to_string().contains(endpoint);
     for node in &cluster.nodes {
-        eventually("it knows the collector", TIMEOUT, || {
+        eventually("the node knows the collector", TIMEOUT, || {
             if has_endpoint(node) { Ok(()) } else { Err(String::new()) }
         });
     }

@@ -107,7 +107,7 @@ struct Home {
 impl Home {
     fn new() -> Option<Self> {
         let cluster = Cluster::with_router(2)?;
-        eventually("the group agrees", TIMEOUT, || read_counter(&cluster.nodes[1]));
+        eventually("the Raft group commits", TIMEOUT, || read_counter(&cluster.nodes[1]));
         drop(cluster.nodes[0].get("agent.start", &json!({ "spec": site("photos") })));
         for node in &cluster.nodes {
             eventually("the service answers", TIMEOUT, || match get(node, "photos") {

@@ -57,10 +57,13 @@ fn two_versions_work_in_one_cluster() {
     cluster.await_all();
     assert_eq!(increment_counter(&cluster.nodes[1]), Ok(4));
 
-    assert!(cluster.nodes[1].log().contains("message left out"), "no other kind of message came");
+    assert!(
+        cluster.nodes[1].log().contains("skipping a message of an unknown type"),
+        "no other kind of message came"
+    );
     for node in &cluster.nodes {
         let log = node.log();
-        for word in ["cannot be read", "garbled", "do not spell", "panicked", "ERROR covey"] {
+        for word in ["cannot be read", "garbled", "no valid value", "panicked", "ERROR covey"] {
             assert_eq!(log.lines().find(|line| line.contains(word)), None, "{}", node.name());
         }
     }

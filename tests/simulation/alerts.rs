@@ -133,7 +133,7 @@ fn lasting_problem_is_notified_once_and_so_is_its_end() {
         let open_problems = std::slice::from_ref(&problem);
 
         expect(
-            "a short problem is none",
+            "a short problem sends no notification",
             run_with_problems(&mut world, 20, open_problems).is_empty(),
         )?;
         expect(
@@ -259,7 +259,10 @@ fn partitioned_node_reports_its_isolation_and_blames_no_peer() {
             };
             expect(&format!("{index}: {problems:?}"), is_correct)?;
         }
-        expect("it raises no alert of the others", event_counts(&world) == (1, 0))?;
+        expect(
+            "the isolated node raises no alert about the others",
+            event_counts(&world) == (1, 0),
+        )?;
         world.restore_link(cut);
         let has_no_problems =
             |world: &World| (0..MACHINES).all(|index| connection_problems(world, index).is_empty());

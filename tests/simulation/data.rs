@@ -388,7 +388,11 @@ fn versions(world: &World, agent: &Name) -> [Option<u64>; 3] {
 fn write(world: &mut World, class: PartitionClass) -> Name {
     let agent = name("notes");
     start_agent(world, 0, spec(&agent, class));
-    assert!(all_run(world, std::slice::from_ref(&agent), SOON), "seed {}: it runs", world.seed());
+    assert!(
+        all_run(world, std::slice::from_ref(&agent), SOON),
+        "seed {}: the agent runs",
+        world.seed()
+    );
     for _ in 0..WRITE_COUNT {
         assert!(world.call(0, &agent).is_some(), "seed {}", world.seed());
     }

@@ -169,7 +169,7 @@ fn flapping_node_causes_few_events_with_correct_totals() {
         let (events, times) =
             down_events.fold((0, 0), |(n, sum), event| (n + 1, sum + count_of(event)));
         if events > 12 || times != 20 {
-            return Err(Violation::new("few", format!("{times} falls in {events} events")));
+            return Err(Violation::new("few", format!("{times} node failures in {events} events")));
         }
         Ok(())
     });
@@ -214,7 +214,7 @@ fn day_of_churn_loses_no_retained_event() {
         if acknowledged < 1_000 * usize::try_from(hours).unwrap() / 24
             || acknowledged != oracle_count
         {
-            return Err(Violation::new("told", format!("{acknowledged} of {oracle_count}")));
+            return Err(Violation::new("reported", format!("{acknowledged} of {oracle_count}")));
         }
         Ok(())
     });
@@ -267,7 +267,7 @@ fn receipt(
 ) -> Result<Receipt, Violation> {
     match world.ask(index, report(count, class)) {
         Some(Ok(CommandOutcome::Reported(receipt))) => Ok(receipt),
-        other => Err(Violation::new("told", format!("{other:?}"))),
+        other => Err(Violation::new("reported", format!("{other:?}"))),
     }
 }
 

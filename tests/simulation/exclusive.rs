@@ -49,7 +49,7 @@ fn exclusive_agent_never_runs_twice_for_every_seed() {
         if has_one_instance {
             Ok(())
         } else {
-            Err(Violation::new("it runs again", format!("{:?}", world.copies(&agent))))
+            Err(Violation::new("the agent runs again", format!("{:?}", world.copies(&agent))))
         }
     });
 }
@@ -144,7 +144,7 @@ fn cluster_with_running_agent(seed: u64, machines: usize) -> (World, Name) {
     world.run_for(Duration::from_secs(1));
     let agent = name("ledger");
     start_agent(&mut world, 0, exclusive(&agent));
-    assert!(all_run(&mut world, std::slice::from_ref(&agent), SOON), "seed {seed}: it runs");
+    assert!(all_run(&mut world, std::slice::from_ref(&agent), SOON), "seed {seed}: the agent runs");
     (world, agent)
 }
 

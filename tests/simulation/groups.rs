@@ -53,7 +53,7 @@ fn node_loss_counts_as_an_exit_of_its_agents() {
 
         assert!(all_run(&mut world, &members, SOON), "seed {seed}");
         for (member, old_epoch) in members.iter().zip(old_epochs) {
-            assert!(world.copies(member)[0].1 > old_epoch, "seed {seed}: {member} ran on");
+            assert!(world.copies(member)[0].1 > old_epoch, "seed {seed}: {member} kept running");
         }
         Ok(())
     });

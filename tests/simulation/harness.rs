@@ -107,7 +107,7 @@ fn run_seed(seed: u64, test: impl Fn(u64) -> Result<(), Violation>) -> Result<()
         Err(panic) => {
             let text = panic.downcast_ref::<String>().cloned();
             let text = text.or_else(|| panic.downcast_ref::<&str>().map(|s| (*s).to_owned()));
-            Err(text.unwrap_or_else(|| "a panic without words".to_owned()))
+            Err(text.unwrap_or_else(|| "a panic without a message".to_owned()))
         }
     }
 }

@@ -139,7 +139,11 @@ fn lowered_role_applies_also_after_a_restart() {
     world.boot(0);
     assert!(world.run_until(Duration::from_secs(5), World::one_cluster));
     assert_eq!(world.ask(0, Command::Revoke { node: operator }), forbidden);
-    assert_eq!(world.node(1).map(|node| node.members().count()), Some(3), "whom it let in stays");
+    assert_eq!(
+        world.node(1).map(|node| node.members().count()),
+        Some(3),
+        "members that the revoked node admitted stay"
+    );
 }
 
 #[test]

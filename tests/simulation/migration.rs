@@ -131,7 +131,7 @@ fn failed_hand_off_leaves_the_agent_running_with_its_count() {
 
         let failure_count =
             count_events(&world, holder, |kind| matches!(kind, EventKind::HandOverFailed { .. }));
-        assert!(failure_count == 1 || seed % 2 == 1, "no state was taken, and nobody was told");
+        assert!(failure_count == 1 || seed % 2 == 1, "the hand-off failed without an event");
         let expected_holder = if failure_count == 1 { holder } else { to };
         assert_eq!(world.copies(&agent).len(), 1, "seed {seed}");
         assert_eq!(holder_of(&world, &agent), expected_holder, "seed {seed}");

@@ -141,7 +141,7 @@ fn names_switch_to_consensus_and_back() {
 
         assert_eq!(is_granted, [true; 3], "seed {seed}");
         let lease_count = scenario.world.name_leases().iter().count();
-        assert_eq!(lease_count, 0, "seed {seed}: the group keeps none");
+        assert_eq!(lease_count, 0, "seed {seed}: the Raft group keeps no lease");
         for (machine, name) in names.iter().enumerate().take(3) {
             let owner = scenario.world.node(0).and_then(|node| node.registry().owner(name));
             let (node, token) = owner.map(|owner| (owner.node, owner.token)).unzip();
@@ -192,7 +192,7 @@ impl Scenario {
         let is_applied = self.world.run_until(Duration::from_secs(5), |world| {
             world.live().all(|(_, process)| process.node.registry().backend("default") == backend)
         });
-        assert!(is_applied, "every node hears what keeps the names");
+        assert!(is_applied, "every node learns the backend of the namespace");
     }
 
     /// Registers a name on a machine, with retries, and returns the token.

@@ -32,14 +32,14 @@ fn taken_name_is_refused_on_every_node_for_every_seed() {
         let is_seen = world.run_until(Duration::from_secs(1), |world| {
             (0..3).all(|index| world.route(index, &name).is_some())
         });
-        expect("every node sees it", is_seen)?;
+        expect("every node sees the name", is_seen)?;
 
         for index in (0..3).filter(|index| *index != owner_machine) {
             let refusal =
                 CommandError::NameTaken { name: name.clone(), owner: world.id(owner_machine) };
             let outcome = world.ask(index, register(&name));
             expect(
-                "the owner is told",
+                "the owner is notified",
                 outcome == Some(Ok(CommandOutcome::Names(vec![Err(refusal)]))),
             )?;
         }
@@ -86,7 +86,10 @@ fn joined_clusters_have_one_winner_for_every_seed() {
             let value = Metadata::from([("of".to_owned(), index.to_string().into())]);
             let command = Command::Register { names: vec![(name.clone(), value)] };
             let outcome = world.ask(index, command);
-            expect("both claim it", outcome == Some(Ok(CommandOutcome::Names(vec![Ok(())]))))?;
+            expect(
+                "both nodes claim the name",
+                outcome == Some(Ok(CommandOutcome::Names(vec![Ok(())]))),
+            )?;
         }
 
         world.command(0, Command::Accept { node: request.node, role: Role::Operator });
@@ -103,13 +106,13 @@ fn joined_clusters_have_one_winner_for_every_seed() {
                     && lost_metadata.get("of") == Some(&loser.to_string().into())
                     && won.get("of") == Some(&winner.to_string().into()))
         });
-        expect("the loser is told", is_loss_reported)?;
+        expect("the loser is notified", is_loss_reported)?;
         let (changes, _) = world.node(loser).unwrap().registry().changes().after(0, "printer");
         let conflicts = changes.iter().filter(|change| {
             matches!(&change.change, ChangeKind::Conflict { winner: winning_claim, .. }
                 if winning_claim.node == world.id(winner))
         });
-        expect("the conflict is told once", conflicts.count() == 1)
+        expect("the conflict is reported once", conflicts.count() == 1)
     });
 }
 
@@ -159,7 +162,7 @@ fn names_of_a_node_that_was_away_come_back_for_every_seed() {
         let cut = world.isolate(&[2]);
         let are_gone =
             world.run_until(Duration::from_secs(10), |world| world.route(0, &names[0]).is_none());
-        expect("the node is held to be down", are_gone)?;
+        expect("the node is considered down", are_gone)?;
 
         world.restore_link(cut);
 
@@ -188,7 +191,7 @@ fn group_has_equal_members_everywhere_for_every_seed() {
         }
         world.run_for(Duration::from_secs(1));
         expect(
-            "four are in",
+            "the group has four members",
             all_nodes(&world, |world, index| members(world, index, &group) == 4),
         )?;
         let cut = world.isolate(&[1]);
@@ -275,7 +278,7 @@ fn namespace_is_cleaned_up_everywhere_for_every_seed() {
                     format!("n{index} has {remaining_names:?}"),
                 ));
             }
-            expect("nobody is in the group", members(&world, index, &name("test/group")) == 0)?;
+            expect("the group is empty", members(&world, index, &name("test/group")) == 0)?;
             expect("no agent is known", node.agents().len() == 3)?;
         }
         Ok(())
@@ -386,5 +389,9 @@ fn claim_all(world: &mut World, index: usize, names: &[Name]) -> Result<(), Viol
 }
 
 fn expect(what: &'static str, holds: bool) -> Result<(), Violation> {
-    if holds { Ok(()) } else { Err(Violation::new("arrangement", format!("not so: {what}"))) }
+    if holds {
+        Ok(())
+    } else {
+        Err(Violation::new("arrangement", format!("expectation failed: {what}")))
+    }
 }

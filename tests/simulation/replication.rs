@@ -57,7 +57,7 @@ fn name_removed_during_a_split_does_not_come_back() {
         let lost_name = retained_names.iter().find(|name| owner(name) != Some(world.id(0)));
         match (resurrected_name, lost_name) {
             (None, None) => Ok(()),
-            pair => Err(Violation::new("removal", format!("came back, were lost: {pair:?}"))),
+            pair => Err(Violation::new("removal", format!("(resurrected, lost): {pair:?}"))),
         }
     });
 }

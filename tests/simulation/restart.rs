@@ -44,7 +44,7 @@ fn cluster_that_was_off_runs_its_agents_again() {
         if request_count != 4 {
             return Err(Violation::new(
                 "restart",
-                format!("{request_count} of 4 wishes are known"),
+                format!("{request_count} of 4 requests are known"),
             ));
         }
         Ok(())

@@ -45,7 +45,7 @@ pub(crate) fn restart(seed: u64) -> Result<(), Violation> {
         while world.reply(ticket).is_none() {
             call_all(&mut world, &counters, &mut counts)?;
             if world.now() > end {
-                return Err(Violation::new("leaving", format!("n{index} does not go")));
+                return Err(Violation::new("leaving", format!("n{index} does not leave")));
             }
         }
         world.kill(index);

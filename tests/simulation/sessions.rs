@@ -349,27 +349,27 @@ impl Scenario {
     fn check(&self) -> Result<(), Violation> {
         let violation = |what: &str| Err(Violation::new("one end", what.to_owned()));
         let Some(session) = self.committed.get(self.session) else {
-            return violation("it is lost");
+            return violation("the session is lost");
         };
         let Some(SessionEnd::Finished { .. } | SessionEnd::NoQuorum { .. } | SessionEnd::Expired) =
             &session.end
         else {
-            return violation(&format!("it ended with {:?}", session.end));
+            return violation(&format!("the session ended with {:?}", session.end));
         };
         for node in self.nodes.iter().filter(|node| node.up) {
             if node.sessions.get(self.session).map(|copy| &copy.end) != Some(&session.end) {
-                return violation("another end on one node");
+                return violation("one node has a different end of the session");
             }
         }
         if self.responses() != self.acknowledged {
-            return violation("words that were taken are not those that are there");
+            return violation("the stored responses differ from the acknowledged ones");
         }
         let mut speakers: Vec<_> =
             self.acknowledged.iter().map(|(round, agent, _)| (round, agent)).collect();
         speakers.sort();
         speakers.dedup();
         if speakers.len() != self.acknowledged.len() {
-            return violation("a word counts twice");
+            return violation("a response counts twice");
         }
         if self.events.len() != 2 {
             return violation(&format!("{} events are logged", self.events.len()));

@@ -158,7 +158,10 @@ impl Home {
             start_agent(&mut world, 0, spec(agent, class));
         }
         start_agent(&mut world, 0, workload::spec(web.clone()));
-        assert!(all_run(&mut world, &agents, Duration::from_secs(20)), "seed {seed}: they run");
+        assert!(
+            all_run(&mut world, &agents, Duration::from_secs(20)),
+            "seed {seed}: the agents run"
+        );
         let lost = BTreeSet::new();
         let discarded = BTreeSet::new();
         let uncopied = [None; 2];

@@ -59,7 +59,7 @@ pub(crate) fn build_and_list(call: Cmd, folders: &[&str]) -> Result<Vec<Job>, Fa
             jobs.extend(binary.tests()?);
         }
         if jobs.len() == previous_count {
-            let lines = vec![format!("{folder} has none")];
+            let lines = vec![format!("{folder} has no tests")];
             return Err(Failure::Findings { check: "tests", lines });
         }
     }

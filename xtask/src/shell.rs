@@ -234,7 +234,7 @@ pub(crate) fn io_failure(path: &Path, source: io::Error) -> Failure {
 }
 
 /// Prints a line to the terminal.
-#[expect(clippy::print_stdout, reason = "a task speaks to the terminal")]
+#[expect(clippy::print_stdout, reason = "an xtask prints to the terminal")]
 pub(crate) fn print_line(text: &str) {
     if OUTPUT_TO_STDERR.load(Ordering::Relaxed) { print_error(text) } else { println!("{text}") }
 }
@@ -249,7 +249,7 @@ pub(crate) fn redirect_output() {
 static OUTPUT_TO_STDERR: AtomicBool = AtomicBool::new(false);
 
 /// Prints an error to the terminal.
-#[expect(clippy::print_stderr, reason = "a task speaks to the terminal")]
+#[expect(clippy::print_stderr, reason = "an xtask prints to the terminal")]
 pub(crate) fn print_error(text: &str) {
     eprintln!("{text}");
 }

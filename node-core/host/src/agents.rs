@@ -179,10 +179,15 @@ impl Host {
                 );
             }
             Err(latest_epoch) if latest_epoch == epoch => {
-                tracing::warn!(agent = %spec.name, epoch = epoch.0, "start of a life that is here");
+                tracing::warn!(
+                    agent = %spec.name,
+                    epoch = epoch.0,
+                    "ignoring the start of an existing instance"
+                );
             }
             Err(latest_epoch) => {
-                let error = format!("a later life, {}, is here", latest_epoch.0);
+                let error =
+                    format!("a later instance, with epoch {}, exists on this node", latest_epoch.0);
                 self.report_failed_start(&spec, epoch, ExitReason::NotStarted { error });
             }
         }
@@ -267,7 +272,7 @@ impl Host {
             self.0.table.all().iter().for_each(|instance| instance.kill(ExitReason::Stopped));
             let kill_deadline = Instant::now() + KILL_TIMEOUT;
             if timeout_at(kill_deadline, self.wait_until_empty()).await.is_err() {
-                tracing::warn!("agents were left behind when the host stopped");
+                tracing::warn!("agents were still running when the host stopped");
             }
         }
     }

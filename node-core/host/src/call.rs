@@ -66,11 +66,11 @@ impl LocalCall {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LocalCallError {
     /// The agent is not on this node: look up its route, and call there.
-    #[error("no such agent here")]
+    #[error("no such agent on this node")]
     Unknown,
     /// The node runs another instance of the agent: look up the current one. The call was not
     /// executed.
-    #[error("another life of the agent is here")]
+    #[error("another instance of the agent runs on this node")]
     StaleEpoch,
     /// The mailbox is full, or the agent did not begin the message in time: retry later. The call
     /// was not executed.
@@ -86,7 +86,7 @@ pub enum LocalCallError {
     #[error("no answer before the deadline")]
     TimedOut,
     /// Parameters or response exceed the size limit. Oversized parameters were not delivered.
-    #[error("{size} bytes are more than the {max} that a message holds")]
+    #[error("the message has {size} bytes, and the limit is {max}")]
     TooBig {
         /// Actual size in bytes.
         size: usize,

@@ -169,7 +169,11 @@ mod tests {
         count("typo", error(LocalCallError::METHOD_NOT_FOUND));
         count("get", Err(LocalCallError::Unknown));
 
-        assert_eq!(meter.counts(), (4, 2), "a mistake of the caller is none of the agent");
+        assert_eq!(
+            meter.counts(),
+            (4, 2),
+            "an error of the caller does not count as a failure of the agent"
+        );
         assert_eq!((meter.cpu_ms(), meter.memory_kib()), (None, None), "not measured");
         let methods = meter.methods.all();
         let counts = methods.iter().map(|measure| {

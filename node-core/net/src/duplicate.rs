@@ -136,7 +136,7 @@ async fn query_duplicate(
     loop {
         #[expect(
             clippy::wildcard_enum_match_arm,
-            reason = "one connection with one question: nothing else matters here"
+            reason = "one connection with one request: other events are irrelevant"
         )]
         match swarm.select_next_some().await {
             SwarmEvent::ConnectionEstablished { .. } => {

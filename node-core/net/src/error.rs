@@ -6,7 +6,7 @@ use std::{fmt, io, net::IpAddr};
 #[derive(Debug, thiserror::Error)]
 pub enum NetError {
     /// Port is taken by another program: configure another port, or 0 for any.
-    #[error("port {port} of {ip}, wanted for the {network}, is taken")]
+    #[error("port {port} of {ip}, configured for the {network}, is in use")]
     PortTaken { ip: IpAddr, port: u16, network: Network },
     /// System refuses the address: it belongs to another machine, or the port is reserved.
     #[error("the {network} cannot listen on {ip} port {port}")]
@@ -83,6 +83,6 @@ pub enum DialAddressError {
     #[error("that is this node itself")]
     Itself,
     /// Networks have stopped.
-    #[error("the net has stopped")]
+    #[error("the network layer has stopped")]
     Stopped,
 }

@@ -205,7 +205,7 @@ impl Fabric {
     fn disconnect(&mut self, node: NodeId) {
         let Some((peer, was_reported)) = self.members.forget(node) else { return };
         if self.swarm.disconnect_peer_id(peer).is_err() {
-            tracing::debug!(peer = ?node, "no connection was left");
+            tracing::debug!(peer = ?node, "peer was already disconnected");
         }
         if was_reported {
             self.outbox.send(Input::Disconnected { peer: node });
@@ -255,7 +255,7 @@ impl Fabric {
 
     #[expect(
         clippy::wildcard_enum_match_arm,
-        reason = "the enum is non-exhaustive, and what is left out is told in other events"
+        reason = "the enum is non-exhaustive, and other events report the omitted cases"
     )]
     fn on_event(&mut self, event: SwarmEvent<FabricBehaviourEvent>) {
         match event {
@@ -282,7 +282,7 @@ impl Fabric {
                 self.on_dial_error(connection_id, &error);
             }
             SwarmEvent::IncomingConnectionError { send_back_addr, error, .. } => {
-                tracing::debug!(address = %send_back_addr, %error, "connection not let in");
+                tracing::debug!(address = %send_back_addr, %error, "incoming connection failed");
             }
             SwarmEvent::NewListenAddr { address, .. } => {
                 self.listening.push(address);
@@ -294,7 +294,7 @@ impl Fabric {
             }
             SwarmEvent::ListenerClosed { addresses, reason, .. } => {
                 if let Err(error) = reason {
-                    tracing::warn!(?addresses, %error, "fabric listens no longer there");
+                    tracing::warn!(?addresses, %error, "fabric stopped listening on an address");
                 }
                 self.listening.retain(|listening| !addresses.contains(listening));
                 self.publish_listen_addresses();

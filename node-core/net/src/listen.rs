@@ -95,13 +95,13 @@ impl Listeners {
         }
         match listen(swarm, *network, ips, *port) {
             Ok(new_ids) => {
-                tracing::info!(%network, port, "wanted port is free again");
+                tracing::info!(%network, port, "configured port is free again");
                 for old_id in std::mem::replace(ids, new_ids) {
                     swarm.remove_listener(old_id);
                 }
                 *missing_port = None;
             }
-            Err(error) => tracing::debug!(%network, %error, "wanted port not taken"),
+            Err(error) => tracing::debug!(%network, %error, "cannot bind the configured port"),
         }
     }
 }
@@ -204,9 +204,12 @@ mod tests {
             listeners.missing_port.is_some()
         };
 
-        assert!(is_still_missing(&mut swarm) && is_still_missing(&mut swarm), "it is taken");
+        assert!(
+            is_still_missing(&mut swarm) && is_still_missing(&mut swarm),
+            "the port is still in use"
+        );
         drop(port_holder);
-        assert!(is_still_missing(&mut swarm), "it is free for the first time");
+        assert!(is_still_missing(&mut swarm), "the port is free for the first time");
         assert!(!is_still_missing(&mut swarm));
 
         loop {

@@ -232,7 +232,7 @@ impl Lobby {
 
     #[expect(
         clippy::wildcard_enum_match_arm,
-        reason = "the enum is non-exhaustive, and what is left out is told in other events"
+        reason = "the enum is non-exhaustive, and other events report the omitted cases"
     )]
     fn on_event(&mut self, event: SwarmEvent<LobbyBehaviourEvent>) {
         match event {
@@ -257,7 +257,11 @@ impl Lobby {
                 self.on_dial_failed(connection_id, &error);
             }
             SwarmEvent::IncomingConnectionError { send_back_addr, error, .. } => {
-                tracing::debug!(address = %send_back_addr, %error, "stranger not let in");
+                tracing::debug!(
+                    address = %send_back_addr,
+                    %error,
+                    "incoming lobby connection failed"
+                );
                 if matches!(error, ListenError::LocalPeerId { .. }) {
                     self.report_duplicate_identity(&send_back_addr);
                 }
@@ -272,7 +276,7 @@ impl Lobby {
             }
             SwarmEvent::ListenerClosed { addresses, reason, .. } => {
                 if let Err(error) = reason {
-                    tracing::warn!(?addresses, %error, "lobby listens no longer there");
+                    tracing::warn!(?addresses, %error, "lobby stopped listening on an address");
                 }
                 self.listening.retain(|listening| !addresses.contains(listening));
                 self.publish_listen_addresses();

@@ -71,7 +71,7 @@ pub(super) async fn run(
             && !was_failing
         {
             let folder = folder.display();
-            tracing::warn!(%folder, %error, "instances on this machine cannot be looked for");
+            tracing::warn!(%folder, %error, "cannot discover instances on this machine");
         }
         was_failing = failed;
         if neighbours.send(result.map_err(|error| error.to_string())).await.is_err() {
@@ -106,7 +106,10 @@ async fn update_and_scan(
 pub(super) async fn remove_stale(file: PathBuf) {
     let modified_at = fs::metadata(&file).await.and_then(|metadata| metadata.modified());
     if modified_at.is_ok_and(|at| at.elapsed().is_ok_and(|age| age >= STALE_AFTER)) {
-        tracing::debug!(file = %file.display(), "removing the note of an instance that is gone");
+        tracing::debug!(
+            file = %file.display(),
+            "removing the discovery file of an instance that is gone"
+        );
         remove(&file).await;
     }
 }
@@ -115,7 +118,7 @@ async fn remove(file: &Path) {
     match fs::remove_file(file).await {
         Ok(()) => {}
         Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-        Err(error) => tracing::debug!(%error, "a note could not be removed"),
+        Err(error) => tracing::debug!(%error, "cannot remove a discovery file"),
     }
 }
 

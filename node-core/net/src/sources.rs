@@ -35,7 +35,7 @@ struct SourceCounts {
 
 /// Error for an address that has reached its limit.
 #[derive(Debug, thiserror::Error)]
-#[error("{0} has enough connections")]
+#[error("{0} has reached its connection limit")]
 struct SourceLimitReached(IpAddr);
 
 impl SourceLimits {

@@ -60,7 +60,7 @@ struct Foundation {
 /// # Errors
 ///
 /// See [`StartError`].
-#[expect(clippy::too_many_lines, reason = "puts the parts together, one after the other")]
+#[expect(clippy::too_many_lines, reason = "assembles the components in sequence")]
 pub async fn start(options: StartOptions) -> Result<NodeHandle, StartError> {
     descriptors::raise();
     let lock = driver::open_folder(&options)?;

@@ -23,7 +23,7 @@ mod unix {
             Ok(()) => {
                 let _already_set = INHERITED.set(inherited);
             }
-            Err(error) => tracing::debug!(%error, "the limit on open files stays as it is"),
+            Err(error) => tracing::debug!(%error, "cannot raise the limit on open files"),
         }
     }
 

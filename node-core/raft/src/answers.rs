@@ -48,7 +48,7 @@ impl RaftGroup {
                     });
                 }
             }
-            None => tracing::debug!(peer = ?from, "a message of the group cannot be read"),
+            None => tracing::debug!(peer = ?from, "a Raft message cannot be read"),
         }
     }
 

@@ -85,7 +85,7 @@ pub(super) enum RaftCallError {
     #[error("no answer came in time")]
     TimedOut,
     /// The node belongs to another Raft group or has another Raft id; the request had no effect.
-    #[error("the member is another one by now")]
+    #[error("the member has another Raft group or Raft id by now")]
     Elsewhere,
 }
 

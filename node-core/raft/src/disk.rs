@@ -199,7 +199,7 @@ impl LogDisk {
 }
 
 fn closed_error() -> io::Error {
-    io::Error::other("the group's store is closed")
+    io::Error::other("the Raft store is closed")
 }
 
 /// Runs the writing task until the store is closed or the last handle is dropped. After a failure,
@@ -238,7 +238,7 @@ async fn run_writer(
             match target.commit(&batch).await {
                 Ok(()) => durable.record_batch(&batch),
                 Err(error) => {
-                    tracing::warn!(%error, "the group's store takes no more");
+                    tracing::warn!(%error, "the Raft store rejects writes");
                     durable.fail(error.to_string());
                 }
             }

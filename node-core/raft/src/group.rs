@@ -257,7 +257,7 @@ impl RaftGroup {
     pub async fn close(&self) {
         self.overlay.close().await;
         if let Err(error) = self.raft.shutdown().await {
-            tracing::warn!(%error, "the group ended by a panic");
+            tracing::warn!(%error, "the Raft group panicked");
         }
         self.disk.close().await;
     }
@@ -674,7 +674,7 @@ impl RaftGroup {
 
 impl fmt::Debug for RaftGroup {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Group")
+        f.debug_struct("RaftGroup")
             .field("node", &self.me)
             .field("id", &self.id)
             .finish_non_exhaustive()

@@ -111,11 +111,17 @@ impl RaftGroup {
         let change = ChangeMembers::ReplaceAllVoters(new_voters.clone());
         match timeout(limit, self.raft.change_membership(change, true)).await {
             Ok(Ok(_)) => {
-                tracing::info!(leaver, voters = ?new_voters, "voters changed for one that leaves");
+                tracing::info!(
+                    leaver,
+                    voters = ?new_voters,
+                    "removed a leaving node from the voters"
+                );
                 return true;
             }
-            Ok(Err(error)) => tracing::debug!(%error, "the vote was not given up"),
-            Err(_) => tracing::debug!("the vote was not given up in time"),
+            Ok(Err(error)) => {
+                tracing::debug!(%error, "cannot remove the leaving node from the voters")
+            }
+            Err(_) => tracing::debug!("removal of the leaving node from the voters timed out"),
         }
         false
     }
@@ -154,7 +160,7 @@ impl RaftGroup {
         while Instant::now() < deadline {
             let leader = self.raft.metrics().borrow().current_leader;
             if leader.is_some_and(|leader| leader != self.id) {
-                tracing::info!(leader = ?node, "another leads the group");
+                tracing::info!(leader = ?node, "leadership was transferred");
                 return;
             }
             let call = self.calls.request(
@@ -164,7 +170,7 @@ impl RaftGroup {
                 Self::ELECTION_START_TIMEOUT,
             );
             if let Err(error) = call.await {
-                tracing::debug!(%error, "the next leader does not stand");
+                tracing::debug!(%error, "successor did not start an election");
             }
             // Gives the election time to finish; another request would restart it.
             sleep(Self::POLL_INTERVAL + self.calls.timing().delay()).await;

@@ -101,7 +101,7 @@ pub(super) fn storage_error(subject: ErrorSubject<RaftId>, error: &io::Error) ->
 }
 
 /// Encodes a value of openraft.
-#[expect(clippy::result_large_err, reason = "the error is openraft's")]
+#[expect(clippy::result_large_err, reason = "the error type is defined by openraft")]
 pub(super) fn encode<T: serde::Serialize>(
     subject: ErrorSubject<RaftId>,
     value: &T,

@@ -73,7 +73,7 @@ impl RaftPeer {
             .map_err(rpc_error)
     }
 
-    #[expect(clippy::result_large_err, reason = "the error is openraft's")]
+    #[expect(clippy::result_large_err, reason = "the error type is defined by openraft")]
     fn append_result(
         &self,
         response: RaftResponse,
@@ -82,7 +82,7 @@ impl RaftPeer {
         self.wrap_remote_error(result)
     }
 
-    #[expect(clippy::result_large_err, reason = "the error is openraft's")]
+    #[expect(clippy::result_large_err, reason = "the error type is defined by openraft")]
     fn wrap_remote_error<T, E: std::error::Error>(
         &self,
         result: Result<T, E>,
@@ -104,7 +104,7 @@ fn rpc_error<E: std::error::Error>(error: RaftCallError) -> RpcError<E> {
 
 /// Error for a response that does not match its request.
 fn unexpected_response<E: std::error::Error>() -> RpcError<E> {
-    let error = io::Error::other("the answer is to another question");
+    let error = io::Error::other("the response does not match the request");
     RPCError::Network(NetworkError::new(&error))
 }
 

@@ -172,7 +172,7 @@ async fn write_generation(
     let write_meta = |key, bytes: Result<Vec<u8>, wire::FormatError>| {
         let bytes = bytes.map_err(|source| ConsensusError::Damaged {
             path: path.to_owned(),
-            what: "what was to be written",
+            what: "the metadata to be written",
             source,
         });
         bytes.map(|bytes| LogWrite::Meta(key, bytes))

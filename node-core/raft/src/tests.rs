@@ -86,10 +86,10 @@ async fn log_of_large_entries_is_purged_up_to_a_snapshot() {
         // A stalled disk may leave the outcome unknown for a while, but nothing is lost.
         let result = site.execute(0, large_write()).await;
         assert!(matches!(result, Ok(_) | Err(ProposeError::Unknown)), "{result:?}");
-        site.wait_until("it is written", |site| version(site) > old_version).await;
+        site.wait_until("the write is applied", |site| version(site) > old_version).await;
     }
 
-    site.wait_until("its start is left out", |site| {
+    site.wait_until("the log is compacted", |site| {
         site.group(0).log.bytes() <= RaftGroup::MAX_LOG_BYTES
     })
     .await;
@@ -154,7 +154,7 @@ async fn follower_that_was_away_gets_long_entries_in_small_messages() {
     site.add((isolated_node + 1) % 3, 1).await.unwrap();
 
     site.reconnect(isolated_node);
-    site.wait_until("it has everything", |site| site.counter_value(isolated_node) == 1).await;
+    site.wait_until("the node has caught up", |site| site.counter_value(isolated_node) == 1).await;
 
     let largest_message = site.switch.largest.load(Ordering::Relaxed);
     assert!((64_000..300_000).contains(&largest_message), "{largest_message} bytes");
@@ -212,13 +212,13 @@ async fn loss_of_the_leader_loses_nothing() {
 
     site.isolate(leader);
     let started_at = Instant::now();
-    site.wait_until("the others lead themselves", |site| {
+    site.wait_until("the other nodes elect a leader", |site| {
         site.view(follower)
             .is_some_and(|view| view.leader.is_some_and(|new_leader| new_leader != id(leader)))
     })
     .await;
     let value = site.add(follower, 1).await;
-    println!("writes go on {} ms after the leader was cut off", started_at.elapsed().as_millis());
+    println!("writes resume {} ms after the leader was cut off", started_at.elapsed().as_millis());
 
     assert_eq!(value, Ok(CoordinationResponse::Counted { value: 21 }));
     let result = site.add(leader, 1).await;
@@ -241,7 +241,7 @@ async fn proposal_without_a_majority_is_refused_at_once() {
     let result = site.add(0, 1).await;
 
     assert_eq!(result, Err(ProposeError::NoQuorum { have: 1, need: 2 }));
-    assert!(site.group(0).voters().is_lost(), "status and alerts go by it");
+    assert!(site.group(0).voters().is_lost(), "the status and alerts report the lost quorum");
     // The proposal's timeout is ten seconds, so it did not wait for its deadline.
     assert!(started_at.elapsed() < Duration::from_secs(5), "{:?}", started_at.elapsed());
     site.start(1, 3).await;
@@ -261,7 +261,8 @@ async fn clock_stands_still_while_no_voter_acknowledges_the_leader() {
     for follower in (0..3).filter(|node| *node != leader) {
         site.group(follower).close().await;
     }
-    site.wait_until("it refuses proposals", |site| site.group(leader).voters().is_lost()).await;
+    site.wait_until("the node refuses proposals", |site| site.group(leader).voters().is_lost())
+        .await;
     // Waits for several intervals of the reconciler.
     tokio::time::sleep(Duration::from_secs(1)).await;
     let clock_before = site.group(leader).raft_clock();
@@ -343,7 +344,10 @@ async fn node_that_was_away_for_long_gets_a_snapshot() {
 
     site.start(stopped_node, 3).await;
 
-    site.wait_until("it has all of it", |site| site.counter_value(stopped_node) == 7_000).await;
+    site.wait_until("the node has the whole state", |site| {
+        site.counter_value(stopped_node) == 7_000
+    })
+    .await;
 }
 
 /// A node that lost its store returns as a learner under a new id, and then votes again.
@@ -358,8 +362,8 @@ async fn node_with_a_lost_store_is_refilled() {
 
     site.start(wiped_node, 3).await;
 
-    site.wait_until("it has everything", |site| site.counter_value(wiped_node) == 3).await;
-    site.wait_until("it votes in the place of its old number", |site| {
+    site.wait_until("the node has caught up", |site| site.counter_value(wiped_node) == 3).await;
+    site.wait_until("the node votes with a new Raft id in place of the old one", |site| {
         let view = site.view(wiped_node).unwrap();
         view.role == RaftRole::Voter && view.members.len() == 3
     })
@@ -392,7 +396,7 @@ async fn lock_of_a_dead_holder_passes_on() {
     site.stop(dead_node).await;
 
     let started_at = Instant::now();
-    site.wait_until("the next holds it", |site| {
+    site.wait_until("the next waiter holds the lock", |site| {
         let is_held_by_waiter = |state: &ClusterState| {
             let lock_state = state.coordination().lock_state(&door_lock());
             lock_state.is_some_and(|lock_state| lock_state.leases[0].holder.node == id(waiter))
@@ -601,7 +605,7 @@ impl Site {
     async fn wait_until_learner(&self, node: usize) {
         let is_learner =
             |site: &Self| site.view(node).is_some_and(|view| view.role == RaftRole::Learner);
-        self.wait_until("it holds everything", is_learner).await;
+        self.wait_until("the node has all entries", is_learner).await;
     }
 
     /// Starts three nodes that all vote.

@@ -27,7 +27,7 @@ pub(super) struct ProposalBatch(pub(super) Arc<[ProposalEntry]>);
 
 impl fmt::Display for ProposalBatch {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} wishes", self.0.len())
+        write!(f, "{} proposals", self.0.len())
     }
 }
 

@@ -175,7 +175,7 @@ async fn check_facts(pool: &SqlitePool, check: &mut EventCheck) -> Result<(), Ev
                 == parent.map(|parent| column(parent.seq));
         if !columns_match {
             check.add_fault(format!(
-                "the columns of event {:?} say otherwise than it does",
+                "the columns of event {:?} do not match its content",
                 event.id()
             ));
         }

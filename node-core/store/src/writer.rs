@@ -305,7 +305,7 @@ impl StoreWriter {
         let Some(mut unwritten) = self.unwritten.take() else { return };
         match self.reopen_and_write(&unwritten.batch).await {
             Ok(size) => {
-                tracing::info!("the store takes writes again");
+                tracing::info!("the store accepts writes again");
                 self.on_written(size, &unwritten.batch);
                 let tickets = unwritten.tickets.into_iter();
                 self.waiting_reports.extend(tickets.map(|ticket| StoreEvent::Appended { ticket }));
@@ -352,7 +352,7 @@ impl StoreWriter {
     async fn on_lost_events(&mut self, last: u64) {
         let last_stored = self.file.recovery_file.last_event();
         if let Err(error) = self.file.recovery_file.require_events(last).await {
-            tracing::warn!(%error, "it cannot be noted that the database lost events");
+            tracing::warn!(%error, "cannot record that the database lost events");
         }
         self.on_damage(format!(
             "the other members hold events of this node up to number {last}, and it only has those \
@@ -363,7 +363,7 @@ impl StoreWriter {
     /// Updates the recovery file. After a failure, the next event triggers the update again.
     async fn update_recovery_file(&mut self) {
         if let Err(error) = self.file.recovery_file.record_last_event().await {
-            tracing::debug!(%error, "it is not noted how many events the database holds");
+            tracing::debug!(%error, "cannot record the event count of the database");
         }
     }
 
@@ -388,7 +388,7 @@ impl StoreWriter {
         let reason = refusal.to_string();
         let previous_fault = self.fault.send_replace(Some(StoreFault::Refused(refusal)));
         if previous_fault.is_none() {
-            tracing::error!(%error, reason, "store takes no writes");
+            tracing::error!(%error, reason, "store rejects writes");
         }
         reason
     }

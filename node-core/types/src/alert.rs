@@ -115,7 +115,10 @@ impl AlertRule {
 
     /// Converts the integer value of an alert back to the measurement.
     #[must_use]
-    #[expect(clippy::cast_precision_loss, reason = "seven digits are kept of every measure")]
+    #[expect(
+        clippy::cast_precision_loss,
+        reason = "samples are stored with seven significant digits"
+    )]
     pub fn amount(self, value: i64) -> f64 {
         value as f64 / f64::from(self.scale_factor())
     }

@@ -292,7 +292,7 @@ fn on_frame(
     let (status, notifications) = {
         let mut last_status = last_status.lock().unwrap_or_else(PoisonError::into_inner);
         let Some(status) = merge(last_status.as_ref(), row) else {
-            tracing::warn!("status is not understood");
+            tracing::warn!("cannot parse the status");
             return;
         };
         let notifications = status.notifications_since(last_status.as_ref());

@@ -64,7 +64,7 @@ fn is_first_time(app: &AppHandle) -> bool {
     }
     let result = fs::create_dir_all(&folder).and_then(|()| fs::write(&marker, ""));
     if let Err(error) = result {
-        tracing::warn!(%error, "explanation will come again");
+        tracing::warn!(%error, "cannot record that the tray notice was shown");
     }
     true
 }

@@ -36,7 +36,7 @@ pub(crate) enum BenchError {
     #[error(transparent)]
     Call(#[from] AgentCallError),
     /// The area exceeded its time limit.
-    #[error("an area has ten minutes, and this one took more")]
+    #[error("an area exceeded its limit of ten minutes")]
     AreaTimedOut,
 }
 

@@ -44,11 +44,11 @@ fn memory_mib(pid: u32, field: &str) -> Result<f64, BenchError> {
 /// Bytes transmitted over loopback, headers included.
 pub(crate) fn loopback_bytes() -> Result<u64, BenchError> {
     let table = fs::read_to_string("/proc/thread-self/net/dev");
-    let table = table.map_err(BenchError::io("read what loopback carried"))?;
+    let table = table.map_err(BenchError::io("read the loopback byte count"))?;
     let line = table.lines().find_map(|line| line.trim().strip_prefix("lo:"));
     let bytes = line.and_then(|line| line.split_whitespace().next()?.parse().ok());
     bytes.ok_or_else(|| BenchError::Io {
-        what: "read what loopback carried",
+        what: "read the loopback byte count",
         source: std::io::ErrorKind::InvalidData.into(),
     })
 }

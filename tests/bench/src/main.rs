@@ -6,7 +6,7 @@
 #![expect(
     clippy::print_stdout,
     clippy::print_stderr,
-    reason = "figures go to standard output, and what people should know to standard error"
+    reason = "figures go to standard output, and diagnostics to standard error"
 )]
 
 mod area;

@@ -114,7 +114,8 @@ impl Node {
         let status = until(format!("{} answers", self.name), STEP_TIMEOUT, async || {
             let endpoint = Endpoint::find(&self.data).map_err(|error| error.to_string())?;
             let endpoint = endpoint.filter(|endpoint| endpoint.pid == pid);
-            let endpoint = endpoint.ok_or_else(|| "it has posted no door".to_owned())?;
+            let endpoint =
+                endpoint.ok_or_else(|| "the node has published no control endpoint".to_owned())?;
             self.endpoint = Some(endpoint);
             self.ask("status.get", &json!({})).await.map_err(|error| error.to_string())
         });
@@ -135,7 +136,7 @@ impl Node {
         self.signal(Signal::KILL)?;
         self.endpoint = None;
         if let Some(mut child) = self.process.take() {
-            child.wait().map_err(BenchError::io("bury a node"))?;
+            child.wait().map_err(BenchError::io("wait for a killed node"))?;
         }
         Ok(())
     }

@@ -40,7 +40,7 @@ pub(crate) async fn measure(
     for FigureSpec(name, unit, percent) in specs {
         match results.iter().find(|figure| figure.name == *name) {
             Some(figure) => report.quantile(name, unit, &figure.samples, *percent),
-            None => report.absent(name, "its script did not come to an end"),
+            None => report.absent(name, "its script did not finish"),
         }
     }
     outcome.unwrap_or(Err(BenchError::AreaTimedOut))
@@ -67,7 +67,9 @@ async fn run(
         .map_err(BenchError::io("run Node.js"))?;
     let Some(output) = child.stdout.take() else { return Ok(()) };
     let mut lines = BufReader::new(output).lines();
-    while let Some(line) = lines.next_line().await.map_err(BenchError::io("hear a script"))? {
+    while let Some(line) =
+        lines.next_line().await.map_err(BenchError::io("read the output of a script"))?
+    {
         match serde_json::from_str(&line) {
             Ok(figure) => results.push(figure),
             // Programs that the session bus starts write to the same stream.

@@ -81,7 +81,10 @@ impl Worker {
     }
 
     async fn write_line(&mut self, line: &str) -> Result<(), BenchError> {
-        self.commands.write_all(line.as_bytes()).await.map_err(BenchError::io("order a worker"))
+        self.commands
+            .write_all(line.as_bytes())
+            .await
+            .map_err(BenchError::io("send a command to a worker"))
     }
 
     /// Kills the worker.
@@ -114,7 +117,8 @@ impl Worker {
             within: STEP_TIMEOUT,
             state: "silence".to_owned(),
         };
-        let line = line.map_err(timed_out)?.map_err(BenchError::io("hear a worker"))?;
+        let line =
+            line.map_err(timed_out)?.map_err(BenchError::io("read the output of a worker"))?;
         let time = line.and_then(|line| line.parse().ok()).map(Duration::from_nanos);
         time.ok_or_else(worker_ended_error)
     }
@@ -214,7 +218,7 @@ pub(crate) async fn serve(data: PathBuf) -> Result<(), BenchError> {
 async fn next_command() -> Result<Option<String>, BenchError> {
     let line = tokio::task::spawn_blocking(|| std::io::stdin().lines().next().transpose()).await;
     let line = line.map_err(|error| refused_error("worker", &error.to_string()))?;
-    line.map_err(BenchError::io("hear an order"))
+    line.map_err(BenchError::io("read a command"))
 }
 
 /// Runs `resolve` on a blocking thread.
@@ -239,7 +243,7 @@ pub(crate) fn resolve(
         while node.lookup(name).is_none_or(|route| Some(route.node) == lost) {
             if started_at.elapsed() > STEP_TIMEOUT {
                 let what = format!("{name} is found");
-                let state = "it is not".to_owned();
+                let state = "the name is not found".to_owned();
                 return Err(BenchError::TimedOut { what, within: STEP_TIMEOUT, state });
             }
             thread::sleep(CHECK_INTERVAL);

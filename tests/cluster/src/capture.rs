@@ -47,7 +47,8 @@ impl Tap {
             set_socket_timeout(&socket, Timeout::Recv, Some(CHECK_INTERVAL))?;
             Ok::<_, Errno>(socket)
         });
-        let socket = socket.unwrap_or_else(|error| panic!("host {host} has no tap: {error}"));
+        let socket =
+            socket.unwrap_or_else(|error| panic!("cannot capture packets on host {host}: {error}"));
         let is_active = Arc::new(AtomicBool::new(true));
         let thread_is_active = Arc::clone(&is_active);
         let thread = thread::spawn(move || {
@@ -59,7 +60,7 @@ impl Tap {
                     Err(Errno::AGAIN | Errno::INTR) if thread_is_active.load(Ordering::Relaxed) => {
                     }
                     Err(Errno::AGAIN | Errno::INTR) => return captured,
-                    Err(error) => panic!("a tap is deaf: {error}"),
+                    Err(error) => panic!("the packet capture failed: {error}"),
                 }
             }
         });

@@ -69,7 +69,7 @@ impl Cluster {
         // The nodes are checked one after another: reported loads change every second, so all nodes
         // are seldom converged at the same moment.
         for node in &self.nodes {
-            eventually("it sees all alive and equal", STEP_TIMEOUT, || {
+            eventually("the node sees all members alive and in sync", STEP_TIMEOUT, || {
                 let status = node.get("status.get", &json!({}));
                 let count = |field| status.get(field).and_then(Value::as_u64);
                 if count("nodes_alive") == node_count && count("converged") == node_count {
@@ -135,7 +135,7 @@ fn pair_as(role: &str, joiner: &Node, host: &Node) {
     eventually(&description, STEP_TIMEOUT, || {
         let host_view = pairing(host);
         let joiner_view = pairing(joiner);
-        let state = || format!("asked: {host_view}; asks: {joiner_view}");
+        let state = || format!("host: {host_view}; joiner: {joiner_view}");
         let request = find_row(host_view.get("requests"), joiner.id()).ok_or_else(state)?;
         let is_shown =
             joiner_view.pointer("/own_request/phase/kind").is_some_and(|phase| phase == "waiting");

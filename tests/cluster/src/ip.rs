@@ -7,7 +7,7 @@ use std::{
 
 pub(crate) fn ip(args: &[&str]) {
     let output = Command::new("ip").args(args).output();
-    let output = output.unwrap_or_else(|error| panic!("`ip` does not run: {error}"));
+    let output = output.unwrap_or_else(|error| panic!("cannot run `ip`: {error}"));
     let stderr = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "`ip {}` failed: {stderr}", args.join(" "));
 }
@@ -30,13 +30,13 @@ pub(crate) fn shape(namespace: &str, commands: &str) {
 /// Runs `command` with `input` on its standard input, and panics if the command fails.
 fn run_with_input(command: &mut Command, input: &str) {
     let child = command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::piped()).spawn();
-    let mut child = child.unwrap_or_else(|error| panic!("{command:?} does not run: {error}"));
+    let mut child = child.unwrap_or_else(|error| panic!("cannot run {command:?}: {error}"));
     if let Some(mut stdin) = child.stdin.take() {
         let write_result = stdin.write_all(input.as_bytes());
-        write_result.unwrap_or_else(|error| panic!("{command:?} does not listen: {error}"));
+        write_result.unwrap_or_else(|error| panic!("cannot write to {command:?}: {error}"));
     }
     let output = child.wait_with_output();
-    let output = output.unwrap_or_else(|error| panic!("{command:?} was lost: {error}"));
+    let output = output.unwrap_or_else(|error| panic!("cannot wait for {command:?}: {error}"));
     let stderr = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "{command:?} failed: {stderr}\nit was told:\n{input}");
+    assert!(output.status.success(), "{command:?} failed: {stderr}\nits input was:\n{input}");
 }

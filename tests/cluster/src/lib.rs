@@ -15,7 +15,7 @@
 #![expect(
     clippy::panic,
     clippy::print_stderr,
-    reason = "a harness fails a test by panicking, and tells people why on standard error"
+    reason = "a harness fails a test by panicking, and prints the reason to standard error"
 )]
 
 mod agent;

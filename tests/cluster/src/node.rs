@@ -71,7 +71,8 @@ impl Node {
     #[must_use]
     pub fn new(lan: &Arc<Lan>, host: u8, name: &str, settings: &str) -> Self {
         let folder = tempfile::Builder::new().prefix(NODE_FOLDER).tempdir();
-        let folder = folder.unwrap_or_else(|error| panic!("there is no room for {name}: {error}"));
+        let folder =
+            folder.unwrap_or_else(|error| panic!("cannot create a folder for {name}: {error}"));
         let node = Self {
             lan: Arc::clone(lan),
             host,
@@ -148,7 +149,7 @@ impl Node {
         command.arg("node").args(arguments);
         command.stdin(Stdio::null()).stdout::<File>(out).stderr::<File>(errors);
         let child = self.lan.inside(self.host, || command.spawn());
-        self.process = Some(child.unwrap_or_else(|error| panic!("covey does not run: {error}")));
+        self.process = Some(child.unwrap_or_else(|error| panic!("cannot run covey: {error}")));
     }
 
     /// Waits for the control endpoint of a started process.
@@ -157,7 +158,7 @@ impl Node {
     ///
     /// If the process ends, or opens no endpoint in time.
     pub fn await_endpoint(&mut self) {
-        let description = format!("{} opens its control door", self.name);
+        let description = format!("{} opens its control endpoint", self.name);
         let pid = self.pid();
         let file = self.data().join("control.json");
         let (endpoint, _) = eventually(&description, START_TIMEOUT, || {
@@ -236,7 +237,7 @@ impl Node {
         let mut command = self.covey();
         command.arg("--json").args(arguments).stdin(Stdio::null());
         let output = self.lan.inside(self.host, || command.output());
-        let output = output.unwrap_or_else(|error| panic!("covey does not run: {error}"));
+        let output = output.unwrap_or_else(|error| panic!("cannot run covey: {error}"));
         let stdout = String::from_utf8_lossy(&output.stdout).into_owned();
         let json = serde_json::from_str(&stdout).unwrap_or_default();
         let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
@@ -258,7 +259,7 @@ impl Node {
         command.args(["-c", script]).current_dir(folder).stdin(Stdio::null()).env("PATH", path);
         command.env("COVEY_HOME", self.data()).env("XDG_RUNTIME_DIR", self.folder.path());
         let output = self.lan.inside(self.host, || command.output());
-        let output = output.unwrap_or_else(|error| panic!("bash does not run: {error}"));
+        let output = output.unwrap_or_else(|error| panic!("cannot run bash: {error}"));
         (output.status.success(), String::from_utf8_lossy(&output.stdout).into_owned())
     }
 
@@ -308,8 +309,8 @@ impl Node {
         timeout: Duration,
     ) -> Result<Value, ErrorResponse> {
         let endpoint = self.endpoint.as_ref();
-        let endpoint =
-            endpoint.unwrap_or_else(|| panic!("{} has no door: it does not run", self.name));
+        let endpoint = endpoint
+            .unwrap_or_else(|| panic!("{} has no control endpoint: it is not running", self.name));
         self.lan.inside(self.host, || endpoint.ask(command, arguments, timeout))
     }
 
@@ -328,8 +329,8 @@ impl Node {
     #[must_use]
     pub fn panel(&self) -> String {
         let endpoint = self.endpoint.as_ref();
-        let endpoint =
-            endpoint.unwrap_or_else(|| panic!("{} has no door: it does not run", self.name));
+        let endpoint = endpoint
+            .unwrap_or_else(|| panic!("{} has no control endpoint: it is not running", self.name));
         format!("http://{}/#token={}", endpoint.address, endpoint.token)
     }
 
@@ -341,8 +342,8 @@ impl Node {
     #[must_use]
     pub fn watch(&self, topic: &str) -> TcpStream {
         let endpoint = self.endpoint.as_ref();
-        let endpoint =
-            endpoint.unwrap_or_else(|| panic!("{} has no door: it does not run", self.name));
+        let endpoint = endpoint
+            .unwrap_or_else(|| panic!("{} has no control endpoint: it is not running", self.name));
         let stream = self.lan.inside(self.host, || endpoint.watch(topic));
         stream.unwrap_or_else(|error| panic!("{} shows no {topic}: {error}", self.name))
     }
@@ -461,7 +462,7 @@ impl Node {
     fn signal(&self, signal: Signal) {
         let pid = i32::try_from(self.pid()).ok().and_then(Pid::from_raw);
         let result = pid.map(|pid| kill_process(pid, signal));
-        assert_eq!(result, Some(Ok(())), "{} takes no signal {signal:?}", self.name);
+        assert_eq!(result, Some(Ok(())), "cannot send {} the signal {signal:?}", self.name);
     }
 
     fn log_path(&self) -> PathBuf {
@@ -499,7 +500,7 @@ fn find_row(rows: Value, id: &str) -> Value {
 /// The `covey` that was built beside the test.
 fn executable() -> PathBuf {
     let test = std::env::current_exe();
-    let test = test.unwrap_or_else(|error| panic!("the test cannot find itself: {error}"));
+    let test = test.unwrap_or_else(|error| panic!("cannot find the test executable: {error}"));
     let candidate = test.parent().and_then(Path::parent).map(|target| target.join("covey"));
     let covey = candidate.filter(|path| path.is_file());
     covey.unwrap_or_else(|| {

@@ -30,7 +30,7 @@ impl Panel {
         let mut command = Command::new("node");
         command.arg(script).arg(node.panel()).stdin(Stdio::piped()).stdout(Stdio::piped());
         let browser = node.lan().inside(node.host(), || command.spawn());
-        let mut browser = browser.unwrap_or_else(|error| panic!("node does not run: {error}"));
+        let mut browser = browser.unwrap_or_else(|error| panic!("cannot run Node.js: {error}"));
         let requests = browser.stdin.take();
         let responses = browser.stdout.take();
         let responses = responses.unwrap_or_else(|| panic!("the browser has no output"));

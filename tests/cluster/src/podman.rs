@@ -80,7 +80,8 @@ impl Podman {
     #[must_use]
     pub fn beside(node: &Node) -> Self {
         let folder = tempfile::Builder::new().prefix(ENGINE_FOLDER).tempdir();
-        let folder = folder.unwrap_or_else(|error| panic!("there is no room for Podman: {error}"));
+        let folder =
+            folder.unwrap_or_else(|error| panic!("cannot create a folder for Podman: {error}"));
         let mut podman = Self { folder, service: None };
         let image_result = podman.make_image();
         image_result.unwrap_or_else(|error| panic!("there is no image: {error}"));
@@ -155,7 +156,7 @@ impl Podman {
     /// Runs `podman`, and returns its output.
     fn run(&self, arguments: &[&str]) -> String {
         let output = self.command().args(arguments).output();
-        let output = output.unwrap_or_else(|error| panic!("podman does not run: {error}"));
+        let output = output.unwrap_or_else(|error| panic!("cannot run podman: {error}"));
         assert!(output.status.success(), "podman {arguments:?}: {output:?}");
         String::from_utf8_lossy(&output.stdout).into_owned()
     }

@@ -46,7 +46,7 @@ impl Delay {
             let mut command = Command::new("ip");
             command.args(["netns", "exec", &switch]).args(line.split(' '));
             let child = command.stdin(Stdio::piped()).stdout(Stdio::null()).spawn();
-            child.unwrap_or_else(|error| panic!("`{line}` does not run: {error}"))
+            child.unwrap_or_else(|error| panic!("cannot run `{line}`: {error}"))
         };
         let hub_process =
             start(format!("vde_switch --hub --tap near{host} --sock {}", hub.display()));

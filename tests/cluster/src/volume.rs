@@ -131,7 +131,8 @@ impl Volume {
     /// If no file can be created.
     pub fn fill(&self) {
         let file = File::create(self.filler_path());
-        let mut file = file.unwrap_or_else(|error| panic!("no ballast: {error}"));
+        let mut file =
+            file.unwrap_or_else(|error| panic!("cannot create or remove the filler file: {error}"));
         while file.write_all(&[1; CHUNK_SIZE]).is_ok() {}
     }
 
@@ -142,7 +143,7 @@ impl Volume {
     /// If the volume was not filled.
     pub fn free(&self) {
         let result = fs::remove_file(self.filler_path());
-        result.unwrap_or_else(|error| panic!("no ballast: {error}"));
+        result.unwrap_or_else(|error| panic!("cannot create or remove the filler file: {error}"));
     }
 
     /// Makes the volume read-only; no file may be open for writing.

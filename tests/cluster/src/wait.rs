@@ -60,7 +60,7 @@ pub fn rounds() -> u32 {
 pub fn rounds_or(default_rounds: u32) -> u32 {
     let Some(value) = std::env::var_os("COVEY_ROUNDS") else { return default_rounds };
     let rounds = value.to_str().and_then(|text| text.parse().ok()).filter(|rounds| *rounds > 0);
-    rounds.unwrap_or_else(|| panic!("COVEY_ROUNDS={} is no count", value.display()))
+    rounds.unwrap_or_else(|| panic!("COVEY_ROUNDS={} is not a number", value.display()))
 }
 
 /// Returns `true` in a shortened run, in which `COVEY_ROUNDS` is below the default.

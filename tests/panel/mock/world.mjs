@@ -1105,7 +1105,7 @@ export class World {
             { code: "data_at_risk", risks: this.risks },
             "Nothing was done: data would be lost or stranded.",
             `${this.risks.join(". ")}.`,
-            "Mend the cause first, or accept the risk with --force.",
+            "Fix the cause first, or accept the risk with --force.",
           );
         }
         told({ kind: "member_revoked", node: args.node });

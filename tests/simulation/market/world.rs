@@ -238,7 +238,7 @@ impl MarketWorld {
         }
         for node in &self.nodes {
             if node.cluster_state.economics() != economics {
-                return Err(violation("all nodes are alike", format!("{:?}", node.id)));
+                return Err(violation("all nodes have the same state", format!("{:?}", node.id)));
             }
         }
         self.check_acknowledged()?;
@@ -290,8 +290,8 @@ impl MarketWorld {
             let min_count = usize::from(had_effect(answer));
             if effect_count < min_count || effect_count > 1 {
                 let details =
-                    format!("{:?} was done {effect_count} times: {answer:?}", request.command);
-                return Err(violation("acknowledged is done once", details));
+                    format!("{:?} was applied {effect_count} times: {answer:?}", request.command);
+                return Err(violation("an acknowledged request is applied once", details));
             }
         }
         Ok(())

@@ -68,12 +68,15 @@ fn earlier_incarnation_is_gone_within_two_seconds_and_never_comes_back() {
 
         let are_gone =
             |world: &World| [0, 1, 2].iter().all(|index| route_count(world, *index) == 0);
-        expect(&"an earlier life", world.run_until(Duration::from_secs(2), are_gone))?;
+        expect(
+            &"routes of an earlier incarnation are removed",
+            world.run_until(Duration::from_secs(2), are_gone),
+        )?;
         let are_back = world.run_until(Duration::from_secs(1), |world| !are_gone(world));
         expect(&"back", !are_back)?;
         world.restore_link(cut);
         let are_back = world.run_until(Duration::from_secs(8), |world| !are_gone(world));
-        expect(&"back with the one that was cut off", !are_back)?;
+        expect(&"routes returned with the node that was cut off", !are_back)?;
         expect(&route_count(&world, 3), route_count(&world, 3) == 0)
     });
 }

@@ -141,7 +141,7 @@ impl Oracle {
         let copies = machines.iter().filter(|machine| has_batch(machine)).count();
         assert!(
             u32::try_from(copies).is_ok_and(|copies| copies >= receipt.copies),
-            "oracle: n{} says that {receipt:?} is on more than {copies} disks",
+            "oracle: n{} reports that {receipt:?} is on more than {copies} disks",
             process.0
         );
         self.reported.push((wall, *receipt));

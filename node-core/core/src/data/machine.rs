@@ -107,7 +107,7 @@ impl DataService {
     ) {
         #[expect(
             clippy::wildcard_enum_match_arm,
-            reason = "a service follows only what concerns it"
+            reason = "a service handles only the events that concern it"
         )]
         match event {
             InternalEvent::RecordChanged(node, NodeRecordKey::Data(name))

@@ -361,7 +361,7 @@ fn changed_retention_applies_at_once() {
     let before = Wall(store.now.wall.0 - 5_000);
     assert_eq!(store.take_expiry(), Some(Expiry { before, bytes, own: (ME, 0) }));
     store.finish_step(StoreContext::Single);
-    assert_eq!(store.take_expiry(), None, "the disk is at it");
+    assert_eq!(store.take_expiry(), None, "an expiry is already in progress");
 }
 
 #[test]

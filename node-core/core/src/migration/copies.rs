@@ -249,7 +249,7 @@ impl SnapshotCopies {
         self.incoming
             .retain(|(node, _), (incoming_name, _, _)| *node != from || *incoming_name != name);
         if self.snapshots.get(&name).is_some_and(|snapshot| snapshot.kept >= version) {
-            let reason = "a later copy is kept here".to_owned();
+            let reason = "a newer copy is stored on this node".to_owned();
             return send(from, MigrationMessage::Failed { id, reason }, out);
         }
         self.incoming.insert((from, id), (name, version, IncomingTransfer::default()));
@@ -258,7 +258,7 @@ impl SnapshotCopies {
     /// Handles a request for the snapshot of `name`.
     pub(super) fn on_fetch(&mut self, from: NodeId, id: TransferId, name: &Name, out: &mut Outbox) {
         let Some(snapshot) = self.snapshots.get(name) else {
-            let reason = "no copy is kept here".to_owned();
+            let reason = "no copy is stored on this node".to_owned();
             return send(from, MigrationMessage::Failed { id, reason }, out);
         };
         let mut sending = OutgoingTransfer::new(from, id, snapshot.state.clone());

@@ -129,7 +129,7 @@ impl Migration {
         self.dirty = true;
         #[expect(
             clippy::wildcard_enum_match_arm,
-            reason = "a service follows only what concerns it"
+            reason = "a service handles only the events that concern it"
         )]
         match event {
             InternalEvent::AgentAwaitsState(name, epoch) => {

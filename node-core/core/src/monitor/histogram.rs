@@ -159,5 +159,5 @@ impl TryFrom<PackedBucket> for Histogram {
 
 /// Error for serialised data that is not a valid histogram.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("buckets out of order, or none of this histogram")]
+#[error("the histogram's buckets are out of order or out of range")]
 struct HistogramError;

@@ -206,12 +206,12 @@ fn percent((part, total): (u32, u32)) -> Option<f32> {
     percent_u64(part.into(), total.into())
 }
 
-#[expect(clippy::cast_precision_loss, reason = "a share needs no more than seven digits")]
+#[expect(clippy::cast_precision_loss, reason = "a percentage needs no more than seven digits")]
 fn percent_u64(part: u64, total: u64) -> Option<f32> {
     (total > 0).then(|| part as f32 / total as f32 * 100.0)
 }
 
-#[expect(clippy::cast_possible_truncation, reason = "whole units of what is shown")]
+#[expect(clippy::cast_possible_truncation, reason = "values are displayed in whole units")]
 fn rounded(value: f32) -> i64 {
     value.round() as i64
 }

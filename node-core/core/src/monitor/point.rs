@@ -43,7 +43,10 @@ impl Point {
 
 /// Rounds to the stored precision of seven digits.
 #[must_use]
-#[expect(clippy::cast_possible_truncation, reason = "seven digits are kept of every measure")]
+#[expect(
+    clippy::cast_possible_truncation,
+    reason = "samples are stored with seven significant digits"
+)]
 pub(super) fn narrow(value: f64) -> f32 {
     value as f32
 }

@@ -28,7 +28,7 @@ mod tests {
         assert_eq!(ask_at(1_000, 0, 0), Some(1_000));
         assert_eq!(ask_at(1_000, 50, 0), Some(1_500));
         assert_eq!(ask_at(1_000, 100, 100), Some(2_500));
-        assert_eq!(ask_at(0, 100, 100), None, "it takes no work");
+        assert_eq!(ask_at(0, 100, 100), None, "the node accepts no work");
         assert_eq!(ask_at(u32::MAX, 100, 0), Some(u32::MAX));
     }
 }

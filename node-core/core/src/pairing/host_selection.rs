@@ -86,7 +86,7 @@ impl Pairing {
         // A request fails only on a node that has no identity yet or is changing its cluster, and
         // such a node has no candidate.
         let result = self.start_join_request(now, candidate.node, secret);
-        assert!(result.is_ok(), "P3: a node that cannot ask chose whom to ask");
+        assert!(result.is_ok(), "P3: a node that cannot send a join request selected a host");
     }
 
     /// Records the end of a join request, so that this node neither repeats refused requests nor

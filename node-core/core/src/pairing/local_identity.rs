@@ -82,7 +82,7 @@ impl LocalIdentity {
 
 impl std::fmt::Debug for LocalIdentity {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Standing")
+        f.debug_struct("LocalIdentity")
             .field("name", &self.name)
             .field("certificate", &self.certificate)
             .field("members", &self.members)

@@ -66,6 +66,6 @@ impl PairingSecret {
 
 impl std::fmt::Debug for PairingSecret {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_tuple("Secret").field(&self.id).finish()
+        f.debug_tuple("PairingSecret").field(&self.id).finish()
     }
 }

@@ -18,7 +18,7 @@ pub struct PairingSettings {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PairingSettingsError {
     /// Join key that can be guessed: choose a longer key.
-    #[error("a join key of {found} characters; it takes at least {least}")]
+    #[error("the join key has {found} characters, and needs at least {least}")]
     ShortJoinKey {
         /// Number of characters, without surrounding white space.
         found: usize,

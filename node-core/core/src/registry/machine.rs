@@ -178,7 +178,7 @@ impl Registry {
     ) {
         #[expect(
             clippy::wildcard_enum_match_arm,
-            reason = "a service follows only what concerns it"
+            reason = "a service handles only the events that concern it"
         )]
         match event {
             InternalEvent::RecordChanged(origin, key) => {

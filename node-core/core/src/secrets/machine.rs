@@ -39,7 +39,7 @@ impl Secrets {
     pub fn on_internal_event(&mut self, event: &InternalEvent, view: LocalView<'_>) {
         #[expect(
             clippy::wildcard_enum_match_arm,
-            reason = "a service follows only what concerns it"
+            reason = "a service handles only the events that concern it"
         )]
         let is_change = match event {
             InternalEvent::MembersChanged

@@ -191,7 +191,11 @@ mod tests {
             (Some(holder), false)
         );
         agent_leases.add_claim(&spec(), CLAIM);
-        assert_eq!(agent_leases.refused(&name), Some(holder), "asking is no answer");
+        assert_eq!(
+            agent_leases.refused(&name),
+            Some(holder),
+            "a new claim does not clear the refusal"
+        );
         agent_leases.on_lease_update(
             &name,
             CLAIM,
@@ -211,7 +215,10 @@ mod tests {
         agent_leases.invalidate();
 
         assert_eq!(agent_leases.token(&name, at(0)), None);
-        assert!(agent_leases.was_granted(&name), "it has to be ended, and given back");
+        assert!(
+            agent_leases.was_granted(&name),
+            "the agent must still be stopped, and its lease released"
+        );
         assert_eq!(agent_leases.expired(at(0)).count(), 1);
         agent_leases.on_lease_update(
             &name,

@@ -219,7 +219,7 @@ impl Supervision {
     ) {
         #[expect(
             clippy::wildcard_enum_match_arm,
-            reason = "a service follows only what concerns it"
+            reason = "a service handles only the events that concern it"
         )]
         match event {
             InternalEvent::RecordChanged(origin, key) => self.on_record(*origin, key, view),

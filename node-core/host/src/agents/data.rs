@@ -66,7 +66,7 @@ impl Host {
             DataOperation::EndStandby => host.on_disk(move |folders| folders.unstage(&agent)).await,
         };
         if let Err(error) = result {
-            tracing::warn!(agent = %name, %error, "operation on data failed, and is repeated");
+            tracing::warn!(agent = %name, %error, "data operation failed; retrying");
         }
         host.report_data(&name, DataOutcome::Done).await;
     }
@@ -91,7 +91,11 @@ impl Host {
         if let Some(parent) = &base.snapshot
             && let Err(error) = self.0.store_snapshot(name, parent, &base.sources).await
         {
-            tracing::info!(agent = %name, %error, "replaced snapshot stays on its nodes alone");
+            tracing::info!(
+                agent = %name,
+                %error,
+                "cannot fetch the replaced snapshot; it stays on its nodes only"
+            );
         }
         let agent = name.clone();
         let result =

@@ -171,7 +171,7 @@ impl LogSegment {
 
     fn delete(&self) {
         if let Err(error) = fs::remove_file(&self.path) {
-            tracing::warn!(path = %self.path.display(), %error, "old log stays");
+            tracing::warn!(path = %self.path.display(), %error, "cannot delete an old log");
         }
     }
 }
@@ -251,11 +251,11 @@ mod tests {
         }
 
         files.forget(&BTreeSet::from([new.clone()]), Wall(day));
-        assert_eq!(numbers(&files, &old, 9).len(), 1, "a day is not over");
+        assert_eq!(numbers(&files, &old, 9).len(), 1, "less than a day has passed");
         files.shrink(BLOCK_SIZE);
         assert_eq!((numbers(&files, &old, 9).len(), numbers(&files, &new, 9).len()), (0, 1));
         files.forget(&BTreeSet::from([new.clone()]), Wall(9 * day));
-        assert_eq!(numbers(&files, &new, 9).len(), 1, "its agent is known");
+        assert_eq!(numbers(&files, &new, 9).len(), 1, "the agent of the log still exists");
         files.forget(&BTreeSet::new(), Wall(9 * day));
         assert_eq!(numbers(&files, &new, 9).len(), 0);
     }

@@ -48,7 +48,10 @@ impl LogWriter {
         let (queue, orders) = sync_channel(Self::CAPACITY);
         let run = move || write_all(&files, &orders);
         if let Err(error) = thread::Builder::new().name("covey-logs".to_owned()).spawn(run) {
-            tracing::warn!(%error, "logs of agents stay in memory alone: there is no thread");
+            tracing::warn!(
+                %error,
+                "agent logs are kept in memory only: cannot start the writer thread"
+            );
         }
         Self(queue)
     }
@@ -88,7 +91,7 @@ fn write_all(files: &LogFiles, orders: &Receiver<WriterOrder>) {
             if let Err(error) = files.append(&name, node, &lines) {
                 // The warning omits the agent's name, so that repeats for different agents are
                 // folded into one.
-                tracing::warn!(%error, "log lines of agents stay in memory alone");
+                tracing::warn!(%error, "cannot write agent logs; lines are kept in memory only");
             }
         }
         if unchecked_bytes >= SEGMENT_LEN {

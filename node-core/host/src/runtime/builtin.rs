@@ -108,7 +108,7 @@ impl Builtins {
                         })
                         .map(|old_count| json(old_count.wrapping_add(by)))
                         .map_err(|count| {
-                            invalid(format!("{count} and {by} are more than a counter holds"))
+                            invalid(format!("adding {by} to {count} overflows the counter"))
                         })
                 })
             }

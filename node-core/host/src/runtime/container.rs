@@ -239,7 +239,11 @@ impl InstanceContainer {
         let deadline = Instant::now() + ENGINE_RESTART_TIMEOUT;
         while let Err(error) = self.engine.resume(&self.name).await {
             if !matches!(error, EngineError::NoResponse(_)) || Instant::now() > deadline {
-                return tracing::warn!(container = %self.name, %error, "container stands still");
+                return tracing::warn!(
+                    container = %self.name,
+                    %error,
+                    "cannot resume the paused container"
+                );
             }
             time::sleep(RETRY_INTERVAL).await;
         }
@@ -260,7 +264,11 @@ impl InstanceContainer {
         let mut tail = "all";
         loop {
             if let Err(error) = self.engine.copy_output(&self.name, tail, &log).await {
-                tracing::debug!(container = %self.name, %error, "output broke off");
+                tracing::debug!(
+                    container = %self.name,
+                    %error,
+                    "container output ended unexpectedly"
+                );
             }
             if self.engine.has_ended(&self.name).await {
                 return;
@@ -291,7 +299,11 @@ impl InstanceContainer {
         let deadline = Instant::now() + ENGINE_RESTART_TIMEOUT;
         while let Err(error) = self.engine.remove(&self.name).await {
             if !matches!(error, EngineError::NoResponse(_)) || Instant::now() > deadline {
-                return tracing::warn!(container = %self.name, %error, "container is left behind");
+                return tracing::warn!(
+                    container = %self.name,
+                    %error,
+                    "cannot remove the container"
+                );
             }
             time::sleep(RETRY_INTERVAL).await;
         }

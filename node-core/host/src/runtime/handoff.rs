@@ -187,7 +187,7 @@ impl HandOffState {
     async fn suspend(&self, instance: &Arc<Instance>) -> Option<Result<AgentState, String>> {
         let generation = self.generation.fetch_add(1, Ordering::AcqRel) + 1;
         if !self.switch_intake(CallIntake::Open, CallIntake::Held) {
-            return Some(Err("it takes no calls".to_owned()));
+            return Some(Err("the agent accepts no calls".to_owned()));
         }
         // Waits for the deliveries that began before the intake was switched.
         drop(self.delivery.write());
@@ -220,7 +220,7 @@ enum MergeOfferResult {
 impl MergeOfferResult {
     async fn wait_for_result(self) -> Result<(), String> {
         match self {
-            Self::Ignored => Err("its kind merges no states".to_owned()),
+            Self::Ignored => Err("this kind of agent cannot merge states".to_owned()),
             #[cfg(unix)]
             Self::Delivered(pending_merge) => {
                 match pending_merge.map_err(|error| error.to_string())?.await {
@@ -370,11 +370,11 @@ async fn restore_and_checkpoint(host: &HostInner, instance: &Arc<Instance>) {
             }
             Ok(state) => {
                 let bytes = state.len();
-                tracing::warn!(agent = %name, bytes, "state is too long to be copied");
+                tracing::warn!(agent = %name, bytes, "state is too large to be copied");
                 checkpointed_count = completed_count;
             }
             Err(error) => {
-                tracing::warn!(agent = %name, error, "agent gave no state");
+                tracing::warn!(agent = %name, error, "agent exported no state");
                 checkpointed_count = completed_count;
             }
         }

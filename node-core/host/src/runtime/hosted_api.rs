@@ -199,7 +199,7 @@ impl HostedApi {
         let connection =
             http1::Builder::new().keep_alive(false).serve_connection(TokioIo::new(client), service);
         if let Err(error) = connection.await {
-            tracing::debug!(url = %self.url, ?error, "request to an API has no response");
+            tracing::debug!(url = %self.url, ?error, "request to a hosted API got no response");
         }
     }
 

@@ -100,7 +100,7 @@ mod tests {
         let text = "   8 0 sda 10 0 4 0 20 0 6 0 0 0 0\n   8 1 sda1 9 0 3 0 19 0 5 0 0 0 0\n";
 
         assert_eq!(disks_in(text, |name| name == "sda"), Some((2_048, 3_072)));
-        assert_eq!(disks_in(text, |_| false), None, "no disk is not zero");
+        assert_eq!(disks_in(text, |_| false), None, "a missing disk is not reported as zero");
     }
 
     #[test]

@@ -363,7 +363,7 @@ mod tests {
         assert_eq!(
             state.take_due_beacons(now + MIN_INTERVAL),
             [(link(1), 4_700, false)],
-            "it knows that one is there"
+            "the response is not a query: the peer is already known"
         );
         assert_eq!(state.nodes_since(now), BTreeMap::from([(OTHER.node, vec![FROM])]));
         let duplicate = Beacon { node: ME.0, ..OTHER };

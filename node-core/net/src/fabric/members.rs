@@ -195,7 +195,7 @@ impl ConnectedMembers {
     /// Records an outgoing stream that the peer refused.
     pub(super) fn on_stream_refused(&mut self, id: ConnectionId, lane: Lane) {
         let Some(peer) = self.owners.get(&id).copied() else { return };
-        tracing::debug!(?peer, ?lane, "stream not taken");
+        tracing::debug!(?peer, ?lane, "peer refused the stream");
         self.on_stream_broken(BrokenStream { peer, connection: id, lane });
     }
 

@@ -124,7 +124,7 @@ pub(crate) async fn read_messages<S: AsyncRead + Unpin>(
             let message: Message = match wire::decode(&bytes) {
                 // A later version may send message types that this version does not know.
                 Err(error @ wire::DecodeError::Unknown) => {
-                    tracing::debug!(peer = ?from, %error, "message left out");
+                    tracing::debug!(peer = ?from, %error, "skipping a message of an unknown type");
                     continue;
                 }
                 message => message?,

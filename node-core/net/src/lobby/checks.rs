@@ -394,7 +394,7 @@ impl Lobby {
         };
         let bytes = wire::encode(&reply);
         if self.swarm.behaviour_mut().checks.send_response(channel, bytes).is_err() {
-            tracing::debug!("asker waits no longer");
+            tracing::debug!("requester is no longer waiting");
         }
     }
 }

@@ -286,7 +286,7 @@ impl Lobby {
         let Some(place) = self.dials.targets.record_failure(target, failure, Instant::now()) else {
             return;
         };
-        tracing::debug!(?place, %failure, "nobody found there");
+        tracing::debug!(?place, %failure, "dial attempt found no node");
         if let (SearchPlace::SameMachine { file, .. }, DialAddressError::Refused) = (place, failure)
         {
             self.dials.tasks.spawn(same_machine::remove_stale(file.clone()));

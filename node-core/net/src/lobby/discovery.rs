@@ -86,7 +86,7 @@ impl Search {
 
     /// Records an invalid setting; the node starts nevertheless.
     fn record_invalid_setting(&mut self, kind: SourceKind, text: &str, error: DialAddressError) {
-        tracing::warn!(%error, "left out of what is looked for");
+        tracing::warn!(%error, "ignoring an invalid discovery setting");
         self.invalid_settings.push((kind, text.to_owned(), error));
     }
 
@@ -156,7 +156,7 @@ impl Lobby {
     /// Reports a node to the driver. The report is dropped if the driver is busy, because another
     /// one follows.
     pub(super) fn report_found(&mut self, node: NodeId, by: DiscoveryMethod) {
-        tracing::debug!(peer = ?node, ?by, "found in the lobby");
+        tracing::debug!(peer = ?node, ?by, "discovered a node in the lobby");
         self.outbox.offer(Input::Found(DiscoveredNode { node, by }));
     }
 }

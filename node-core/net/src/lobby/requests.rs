@@ -137,7 +137,7 @@ impl Lobby {
             tracing::warn!(bytes = bytes.len(), "lobby answer too long to be read");
         }
         if self.swarm.behaviour_mut().requests.send_response(channel, bytes).is_err() {
-            tracing::debug!("asker in the lobby waits no longer");
+            tracing::debug!("lobby requester is no longer waiting");
         }
     }
 
@@ -185,7 +185,7 @@ impl Lobby {
                 self.on_answer(request_id, Err(failure));
             }
             Event::InboundFailure { peer, error, .. } => {
-                tracing::debug!(%peer, %error, "stranger's request failed");
+                tracing::debug!(%peer, %error, "incoming lobby request failed");
             }
             Event::ResponseSent { .. } => {}
         }

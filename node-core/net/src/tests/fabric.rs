@@ -256,7 +256,7 @@ fn numbers(frames: &[Bytes]) -> Vec<u32> {
 fn dial_failure(event: NetEvent) -> Option<DialFailure> {
     match event {
         Ok(Input::DialFailed { failure, .. }) => Some(failure),
-        Ok(Input::Connected { peer }) => panic!("{peer:?} let us in"),
+        Ok(Input::Connected { peer }) => panic!("{peer:?} accepted the connection"),
         _ => None,
     }
 }

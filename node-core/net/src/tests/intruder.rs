@@ -67,13 +67,13 @@ async fn intruder_reaches_no_protocol_of_the_fabric() {
         match event {
             SwarmEvent::Behaviour(StrangerEvent::Gossip(gossipsub::Event::Subscribed {
                 ..
-            })) => panic!("it heard of a topic"),
+            })) => panic!("the intruder learned of a topic"),
             SwarmEvent::Behaviour(StrangerEvent::Identify(identify::Event::Received {
                 ..
-            })) => panic!("it was told who we are"),
+            })) => panic!("the intruder learned the node's identity"),
             SwarmEvent::Behaviour(StrangerEvent::Routing(
                 kad::Event::OutboundQueryProgressed { stats, .. },
-            )) => assert_eq!(stats.num_successes(), 0, "it was told of members"),
+            )) => assert_eq!(stats.num_successes(), 0, "the intruder learned of members"),
             SwarmEvent::ConnectionClosed { .. } => was_closed = true,
             SwarmEvent::OutgoingConnectionError { error, .. } => {
                 // Closed in the middle of the handshake, or dialled again by a protocol.
@@ -91,10 +91,13 @@ async fn intruder_reaches_no_protocol_of_the_fabric() {
         }
     }
 
-    assert!(was_connected && was_closed, "it was answered, and its connection closed");
+    assert!(
+        was_connected && was_closed,
+        "the intruder gets a response, and its connection is closed"
+    );
     assert_eq!(stranger.network_info().connection_counters().num_established(), 0);
     drop(stranger);
-    assert_eq!(streams.await.unwrap(), 0, "it opened a stream");
+    assert_eq!(streams.await.unwrap(), 0, "the intruder opened a stream");
 }
 
 #[tokio::test]
@@ -127,11 +130,11 @@ async fn garbage_leaves_memory_bounded_and_members_unaffected() {
     let mut heartbeat_count = 0;
     let deadline = Instant::now() + 6 * WAIT_TIMEOUT;
     while stream_count.load(Ordering::Relaxed) < FLOOD_MESSAGES {
-        assert!(Instant::now() < deadline, "{stream_count:?} messages were taken");
+        assert!(Instant::now() < deadline, "{stream_count:?} messages were accepted");
         a.net.send(b.node(), &heartbeat(heartbeat_count));
         let sent_at = Instant::now();
         assert_eq!(b.heartbeat().await, heartbeat_count);
-        assert!(sent_at.elapsed() < Duration::from_secs(2), "members are heard in time");
+        assert!(sent_at.elapsed() < Duration::from_secs(2), "messages of members arrive in time");
         heartbeat_count += 1;
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
@@ -161,7 +164,7 @@ async fn half_open_connections_leave_memory_bounded_and_members_unaffected() {
     assert_eq!(b.heartbeat().await, 1);
     let growth = resident_bytes().saturating_sub(initial_bytes);
 
-    assert!(open_streams.len() >= 900, "{} were open", open_streams.len());
+    assert!(open_streams.len() >= 900, "{} connections were open", open_streams.len());
     assert!(growth < MAX_GROWTH_BYTES, "grew by {growth}");
     // Silent connections are closed after `DIAL_TIMEOUT`, so a member from the same address can
     // connect again.

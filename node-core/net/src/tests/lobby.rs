@@ -116,7 +116,10 @@ async fn instances_on_one_machine_find_each_other() {
 
     let deadline = Instant::now() + WAIT_TIMEOUT;
     while stale_file.exists() {
-        assert!(Instant::now() < deadline, "the note of an instance that is gone is removed");
+        assert!(
+            Instant::now() < deadline,
+            "the discovery file of an instance that is gone is removed"
+        );
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
     assert!(folder.join(format!("{}.json", b.node())).exists());

@@ -99,7 +99,7 @@ impl Peer {
 
     pub(super) async fn next(&mut self) -> NetEvent {
         let event = tokio::time::timeout(WAIT_TIMEOUT, self.events.recv()).await;
-        event.expect("an event comes").expect("the net runs")
+        event.expect("an event arrives").expect("the network layer is running")
     }
 
     /// Returns the first event that `extract` accepts, and skips the others.

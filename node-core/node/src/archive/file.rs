@@ -159,7 +159,7 @@ impl Archives {
                     others: archive.state.others,
                     path: path.display().to_string(),
                 }),
-                Err(error) => tracing::warn!(%error, "an archive is left out"),
+                Err(error) => tracing::warn!(%error, "skipping an unreadable archive"),
             }
         }
         rows.sort_by_key(|row| std::cmp::Reverse(row.id));

@@ -178,7 +178,7 @@ impl StartOptions {
             let single_setting = toml::Table::from_iter([(key.to_owned(), value.clone())]);
             if let Err(error) = Self::deserialize(single_setting) {
                 let reason = error.message().trim().to_owned();
-                tracing::warn!(key, reason, "setting left out");
+                tracing::warn!(key, reason, "ignoring an invalid setting");
                 unusable.push(UnusableSetting { key: key.to_owned(), reason });
                 table.remove(key);
             }

@@ -72,7 +72,7 @@ async fn keep(content: &Content, files: BTreeMap<String, ContentId>) -> Result<(
         let _guard = content.store().guard();
         match content.fetch(id, &[]).await {
             Ok(()) => content.run(move |store| store.keep(&owner, &[id])).await?,
-            Err(error) => tracing::debug!(owner, %error, "files are not here yet"),
+            Err(error) => tracing::debug!(owner, %error, "cannot fetch the files yet"),
         }
     }
     for owner in owners.into_keys() {

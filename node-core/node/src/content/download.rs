@@ -220,7 +220,7 @@ impl Content {
             is_open = result?;
         }
         if holder.is_faulty {
-            tracing::warn!(peer = ?node, "member sent damaged content, and is left out");
+            tracing::warn!(peer = ?node, "member sent damaged content; skipping this member");
         }
         Ok((node, holder))
     }

@@ -145,9 +145,10 @@ fn session(requested: Option<Name>, key: Option<&String>) -> ApiResult<Name> {
     let bad_arguments = |reason: String| ErrorCode::BadArguments { reason };
     match (requested, key) {
         (Some(session), _) => Ok(session),
-        (None, Some(_)) => {
-            Err(bad_arguments("a key takes a session, which asks again with it".into()).into())
-        }
+        (None, Some(_)) => Err(bad_arguments(
+            "an idempotency key requires a session, so that a retry can use the same one".into(),
+        )
+        .into()),
         (None, None) => {
             let number = entropy::bytes().map_err(|error| bad_arguments(error.to_string()))?;
             let session = Name::new(&format!("session-{:016x}", u64::from_be_bytes(number)));
@@ -180,7 +181,10 @@ mod tests {
         assert_eq!(session(Some(session_name.clone()), None).unwrap(), session_name);
         let key = "k".to_owned();
         let error = session(None, Some(&key)).unwrap_err();
-        assert!(matches!(error.cause, ErrorCode::BadArguments { .. }), "who would ask again?");
+        assert!(
+            matches!(error.cause, ErrorCode::BadArguments { .. }),
+            "a key without a session cannot be retried"
+        );
     }
 
     #[test]

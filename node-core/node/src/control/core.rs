@@ -124,7 +124,10 @@ pub(super) fn freshness(stale: bool) -> Freshness {
 /// # Panics
 ///
 /// Always. Each command has one kind of outcome, so any other kind is a bug.
-#[expect(clippy::panic, reason = "C1: the node and the list disagree on what a command gives")]
+#[expect(
+    clippy::panic,
+    reason = "C1: the node and the command list disagree on the outcome of a command"
+)]
 pub(super) fn unexpected(outcome: &impl fmt::Debug) -> ApiError {
-    panic!("C1: {outcome:?} is no outcome of this command")
+    panic!("C1: unexpected outcome for this command: {outcome:?}")
 }

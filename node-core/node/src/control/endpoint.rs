@@ -106,7 +106,7 @@ impl Drop for EndpointFile {
         let is_own_file =
             matches!(Endpoint::find(data_dir), Ok(Some(endpoint)) if endpoint == self.endpoint);
         if is_own_file && let Err(error) = fs::remove_file(&self.path) {
-            tracing::warn!(%error, "Leaving the control file behind");
+            tracing::warn!(%error, "cannot remove the control file");
         }
     }
 }

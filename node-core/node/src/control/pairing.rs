@@ -245,6 +245,6 @@ mod tests {
 
         let link_addresses = without_loopback(addresses.into());
 
-        assert_eq!(link_addresses, ["/ip4/10.0.0.1/tcp/26839"], "none of loopback");
+        assert_eq!(link_addresses, ["/ip4/10.0.0.1/tcp/26839"], "no loopback address");
     }
 }

@@ -167,7 +167,7 @@ pub(super) async fn cancel(control: &Control, request: CancelSession) -> ApiResu
 
 pub(super) async fn answer(caller: &Caller, request: AnswerInSession) -> ApiResult<()> {
     let AnswerInSession { session, round, agent, answer } = request;
-    let reason = || "an agent speaks: say which".to_owned();
+    let reason = || "specify the agent that answers".to_owned();
     let agent = caller.acting_name(agent)?;
     let agent = agent.ok_or_else(|| ErrorCode::BadArguments { reason: reason() })?;
     let instance = caller.session_client.local_instance(&agent);

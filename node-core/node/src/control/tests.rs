@@ -95,7 +95,7 @@ async fn join(joiner: &Control, host: &Control, role: &str) {
 /// Returns the error code of a command that must fail.
 async fn expect_error(control: &Control, command: &str, arguments: Value) -> ErrorCode {
     match control.call(command, arguments).await {
-        Ok(reply) => panic!("{command} was done: {reply}"),
+        Ok(reply) => panic!("{command} succeeded unexpectedly: {reply}"),
         Err(refusal) => refusal.cause,
     }
 }

@@ -77,7 +77,11 @@ impl Driver {
                 self.parts.host.suspend_agent(&name, epoch);
             }
             Effect::MergeAgent { name, epoch, state } => {
-                tracing::debug!(agent = %name, epoch = epoch.0, "offering a lost life's state");
+                tracing::debug!(
+                    agent = %name,
+                    epoch = epoch.0,
+                    "offering the state of a superseded instance for merging"
+                );
                 self.parts.host.merge_agent(&name, epoch, state);
             }
             Effect::ResumeAgent { name, epoch } => self.parts.host.resume_agent(&name, epoch),
@@ -119,8 +123,10 @@ impl Driver {
         let archives = self.parts.archives.clone();
         let result = tokio::task::spawn_blocking(move || archives.write(&archive)).await;
         match result.map_err(io::Error::other).flatten() {
-            Ok(path) => tracing::info!(path = %path.display(), "what stays behind is archived"),
-            Err(error) => tracing::warn!(%error, "what stays behind is not archived"),
+            Ok(path) => {
+                tracing::info!(path = %path.display(), "archived the state of the former cluster")
+            }
+            Err(error) => tracing::warn!(%error, "cannot archive the state of the former cluster"),
         }
     }
 

@@ -288,7 +288,7 @@ impl Driver {
             }
             DriverInput::Store(StoreEvent::Grown) => self.handle(Input::EventsGrown).await,
             DriverInput::Host(event) => {
-                tracing::debug!(?event, "host told");
+                tracing::debug!(?event, "host event");
                 self.handle(adapters::to_input(event)).await;
             }
             DriverInput::Request(request) => return self.on_request(request).await,
@@ -296,7 +296,7 @@ impl Driver {
             DriverInput::TaskResult(input) => self.handle(input).await,
             DriverInput::Timer => {}
             DriverInput::Ended(InputSource::Handles) => {
-                self.leave("nobody holds the node any more".to_owned()).await;
+                self.leave("all handles of the node were dropped".to_owned()).await;
             }
             DriverInput::Ended(part) => return Some(StopCause::Ended { part }),
         }
@@ -304,7 +304,7 @@ impl Driver {
     }
 
     pub(super) async fn handle(&mut self, input: Input) {
-        #[expect(clippy::wildcard_enum_match_arm, reason = "all others may change what users see")]
+        #[expect(clippy::wildcard_enum_match_arm, reason = "all other inputs may change the views")]
         let change = match &input {
             Input::Message { message: Message::Detector(_), .. }
             | Input::Sampled(_)
@@ -372,7 +372,7 @@ impl Driver {
             DriverRequest::Stop { reason } => self.leave(reason).await,
             DriverRequest::Kill => return Some(StopCause::Killed),
             #[cfg(test)]
-            DriverRequest::Break => panic!("a rule is broken"),
+            DriverRequest::Break => panic!("an invariant is violated"),
         }
         None
     }

@@ -102,7 +102,7 @@ impl NameLeaseFollower {
                 match group.propose(command, None, Self::ATTEMPT_TIMEOUT).await {
                     Ok(_) | Err(ProposeError::Refused(_) | ProposeError::Forbidden) => return,
                     Err(error) => {
-                        tracing::debug!(%error, "the end of an earlier lease was not said");
+                        tracing::debug!(%error, "cannot release an earlier lease");
                         tokio::time::sleep(Self::RETRY_DELAY).await;
                     }
                 }

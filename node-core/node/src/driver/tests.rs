@@ -96,7 +96,7 @@ async fn failed_node_reports_it_and_unlocks_its_folder() {
 
     node.requests.send(DriverRequest::Break).await.unwrap();
 
-    let cause = StopCause::Broken { message: "a rule is broken".to_owned() };
+    let cause = StopCause::Broken { message: "an invariant is violated".to_owned() };
     assert_eq!(*node.stopped().await, cause);
     assert_eq!(node.view_now().await.unwrap_err(), AskError::Stopped);
     start(isolated_options(&dir)).await.unwrap().kill().await;

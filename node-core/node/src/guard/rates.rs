@@ -55,7 +55,7 @@ impl Guard {
                         actor.map_or_else(|| ANONYMOUS_ACTOR.to_owned(), |actor| actor.to_string());
                     let retry_ms = millis(retry);
                     let error = GuardError::Rate { actor, operation, retry_ms, shortage };
-                    tracing::debug!(refused = %error, "refused by a rate");
+                    tracing::debug!(refused = %error, "call refused by a rate limit");
                     return Err(error);
                 }
             }

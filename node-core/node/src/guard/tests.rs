@@ -40,7 +40,7 @@ async fn guards_refuse_in_order_and_return_acquired_permits() {
 
     let Err(GuardError::Rate { actor, operation, retry_ms, shortage }) = enter(&guard, "a").await
     else {
-        panic!("the rate is used up, and asked first")
+        panic!("the rate limit is exhausted, and is checked first")
     };
     assert_eq!((&*actor, &*operation, shortage), ("operator", "agent.call:*", Shortage::Rate));
     assert_eq!(retry_ms, 60_000);
@@ -165,7 +165,7 @@ async fn nodes_together_keep_the_rate_of_the_cluster() {
     let grant_count = *group.grant_count.lock().unwrap();
     // Each of the three nodes requests a grant for an exhausted rate at most every 50 ms, which is
     // 20 times per second.
-    assert!(grant_count <= 3 * 20 * (span.as_secs() + 1), "{grant_count} draws in {span:?}");
+    assert!(grant_count <= 3 * 20 * (span.as_secs() + 1), "{grant_count} grants in {span:?}");
 }
 
 #[tokio::test(start_paused = true)]
@@ -204,7 +204,7 @@ async fn rate_limit_without_a_majority_fails_open_or_closed() {
     let exhausted_error = admit("variable.set").await.unwrap_err();
     assert!(
         matches!(exhausted_error, GuardError::Rate { shortage: Shortage::Rate, .. }),
-        "a half: {exhausted_error}"
+        "half of the rate is exhausted: {exhausted_error}"
     );
     *group.is_unavailable.lock().unwrap() = false;
     sleep(Duration::from_millis(500)).await;

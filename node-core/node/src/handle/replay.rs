@@ -242,7 +242,7 @@ impl Replay {
     ) -> Result<ReplayOutcome, ReplayError> {
         let CounterView { name, scope, value, .. } = counter;
         let Ok(by) = value.parse() else {
-            let reason = "it is greater than one change can make it".to_owned();
+            let reason = "the value is too large for a single change".to_owned();
             return Ok(ReplayOutcome::Conflict { existing: None, reason });
         };
         if let Some(outcome) =
@@ -281,7 +281,7 @@ impl Replay {
     async fn variable(&self, variable: &VariableView) -> Result<ReplayOutcome, ReplayError> {
         let VariableView { name, scope, value, terms, strategy, .. } = variable;
         let Some(value) = value.clone() else {
-            let reason = "several writes stood beside each other".to_owned();
+            let reason = "the variable had concurrent writes".to_owned();
             return Ok(ReplayOutcome::Conflict { existing: None, reason });
         };
         if let Some(outcome) =
@@ -357,7 +357,7 @@ impl Replay {
         let conflicting_scope = scopes.into_iter().find(|other_scope| *other_scope != scope);
         Ok(conflicting_scope.map(|other_scope| ReplayOutcome::Conflict {
             existing: None,
-            reason: format!("the name is there in scope {other_scope}"),
+            reason: format!("the name exists in scope {other_scope}"),
         }))
     }
 }

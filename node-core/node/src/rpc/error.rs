@@ -44,10 +44,10 @@ pub enum AgentCallError {
     #[error("the role of this node does not allow calls")]
     Refused,
     /// The parameters are too long. The call was not executed.
-    #[error("parameters of more than {MAX_BODY_LEN} bytes cannot travel")]
+    #[error("the parameters exceed the limit of {MAX_BODY_LEN} bytes")]
     TooBig,
     /// The agent executed the call, but the response is too long.
-    #[error("an answer of more than {MAX_BODY_LEN} bytes cannot travel")]
+    #[error("the answer exceeds the limit of {MAX_BODY_LEN} bytes")]
     AnswerTooBig,
     /// The agent answered with an error.
     #[error("{message}")]
@@ -59,10 +59,10 @@ pub enum AgentCallError {
         data: Bytes,
     },
     /// The parameters are not JSON.
-    #[error("the parameters are no JSON")]
+    #[error("the parameters are not JSON")]
     NotJson,
     /// Another call to this agent already used the key: choose a new key for each call.
-    #[error("the key was given to another call of {name}")]
+    #[error("the idempotency key belongs to another call of {name}")]
     KeyReused { name: Name },
     /// The key is not 1 to 64 bytes long, or is missing although `handling` requires one.
     #[error("a key has 1 to {} bytes", super::RpcCall::MAX_KEY_LEN)]

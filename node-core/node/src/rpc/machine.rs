@@ -195,7 +195,11 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         };
         for peer in peers {
             if let Err(unsent) = self.send(peer, frame.clone()) {
-                tracing::debug!(?peer, ?unsent, "turn of a breaker not told");
+                tracing::debug!(
+                    ?peer,
+                    ?unsent,
+                    "cannot notify a peer of a circuit breaker transition"
+                );
             }
         }
     }

@@ -260,7 +260,7 @@ async fn log_replicas_are_stored_for_their_sender_unless_it_runs_no_agents() {
 
     let copies = pair.b.agents.copies.lock().unwrap();
     assert_eq!(*copies, [(A, agent.clone(), vec![2]), (A, agent.clone(), vec![1, 2])]);
-    assert_eq!(pair.b.rpc.counts()[&A], (0, 0), "they are no messages");
+    assert_eq!(pair.b.rpc.counts()[&A], (0, 0), "state copies do not count as messages");
 }
 
 #[tokio::test]
@@ -383,7 +383,11 @@ async fn call_timeout_can_start_when_the_agent_begins() {
         assert_eq!(&call_with_timeouts("one", 10, 4).await.unwrap().value[..], b"{}");
         let timeout_error = AgentCallError::TimedOut { name: name("echo"), node: agent_node };
         assert_eq!(call_with_timeouts("two", 10, 2).await, Err(timeout_error));
-        assert_eq!(&call_with_timeouts("two", 10, 2).await.unwrap().value[..], b"{}", "it went on");
+        assert_eq!(
+            &call_with_timeouts("two", 10, 2).await.unwrap().value[..],
+            b"{}",
+            "the call continued after the timeout"
+        );
         let busy_error = call_with_timeouts("three", 5, 4).await.unwrap_err();
         assert!(!busy_error.may_have_run(), "{busy_error}");
         assert_eq!(side.agents.delivered.lock().unwrap().len(), 3);

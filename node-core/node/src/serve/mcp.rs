@@ -149,7 +149,7 @@ fn is_undelivered(error: &str) -> bool {
 
 /// Creates the error for a message of a server that is not a valid response.
 fn malformed_response(message: &str) -> McpError {
-    McpError::failed(format!("the server gave an answer of {} bytes that is none", message.len()))
+    McpError::failed(format!("the server sent a malformed response of {} bytes", message.len()))
 }
 
 impl McpError {

@@ -44,7 +44,7 @@ impl SettingsFile {
             Ok(stored) => stored,
             Err(error) => {
                 let quarantine_path = path.with_extension("damaged");
-                tracing::warn!(%error, ?quarantine_path, "what was known of settings is set aside");
+                tracing::warn!(%error, ?quarantine_path, "damaged settings cache is set aside");
                 fs::rename(&path, quarantine_path)?;
                 StoredSettings::default()
             }

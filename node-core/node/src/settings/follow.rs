@@ -202,9 +202,9 @@ impl SettingsFollower {
         while let Some(change) = self.settings.next_pending() {
             if change.expires <= clock::wall() {
                 let reason = if change.handed_on {
-                    "no answer came in time: it may have been made"
+                    "no answer came in time: the change may have been applied"
                 } else {
-                    "no majority was there in time"
+                    "no majority was reachable in time"
                 };
                 warn_if_unsaved(self.settings.drop_pending(&change.id, reason).await);
                 continue;
@@ -260,6 +260,6 @@ async fn wait_for_entry(index: &mut Option<watch::Receiver<u64>>) {
 
 fn warn_if_unsaved<T>(result: std::io::Result<T>) {
     if let Err(error) = result {
-        tracing::warn!(%error, "what is known of settings is not on disk");
+        tracing::warn!(%error, "cannot write the settings cache to disk");
     }
 }

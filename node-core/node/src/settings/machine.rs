@@ -67,7 +67,7 @@ pub enum LocalSettingsError {
     #[error(transparent)]
     Entropy(#[from] EntropyError),
     /// Another change is queued under this key: choose a new key for each request.
-    #[error("the key {key} was given to another request")]
+    #[error("the idempotency key {key} belongs to another request")]
     KeyReused { key: IdempotencyKey },
 }
 

@@ -64,7 +64,7 @@ impl TestNode {
     /// Applies changes once the single-node Raft group is ready, shortly after the start.
     async fn change(&self, changes: Value) -> Value {
         let change = json!({ "changes": changes });
-        eventually("the group agrees", async || {
+        eventually("the Raft group commits", async || {
             self.call("setting.change", change.clone()).await.ok()
         })
         .await

@@ -66,7 +66,11 @@ async fn bidding_example_bids_what_it_can_pay_and_opens_what_it_committed() {
     let opened_bid =
         world.call_json("collector", "auction.open", &solicitation("vickrey", 0, 500)).await;
 
-    assert_eq!(without_value, serde_json::json!({ "pass": true }), "it makes no value up");
+    assert_eq!(
+        without_value,
+        serde_json::json!({ "pass": true }),
+        "the agent passes if it has no value"
+    );
     assert_eq!(bid, serde_json::json!({ "bid": 70 }));
     assert_eq!(above_value, serde_json::json!({ "pass": true }));
     assert_eq!(low_balance, serde_json::json!({ "accept": 12 }));

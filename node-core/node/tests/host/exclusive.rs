@@ -24,7 +24,8 @@ async fn program_is_killed_at_the_end_of_its_lease() {
     let exit = world.exit().await;
 
     assert_eq!(exit.reason, ExitReason::Killed { signal: 9 });
-    let delay = clock::uptime().checked_sub(lease_end).expect("it ended before its lease did");
+    let delay =
+        clock::uptime().checked_sub(lease_end).expect("the agent ended before its lease expired");
     assert!(delay < Duration::from_millis(500), "{delay:?}");
 }
 
@@ -35,6 +36,6 @@ async fn program_is_not_started_after_the_end_of_its_lease() {
 
     world.host.start_exclusive(Arc::new(python("keeper")), Epoch(1), 7);
 
-    let error = "the lease on it is over".to_owned();
+    let error = "the lease of the agent has expired".to_owned();
     assert_eq!(world.exit().await.reason, ExitReason::NotStarted { error });
 }

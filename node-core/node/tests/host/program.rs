@@ -603,7 +603,7 @@ async fn node_answers_requests_of_an_agent() {
         eventually("the answer came", || has_logged(&world, &response)).await;
     }
     let refusal = "the node has no method whatever";
-    eventually("what the node does not know is refused", || has_logged(&world, refusal)).await;
+    eventually("an unknown method is refused", || has_logged(&world, refusal)).await;
 }
 
 #[tokio::test]

@@ -83,7 +83,7 @@ impl OpenStoreHeader {
         let path = self.path.clone();
         let result = spawn_blocking(move || write(&path, header)).await;
         if let Err(error) = result.map_err(io::Error::other).flatten() {
-            tracing::debug!(%error, "it is not noted how far the group's store is");
+            tracing::debug!(%error, "cannot record the commit count of the Raft store");
         }
     }
 }

@@ -314,7 +314,7 @@ impl RaftGroup {
                     tracing::warn!(%error, "the log rejected a part of the overlay");
                 }
                 Err(error) => {
-                    tracing::debug!(%error, "overlay is entered again");
+                    tracing::debug!(%error, "retrying to enter the overlay into the log");
                     return Ok(());
                 }
             }

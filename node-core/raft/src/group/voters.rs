@@ -192,7 +192,7 @@ impl VoterReconciler {
         if metrics.current_leader != self.leader {
             self.leader = metrics.current_leader;
             let leader = leader_of(metrics).map(|(_, node)| node);
-            tracing::info!(?leader, term = metrics.current_term, "leader of the group changed");
+            tracing::info!(?leader, term = metrics.current_term, "Raft leader changed");
         }
         let is_only_voter = metrics.membership_config.membership().voter_ids().count() == 1;
         let is_membership_current = match group.membership.borrow().progress {
@@ -221,14 +221,14 @@ impl VoterReconciler {
             self.update_uptimes(group, metrics);
             self.withdraw_lost_requests(group, metrics).await;
             if let Some(change) = self.next_change(group, metrics).await {
-                tracing::info!(?change, "changing the members of the group");
+                tracing::info!(?change, "changing the Raft membership");
                 let membership_change = group.raft.change_membership(change, true);
                 match tokio::time::timeout(group.stretch(Self::CHANGE_TIMEOUT), membership_change)
                     .await
                 {
                     Ok(Ok(_)) => {}
-                    Ok(Err(error)) => tracing::debug!(%error, "members not changed"),
-                    Err(_) => tracing::debug!("members not changed in time"),
+                    Ok(Err(error)) => tracing::debug!(%error, "Raft membership change failed"),
+                    Err(_) => tracing::debug!("Raft membership change timed out"),
                 }
             }
         } else {
@@ -271,7 +271,7 @@ impl VoterReconciler {
             Some(_) | None => trigger.snapshot().await,
         };
         if let Err(error) = result {
-            tracing::debug!(%error, "the log was not shortened");
+            tracing::debug!(%error, "cannot compact the Raft log");
         }
     }
 
@@ -292,8 +292,8 @@ impl VoterReconciler {
         }
         let founder = BTreeMap::from([(group.id, RaftNode::from(group.me))]);
         match group.raft.initialize(founder).await {
-            Ok(()) => tracing::info!(cluster = ?group.cluster(), "group founded"),
-            Err(error) => tracing::debug!(%error, "group not founded"),
+            Ok(()) => tracing::info!(cluster = ?group.cluster(), "initialised the Raft group"),
+            Err(error) => tracing::debug!(%error, "cannot initialise the Raft group"),
         }
     }
 
@@ -516,7 +516,7 @@ impl VoterReconciler {
             expired_leases.into_iter().map(|ActiveLease { lock, token, renewed }| async move {
                 let command = CoordinationCommand::Expire { lock, token, renewed };
                 if let Err(error) = group.propose(command, None, Self::REQUEST_TIMEOUT).await {
-                    tracing::debug!(%error, "the end of a lease was not said");
+                    tracing::debug!(%error, "cannot commit the expiry of a lease");
                 }
             });
         drop(futures::future::join_all(proposals).await);
@@ -548,7 +548,7 @@ async fn withdraw_requests_of(group: &RaftGroup, node: NodeId, before: u64) -> b
         )
         .await;
     if let Err(error) = &result {
-        tracing::debug!(%error, ?node, "the end of a wait was not said");
+        tracing::debug!(%error, ?node, "cannot commit the expiry of a wait");
     }
     result.is_ok()
 }

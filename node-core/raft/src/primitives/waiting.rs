@@ -279,7 +279,7 @@ impl Drop for WithdrawOnDrop<'_> {
             self.primitives.consensus.tasks.spawn(async move {
                 let deadline = Instant::now() + Self::WITHDRAW_TIMEOUT;
                 while let Err(error) = primitives.propose(command.clone(), None).await {
-                    tracing::debug!(%error, "one that waits no more could not say so");
+                    tracing::debug!(%error, "cannot withdraw an abandoned wait");
                     if matches!(error, ProposeError::Refused(_)) || Instant::now() > deadline {
                         break;
                     }

@@ -17,7 +17,7 @@ async fn all_nodes_report_the_same_changes_across_failover_and_restart() {
     }
 
     site.isolate(leader);
-    site.wait_until("the others lead themselves", |site| {
+    site.wait_until("the other nodes elect a leader", |site| {
         site.view(follower)
             .is_some_and(|view| view.leader.is_some_and(|new_leader| new_leader != id(leader)))
     })
@@ -27,11 +27,16 @@ async fn all_nodes_report_the_same_changes_across_failover_and_restart() {
     }
     site.reconnect(leader);
     site.execute(follower, CoordinationCommand::Discard { counter: name("none") }).await.unwrap();
-    site.wait_until("all have it", |site| (0..3).all(|node| change_events(site, node).len() == 10))
-        .await;
+    site.wait_until("all nodes have the change", |site| {
+        (0..3).all(|node| change_events(site, node).len() == 10)
+    })
+    .await;
     site.stop(follower).await;
     site.start(follower, 3).await;
-    site.wait_until("it has it again", |site| change_events(site, follower).len() == 10).await;
+    site.wait_until("the node has the change again", |site| {
+        change_events(site, follower).len() == 10
+    })
+    .await;
 
     let events_by_node: Vec<_> = (0..3).map(|node| change_events(&site, node)).collect();
     assert!(events_by_node.iter().all(|events| *events == events_by_node[0]));

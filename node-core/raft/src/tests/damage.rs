@@ -34,7 +34,10 @@ async fn flipped_bit_in_the_journal_is_detected() {
         let copy = copy_store(&path);
         flip_bit(&copy.path().join("group").join(journal.file_name().unwrap()), offset);
         match read_store(&copy.path().join("group")).await {
-            Ok(content) => assert_eq!(content, intact_content, "byte {offset} is of no matter"),
+            Ok(content) => assert_eq!(
+                content, intact_content,
+                "damage at byte {offset} changes the content unnoticed"
+            ),
             Err(error) => assert!(error.is_damage(), "byte {offset}: {error}"),
         }
     }
@@ -55,7 +58,10 @@ async fn flipped_bit_in_any_other_file_is_detected() {
             flip_bit(&copy.path().join("group").join(file.strip_prefix(&path).unwrap()), offset);
             match read_store(&copy.path().join("group")).await {
                 Ok(content) => {
-                    assert_eq!(content, intact_content, "byte {offset} of {file:?} is of no matter")
+                    assert_eq!(
+                        content, intact_content,
+                        "damage at byte {offset} of {file:?} changes the content unnoticed"
+                    )
                 }
                 Err(error) => assert!(error.is_damage(), "byte {offset} of {file:?}: {error}"),
             }
@@ -83,7 +89,7 @@ async fn truncated_file_is_detected() {
                         copied_file.extension() == Some("jnl".as_ref()) && divisor > 0;
                     assert!(
                         content == intact_content || is_journal_tail_lost,
-                        "{copied_file:?} cut to a part of {divisor}"
+                        "{copied_file:?} truncated, with divisor {divisor}"
                     );
                 }
                 Err(error) => assert!(error.is_damage(), "{copied_file:?}: {error:?}"),

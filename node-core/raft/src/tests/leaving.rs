@@ -31,7 +31,7 @@ async fn voter_of_a_two_node_group_may_leave() {
 
     assert_eq!(site.add(1, 1).await, Ok(CoordinationResponse::Counted { value: 6 }));
     site.start(0, 2).await;
-    site.wait_until("the first learns what was written", |site| site.counter_value(0) == 6).await;
+    site.wait_until("the first node receives the write", |site| site.counter_value(0) == 6).await;
     assert_eq!(site.voters(1), [id(1)]);
 }
 
@@ -95,5 +95,5 @@ async fn voter_without_a_majority_leaves_at_once() {
 
     let result = tokio::time::timeout(TEST_TIMEOUT, site.group(0).leave(TEST_TIMEOUT * 10)).await;
 
-    assert_eq!(result, Ok(()), "it waited for a majority");
+    assert_eq!(result, Ok(()), "the node waited for a majority");
 }

@@ -30,7 +30,7 @@ fn history_is_linearizable_and_durable() {
     if let Some((seed, reason)) = failure {
         panic!(
             "seed {seed}: {reason}\nreplay: COVEY_SEED={seed} cargo test -p covey-raft --lib \
-             what_is_agreed"
+             history_is_linearizable"
         );
     }
     let reports = reports.into_inner().unwrap();
@@ -48,7 +48,7 @@ fn write_failures_lose_no_acknowledged_entry() {
     if let Some((seed, reason)) = failure {
         panic!(
             "seed {seed}: {reason}\nreplay: COVEY_SEED={seed} cargo test -p covey-raft --lib \
-             disks_that_take_no_writes"
+             write_failures_lose_no"
         );
     }
 }
@@ -193,6 +193,6 @@ fn run_seed(seed: u64, test: impl Fn(u64) -> Result<(), String>) -> Result<(), S
     catch_unwind(AssertUnwindSafe(|| test(seed))).unwrap_or_else(|panic| {
         let text = panic.downcast_ref::<String>().cloned();
         let text = text.or_else(|| panic.downcast_ref::<&str>().map(|s| (*s).to_owned()));
-        Err(text.unwrap_or_else(|| "a panic without words".to_owned()))
+        Err(text.unwrap_or_else(|| "a panic without a message".to_owned()))
     })
 }

@@ -31,7 +31,8 @@ async fn learner_recovers_everything_and_the_old_voter_follows() {
     assert_eq!(site.add(1, 1).await, Ok(CoordinationResponse::Counted { value: 21 }));
     // The old voter returns, unaware of the recovery. The other node ignores it.
     site.start(0, 2).await;
-    site.wait_until("the old voter has what it had", |site| site.counter_value(0) == 20).await;
+    site.wait_until("the old voter keeps its former state", |site| site.counter_value(0) == 20)
+        .await;
     assert_eq!(site.add(1, 1).await, Ok(CoordinationResponse::Counted { value: 22 }));
     assert_eq!(site.counter_value(0), 20);
     // The old voter has learned of the recovery, and is refilled by the new group.
@@ -61,8 +62,10 @@ async fn member_with_a_shorter_log_refuses_forced_recovery() {
     site.start_four().await;
     site.isolate(3);
     assert_eq!(site.add(0, 1).await, Ok(CoordinationResponse::Counted { value: 1 }));
-    site.wait_until("all voters have it", |site| (0..3).all(|node| site.counter_value(node) == 1))
-        .await;
+    site.wait_until("all voters have the change", |site| {
+        (0..3).all(|node| site.counter_value(node) == 1)
+    })
+    .await;
     site.stop(0).await;
     site.stop(1).await;
     site.reconnect(3);

@@ -24,7 +24,10 @@ async fn voters_that_lost_their_disks_count_for_no_majority() {
     let mut site = Site::new();
     site.start_three().await;
     assert_eq!(site.add(0, 1).await, Ok(CoordinationResponse::Counted { value: 1 }));
-    site.wait_until("all have it", |site| (0..3).all(|node| site.counter_value(node) == 1)).await;
+    site.wait_until("all nodes have the change", |site| {
+        (0..3).all(|node| site.counter_value(node) == 1)
+    })
+    .await;
     for node in [1, 2] {
         site.stop(node).await;
         site.delete_store(node);
@@ -33,7 +36,7 @@ async fn voters_that_lost_their_disks_count_for_no_majority() {
         site.start(node, 3).await;
     }
 
-    site.wait_until("it sees itself alone", |site| {
+    site.wait_until("the node sees no other member", |site| {
         let view = site.view(0).unwrap();
         (view.voters_reachable, view.voters_needed) == (1, 2)
     })
@@ -124,7 +127,7 @@ async fn refill_of_a_store_completes_despite_restarts() {
     }
     site.start(wiped_node, 3).await;
 
-    site.wait_until("it has everything", |site| site.counter_value(wiped_node) == 100).await;
+    site.wait_until("the node has caught up", |site| site.counter_value(wiped_node) == 100).await;
     site.wait_until("it votes", |site| {
         let view = site.view(wiped_node).unwrap();
         view.role == RaftRole::Voter && view.members.len() == 3

@@ -176,7 +176,11 @@ async fn only_the_steward_of_a_queue_settles_its_tasks() {
         site.group(by).propose(TaskCommand::Settle(vec![settlement]), None, TEST_TIMEOUT).await
     };
 
-    assert_eq!(settle(agent_host).await, Err(ProposeError::Forbidden), "though it runs the agent");
+    assert_eq!(
+        settle(agent_host).await,
+        Err(ProposeError::Forbidden),
+        "forbidden, although the node runs the agent"
+    );
     assert_eq!(settle(steward).await, Ok(ApplyResponse::Tasks(TaskResponse::Moved(1))));
     // A former steward reports results in a batch. A result for a finished task blocks no other.
     assert_eq!(settle(agent_host).await, Ok(ApplyResponse::Tasks(TaskResponse::Moved(0))));

@@ -26,8 +26,10 @@ async fn barrier_breaks_when_the_node_of_a_party_dies() {
 
     site.stop(dead_node).await;
 
-    site.wait_until("it is broken", |site| barrier_outcome(site, survivor, generation).is_some())
-        .await;
+    site.wait_until("the barrier has broken", |site| {
+        barrier_outcome(site, survivor, generation).is_some()
+    })
+    .await;
     let outcome = BarrierOutcome::Broken { by: holder(dead_node), cause: BarrierBreak::NodeLost };
     assert_eq!(barrier_outcome(&site, survivor, generation), Some(outcome));
 }
@@ -59,7 +61,7 @@ async fn restart_cancels_the_waits_of_a_node() {
     let waiter_count = |state: &ClusterState| state.coordination().waiting().count();
     site.wait_until("nobody waits", |site| site.group(0).read_local(waiter_count).0 == 0).await;
     let is_held = |state: &ClusterState| state.coordination().lock_state(&door_lock()).is_some();
-    assert!(site.group(0).read_local(is_held).0, "what is held ends with its lease");
+    assert!(site.group(0).read_local(is_held).0, "a held lock is released when its lease expires");
 }
 
 /// Only the leader may declare that a lease has expired, or that another node is gone.

@@ -26,7 +26,7 @@ use crate::{
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum KeyError {
     /// The key belongs to another request or caller: choose a new key for each request.
-    #[error("the key {key} was given to another request, or by another caller")]
+    #[error("the idempotency key {key} belongs to another request or caller")]
     Reused { key: IdempotencyKey },
     /// Too many keys are retained: retry later, or without a key.
     #[error("{capacity} requests with keys were made in the last ten minutes")]

@@ -62,7 +62,7 @@ fn new_key_is_refused_above_the_key_limit() {
     let full_error = KeyError::Full { capacity: KeyedResponses::CAPACITY };
 
     assert_eq!(log.add("late", 1), Err(full_error.into()));
-    assert_eq!(log.add("0", 1), counter_response(1), "none is forgotten for it");
+    assert_eq!(log.add("0", 1), counter_response(1), "no key is evicted for the new one");
     log.clock = KeyedResponses::KEY_TTL;
     assert!(log.add("late", 1).is_ok());
 }
@@ -86,7 +86,7 @@ fn key_of_another_request_or_caller_is_refused() {
     assert_eq!(
         log.state.apply(entry_of(TWO, None, &add_hit)),
         counter_response(1),
-        "people ask where they can"
+        "a retry through another node gets the same response"
     );
 }
 
@@ -118,7 +118,11 @@ fn lease_is_granted_once_under_a_key() {
 
     let fenced_error = |token| Err(CoordinationError::Fenced { lock: door_lock(), token }.into());
     assert_eq!(request_lease(&mut log, "first", "s1"), fenced_error(1));
-    assert_eq!(request_lease(&mut log, "second", "s2"), held_response(6), "it waited for it");
+    assert_eq!(
+        request_lease(&mut log, "second", "s2"),
+        held_response(6),
+        "the queued request was granted"
+    );
     log.state
         .apply(ProposalEntry::new(
             ONE,
@@ -269,12 +273,12 @@ fn name(text: &str) -> Name {
     Name::new(text).unwrap()
 }
 
-#[expect(clippy::unnecessary_wraps, reason = "an outcome to compare with")]
+#[expect(clippy::unnecessary_wraps, reason = "tests compare the value with an `ApplyResult`")]
 fn counter_response(value: i64) -> ApplyResult {
     Ok(ApplyResponse::Coordination(CoordinationResponse::Counted { value }))
 }
 
-#[expect(clippy::unnecessary_wraps, reason = "an outcome to compare with")]
+#[expect(clippy::unnecessary_wraps, reason = "tests compare the value with an `ApplyResult`")]
 fn held_response(token: u64) -> ApplyResult {
     Ok(ApplyResponse::Coordination(CoordinationResponse::Held { token }))
 }

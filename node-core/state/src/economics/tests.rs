@@ -74,7 +74,7 @@ impl Log {
         let origin = self.next_origin(by);
         let before = self.state.clone();
         let result = self.state.apply(&origin, command.into(), &mut self.events);
-        assert!(result.is_ok() || self.state == before, "a refused act changes nothing");
+        assert!(result.is_ok() || self.state == before, "a rejected command changes nothing");
         assert_eq!(self.state.ledger().audit().faults, [], "after {result:?}");
         self.check_schedule();
         result
@@ -160,7 +160,7 @@ impl Log {
         let command = auction::AuctionCommand::Offer { auction, offers: vec![(party, offer)] };
         let auction::AuctionResponse::Offered(mut results) = self.apply_auction(by, command)?
         else {
-            panic!("an offer is answered as one");
+            panic!("expected an `Offered` response");
         };
         results.pop().unwrap()
     }
@@ -182,7 +182,7 @@ impl Log {
         let command = auction::AuctionCommand::Proceed { auction, phase };
         let auction::AuctionResponse::Proceeded { phase } = self.apply_auction(CAL, command)?
         else {
-            panic!("it goes on");
+            panic!("expected a `Proceeded` response");
         };
         Ok(phase)
     }

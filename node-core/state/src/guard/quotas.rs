@@ -68,7 +68,7 @@ pub struct TokenGrant {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum QuotaError {
     /// Too many rates are in use: wait until one is idle.
-    #[error("{capacity} rates are counted at most")]
+    #[error("the limit of {capacity} tracked rates is reached")]
     Full {
         /// Maximum number.
         capacity: usize,

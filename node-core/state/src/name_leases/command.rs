@@ -91,10 +91,10 @@ pub enum NameLeaseError {
         holder: Option<Name>,
     },
     /// The lease of the node has expired, with all its names: acquire a new lease and claim again.
-    #[error("the lease of the node is over")]
+    #[error("the lease of the node has expired")]
     Lapsed,
     /// The name is no longer held under this token.
-    #[error("the token {token} of {name} is no longer good")]
+    #[error("the fencing token {token} of {name} is no longer valid")]
     Fenced { name: Name, token: u64 },
     /// The revision has changed: read the metadata again and retry.
     #[error("the metadata is at revision {revision}")]

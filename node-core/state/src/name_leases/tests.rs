@@ -94,7 +94,7 @@ fn later_incarnation_inherits_no_names() {
     assert_eq!(
         log.claim(NODE, old_lease, "x"),
         Err(NameLeaseError::Lapsed),
-        "a wish that was on its way"
+        "a proposal that was in flight under the old lease"
     );
     assert!(log.claim(NODE, new_lease, "x").is_ok());
 }

@@ -230,7 +230,7 @@ fn session_event(session: &Session) -> Option<EventKind> {
             (SessionOutcome::Unsettled, summary.clone())
         }
         SessionEnd::NoQuorum { have, need } => {
-            (SessionOutcome::NoQuorum, format!("{have} answered, it takes {need}"))
+            (SessionOutcome::NoQuorum, format!("{have} answered, and {need} are required"))
         }
         SessionEnd::Aborted { agent, .. } => (SessionOutcome::Aborted, format!("{agent} failed")),
         SessionEnd::OverBudget { messages } => {

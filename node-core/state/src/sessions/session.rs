@@ -103,7 +103,7 @@ pub enum ParticipantFailure {
     #[error("answered with an error: {message}")]
     Declined { message: String },
     /// The response was invalid.
-    #[error("answered what the protocol cannot take: {problem}")]
+    #[error("gave an answer that is invalid in this protocol: {problem}")]
     Malformed { problem: InvalidOption },
 }
 

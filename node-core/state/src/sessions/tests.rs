@@ -101,7 +101,7 @@ impl Log {
             Some(SessionEnd::Finished { settled, result, .. }) => {
                 (settled, serde_json::from_str(&result).unwrap())
             }
-            other => panic!("it came to a result: {other:?}"),
+            other => panic!("the session has a result: {other:?}"),
         }
     }
 }

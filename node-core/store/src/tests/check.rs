@@ -26,8 +26,8 @@ async fn check_reports_every_kind_of_damage() {
         ("UPDATE event SET fact = '{', sum = NULL WHERE seq = 2", "is no event"),
         ("UPDATE event SET wall = 3 WHERE seq = 2", "is not what was written"),
         ("UPDATE event SET actor = origin WHERE seq = 2", "is not what was written"),
-        ("UPDATE event SET kind = 2 WHERE seq = 1", "say otherwise"),
-        ("UPDATE event SET correlation = 'x' WHERE seq = 2", "say otherwise"),
+        ("UPDATE event SET kind = 2 WHERE seq = 1", "do not match its content"),
+        ("UPDATE event SET correlation = 'x' WHERE seq = 2", "do not match its content"),
         ("UPDATE node SET last = 9", "should be there"),
     ] {
         let folder = Folder::new();

@@ -31,7 +31,11 @@ async fn empty_database_starts_from_the_recovery_file() {
     let (mut store, loaded) = open(&folder.database()).await;
     assert_eq!(loaded.profile, Some(profile()));
     let member = (SharedKey::Revoked(B), stamp(A, 7), SharedValue::Revoked(Arc::default()));
-    assert_eq!(loaded.shared, [member], "specifications and the like come from the others");
+    assert_eq!(
+        loaded.shared,
+        [member],
+        "specifications and similar data are restored from other nodes"
+    );
     assert_eq!(loaded.addresses, [(B, vec!["/ip4/10.0.0.2/tcp/1".to_owned()], vec![])]);
     assert!(loaded.event_extents.is_empty());
     assert!((4..100).contains(&loaded.events_from), "{}", loaded.events_from);
@@ -41,7 +45,10 @@ async fn empty_database_starts_from_the_recovery_file() {
     store.close().await;
 
     let (_store, reloaded) = open(&folder.database()).await;
-    assert_eq!(reloaded.events_from, loaded.events_from, "until it told of more");
+    assert_eq!(
+        reloaded.events_from, loaded.events_from,
+        "unchanged until the store reports further events"
+    );
 }
 
 #[tokio::test]
@@ -248,7 +255,7 @@ async fn bit_flipped_or_truncated_database_is_refused_or_intact() {
             }
         }
     }
-    assert!(detected_count > 0, "no bit is of matter");
+    assert!(detected_count > 0, "no damage was detected");
 
     let truncated_copy = copy_with_database(&folder, &bytes[..bytes.len() / 2]);
     let result = Store::open(&truncated_copy.database(), A, mpsc::channel(1).0).await;
@@ -290,7 +297,7 @@ async fn wait_for_recovery_file_update(folder: &Folder) {
             return;
         }
     }
-    panic!("it is not noted");
+    panic!("the recovery file was not updated");
 }
 
 async fn wait_until_damaged(store: &TestStore) {

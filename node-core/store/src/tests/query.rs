@@ -204,7 +204,7 @@ async fn queries_by_correlation_and_parent_find_their_events() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
     let correlated_event = |correlation: &str, parent| {
-        let EventKind::Reported(report) = report("shop.order") else { panic!("not told") };
+        let EventKind::Reported(report) = report("shop.order") else { panic!("not reported") };
         EventKind::Reported(AppEvent {
             correlation: Some(correlation.to_owned()),
             parent,

@@ -145,7 +145,7 @@ async fn shrink(store: &mut TestStore, expiry: Expiry) -> Vec<(covey_types::Node
 }
 
 fn large_event() -> EventKind {
-    let EventKind::Reported(report) = report("shop.order") else { panic!("not told") };
+    let EventKind::Reported(report) = report("shop.order") else { panic!("not reported") };
     let body = serde_json::json!({ "text": "x".repeat(200) });
     EventKind::Reported(AppEvent { body: body.as_object().cloned().unwrap().into(), ..report })
 }

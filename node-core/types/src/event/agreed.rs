@@ -79,7 +79,10 @@ impl EventKind {
     /// primitive, or the number of an auction, a session or a question to people.
     #[must_use]
     pub fn changed_object(&self) -> Option<Name> {
-        #[expect(clippy::wildcard_enum_match_arm, reason = "all others are what a node saw")]
+        #[expect(
+            clippy::wildcard_enum_match_arm,
+            reason = "all other kinds are observations of a node"
+        )]
         match self.known() {
             Self::LeaseGranted { lock, .. } | Self::LeaseEnded { lock, .. } => {
                 Some(lock.name.clone())

@@ -56,10 +56,10 @@ pub struct BatchPlace {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ReportError {
     /// The batch is empty.
-    #[error("there is no event to take")]
+    #[error("the request contains no events")]
     Nothing,
     /// Too many events: split the batch.
-    #[error("{count} events are more than the {max} that are taken at once")]
+    #[error("the request has {count} events, and the limit is {max}")]
     TooMany {
         count: usize,
         /// Maximum number.

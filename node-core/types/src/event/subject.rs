@@ -9,7 +9,10 @@ impl EventKind {
     /// Returns the node or agent concerned.
     #[must_use]
     pub fn subject(&self) -> Option<Subject> {
-        #[expect(clippy::wildcard_enum_match_arm, reason = "all others are about neither")]
+        #[expect(
+            clippy::wildcard_enum_match_arm,
+            reason = "all other kinds concern neither a node nor an agent"
+        )]
         match self.known() {
             Self::MemberAdmitted { node, .. }
             | Self::MemberRevoked { node }
@@ -59,7 +62,10 @@ impl EventKind {
     /// only in agent and measurements. `None` if the event is never grouped.
     #[must_use]
     pub fn group(&self) -> Option<String> {
-        #[expect(clippy::wildcard_enum_match_arm, reason = "all others are rare, or asked for")]
+        #[expect(
+            clippy::wildcard_enum_match_arm,
+            reason = "all other kinds are rare, or requested by a user"
+        )]
         let detail = match self {
             Self::AgentStarted { .. } | Self::AgentConflicted { .. } => String::new(),
             Self::AgentPlaced { reason, .. } => format!("{reason:?}"),

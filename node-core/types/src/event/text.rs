@@ -86,7 +86,7 @@ impl Visitor<'_> for EventKindVisitor {
     type Value = EventKind;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("the JSON of a fact")
+        f.write_str("the JSON of an event kind")
     }
 
     fn visit_str<E: Error>(self, text: &str) -> Result<EventKind, E> {

@@ -18,10 +18,10 @@ pub enum DecodeError {
     #[error("no bytes")]
     Empty,
     /// The bytes encode no value, or more than one.
-    #[error("bytes do not spell a value")]
+    #[error("the bytes encode no valid value")]
     Malformed,
     /// The value has a variant of a later version: ignore the message.
-    #[error("a kind of a later version")]
+    #[error("unknown variant of a later version")]
     Unknown,
 }
 

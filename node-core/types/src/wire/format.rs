@@ -34,7 +34,7 @@ pub enum FormatError {
     #[error("a list has no length")]
     Length,
     /// The type needs a self-describing format, but the bytes contain no type information.
-    #[error("the type cannot be told by its bytes")]
+    #[error("the type requires a self-describing format")]
     Untyped,
     /// The type rejects the value.
     #[error("{0}")]

@@ -50,8 +50,10 @@ pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
     ];
     await_convergence(&node, 3).await?;
     let group = node.primitives();
-    until("three vote, and the bench leads", STEP_TIMEOUT, async || check_leadership(&group))
-        .await?;
+    until("there are three voters, and the bench node leads", STEP_TIMEOUT, async || {
+        check_leadership(&group)
+    })
+    .await?;
     for load in PUTS {
         measure_rate(report, &group, load, put).await?;
     }
@@ -66,7 +68,7 @@ pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
 
 /// Succeeds if the local node leads a Raft group of three voters.
 pub(super) fn check_leadership(group: &Primitives) -> Result<(), String> {
-    let view = group.view().group.ok_or("there is no group")?;
+    let view = group.view().group.ok_or("there is no Raft group")?;
     let is_leader = view.role == RaftRole::Leader && voter_count(&view) == 3;
     is_leader.then_some(()).ok_or_else(|| format!("{view:?}"))
 }
@@ -133,7 +135,7 @@ async fn measure_lock_handover(report: &mut Report, group: &Primitives) -> Resul
             let token = acquire(&waiter_group, &lock, &format!("w-{number}")).await?;
             Ok::<_, BenchError>((token, Instant::now()))
         });
-        until("it stands in line", STEP_TIMEOUT, async || {
+        until("the waiter is queued", STEP_TIMEOUT, async || {
             let lock_state = group.lock_state(&lock_key, Freshness::Stale).await;
             let queue_length =
                 lock_state.map_err(|error| error.to_string())?.0.map_or(0, |lock| lock.queue.len());
@@ -183,13 +185,14 @@ async fn measure_failover(report: &mut Report) -> Result<(), BenchError> {
     }
     let mut times = Vec::new();
     for loss in 0..=LOSSES {
-        let leader_index =
-            until("three vote, and one leads", STEP_TIMEOUT, async || find_leader(&nodes).await);
+        let leader_index = until("there are three voters and a leader", STEP_TIMEOUT, async || {
+            find_leader(&nodes).await
+        });
         let mut leader = nodes.remove(leader_index.await?);
         leader.kill()?;
         let started_at = Instant::now();
         until("a change is acknowledged", STEP_TIMEOUT, async || {
-            let survivor = nodes.first().ok_or("nobody is left")?;
+            let survivor = nodes.first().ok_or("no node is left")?;
             let add = json!({ "counter": "hits", "by": 1 });
             survivor.ask("counter.add", &add).await.map_err(|error| error.to_string())
         })
@@ -209,7 +212,7 @@ pub(super) async fn find_leader(nodes: &[Node]) -> Result<usize, String> {
         let view = view.map_err(|error| error.to_string())?;
         let view: CoordinationView =
             serde_json::from_value(view).map_err(|error| error.to_string())?;
-        view.group.ok_or_else(|| "there is no group".to_owned())
+        view.group.ok_or_else(|| "there is no Raft group".to_owned())
     }));
     let groups = groups.await?;
     let leader = groups.first().and_then(|group| group.leader);

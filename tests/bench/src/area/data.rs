@@ -148,7 +148,7 @@ async fn measure_many_files(report: &mut Report, private: bool) -> Result<(), Be
     if private {
         report.median("small_change", "kB", &traffic_samples);
     } else {
-        report.absent("small_change", "counting bytes takes a network namespace");
+        report.absent("small_change", "counting bytes requires a network namespace");
     }
     report.median("move_gap", "ms", &gaps);
     Ok(())

@@ -62,8 +62,10 @@ pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
     ];
     await_convergence(&node, 3).await?;
     let group = node.primitives();
-    until("three vote, and the bench leads", STEP_TIMEOUT, async || check_leadership(&group))
-        .await?;
+    until("there are three voters, and the bench node leads", STEP_TIMEOUT, async || {
+        check_leadership(&group)
+    })
+    .await?;
     let market = node.market();
     for bidder in 0..BIDDERS {
         let issue = ledger::LedgerCommand::Issue { to: account(bidder)?, amount: credits(FUNDS)? };
@@ -119,7 +121,7 @@ async fn run_auction(
     let create = auction::AuctionCommand::Create { seller: Party::Owner, terms: terms(kind) };
     let response = commit(market, create).await?;
     let EconomicsResponse::Auction(auction::AuctionResponse::Opened { auction }) = response else {
-        return Err(refused_error("auction.create", &"it is not open"));
+        return Err(refused_error("auction.create", &"the auction is not open"));
     };
     for offers in bids(kind, auction)?.chunks(bids_per_proposal) {
         commit(market, auction::AuctionCommand::Offer { auction, offers: offers.to_vec() }).await?;

@@ -25,7 +25,8 @@ pub(super) async fn measure(report: &mut Report, peers: bool) -> Result<(), Benc
     let nodes = cluster(&site, &["one", "two", "three"]).await?;
     let Some(node) = nodes.first() else { return Ok(()) };
     // Until there are three voters, a job is written to one disk only, which would be faster.
-    until("three vote, and one leads", STEP_TIMEOUT, async || find_leader(&nodes).await).await?;
+    until("there are three voters and a leader", STEP_TIMEOUT, async || find_leader(&nodes).await)
+        .await?;
     let mut times = Vec::new();
     for run in 0..=SINGLE_JOBS {
         let started_at = Instant::now();

@@ -25,7 +25,7 @@ pub(super) async fn measure(report: &mut Report, private: bool) -> Result<(), Be
         }
         report.median("discovered", "ms", &discovery_times);
     } else {
-        report.absent("discovered", "multicast takes a network in namespaces");
+        report.absent("discovered", "multicast requires network namespaces");
     }
     let mut join_times = Vec::new();
     for run in 0..=RUNS {

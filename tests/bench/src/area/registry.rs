@@ -63,7 +63,7 @@ pub(super) async fn measure(report: &mut Report, private: bool) -> Result<(), Be
 
 /// Waits until all members are alive and converged.
 pub(super) async fn await_convergence(node: &NodeHandle, size: u32) -> Result<(), BenchError> {
-    until("all are members and agree", STEP_TIMEOUT, async || {
+    until("all nodes are members and have converged", STEP_TIMEOUT, async || {
         let views = node.view_now().await.map_err(|error| error.to_string())?;
         let status = &views.status;
         if (status.nodes_alive, status.converged) == (size, size) {
@@ -108,9 +108,9 @@ async fn measure_lookups(
     worker.send_command("claim", "remote", remote.len()).await?;
     worker.await_completion().await?;
     for (figure, names) in [("lookup_local", local), ("lookup_remote", remote)] {
-        until("the names are here", STEP_TIMEOUT, async || {
+        until("the names are replicated to this node", STEP_TIMEOUT, async || {
             let missing = names.iter().find(|name| node.lookup(name).is_none());
-            missing.map_or(Ok(()), |name| Err(format!("{name} is not")))
+            missing.map_or(Ok(()), |name| Err(format!("{name} is missing")))
         })
         .await?;
         let handle = node.clone();

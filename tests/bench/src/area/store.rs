@@ -28,7 +28,7 @@ const LINK_RATE_MBIT: u32 = 500;
 
 pub(super) async fn measure(report: &mut Report, private: bool) -> Result<(), BenchError> {
     let Some(lan) = (if private { Lan::new(4) } else { None }) else {
-        report.absent("fetch", "limited links take a network in namespaces");
+        report.absent("fetch", "rate-limited links require network namespaces");
         return Ok(());
     };
     let site = Site::new()?;

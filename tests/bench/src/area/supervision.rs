@@ -45,7 +45,7 @@ pub(super) async fn measure(report: &mut Report, private: bool) -> Result<(), Be
     if let Some(lan) = if private { Lan::new(3) } else { None } {
         measure_on_lan(report, &lan).await?;
     } else {
-        report.absent("cable_failover", "cables take a network in namespaces");
+        report.absent("cable_failover", "cutting links requires network namespaces");
     }
     crowd::measure(report).await?;
     pause::measure(report).await
@@ -112,11 +112,11 @@ async fn cluster(
 
 pub(super) async fn await_convergence(nodes: &[Node]) -> Result<(), BenchError> {
     let size = u64::try_from(nodes.len()).unwrap_or_default();
-    until("all are members and agree", STEP_TIMEOUT, async || {
+    until("all nodes are members and have converged", STEP_TIMEOUT, async || {
         for node in nodes {
             let (alive, converged) = node.member_counts().await?;
             if (alive, converged) != (size, size) {
-                return Err(format!("{} sees {alive} alive, {converged} agree", node.id()));
+                return Err(format!("{} sees {alive} alive, {converged} converged", node.id()));
             }
         }
         Ok(())

@@ -68,8 +68,8 @@ pub fn check_whole_batches(world: &World) -> Result<(), Violation> {
             let is_torn = events.get(&(*origin, range.last)).is_some_and(|last| !last.ends_batch());
             if missing_seq.is_some() || is_torn {
                 let message = format!(
-                    "n{} holds {range:?} of {origin:?}: {missing_seq:?} is missing, or the last is torn \
-                     from those it was told with",
+                    "n{} holds {range:?} of {origin:?}: {missing_seq:?} is missing, or the \
+                     last batch is incomplete",
                     machine.index
                 );
                 return Err(Violation::new(WHOLE_BATCHES_NAME, message));

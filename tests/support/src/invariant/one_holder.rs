@@ -52,8 +52,10 @@ pub fn check(world: &World) -> Result<(), Violation> {
             .map(|(name, owner)| (name, (owner.node, owner.token)))
             .collect();
         if reported_holders != granted_holders {
-            let message =
-                format!("n{machine} says {reported_holders:?}, agreed is {granted_holders:?}");
+            let message = format!(
+                "n{machine} reports {reported_holders:?}, the Raft group granted \
+                 {granted_holders:?}"
+            );
             return Err(Violation::new(NAME, message));
         }
     }

@@ -26,7 +26,7 @@ pub fn check(world: &World) -> Result<(), Violation> {
                     || view.phase != Some(AgentPhase::Running)
                 {
                     let message = format!(
-                        "{} runs on {machines:?}; n{index} says {:?} on {holder:?}",
+                        "{} runs on {machines:?}; n{index} reports {:?} on {holder:?}",
                         view.id, view.phase
                     );
                     return Err(Violation::new(NAME, message));
@@ -39,7 +39,7 @@ pub fn check(world: &World) -> Result<(), Violation> {
     if strays.is_empty() {
         return Ok(());
     }
-    Err(Violation::new(NAME, format!("nobody wants {strays:?}, and they run")))
+    Err(Violation::new(NAME, format!("{strays:?} are running, but should be stopped")))
 }
 
 /// Returns the machines that have an instance of an agent. A machine whose instance is not in the

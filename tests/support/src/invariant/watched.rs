@@ -66,7 +66,7 @@ fn check_replay(node: &Node) -> Result<(), String> {
         .map(|(name, owner)| (name.clone(), (owner.node, owner.epoch)))
         .collect();
     if watcher.owners != owners {
-        return Err(format!("{:?} watched, {owners:?} there", watcher.owners));
+        return Err(format!("watched {:?}, actual {owners:?}", watcher.owners));
     }
     let running_agents =
         node.agents().into_iter().filter(|agent| agent.phase == Some(AgentPhase::Running));
@@ -79,7 +79,7 @@ fn check_replay(node: &Node) -> Result<(), String> {
         let mut actual_members = node.registry().members(&group);
         actual_members.sort_by_key(|member| (member.node, member.agent.clone()));
         if members != actual_members {
-            return Err(format!("{group}: {members:?} watched, {actual_members:?} there"));
+            return Err(format!("{group}: watched {members:?}, actual {actual_members:?}"));
         }
     }
     Ok(())

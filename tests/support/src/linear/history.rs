@@ -186,7 +186,7 @@ fn check_mutual_exclusion(calls: &[Call<LockOp, LockRet>]) -> Result<(), String>
         let active_beliefs = beliefs.iter().filter(|(from, until, _)| from <= at && at < until);
         let tokens: BTreeSet<u64> = active_beliefs.map(|(_, _, token)| *token).collect();
         if tokens.len() > permits.unwrap_or(1) {
-            return Err(format!("too many hold it at {at}, under {tokens:?}"));
+            return Err(format!("too many holders at {at}, with tokens {tokens:?}"));
         }
     }
     Ok(())

@@ -39,10 +39,13 @@ fn call_with_an_unknown_outcome_applies_late_or_never() {
 
     assert_eq!(check::<Counter>(&reads([0, 0])), Ok(()));
     assert_eq!(check::<Counter>(&reads([0, 5])), Ok(()));
-    assert!(check::<Counter>(&reads([5, 0])).is_err(), "what was seen is taken back");
+    assert!(check::<Counter>(&reads([5, 0])).is_err(), "a later read loses an observed write");
     let read_before_add =
         [completed_call(0, 1, CounterOp::Read, 5), Call::pending(CounterOp::Add(5), 2)];
-    assert!(check::<Counter>(&read_before_add).is_err(), "what was not asked yet is seen");
+    assert!(
+        check::<Counter>(&read_before_add).is_err(),
+        "a read observes a write that was not issued yet"
+    );
 }
 
 #[test]

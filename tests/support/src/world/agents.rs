@@ -124,7 +124,7 @@ impl World {
         let Some(process) = self.process_mut(machine, boot_count) else { return };
         let Some(state) = process.host.suspended_state(&name, epoch, nth) else { return };
         let fails = self.rng.chance(self.bad_states);
-        let result = if fails { Err("it gave none".to_owned()) } else { Ok(state) };
+        let result = if fails { Err("the agent exported no state".to_owned()) } else { Ok(state) };
         self.deliver(machine, boot_count, Input::AgentSuspended { name, epoch, result });
     }
 

@@ -97,7 +97,7 @@ impl World {
                 let requests = world.node(0).map(|n| n.pairing().requests).unwrap_or_default();
                 requests.iter().any(|request| request.node == node)
             });
-            assert!(has_request, "n{index} asks and n0 does not show it");
+            assert!(has_request, "n0 does not show the join request of n{index}");
             let role = if index % 2 == 0 { Role::Admin } else { Role::Operator };
             self.command(0, Command::Accept { node, role });
         }

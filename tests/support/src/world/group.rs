@@ -278,7 +278,7 @@ impl World {
             .any(|leader| is_up(leader) && is_linked(machine, leader) && has_majority(leader))
     }
 
-    #[expect(clippy::panic, reason = "an act is answered as an act")]
+    #[expect(clippy::panic, reason = "a coordination command gets a coordination response")]
     fn apply_in_group(
         &mut self,
         actor: NodeId,
@@ -329,7 +329,7 @@ impl World {
             let leader = self.machine(0).id;
             let result =
                 self.apply_in_group(leader, CoordinationCommand::Expire { lock, token, renewed });
-            assert!(result.is_ok(), "group: a lease ended that did not run: {result:?}");
+            assert!(result.is_ok(), "group: expired a lease that was not active: {result:?}");
         }
     }
 }

@@ -94,7 +94,10 @@ impl World {
         let Some((_, to, boot_count, ticket)) =
             self.current_lobby_request.take_if(|(receiver_ticket, ..)| *receiver_ticket == ticket)
         else {
-            assert!(self.machine(machine).process.is_none(), "lobby: nobody asked {ticket:?}");
+            assert!(
+                self.machine(machine).process.is_none(),
+                "lobby: no request has the ticket {ticket:?}"
+            );
             return;
         };
         let latency = self.network.stream_latency(machine, to);

@@ -209,7 +209,7 @@ impl World {
                 effects.push(effect);
                 assert!(
                     effects.len() < Self::MAX_EFFECTS,
-                    "shell: the effects of one step of n{machine} have no end"
+                    "shell: one step of n{machine} produces effects endlessly"
                 );
             }
         }

@@ -30,7 +30,11 @@ fn thousand_crashes_are_aggregated_into_few_events() {
         let matching_events = events.iter().filter(|kind| *kind.known() == expected_kind);
         assert_eq!(matching_events.map(times).sum::<u64>(), 1_000, "{expected_kind:?}");
     }
-    assert_eq!(events.last().map(EventKind::known), Some(&started("a")), "the last is as it is");
+    assert_eq!(
+        events.last().map(EventKind::known),
+        Some(&started("a")),
+        "the last event is not aggregated"
+    );
 }
 
 #[test]

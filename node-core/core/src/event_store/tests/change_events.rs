@@ -25,8 +25,11 @@ fn duplicate_change_is_stored_once_and_not_pushed() {
 
     assert_eq!(numbers(&store.sync()), [1, 2, 3]);
     assert_eq!(store.finish_step(StoreContext::PeerUp), []);
-    assert!(store.take_messages().is_empty(), "there is nobody to tell");
-    assert!(store.take_publications().is_empty(), "the others come to it themselves");
+    assert!(store.take_messages().is_empty(), "no peer is notified");
+    assert!(
+        store.take_publications().is_empty(),
+        "the other nodes derive the same events themselves"
+    );
 }
 
 #[test]

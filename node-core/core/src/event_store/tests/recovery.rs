@@ -16,7 +16,7 @@ use crate::message::Digest;
 fn own_events_are_recovered_and_numbering_continues_above_them() {
     let mut store = store_numbering_from(33);
     store.append(started());
-    assert_eq!(store.sync(), [], "nothing has a number yet");
+    assert_eq!(store.sync(), [], "no event has a sequence number yet");
 
     store.receive_digest(OTHER, 3);
     let request = SyncMessage::WantEvents { origin: ME, from: 1 };
@@ -73,13 +73,16 @@ fn disk_that_lost_its_latest_events_is_detected() {
     store.sync();
     store.receive_ack(OTHER, 1);
     store.receive_digest(THIRD, 1);
-    assert!(store.take_reported_losses().is_empty(), "others hold what it holds");
+    assert!(
+        store.take_reported_losses().is_empty(),
+        "the peers have no events that this node lacks"
+    );
 
     store.receive_ack(OTHER, 3);
     store.receive_digest(THIRD, 3);
     store.receive_digest(THIRD, 4);
 
-    assert_eq!(store.take_reported_losses(), [3, 4], "each that is found, once");
+    assert_eq!(store.take_reported_losses(), [3, 4], "each detected loss is reported once");
 }
 
 /// A known loss of a disk is not reported again.
@@ -160,7 +163,7 @@ impl Store {
 
     fn wait(&mut self, span: Duration) {
         self.finish_step(StoreContext::PeerUp);
-        assert_eq!(self.sync(), [], "it waits for more");
+        assert_eq!(self.sync(), [], "the store waits for more events");
         self.advance(span);
         self.finish_step(StoreContext::PeerUp);
     }

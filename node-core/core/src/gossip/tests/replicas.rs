@@ -75,7 +75,7 @@ impl Replica {
         self.on_sync_message(B, request);
         let first_message = self.take_messages().into_iter().next();
         let Some((_, SyncMessage::Changes(delta))) = first_message else {
-            panic!("changes, not {first_message:?}")
+            panic!("expected changes, got {first_message:?}")
         };
         delta
     }

@@ -111,7 +111,7 @@ fn older_liveness_stamps_are_ignored() {
     assert_eq!(
         watcher.take_messages(),
         [(peer(2), refutation)],
-        "to the accusation of this life alone"
+        "only the suspicion of this incarnation is refuted"
     );
 }
 

@@ -20,7 +20,10 @@ fn timeout_shrinks_with_confirmations_to_its_minimum() {
     assert_eq!(timeouts.last(), Some(&SILENCE_TIMEOUT));
     assert!(timeouts.is_sorted_by(|longer, shorter| longer > shorter), "{timeouts:?}");
     let steps: Vec<_> = timeouts.windows(2).map(|pair| pair[0] - pair[1]).collect();
-    assert!(steps.is_sorted_by(|more, less| more > less), "the first tell most: {steps:?}");
+    assert!(
+        steps.is_sorted_by(|more, less| more > less),
+        "the first confirmations shorten the timeout most: {steps:?}"
+    );
 }
 
 /// Without another member that could suspect the peer, no confirmation is awaited.

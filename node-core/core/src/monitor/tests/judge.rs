@@ -98,7 +98,7 @@ fn repeated_exits_raise_and_clear() {
         let vitals = agent_vitals(|a| a.ended = ended);
         judge.judge(at(second), &vitals, &Values::default())
     };
-    assert_eq!(breaches_at(0, 7), [], "what ended before is not counted");
+    assert_eq!(breaches_at(0, 7), [], "crashes before the window are not counted");
 
     assert_eq!(breaches_at(10, 9), []);
     let raised = breaches_at(20, 10);
@@ -160,7 +160,10 @@ fn custom_rule_raises_beyond_its_limit_and_clears_with_a_margin() {
         breaches.map(|breach| (breach.rule.name().to_owned(), breach.value)).collect()
     };
 
-    assert!((0..60).all(|second| breaches_at(second, 100.0).is_empty()), "the limit is not beyond");
+    assert!(
+        (0..60).all(|second| breaches_at(second, 100.0).is_empty()),
+        "a value equal to the threshold is no breach"
+    );
     assert_eq!((60..200).find(|second| !breaches_at(*second, 200.5).is_empty()), Some(90));
     assert_eq!(breaches_at(91, 95.0), [("late".to_owned(), 200_500)]);
     assert!((92..200).all(|second| !breaches_at(second, 95.0).is_empty()));

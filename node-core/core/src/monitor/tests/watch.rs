@@ -17,7 +17,7 @@ fn every_measured_rule_raises_and_clears_by_its_settings() {
     assert_eq!(
         measured_rules.len(),
         AlertRule::ALL.len() - 2,
-        "all but a lost node and a lost majority"
+        "all rules except those for a lost node and a lost majority"
     );
 
     for rule in measured_rules {

@@ -70,7 +70,7 @@ impl Node {
         loop {
             while let Some(event) = self.out.poll_internal_event() {
                 remaining_events = remaining_events.saturating_sub(1);
-                assert!(remaining_events > 0, "a step does not end");
+                assert!(remaining_events > 0, "the step does not terminate");
                 self.offer(now, event);
             }
             self.take_pairing_outputs(now);
@@ -97,7 +97,7 @@ impl Node {
     fn offer(&mut self, now: Now, event: InternalEvent) {
         #[expect(
             clippy::wildcard_enum_match_arm,
-            reason = "a service follows only what concerns it"
+            reason = "a service handles only the events that concern it"
         )]
         match &event {
             InternalEvent::PublishRecord(..) | InternalEvent::WriteShared(..) => {
@@ -157,7 +157,7 @@ impl Node {
     fn write(&mut self, now: Now, event: InternalEvent) {
         #[expect(
             clippy::wildcard_enum_match_arm,
-            reason = "a service follows only what concerns it"
+            reason = "a service handles only the events that concern it"
         )]
         match event {
             InternalEvent::PublishRecord(key, value) => {

@@ -10,7 +10,7 @@ fn crash_loop_is_a_problem_until_the_agent_has_recovered() {
         node.report_crash("a");
         node.run_for_ms(1_000);
     }
-    assert_eq!(problem_kinds(&node), [], "two crashes are no loop");
+    assert_eq!(problem_kinds(&node), [], "two crashes are not a crash loop");
 
     node.report_crash("a");
     node.run_for_ms(1_000);

@@ -219,7 +219,7 @@ impl World {
             self.set_time(next.max(self.now.at));
             self.step();
         }
-        panic!("the world does not come to rest");
+        panic!("the simulation does not become idle");
     }
 
     fn step(&mut self) {
@@ -294,7 +294,7 @@ impl World {
                     self.latency,
                 );
             }
-            PairingOutput::Answer { .. } => panic!("an answer to nothing"),
+            PairingOutput::Answer { .. } => panic!("a response without a request"),
             PairingOutput::SetHello(_) => {}
             PairingOutput::Located { node: located_node, addresses } => {
                 self.nodes[node].located.push((located_node, addresses));

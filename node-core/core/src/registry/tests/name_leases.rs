@@ -79,7 +79,11 @@ fn node_releases_a_name_before_its_lease_can_expire() {
     assert_eq!(owner_before_expiry, Some(ME));
     assert_eq!(world.owner(), None);
     assert!(world.now.at + NameGrants::MARGIN <= requested_at + NameGrants::LEASE);
-    assert_eq!(world.group.holder(&name()), Some(ME), "the group knows nothing of it yet");
+    assert_eq!(
+        world.group.holder(&name()),
+        Some(ME),
+        "the Raft group has not expired the lease yet"
+    );
 }
 
 #[test]
@@ -107,7 +111,7 @@ fn second_lease_holds_no_names_of_the_first() {
     world.group.silent = false;
 
     assert_eq!(world.group.holder(&name()), None);
-    assert_eq!(world.owner(), None, "although it has not heard that the name is free");
+    assert_eq!(world.owner(), None, "the node holds no name, even before it learns of the release");
 }
 
 #[test]
@@ -137,7 +141,7 @@ fn without_a_majority_requests_fail_at_once_and_change_nothing() {
     assert_eq!(world.register_name(None, &named("other"), metadata(&[])), no_quorum);
     assert_eq!(world.deregister(), no_quorum);
     assert_eq!(world.set_metadata(None, &[("room", "3")]).map(|_| ()), no_quorum);
-    assert_eq!(world.owner().map(|owner| owner.node), Some(ME), "its lease lasts");
+    assert_eq!(world.owner().map(|owner| owner.node), Some(ME), "the lease is still valid");
 }
 
 #[test]
@@ -183,7 +187,11 @@ fn loser_of_a_backend_switch_is_notified_and_withdraws() {
     let mut world = World::new();
     world.register_with(&[("room", "3")]).unwrap();
     world.claim_from_other_node(&name());
-    assert_eq!(world.owner().map(|owner| owner.node), Some(ME), "nobody asked the group");
+    assert_eq!(
+        world.owner().map(|owner| owner.node),
+        Some(ME),
+        "nothing was proposed to the Raft group"
+    );
 
     world.share(
         SharedKey::Namespace("default".to_owned()),
@@ -252,7 +260,11 @@ fn name_is_not_held_once_its_release_is_proposed() {
     world.deliver(Input::NameLeaseResponse { ticket, result: Err(NameCommandError::NoLeader) });
 
     assert_eq!(owner_while_pending, None);
-    assert_eq!(world.owner().and_then(|owner| owner.token), token, "nothing came of it");
+    assert_eq!(
+        world.owner().and_then(|owner| owner.token),
+        token,
+        "the failed request changed nothing"
+    );
 }
 
 /// The agent exited while its proposal was pending.
@@ -331,7 +343,10 @@ impl Group {
         if self.silent {
             return self.fail_request(effect);
         }
-        #[expect(clippy::wildcard_enum_match_arm, reason = "the rest is for others")]
+        #[expect(
+            clippy::wildcard_enum_match_arm,
+            reason = "the other effects concern other services"
+        )]
         let response = match effect {
             Effect::Claim { lock, claim, lease } => {
                 self.claim = Some((claim, lease));
@@ -357,7 +372,10 @@ impl Group {
 
     /// Returns the input with which a request fails when the Raft group does not respond.
     fn fail_request(&self, effect: Effect) -> Vec<Input> {
-        #[expect(clippy::wildcard_enum_match_arm, reason = "the rest is for others")]
+        #[expect(
+            clippy::wildcard_enum_match_arm,
+            reason = "the other effects concern other services"
+        )]
         let input = match effect {
             Effect::Claim { lock, claim, .. } => {
                 Some(Input::Lease { lock, claim, lease_update: LeaseUpdate::Over { holder: None } })

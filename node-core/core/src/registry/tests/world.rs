@@ -223,7 +223,7 @@ impl World {
                 let mut answers = self.answers();
                 let position =
                     answers.iter().position(|(answer_ticket, _)| *answer_ticket == ticket);
-                let (_, outcome) = answers.remove(position.expect("the group answered"));
+                let (_, outcome) = answers.remove(position.expect("the Raft group responded"));
                 self.answers = answers;
                 outcome
             }
@@ -285,7 +285,10 @@ impl World {
         let gossip = &self.gossip;
         let out = &mut self.out;
         let registry = &mut self.registry;
-        #[expect(clippy::wildcard_enum_match_arm, reason = "the group tells of nothing else")]
+        #[expect(
+            clippy::wildcard_enum_match_arm,
+            reason = "the Raft group produces no other inputs"
+        )]
         match input {
             Input::Lease { claim, lease_update, .. } => {
                 registry.on_lease_update(now, claim, lease_update, gossip, out);

@@ -121,7 +121,8 @@ impl Bidder {
 
     fn reveal(&self, request: &BidderRequest) -> Result<Bytes, LocalCallError> {
         let sealed_bid = self.sealed_bids.lock().get(&request.auction.auction).copied();
-        let (amount, nonce) = sealed_bid.ok_or_else(|| invalid("nothing is sealed".to_owned()))?;
+        let (amount, nonce) = sealed_bid
+            .ok_or_else(|| invalid("there is no sealed bid for this auction".to_owned()))?;
         Ok(Bytes::from(format!(r#"{{"amount":{amount},"nonce":"{}"}}"#, hex(&nonce))))
     }
 

@@ -84,7 +84,7 @@ fn judge(answers: BTreeMap<String, IgnoredAny>, load: u64) -> Value {
 }
 
 fn unknown_load() -> LocalCallError {
-    LocalCallError::agent(-32_000, "its machine does not say how busy it is".to_owned())
+    LocalCallError::agent(-32_000, "the load of its machine is unknown".to_owned())
 }
 
 fn describe_load(load: u64) -> String {

@@ -373,7 +373,11 @@ impl DataFolders {
         let Some((_, id, name)) = best_candidate.filter(|_| size <= self.content.quota()) else {
             return Ok(false);
         };
-        tracing::info!(agent = %name, snapshot = %id, "history gives way to a newer snapshot");
+        tracing::info!(
+            agent = %name,
+            snapshot = %id,
+            "deleting an old snapshot to make room for a newer one"
+        );
         self.update(&name, |catalog| catalog.forget(&[id])).map(|_| true)
     }
 

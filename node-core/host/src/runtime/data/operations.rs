@@ -47,7 +47,7 @@ impl HostInner {
     pub(crate) async fn stage(&self, name: &Name, files: SnapshotFiles) {
         let agent = name.clone();
         if let Err(error) = self.on_disk(move |folders| folders.stage(&agent, files)).await {
-            tracing::warn!(agent = %name, %error, "files of a snapshot are not kept ready");
+            tracing::warn!(agent = %name, %error, "cannot stage the files of a snapshot");
         }
     }
 

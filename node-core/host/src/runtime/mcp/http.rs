@@ -206,8 +206,10 @@ impl OpenSession {
         let (response, _) = self.send("initialize", params.to_string().as_bytes(), 0).await?;
         let id = response.headers().get(SESSION_HEADER).cloned();
         let description = self.read(response, 0, None).await?;
-        let Initialized { protocol_version } = serde_json::from_slice(&description)
-            .map_err(|error| failure(&format!("the server has no revision: {error}")))?;
+        let Initialized { protocol_version } =
+            serde_json::from_slice(&description).map_err(|error| {
+                failure(&format!("the server reported no protocol revision: {error}"))
+            })?;
         let revision = protocol_version.parse().ok();
         let session = Self { description, revision, id, ..self.clone() };
         session.post(Vec::new(), notification("initialized", "{}")).await?;
@@ -320,7 +322,7 @@ impl OpenSession {
         let last = if is_stream { &messages.data } else { &messages.line };
         let result = self.handle(last, id, progress.as_ref()).await;
         result.unwrap_or_else(|| {
-            Err(failure(&format!("the server gave no answer, but status {status}")))
+            Err(failure(&format!("the server sent status {status} without an answer")))
         })
     }
 

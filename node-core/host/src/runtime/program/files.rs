@@ -130,7 +130,11 @@ pub(crate) fn sweep(work_dir: &Path) {
             if parse_epoch(&instance.file_name()).is_some()
                 && let Err(error) = remove(&instance.path())
             {
-                tracing::debug!(path = %instance.path().display(), %error, "agent folder stays");
+                tracing::debug!(
+                    path = %instance.path().display(),
+                    %error,
+                    "cannot remove the agent folder"
+                );
             }
         }
     }

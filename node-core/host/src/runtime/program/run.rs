@@ -110,7 +110,7 @@ pub(crate) async fn run_to_end(
     let was_handling = context.mailbox.fail_pending_calls();
     let removal = task::spawn_blocking(move || files::remove(&folder)).await;
     if let Ok(Err(error)) = removal {
-        tracing::warn!(agent = %context.spec.name, %error, "agent folder stays");
+        tracing::warn!(agent = %context.spec.name, %error, "cannot remove the agent folder");
     }
     context.log.write(LogStream::Host, format!("ended: {reason}"));
     (reason, was_handling)
@@ -403,7 +403,7 @@ impl RunningProgram {
         known_reason.unwrap_or_else(|| match status {
             Ok(status) => exit_reason(status),
             Err(error) => {
-                tracing::warn!(agent = %context.spec.name, %error, "exit code is lost");
+                tracing::warn!(agent = %context.spec.name, %error, "cannot read the exit code");
                 ExitReason::Exited { code: -1 }
             }
         })

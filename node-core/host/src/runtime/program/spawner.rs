@@ -124,7 +124,7 @@ impl GuardWatch {
     fn start(&mut self, mut command: Command, until: Option<Duration>) -> io::Result<Child> {
         self.ensure_guard()?;
         if until.is_some_and(|until| until <= clock::uptime()) {
-            return Err(io::Error::other("the lease on it is over"));
+            return Err(io::Error::other("the lease of the agent has expired"));
         }
         let child = command.spawn()?;
         if let Some(group) = child.id() {

@@ -67,7 +67,7 @@ pub(crate) async fn kill(group: Pid) {
         // Pause the group first, so that it cannot fork while its descendants are collected.
         let _gone_already = kill_process_group(group, Signal::STOP);
         if let Err(error) = processes.add_all(group) {
-            tracing::debug!(%group, %error, "processes are killed before they stand still");
+            tracing::debug!(%group, %error, "killing processes that have not all been suspended");
         }
         let _gone_already = kill_process_group(group, Signal::KILL);
         processes.signal(Signal::KILL);
@@ -128,7 +128,7 @@ impl StoppedProcesses {
                 return Ok(());
             }
             if start.elapsed() > STOP_TIMEOUT {
-                let text = "a process of the program does not stand still";
+                let text = "a process of the program was not suspended";
                 return Err(io::Error::new(io::ErrorKind::TimedOut, text));
             }
             thread::sleep(CHECK_INTERVAL);

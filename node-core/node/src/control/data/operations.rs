@@ -45,7 +45,11 @@ impl DataOperations {
             let agents = claim.own_names.clone();
             drop(claim);
             if let Err(Err(error)) = reply.send(outcome) {
-                tracing::warn!(?agents, %error, "command about data failed after its client left");
+                tracing::warn!(
+                    ?agents,
+                    %error,
+                    "data command failed after its client disconnected"
+                );
             }
         });
         result.await.unwrap_or_else(|_| Err(ErrorCode::Stopping.into()))

@@ -8,7 +8,7 @@ use super::{ErrorCode, advice};
 use crate::rpc::MAX_BODY_LEN;
 
 /// Returns the three sentences of an error: effect, reason, remedy.
-#[expect(clippy::too_many_lines, reason = "one table, a row a cause")]
+#[expect(clippy::too_many_lines, reason = "one table with a row for each error code")]
 pub(super) fn sentences(cause: &ErrorCode) -> (&'static str, String, &'static str) {
     match cause {
         ErrorCode::Unauthorized => (
@@ -264,7 +264,7 @@ pub(super) fn sentences(cause: &ErrorCode) -> (&'static str, String, &'static st
         ErrorCode::DataAtRisk { risks } => (
             "Nothing was done: data would be lost or stranded.",
             format!("{}.", risks.join(". ")),
-            "Mend the cause first, or accept the risk with --force.",
+            "Fix the cause first, or accept the risk with --force.",
         ),
         ErrorCode::WakeRejected { reason } => {
             ("No wake-up signal was sent.", sentence(reason), advice::wake(*reason))

@@ -133,7 +133,7 @@ fn with_stall_timeout<E: Into<axum::BoxError>>(
 }
 
 fn stall_error() -> io::Error {
-    io::Error::new(io::ErrorKind::TimedOut, "the transfer stood still for 30 seconds")
+    io::Error::new(io::ErrorKind::TimedOut, "the transfer stalled for 30 seconds")
 }
 
 /// Returns a response body that `write` produces on a thread that may block. An error breaks the

@@ -169,7 +169,9 @@ impl ClientJobs {
             for _ in 0..attempts {
                 match shared.control.caller.task_client.cancel(jobs.to_vec()).await {
                     Ok(_) | Err(ProposeError::Refused(_)) => break,
-                    Err(error) => tracing::debug!(%error, "jobs of a former client go on"),
+                    Err(error) => {
+                        tracing::debug!(%error, "cannot cancel the jobs of a disconnected client")
+                    }
                 }
                 sleep(pause).await;
             }

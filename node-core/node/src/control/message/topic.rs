@@ -112,7 +112,7 @@ fn notification_params(topic: &Name, body: &serde_json::Value, from: Option<&Nam
 }
 
 fn subscriber(caller: &Caller, agent: Option<Name>) -> ApiResult<Name> {
-    let reason = || "an agent subscribes: say which".to_owned();
+    let reason = || "specify the agent that subscribes".to_owned();
     caller.acting_name(agent)?.ok_or_else(|| ErrorCode::BadArguments { reason: reason() }.into())
 }
 

@@ -56,7 +56,7 @@ async fn every_command_responds_alike_over_http_and_in_process() {
         assert_eq!(response, expected, "{}", entry.name);
         successes += u32::from(response.0);
     }
-    assert!(successes > 30, "{successes} commands were done");
+    assert!(successes > 30, "{successes} commands succeeded");
 }
 
 #[tokio::test]

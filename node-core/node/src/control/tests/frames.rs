@@ -153,7 +153,7 @@ async fn hidden_rows_send_numbers_within_five_seconds_and_texts_at_once() {
         last_report_second.extend(rows.iter().map(|row| (row["id"].to_string(), second)));
         tokio::time::sleep(Duration::from_secs(1)).await;
     }
-    assert_eq!(last_report_second.len(), 100, "each was told of");
+    assert_eq!(last_report_second.len(), 100, "each row was reported");
 
     let stale_index = (0..100).find(|i| last_report_second[&format!("\"agent-{i}\"")] < 5).unwrap();
     views.change(|views| views.agents[stale_index].should_run = false);
@@ -166,7 +166,7 @@ async fn hidden_rows_send_numbers_within_five_seconds_and_texts_at_once() {
         assert_eq!(row["restarts"], 5);
     }
     let extra_frame = timeout(Duration::from_secs(4), subscription.next()).await;
-    assert!(extra_frame.is_err(), "nothing is left to be told: {extra_frame:?}");
+    assert!(extra_frame.is_err(), "no further frame is expected: {extra_frame:?}");
 }
 
 #[tokio::test(start_paused = true)]
@@ -383,7 +383,7 @@ fn line(seq: u64) -> LogLine {
 async fn next_patch(subscription: &mut TableFeed) -> FrameRows {
     match subscription.next().await {
         Some(Frame::Patch(rows)) => rows,
-        other => panic!("{other:?} is no patch"),
+        other => panic!("expected a patch, got {other:?}"),
     }
 }
 

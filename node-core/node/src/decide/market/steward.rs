@@ -77,7 +77,7 @@ async fn propose(stewardship: &Stewardship, command: EconomicsCommand) -> bool {
     match stewardship.propose(Proposal::Economics(command), None).await {
         Ok(_) => true,
         Err(ProposeError::Refused(ApplyError::Economics(refused))) => {
-            tracing::debug!(act = description, %refused, "what was due is refused");
+            tracing::debug!(act = description, %refused, "due command was rejected");
             !matches!(
                 refused,
                 EconomicsError::Auction(auction::AuctionError::TooEarly { .. })
@@ -85,7 +85,7 @@ async fn propose(stewardship: &Stewardship, command: EconomicsCommand) -> bool {
             )
         }
         Err(error) => {
-            tracing::debug!(act = description, %error, "what is due cannot be agreed on");
+            tracing::debug!(act = description, %error, "due command was not committed");
             false
         }
     }

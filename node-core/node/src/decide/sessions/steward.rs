@@ -191,7 +191,7 @@ impl SessionContext {
                 }
             }
             Err(error) => {
-                tracing::debug!(session = self.id, %error, "answers not handed in yet");
+                tracing::debug!(session = self.id, %error, "answers are not committed yet");
             }
         }
         responses.is_empty()
@@ -219,7 +219,7 @@ impl SessionContext {
                 pause().await;
             }
             Err(error) => {
-                tracing::debug!(session = self.id, %error, "end of a round not agreed on yet");
+                tracing::debug!(session = self.id, %error, "end of the round is not committed yet");
                 pause().await;
             }
         }
@@ -257,7 +257,11 @@ impl SessionContext {
         let results = join_all(names.into_iter().map(notify)).await;
         let lost = results.iter().filter(|result| result.is_err()).count();
         if lost > 0 {
-            tracing::debug!(session = self.id, lost, "participants not told what came out");
+            tracing::debug!(
+                session = self.id,
+                lost,
+                "participants were not notified of the result"
+            );
         }
     }
 }
@@ -324,7 +328,7 @@ impl RepeatedCall {
                     return ParticipantAnswer::Nothing(ParticipantFailure::Gone);
                 }
                 Err(error) => {
-                    tracing::debug!(%agent, %error, "participant is asked again");
+                    tracing::debug!(%agent, %error, "retrying the call of a participant");
                 }
             }
             sleep(RETRY_PAUSE.min(remaining)).await;

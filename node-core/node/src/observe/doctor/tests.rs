@@ -52,8 +52,8 @@ impl Case {
         }
         let check = report.checks.into_iter().find(|check| check.kind == kind).unwrap();
         let is_fault = verdict > Verdict::Ok;
-        assert_eq!(check.fix.is_some(), is_fault, "what is wrong can be mended: {check:#?}");
-        assert!(!is_fault || !check.evidence.is_empty(), "and was seen: {check:#?}");
+        assert_eq!(check.fix.is_some(), is_fault, "exactly the faults have a fix: {check:#?}");
+        assert!(!is_fault || !check.evidence.is_empty(), "a fault has evidence: {check:#?}");
         check.fix.iter().for_each(|fix| assert_usable(fix));
         assert_eq!(report.verdict, verdict.max(Verdict::Ok));
         check

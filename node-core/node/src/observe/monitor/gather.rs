@@ -205,12 +205,12 @@ fn percent(part: u64, total: u64) -> Option<f32> {
     (total > 0).then(|| to_f32(part) / to_f32(total) * 100.0)
 }
 
-#[expect(clippy::cast_precision_loss, reason = "seven digits are kept of every measure")]
+#[expect(clippy::cast_precision_loss, reason = "samples are stored with seven significant digits")]
 fn to_f32(value: u64) -> f32 {
     value as f32
 }
 
-#[expect(clippy::cast_precision_loss, reason = "seven digits are kept of every measure")]
+#[expect(clippy::cast_precision_loss, reason = "samples are stored with seven significant digits")]
 fn millis(value: i64) -> f32 {
     value as f32
 }

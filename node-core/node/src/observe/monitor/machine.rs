@@ -246,7 +246,7 @@ impl Monitor {
         if let Some(minute) = completed_minute
             && let Err(error) = self.0.history.append(&minute)
         {
-            tracing::warn!(%error, "a minute of measures is not kept");
+            tracing::warn!(%error, "cannot store a minute of metrics");
         }
     }
 

@@ -108,7 +108,7 @@ async fn deliver_or_warn(target: &AlertTarget, mail_server: &MailServer, message
             tracing::warn!(to, %error, text = %message.text, "notification was not delivered");
             return;
         }
-        tracing::debug!(to = target.redacted(), %error, attempt, "notification is repeated");
+        tracing::debug!(to = target.redacted(), %error, attempt, "retrying a notification");
         sleep(pause).await;
         pause *= 2;
     }

@@ -53,9 +53,19 @@ pub(super) fn text(
     }
     text.own_metrics(latest);
     let counters: [PrometheusCounter; 3] = [
-        ("covey_agent_messages_total", "Messages of this life of the agent.", |agent| agent.calls),
-        ("covey_agent_failures_total", "Those of them that failed.", |agent| agent.failed),
-        ("covey_agent_ends_total", "How often the agent ended unasked here.", |agent| agent.ended),
+        (
+            "covey_agent_messages_total",
+            "Messages handled by the current instance of the agent.",
+            |agent| agent.calls,
+        ),
+        (
+            "covey_agent_failures_total",
+            "Failed messages of the current instance of the agent.",
+            |agent| agent.failed,
+        ),
+        ("covey_agent_ends_total", "Unexpected exits of the agent on this node.", |agent| {
+            agent.ended
+        }),
     ];
     for (name, doc, read_value) in counters {
         if !agents.is_empty() {
@@ -131,7 +141,7 @@ impl PrometheusText {
         }
         self.head(
             NAME,
-            "How long answers of the agent took, from when it was handed the message.",
+            "Response time of the agent, measured from the delivery of the message.",
             "histogram",
         );
         for (agent, histogram) in latency {

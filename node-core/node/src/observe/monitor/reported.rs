@@ -95,7 +95,7 @@ mod tests {
         reported.report(&agent, Epoch(1), queue, 7.0, start).unwrap();
 
         assert_eq!(value(&reported, 1, 59), Some(7.0));
-        assert_eq!(value(&reported, 1, 60), None, "it reports no more");
+        assert_eq!(value(&reported, 1, 60), None, "the agent no longer reports");
         assert_eq!(value(&reported, 2, 1), None, "another instance");
     }
 

@@ -320,7 +320,7 @@ mod tests {
         let instance = (name.clone(), route);
         tokio::join!(changes, wait_for_instance_loss(&routes, &instance));
 
-        assert_eq!(start.elapsed().as_secs(), 40, "it had a route at the third check");
+        assert_eq!(start.elapsed().as_secs(), 40, "the agent had a route at the third check");
     }
 
     #[tokio::test]

@@ -88,7 +88,11 @@ impl Gateway {
             match TcpListener::bind((Ipv4Addr::UNSPECIFIED, Port::LAN)).await {
                 Ok(listener) => break listener,
                 Err(error) => {
-                    tracing::warn!(%error, port = Port::LAN, "the network reaches no agent");
+                    tracing::warn!(
+                        %error,
+                        port = Port::LAN,
+                        "cannot listen on the LAN port: other devices reach no agent"
+                    );
                     sleep(BIND_INTERVAL).await;
                 }
             }

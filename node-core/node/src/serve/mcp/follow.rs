@@ -86,7 +86,11 @@ impl McpServers {
                 match result.unwrap_or_else(timeout_error) {
                     Ok(lists) => self.set_lists(&agent, lists),
                     Err(error) => {
-                        tracing::debug!(%agent, error = %error.message, "lists of a server are old");
+                        tracing::debug!(
+                            %agent,
+                            error = %error.message,
+                            "cannot refresh the lists of an MCP server"
+                        );
                     }
                 }
                 // Waits for a notification or for the end of the server, but at most until the next

@@ -104,7 +104,7 @@ let now = covey_os::clock::wall();
         "logs.lines" | "voters.absence" | "voters.probation" |
         // `tests/cluster/traces.rs`.
         "traces.endpoint" => {}
-        other => panic!("no test shows what {other} does"),
+        other => panic!("no test covers the effect of {other}"),
     }
 }
 
@@ -117,9 +117,10 @@ async fn check_market_ask(node: &TestNode, key: &str) {
     };
     node.set(key, "250").await;
     let ask_in_range = async || current_ask().await.filter(|ask| (250..=625).contains(ask));
-    eventually("it asks for so much", ask_in_range).await;
+    eventually("the node's ask follows the setting", ask_in_range).await;
     node.set(key, "0").await;
-    eventually("it takes no work", async || current_ask().await.is_none().then_some(())).await;
+    eventually("the node accepts no work", async || current_ask().await.is_none().then_some(()))
+        .await;
 }
 
 /// Checks that a setting reaches its alert rule. `covey_core::monitor::tests::judge` and the test
@@ -154,7 +155,7 @@ async fn check_user_rule(node: &TestNode, key: &str) {
     assert_eq!(definition, "used: node * memory_share > 0 for 1s");
 
     let find_alert = async || find_rule(&node.call("alert.list", json!({})).await.unwrap());
-    let alert = eventually("it is raised", find_alert).await;
+    let alert = eventually("the alert is raised", find_alert).await;
 
     assert!(alert["value"].as_u64().is_some_and(|value| value > 0), "{alert}");
     node.change(json!([{ "key": key, "value": null }])).await;
@@ -177,13 +178,17 @@ async fn alert_of_this_machine_is_raised_and_cleared() {
     {
         node.set(key, value).await;
     }
-    eventually("it is raised", async || (state().await == Some(json!("active"))).then_some(()))
-        .await;
+    eventually("the alert is raised", async || {
+        (state().await == Some(json!("active"))).then_some(())
+    })
+    .await;
 
     node.set("alerts.memory", "0").await;
 
-    eventually("it is over", async || (state().await == Some(json!("cleared"))).then_some(()))
-        .await;
+    eventually("the alert is cleared", async || {
+        (state().await == Some(json!("cleared"))).then_some(())
+    })
+    .await;
     let history = node.call("alert.history", json!({})).await.unwrap();
     let memory_alerts =
         history.as_array().unwrap().iter().filter(|alert| alert["rule"] == "memory");
@@ -268,7 +273,7 @@ async fn check_event_size_limit(node: &TestNode, key: &str) {
 
     node.set(key, "1").await;
 
-    eventually("the oldest go", async || (bytes().await <= 1 << 20).then_some(())).await;
+    eventually("the oldest are deleted", async || (bytes().await <= 1 << 20).then_some(())).await;
 }
 
 async fn check_content_quota(node: &TestNode, key: &str) {
@@ -281,7 +286,7 @@ async fn check_content_quota(node: &TestNode, key: &str) {
     node.set(key, "1").await;
 
     let is_gone = async || (!store.missing(id).unwrap().is_empty()).then_some(());
-    eventually("unused files go", is_gone).await;
+    eventually("unused files are deleted", is_gone).await;
     node.change(json!([{ "key": key, "value": null }])).await;
 }
 

@@ -28,7 +28,7 @@ pub(super) async fn observe(node: &TestNode, key: &str) -> bool {
         "calls.queue" => case.queue().await,
         "calls.queue_wait" => case.queue_wait().await,
         "rates.rules" => case.rates().await,
-        other => panic!("no test shows what {other} does"),
+        other => panic!("no test covers the effect of {other}"),
     };
     let resets: Vec<_> =
         changed_keys.iter().map(|key| json!({ "key": key, "value": null })).collect();
@@ -107,7 +107,7 @@ impl Case<'_> {
         let slow_call = || self.sleep(600_000, 10_000);
         let third_call = async {
             let two_running = async || (self.gate().await["running"] == 2).then_some(());
-            eventually("two probes go on", two_running).await;
+            eventually("two probes are running", two_running).await;
             self.refusing_guard().await
         };
         let guard = tokio::select! {
@@ -192,14 +192,14 @@ impl Case<'_> {
         self.call_and_time_out().await;
         let is_half_open =
             async || (self.gate().await["breaker"]["phase"] == "half_open").then_some(());
-        eventually("its time is over", is_half_open).await;
+        eventually("its timeout has expired", is_half_open).await;
     }
 
     /// Runs a future while one call is in flight.
     async fn with_call_in_flight<T>(&self, future: impl Future<Output = T>) -> T {
         let check = async {
             let one_running = async || (self.gate().await["running"] == 1).then_some(());
-            eventually("one goes on", one_running).await;
+            eventually("one call is running", one_running).await;
             future.await
         };
         tokio::select! {

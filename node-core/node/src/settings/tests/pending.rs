@@ -106,7 +106,7 @@ async fn each_change_is_one_event() {
     ];
     assert_eq!(events, expected);
     let node = node.restart().await;
-    assert_eq!(node.events().await.len(), expected.len(), "told once");
+    assert_eq!(node.events().await.len(), expected.len(), "reported once");
     node.node.stop("test").await;
 }
 

@@ -236,7 +236,7 @@ impl TaskSteward {
         }
         for command in commands {
             if let Err(error) = self.handles.stewardship.propose(command, None).await {
-                tracing::debug!(%error, "a step of tasks is tried again");
+                tracing::debug!(%error, "task command was not committed; retrying");
                 return false;
             }
         }

@@ -79,7 +79,7 @@ async fn propose_batch(
         match propose(consensus, batch).await {
             Ok(()) => return Ok(()),
             Err(ProposeError::Forbidden) => return Err(ProposeError::Forbidden),
-            Err(error) => tracing::debug!(%error, "ends of tasks are proposed again"),
+            Err(error) => tracing::debug!(%error, "proposing task results again"),
         }
         sleep(RETRY_INTERVAL).await;
     }
@@ -118,7 +118,7 @@ async fn propose(consensus: &ConsensusHandle, batch: &[Settlement]) -> Result<()
     let group = consensus.group().ok_or(ProposeError::NoLeader)?;
     match group.propose(TaskCommand::Settle(batch.to_vec()), None, PROPOSE_TIMEOUT).await {
         Err(error @ (ProposeError::Refused(_) | ProposeError::TooLarge { .. })) => {
-            tracing::warn!(%error, "ends of tasks were rejected");
+            tracing::warn!(%error, "task results were rejected");
             Ok(())
         }
         result => result.map(drop),

@@ -153,7 +153,7 @@ impl JobExecution {
         let clean_up =
             move || if has_begun { clear_but_keep_marker(&folder) } else { remove(&folder) };
         if let Err(error) = spawn_blocking(clean_up).await {
-            tracing::warn!(job = id, %error, "the files of a job stay");
+            tracing::warn!(job = id, %error, "cannot delete the files of a job");
         }
         end
     }
@@ -385,7 +385,7 @@ fn clear_but_keep_marker(folder: &Path) {
     if let Err(error) = clear_folder(folder)
         && error.kind() != ErrorKind::NotFound
     {
-        tracing::warn!(path = %folder.display(), %error, "the files of a job stay");
+        tracing::warn!(path = %folder.display(), %error, "cannot delete the files of a job");
     }
 }
 
@@ -494,7 +494,7 @@ fn remove(folder: &Path) {
     if let Err(error) = result
         && error.kind() != ErrorKind::NotFound
     {
-        tracing::warn!(path = %folder.display(), %error, "the folder of a job stays");
+        tracing::warn!(path = %folder.display(), %error, "cannot delete the folder of a job");
     }
 }
 

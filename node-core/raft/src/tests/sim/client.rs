@@ -246,7 +246,7 @@ fn result_of_response(operation: &Operation, response: &CoordinationResponse) ->
         (Operation::Variable(_), CoordinationResponse::Erased) => {
             OpResult::Variable(VariableRet::Erased)
         }
-        other => panic!("an answer to something else: {other:?}"),
+        other => panic!("a response to another request: {other:?}"),
     }
 }
 
@@ -259,7 +259,7 @@ fn result_of_error(operation: &Operation, error: &CoordinationError) -> OpResult
         (Operation::Variable(_), CoordinationError::VersionConflict { version, .. }) => {
             OpResult::Variable(VariableRet::Conflict(*version))
         }
-        other => panic!("a refusal of something else: {other:?}"),
+        other => panic!("an error for another request: {other:?}"),
     }
 }
 

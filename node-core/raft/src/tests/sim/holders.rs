@@ -222,7 +222,7 @@ impl Caller {
         if let CoordinationResponse::Held { token } = response {
             return Ok(LockRet::Held(token));
         }
-        assert_eq!(response, CoordinationResponse::Free, "an answer to something else");
+        assert_eq!(response, CoordinationResponse::Free, "a response to another request");
         Ok(LockRet::Freed)
     }
 
@@ -304,7 +304,7 @@ impl Pending {
                     (CoordinationError::Fenced { .. }, false) => {
                         Some(OpResult::Lock(LockRet::Fenced))
                     }
-                    other => panic!("a refusal of something else: {other:?}"),
+                    other => panic!("an error for another request: {other:?}"),
                 }
             }
             Err(ProposeError::Unknown | ProposeError::Stopped { .. }) => {

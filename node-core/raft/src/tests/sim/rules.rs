@@ -103,7 +103,9 @@ impl Rules {
                 .applied
                 .get(index)
                 .is_none_or(|(applied_hash, _)| *applied_hash != hash(bytes));
-            self.require(is_uncommitted, || format!("durability: n{machine} takes {index} back"));
+            self.require(is_uncommitted, || {
+                format!("durability: n{machine} discards entry {index}")
+            });
         }
     }
 
@@ -146,7 +148,7 @@ impl Rules {
         state: impl FnOnce() -> Vec<u8>,
     ) {
         let Some(log) = self.logs.get(&machine).cloned() else { return };
-        self.trace(|| format!("n{machine} took in {indices:?}"));
+        self.trace(|| format!("n{machine} applied {indices:?}"));
         let last = *indices.end();
         let entries = read(&log, indices);
         let Some(committer) = entries.last().map(|entry| entry.log_id.leader_id) else { return };
@@ -155,7 +157,7 @@ impl Rules {
             let hash = hash_entry(entry);
             let (first, _) =
                 *self.applied.entry(index).or_insert((hash, (committer.term, committer.node_id)));
-            self.require(first == hash, || format!("n{machine} took in another entry {index}"));
+            self.require(first == hash, || format!("n{machine} applied a different entry {index}"));
         }
         let hash = hash(&state());
         let first = *self.states.entry(last).or_insert(hash);

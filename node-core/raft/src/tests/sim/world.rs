@@ -237,7 +237,7 @@ impl World {
             }
         }
         let voters = voters_for(self.machines.len());
-        self.wait_until("the group is whole", |world| {
+        self.wait_until("the Raft group has all its members", |world| {
             let is_complete =
                 |view: &GroupView| view.leader.is_some() && voter_count(view) == voters;
             world.views().all(|view| view.is_some_and(|view| is_complete(&view)))

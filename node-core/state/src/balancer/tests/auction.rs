@@ -17,7 +17,11 @@ const MS: u64 = 1_000_000;
 fn lowest_ask_wins_and_is_paid_the_second_price() {
     let mut pool = pool(&[(1, 2_000, 3), (2, 1_000, 4), (3, 4_000, 9)]);
 
-    assert_eq!(pool.award(credits(50)), Ok((agent(1), credits(6))), "4 is asked, and 6 is next");
+    assert_eq!(
+        pool.award(credits(50)),
+        Ok((agent(1), credits(6))),
+        "the winner asks 4, and the next ask is 6"
+    );
 }
 
 #[test]
@@ -30,7 +34,11 @@ fn second_price_comes_from_another_node() {
 #[test]
 fn price_never_exceeds_the_maximum_of_the_task() {
     let mut single_bidder = pool(&[(1, 1_000, 3)]);
-    assert_eq!(single_bidder.award(credits(50)), Ok((agent(0), credits(50))), "there is no second");
+    assert_eq!(
+        single_bidder.award(credits(50)),
+        Ok((agent(0), credits(50))),
+        "there is no second price"
+    );
 
     let mut two_bidders = pool(&[(1, 1_000, 3), (2, 1_000, 9)]);
     assert_eq!(two_bidders.award(credits(5)), Ok((agent(0), credits(5))));
@@ -44,7 +52,7 @@ fn ask_above_the_payment_does_not_win() {
     assert_eq!(pool.award(credits(2)), Err(too_expensive));
     pool.award(credits(3)).unwrap();
     let too_expensive = NoCandidate::TooExpensive { least: credits(6), most: credits(3) };
-    assert_eq!(pool.award(credits(3)), Err(too_expensive), "each task in flight makes it dearer");
+    assert_eq!(pool.award(credits(3)), Err(too_expensive), "each task in flight raises the ask");
 }
 
 #[test]
@@ -77,7 +85,11 @@ fn newcomer_is_tried_with_one_task_at_the_price_of_the_others() {
     pool.set(&agent(7), AgentWorker { pace_us: None, ..worker(2, 5_000, 0) });
 
     assert_eq!(pool.award(credits(50)), Ok((agent(7), credits(3))));
-    assert_eq!(pool.award(credits(50)), Ok((agent(0), credits(50))), "it is no second yet");
+    assert_eq!(
+        pool.award(credits(50)),
+        Ok((agent(0), credits(50))),
+        "an unmeasured agent sets no second price"
+    );
 }
 
 #[test]
@@ -123,7 +135,11 @@ fn pace_is_measured_between_completions_without_queueing() {
 
     let interval_us = pace.value(0).unwrap();
     assert!((18_000..=21_000).contains(&interval_us), "{interval_us}");
-    assert_eq!(pace.value(60 * SECOND), Some(interval_us / 2), "who had nothing for a minute");
+    assert_eq!(
+        pace.value(60 * SECOND),
+        Some(interval_us / 2),
+        "the interval is halved after an idle minute"
+    );
 }
 
 #[test]

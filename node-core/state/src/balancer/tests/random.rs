@@ -153,7 +153,7 @@ fn check_steps(previous_tasks: &BTreeMap<u64, Task>, tasks: &Tasks, seed: u64) {
         {
             assert!(
                 old == new && previous.attempt == current.attempt,
-                "seed {seed}: {id} went on elsewhere"
+                "seed {seed}: {id} continued on another agent"
             );
         }
     }

@@ -237,7 +237,7 @@ fn results_are_bounded_and_none_is_lost_to_another_queue() {
         |task: &TaskView| task.reason.as_deref() == Some("its result is no longer kept");
     let evicted_count = views.tasks.iter().filter(|task| is_evicted(task)).count();
     assert!((1..30).contains(&evicted_count), "{evicted_count}");
-    assert!(views.tasks[..evicted_count].iter().all(is_evicted), "the oldest go first");
+    assert!(views.tasks[..evicted_count].iter().all(is_evicted), "the oldest are dropped first");
     assert_eq!(tasks.views(&[999], 0), Err(TaskError::UnknownTask { task: 999 }));
 }
 
@@ -352,7 +352,7 @@ fn late_task_stays_with_its_agent() {
 
     assert_eq!(next_agent(&tasks, &[1, 2, 3]), Some(agent(1)));
     assert_eq!(next_agent(&tasks, &[2]), Some(agent(2)), "the first is gone");
-    assert_eq!(tasks.get(id).unwrap().call_key(id), key, "it takes the call up");
+    assert_eq!(tasks.get(id).unwrap().call_key(id), key, "the call keeps its idempotency key");
 }
 
 /// Returns the agent that a steward chooses next for the only task, among the `running` agents.

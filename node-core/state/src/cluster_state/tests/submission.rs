@@ -62,12 +62,12 @@ fn key_of_another_task_or_caller_is_refused() {
     let conflicting_tasks = [task(), other_task].map(|task| keyed("new", ONE, None, task));
     assert!(
         log.submit(conflicting_tasks.into()).is_err(),
-        "nor are two tasks of one submission the same"
+        "two different tasks of one submission cannot share a key"
     );
     assert_eq!(
         log.submit(vec![keyed("k", TWO, None, task())]),
         first_result,
-        "people ask where they can"
+        "a retry through another node gets the same response"
     );
     assert_eq!(log.state.tasks().open_count(), 1);
 }

@@ -9,7 +9,11 @@ use crate::coordination::{Barrier, CoordinationCommand, CoordinationError, Coord
 fn barrier_opens_when_all_parties_arrive_and_is_reusable() {
     let mut log = Log::default();
     let first = log.expect_generation(arrive("a", 3));
-    assert_eq!(log.expect_generation(arrive("a", 3)), first, "who comes twice is there once");
+    assert_eq!(
+        log.expect_generation(arrive("a", 3)),
+        first,
+        "a party that arrives twice counts once"
+    );
     assert_eq!(
         log.execute(arrive("b", 3)),
         Ok(CoordinationResponse::Arrived { generation: first, missing: 1 })
@@ -24,7 +28,10 @@ fn barrier_opens_when_all_parties_arrive_and_is_reusable() {
     );
 
     assert_eq!(log.barrier_outcome(first), Some(&BarrierOutcome::Opened));
-    assert!(log.expect_generation(arrive("a", 2)) > first, "another number may meet the next time");
+    assert!(
+        log.expect_generation(arrive("a", 2)) > first,
+        "the next generation may have another number of parties"
+    );
 }
 
 #[test]
@@ -39,7 +46,11 @@ fn barrier_breaks_for_all_and_names_the_party_that_left() {
         cause,
     };
     log.execute(leave(generation, "stranger", BarrierBreak::Left)).unwrap();
-    assert_eq!(log.barrier_outcome(generation), None, "who was not there cannot go");
+    assert_eq!(
+        log.barrier_outcome(generation),
+        None,
+        "a party that never arrived cannot break the barrier"
+    );
 
     log.execute(leave(generation, "b", BarrierBreak::TimedOut)).unwrap();
 
@@ -47,7 +58,7 @@ fn barrier_breaks_for_all_and_names_the_party_that_left() {
     assert_eq!(log.barrier_outcome(generation), Some(&broken));
     let next = log.expect_generation(arrive("a", 3));
     log.execute(leave(generation, "a", BarrierBreak::Left)).unwrap();
-    assert_eq!(log.barrier_outcome(next), None, "the generation before is over");
+    assert_eq!(log.barrier_outcome(next), None, "the previous generation has ended");
     log.execute(CoordinationCommand::Depart { node: NODE, before: log.index }).unwrap();
     let lost = BarrierOutcome::Broken { by: holder("a"), cause: BarrierBreak::NodeLost };
     assert_eq!(log.barrier_outcome(next), Some(&lost));

@@ -75,7 +75,7 @@ fn revoked_holder_is_fenced_and_the_next_waiter_is_granted() {
     assert_eq!(
         log.execute(CoordinationCommand::Revoke { lock: lock(), token }),
         fenced_error,
-        "b keeps what it came to hold"
+        "a stale token does not revoke the lease of b"
     );
     assert_eq!(log.first_lease().holder, holder("b"));
     assert!(log.first_lease().token > token);
@@ -223,7 +223,7 @@ fn agent_and_session_of_one_name_are_two_holders() {
     };
     let Ok(CoordinationResponse::Held { token }) = log.execute_as_agent("a", acquire_as_agent)
     else {
-        panic!("it is free")
+        panic!("the lock is free")
     };
 
     let holder = LeaseHolder::agent(NODE, name("a"));
@@ -317,7 +317,10 @@ fn resigned_leader_is_succeeded_under_a_later_term() {
     let election = || LockKey::election(name("lead"));
     let term = log.expect_token(acquire_permit(election(), "a", 1, true));
     log.execute(acquire_permit(election(), "b", 1, true)).unwrap();
-    assert!(log.state.lock_state(&LockKey::lock(name("lead"))).is_none(), "names are of a kind");
+    assert!(
+        log.state.lock_state(&LockKey::lock(name("lead"))).is_none(),
+        "locks and elections have separate names"
+    );
 
     log.execute(CoordinationCommand::Release { lock: election(), token: term }).unwrap();
 
@@ -337,7 +340,11 @@ fn waiters_of_a_lost_node_are_removed() {
 
     let queue = &log.state.lock_state(&lock()).unwrap().queue;
     assert_eq!(queue.iter().map(|waiter| &waiter.holder).collect::<Vec<_>>(), [&holder("c")]);
-    assert_eq!(log.first_lease().holder, holder("a"), "what is held ends with its lease");
+    assert_eq!(
+        log.first_lease().holder,
+        holder("a"),
+        "a held lock is released when its lease expires"
+    );
 }
 
 #[test]

@@ -64,11 +64,15 @@ fn writes_since_returns_every_write_or_reports_a_gap() {
     assert_eq!(
         count_writes_since(&log, first_version),
         (Variable::HISTORY + 1, false),
-        "the first after it is gone"
+        "the next write is no longer in the history"
     );
     log.execute(CoordinationCommand::Erase { variable: name("mode"), expected: None }).unwrap();
     let recreated_version = log.expect_version(write("second", None));
-    assert_eq!(count_writes_since(&log, versions[0]), (1, false), "it was away meanwhile");
+    assert_eq!(
+        count_writes_since(&log, versions[0]),
+        (1, false),
+        "the variable was removed in between"
+    );
     assert_eq!(count_writes_since(&log, recreated_version), (0, true));
 }
 
@@ -163,7 +167,7 @@ fn variable_is_written_only_at_the_version_expected() {
     assert_eq!(log.execute(current_erase), Ok(CoordinationResponse::Erased));
     assert!(
         log.expect_version(write("three", Some(0))) > second_version,
-        "a version never comes again"
+        "a version is never reused"
     );
 }
 

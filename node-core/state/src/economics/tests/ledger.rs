@@ -171,7 +171,7 @@ fn audit_finds_a_balance_that_was_tampered_with() {
     json["accounts"][Account::Owner(ADA).to_string()]["balance"] = 1_001.into();
     let ledger: Ledger = serde_json::from_value(json).unwrap();
 
-    assert_eq!(ledger.audit().faults.len(), 2, "the balance, and the sum");
+    assert_eq!(ledger.audit().faults.len(), 2, "one fault for the balance, and one for the sum");
 }
 
 #[test]

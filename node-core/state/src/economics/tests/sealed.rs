@@ -22,7 +22,7 @@ fn winner_pays_its_bid_under_first_price_and_the_next_under_vickrey() {
         assert_eq!(
             log.proceed(id, AuctionPhase::Revealing),
             Ok(AuctionPhase::Sold),
-            "at once: all are open"
+            "the auction ends early: all bids are revealed"
         );
         assert_eq!(log.sale(id), Some((Account::Owner(BEN), 300, price)), "{kind}");
         let paid = i64::try_from(price).unwrap();
@@ -67,11 +67,7 @@ fn unrevealed_bid_forfeits_a_tenth_of_the_highest() {
     let id = log.open("first_price", &[]);
     log.commit(BEN, id, 300).unwrap();
     log.commit(CAL, id, 200).unwrap();
-    assert_eq!(
-        log.owner_balance(BEN),
-        900,
-        "the deposit follows from what it has, not from what it bids"
-    );
+    assert_eq!(log.owner_balance(BEN), 900, "the deposit depends on the balance, not on the bid");
     log.finish_phase(id);
     log.reveal(CAL, id, 200).unwrap();
 
@@ -166,7 +162,7 @@ fn no_amount_is_shown_or_held_before_all_bids_are_open() {
     log.reveal(CAL, id, 200).unwrap();
 
     assert_eq!(log.displayed_bids(id), [(None, BidState::Sealed), (None, BidState::Revealed)]);
-    assert_eq!(*log.state.ledger(), before, "holds and balances do not tell it either");
+    assert_eq!(*log.state.ledger(), before, "holds and balances do not reveal the bid either");
     log.reveal(BEN, id, 300).unwrap();
     log.finish_phase(id);
     let ben = Some(credits(300));

@@ -40,7 +40,10 @@ fn credits_are_conserved_and_every_hold_ends_for_every_seed() {
         assert_eq!(ledger.audit().faults, [], "seed {seed}");
         (sold, refused) = (sold + run.sold, refused + run.refused);
     }
-    assert!(sold > SEEDS && refused > SEEDS, "something happens: {sold} sold, {refused} refused");
+    assert!(
+        sold > SEEDS && refused > SEEDS,
+        "the run is not trivial: {sold} sold, {refused} refused"
+    );
 }
 
 /// The order in which sealed bids are revealed gives no bidder an advantage.

@@ -55,7 +55,7 @@ fn wider_bulkhead_admits_queued_calls_first() {
     assert_eq!(bulkhead.enter(&wide, || 7), Err(BulkheadFull { running: 2, queued: 2 }));
     assert_eq!((bulkhead.advance(&wide), bulkhead.advance(&wide)), (Some(2), Some(3)));
 
-    assert!(bulkhead.enter(&RULE, || 7).is_ok(), "the line is free again");
+    assert!(bulkhead.enter(&RULE, || 7).is_ok(), "the queue has room again");
 }
 
 /// Q4 against a model, for any order of inputs.
@@ -81,7 +81,7 @@ fn bulkhead_never_exceeds_its_limit_for_every_seed() {
                     bulkhead.leave();
                     running -= 1;
                     while let Some(next) = bulkhead.advance(&RULE) {
-                        assert_eq!(queue.remove(0).1, next, "seed {seed}: in turn");
+                        assert_eq!(queue.remove(0).1, next, "seed {seed}: in FIFO order");
                         running += 1;
                     }
                 }

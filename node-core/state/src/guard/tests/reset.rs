@@ -49,7 +49,7 @@ fn reset_refills_the_rate_of_the_cluster_in_the_log_and_on_the_node() {
     assert_eq!(request_token(&mut log).count, 1);
     assert!(matches!(limiter.take(at(0), &rule, None, 1), TokenDecision::Draw(_)));
     let grant @ TokenGrant { count: 0, .. } = request_token(&mut log) else {
-        panic!("it is used up")
+        panic!("the rate is exhausted")
     };
     limiter.on_grant(at(0), at(0), &rule, None, Some(grant));
     assert!(matches!(limiter.take(at(500), &rule, None, 1), TokenDecision::Limited(_)));

@@ -31,7 +31,7 @@ fn shares_are_whole_and_max_min_fair_for_every_seed() {
         assert_eq!(
             shares.iter().sum::<u64>(),
             expected_total,
-            "seed {seed}: all that is wanted, or there is"
+            "seed {seed}: the total demand or the whole capacity is allocated"
         );
         let fractional = fractional_shares(capacity, &demands, &weights);
         for index in 0..count {

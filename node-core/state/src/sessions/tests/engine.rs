@@ -105,7 +105,7 @@ fn start_and_end_are_published_once() {
         EventKind::SessionEnded { outcome, summary, .. },
     ] = log.events.as_slice()
     else {
-        panic!("two facts: {:?}", log.events);
+        panic!("two events: {:?}", log.events);
     };
     assert_eq!((*session, *outcome), (vote, SessionOutcome::Cancelled));
     assert_eq!(summary.as_str(), "enough");

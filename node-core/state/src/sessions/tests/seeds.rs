@@ -54,7 +54,7 @@ fn every_session_ends_once_and_counts_each_response_once_for_every_seed() {
         }
 
         let final_state = log.session(session).clone();
-        assert!(final_state.end.is_some(), "seed {seed}: it ends");
+        assert!(final_state.end.is_some(), "seed {seed}: the session ends");
         let mut answers: Vec<_> = final_state
             .journal
             .iter()
@@ -68,7 +68,11 @@ fn every_session_ends_once_and_counts_each_response_once_for_every_seed() {
         answers.dedup();
         assert_eq!(answers.len(), answer_count, "seed {seed}: {:?}", final_state.journal);
         log.apply(STEWARD, SessionCommand::Cancel { session, reason: String::new() }).unwrap_err();
-        assert_eq!(log.session(session), &final_state, "seed {seed}: the end stays");
+        assert_eq!(
+            log.session(session),
+            &final_state,
+            "seed {seed}: an ended session does not change"
+        );
         assert_eq!(log.events.len(), 2, "seed {seed}");
         settled += u64::from(matches!(
             final_state.end,

@@ -100,5 +100,5 @@ fn vote_ends_early_only_when_the_winner_is_certain() {
             assert_eq!(early_winner, reference_winner, "{rule} {ties} {combination}");
         }
     }
-    assert!(early_ends > 500, "it does end early: {early_ends}");
+    assert!(early_ends > 500, "some votes end early: {early_ends}");
 }

@@ -110,7 +110,7 @@ fn weighted_vote_ends_early_only_when_the_verdict_is_certain() {
             "{combination}"
         );
     }
-    assert!(early_ends > 20, "it does end early: {early_ends}");
+    assert!(early_ends > 20, "some votes end early: {early_ends}");
 }
 
 fn assess(log: &mut Log, agent: &str, percent: u8) {

@@ -85,7 +85,7 @@ async fn start(
     let start = Command::StartAgent { spec: Box::new(spec), pin: Some(node_id), replace: false };
     node.command(node.id(), start).await?;
     until(format!("{name} runs"), STEP_TIMEOUT, async || {
-        node.lookup(&name).map(drop).ok_or_else(|| "it has no route".to_owned())
+        node.lookup(&name).map(drop).ok_or_else(|| "the agent has no route".to_owned())
     })
     .await
 }

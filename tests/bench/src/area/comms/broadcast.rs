@@ -44,7 +44,7 @@ pub(super) async fn durations_ms(
     let messages = node.messages();
     until("all answer", STEP_TIMEOUT, async || {
         let failures = messages.call_all(calls()).await.into_iter().filter(Result::is_err).count();
-        if failures == 0 { Ok(()) } else { Err(format!("{failures} do not")) }
+        if failures == 0 { Ok(()) } else { Err(format!("{failures} agents do not answer")) }
     })
     .await?;
     let mut times = Vec::new();

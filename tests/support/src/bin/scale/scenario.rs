@@ -125,7 +125,7 @@ impl Scenario {
         let mut latencies_ms = Vec::new();
         while !pending_nodes.is_empty() {
             if self.world.now() - started_at > STEP_TIMEOUT {
-                return Err(format!("{} nodes have not heard of {name}", pending_nodes.len()));
+                return Err(format!("{} nodes have not learned of {name}", pending_nodes.len()));
             }
             self.world.run_for(POLL_INTERVAL);
             let elapsed_ms = (self.world.now() - started_at).as_secs_f64() * 1_000.0;

@@ -35,7 +35,7 @@ pub(super) async fn reveal_all(market: Market, host: Host, auction: u64) {
         for offers in offers.chunks(AuctionCommand::MAX_OFFERS) {
             let command = AuctionCommand::Offer { auction, offers: offers.to_vec() };
             if let Err(error) = market.propose(command, None).await {
-                tracing::debug!(auction, %error, "bids are not opened yet");
+                tracing::debug!(auction, %error, "bids are not revealed yet");
             }
         }
         sleep(RETRY_DELAY).await;

@@ -175,7 +175,7 @@ impl BiddingAgents {
                 }
                 Ok(_) => {}
                 Err(error) => {
-                    tracing::debug!(auction = self.auction, %error, "bids are not agreed on yet");
+                    tracing::debug!(auction = self.auction, %error, "bids are not committed yet");
                     return false;
                 }
             }
