@@ -163,6 +163,6 @@ fn check_loss_alert(node: &Node, state: &str) -> Result<(), String> {
 fn count_loss_episodes(node: &Node, kind: &str) -> usize {
     let page = node.get("event.query", &json!({ "kinds": [kind], "limit": 1_000 }));
     let events = page["events"].as_array().unwrap();
-    let loss_events = events.iter().filter(|event| event["fact"]["rule"] == "node_lost");
-    loss_events.map(|event| event["fact"]["episode"].to_string()).collect::<BTreeSet<_>>().len()
+    let loss_events = events.iter().filter(|event| event["payload"]["rule"] == "node_lost");
+    loss_events.map(|event| event["payload"]["episode"].to_string()).collect::<BTreeSet<_>>().len()
 }

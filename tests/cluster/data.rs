@@ -98,7 +98,7 @@ fn kill_host_node(cluster: &mut Cluster, journal: &Journal, instance: &Value) ->
     }
     let events = observer.cli_ok(&["event", "query", "--kind", "data_restored"]);
     let event = &events["events"][0];
-    assert_eq!(event["fact"]["node"], victim.id(), "{events}");
+    assert_eq!(event["payload"]["node"], victim.id(), "{events}");
     check_age(event, &first_report, &earlier_reports);
     cluster.await_all();
     first_report
@@ -135,7 +135,7 @@ fn check_age(event: &Value, first_report: &Value, earlier_reports: &[Value]) {
     };
     let written_ms = earlier_reports.iter().rfind(is_in_copy).unwrap()["ms"].as_u64().unwrap();
     let age = event["stamp"]["wall"].as_u64().unwrap() - written_ms;
-    let reported_age = event["fact"]["age_ms"].as_u64().unwrap();
+    let reported_age = event["payload"]["age_ms"].as_u64().unwrap();
     assert!(reported_age.abs_diff(age) < AGE_TOLERANCE_MS, "{reported_age} ms instead of {age} ms");
 }
 

@@ -184,7 +184,7 @@ fn blocks(text: &str) -> Vec<(usize, bool, String)> {
         let is_on_second = SECOND_NODE_PREFIXES.iter().any(|(start, _)| command.starts_with(start));
         match blocks.last_mut() {
             Some((_, block_is_on_second, block)) if *block_is_on_second == is_on_second => {
-                block.extend([command, "\n"])
+                block.extend([command, "\n"]);
             }
             _ => blocks.push((number, is_on_second, format!("{command}\n"))),
         }

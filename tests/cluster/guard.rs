@@ -116,7 +116,7 @@ fn breaker_opens_for_all_nodes_and_is_reset_on_all() {
         let events = first.get("event.query", &query)["events"].clone();
         let transitions = events.as_array().into_iter().flatten();
         let transitions: Vec<_> =
-            transitions.map(|event| (&event["origin"], &event["fact"]["to"])).collect();
+            transitions.map(|event| (&event["origin"], &event["payload"]["to"])).collect();
         let expected_transitions =
             [(third, "reset"), (second, "opened")].map(|(node, to)| (json!(node.id()), json!(to)));
         let expected_transitions: Vec<_> =

@@ -190,7 +190,7 @@ impl RoundState {
                 [Operation::Counter(CounterOp::Read), Operation::Variable(VariableOp::Read)]
             {
                 match self.ask(&caller, &object, &operation, node) {
-                    Some(OpResult::Undone) | None => return Err(format!("{object} is not read")),
+                    Some(OpResult::NoEffect) | None => return Err(format!("{object} is not read")),
                     Some(_) => {}
                 }
             }
@@ -238,7 +238,7 @@ impl Client {
                 Some(OpResult::Variable(
                     VariableRet::Wrote(version)
                     | VariableRet::Conflict(version)
-                    | VariableRet::Was(Some((_, version))),
+                    | VariableRet::Read(Some((_, version))),
                 )) => self.version = version,
                 _ => {}
             }
@@ -317,7 +317,7 @@ fn parse_result(operation: &Operation, response: &Value) -> OpResult {
         Operation::Variable(VariableOp::Read) => {
             let variable = &response["found"];
             let version = variable["version"].as_u64();
-            OpResult::Variable(VariableRet::Was(
+            OpResult::Variable(VariableRet::Read(
                 version.map(|variable_version| (parse_field(variable, "value"), variable_version)),
             ))
         }
@@ -328,7 +328,7 @@ fn parse_result(operation: &Operation, response: &Value) -> OpResult {
 /// Returns the result that an error implies; `None` if the request may have been applied.
 fn result_of_error(operation: &Operation, error: &ErrorResponse) -> Option<OpResult> {
     match error.code.as_str() {
-        "no_quorum" | "no_leader" => Some(OpResult::Undone),
+        "no_quorum" | "no_leader" => Some(OpResult::NoEffect),
         "coordination_rejected" => {
             Some(coordination_result(operation, &serde_json::from_str(&error.text).unwrap()))
         }

@@ -42,7 +42,7 @@ fn joiner_brings_its_agents_and_replays_what_the_cluster_lacks() {
     eventually("the conflict is reported", TIMEOUT, || {
         let query = json!({ "kinds": ["agent_conflicted"] });
         let events = host.get("event.query", &query)["events"].clone();
-        if events[0]["fact"]["name"] == "shared" { Ok(()) } else { Err(events.to_string()) }
+        if events[0]["payload"]["name"] == "shared" { Ok(()) } else { Err(events.to_string()) }
     });
     assert!(guest.data().join("group").join(old_cluster_id).is_dir(), "the old log stays");
     assert_eq!(guest.cli_ok(&["variable", "get", "alone"])["found"]["value"], "kept");

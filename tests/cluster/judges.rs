@@ -78,7 +78,7 @@ fn start_models(cluster: &Cluster, file: &Path) {
         let models = models.iter().map(|(model, _)| json!(model));
         command.as_array_mut().unwrap().extend(models);
         let runtime = json!({ "kind": "program", "command": command });
-        let spec = json!({ "name": name, "runtime": runtime, "ports": [{ "speaks": "openai" }] });
+        let spec = json!({ "name": name, "runtime": runtime, "ports": [{ "protocol": "openai" }] });
         node.get("agent.start", &json!({ "spec": spec, "pin": node.id() }));
     }
     for (index, node) in [first, first, second].into_iter().enumerate() {

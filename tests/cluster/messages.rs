@@ -93,7 +93,7 @@ fn subscribers_on_all_nodes_receive_a_publication() {
         ask(&cluster, 1, "event.append", &json!({ "events": [{ "type": kind }] }));
     }
     eventually("the agent receives the event", TIMEOUT, || {
-        let event_kind = received_messages(&cluster, 0)[3]["fact"].clone();
+        let event_kind = received_messages(&cluster, 0)[3]["payload"].clone();
         let is_expected =
             (&event_kind["type"], &event_kind["source"]) == (&json!("shop.order"), &json!("m2"));
         if is_expected { Ok(()) } else { Err(event_kind.to_string()) }

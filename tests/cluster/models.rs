@@ -111,7 +111,7 @@ fn chat_streams_from_another_computer_survives_a_lost_server_and_wakes_a_lost_co
     let _server = ForeignServer(first.lan().inside(first.host(), spawn));
     let command = ["python3", "-c", SERVER, death_marker, "${PORT}", "both"];
     let runtime = json!({ "kind": "program", "command": command });
-    let spec = json!({ "name": "own", "runtime": runtime, "ports": [{ "speaks": "openai" }] });
+    let spec = json!({ "name": "own", "runtime": runtime, "ports": [{ "protocol": "openai" }] });
     second.get("agent.start", &json!({ "spec": spec, "pin": second.id() }));
 
     eventually("the server is found", TIMEOUT, || {

@@ -45,7 +45,7 @@ fn no_request_fails_while_a_service_moves_or_loses_its_node() {
             let (victim, client) = victim_and_client(&cluster);
             for (label, event) in [("move", relocate as Outage), (label, outage)] {
                 let longest_waits = with_request_load(&mut cluster, client, |cluster| {
-                    event(cluster, victim, client)
+                    event(cluster, victim, client);
                 });
                 let [single_ms, replicated_ms] = longest_waits.map(|wait| wait.as_millis());
                 println!(

@@ -67,5 +67,5 @@ fn check_should_run(node: &Node, agent: &str, should_run: bool) -> Result<(), St
 
 fn count_events(page: &Value, kind: &str) -> usize {
     let events = page["events"].as_array().unwrap();
-    events.iter().filter(|event| event["fact"]["kind"] == kind).count()
+    events.iter().filter(|event| event["payload"]["kind"] == kind).count()
 }

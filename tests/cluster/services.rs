@@ -43,7 +43,7 @@ fn service_has_one_address_on_every_node() {
 /// Returns the specification of a web service that also listens at the TCP port `ECHO_PORT`.
 pub(crate) fn photos() -> Value {
     let mut service = site("photos");
-    service["ports"] = json!([{ "name": "echo", "speaks": "tcp", "number": ECHO_PORT }, {}]);
+    service["ports"] = json!([{ "name": "echo", "protocol": "tcp", "number": ECHO_PORT }, {}]);
     service
 }
 

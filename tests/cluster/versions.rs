@@ -109,7 +109,7 @@ fn check_relay_through_older_node(cluster: &mut Cluster, from: usize, to: usize)
 fn last_tide_seq(node: &Node, origin: &str) -> Option<u64> {
     let page = node.get("event.query", &json!({ "limit": 1000 }));
     let events = page["events"].as_array()?.iter();
-    let tides = events.filter(|event| event["fact"]["kind"] == "tide_turned");
+    let tides = events.filter(|event| event["payload"]["kind"] == "tide_turned");
     tides.filter(|event| event["origin"] == origin).filter_map(|event| event["seq"].as_u64()).max()
 }
 

@@ -216,7 +216,7 @@ fn member_that_is_missing_at_the_start_of_a_node_is_reported() {
     each_seed("alerts::member_that_is_missing", 0..40, |seed| {
         let mut world = settled_cluster(seed);
         let [dead, leaver, starter] = [0, 1, 2];
-        let dead_name = world.sees(starter, dead).unwrap().name;
+        let dead_name = world.node_view(starter, dead).unwrap().name;
         world.kill(dead);
         world.command(leaver, Command::Leave);
         world.run_for(Duration::from_secs(1));
@@ -369,8 +369,8 @@ fn check_alert_state(
 /// Number of raised and of cleared alerts in the events.
 fn event_counts(world: &World) -> (usize, usize) {
     let kinds = events(world);
-    let is_raised = |kind: &EventKind| matches!(kind.known(), EventKind::AlertRaised { .. });
-    let is_cleared = |kind: &EventKind| matches!(kind.known(), EventKind::AlertCleared { .. });
+    let is_raised = |kind: &EventKind| matches!(kind.base_kind(), EventKind::AlertRaised { .. });
+    let is_cleared = |kind: &EventKind| matches!(kind.base_kind(), EventKind::AlertCleared { .. });
     let raised = kinds.iter().filter(|(_, _, kind)| is_raised(kind));
     let cleared = kinds.iter().filter(|(_, _, kind)| is_cleared(kind));
     (raised.count(), cleared.count())
@@ -389,7 +389,7 @@ fn events(world: &World) -> Vec<(NodeId, u64, EventKind)> {
     let mut seen = BTreeSet::new();
     let events = world.machines().iter().flat_map(|machine| &machine.disk.events);
     let unique_events = events.filter(|event| seen.insert((event.origin, event.seq)));
-    unique_events.map(|event| (event.origin, event.seq, event.fact.clone())).collect()
+    unique_events.map(|event| (event.origin, event.seq, event.payload.clone())).collect()
 }
 
 fn expect(what: &str, holds: bool) -> Result<(), Violation> {

@@ -45,7 +45,7 @@ fn wrong_clock_has_no_lasting_effect() {
         set_clocks(&mut world, -error);
         world.run_for(Duration::from_secs(30));
 
-        assert_eq!(world.copies(&stopped_agent), [], "a write under the wrong clock counts");
+        assert_eq!(world.instances(&stopped_agent), [], "a write under the wrong clock counts");
         for index in 0..3 {
             assert_eq!(world.node(index).unwrap().status().problems, [], "n{index}");
         }
@@ -96,7 +96,7 @@ fn restart_under_a_later_epoch(
     let old_epoch = epoch(world, agent);
     ask(world, index, Command::StopAgent { name: agent.clone() });
     settle(world, Duration::from_secs(10))?;
-    assert_eq!(world.copies(agent), [], "a later write of n{index} wins");
+    assert_eq!(world.instances(agent), [], "a later write of n{index} wins");
     ask(world, index, covey_sim::workload::start(agent.clone(), true));
     settle(world, Duration::from_secs(10))?;
     assert!(epoch(world, agent) > old_epoch);
@@ -108,6 +108,6 @@ fn ask(world: &mut World, index: usize, command: Command) {
 }
 
 fn epoch(world: &World, agent: &Name) -> Epoch {
-    let [(_, epoch)] = world.copies(agent)[..] else { panic!("{:?}", world.copies(agent)) };
+    let [(_, epoch)] = world.instances(agent)[..] else { panic!("{:?}", world.instances(agent)) };
     epoch
 }

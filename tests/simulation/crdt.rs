@@ -192,7 +192,7 @@ fn local_variable_is_not_replicated_and_survives_a_restart() {
     );
     let scope_error =
         CoordinationError::OtherScope { name: name("own"), scope: ReplicationScope::Local };
-    assert_eq!(global_reply, Some(Err(CommandError::Merged(scope_error))));
+    assert_eq!(global_reply, Some(Err(CommandError::Crdt(scope_error))));
 }
 
 /// Increments a counter on all nodes under faults. All nodes must then agree on a value between the
@@ -219,7 +219,7 @@ fn count_under_faults(seed: u64, planted: Option<Planted>) -> Result<(), Violati
     for (ticket, delta) in increments {
         max_value += i128::from(delta);
         match world.reply(ticket) {
-            Some(Ok(CommandOutcome::Merged(CrdtOutcome::Counted { .. }))) => {
+            Some(Ok(CommandOutcome::Crdt(CrdtOutcome::Counted { .. }))) => {
                 min_value += i128::from(delta);
             }
             Some(Err(_)) | None => {}
@@ -263,7 +263,7 @@ fn expect_ok(reply: Option<Result<CommandOutcome, CommandError>>) -> Result<(), 
 }
 
 fn add(by: i64) -> Command {
-    Command::Merged(CrdtCommand::Count { counter: name("hits"), by })
+    Command::Crdt(CrdtCommand::Count { counter: name("hits"), by })
 }
 
 fn register(strategy: MergeStrategy) -> Command {
@@ -277,5 +277,5 @@ fn set(value: &str) -> Command {
 }
 
 fn change(variable: &str, reach: CrdtScope, command: VariableCommand) -> Command {
-    Command::Merged(CrdtCommand::Variable { variable: name(variable), reach, command })
+    Command::Crdt(CrdtCommand::Variable { variable: name(variable), reach, command })
 }

@@ -32,7 +32,7 @@ fn agent_waits_for_the_nodes_with_its_folder_for_every_seed() {
         (0..3).for_each(|index| world.power_off(index));
         world.boot(machine_without_copy);
         world.run_for(Duration::from_secs(60));
-        let early_copies = world.copies(&agent);
+        let early_copies = world.instances(&agent);
         world.boot_all();
         settle(&mut world, Duration::from_secs(40))?;
 
@@ -137,7 +137,7 @@ fn exclusive_agent_takes_its_folder_along_for_every_seed() {
 
         drop(world.ask(0, Command::MoveAgent { name: agent.clone(), to: pin }));
         let has_moved = |world: &World| {
-            matches!(world.copies(&agent)[..], [(at, _)] if at == to)
+            matches!(world.instances(&agent)[..], [(at, _)] if at == to)
                 && world.count(&agent).is_some()
         };
         let is_moved = world.run_until(Duration::from_secs(20), has_moved);
@@ -183,7 +183,7 @@ fn next_node_gets_the_replicas_that_do_not_fit_for_every_seed() {
         let is_backup = |index: &usize| *index != home && before[*index].is_some();
         let full_machine = (0..3).find(is_backup).unwrap();
 
-        world.full.insert(full_machine);
+        world.full_disks.insert(full_machine);
         assert!(world.call(0, &agent).is_some(), "seed {seed}");
         world.run_for(Duration::from_secs(5));
 
@@ -272,7 +272,7 @@ fn agent_whose_snapshots_fail_stays_with_its_data_for_every_seed() {
         let holder = machine_of(&world, &agent);
         let node = world.id(holder);
         let to = Some(world.id((holder + 1) % 3));
-        world.full.insert(holder);
+        world.full_disks.insert(holder);
         assert!(world.call(0, &agent).is_some(), "seed {seed}");
 
         drop(world.ask(0, Command::MoveAgent { name: agent.clone(), to }));

@@ -34,7 +34,7 @@ fn agent_starts_once_its_dependencies_run() {
         start_agent(&mut world, 1, spec_depending_on(&web, &db, OnLoss::Ignore));
         world.run_for(Duration::from_secs(2));
         assert_eq!(waiting_reasons(&world, &web).unwrap()[0], "waits for db, which does not exist");
-        assert_eq!(world.copies(&web), []);
+        assert_eq!(world.instances(&web), []);
 
         start_agent(&mut world, 2, workload::spec(db.clone()));
 
@@ -61,7 +61,7 @@ fn lost_dependency_triggers_the_configured_reaction() {
 
             world.ask(2, Command::StopAgent { name: db.clone() });
             world.run_for(Duration::from_secs(2));
-            assert_eq!(world.copies(&web).len(), copies_during_loss, "seed {seed} {loss:?}");
+            assert_eq!(world.instances(&web).len(), copies_during_loss, "seed {seed} {loss:?}");
             world.ask(0, Command::RestartAgent { name: db.clone() });
             world.run_for(Duration::from_secs(2));
 
@@ -104,7 +104,7 @@ fn flapping_agent_is_parked_alone() {
 
     for _ in 0..100 {
         world.run_for(Duration::from_millis(100));
-        for (machine, _) in world.copies(&flapping) {
+        for (machine, _) in world.instances(&flapping) {
             world.crash_agent(machine, &flapping);
         }
     }
@@ -115,7 +115,7 @@ fn flapping_agent_is_parked_alone() {
     assert!(
         healthy_agents
             .iter()
-            .all(|healthy| starts(&world, healthy) == 1 && world.copies(healthy).len() == 1)
+            .all(|healthy| starts(&world, healthy) == 1 && world.instances(healthy).len() == 1)
     );
 }
 
@@ -164,21 +164,21 @@ fn losing_instance_takes_its_tree_along_for_every_seed() {
             start_agent(&mut world, 1, AgentSpec { class: PartitionClass::AnyPartition, ..spec });
         }
         let is_running = all_run(&mut world, &[db.clone(), web.clone()], SOON);
-        let first_holder = world.copies(&db)[0].0;
+        let first_holder = world.instances(&db)[0].0;
         hold_name_and_join_group(&mut world, first_holder, &db);
         let cut = world.isolate(&[first_holder]);
         let both_run_twice =
-            |world: &World| [&db, &web].iter().all(|agent| world.copies(agent).len() == 2);
+            |world: &World| [&db, &web].iter().all(|agent| world.instances(agent).len() == 2);
         let was_split = world.run_until(Duration::from_secs(15), both_run_twice);
         world.run_for(Duration::from_secs(3));
-        for (machine, _) in world.copies(&db) {
+        for (machine, _) in world.instances(&db) {
             hold_name_and_join_group(&mut world, machine, &db);
         }
 
         world.restore_link(cut);
 
         settle(&mut world, Duration::from_secs(20))?;
-        let (holder, epoch) = world.copies(&db)[0];
+        let (holder, epoch) = world.instances(&db)[0];
         let id = world.id(holder);
         let is_consistent = (0..4).all(|index| {
             let registry = world.node(index).unwrap().registry();
@@ -188,10 +188,11 @@ fn losing_instance_takes_its_tree_along_for_every_seed() {
             owners.all(|owner| owner.node == id)
                 && members.iter().all(|member| (member.node, member.epoch) == (id, epoch))
         });
-        if is_running && was_split && is_consistent && world.copies(&web)[0].1 > epoch {
+        if is_running && was_split && is_consistent && world.instances(&web)[0].1 > epoch {
             return Ok(());
         }
-        let details = format!("{is_running} {was_split} {is_consistent} {:?}", world.copies(&web));
+        let details =
+            format!("{is_running} {was_split} {is_consistent} {:?}", world.instances(&web));
         Err(Violation::new("whole tree", details))
     });
 }

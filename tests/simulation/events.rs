@@ -162,10 +162,10 @@ fn flapping_node_causes_few_events_with_correct_totals() {
         let flapping = world.id(2);
         let down_events = world.machine(0).disk.events.iter().filter(|event| {
             let is_about_flapping = |node| event.origin == witness && node == flapping;
-            matches!(event.fact.known(), EventKind::MemberDown { node, .. } if is_about_flapping(*node))
+            matches!(event.payload.base_kind(), EventKind::MemberDown { node, .. } if is_about_flapping(*node))
         });
         let count_of =
-            |event: &Arc<EventRecord>| event.fact.repeats().map_or(1, |repeats| repeats.times);
+            |event: &Arc<EventRecord>| event.payload.repeats().map_or(1, |repeats| repeats.times);
         let (events, times) =
             down_events.fold((0, 0), |(n, sum), event| (n + 1, sum + count_of(event)));
         if events > 12 || times != 20 {

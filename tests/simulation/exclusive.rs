@@ -45,11 +45,11 @@ fn exclusive_agent_never_runs_twice_for_every_seed() {
             )?;
         }
         settle(&mut world, Duration::from_secs(40))?;
-        let has_one_instance = world.copies(&agent).len() == 1;
+        let has_one_instance = world.instances(&agent).len() == 1;
         if has_one_instance {
             Ok(())
         } else {
-            Err(Violation::new("the agent runs again", format!("{:?}", world.copies(&agent))))
+            Err(Violation::new("the agent runs again", format!("{:?}", world.instances(&agent))))
         }
     });
 }
@@ -62,11 +62,11 @@ fn majority_starts_the_agent_after_the_minority_stopped_it() {
 
         world.isolate(&[holder]);
         let end = world.now() + TAKEOVER_TIMEOUT;
-        while world.now() < end && world.copies(&agent).iter().all(|(at, _)| *at == holder) {
+        while world.now() < end && world.instances(&agent).iter().all(|(at, _)| *at == holder) {
             run_checking_single_instance(&mut world, &agent, Duration::from_millis(50))?;
         }
 
-        let copies = world.copies(&agent);
+        let copies = world.instances(&agent);
         assert!(copies.len() == 1 && copies[0].0 != holder, "seed {seed}: {copies:?}");
         Ok(())
     });
@@ -81,7 +81,7 @@ fn voter_side_of_two_nodes_runs_the_agent() {
         world.isolate(&[0]);
         run_checking_single_instance(&mut world, &agent, TAKEOVER_TIMEOUT)?;
 
-        assert_eq!(world.copies(&agent).len(), 1, "seed {seed}");
+        assert_eq!(world.instances(&agent).len(), 1, "seed {seed}");
         assert_eq!(machine_of(&world, &agent), 0, "seed {seed}: the first machine votes");
         Ok(())
     });
@@ -128,7 +128,7 @@ fn agent_that_is_moved_starts_as_soon_as_it_has_stopped() {
 
         drop(world.ask(0, Command::MoveAgent { name: agent.clone(), to: pin }));
         let end = world.now() + Duration::from_secs(5);
-        while world.now() < end && world.copies(&agent).iter().all(|(at, _)| *at != to) {
+        while world.now() < end && world.instances(&agent).iter().all(|(at, _)| *at != to) {
             run_checking_single_instance(&mut world, &agent, Duration::from_millis(50))?;
         }
 
@@ -161,7 +161,7 @@ fn run_checking_single_instance(
     let end = world.now() + span;
     while world.now() < end {
         world.run_for(Duration::from_millis(20));
-        let copies = world.copies(agent);
+        let copies = world.instances(agent);
         if copies.len() > 1 {
             return Err(Violation::new("S8", format!("{copies:?} at {:?}", world.now())));
         }

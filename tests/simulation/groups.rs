@@ -46,14 +46,14 @@ fn node_loss_counts_as_an_exit_of_its_agents() {
     each_seed("groups::node_loss_counts_as", 0..1_000, |seed| {
         let (mut world, members) = group(seed, GroupStrategy::OneForAll);
         let holder = machine_of(&world, &members[0]);
-        let old_epochs: Vec<_> = members.iter().map(|agent| world.copies(agent)[0].1).collect();
+        let old_epochs: Vec<_> = members.iter().map(|agent| world.instances(agent)[0].1).collect();
 
         world.kill(holder);
         world.run_for(Duration::from_secs(3));
 
         assert!(all_run(&mut world, &members, SOON), "seed {seed}");
         for (member, old_epoch) in members.iter().zip(old_epochs) {
-            assert!(world.copies(member)[0].1 > old_epoch, "seed {seed}: {member} kept running");
+            assert!(world.instances(member)[0].1 > old_epoch, "seed {seed}: {member} kept running");
         }
         Ok(())
     });
@@ -88,8 +88,8 @@ fn parked_sibling_stops_those_that_need_it_until_a_person_restarts_it() {
     }
 
     assert_eq!(world.agent(0, &members[1]).unwrap().phase, Some(AgentPhase::Failed));
-    assert_eq!(world.copies(&members[0]).len(), 1);
-    assert_eq!(world.copies(&members[2]), []);
+    assert_eq!(world.instances(&members[0]).len(), 1);
+    assert_eq!(world.instances(&members[2]), []);
     let reason = waiting_reasons(&world, &members[2]).unwrap();
     assert_eq!(reason[0], "b of its group keeps crashing");
     world.ask(2, Command::RestartAgent { name: members[1].clone() });
@@ -114,7 +114,7 @@ fn groups_stabilize_for_every_seed() {
         world.run_for(Duration::from_secs(3));
 
         let is_stable = world.starts.len() == start_count
-            && members.iter().all(|member| world.copies(member).len() == 1);
+            && members.iter().all(|member| world.instances(member).len() == 1);
         if is_stable {
             return Ok(());
         }

@@ -171,10 +171,10 @@ pub(crate) fn run_agent(world: &mut World, index: usize, name: &Name) -> usize {
     assert!(
         world.run_until(Duration::from_secs(5), |world| runs_everywhere(world, name)),
         "{name} does not run: {:?} {:?}",
-        world.copies(name),
+        world.instances(name),
         world.agent(index, name)
     );
-    world.copies(name)[0].0
+    world.instances(name)[0].0
 }
 
 /// Requests the start of an agent, and waits for the acknowledgement.
@@ -190,7 +190,7 @@ pub(crate) fn all_run(world: &mut World, names: &[Name], limit: Duration) -> boo
 
 /// Returns the machine that runs an agent.
 pub(crate) fn machine_of(world: &World, name: &Name) -> usize {
-    world.copies(name)[0].0
+    world.instances(name)[0].0
 }
 
 /// Returns the number of starts of an agent.
@@ -210,7 +210,7 @@ pub(crate) fn waiting_reasons(world: &World, name: &Name) -> Option<Vec<String>>
 /// Returns `true` if an agent has one instance, and every live node knows both its status and its
 /// route, which are replicated separately.
 pub(crate) fn runs_everywhere(world: &World, name: &Name) -> bool {
-    let [(holder, _)] = world.copies(name)[..] else { return false };
+    let [(holder, _)] = world.instances(name)[..] else { return false };
     let id = world.id(holder);
     world.live().all(|(index, _)| {
         let view = world.agent(index, name);

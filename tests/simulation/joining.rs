@@ -80,5 +80,5 @@ fn conflicts(world: &World) -> Vec<Name> {
     let conflict = |kind: &EventKind| {
         if let EventKind::AgentConflicted { name } = kind { Some(name.clone()) } else { None }
     };
-    own_events.filter_map(|event| conflict(&event.fact)).collect()
+    own_events.filter_map(|event| conflict(&event.payload)).collect()
 }

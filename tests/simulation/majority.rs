@@ -33,11 +33,11 @@ fn agent_never_runs_on_both_sides_for_every_seed() {
             let end = world.now() + Duration::from_micros(rng.log_micros(500_000, 25_000_000));
             while world.now() < end {
                 world.run_for(Duration::from_millis(50));
-                expect("one at a time", &world, &agent, world.copies(&agent).len() <= 1)?;
+                expect("one at a time", &world, &agent, world.instances(&agent).len() <= 1)?;
             }
             world.restore_link(cut);
             world.run_for(Duration::from_millis(rng.below(3_000)));
-            expect("one at a time", &world, &agent, world.copies(&agent).len() <= 1)?;
+            expect("one at a time", &world, &agent, world.instances(&agent).len() <= 1)?;
         }
         settle(&mut world, Duration::from_secs(40))
     });
@@ -55,9 +55,9 @@ fn majority_takes_over_and_minority_reports_why_it_stopped() {
 
         world.isolate(&side);
         let stopped =
-            world.run_until(Duration::from_secs(9), |world| world.copies(&agent).is_empty());
-        assert!(stopped, "seed {seed}: {:?}", world.copies(&agent));
-        let moved = world.run_until(TAKEOVER_TIMEOUT, |world| world.copies(&agent).len() == 1);
+            world.run_until(Duration::from_secs(9), |world| world.instances(&agent).is_empty());
+        assert!(stopped, "seed {seed}: {:?}", world.instances(&agent));
+        let moved = world.run_until(TAKEOVER_TIMEOUT, |world| world.instances(&agent).len() == 1);
 
         assert!(moved && !side.contains(&machine_of(&world, &agent)), "seed {seed}");
         let reason = world.agent(holder, &agent).unwrap().waiting;
@@ -79,7 +79,7 @@ fn failed_agent_gets_no_further_attempt_in_a_minority() {
     world.run_for(Duration::from_secs(1));
 
     world.isolate(&[holder]);
-    let runs_there = |world: &World| world.copies(&agent).iter().any(|copy| copy.0 == holder);
+    let runs_there = |world: &World| world.instances(&agent).iter().any(|copy| copy.0 == holder);
 
     assert!(!world.run_until(Duration::from_secs(60), |world| runs_there(world)));
 }
@@ -96,10 +96,10 @@ fn two_members_that_are_split_both_stop() {
         let cut = world.isolate(&[0]);
         world.run_for(Duration::from_secs(30));
 
-        assert_eq!(world.copies(&agent), [], "seed {seed}");
+        assert_eq!(world.instances(&agent), [], "seed {seed}");
         world.restore_link(cut);
         settle(&mut world, Duration::from_secs(15)).unwrap();
-        assert_eq!(world.copies(&agent).len(), 1);
+        assert_eq!(world.instances(&agent).len(), 1);
         Ok(())
     });
 }
@@ -133,7 +133,7 @@ fn start_on_a_minority_waits() {
     let agent = name("ledger");
     start_agent(&mut world, 0, majority_only(&agent));
     world.run_for(Duration::from_secs(5));
-    assert_eq!(world.copies(&agent), []);
+    assert_eq!(world.instances(&agent), []);
     let reason = world.agent(0, &agent).unwrap().waiting;
     assert_eq!(reason[0], "runs only with a majority: 1 of 3 members are reachable");
 
@@ -151,5 +151,5 @@ fn expect(what: &'static str, world: &World, agent: &Name, holds: bool) -> Resul
     if holds {
         return Ok(());
     }
-    Err(Violation::new(what, format!("{:?} at {:?}", world.copies(agent), world.now())))
+    Err(Violation::new(what, format!("{:?} at {:?}", world.instances(agent), world.now())))
 }

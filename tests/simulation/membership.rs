@@ -181,9 +181,9 @@ fn agents_of_a_node_that_leaves_run_elsewhere_at_once() {
 
         let moved = world.run_until(
             Duration::from_secs(1),
-            |world| matches!(world.copies(&agent)[..], [(machine, _)] if machine != holder),
+            |world| matches!(world.instances(&agent)[..], [(machine, _)] if machine != holder),
         );
-        assert!(moved, "seed {seed}: {:?}", world.copies(&agent));
+        assert!(moved, "seed {seed}: {:?}", world.instances(&agent));
         world.kill(holder);
         world.boot(holder);
         settle(&mut world, Duration::from_secs(10)).unwrap();
@@ -207,7 +207,7 @@ fn clock_ten_minutes_ahead_is_named_and_harms_nobody() {
         assert_eq!(result, Some(Ok(CommandOutcome::Done)), "seed {seed}");
         world.run_for(Duration::from_secs(3));
         for agent in [&agent, &late_agent] {
-            assert_eq!(world.copies(agent).len(), 1, "seed {seed}: {agent}");
+            assert_eq!(world.instances(agent).len(), 1, "seed {seed}: {agent}");
         }
         let node = world.id(2);
         let problems = world.node(0).unwrap().status().problems;
@@ -221,7 +221,7 @@ fn clock_ten_minutes_ahead_is_named_and_harms_nobody() {
 
 /// Returns the state of machine `other` in the view of machine `index`.
 fn state(world: &World, index: usize, other: usize) -> Option<NodeState> {
-    world.sees(index, other).map(|view| view.state)
+    world.node_view(index, other).map(|view| view.state)
 }
 
 /// Returns `true` if all live nodes but `other` itself report machine `other` in one of `states`.
@@ -241,7 +241,8 @@ fn sees(world: &World, other: usize) -> Vec<(usize, Option<NodeState>)> {
 fn check_no_node_down(world: &World) -> Result<(), Violation> {
     let is_down_event = |kind: &EventKind| matches!(kind, EventKind::MemberDown { .. });
     let disks = world.machines().iter().map(|machine| &machine.disk.events);
-    let down_events: Vec<_> = disks.flatten().filter(|event| is_down_event(&event.fact)).collect();
+    let down_events: Vec<_> =
+        disks.flatten().filter(|event| is_down_event(&event.payload)).collect();
     expect(&down_events, down_events.is_empty())
 }
 

@@ -18,7 +18,7 @@ mod tests {
     /// Only the newest events of an earlier incarnation remain.
     #[test]
     fn memory_is_constant_over_a_thousand_restarts_of_a_peer() {
-        let mut world = World::grown(Setup { measured: true, ..Setup::new(1, 3) });
+        let mut world = World::preformed(Setup { measured: true, ..Setup::new(1, 3) });
         world.rest();
         world.boot_all();
         world.run_for(Duration::from_secs(5));

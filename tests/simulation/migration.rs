@@ -46,7 +46,7 @@ fn moved_agent_keeps_its_count_and_pauses_only_briefly() {
             }
         }
 
-        assert_eq!(world.copies(&agent).len(), 1, "seed {seed}");
+        assert_eq!(world.instances(&agent).len(), 1, "seed {seed}");
         assert_eq!(holder_of(&world, &agent), to, "seed {seed}");
         assert_eq!(world.count(&agent), Some(calls), "seed {seed}");
         // Up to 50 ms for pending calls, 20 ms to restore the state, and the network latency.
@@ -64,7 +64,7 @@ fn stopped_agent_resumes_with_its_count() {
     world.run_for(Duration::from_secs(2));
     let name = agent.clone();
     world.ask(0, Command::StopAgent { name: name.clone() });
-    assert!(world.run_until(Duration::from_secs(20), |world| world.copies(&agent).is_empty()));
+    assert!(world.run_until(Duration::from_secs(20), |world| world.instances(&agent).is_empty()));
 
     let reply = world.ask(1, Command::ResumeAgent { name });
 
@@ -133,7 +133,7 @@ fn failed_hand_off_leaves_the_agent_running_with_its_count() {
             count_events(&world, holder, |kind| matches!(kind, EventKind::HandOverFailed { .. }));
         assert!(failure_count == 1 || seed % 2 == 1, "the hand-off failed without an event");
         let expected_holder = if failure_count == 1 { holder } else { to };
-        assert_eq!(world.copies(&agent).len(), 1, "seed {seed}");
+        assert_eq!(world.instances(&agent).len(), 1, "seed {seed}");
         assert_eq!(holder_of(&world, &agent), expected_holder, "seed {seed}");
         assert_eq!(world.count(&agent), Some(calls), "seed {seed}");
         assert_eq!(world.agent(2, &agent).unwrap().phase, Some(AgentPhase::Running), "seed {seed}");
@@ -160,7 +160,10 @@ fn crashed_agent_resumes_from_the_newest_snapshot_for_every_seed() {
             let runs =
                 world.run_until(Duration::from_secs(3), |world| runs_everywhere(world, &agent));
             if !runs {
-                return Err(Violation::new("arrangement", format!("{:?}", world.copies(&agent))));
+                return Err(Violation::new(
+                    "arrangement",
+                    format!("{:?}", world.instances(&agent)),
+                ));
             }
             check_count_at_least(&world, &agent, newest)?;
             world.boot(holder);
@@ -289,7 +292,7 @@ fn drained_node_hands_over_each_agent_as_soon_as_it_is_ready() {
         for agent in &agents {
             assert_eq!(world.count(agent), Some(calls[agent]), "seed {seed}: {agent}");
         }
-        let drain = world.sees(2, 1).unwrap().scheduling.unwrap().drain.unwrap();
+        let drain = world.node_view(2, 1).unwrap().scheduling.unwrap().drain.unwrap();
         assert_eq!((drain.remaining, drain.moved), (0, 12), "seed {seed}");
         assert!(drain.failed.is_empty(), "seed {seed}: {:?}", drain.failed);
         Ok(())
@@ -344,7 +347,7 @@ fn draining_node_takes_no_names_and_no_agents_until_it_is_uncordoned() {
     assert_eq!(agent_count_on(&world, 1), 0);
     assert_eq!(world.ask(2, Command::Cordon { node, on: false }), Some(Ok(CommandOutcome::Done)));
     world.run_for(Duration::from_secs(1));
-    assert!(world.sees(0, 1).unwrap().scheduling.is_none());
+    assert!(world.node_view(0, 1).unwrap().scheduling.is_none());
     let uncordoned_reply = world.ask(1, crate::harness::register(&name("printer")));
     assert_eq!(uncordoned_reply, Some(Ok(CommandOutcome::Names(vec![Ok(())]))));
 }
@@ -370,7 +373,11 @@ fn node_that_leaves_hands_its_agents_over_first() {
         assert!(reply_step.is_some_and(|step| step < 1_000), "seed {seed}: {reply_step:?}");
         assert_eq!(world.count(&agent), Some(calls), "seed {seed}");
         for index in peers {
-            assert_eq!(world.sees(index, holder).unwrap().state, NodeState::Left, "seed {seed}");
+            assert_eq!(
+                world.node_view(index, holder).unwrap().state,
+                NodeState::Left,
+                "seed {seed}"
+            );
             let is_alarm = |kind: &EventKind| {
                 matches!(kind, EventKind::MemberDown { .. } | EventKind::MemberSuspected { .. })
             };
@@ -388,7 +395,7 @@ fn node_without_agents_leaves_at_once() {
 
     assert!(world.now() - before < Duration::from_millis(100));
     let has_left = world.run_until(Duration::from_secs(1), |world| {
-        (0..2).all(|index| world.sees(index, 2).unwrap().state == NodeState::Left)
+        (0..2).all(|index| world.node_view(index, 2).unwrap().state == NodeState::Left)
     });
     assert!(has_left);
 }
@@ -439,7 +446,7 @@ fn newcomer_gets_its_share_and_nothing_else_for_every_seed() {
             let expected = if belongs_to_newcomer { 3 } else { *holder };
             moved_count += usize::from(belongs_to_newcomer);
             if holder_of(&world, agent) != expected || world.count(agent) != Some(*count) {
-                let details = (world.copies(agent), world.count(agent), expected, count);
+                let details = (world.instances(agent), world.count(agent), expected, count);
                 return Err(Violation::new("share", format!("{agent}: {details:?}")));
             }
         }
@@ -646,9 +653,9 @@ fn stateful(name: &Name) -> AgentSpec {
 }
 
 fn holder_of(world: &World, agent: &Name) -> usize {
-    world.copies(agent)[0].0
+    world.instances(agent)[0].0
 }
 
 fn count_events(world: &World, index: usize, is_match: impl Fn(&EventKind) -> bool) -> usize {
-    world.machine(index).disk.events.iter().filter(|event| is_match(&event.fact)).count()
+    world.machine(index).disk.events.iter().filter(|event| is_match(&event.payload)).count()
 }

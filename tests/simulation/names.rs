@@ -101,7 +101,7 @@ fn joined_clusters_have_one_winner_for_every_seed() {
         };
         let loser = 1 - winner;
         let is_loss_reported = world.node(loser).unwrap().recent_events().any(|event| {
-            matches!(&event.fact, EventKind::ClaimLost { name: lost_name, winner: winner_id, lost: lost_metadata, won, .. }
+            matches!(&event.payload, EventKind::ClaimLost { name: lost_name, winner: winner_id, lost: lost_metadata, won, .. }
                 if *lost_name == name && *winner_id == world.id(winner)
                     && lost_metadata.get("of") == Some(&loser.to_string().into())
                     && won.get("of") == Some(&winner.to_string().into()))

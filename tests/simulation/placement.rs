@@ -252,7 +252,7 @@ fn pinned_agent_waits_for_its_node() {
     world.kill(2);
     world.run_for(Duration::from_secs(10));
 
-    assert_eq!(world.copies(&agent), []);
+    assert_eq!(world.instances(&agent), []);
     let reason = waiting_reasons(&world, &agent).unwrap_or_default().concat();
     assert!(reason.contains("only on machine 2"), "{reason}");
     world.boot(2);
@@ -329,17 +329,17 @@ fn only_the_agents_of_a_dead_node_move() {
         for agent in &agents {
             run_agent(&mut world, 0, agent);
         }
-        let before: Vec<_> = agents.iter().map(|agent| world.copies(agent)).collect();
+        let before: Vec<_> = agents.iter().map(|agent| world.instances(agent)).collect();
 
         world.boot(3);
         settle(&mut world, Duration::from_secs(15)).unwrap();
 
-        let after_join: Vec<_> = agents.iter().map(|agent| world.copies(agent)).collect();
+        let after_join: Vec<_> = agents.iter().map(|agent| world.instances(agent)).collect();
         assert_eq!(before, after_join, "seed {seed}");
         world.kill(1);
         assert!(all_run(&mut world, &agents, SOON), "seed {seed}");
         for (agent, old) in agents.iter().zip(&before) {
-            assert!(old[0].0 == 1 || world.copies(agent) == *old, "seed {seed} {agent}");
+            assert!(old[0].0 == 1 || world.instances(agent) == *old, "seed {seed} {agent}");
         }
         Ok(())
     });
@@ -367,8 +367,8 @@ fn six_hundred_agents_survive_a_kill() {
 
         assert!(wait_for_all(&mut world), "seed {seed}: {:?}", agents_per_machine(&world));
         for agent in &agents {
-            let [(holder, epoch)] = world.copies(agent)[..] else {
-                panic!("seed {seed}: {agent} runs as {:?}", world.copies(agent))
+            let [(holder, epoch)] = world.instances(agent)[..] else {
+                panic!("seed {seed}: {agent} runs as {:?}", world.instances(agent))
             };
             let route = world.route(1, agent).unwrap();
             assert_eq!((route.node, route.epoch), (world.id(holder), epoch));
@@ -394,7 +394,7 @@ fn list_is_whole_while_a_member_is_out_of_reach() {
 
     let node = world.node(0).unwrap();
     assert_eq!(node.agents().len(), 9);
-    let suspect = world.sees(0, 2).unwrap();
+    let suspect = world.node_view(0, 2).unwrap();
     assert_eq!(suspect.state, covey_core::node::NodeState::Suspect);
     assert_eq!(node.agents().iter().filter(|view| view.node == Some(suspect.id)).count(), 3);
 }
@@ -437,7 +437,7 @@ fn agent_stopped_from_any_node_stays_stopped() {
         world.ask(index, Command::StopAgent { name: agent.clone() });
 
         let is_gone = world.run_until(Duration::from_secs(3), |world| {
-            world.copies(&agent).is_empty() && (0..3).all(|n| world.route(n, &agent).is_none())
+            world.instances(&agent).is_empty() && (0..3).all(|n| world.route(n, &agent).is_none())
         });
         assert!(is_gone);
         world.kill(holder);

@@ -22,7 +22,7 @@ fn frozen_agent_waits_for_its_node_and_resumes_there() {
 
     world.kill(home);
     world.run_for(TIMEOUT);
-    assert!(world.copies(&agent).is_empty());
+    assert!(world.instances(&agent).is_empty());
     let reasons = waiting_reasons(&world, &agent).unwrap();
     assert!(reasons[0].starts_with("placement is frozen"), "{reasons:?}");
 

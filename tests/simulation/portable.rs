@@ -93,8 +93,8 @@ fn laptop_behind_a_tunnel_is_away_and_gets_no_agent() {
         connect(&mut world, LAPTOP, CAFE);
         world.run_for(SOON);
 
-        assert!(world.sees(DESKTOP, LAPTOP).unwrap().away);
-        assert!(matches!(world.copies(&guest)[..], [(DESKTOP | PI, _)]));
+        assert!(world.node_view(DESKTOP, LAPTOP).unwrap().away);
+        assert!(matches!(world.instances(&guest)[..], [(DESKTOP | PI, _)]));
     });
 }
 
@@ -199,7 +199,7 @@ fn agents_leave_before_a_sleep_with_their_last_writes() {
 
         assert_eq!(is_on_laptop, [true, true, false]);
         assert_eq!((world.count(&mail), last_count), (Some(10), Some(10)));
-        let laptop = world.sees(DESKTOP, LAPTOP).unwrap();
+        let laptop = world.node_view(DESKTOP, LAPTOP).unwrap();
         assert_eq!((laptop.state, laptop.scheduling), (NodeState::Sleeping, None));
         world.wake_up(LAPTOP, true);
         world.run_for(SOON);
@@ -313,7 +313,7 @@ fn with_data(agent: &str) -> AgentSpec {
 
 /// Returns `true` if the agent has an instance on the laptop.
 fn runs_on_laptop(world: &World, agent: &Name) -> bool {
-    world.copies(agent).iter().any(|(index, _)| *index == LAPTOP)
+    world.instances(agent).iter().any(|(index, _)| *index == LAPTOP)
 }
 
 fn is_away(world: &World, index: usize) -> bool {

@@ -40,13 +40,13 @@ fn agent_started_on_both_sides_runs_once_for_every_seed() {
             let result = world.ask(index, workload::start(name.clone(), false));
             expect(&result, matches!(result, Some(Ok(CommandOutcome::Done))))?;
         }
-        let runs_twice = world.run_until(Duration::from_secs(2), |w| w.copies(&name).len() == 2);
-        expect(&world.copies(&name), runs_twice)?;
+        let runs_twice = world.run_until(Duration::from_secs(2), |w| w.instances(&name).len() == 2);
+        expect(&world.instances(&name), runs_twice)?;
 
         world.restore_link(cut);
 
         settle(&mut world, Duration::from_secs(15))?;
-        expect(&world.copies(&name), world.copies(&name).len() == 1)
+        expect(&world.instances(&name), world.instances(&name).len() == 1)
     });
 }
 
@@ -57,10 +57,11 @@ fn agent_that_survives_on_both_sides_runs_once_after_healing() {
         let mut world = World::cluster(setup(seed, 5));
         world.ask(0, workload::start(name.clone(), false));
         settle(&mut world, Duration::from_secs(5))?;
-        let holder = world.copies(&name).first().map_or(0, |(holder, _)| *holder);
+        let holder = world.instances(&name).first().map_or(0, |(holder, _)| *holder);
         let cut = world.isolate(&[holder, (holder + 1) % 5]);
-        let runs_twice = world.run_until(Duration::from_secs(10), |w| w.copies(&name).len() == 2);
-        expect(&world.copies(&name), runs_twice)?;
+        let runs_twice =
+            world.run_until(Duration::from_secs(10), |w| w.instances(&name).len() == 2);
+        expect(&world.instances(&name), runs_twice)?;
 
         world.restore_link(cut);
 

@@ -57,7 +57,7 @@ fn replicas_on_one_node_move_apart_once_another_is_free() {
         world.kill(1);
         world.kill(2);
         let all_run_once =
-            |world: &World| replicas.iter().all(|name| world.copies(name).len() == 1);
+            |world: &World| replicas.iter().all(|name| world.instances(name).len() == 1);
         assert!(world.run_until(SOON * 4, all_run_once), "seed {seed}");
         world.boot(1);
         world.boot(2);
@@ -97,7 +97,7 @@ fn one_replica_is_stopped_restarted_and_crashed_alone() {
     assert!(all_run(&mut world, &replicas, SOON));
 
     world.ask(1, Command::StopAgent { name: replicas[1].clone() });
-    assert!(world.run_until(SOON, |world| world.copies(&replicas[1]).is_empty()));
+    assert!(world.run_until(SOON, |world| world.instances(&replicas[1]).is_empty()));
     world.ask(2, Command::RestartAgent { name: replicas[1].clone() });
     assert!(all_run(&mut world, &replicas, SOON));
     let holder = machine_of(&world, &replicas[2]);

@@ -133,7 +133,7 @@ fn size_of_claim(world: &World, node: NodeId, name: &Name) -> usize {
 
 /// Returns a measured cluster without pairing and workload.
 fn measured_cluster(seed: u64, machines: usize) -> World {
-    let mut world = World::grown(Setup { measured: true, ..Setup::new(seed, machines) });
+    let mut world = World::preformed(Setup { measured: true, ..Setup::new(seed, machines) });
     world.rest();
     world.boot_all();
     assert!(world.run_until(Duration::from_secs(10), |world| {

@@ -28,7 +28,7 @@ fn cluster_that_was_off_runs_its_agents_again() {
 
         settle(&mut world, Duration::from_secs(20))?;
         for agent in &agents {
-            if world.copies(agent).len() != 1 {
+            if world.instances(agent).len() != 1 {
                 return Err(Violation::new("restart", format!("{agent} does not run")));
             }
         }
@@ -39,7 +39,7 @@ fn cluster_that_was_off_runs_its_agents_again() {
             .disk
             .events
             .iter()
-            .filter(|event| is_start_request(&event.fact))
+            .filter(|event| is_start_request(&event.payload))
             .count();
         if request_count != 4 {
             return Err(Violation::new(
@@ -61,7 +61,7 @@ fn lone_node_runs_its_agents_again() {
     world.kill(0);
     world.boot(0);
 
-    assert!(world.run_until(Duration::from_secs(3), |world| world.copies(&agent).len() == 1));
+    assert!(world.run_until(Duration::from_secs(3), |world| world.instances(&agent).len() == 1));
 }
 
 #[test]

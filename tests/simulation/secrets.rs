@@ -27,7 +27,7 @@ fn member_that_becomes_a_reader_gets_the_key_also_after_the_loss_of_the_owner() 
         let mut world = World::cluster(setup(seed, 3));
         run(&mut world, 2, Command::SetPrograms { programs: ProgramPolicy::Own });
         let is_own = |world: &World| {
-            world.sees(0, 2).is_some_and(|node| node.programs == ProgramPolicy::Own)
+            world.node_view(0, 2).is_some_and(|node| node.programs == ProgramPolicy::Own)
         };
         assert!(world.run_until(TIMEOUT, is_own), "seed {seed}");
 

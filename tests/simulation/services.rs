@@ -36,7 +36,11 @@ fn moved_service_answers_at_every_moment_for_every_seed() {
             }
         }
         assert_ne!(machine_of(&world, &service), source, "seed {seed}");
-        assert_eq!((world.copies(&service).len(), starts(&world, &service)), (1, 2), "seed {seed}");
+        assert_eq!(
+            (world.instances(&service).len(), starts(&world, &service)),
+            (1, 2),
+            "seed {seed}"
+        );
         Ok(())
     });
 }

@@ -78,7 +78,7 @@ struct Node {
 /// Message in flight.
 enum InFlight {
     Question { to: usize, from: usize, round: u32 },
-    Answer { to: usize, agent: usize, round: u32, word: String, boot_count: u64 },
+    Answer { to: usize, agent: usize, round: u32, response: String, boot_count: u64 },
     Proposal { from: usize, command: SessionCommand },
 }
 
@@ -216,7 +216,7 @@ impl Scenario {
         }
         let round = session.round;
         for participant in session
-            .places
+            .participants
             .iter()
             .filter(|participant| participant.state == ParticipantState::Awaited)
         {
@@ -234,11 +234,12 @@ impl Scenario {
             .map(|(_, response)| response)
             .collect();
         if !responses.is_empty() {
-            let command = SessionCommand::Hear { session: self.session, round, heard: responses };
+            let command =
+                SessionCommand::RecordResponses { session: self.session, round, responses };
             self.in_flight.push_back(InFlight::Proposal { from: node, command });
         }
         if self.clock >= session.round_deadline {
-            let command = SessionCommand::Time { session: self.session, round };
+            let command = SessionCommand::ExpireRound { session: self.session, round };
             self.in_flight.push_back(InFlight::Proposal { from: node, command });
         }
     }
@@ -251,21 +252,21 @@ impl Scenario {
                     return;
                 };
                 let new_answer = self.produce_answer(&session);
-                let word = self.cached_answers.entry((to, round)).or_insert(new_answer).clone();
+                let response = self.cached_answers.entry((to, round)).or_insert(new_answer).clone();
                 let boot_count = self.boot_counts[to];
                 self.in_flight.push_back(InFlight::Answer {
                     to: from,
                     agent: to,
                     round,
-                    word,
+                    response,
                     boot_count,
                 });
             }
-            InFlight::Answer { to, agent, round, word, boot_count } if self.nodes[to].up => {
+            InFlight::Answer { to, agent, round, response, boot_count } if self.nodes[to].up => {
                 let epoch = Epoch(boot_count);
                 let node = NodeId([9; 32]);
-                let response = ParticipantAnswer::Word { epoch, node, word, seal: None };
-                let received = ParticipantResponse { agent: name(AGENTS[agent]), answer: response };
+                let answer = ParticipantAnswer::Answered { epoch, node, response, signature: None };
+                let received = ParticipantResponse { agent: name(AGENTS[agent]), answer };
                 self.nodes[to].inbox.push((round, received));
             }
             // A proposal in flight arrives even if its proposer was killed, and perhaps twice.
@@ -282,14 +283,14 @@ impl Scenario {
     /// Random answer of an agent.
     fn produce_answer(&mut self, session: &Session) -> String {
         let number = self.rng.below(9);
-        let word: Value = match session.question().0 {
+        let response: Value = match session.question().0 {
             "session.vote" => json!({ "option": if number < 5 { "approve" } else { "reject" } }),
             "session.weigh" => json!({ "vote": number * 12 }),
             "session.offer" => json!({ "price": number }),
             "session.accept" => json!({ "accept": number < 5 }),
             _ => json!({ "demands": { "cpu": number } }),
         };
-        word.to_string()
+        response.to_string()
     }
 
     fn commit(&mut self, by: usize, command: SessionCommand) {
@@ -311,8 +312,8 @@ impl Scenario {
     fn responses(&self) -> Vec<(u32, Name, String)> {
         let journal = self.committed.get(self.session).map(|session| session.journal.clone());
         let answers = journal.into_iter().flatten().filter_map(|note| {
-            let JournalEvent::Said { agent, word, .. } = note.what else { return None };
-            Some((note.round, agent, word))
+            let JournalEvent::Answered { agent, response, .. } = note.event else { return None };
+            Some((note.round, agent, response))
         });
         answers.collect()
     }

@@ -27,7 +27,7 @@ fn agent_of_a_killed_node_runs_elsewhere_within_a_second() {
             assert!(moved, "seed {seed} round {round}: {:?}", describe_agent(&world, &agent));
             world.boot(holder);
             settle(&mut world, Duration::from_secs(15)).unwrap();
-            holder = world.copies(&agent)[0].0;
+            holder = world.instances(&agent)[0].0;
         }
         Ok(())
     });
@@ -58,7 +58,7 @@ fn moves_before_a_loss(seed: u64) {
         let have_arrived = world.run_until(Duration::from_secs(10), |world| {
             agents
                 .iter()
-                .all(|agent| runs_everywhere(world, agent) && world.copies(agent)[0].0 == victim)
+                .all(|agent| runs_everywhere(world, agent) && world.instances(agent)[0].0 == victim)
         });
         assert!(
             have_arrived,
@@ -101,14 +101,14 @@ fn agent_behind_a_pulled_cable_runs_elsewhere_within_eight_seconds() {
             let cut = world.isolate(&[holder]);
 
             let moved = world.run_until(Duration::from_secs(8), |world| {
-                world.copies(&agent).iter().any(|(machine, _)| *machine != holder)
+                world.instances(&agent).iter().any(|(machine, _)| *machine != holder)
             });
 
             assert!(moved, "seed {seed} round {round}: {:?}", describe_agent(&world, &agent));
             world.run_for(Duration::from_secs(2));
             world.restore_link(cut);
             settle(&mut world, Duration::from_secs(15)).unwrap();
-            holder = world.copies(&agent)[0].0;
+            holder = world.instances(&agent)[0].0;
         }
         Ok(())
     });
@@ -128,7 +128,7 @@ fn last_node_standing_runs_every_agent() {
         // A single node of five is more likely cut off than the last survivor, so it waits a minute
         // for the others.
         let are_running = world.run_until(Duration::from_secs(62), |world| {
-            agents.iter().all(|agent| world.copies(agent).len() == 1)
+            agents.iter().all(|agent| world.instances(agent).len() == 1)
         });
         assert!(are_running, "seed {seed}: {:?}", world.running());
         Ok(())
@@ -224,7 +224,7 @@ fn crashed_agent_starts_again_where_it_was() {
 
     world.run_for(Duration::from_secs(2));
     assert!(runs_everywhere(&world, &agent));
-    assert_eq!(world.copies(&agent)[0].0, holder);
+    assert_eq!(world.instances(&agent)[0].0, holder);
     assert_eq!(world.agent(0, &agent).unwrap().restarts, 1);
 }
 
@@ -239,9 +239,9 @@ fn restart_count_and_last_exit_follow_an_agent_to_its_next_node() {
         let start = Command::StartAgent { spec: Box::new(spec), pin: None, replace: false };
         assert_eq!(world.ask(0, start), Some(Ok(CommandOutcome::Done)));
         assert!(world.run_until(Duration::from_secs(2), |world| runs_everywhere(world, &agent)));
-        let (holder, _) = world.copies(&agent)[0];
+        let (holder, _) = world.instances(&agent)[0];
         let crash = |world: &mut World| {
-            let (machine, _) = world.copies(&agent)[0];
+            let (machine, _) = world.instances(&agent)[0];
             world.crash_agent(machine, &agent);
             world.run_for(Duration::from_secs(4));
         };
@@ -282,7 +282,7 @@ fn agent_runs_on_the_node_that_has_its_program() {
 
         let runs = world.run_until(Duration::from_secs(2), |world| runs_everywhere(world, &agent));
         assert!(
-            runs && world.copies(&agent)[0].0 == 2,
+            runs && world.instances(&agent)[0].0 == 2,
             "seed {seed}: {:?}",
             describe_agent(&world, &agent)
         );
@@ -323,12 +323,12 @@ fn restarted_agent_has_a_new_handle_under_the_same_name() {
         let mut world = World::cluster(setup(seed, 3));
         let agent = name("counter");
         let holder = run_agent(&mut world, 0, &agent);
-        let old_epoch = world.copies(&agent)[0].1;
+        let old_epoch = world.instances(&agent)[0].1;
 
         world.crash_agent(holder, &agent);
 
         world.run_for(Duration::from_secs(2));
-        let [(_, new_epoch)] = world.copies(&agent)[..] else {
+        let [(_, new_epoch)] = world.instances(&agent)[..] else {
             panic!("{:?}", describe_agent(&world, &agent))
         };
         assert!(new_epoch > old_epoch, "seed {seed}");
@@ -385,7 +385,7 @@ fn flapping_agent_is_parked_as_failed() {
 
     for _ in 0..200 {
         world.run_for(Duration::from_millis(100));
-        for (machine, _) in world.copies(&agent) {
+        for (machine, _) in world.instances(&agent) {
             world.crash_agent(machine, &agent);
         }
     }
@@ -406,7 +406,7 @@ fn moved_agent_runs_where_it_was_moved() {
         world.ask(0, Command::MoveAgent { name: agent.clone(), to: target });
 
         let moved = world.run_until(Duration::from_secs(5), |world| {
-            runs_everywhere(world, &agent) && world.copies(&agent)[0].0 == to
+            runs_everywhere(world, &agent) && world.instances(&agent)[0].0 == to
         });
         assert!(moved, "seed {seed}: {:?}", describe_agent(&world, &agent));
         Ok(())
@@ -420,7 +420,7 @@ fn stopped_agent_stops_and_restarted_agent_starts() {
     run_agent(&mut world, 0, &agent);
 
     world.ask(2, Command::StopAgent { name: agent.clone() });
-    assert!(world.run_until(Duration::from_secs(3), |world| world.copies(&agent).is_empty()));
+    assert!(world.run_until(Duration::from_secs(3), |world| world.instances(&agent).is_empty()));
     world.ask(1, Command::RestartAgent { name: agent.clone() });
 
     assert!(world.run_until(Duration::from_secs(3), |world| runs_everywhere(world, &agent)));
@@ -437,7 +437,7 @@ fn nodes_on_one_computer_leave_the_tcp_ports_of_their_agents_alone() {
     world.run_for(Duration::from_secs(1));
     let agent = name("db");
     let program = Program { command: vec!["server".to_owned()], ..Program::default() };
-    let port = Port { speaks: PortProtocol::Tcp, number: Some(5_432), ..Port::default() };
+    let port = Port { protocol: PortProtocol::Tcp, number: Some(5_432), ..Port::default() };
     let spec = AgentSpec {
         runtime: Runtime::Program(program),
         ports: vec![port],
@@ -449,7 +449,7 @@ fn nodes_on_one_computer_leave_the_tcp_ports_of_their_agents_alone() {
         let to = Some(world.id(home));
         world.ask(0, Command::MoveAgent { name: agent.clone(), to });
         let runs =
-            |world: &World| runs_everywhere(world, &agent) && world.copies(&agent)[0].0 == home;
+            |world: &World| runs_everywhere(world, &agent) && world.instances(&agent)[0].0 == home;
         assert!(
             world.run_until(Duration::from_secs(10), runs),
             "{:?}",
@@ -464,5 +464,5 @@ fn describe_agent(world: &World, agent: &Name) -> impl std::fmt::Debug {
     let views = world
         .live()
         .map(|(index, _)| (index, world.agent(index, agent).map(|view| (view.phase, view.node))));
-    (world.copies(agent), views.collect::<Vec<_>>())
+    (world.instances(agent), views.collect::<Vec<_>>())
 }

@@ -47,7 +47,7 @@ fn eager_class_starts_beside_the_first_instance() {
     home.world.stop_router(&[]);
     home.world.run_for(SOON);
 
-    assert_eq!(home.world.copies(&eager).len(), 2);
+    assert_eq!(home.world.instances(&eager).len(), 2);
     assert!(home.reason(&home.bot).contains("does not reach its router"));
 }
 
@@ -179,7 +179,7 @@ fn first_node_after_a_power_cut_waits_for_the_others() {
 
     home.world.boot(1);
     home.world.run_for(Duration::from_secs(30));
-    let copies_while_alone = home.world.copies(&home.bot);
+    let copies_while_alone = home.world.instances(&home.bot);
     let new_agent = name("asked");
     home.start_on(workload::spec(new_agent), 1);
     home.world.boot_all();

@@ -189,7 +189,7 @@ impl Home {
         self.is_busy = self.rng.chance(700);
         fault(self);
         self.world.start_router();
-        self.world.full.clear();
+        self.world.full_disks.clear();
         self.machines().for_each(|machine| self.world.plug(machine));
         self.world.heal();
         self.machines().for_each(|machine| self.world.send_input(machine, network(self.router)));
@@ -219,7 +219,7 @@ impl Home {
             let waiting = self.world.agent(0, agent).map(|view| view.waiting);
             let status =
                 self.node(0).data_status(agent).map(|data| (data.risk, data.wait.is_some()));
-            format!("{agent} on {:?}: {waiting:?} {status:?}", self.world.copies(agent))
+            format!("{agent} on {:?}: {waiting:?} {status:?}", self.world.instances(agent))
         };
         let states: Vec<String> = self.agents.iter().chain([&self.web]).map(describe).collect();
         Err(Violation::new("every agent runs once, with a second copy", states.join("; ")))
@@ -289,7 +289,7 @@ impl Home {
     fn check_report(&mut self, number: usize, agent: &Name) {
         let world = &self.world;
         let now = self.world.now();
-        let copies = world.copies(agent);
+        let copies = world.instances(agent);
         let runs_on =
             |machine| self.is_awake(machine) && copies.iter().any(|copy| copy.0 == machine);
         // A snapshot whose last write is this one or a later one contains the write, unless a
@@ -417,7 +417,7 @@ impl Home {
 
     fn full_disk(&mut self) {
         let machine = self.pick_victim();
-        self.world.full.insert(machine);
+        self.world.full_disks.insert(machine);
         self.run_between(5, 80);
         self.agent_moves();
     }
@@ -478,7 +478,7 @@ impl Home {
         };
         let has_written = (0..self.world.writes().len())
             .any(|index| is_late(&index) && self.world.writes()[index].name == *agent);
-        for (machine, _) in self.world.copies(agent) {
+        for (machine, _) in self.world.instances(agent) {
             if has_written && !self.world.folder(machine, agent).iter().any(is_late) {
                 let text = format!("{agent} runs on machine {machine}");
                 self.violation = Some(Violation::new("a takeover has a current snapshot", text));
@@ -533,7 +533,7 @@ impl Home {
     }
 
     fn holder_of(&self, agent: &Name) -> usize {
-        self.world.copies(agent).first().map_or(0, |(machine, _)| *machine)
+        self.world.instances(agent).first().map_or(0, |(machine, _)| *machine)
     }
 
     fn random_machine(&mut self) -> usize {

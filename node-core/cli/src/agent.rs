@@ -201,7 +201,7 @@ async fn addresses(client: &Client, name: &Name) -> CliResult<Vec<String>> {
 /// Returns the addresses of an agent's ports: one for HTTP, another one for the local network, and
 /// one for each TCP port.
 fn addresses_at(client: &Client, name: &Name, ports: &[Port]) -> CliResult<Vec<String>> {
-    let speaks_http = ports.iter().any(|port| port.speaks.is_http());
+    let speaks_http = ports.iter().any(|port| port.protocol.is_http());
     let http = speaks_http.then(|| client.url_of(name)).transpose()?;
     let tcp = ports.iter().filter_map(Port::tcp_number);
     let tcp = tcp.map(|number| format!("localhost:{number}"));

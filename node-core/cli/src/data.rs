@@ -81,7 +81,7 @@ pub(super) async fn describe(client: &Client, out: &Out, name: &Name) -> CliResu
     let agent = Some(name.clone());
     let query = EventQuery { kinds, name: agent, ..EventQuery::default() };
     if let Some(event) = client.request(&query).await?.events.first()
-        && let EventKind::DataRestored { node, age_ms, .. } = &event.fact
+        && let EventKind::DataRestored { node, age_ms, .. } = &event.payload
     {
         out.line(&format!(
             "At {}, {name} continued with a snapshot from {} that was {} old.",

@@ -144,7 +144,7 @@ async fn check(client: &Client, out: &Out) -> CliResult<()> {
 
 /// Formats an event: time, source, sentence, and the data of an application event.
 pub(super) fn line(event: &EventView, names: &NodeNameTable) -> String {
-    let source = if event.fact.is_cluster_change() { event.actor } else { Some(event.origin) };
+    let source = if event.payload.is_cluster_change() { event.actor } else { Some(event.origin) };
     let mut columns = vec![
         text::format_time(event.stamp.wall),
         source.map_or_else(|| "cluster".to_owned(), |node| names.of(node)),
@@ -178,7 +178,7 @@ mod tests {
             let kind = EventKind::from_json(json).unwrap();
             let stamp = Stamp { wall: Wall(60_000), counter: 0, node: origin };
             line(
-                &Arc::new(EventRecord { origin, seq: 1, stamp, actor: None, fact: kind }).into(),
+                &Arc::new(EventRecord { origin, seq: 1, stamp, actor: None, payload: kind }).into(),
                 &names,
             )
         };

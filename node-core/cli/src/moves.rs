@@ -119,7 +119,7 @@ async fn poll_until(
         let page = client.request(&request).await?;
         position = page.position;
         for event in &page.events {
-            if let EventKind::HandOverFailed { name, reason, .. } = event.fact.known() {
+            if let EventKind::HandOverFailed { name, reason, .. } = event.payload.base_kind() {
                 progress.failures.insert(name.clone(), reason.clone());
             }
         }

@@ -198,7 +198,7 @@ fn journal_row(note: &NoteView, names: &NodeNameTable) -> Vec<String> {
         kind.to_owned(),
         note.agent.as_ref().map_or_else(|| participants.join(" "), ToString::to_string),
         note.submitted_by.map_or_else(String::new, |node| names.of(node)),
-        Excerpt::of(&note.text).into(),
+        Excerpt::new(&note.text).into(),
     ]
 }
 

@@ -9,7 +9,7 @@ use covey_node::{
     settings::SettingsView,
 };
 use covey_state::settings::{
-    SettingChange, SettingEdit, SettingLayerView, SettingTarget, SettingView, SettingsHow,
+    SettingChange, SettingEdit, SettingLayerView, SettingTarget, SettingView, SettingsChangeKind,
     SettingsVersionView,
 };
 use covey_types::{Name, NodeId, event::SettingLayer};
@@ -207,10 +207,10 @@ fn outcome_text(response: &SettingsChanged) -> String {
 }
 
 fn version_text(entry: &SettingsVersionView, names: &NodeNameTable) -> String {
-    let origin = match entry.how {
-        SettingsHow::Changed => String::new(),
-        SettingsHow::RolledBack { to } => format!(", rolled back to {to}"),
-        SettingsHow::Reset => ", reset".to_owned(),
+    let origin = match entry.kind {
+        SettingsChangeKind::Changed => String::new(),
+        SettingsChangeKind::RolledBack { to } => format!(", rolled back to {to}"),
+        SettingsChangeKind::Reset => ", reset".to_owned(),
     };
     let headline = format!(
         "{}  {}  {}{origin}",

@@ -124,14 +124,14 @@ fn program_spec(args: &StartArgs) -> CliResult<AgentSpec> {
         let timeout_ms = args.health_timeout.map(text::millis);
         let health = HealthCheck { path, timeout_ms, ..HealthCheck::default() };
         let reach = if args.reach.lan { PortReach::Lan } else { PortReach::Cluster };
-        let speaks = match (args.reach.mcp, args.reach.models) {
+        let protocol = match (args.reach.mcp, args.reach.models) {
             (true, _) => PortProtocol::Mcp,
             (false, true) => PortProtocol::Openai,
             (false, false) => PortProtocol::Http,
         };
         spec.ports.push(Port {
             number: fixed_number(number),
-            speaks,
+            protocol,
             health,
             reach,
             ..Port::default()
@@ -139,8 +139,8 @@ fn program_spec(args: &StartArgs) -> CliResult<AgentSpec> {
     }
     if let Some(number) = args.tcp {
         let name = "tcp".to_owned();
-        let speaks = PortProtocol::Tcp;
-        spec.ports.push(Port { name, speaks, number: fixed_number(number), ..Port::default() });
+        let protocol = PortProtocol::Tcp;
+        spec.ports.push(Port { name, protocol, number: fixed_number(number), ..Port::default() });
     }
     if !spec.ports.is_empty() {
         spec.limits.start_ms = SERVER_START_MS;

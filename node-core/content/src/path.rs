@@ -78,7 +78,7 @@ impl TreePath {
     /// Returns `true` if every name is a plain path component: not empty, not `.` or `..`, and
     /// without a separator of the system.
     pub(crate) fn is_valid(&self) -> bool {
-        self.names().all(is_name)
+        self.names().all(is_valid_name)
     }
 
     /// Returns the error that rejects this path.

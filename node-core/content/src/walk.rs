@@ -140,7 +140,7 @@ fn list_folder(on_disk: &Path, folder: &TreePath) -> io::Result<Vec<(TreePath, S
         match file.metadata() {
             Err(error) if has_vanished(&error) => {}
             metadata => {
-                files.push((folder.join(&file.file_name()), Stat::from_metadata(&metadata?)?))
+                files.push((folder.join(&file.file_name()), Stat::from_metadata(&metadata?)?));
             }
         }
     }

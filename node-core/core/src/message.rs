@@ -12,7 +12,7 @@ mod tests;
 pub use detector::{DetectorMessage, LivenessStamp, Reachability};
 pub use events::{EventBatch, EventSync};
 pub use gossip::{
-    Digest, GossipDelta, HoldingDigest, ShardDelta, ShardDigest, StateOutline, SyncMessage,
+    Digest, GossipDelta, NodeDigest, ShardDelta, ShardDigest, StateOutline, SyncMessage,
 };
 pub(crate) use lobby::sanitize_addresses;
 pub use lobby::{

@@ -52,6 +52,6 @@ pub use index::NameIndex;
 pub use machine::Registry;
 pub use query::{NameQuery, NameTerm};
 pub use view::{
-    ChangeKind, ChangeView, HeldView, MemberView, NameCount, NamePage, NameState, NameView,
+    ChangeKind, ChangeView, ClaimView, MemberView, NameCount, NamePage, NameState, NameView,
     NamespaceView, NodeNames,
 };

@@ -305,7 +305,7 @@ impl Host {
             folder.mark_served();
         }
         let start_time = Instant::now();
-        let metered_method = call.answered.then(|| Arc::clone(&call.method));
+        let metered_method = call.expects_response.then(|| Arc::clone(&call.method));
         // An agent with hand-offs may be suspended between the admission and the delivery. The call
         // then waits for admission again.
         let delivery = loop {
@@ -320,7 +320,7 @@ impl Host {
         };
         let result = match delivery {
             DeliveryState::Done(result) => result,
-            DeliveryState::Sleeping(slot) if call.answered => {
+            DeliveryState::Sleeping(slot) if call.expects_response => {
                 builtin::sleep(&instance, slot, &call).await
             }
             DeliveryState::Sleeping(None) => Err(LocalCallError::Busy),
@@ -387,7 +387,7 @@ impl Host {
         if instance.is_stopping() {
             return None;
         }
-        let number = |port: &LocalPort| (port.number, port.speaks);
+        let number = |port: &LocalPort| (port.number, port.protocol);
         Some(match &instance.body {
             InstanceRuntime::Builtin(_) => Vec::new(),
             InstanceRuntime::Endpoint(EndpointServer::Port(port)) => vec![number(port)],
@@ -465,15 +465,15 @@ impl Host {
 
     /// Returns all agents here that are not stopping, sorted by name.
     #[must_use]
-    pub fn residents(&self) -> Vec<AgentIdentity> {
+    pub fn active_agents(&self) -> Vec<AgentIdentity> {
         let instances = self.0.table.all();
-        let mut residents: Vec<AgentIdentity> = instances
+        let mut agents: Vec<AgentIdentity> = instances
             .iter()
             .filter(|instance| !instance.is_stopping())
             .map(|instance| instance.identity())
             .collect();
-        residents.sort_by(|a, b| a.name.cmp(&b.name));
-        residents
+        agents.sort_by(|a, b| a.name.cmp(&b.name));
+        agents
     }
 
     /// Returns the number of instances here.
@@ -593,7 +593,7 @@ enum DeliveryState {
 
 fn deliver(instance: &Arc<Instance>, call: &LocalCall) -> DeliveryState {
     #[cfg(unix)]
-    if instance.accepts_no_messages && instance.mcp.is_some() && call.answered {
+    if instance.accepts_no_messages && instance.mcp.is_some() && call.expects_response {
         return DeliveryState::Tool;
     }
     if instance.accepts_no_messages {
@@ -602,12 +602,12 @@ fn deliver(instance: &Arc<Instance>, call: &LocalCall) -> DeliveryState {
     match &instance.body {
         InstanceRuntime::Endpoint(_) => refuse_message(),
         InstanceRuntime::Builtin(agent) => match agent.handle(&call.method, &call.params) {
-            Some(_nobody_waits) if !call.answered => DeliveryState::Done(Ok(Bytes::new())),
+            Some(_nobody_waits) if !call.expects_response => DeliveryState::Done(Ok(Bytes::new())),
             Some(result) => DeliveryState::Done(result),
             None => DeliveryState::Sleeping(instance.reserve_slot()),
         },
         #[cfg(unix)]
-        InstanceRuntime::Process(mailbox) if call.answered => {
+        InstanceRuntime::Process(mailbox) if call.expects_response => {
             DeliveryState::Queued(mailbox.enqueue(instance, call))
         }
         #[cfg(unix)]

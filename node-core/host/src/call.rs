@@ -18,14 +18,14 @@ pub struct LocalCall {
     pub deadline: Instant,
     /// Channel that is set to `true` when the agent begins the message. If it is present,
     /// `deadline` limits only the wait for that moment, and the response has no deadline.
-    pub begun: Option<watch::Sender<bool>>,
+    pub start_signal: Option<watch::Sender<bool>>,
     /// Priority in the agent's mailbox.
     pub priority: TaskPriority,
     /// Idempotency key, which is passed to the agent.
     pub key: Option<Arc<str>>,
     /// `true` if the caller expects a response. `false` for a notification, which completes with an
     /// empty result once the agent's mailbox has accepted the message.
-    pub answered: bool,
+    pub expects_response: bool,
     /// Trace context, which is passed to the agent.
     pub trace: Option<TraceContext>,
 }
@@ -42,17 +42,17 @@ impl LocalCall {
             method: method.into(),
             params,
             deadline,
-            begun: None,
+            start_signal: None,
             priority: TaskPriority::default(),
             key: None,
-            answered: true,
+            expects_response: true,
             trace: None,
         }
     }
 
     /// Marks the message as begun. Returns the deadline of the response; `None` if unlimited.
     pub(super) fn begin(&self) -> Option<Instant> {
-        match &self.begun {
+        match &self.start_signal {
             Some(begun) => {
                 begun.send_replace(true);
                 None

@@ -159,7 +159,7 @@ pub(super) async fn run(
             let beacon = Beacon { node, instance, port, index: link.index, is_query };
             let result = socket::send(&link, &beacon.encode());
             beacons.with(|state| {
-                state.record_send_result(&link, result.err().map(|error| error.to_string()))
+                state.record_send_result(&link, result.err().map(|error| error.to_string()));
             });
         }
         let wake_at = beacons

@@ -226,7 +226,11 @@ impl Net {
         let mut lobby = lobby_receiver.await.unwrap_or_default();
         lobby.sources.extend(routing.map(|(report, _)| report));
         lobby.sources.sort_by(|a, b| (a.kind, &a.target).cmp(&(b.kind, &b.target)));
-        let port = |network, wanted, has| PortReport { network, wanted, has };
+        let port = |network, configured_port, bound_port| PortReport {
+            network,
+            configured_port,
+            bound_port,
+        };
         let (configured_lobby_port, configured_fabric_port) = self.evidence_sources.ports;
         Evidence {
             interfaces: interfaces::addresses().unwrap_or_default(),

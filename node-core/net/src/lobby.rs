@@ -217,7 +217,7 @@ impl Lobby {
             LobbyCommand::Answer(ticket, answer) => self.answer(ticket, &answer),
             LobbyCommand::SetHello(hello) => self.dials.hello = Some(hello),
             LobbyCommand::Check(fabric_port, started_at, reply) => {
-                self.check_peers(fabric_port, started_at, reply)
+                self.check_peers(fabric_port, started_at, reply);
             }
             #[cfg(test)]
             LobbyCommand::Suspect(lobby) => {

@@ -110,9 +110,9 @@ impl From<&io::Error> for MulticastFailure {
 pub struct PortReport {
     pub network: Network,
     /// Configured port; 0 for any port.
-    pub wanted: u16,
+    pub configured_port: u16,
     /// Actual port; `None` while the network does not listen.
-    pub has: Option<u16>,
+    pub bound_port: Option<u16>,
 }
 
 /// Result of probing a port of this node from another machine.

@@ -153,7 +153,7 @@ impl NodeHandle {
                 | CommandOutcome::Invite { .. }
                 | CommandOutcome::Names(_)
                 | CommandOutcome::Name(_)
-                | CommandOutcome::Merged(_)
+                | CommandOutcome::Crdt(_)
                 | CommandOutcome::Reported(_) => Err(AskError::TimedOut),
             },
             Err(_) => Err(AskError::TimedOut),
@@ -256,7 +256,7 @@ impl NodeHandle {
     /// Passes this node's vote and leadership in the Raft group to other members, if possible.
     async fn transfer_vote(&self) {
         if let Some(group) = self.parts.consensus.group() {
-            group.leave_for_a_while(Self::LEAVE_TIMEOUT).await;
+            group.leave_temporarily(Self::LEAVE_TIMEOUT).await;
         }
     }
 

@@ -24,21 +24,22 @@ impl RaftGroup {
     /// Handles a message from another member.
     pub fn on_message(self: &Arc<Self>, from: NodeId, message: &[u8]) {
         match RaftPacket::decode(message) {
-            Some(RaftPacket::Answer { id, answer }) => self.calls.on_response(id, answer),
-            Some(RaftPacket::Ask { id, of, to, question }) => {
-                let is_for_this_member = of == self.group_id() && to.is_none_or(|to| to == self.id);
+            Some(RaftPacket::Response { id, response }) => self.calls.on_response(id, response),
+            Some(RaftPacket::Request { id, group: group_id, to, request }) => {
+                let is_for_this_member =
+                    group_id == self.group_id() && to.is_none_or(|to| to == self.id);
                 if !is_for_this_member {
-                    self.calls.send_response(from, id, RaftResponse::Elsewhere);
+                    self.calls.send_response(from, id, RaftResponse::WrongRecipient);
                     return;
                 }
                 let group = Arc::clone(self);
                 self.calls.tasks.spawn(async move {
-                    let response = group.handle_request(from, question).await;
+                    let response = group.handle_request(from, request).await;
                     group.calls.send_response(from, id, response);
                 });
             }
-            Some(RaftPacket::Tell { of, to, append }) => {
-                if of == self.group_id() && to == self.id {
+            Some(RaftPacket::CommitNotice { group: group_id, to, append }) => {
+                if group_id == self.group_id() && to == self.id {
                     self.on_leader_message(from, append.vote);
                     let raft = self.raft.clone();
                     self.calls.tasks.spawn(async move {
@@ -72,19 +73,21 @@ impl RaftGroup {
                 self.on_leader_message(from, rpc.vote);
                 RaftResponse::Install(self.raft.install_snapshot(rpc).await)
             }
-            RaftRequest::Who => {
+            RaftRequest::Identify => {
                 let founded = self.raft.is_initialized().await.unwrap_or(true);
-                RaftResponse::Who { id: self.id, founded, last: self.log.last() }
+                RaftResponse::Identity { id: self.id, founded, last: self.log.last() }
             }
             RaftRequest::Propose(entry) => match self.propose_for(from, entry).await {
                 Err(ProposeError::NoLeader) => RaftResponse::NotLeader,
                 result => RaftResponse::Proposed(result),
             },
             RaftRequest::HasOverlay => RaftResponse::HasOverlay(self.has_overlay()),
-            RaftRequest::Index => RaftResponse::Index(self.read_index(self.ack_timeout()).await),
+            RaftRequest::ReadIndex => {
+                RaftResponse::ReadIndex(self.read_index(self.ack_timeout()).await)
+            }
             RaftRequest::Leave => self.remove_leaving_voter(from).await,
-            RaftRequest::Stand if self.start_election().await => RaftResponse::Stands,
-            RaftRequest::Stand => RaftResponse::NotLeader,
+            RaftRequest::TimeoutNow if self.start_election().await => RaftResponse::ElectionStarted,
+            RaftRequest::TimeoutNow => RaftResponse::NotLeader,
         }
     }
 

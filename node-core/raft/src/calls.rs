@@ -141,7 +141,7 @@ impl RaftCalls {
     ) -> Result<RaftResponse, RaftCallError> {
         let is_measured = request.takes_one_round_trip();
         let id = self.next_id.fetch_add(1, Ordering::Relaxed);
-        let packet = RaftPacket::Ask { id, of: self.group, to, question: request };
+        let packet = RaftPacket::Request { id, group: self.group, to, request };
         let (sender, receiver) = oneshot::channel();
         self.pending_replies.lock().insert(id, sender);
         // Removes the entry however the call ends, even if the future is dropped.
@@ -158,7 +158,7 @@ impl RaftCalls {
             return Err(RaftCallError::NotConnected);
         }
         match tokio::time::timeout(timeout + BLOCK_TIME * blocks, receiver).await {
-            Ok(Ok(RaftResponse::Elsewhere)) => {
+            Ok(Ok(RaftResponse::WrongRecipient)) => {
                 self.replaced.lock().extend(to);
                 Err(RaftCallError::Elsewhere)
             }
@@ -193,7 +193,7 @@ impl RaftCalls {
 
     /// Sends a response.
     pub(super) fn send_response(&self, to: NodeId, id: u64, response: RaftResponse) {
-        if let Some(bytes) = (RaftPacket::Answer { id, answer: response }).encode() {
+        if let Some(bytes) = (RaftPacket::Response { id, response }).encode() {
             self.transport.send(to, bytes);
         }
     }
@@ -205,7 +205,7 @@ impl RaftCalls {
         to: RaftId,
         append: AppendEntriesRequest<Types>,
     ) {
-        if let Some(bytes) = (RaftPacket::Tell { of: self.group, to, append }).encode() {
+        if let Some(bytes) = (RaftPacket::CommitNotice { group: self.group, to, append }).encode() {
             self.transport.send(node, bytes);
         }
     }

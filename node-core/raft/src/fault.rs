@@ -10,9 +10,9 @@ use super::error::ConsensusError;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RaftStoreFault {
     /// The damaged store was quarantined; the other members refill an empty one.
-    Filling {
+    Refilling {
         /// Path of the quarantined store.
-        aside: PathBuf,
+        quarantine_path: PathBuf,
     },
     /// The store is damaged, and no other member can refill an empty one. The quarantine needs a
     /// user's confirmation, since the Raft group loses the content.
@@ -31,7 +31,7 @@ pub enum QuarantineError {
     Forbidden,
     /// The store is not damaged.
     #[error("the Raft store is not damaged")]
-    Whole,
+    NotDamaged,
     /// The new generation could not be written.
     #[error(transparent)]
     Store(#[from] ConsensusError),

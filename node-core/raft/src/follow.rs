@@ -82,7 +82,7 @@ impl GroupFollower {
     }
 
     async fn update_membership(&mut self, cluster: ClusterId, membership: MembershipSnapshot) {
-        let group_id = RaftGroupId { cluster, number: membership.generation };
+        let group_id = RaftGroupId { cluster, generation: membership.generation };
         if let Some((target_id, sender)) = &self.target
             && *target_id == group_id
         {
@@ -145,7 +145,7 @@ impl GroupFollower {
     async fn replace_store(&self, path: &Path) -> std::io::Result<()> {
         let quarantine_path = disk::quarantine_store(path)?;
         self.try_open(path).await.map_err(std::io::Error::other)?;
-        self.set_fault(RaftStoreFault::Filling { aside: quarantine_path });
+        self.set_fault(RaftStoreFault::Refilling { quarantine_path });
         Ok(())
     }
 
@@ -174,7 +174,7 @@ impl GroupFollower {
                     self.open().await;
                 }
             }
-            (Some(RaftStoreFault::Filling { .. }), Some(group)) if !is_stopped => {
+            (Some(RaftStoreFault::Refilling { .. }), Some(group)) if !is_stopped => {
                 if group.is_caught_up() {
                     self.fault.send_replace(None);
                 }
@@ -198,17 +198,17 @@ impl GroupFollower {
     async fn start_new_generation(&self) -> Result<NewGeneration, QuarantineError> {
         let is_damaged = matches!(&*self.fault.borrow(), Some(RaftStoreFault::Damaged { .. }));
         let Some((group_id, membership)) = self.target.as_ref().filter(|_| is_damaged) else {
-            return Err(QuarantineError::Whole);
+            return Err(QuarantineError::NotDamaged);
         };
         if membership.borrow().members.get(&self.me) < Some(&Role::Admin) {
             return Err(QuarantineError::Forbidden);
         }
         let bytes = entropy::bytes().map_err(ConsensusError::from)?;
-        let next_id = RaftGroupId { number: u64::from_be_bytes(bytes).max(1), ..*group_id };
+        let next_id = RaftGroupId { generation: u64::from_be_bytes(bytes).max(1), ..*group_id };
         create_empty_generation(&self.folder.join(next_id.to_string()), self.me).await?;
         Ok(NewGeneration {
             quarantined: self.folder.join(group_id.to_string()),
-            generation: next_id.number,
+            generation: next_id.generation,
         })
     }
 }

@@ -353,7 +353,7 @@ impl RaftGroup {
     ) -> Result<ApplyResponse, ProposeError> {
         // Rejects an entry that is too large before it is forwarded.
         checked_size(&entry)?;
-        let deadline = Instant::now() + self.stretch(timeout);
+        let deadline = Instant::now() + self.scale_timeout(timeout);
         // Once a leader may have received the entry, a failure leaves the outcome unknown.
         let mut was_forwarded = false;
         loop {
@@ -377,7 +377,7 @@ impl RaftGroup {
                 }
                 Some((id, node)) => {
                     let request = RaftRequest::Propose(entry.clone());
-                    let call_timeout = remaining.min(self.stretch(Self::FORWARD_TIMEOUT));
+                    let call_timeout = remaining.min(self.scale_timeout(Self::FORWARD_TIMEOUT));
                     let call = self.calls.request(node, Some(id), request, call_timeout);
                     let mut leader = self.leader.clone();
                     let response = tokio::select! {
@@ -432,7 +432,7 @@ impl RaftGroup {
         timeout: Duration,
         reader: impl FnOnce(&ClusterState) -> T,
     ) -> Result<(T, u64), ProposeError> {
-        let deadline = Instant::now() + self.stretch(timeout);
+        let deadline = Instant::now() + self.scale_timeout(timeout);
         loop {
             let remaining = deadline.saturating_duration_since(Instant::now());
             let metrics = self.raft.metrics().borrow().clone();
@@ -443,8 +443,12 @@ impl RaftGroup {
             let index = match leader_of(&metrics) {
                 Some((id, _)) if id == self.id => self.read_index(remaining).await.ok(),
                 Some((id, node)) => {
-                    match self.calls.request(node, Some(id), RaftRequest::Index, remaining).await {
-                        Ok(RaftResponse::Index(index)) => index.ok(),
+                    match self
+                        .calls
+                        .request(node, Some(id), RaftRequest::ReadIndex, remaining)
+                        .await
+                    {
+                        Ok(RaftResponse::ReadIndex(index)) => index.ok(),
                         Ok(_) | Err(_) => None,
                     }
                 }
@@ -479,12 +483,12 @@ impl RaftGroup {
 
     /// Scales a timeout that suits a fast network by the measured round trips and stalls.
     #[must_use]
-    pub fn stretch(&self, timeout: Duration) -> Duration {
+    pub fn scale_timeout(&self, timeout: Duration) -> Duration {
         self.calls.timing().stretch(timeout)
     }
 
     pub(super) fn ack_timeout(&self) -> Duration {
-        self.stretch(Self::ACK_TIMEOUT)
+        self.scale_timeout(Self::ACK_TIMEOUT)
     }
 
     /// Running leases, as observed by this node.
@@ -517,8 +521,8 @@ impl RaftGroup {
 
     /// Returns the changes of coordination primitives after change number `last_seen`, as events.
     pub fn changes_after(&self, last_seen: u64) -> Vec<EventRecord> {
-        let RaftGroupId { cluster, number } = self.group_id();
-        let origin = ChangeLog::origin(cluster, number);
+        let RaftGroupId { cluster, generation } = self.group_id();
+        let origin = ChangeLog::origin(cluster, generation);
         self.state.read(|state| state.change_log().after(last_seen, origin))
     }
 
@@ -686,9 +690,11 @@ pub(super) fn required_role(proposal: &Proposal) -> Role {
     match proposal {
         Proposal::Coordination(command) if command.is_forced() => Role::Operator,
         Proposal::Tasks(
-            balancer::TaskCommand::Choose { .. } | balancer::TaskCommand::Cancel(_),
+            balancer::TaskCommand::SetStrategy { .. } | balancer::TaskCommand::Cancel(_),
         ) => Role::Operator,
-        Proposal::Tasks(balancer::TaskCommand::Enter(tasks)) if tasks.cancels() => Role::Operator,
+        Proposal::Tasks(balancer::TaskCommand::MergeOverlay(tasks)) if tasks.cancels() => {
+            Role::Operator
+        }
         // A job runs any program, like an agent.
         Proposal::Tasks(balancer::TaskCommand::Submit(tasks))
             if tasks.iter().any(|task| task.queue.is_job()) =>
@@ -705,7 +711,7 @@ pub(super) fn required_role(proposal: &Proposal) -> Role {
         Proposal::Sessions(_) => Role::Worker,
         Proposal::Schedules(command) if command.is_planned() => Role::Worker,
         // A worker may enter the runs of its overlay, unless that also adds a schedule.
-        Proposal::Schedules(ScheduleCommand::Enter { added: None, .. }) => Role::Worker,
+        Proposal::Schedules(ScheduleCommand::MergeOverlay { added: None, .. }) => Role::Worker,
         Proposal::Schedules(_) => Role::Operator,
         // The answer needs the role that it claims, and at least that of a worker: observers may
         // not change anything.

@@ -180,10 +180,10 @@ impl ConsensusHandle {
     pub async fn recover(&self) -> Result<(u64, u64), RecoveryError> {
         let group = self.group().ok_or(RecoveryError::Outside)?;
         let bytes = entropy::bytes().map_err(ConsensusError::from)?;
-        let number = u64::from_be_bytes(bytes).max(1);
-        let group_id = RaftGroupId { cluster: group.cluster(), number };
+        let generation = u64::from_be_bytes(bytes).max(1);
+        let group_id = RaftGroupId { cluster: group.cluster(), generation };
         let revision = group.recover(&self.folder.join(group_id.to_string())).await?;
-        Ok((number, revision))
+        Ok((generation, revision))
     }
 
     /// Fault of the Raft group's store, if any.
@@ -201,9 +201,9 @@ impl ConsensusHandle {
     pub async fn quarantine_store(&self) -> Result<NewGeneration, QuarantineError> {
         let (reply, receiver) = oneshot::channel();
         // If the task has ended, the send fails and drops `reply`. A closed handle has no damaged
-        // store, so `Whole` is the right error.
+        // store, so `NotDamaged` is the right error.
         drop(self.quarantine_requests.send(reply).await);
-        receiver.await.unwrap_or(Err(QuarantineError::Whole))
+        receiver.await.unwrap_or(Err(QuarantineError::NotDamaged))
     }
 
     /// Handles messages from another member.

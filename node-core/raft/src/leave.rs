@@ -29,7 +29,7 @@ impl RaftGroup {
     ///
     /// The only fixed computer of a cluster keeps its vote if it is the only voter: a portable
     /// computer could take the vote away from the home network.
-    pub async fn leave_for_a_while(&self, limit: Duration) {
+    pub async fn leave_temporarily(&self, limit: Duration) {
         let is_only_fixed_member = {
             let membership = self.membership.borrow();
             let is_fixed = |node: &&NodeId| !membership.portable.contains(node);
@@ -119,7 +119,7 @@ impl RaftGroup {
                 return true;
             }
             Ok(Err(error)) => {
-                tracing::debug!(%error, "cannot remove the leaving node from the voters")
+                tracing::debug!(%error, "cannot remove the leaving node from the voters");
             }
             Err(_) => tracing::debug!("removal of the leaving node from the voters timed out"),
         }
@@ -136,7 +136,7 @@ impl RaftGroup {
         let leaver = members.find(|(_, peer)| peer.node() == from).map(|(id, _)| *id);
         match leaver {
             Some(leaver) if !self.transfer_vote(leaver, self.ack_timeout()).await => {
-                RaftResponse::Changing
+                RaftResponse::MembershipChangePending
             }
             Some(_) | None => RaftResponse::Left,
         }
@@ -166,7 +166,7 @@ impl RaftGroup {
             let call = self.calls.request(
                 node,
                 Some(successor),
-                RaftRequest::Stand,
+                RaftRequest::TimeoutNow,
                 Self::ELECTION_START_TIMEOUT,
             );
             if let Err(error) = call.await {

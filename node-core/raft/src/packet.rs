@@ -24,20 +24,20 @@ const VERSION: u8 = 4;
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum RaftPacket {
     /// Request that expects a response.
-    Ask {
+    Request {
         /// Number that the response repeats.
         id: u64,
         /// Raft group of the sender; a recipient in another group rejects the request.
-        of: RaftGroupId,
+        group: RaftGroupId,
         /// Raft id of the recipient; `None` if any id will do.
         to: Option<RaftId>,
-        question: RaftRequest,
+        request: RaftRequest,
     },
     /// Response to the request with the same `id`.
-    Answer { id: u64, answer: RaftResponse },
+    Response { id: u64, response: RaftResponse },
     /// Commit index for a follower that recently acknowledged entries. There is no response, so
     /// that the next entry need not wait for one.
-    Tell { of: RaftGroupId, to: RaftId, append: AppendEntriesRequest<Types> },
+    CommitNotice { group: RaftGroupId, to: RaftId, append: AppendEntriesRequest<Types> },
 }
 
 /// Request to another member.
@@ -47,15 +47,15 @@ pub(super) enum RaftRequest {
     Vote(VoteRequest<RaftId>),
     Install(InstallSnapshotRequest<Types>),
     /// Asks for the Raft id, the end of the log, and whether the Raft group was founded.
-    Who,
+    Identify,
     /// Asks the leader to apply a proposal.
     Propose(ProposalEntry),
     /// Asks the leader for the index that a linearizable read must wait for.
-    Index,
+    ReadIndex,
     /// Asks the leader to remove the leaving sender from the voters.
     Leave,
     /// Asks a voter to start an election, on behalf of the former leader.
-    Stand,
+    TimeoutNow,
     /// Asks whether the recipient has runs of schedules that may not be in the log yet.
     HasOverlay,
     /// Asks a voter whether it misses the leader too, and would vote for the sender.
@@ -68,7 +68,7 @@ pub(super) enum RaftRequest {
 impl RaftRequest {
     /// Returns `true` if the recipient responds without asking others.
     pub(super) fn takes_one_round_trip(&self) -> bool {
-        !matches!(self, Self::Propose(_) | Self::Index | Self::Leave)
+        !matches!(self, Self::Propose(_) | Self::ReadIndex | Self::Leave)
     }
 }
 
@@ -78,25 +78,25 @@ pub(super) enum RaftResponse {
     Append(Result<AppendEntriesResponse<RaftId>, RaftError<RaftId>>),
     Vote(Result<VoteResponse<RaftId>, RaftError<RaftId>>),
     Install(Result<InstallSnapshotResponse<RaftId>, RaftError<RaftId, InstallSnapshotError>>),
-    /// Response to `RaftRequest::Who`.
-    Who {
+    /// Response to `RaftRequest::Identify`.
+    Identity {
         id: RaftId,
         founded: bool,
         /// Term and index of the last entry.
         last: (u64, u64),
     },
     Proposed(Result<ApplyResponse, ProposeError>),
-    Index(Result<u64, ProposeError>),
+    ReadIndex(Result<u64, ProposeError>),
     /// The recipient is in another group, or has another Raft id.
-    Elsewhere,
+    WrongRecipient,
     /// The recipient does not lead.
     NotLeader,
     /// The sender no longer votes, or is the last voter.
     Left,
     /// The recipient started an election.
-    Stands,
+    ElectionStarted,
     /// Another change of voters is in progress: try again.
-    Changing,
+    MembershipChangePending,
     HasOverlay(bool),
     PreVote {
         is_granted: bool,

@@ -56,7 +56,7 @@ pub enum RecoveryError {
     Outside,
     /// Another member has a longer log. A recovery on that member loses fewer changes.
     #[error("{node:?} has a longer log")]
-    Elsewhere {
+    LongerLog {
         /// Member with the longer log.
         node: NodeId,
     },
@@ -86,11 +86,13 @@ impl RaftGroup {
         }
         let alive = self.membership.borrow().alive.clone();
         for (id, peer) in members.nodes().filter(|(_, peer)| alive.contains(&peer.node())) {
-            if let Ok(RaftResponse::Who { last, .. }) =
-                self.calls.request(peer.node(), Some(*id), RaftRequest::Who, QUERY_TIMEOUT).await
+            if let Ok(RaftResponse::Identity { last, .. }) = self
+                .calls
+                .request(peer.node(), Some(*id), RaftRequest::Identify, QUERY_TIMEOUT)
+                .await
                 && last > self.log.last()
             {
-                return Err(RecoveryError::Elsewhere { node: peer.node() });
+                return Err(RecoveryError::LongerLog { node: peer.node() });
             }
         }
         let voters = members.voter_ids().filter_map(|id| Some((id, members.get_node(&id)?.node())));

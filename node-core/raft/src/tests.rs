@@ -48,7 +48,7 @@ use super::{
 };
 
 const TEST_TIMEOUT: Duration = Duration::from_secs(20);
-const CLUSTER: RaftGroupId = RaftGroupId { cluster: ClusterId([9; 32]), number: 0 };
+const CLUSTER: RaftGroupId = RaftGroupId { cluster: ClusterId([9; 32]), generation: 0 };
 
 /// A single node forms a group at once, and keeps all entries over a restart.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -191,7 +191,7 @@ async fn fixed_computer_of_two_becomes_and_stays_the_voter() {
         site.view(0).is_some_and(|view| view.leader == Some(id(1)))
     })
     .await;
-    site.group(1).leave_for_a_while(Duration::from_secs(3)).await;
+    site.group(1).leave_temporarily(Duration::from_secs(3)).await;
     site.isolate(0);
 
     assert_eq!(site.voters(1).into_iter().collect::<Vec<_>>(), [id(1)]);
@@ -390,7 +390,7 @@ async fn lock_of_a_dead_holder_passes_on() {
     };
     assert!(matches!(
         site.execute(waiter, lock(waiter)).await,
-        Ok(CoordinationResponse::Waits { ahead: 0, .. })
+        Ok(CoordinationResponse::Queued { ahead: 0, .. })
     ));
 
     site.stop(dead_node).await;
@@ -655,7 +655,7 @@ impl Site {
     }
 
     fn path_in(&self, group_id: RaftGroupId, node: usize) -> std::path::PathBuf {
-        self.folder.path().join(format!("{node}-{}", group_id.number))
+        self.folder.path().join(format!("{node}-{}", group_id.generation))
     }
 
     fn isolate(&self, node: usize) {

@@ -40,13 +40,13 @@ pub(super) struct AppliedResults(pub(super) Vec<ApplyResult>);
 pub struct RaftGroupId {
     pub cluster: ClusterId,
     /// Zero for the first generation; a later one replaced a lost majority or a damaged store.
-    pub number: u64,
+    pub generation: u64,
 }
 
 impl fmt::Display for RaftGroupId {
     /// Formats the folder name of the Raft group's store.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.number {
+        match self.generation {
             0 => write!(f, "{}", self.cluster),
             number => write!(f, "{}-{number:016x}", self.cluster),
         }

@@ -54,7 +54,7 @@ pub use names::{NamePatternError, Names};
 pub use schema::{SCHEMA, Setting, SettingScope, Values, public_value, setting};
 pub use server::{ServerAddress, ServerAddressError};
 pub use span::{parse_span, write_span};
-pub use version::{ChangeOrigin, HeldSetting, SettingEdit, SettingsHow, SettingsVersion};
+pub use version::{ChangeOrigin, SettingEdit, SettingsChangeKind, SettingsVersion, StoredSetting};
 pub use view::{
     SettingKindView, SettingLayerView, SettingView, SettingsVersionView, UnknownSettingView,
 };

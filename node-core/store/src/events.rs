@@ -84,17 +84,17 @@ impl Ids {
 #[derive(Debug)]
 pub(super) struct EncodedEvent<'a> {
     event: &'a EventRecord,
-    fact: String,
+    payload_json: String,
     sum: i64,
 }
 
 impl<'a> EncodedEvent<'a> {
     pub(super) fn new(event: &'a EventRecord) -> Result<Self, sql::Error> {
-        let payload_json = serde_json::to_string(&event.fact)
+        let payload_json = serde_json::to_string(&event.payload)
             .map_err(|error| sql::Error::Encode(Box::new(error)))?;
         let actor = event.actor.as_ref().map(|actor_id| actor_id.0.as_slice());
         let sum = checksum(event.origin.0.as_slice(), actor, numbers_of(event), &payload_json);
-        Ok(Self { event, fact: payload_json, sum })
+        Ok(Self { event, payload_json, sum })
     }
 }
 
@@ -116,7 +116,7 @@ pub(super) struct EventRow {
     pub(super) agent: Option<String>,
     pub(super) correlation: Option<String>,
     pub(super) parent: Option<(i64, i64)>,
-    pub(super) fact: String,
+    pub(super) payload_json: String,
     pub(super) sum: i64,
 }
 
@@ -124,7 +124,7 @@ impl EventRow {
     /// Creates the row of an event. Nodes and kinds that have no id yet are inserted through
     /// `connection`.
     pub(super) async fn new(
-        EncodedEvent { event, fact: payload_json, sum }: EncodedEvent<'_>,
+        EncodedEvent { event, payload_json, sum }: EncodedEvent<'_>,
         ids: &mut Ids,
         connection: &mut SqliteConnection,
     ) -> Result<Self, sql::Error> {
@@ -142,13 +142,13 @@ impl EventRow {
             seq,
             wall,
             counter,
-            kind: ids.kind(kind_of(&event.fact, &payload_json), connection).await?,
+            kind: ids.kind(kind_of(&event.payload, &payload_json), connection).await?,
             actor,
-            agent: agent_of(&event.fact),
+            agent: agent_of(&event.payload),
             correlation: event.correlation().map(Cow::into_owned),
             parent,
             sum,
-            fact: payload_json,
+            payload_json,
         })
     }
 
@@ -202,13 +202,13 @@ fn decode_row(row: &SqliteRow) -> Option<EventRecord> {
     let wall = Wall(number(2)?);
     let counter = u32::try_from(number(3)?).ok()?;
     let stamp = Stamp { wall, counter, node: origin };
-    Some(EventRecord { origin, seq: number(1)?, stamp, actor, fact: kind })
+    Some(EventRecord { origin, seq: number(1)?, stamp, actor, payload: kind })
 }
 
 /// Returns the name of an event's kind: the one that the application reported, or else the tag in
 /// `json`, the encoded payload.
 pub(super) fn kind_of<'a>(kind: &'a EventKind, json: &'a str) -> &'a str {
-    if let EventKind::Reported(AppEvent { kind, .. }) = kind.known() {
+    if let EventKind::Reported(AppEvent { kind, .. }) = kind.base_kind() {
         return kind.as_str();
     }
     // The tag of a payload is its first field.

@@ -71,8 +71,8 @@ pub(super) async fn expire(
     Ok(outcome)
 }
 
-/// Records and returns the new first event of an origin after a removal up to `last`. That is `last
-/// + 1`, unless the events after `last` were lost.
+/// Records and returns the new first event of an origin after a removal up to `last`. That is
+/// `last + 1`, unless the events after `last` were lost.
 async fn first_after(
     origin: i64,
     last: i64,

@@ -70,7 +70,7 @@ pub struct EventGap {
 
 /// Events after a position.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Followed {
+pub struct FollowPage {
     /// Events in delivery order. Those of one node are in sequence, without gaps except the
     /// reported ones. Those of different nodes are ordered by stamp, as far as possible.
     pub events: Vec<Arc<EventRecord>>,
@@ -101,8 +101,8 @@ pub(super) async fn follow(
     pool: &SqlitePool,
     position: &FollowPosition,
     limit: u32,
-) -> Result<Followed, EventReadError> {
-    let mut batch = Followed { position: position.clone(), ..Followed::default() };
+) -> Result<FollowPage, EventReadError> {
+    let mut batch = FollowPage { position: position.clone(), ..FollowPage::default() };
     let mut events_by_origin: BTreeMap<NodeId, Vec<Arc<EventRecord>>> = BTreeMap::new();
     for range in extents(pool).await? {
         let last = position.last(range.node);
@@ -136,7 +136,7 @@ pub(super) async fn follow(
     Ok(batch)
 }
 
-impl Followed {
+impl FollowPage {
     /// Records a gap of deleted events, and advances the position past it.
     fn skip(&mut self, origin: NodeId, from: u64, to: u64) {
         self.gaps.push(EventGap { origin, from, to });

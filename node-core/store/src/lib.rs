@@ -45,7 +45,7 @@ mod writer;
 
 pub use columns::StoredAddresses;
 pub use error::{Damage, EventReadError, StoreError, StoreFault};
-pub use follow::{EventGap, FollowPosition, FollowPositionError, Followed};
+pub use follow::{EventGap, FollowPage, FollowPosition, FollowPositionError};
 pub use open::{Edge, Store};
 pub use quarantine::{QuarantineDatabaseError, QuarantinedDatabase, quarantine_database};
 pub use query::{CursorError, EventCursor, EventOrder, StoreEventPage, StoreEventQuery};

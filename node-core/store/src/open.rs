@@ -14,7 +14,7 @@ use super::{
     columns::StoredAddresses,
     error::{Damage, EventReadError, StoreError, StoreFault},
     events::Ids,
-    follow::{self, FollowPosition, Followed},
+    follow::{self, FollowPage, FollowPosition},
     integrity,
     load::{self, load},
     query::{self, StoreEventPage, StoreEventQuery},
@@ -192,7 +192,7 @@ impl Store {
         &self,
         position: &FollowPosition,
         limit: u32,
-    ) -> Result<Followed, EventReadError> {
+    ) -> Result<FollowPage, EventReadError> {
         self.report_damage(follow::follow(&self.readers, position, limit).await)
     }
 

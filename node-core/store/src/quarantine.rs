@@ -34,7 +34,7 @@ pub struct QuarantinedDatabase {
     /// Set if the node will still know its cluster. Otherwise the node starts a new one.
     pub knows_cluster: bool,
     /// Set if other members are known, which hold the shared data.
-    pub others_fill: bool,
+    pub has_other_members: bool,
 }
 
 /// Error of a quarantine.
@@ -42,7 +42,7 @@ pub struct QuarantinedDatabase {
 pub enum QuarantineDatabaseError {
     /// The database is not damaged. Nothing changed.
     #[error("the database is not damaged")]
-    Whole,
+    NotDamaged,
     /// See the cause. Nothing changed.
     #[error(transparent)]
     Store(#[from] StoreError),
@@ -67,7 +67,7 @@ pub async fn quarantine_database(
     now: Wall,
 ) -> Result<QuarantinedDatabase, QuarantineDatabaseError> {
     match examine(path, own_id).await {
-        Ok(()) => return Err(QuarantineDatabaseError::Whole),
+        Ok(()) => return Err(QuarantineDatabaseError::NotDamaged),
         Err(StoreError::Damaged { .. }) => {}
         Err(error) => return Err(error.into()),
     }
@@ -79,16 +79,16 @@ pub async fn quarantine_database(
         }
         FoundRecoveryFile::Missing | FoundRecoveryFile::Damaged => RecoveryFile {
             incarnation: Incarnation(now.0),
-            events: now.0.saturating_mul(1_000),
+            reserved_seq: now.0.saturating_mul(1_000),
             ..RecoveryFile::default()
         },
     };
     let knows_cluster = recovery.profile.is_some();
-    let others_fill = recovery.members.iter().any(|(key, (_, value))| {
+    let has_other_members = recovery.members.iter().any(|(key, (_, value))| {
         matches!(key, SharedKey::Member(node) if *node != own_id) && *value != SharedValue::Deleted
     });
     // The recovery file is marked first, because a missing database is refused without that mark.
-    RecoveryFile { aside: true, ..recovery }.write(&recovery_path)?;
+    RecoveryFile { is_quarantined: true, ..recovery }.write(&recovery_path)?;
     let quarantine_path = with_suffix(path, &format!("{QUARANTINE_INFIX}{:016}", now.0));
     let was_moved = rename(path, &quarantine_path)?;
     for companion in COMPANION_SUFFIXES {
@@ -98,7 +98,7 @@ pub async fn quarantine_database(
     Ok(QuarantinedDatabase {
         path: was_moved.then_some(quarantine_path),
         knows_cluster,
-        others_fill,
+        has_other_members,
     })
 }
 

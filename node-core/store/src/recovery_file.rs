@@ -36,17 +36,17 @@ pub(super) struct RecoveryFile {
     pub(super) incarnation: Incarnation,
     /// Upper bound of the sequence numbers that this node has used for events. Numbers are reserved
     /// in blocks.
-    pub(super) events: u64,
+    pub(super) reserved_seq: u64,
     /// Sequence number of this node's last event that is known to have reached the database. A
     /// database that ends earlier is stale.
-    pub(super) held: u64,
+    pub(super) durable_seq: u64,
     pub(super) profile: Option<Profile>,
     /// Current and revoked members, and the current generation of the Raft group.
     pub(super) members: BTreeMap<SharedKey, (Stamp, SharedValue)>,
     /// Last known addresses of members.
     pub(super) addresses: Vec<StoredAddresses>,
     /// Set if the database was quarantined, and an empty one may be created.
-    pub(super) aside: bool,
+    pub(super) is_quarantined: bool,
 }
 
 /// Result of reading a recovery file.
@@ -162,7 +162,9 @@ impl RecoveryFileWriter {
             FoundRecoveryFile::OtherFormat(version) => {
                 return Err(unsupported_format(file, version));
             }
-            FoundRecoveryFile::Intact(content) if database_exists || content.aside => *content,
+            FoundRecoveryFile::Intact(content) if database_exists || content.is_quarantined => {
+                *content
+            }
             FoundRecoveryFile::Damaged if database_exists => {
                 tracing::warn!(path = %file.display(), "damaged recovery file is replaced");
                 RecoveryFile::default()
@@ -176,7 +178,7 @@ impl RecoveryFileWriter {
 
     /// Returns `true` if the database must exist, with at least one incarnation.
     pub(super) fn expects_database(&self) -> bool {
-        !self.content.aside && self.content.incarnation > Incarnation(0)
+        !self.content.is_quarantined && self.content.incarnation > Incarnation(0)
     }
 
     /// Returns `true` if the database must contain a later incarnation, or more events of this
@@ -187,8 +189,9 @@ impl RecoveryFileWriter {
         ranges: &BTreeMap<NodeId, SeqRange>,
     ) -> bool {
         let content = &self.content;
-        !content.aside
-            && (incarnation < content.incarnation || self.last_own_seq(ranges) < content.held)
+        !content.is_quarantined
+            && (incarnation < content.incarnation
+                || self.last_own_seq(ranges) < content.durable_seq)
     }
 
     /// Returns the sequence number of this node's last event in `ranges`, or 0.
@@ -198,14 +201,16 @@ impl RecoveryFileWriter {
 
     /// Copies the recovery file into a new database that replaces a quarantined one.
     pub(super) async fn fill(&self, connection: &mut SqliteConnection) -> Result<(), sql::Error> {
-        if !self.content.aside || !matches!(load::incarnation(connection).await?, Ok(None)) {
+        if !self.content.is_quarantined || !matches!(load::incarnation(connection).await?, Ok(None))
+        {
             return Ok(());
         }
         let mut transaction = connection.begin().await?;
-        let RecoveryFile { incarnation, events, profile, members, addresses, .. } = &self.content;
+        let RecoveryFile { incarnation, reserved_seq, profile, members, addresses, .. } =
+            &self.content;
         let incarnation_bytes = incarnation.0.to_be_bytes().to_vec();
         rows::write_single(rows::INCARNATION, incarnation_bytes, &mut transaction).await?;
-        let first_seq = wire::encode(&events.saturating_add(1));
+        let first_seq = wire::encode(&reserved_seq.saturating_add(1));
         rows::write_single(rows::EVENTS_FROM, first_seq, &mut transaction).await?;
         if let Some(profile) = profile {
             rows::write_single(rows::PROFILE, wire::encode(profile), &mut transaction).await?;
@@ -227,14 +232,14 @@ impl RecoveryFileWriter {
         let members = loaded.shared.iter().filter(|(key, ..)| rows::is_in_recovery_file(key));
         self.content = RecoveryFile {
             incarnation: loaded.incarnation,
-            events: previous.events.max(last_seq),
-            held: last_seq,
+            reserved_seq: previous.reserved_seq.max(last_seq),
+            durable_seq: last_seq,
             profile: loaded.profile.clone(),
             members: members
                 .map(|(key, stamp, value)| (key.clone(), (*stamp, value.clone())))
                 .collect(),
             addresses: loaded.addresses.clone(),
-            aside: false,
+            is_quarantined: false,
         };
         Ok(())
     }
@@ -247,16 +252,17 @@ impl RecoveryFileWriter {
     /// Writes the changes of a batch to the file before the batch is committed. No event is thus
     /// published with a sequence number above the bound in the file.
     pub(super) async fn prepare(&mut self, batch: &RecordBatch) -> io::Result<()> {
-        let unreserved_seq =
-            batch.last_of(self.me).filter(|unreserved_seq| *unreserved_seq > self.content.events);
+        let unreserved_seq = batch
+            .last_of(self.me)
+            .filter(|unreserved_seq| *unreserved_seq > self.content.reserved_seq);
         let new_content = self.content.with_batch(batch);
         if unreserved_seq.is_none() && new_content.is_none() {
             return Ok(());
         }
         let mut content = new_content.unwrap_or_else(|| self.content.clone());
         if let Some(unreserved_seq) = unreserved_seq {
-            content.events = unreserved_seq.saturating_add(self.next_reservation());
-            content.held = self.last_event;
+            content.reserved_seq = unreserved_seq.saturating_add(self.next_reservation());
+            content.durable_seq = self.last_event;
         }
         self.save(content).await
     }
@@ -265,7 +271,7 @@ impl RecoveryFileWriter {
     /// events of this node.
     pub(super) fn on_written(&mut self, batch: &RecordBatch) {
         self.last_event = self.last_event.max(batch.last_of(self.me).unwrap_or(0));
-        if self.last_event > self.content.held {
+        if self.last_event > self.content.durable_seq {
             self.due.get_or_insert_with(|| Instant::now() + Self::RECORD_DELAY);
         }
     }
@@ -279,10 +285,10 @@ impl RecoveryFileWriter {
     /// grown.
     pub(super) async fn record_last_event(&mut self) -> io::Result<()> {
         self.due = None;
-        if self.last_event <= self.content.held {
+        if self.last_event <= self.content.durable_seq {
             return Ok(());
         }
-        self.save(RecoveryFile { held: self.last_event, ..self.content.clone() }).await
+        self.save(RecoveryFile { durable_seq: self.last_event, ..self.content.clone() }).await
     }
 
     /// Number of this node's last event in the database.
@@ -292,8 +298,8 @@ impl RecoveryFileWriter {
 
     /// Requires the database to contain the events of this node up to number `last`.
     pub(super) async fn require_events(&mut self, last: u64) -> io::Result<()> {
-        let events = self.content.events.max(last);
-        self.save(RecoveryFile { events, held: last, ..self.content.clone() }).await
+        let reserved_seq = self.content.reserved_seq.max(last);
+        self.save(RecoveryFile { reserved_seq, durable_seq: last, ..self.content.clone() }).await
     }
 
     /// Returns the size of the next reservation: twice the last size if that was used up within

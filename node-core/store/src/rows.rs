@@ -79,7 +79,7 @@ impl RecordBatch {
             StoreRecord::Profile(profile) => self.profile = Some(profile),
             StoreRecord::Event(event) => self.events.push(event),
             StoreRecord::EventsFrom { origin, first } => {
-                drop(self.first_seqs.insert(origin, first))
+                self.first_seqs.insert(origin, first);
             }
         }
     }
@@ -273,7 +273,7 @@ async fn write_events(
         let mut rows = Vec::with_capacity(events.len());
         for event in events {
             let row = EventRow::new(event, ids, connection).await?;
-            size += row.fact.len() as u64 + ROW_SIZE;
+            size += row.payload_json.len() as u64 + ROW_SIZE;
             last_seqs.insert(row.origin, row.seq);
             rows.push(row);
         }
@@ -321,7 +321,7 @@ async fn insert_events(
             .push_bind(event.correlation)
             .push_bind(event.parent.map(|(node, _)| node))
             .push_bind(event.parent.map(|(_, seq)| seq))
-            .push_bind(event.fact)
+            .push_bind(event.payload_json)
             .push_bind(event.sum);
     });
     insert.push(" ON CONFLICT (origin, seq) DO NOTHING");
@@ -349,7 +349,7 @@ async fn insert_plain(
             .bind(row.wall)
             .bind(row.counter)
             .bind(row.kind)
-            .bind(row.fact)
+            .bind(row.payload_json)
             .bind(row.sum);
     }
     insert.persistent(is_cacheable(count)).execute(connection).await?;

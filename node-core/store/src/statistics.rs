@@ -166,8 +166,8 @@ async fn check_facts(pool: &SqlitePool, check: &mut EventCheck) -> Result<(), Ev
         let json: &str = row.try_get(5)?;
         let parent = event.report().and_then(|report| report.parent);
         let columns_match = row.try_get::<Option<&str>, _>("kind")?
-            == Some(kind_of(&event.fact, json))
-            && row.try_get::<Option<&str>, _>("agent")? == agent_of(&event.fact).as_deref()
+            == Some(kind_of(&event.payload, json))
+            && row.try_get::<Option<&str>, _>("agent")? == agent_of(&event.payload).as_deref()
             && row.try_get::<Option<&str>, _>("correlation")? == event.correlation().as_deref()
             && row.try_get::<Option<&[u8]>, _>("parent")?
                 == parent.as_ref().map(|parent| parent.origin.0.as_slice())

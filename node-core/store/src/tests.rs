@@ -393,7 +393,7 @@ fn stamp(node: NodeId, wall: u64) -> Stamp {
 
 fn event(origin: NodeId, seq: u64, wall: u64, kind: EventKind) -> StoreRecord {
     let stamp = stamp(origin, wall);
-    StoreRecord::Event(Arc::new(EventRecord { origin, seq, stamp, actor: None, fact: kind }))
+    StoreRecord::Event(Arc::new(EventRecord { origin, seq, stamp, actor: None, payload: kind }))
 }
 
 fn revoked(node: NodeId, wall: u64) -> StoreRecord {

@@ -72,14 +72,14 @@ pub type LinkId = [u8; 16];
 /// revocation therefore applies to the node, not to a certificate.
 ///
 /// The links that the node had signed for the members at that time stay valid, and are listed in
-/// `kept`. Without them, revoking the founder would void every chain, including that of the
+/// `valid_links`. Without them, revoking the founder would void every chain, including that of the
 /// revoking admin.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Revocation {
     /// Highest role that the node's certificates still grant; `None` if the node was removed.
     pub role: Option<Role>,
     /// Links signed by the node that stay valid after the node lost the admin role.
-    pub kept: BTreeSet<LinkId>,
+    pub valid_links: BTreeSet<LinkId>,
 }
 
 /// Revocations by node.
@@ -120,7 +120,7 @@ impl Certificate {
 
     /// Creates the certificate of the founder of `cluster_key`'s cluster.
     #[must_use]
-    pub fn found(cluster_key: &SigningKey, node: NodeId, now: Wall) -> Self {
+    pub fn for_founder(cluster_key: &SigningKey, node: NodeId, now: Wall) -> Self {
         let cluster = ClusterId(cluster_key.verifying_key().to_bytes());
         let link = Link::sign(cluster_key, cluster, node, Role::Admin, 1, now, None);
         Self { cluster, links: vec![link] }
@@ -238,7 +238,7 @@ impl Revocations {
         let is_link_valid = |(issuer, link): (NodeId, &Link)| {
             self.0.get(&issuer).is_none_or(|revocation| {
                 revocation.role == Some(Role::Admin)
-                    || revocation.kept.contains(&link.id(certificate.cluster))
+                    || revocation.valid_links.contains(&link.id(certificate.cluster))
             })
         };
         let holder_link =
@@ -358,7 +358,7 @@ mod tests {
     }
 
     fn found_cluster() -> (ClusterId, Certificate) {
-        let certificate = Certificate::found(&key(1), node(2), Wall(10));
+        let certificate = Certificate::for_founder(&key(1), node(2), Wall(10));
         (certificate.cluster, certificate)
     }
 
@@ -399,8 +399,8 @@ mod tests {
         let forged = founder.issue(&key(2), node(5), Role::Admin, 9, Wall(20), None);
         let mut revocations = Revocations::default();
 
-        let kept = second.signed_by(node(2)).collect();
-        revocations.insert(node(2), Arc::new(Revocation { role: None, kept }));
+        let valid_links = second.signed_by(node(2)).collect();
+        revocations.insert(node(2), Arc::new(Revocation { role: None, valid_links }));
 
         assert_eq!(revocations.role(&founder), None);
         assert_eq!(revocations.role(&second), Some(Role::Admin));

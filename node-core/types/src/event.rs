@@ -16,7 +16,7 @@ use ts_rs::TS;
 
 pub use agreed::{BarrierBreak, BarrierOutcome, Excerpt, ReleaseReason, SessionOutcome};
 pub use body::EventBody;
-pub use extended::{ExtendedFact, Repeats};
+pub use extended::{ExtendedPayload, Repeats};
 pub use id::{EventId, EventNameError, EventType};
 pub use minute::{BudgetVerdict, EventBudget};
 pub use report::{AppEvent, BatchPlace, EventClass, ReportError};
@@ -51,7 +51,7 @@ pub struct EventRecord {
     pub actor: Option<NodeId>,
     #[serde(with = "text")]
     #[ts(type = "EventKind & Partial<Repeats>")]
-    pub fact: EventKind,
+    pub payload: EventKind,
 }
 
 /// Content of an event.
@@ -100,7 +100,7 @@ pub enum EventKind {
     /// An agent and its specification were removed.
     AgentRemoved { name: Name },
     /// The reporting node starts an agent, for this reason.
-    AgentPlaced { name: Name, reason: PlacedFor },
+    AgentPlaced { name: Name, reason: PlacementReason },
     /// An agent runs on the reporting node.
     AgentStarted { name: Name },
     /// An agent on the reporting node exited.
@@ -109,11 +109,11 @@ pub enum EventKind {
     AgentHandedOver { name: Name, to: NodeId },
     /// The migration of an agent to `to` failed, and the agent continues on the reporting node.
     HandOverFailed { name: Name, to: NodeId, reason: String },
-    /// The reporting node restored an agent from the snapshot on `keeper`.
-    StateRestored { name: Name, keeper: NodeId },
+    /// The reporting node restored an agent from the snapshot on `snapshot_node`.
+    StateRestored { name: Name, snapshot_node: NodeId },
     /// An agent started without its state on the reporting node, because no snapshot was reachable.
-    /// The newest snapshot is on `keeper`.
-    StateLost { name: Name, keeper: NodeId },
+    /// The newest snapshot is on `snapshot_node`.
+    StateLost { name: Name, snapshot_node: NodeId },
     /// A user cordoned or uncordoned `node`.
     NodeCordoned { node: NodeId, cordoned: bool },
     /// A user requested a drain of `node`.
@@ -153,7 +153,7 @@ pub enum EventKind {
     /// A lock, an election or a permit was granted.
     LeaseGranted { lock: LockKey, holder: LeaseHolder, token: u64 },
     /// The lease of a lock, an election or a permit ended.
-    LeaseEnded { lock: LockKey, holder: LeaseHolder, token: u64, how: ReleaseReason },
+    LeaseEnded { lock: LockKey, holder: LeaseHolder, token: u64, reason: ReleaseReason },
     /// A generation of a barrier ended.
     BarrierEnded { barrier: Name, generation: u64, parties: u32, outcome: BarrierOutcome },
     /// A counter was created by its first change.
@@ -272,7 +272,7 @@ pub enum EventKind {
     /// Event with a kind or fields that this version does not know, or with repeats. New variants
     /// go before this one.
     #[serde(skip)]
-    Extended(ExtendedFact),
+    Extended(ExtendedPayload),
 }
 
 impl EventRecord {
@@ -287,14 +287,14 @@ impl EventRecord {
     #[must_use]
     pub fn follows(&self, next: u64) -> bool {
         let covers_gap =
-            matches!(self.fact.known(), EventKind::EventsLost { from, .. } if *from <= next);
+            matches!(self.payload.base_kind(), EventKind::EventsLost { from, .. } if *from <= next);
         self.seq == next || covers_gap && next < self.seq
     }
 
     /// Returns the application event, if it is one.
     #[must_use]
     pub fn report(&self) -> Option<&AppEvent> {
-        if let EventKind::Reported(report) = self.fact.known() { Some(report) } else { None }
+        if let EventKind::Reported(report) = self.payload.base_kind() { Some(report) } else { None }
     }
 
     /// Returns the correlation id: given by the publisher, or the name of the changed object in the
@@ -303,14 +303,14 @@ impl EventRecord {
     pub fn correlation(&self) -> Option<Cow<'_, str>> {
         let publisher_id = self.report().and_then(|report| report.correlation.as_deref());
         let object_name =
-            || self.fact.changed_object().map(|name| Cow::Owned(name.as_str().to_owned()));
+            || self.payload.changed_object().map(|name| Cow::Owned(name.as_str().to_owned()));
         publisher_id.map(Cow::Borrowed).or_else(object_name)
     }
 
     /// Returns the approximate size in a message, in bytes.
     #[must_use]
     pub fn weight(&self) -> usize {
-        if let EventKind::Extended(kind) = &self.fact {
+        if let EventKind::Extended(kind) = &self.payload {
             return Self::BASE_WEIGHT + kind.text().len();
         }
         self.report().map_or(Self::BASE_WEIGHT, |report| Self::BASE_WEIGHT + report.weight())
@@ -356,7 +356,7 @@ pub enum BreakerTransition {
 /// Reason to start an agent on a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case")]
-pub enum PlacedFor {
+pub enum PlacementReason {
     /// The agent ran nowhere, and this node has the highest rank.
     Unplaced,
     /// The previous node is down.

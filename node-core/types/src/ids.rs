@@ -186,7 +186,7 @@ impl Name {
 
     /// Returns the hexadecimal id of a node as a name.
     #[must_use]
-    pub fn of_node(node: NodeId) -> Self {
+    pub fn from_node_id(node: NodeId) -> Self {
         Self(hex(&node.0).into())
     }
 

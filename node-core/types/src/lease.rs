@@ -74,7 +74,7 @@ impl LeaseHolder {
     /// Any session of a node may act for any other, because all of them belong to one user; the
     /// fencing token tells their leases apart.
     #[must_use]
-    pub fn is(&self, node: NodeId, agent: Option<&Name>) -> bool {
+    pub fn permits_caller(&self, node: NodeId, agent: Option<&Name>) -> bool {
         self.node == node && agent == self.agent.then_some(&self.session)
     }
 }
@@ -101,7 +101,7 @@ impl LockKey {
     /// Returns the key of the lease on all names of a node.
     #[must_use]
     pub fn names(node: NodeId) -> Self {
-        Self { kind: LockKind::Names, name: Name::of_node(node) }
+        Self { kind: LockKind::Names, name: Name::from_node_id(node) }
     }
 
     /// Returns the node of a [`LockKind::Names`] key.

@@ -160,7 +160,7 @@ pub(crate) async fn claim(node: &NodeHandle, names: &[Name]) -> Result<(), Bench
             | CommandOutcome::Done
             | CommandOutcome::Invite { .. }
             | CommandOutcome::Name(_)
-            | CommandOutcome::Merged(_)
+            | CommandOutcome::Crdt(_)
             | CommandOutcome::Reported(_)) => {
                 let mut answer = format!("{other:?}");
                 answer.truncate(200);

@@ -246,7 +246,7 @@ impl MarketWorld {
         let mut end_counts = BTreeMap::<u64, u32>::new();
         for event in events {
             if let EventKind::AuctionClosed { auction, .. }
-            | EventKind::AuctionCancelled { auction, .. } = event.fact
+            | EventKind::AuctionCancelled { auction, .. } = event.payload
             {
                 *end_counts.entry(auction).or_default() += 1;
             }

@@ -144,7 +144,7 @@ fn starved_node_declares_no_peer_dead() {
         let events = &world.machine(starved_machine).disk.events;
         let accusations: Vec<_> = events
             .iter()
-            .filter(|event| event.origin == id && is_down_event(&event.fact))
+            .filter(|event| event.origin == id && is_down_event(&event.payload))
             .collect();
         expect(&accusations, accusations.is_empty())
     });

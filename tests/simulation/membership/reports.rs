@@ -65,15 +65,15 @@ fn differing_views_are_shown_with_their_reporters() {
 
         world.run_for(Duration::from_secs(8));
 
-        let restarted_view = world.sees(0, 2).unwrap();
-        let third_view = world.sees(1, 2).unwrap();
+        let restarted_view = world.node_view(0, 2).unwrap();
+        let third_view = world.node_view(1, 2).unwrap();
         assert_eq!(
             (restarted_view.state, third_view.state),
             (NodeState::Down, NodeState::Alive),
             "{seed}"
         );
         let reported_state = |index: usize, other: usize| {
-            let views = world.sees(index, other).unwrap().seen_by;
+            let views = world.node_view(index, other).unwrap().seen_by;
             views.into_iter().map(|view| (view.node, view.state)).collect::<Vec<_>>()
         };
         assert_eq!(reported_state(0, 2), [(world.id(1), NodeState::Alive)], "seed {seed}");

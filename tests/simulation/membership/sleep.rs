@@ -40,12 +40,12 @@ fn announced_sleep_is_no_death_and_its_agents_run_elsewhere_at_once() {
         world.sleep(sleeper, false);
 
         let moved = world.run_until(Duration::from_secs(1), |world| {
-            world.copies(&agent).iter().any(|(machine, _)| *machine != sleeper)
+            world.instances(&agent).iter().any(|(machine, _)| *machine != sleeper)
         });
-        expect(&world.copies(&agent), moved)?;
+        expect(&world.instances(&agent), moved)?;
         world.run_for(Duration::from_secs(20));
         for (index, _) in world.live().filter(|(index, _)| *index != sleeper) {
-            let state = world.sees(index, sleeper).map(|view| view.state);
+            let state = world.node_view(index, sleeper).map(|view| view.state);
             expect(&state, state == Some(NodeState::Sleeping))?;
             let problems = world.node(index).map(|node| node.status().problems);
             expect(&problems, problems.as_ref().is_some_and(Vec::is_empty))?;
@@ -54,7 +54,7 @@ fn announced_sleep_is_no_death_and_its_agents_run_elsewhere_at_once() {
             matches!(kind, EventKind::MemberDown { .. } | EventKind::MemberSuspected { .. })
         };
         let alarms = world.machine((sleeper + 1) % 3).disk.events.iter();
-        let alarms: Vec<_> = alarms.filter(|event| is_alarm(&event.fact)).collect();
+        let alarms: Vec<_> = alarms.filter(|event| is_alarm(&event.payload)).collect();
         expect(&alarms, alarms.is_empty())
     });
 }
@@ -69,7 +69,7 @@ fn node_returns_after_a_cancelled_sleep() {
 
         let is_reported_sleeping = |world: &World| {
             [0, 2].iter().all(|index| {
-                world.sees(*index, 1).is_some_and(|view| view.state == NodeState::Sleeping)
+                world.node_view(*index, 1).is_some_and(|view| view.state == NodeState::Sleeping)
             })
         };
         expect(&sees(&world, 1), world.run_until(Duration::from_secs(1), is_reported_sleeping))?;
@@ -98,7 +98,7 @@ fn sleep_and_wake(seed: u64, span: Duration) -> Result<(), Violation> {
     while world.now() < resumed_at + GRACE {
         world.run_for(Duration::from_millis(100));
         for peer in &peers {
-            let state = world.sees(sleeper, *peer).map(|view| view.state);
+            let state = world.node_view(sleeper, *peer).map(|view| view.state);
             expect(
                 &(*peer, state),
                 state == Some(NodeState::Alive) || is_sleeping_or_resuming(state),
@@ -112,7 +112,7 @@ fn sleep_and_wake(seed: u64, span: Duration) -> Result<(), Violation> {
     expect(&"no claim", world.reply(ticket).is_some())?;
     expect(&sees(&world, sleeper), everyone_sees(&world, sleeper, &[NodeState::Alive]))?;
     for agent in &agents {
-        expect(&world.copies(agent), runs_everywhere(&world, agent))?;
+        expect(&world.instances(agent), runs_everywhere(&world, agent))?;
     }
     world.ask(sleeper, Command::Deregister { names: vec![claim] });
     Ok(())

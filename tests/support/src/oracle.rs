@@ -187,7 +187,9 @@ fn written_by(command: &Command) -> Vec<SharedKey> {
         Command::Rebalance(_) => vec![SharedKey::Rebalance],
         Command::Freeze { .. } => vec![SharedKey::Freeze],
         Command::Revoke { node } => vec![SharedKey::Revoked(*node)],
-        Command::Alert { rule, subject, .. } => vec![SharedKey::Quiet(*rule, subject.clone())],
+        Command::Alert { rule, subject, .. } => {
+            vec![SharedKey::AlertSilence(*rule, subject.clone())]
+        }
         Command::BeginGeneration { .. } => vec![SharedKey::Generation],
         Command::SetSecret { name, .. } | Command::RemoveSecret { name } => {
             vec![SharedKey::Secret(name.clone())]
@@ -219,7 +221,7 @@ fn written_by(command: &Command) -> Vec<SharedKey> {
         | Command::SetPortable { .. }
         | Command::SetHome { .. }
         | Command::HandOver { .. }
-        | Command::Merged(_)
+        | Command::Crdt(_)
         | Command::NoteSettings { .. }
         | Command::NoteGuard { .. } => Vec::new(),
     }

@@ -47,7 +47,7 @@ impl Planted {
 
     /// Returns `true` if the bug drops this input.
     pub(crate) fn drops_input(self, input: &Input) -> bool {
-        let Input::Lease { lock, lease_update: LeaseUpdate::Over { .. }, .. } = input else {
+        let Input::Lease { lock, lease_update: LeaseUpdate::Lost { .. }, .. } = input else {
             return false;
         };
         self == Self::EndlessLease && lock.kind == lease::LockKind::Names

@@ -127,7 +127,7 @@ pub struct World {
     /// ms.
     pub slow_copies: Option<Duration>,
     /// Machines without room for snapshots of data folders.
-    pub full: BTreeSet<usize>,
+    pub full_disks: BTreeSet<usize>,
     /// Agents that write to their data folder when they start.
     pub writing_at_start: BTreeSet<Name>,
     /// Probability, per thousand, that an agent fails to export or to restore its state.
@@ -196,7 +196,7 @@ impl World {
             slow_starts: BTreeMap::new(),
             lacking: BTreeSet::new(),
             slow_copies: None,
-            full: BTreeSet::new(),
+            full_disks: BTreeSet::new(),
             writing_at_start: BTreeSet::new(),
             data: data::DataDisks::default(),
             bad_states: 0,
@@ -293,7 +293,7 @@ impl World {
 
     /// Returns the node of machine `other` as the node of machine `index` sees it.
     #[must_use]
-    pub fn sees(&self, index: usize, other: usize) -> Option<NodeView> {
+    pub fn node_view(&self, index: usize, other: usize) -> Option<NodeView> {
         let id = self.id(other);
         self.node(index)?.nodes().into_iter().find(|view| view.id == id)
     }
@@ -313,7 +313,7 @@ impl World {
     /// Returns machine and epoch of each actual instance of an agent, including instances that are
     /// starting or stopping.
     #[must_use]
-    pub fn copies(&self, name: &Name) -> Vec<(usize, Epoch)> {
+    pub fn instances(&self, name: &Name) -> Vec<(usize, Epoch)> {
         let instances_on = |index: usize, process: &Process| {
             let instances =
                 process.host.instances().filter(|(instance_name, _, _)| *instance_name == name);

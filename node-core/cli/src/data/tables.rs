@@ -56,7 +56,7 @@ pub(super) fn snapshots(history: &DataHistory, names: &NodeNameTable) -> String 
             SnapshotStanding::Conflict => "conflict",
             SnapshotStanding::LastSeconds => "conflict (last seconds)",
             SnapshotStanding::Removed => "removed agent",
-            SnapshotStanding::Aside => "other history",
+            SnapshotStanding::Superseded => "other history",
         };
         let notes = [standing, &snapshot.cause].into_iter().filter(|note| !note.is_empty());
         vec![

@@ -14,7 +14,8 @@ use crate::{
     text,
 };
 
-const CSV_HEADER: &str = "origin,seq,time,wall_ms,counter,actor,kind,type,correlation,parent,fact";
+const CSV_HEADER: &str =
+    "origin,seq,time,wall_ms,counter,actor,kind,type,correlation,parent,payload";
 
 pub(super) async fn run(
     client: &Client,
@@ -46,7 +47,7 @@ pub(super) async fn run(
 
 /// Formats an event as a CSV row with the columns of [`CSV_HEADER`].
 fn row(event: &EventRecord) -> String {
-    let kind = covey_node::control::to_json(&event.fact);
+    let kind = covey_node::control::to_json(&event.payload);
     let report = event.report();
     let text = |value: Option<&str>| value.unwrap_or_default().to_owned();
     let cells = [

@@ -51,7 +51,7 @@ async fn follow(client: &Client, out: &Out, mut position: String, once: bool) ->
                 continue;
             }
             // The origin may have joined after the names were loaded.
-            if !event.fact.is_cluster_change() && !names.0.contains_key(&event.origin) {
+            if !event.payload.is_cluster_change() && !names.0.contains_key(&event.origin) {
                 names = node::names(client).await?;
             }
             out.line(&line(event, &names));
@@ -85,7 +85,7 @@ async fn watch(client: &Client, out: &Out, lines: usize) -> CliResult<()> {
             }
             let event: EventView =
                 serde_json::from_value(row).map_err(|_| CliError::MalformedResponse)?;
-            if !event.fact.is_cluster_change() && !names.0.contains_key(&event.origin) {
+            if !event.payload.is_cluster_change() && !names.0.contains_key(&event.origin) {
                 names = node::names(client).await?;
             }
             out.line(&line(&event, &names));

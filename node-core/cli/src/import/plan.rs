@@ -178,7 +178,7 @@ impl ImportNote {
 
 /// Returns the addresses of an agent, as every computer of the cluster reaches them.
 fn addresses(spec: &AgentSpec) -> String {
-    let http = spec.ports.iter().any(|port| port.speaks.is_http());
+    let http = spec.ports.iter().any(|port| port.protocol.is_http());
     let http = http.then(|| http_address(&spec.name));
     let tcp = spec.ports.iter().filter_map(Port::tcp_number);
     let address_list: Vec<String> =

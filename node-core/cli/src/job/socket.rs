@@ -86,7 +86,7 @@ impl JobSocket {
                 JobMessage::Output(stream, bytes) => out.job_output(stream, &bytes),
                 JobMessage::OutputEnd => break,
                 message @ (JobMessage::Accepted(_) | JobMessage::Ended(_)) => {
-                    other_messages.push(message)
+                    other_messages.push(message);
                 }
             }
         }

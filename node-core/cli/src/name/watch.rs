@@ -1,6 +1,6 @@
 //! Implements `covey name watch`.
 
-use covey_core::registry::{ChangeKind, ChangeView, HeldView, MemberView};
+use covey_core::registry::{ChangeKind, ChangeView, ClaimView, MemberView};
 use covey_node::control::Topic;
 use covey_types::name_claim::Precedence;
 
@@ -26,7 +26,7 @@ pub(super) async fn run(client: &Client, out: &Out, prefix: String) -> CliResult
 
 fn line(change: &ChangeView, names: &NodeNameTable) -> String {
     let name = change.name.as_ref().map_or("", |name| name.as_str());
-    let node_name = |holder: &HeldView| names.of(holder.node);
+    let node_name = |holder: &ClaimView| names.of(holder.node);
     match &change.change {
         ChangeKind::Registered { owner } => {
             format!("{name}  registered on {}  {}", node_name(owner), fields(&owner.metadata))

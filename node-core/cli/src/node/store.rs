@@ -12,14 +12,14 @@ pub(super) async fn run(options: &StartOptions, out: &Out, verb: &StoreVerb) -> 
     match verb {
         StoreVerb::Quarantine => {
             let outcome = driver::quarantine_database(options).await.map_err(|error| match error {
-                StoreQuarantineError::Aside(QuarantineDatabaseError::Whole) => {
+                StoreQuarantineError::Quarantine(QuarantineDatabaseError::NotDamaged) => {
                     CliError::Failed(format!(
                         "the database in {} is not damaged; select another node with `--data` or \
                      `--profile`",
                         options.data_dir.display()
                     ))
                 }
-                error @ (StoreQuarantineError::Start(_) | StoreQuarantineError::Aside(_)) => {
+                error @ (StoreQuarantineError::Start(_) | StoreQuarantineError::Quarantine(_)) => {
                     error.into()
                 }
             })?;
@@ -37,7 +37,7 @@ pub(crate) fn describe_quarantine(outcome: &QuarantinedDatabase) -> String {
         Some(path) => format!("moved the damaged database to {}", path.display()),
         None => "the database was empty or missing".to_owned(),
     };
-    if outcome.knows_cluster && !outcome.others_fill {
+    if outcome.knows_cluster && !outcome.has_other_members {
         format!(
             "{summary}; start the node: it keeps its identity, and its database is empty, because no \
              other member has a copy"

@@ -79,8 +79,8 @@ fn remedy_is_a_valid_command_line_and_a_known_command() {
     let name = Name::new("a").unwrap();
     for remedy in [
         Remedy::view_node(NodeId([1; 32]), "a b"),
-        Remedy::set_database_aside(),
-        Remedy::set_group_aside(),
+        Remedy::quarantine_database(),
+        Remedy::quarantine_raft_store(),
         Remedy::check_connection(),
         Remedy::view_consensus(),
         Remedy::view_recovery(),

@@ -26,7 +26,7 @@ pub(super) struct Aggregator {
     backoffs: BTreeMap<Key, Backoff>,
     /// Moment at which the full burst of new events is available again.
     budget_full_at: Instant,
-    deferred: Vec<PendingFact>,
+    deferred: Vec<PendingEvent>,
     due: Option<Instant>,
     /// Last removal of old entries.
     swept_at: Instant,
@@ -41,11 +41,11 @@ struct Backoff {
 
 /// Deferred events of one group, merged into one.
 #[derive(Debug)]
-struct PendingFact {
+struct PendingEvent {
     group: String,
     subjects: BTreeSet<Subject>,
     /// Latest occurrence.
-    fact: EventKind,
+    payload: EventKind,
     times: u64,
     since: Wall,
 }
@@ -81,7 +81,7 @@ impl Aggregator {
             return false;
         }
         let (group, subject) = key;
-        let is_mergeable = |pending: &PendingFact| {
+        let is_mergeable = |pending: &PendingEvent| {
             pending.group == group && pending.subjects.len() < Self::MAX_SUBJECTS
         };
         let previous =
@@ -91,7 +91,13 @@ impl Aggregator {
         let mut subjects = previous.map(|pending| pending.subjects).unwrap_or_default();
         subjects.insert(subject);
         let kind = kind.clone();
-        self.deferred.push(PendingFact { group, subjects, fact: kind, times: times + 1, since });
+        self.deferred.push(PendingEvent {
+            group,
+            subjects,
+            payload: kind,
+            times: times + 1,
+            since,
+        });
         self.due = Some(self.due.map_or(due, |at| at.min(due)));
         true
     }
@@ -110,12 +116,12 @@ impl Aggregator {
     pub(super) fn take(&mut self, now: Instant) -> Vec<EventKind> {
         self.due = None;
         let deferred = std::mem::take(&mut self.deferred);
-        for PendingFact { group, subjects, .. } in &deferred {
+        for PendingEvent { group, subjects, .. } in &deferred {
             for subject in subjects {
                 self.mark_recorded(now, (group.clone(), subject.clone()));
             }
         }
-        deferred.into_iter().map(PendingFact::into_fact).collect()
+        deferred.into_iter().map(PendingEvent::into_payload).collect()
     }
 
     /// Records that an event was recorded at `at`, and doubles the delay of its next repetition.
@@ -132,9 +138,9 @@ impl Aggregator {
     }
 }
 
-impl PendingFact {
-    fn into_fact(self) -> EventKind {
-        let Self { subjects, fact: kind, times, since, .. } = self;
+impl PendingEvent {
+    fn into_payload(self) -> EventKind {
+        let Self { subjects, payload: kind, times, since, .. } = self;
         let names = subjects.iter().filter_map(|subject| subject.agent().cloned());
         let names = if subjects.len() > 1 { names.collect() } else { Vec::new() };
         kind.repeated(&Repeats { times, since, names })

@@ -177,7 +177,7 @@ impl EventCopies {
                 }
                 Some(_) | None => {
                     self.sent_acks.insert(origin, (last, now.at));
-                    let message = Message::Events(EventSync::Kept(last));
+                    let message = Message::Events(EventSync::Ack(last));
                     out.effect(Effect::Send { to: origin, message });
                 }
             }

@@ -145,7 +145,7 @@ impl EventStore {
     /// Compares the date of a remote event with the local clock.
     pub(super) fn check_date(&mut self, now: Now, event: &EventRecord, out: &mut Outbox) {
         let node = event.origin;
-        if event.fact.is_cluster_change() || !now.wall.is_far_behind(event.stamp.wall) {
+        if event.payload.is_cluster_change() || !now.wall.is_far_behind(event.stamp.wall) {
             self.fast_clocks.remove(&node);
         } else if self.fast_clocks.insert(node, now.at).is_none() {
             out.event(EventKind::ClockAhead { node });
@@ -198,7 +198,7 @@ impl EventStore {
         let range = self.ranges.entry(self.me).or_default();
         range.last += 1;
         let event =
-            Arc::new(EventRecord { origin: self.me, seq: range.last, stamp, actor, fact: kind });
+            Arc::new(EventRecord { origin: self.me, seq: range.last, stamp, actor, payload: kind });
         self.step_events.push(Arc::clone(&event));
         self.store(event, out);
     }
@@ -226,7 +226,7 @@ impl EventStore {
         let first = self.ranges.get(&self.me).copied().unwrap_or_default().next();
         let count = u32::try_from(reports.len()).unwrap_or(u32::MAX);
         for (index, report) in (0..).zip(reports) {
-            let batch = (count > 1).then_some(BatchPlace { index, of: count });
+            let batch = (count > 1).then_some(BatchPlace { index, size: count });
             let kind = EventKind::Reported(AppEvent { class, batch, ..report });
             // Bypasses `append`, because deferred repetitions must not be recorded between the
             // events of a batch.
@@ -258,7 +258,7 @@ impl EventStore {
         let events = self.unsynced.remove(&ticket).unwrap_or_default();
         for event in events {
             self.copies.on_written(self.me, event.origin, event.seq);
-            if event.fact.is_cluster_change() {
+            if event.payload.is_cluster_change() {
                 self.copies.cancel_ack(event.origin);
             }
             if event.origin == self.me && event.seq >= self.first_own_seq {
@@ -279,7 +279,7 @@ impl EventStore {
 
     /// Handles a message of a member about events.
     pub fn on_event_sync(&mut self, from: NodeId, sync: &EventSync, out: &mut Outbox) {
-        let EventSync::Kept(last) = sync;
+        let EventSync::Ack(last) = sync;
         self.detect_lost_events(*last, out);
         self.copies.on_ack(from, *last, self.copies.durable(self.me));
     }

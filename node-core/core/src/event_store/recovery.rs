@@ -77,7 +77,7 @@ impl EventStore {
     pub(super) fn detect_lost_events(&mut self, last: u64, out: &mut Outbox) {
         if self.recovery.is_none() && last >= self.next(self.me) && last > self.highest_lost {
             self.highest_lost = last;
-            out.effect(Effect::Forgotten { last });
+            out.effect(Effect::OwnEventsLost { last });
         }
     }
 

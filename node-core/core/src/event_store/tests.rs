@@ -115,7 +115,7 @@ fn origin_is_acknowledged_only_after_the_write() {
     store.sync();
     store.finish_step(StoreContext::PeerUp);
 
-    assert_eq!(store.take_messages(), [(OTHER, Message::Events(EventSync::Kept(1)))]);
+    assert_eq!(store.take_messages(), [(OTHER, Message::Events(EventSync::Ack(1)))]);
 }
 
 #[test]
@@ -135,7 +135,7 @@ fn acknowledgements_to_the_origin_are_batched() {
     store.advance(Duration::from_millis(10));
     store.finish_step(StoreContext::PeerUp);
 
-    assert_eq!(store.take_messages(), [(OTHER, Message::Events(EventSync::Kept(9)))]);
+    assert_eq!(store.take_messages(), [(OTHER, Message::Events(EventSync::Ack(9)))]);
 }
 
 #[test]
@@ -149,7 +149,7 @@ fn returning_origin_is_acknowledged_again() {
     store.events.on_connected(OTHER);
     store.finish_step(StoreContext::PeerUp);
 
-    assert_eq!(store.take_messages(), [(OTHER, Message::Events(EventSync::Kept(1)))]);
+    assert_eq!(store.take_messages(), [(OTHER, Message::Events(EventSync::Ack(1)))]);
 }
 
 #[test]
@@ -412,7 +412,7 @@ impl Store {
     }
 
     fn receive_ack(&mut self, from: NodeId, last: u64) {
-        self.events.on_event_sync(from, &EventSync::Kept(last), &mut self.out);
+        self.events.on_event_sync(from, &EventSync::Ack(last), &mut self.out);
     }
 
     /// Completes the pending writes, and returns the events among them.
@@ -481,12 +481,12 @@ fn report() -> AppEvent {
     AppEvent { kind, body, correlation: None, parent: None, class, batch: None, source: None }
 }
 
-fn batch_place(index: u32, of: u32) -> Option<BatchPlace> {
-    Some(BatchPlace { index, of })
+fn batch_place(index: u32, size: u32) -> Option<BatchPlace> {
+    Some(BatchPlace { index, size })
 }
 
 fn event(origin: NodeId, seq: u64, batch: Option<BatchPlace>) -> Arc<EventRecord> {
     let stamp = Stamp { wall: Wall(seq), counter: 0, node: origin };
     let kind = EventKind::Reported(AppEvent { batch, ..report() });
-    Arc::new(EventRecord { origin, seq, stamp, actor: None, fact: kind })
+    Arc::new(EventRecord { origin, seq, stamp, actor: None, payload: kind })
 }

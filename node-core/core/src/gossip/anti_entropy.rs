@@ -13,8 +13,7 @@ use crate::{
         sync_session::SyncState,
     },
     message::{
-        Digest, GossipDelta, HoldingDigest, Message, SeqRange, ShardDelta, StateOutline,
-        SyncMessage,
+        Digest, GossipDelta, Message, NodeDigest, SeqRange, ShardDelta, StateOutline, SyncMessage,
     },
     outbox::{Effect, InternalEvent, Outbox},
     records::{RecordKind, SharedKey},
@@ -48,8 +47,8 @@ impl GossipState {
 
     /// Starts the next scheduled sync session, unless one is active.
     pub(super) fn start_next_session(&mut self, now: Now, events: &SeqRanges, out: &mut Outbox) {
-        if let Some((peer, turn)) = self.sessions.start_next(now, out) {
-            send(peer, SyncMessage::Offer { turn, hash: self.hash(events) }, out);
+        if let Some((peer, session)) = self.sessions.start_next(now, out) {
+            send(peer, SyncMessage::Offer { session, hash: self.hash(events) }, out);
         }
     }
 
@@ -68,8 +67,8 @@ impl GossipState {
             self.sessions.extend_timeout(now, from);
         }
         match message {
-            SyncMessage::Offer { turn, hash } => {
-                self.on_offer(now, from, turn, hash, events, out);
+            SyncMessage::Offer { session, hash } => {
+                self.on_offer(now, from, session, hash, events, out);
             }
             SyncMessage::Equal => {
                 self.sessions.on_answer(now, None);
@@ -77,21 +76,21 @@ impl GossipState {
                 self.sessions.set_equal(from, true);
                 out.internal_event(InternalEvent::Synced(from));
             }
-            SyncMessage::Busy { turn } => {
-                self.sessions.on_answer(now, Some(turn));
-                if self.sessions.state(now, from, turn) == SyncState::Current {
+            SyncMessage::Busy { session } => {
+                self.sessions.on_answer(now, Some(session));
+                if self.sessions.state(now, from, session) == SyncState::Current {
                     self.sessions.on_busy(now, from, out);
                 }
             }
-            SyncMessage::Differ { turn, outline } => {
-                self.sessions.on_answer(now, Some(turn));
+            SyncMessage::Differ { session, outline } => {
+                self.sessions.on_answer(now, Some(session));
                 self.sessions.set_equal(from, false);
-                if self.is_current(now, from, turn, out) {
-                    self.on_outline(from, turn, &outline, events, out);
+                if self.is_current(now, from, session, out) {
+                    self.on_outline(from, session, &outline, events, out);
                 }
             }
-            SyncMessage::Compare { turn, digest } => {
-                if self.is_current(now, from, turn, out) {
+            SyncMessage::Compare { session, digest } => {
+                if self.is_current(now, from, session, out) {
                     self.send_missing(from, &digest, out);
                     let own_digest = self.digest_of(digest.groups, events);
                     send(from, SyncMessage::Lack(own_digest), out);
@@ -133,7 +132,7 @@ impl GossipState {
         &mut self,
         now: Now,
         from: NodeId,
-        turn: u64,
+        session: u64,
         hash: u64,
         events: &SeqRanges,
         out: &mut Outbox,
@@ -145,17 +144,17 @@ impl GossipState {
             send(from, SyncMessage::Equal, out);
         } else if self.sessions.has_precedence(now, from) {
             // The offers crossed. This node's offer takes precedence, so the peer responds to it.
-        } else if self.sessions.accept(now, from, turn) {
-            send(from, SyncMessage::Differ { turn, outline: self.outline(events) }, out);
+        } else if self.sessions.accept(now, from, session) {
+            send(from, SyncMessage::Differ { session, outline: self.outline(events) }, out);
         } else {
-            self.postpone_session(from, turn, out);
+            self.postpone_session(from, session, out);
         }
     }
 
     fn on_outline(
         &self,
         from: NodeId,
-        turn: u64,
+        session: u64,
         peer_outline: &StateOutline,
         events: &SeqRanges,
         out: &mut Outbox,
@@ -168,7 +167,7 @@ impl GossipState {
         }
         let groups = self.outline(events).differing_groups(peer_outline);
         let digest = self.digest_of(groups, events);
-        send(from, SyncMessage::Compare { turn, digest }, out);
+        send(from, SyncMessage::Compare { session, digest }, out);
     }
 
     /// Returns `true` if the session is active on this node too. If this node is busy with another
@@ -185,16 +184,16 @@ impl GossipState {
     }
 
     /// Notifies a peer that this node is busy and will start a session later.
-    fn postpone_session(&mut self, peer: NodeId, turn: u64, out: &mut Outbox) {
+    fn postpone_session(&mut self, peer: NodeId, session: u64, out: &mut Outbox) {
         self.sessions.schedule(peer);
-        send(peer, SyncMessage::Busy { turn }, out);
+        send(peer, SyncMessage::Busy { session }, out);
     }
 
     /// Sends the changes that the peer lacks according to `peer_digest`, smallest and most
     /// important kinds first. Requests the shards whose content has diverged on this node.
     fn send_missing(&self, to: NodeId, peer_digest: &Digest, out: &mut Outbox) {
-        let peer_copies: BTreeMap<NodeId, &HoldingDigest> =
-            peer_digest.holdings.iter().map(|digest| (digest.origin, digest)).collect();
+        let peer_copies: BTreeMap<NodeId, &NodeDigest> =
+            peer_digest.nodes.iter().map(|digest| (digest.origin, digest)).collect();
         let mut diverged_shards = Vec::new();
         for (shard_index, kind) in RecordKind::ALL.into_iter().enumerate() {
             for group in &peer_digest.groups {
@@ -314,7 +313,7 @@ impl GossipState {
             let first = lowest_of_group(*group);
             let last = highest_of_group(*group);
             let holdings = self.holdings.range(first..=last);
-            digest.holdings.extend(holdings.filter_map(|(_, replica)| replica.digest()));
+            digest.nodes.extend(holdings.filter_map(|(_, replica)| replica.digest()));
             let event_ranges = events.range(first..=last);
             digest.events.extend(event_ranges.map(|(origin, range)| (*origin, *range)));
         }

@@ -84,18 +84,18 @@ impl GossipState {
                     out.observe_epoch(now, claim.epoch, origin);
                 }
                 Some(NodeRecord::Agent(status)) => {
-                    out.observe_epoch(now, status.epoch.max(status.fell), origin);
+                    out.observe_epoch(now, status.epoch.max(status.crash_epoch), origin);
                 }
-                Some(NodeRecord::Kept(record)) => out.observe_epoch(now, record.epoch, origin),
+                Some(NodeRecord::Snapshot(record)) => out.observe_epoch(now, record.epoch, origin),
                 Some(
                     NodeRecord::Summary(_)
                     | NodeRecord::Views(_)
-                    | NodeRecord::Moves(_)
+                    | NodeRecord::Migration(_)
                     | NodeRecord::Data(_)
                     | NodeRecord::Breaches(_)
                     | NodeRecord::Later(_)
                     | NodeRecord::StartFailure(_)
-                    | NodeRecord::Moved(_),
+                    | NodeRecord::Forwarding(_),
                 )
                 | None => {}
             }

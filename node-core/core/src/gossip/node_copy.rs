@@ -7,7 +7,7 @@ use crate::{
         hash::{mix, words},
         shard::{Shard, ShardId},
     },
-    message::HoldingDigest,
+    message::NodeDigest,
     records::{NodeRecord, NodeRecordKey, RecordKind},
 };
 
@@ -64,10 +64,10 @@ impl NodeCopy {
     }
 
     /// Returns the digest; `None` without any records, as there is nothing to send.
-    pub(super) fn digest(&self) -> Option<HoldingDigest> {
+    pub(super) fn digest(&self) -> Option<NodeDigest> {
         let shards = RecordKind::ALL.map(|kind| self.shard(kind).digest());
         let is_published = shards.iter().any(|shard| shard.version > 0);
-        is_published.then_some(HoldingDigest {
+        is_published.then_some(NodeDigest {
             origin: self.origin,
             incarnation: self.incarnation,
             shards,
@@ -80,7 +80,7 @@ impl NodeCopy {
     }
 }
 
-impl HoldingDigest {
+impl NodeDigest {
     /// Returns a hash over origin, incarnation and shard digests.
     fn mark(&self) -> u64 {
         let shards = self.shards.iter().flat_map(|shard| [shard.version, shard.hash]);

@@ -127,7 +127,7 @@ pub(crate) fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) 
         | SharedKey::Scheduling(_)
         | SharedKey::Namespace(_)
         | SharedKey::Cleanup(_)
-        | SharedKey::Quiet(..)
+        | SharedKey::AlertSilence(..)
         | SharedKey::Secret(_)
         | SharedKey::Freeze
         | SharedKey::Discarded(_)

@@ -11,7 +11,7 @@ use super::SeqRange;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum EventSync {
     /// Acknowledges that the receiver's events up to this number are on the disk of the sender.
-    Kept(u64),
+    Ack(u64),
 }
 
 /// Requested events of one origin: in order, without gaps, in whole batches.

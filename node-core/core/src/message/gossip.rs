@@ -54,18 +54,18 @@ pub enum SyncMessage {
     /// Offers a session; [`Self::Equal`] is the response to an equal hash.
     Offer {
         /// Session number of the offering node; delayed messages of earlier sessions are ignored.
-        turn: u64,
+        session: u64,
         /// Hash over shards, shared values and event ranges.
         hash: u64,
     },
     /// Reports equal hashes.
     Equal,
     /// Reports an active session with another peer; the sender will offer a session later.
-    Busy { turn: u64 },
+    Busy { session: u64 },
     /// Reports different hashes, with the sender's hashes per group.
-    Differ { turn: u64, outline: StateOutline },
+    Differ { session: u64, outline: StateOutline },
     /// Sends the digest of the differing groups and requests the missing data.
-    Compare { turn: u64, digest: Digest },
+    Compare { session: u64, digest: Digest },
     /// Requests the data missing in this digest.
     Lack(Digest),
     /// Reports that all missing data has been sent.
@@ -113,14 +113,14 @@ pub struct Digest {
     /// Groups in this digest: first bytes of node ids.
     pub groups: Vec<u8>,
     /// Digests of the records of each node in the groups.
-    pub holdings: Vec<HoldingDigest>,
+    pub nodes: Vec<NodeDigest>,
     /// Range of held events for each origin in the groups.
     pub events: Vec<(NodeId, SeqRange)>,
 }
 
 /// Digest of the records of one node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct HoldingDigest {
+pub struct NodeDigest {
     /// Node that writes the records.
     pub origin: NodeId,
     pub incarnation: Incarnation,

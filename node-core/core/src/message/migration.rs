@@ -65,7 +65,7 @@ pub enum MigrationMessage {
     /// Withdraws an offer; sent only before the whole state was sent.
     Cancel { id: TransferId },
     /// Asks the receiver to store a snapshot; its chunks follow.
-    StoreSnapshot { id: TransferId, name: Name, kept: SnapshotVersion },
+    StoreSnapshot { id: TransferId, name: Name, version: SnapshotVersion },
     /// Requests the stored snapshot of an agent.
     Fetch { id: TransferId, name: Name },
     /// Offers the state of an instance that lost its name, to be merged into the winner; its chunks

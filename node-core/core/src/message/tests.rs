@@ -10,21 +10,21 @@ use rand_chacha::{
 };
 
 use crate::message::{
-    DetectorMessage, Digest, GossipDelta, HoldingDigest, LivenessStamp, LobbyAnswer, LobbyRequest,
-    Message, Publication, SeqRange, ShardDigest, SyncMessage,
+    DetectorMessage, Digest, GossipDelta, LivenessStamp, LobbyAnswer, LobbyRequest, Message,
+    NodeDigest, Publication, SeqRange, ShardDigest, SyncMessage,
 };
 
 #[test]
 fn message_round_trips() {
     let origin = NodeId([3; 32]);
     let shards = [ShardDigest { version: 5, hash: 6 }; 3];
-    let holding = HoldingDigest { origin, incarnation: Incarnation(4), shards };
+    let holding = NodeDigest { origin, incarnation: Incarnation(4), shards };
     let digest = Digest {
         groups: vec![3],
-        holdings: vec![holding],
+        nodes: vec![holding],
         events: vec![(origin, SeqRange::up_to(7))],
     };
-    let message = Message::Repair(SyncMessage::Compare { turn: 1, digest });
+    let message = Message::Repair(SyncMessage::Compare { session: 1, digest });
 
     assert_eq!(decode(&encode(&message)), Ok(message));
 }

@@ -106,7 +106,7 @@ impl SnapshotCopies {
     /// Publishes the versions of all stored snapshots.
     pub(super) fn publish_versions(&self, out: &mut Outbox) {
         for (name, snapshot) in &self.snapshots {
-            publish_version(name, Some(snapshot.kept), out);
+            publish_version(name, Some(snapshot.version), out);
         }
     }
 
@@ -147,7 +147,7 @@ impl SnapshotCopies {
         if desired_state(view.gossip, name).is_some_and(|desired| desired.spec.data.is_some()) {
             return;
         }
-        let previous = self.snapshots.get(name).map(|snapshot| snapshot.kept);
+        let previous = self.snapshots.get(name).map(|snapshot| snapshot.version);
         let previous =
             previous.filter(|version| version.epoch == epoch && version.generation == generation);
         let version = SnapshotVersion {
@@ -157,7 +157,7 @@ impl SnapshotCopies {
         };
         // The result is not needed, because the version is published only if the snapshot was
         // stored.
-        let _is_stored = self.store(name, Snapshot { kept: version, state }, out);
+        let _is_stored = self.store(name, Snapshot { version, state }, out);
         self.send_copy(name, view, out);
     }
 
@@ -165,7 +165,8 @@ impl SnapshotCopies {
     fn store(&mut self, name: &Name, snapshot: Snapshot, out: &mut Outbox) -> bool {
         let previous = self.snapshots.get(name);
         let freed_bytes = previous.map_or(0, |previous| previous.state.len());
-        let has_same_or_later = previous.is_some_and(|previous| previous.kept >= snapshot.kept);
+        let has_same_or_later =
+            previous.is_some_and(|previous| previous.version >= snapshot.version);
         let size = snapshot.state.len();
         if has_same_or_later
             || size > AgentState::MAX_LEN
@@ -174,7 +175,7 @@ impl SnapshotCopies {
             return has_same_or_later;
         }
         self.bytes = self.bytes - freed_bytes + size;
-        self.unwritten.push((name.clone(), snapshot.kept));
+        self.unwritten.push((name.clone(), snapshot.version));
         out.record(StoreRecord::Snapshot(name.clone(), Some(snapshot.clone())));
         self.snapshots.insert(name.clone(), snapshot);
         true
@@ -205,7 +206,7 @@ impl SnapshotCopies {
     /// Publishes the snapshots whose records are on disk.
     pub(super) fn on_appended(&mut self, ticket: Ticket, out: &mut Outbox) {
         for (name, version) in self.unsynced.remove(&ticket).unwrap_or_default() {
-            if self.snapshots.get(&name).is_some_and(|snapshot| snapshot.kept >= version) {
+            if self.snapshots.get(&name).is_some_and(|snapshot| snapshot.version >= version) {
                 publish_version(&name, Some(version), out);
             }
         }
@@ -215,11 +216,11 @@ impl SnapshotCopies {
     fn send_copy(&mut self, name: &Name, view: LocalView<'_>, out: &mut Outbox) {
         let Some(snapshot) = self.snapshots.get(name) else { return };
         let Some(backup_node) = self.backup_nodes.choose(name, self.me, view) else { return };
-        if published_snapshot(view.gossip, backup_node, name) >= Some(snapshot.kept) {
+        if published_snapshot(view.gossip, backup_node, name) >= Some(snapshot.version) {
             return;
         }
         let is_under_way = |upload: &SnapshotUpload| {
-            upload.version == snapshot.kept && upload.sending.to == backup_node
+            upload.version == snapshot.version && upload.sending.to == backup_node
         };
         if self.uploads.get(name).is_some_and(is_under_way) {
             return;
@@ -228,12 +229,12 @@ impl SnapshotCopies {
         let mut sending = OutgoingTransfer::new(backup_node, id, snapshot.state.clone());
         send(
             backup_node,
-            MigrationMessage::StoreSnapshot { id, name: name.clone(), kept: snapshot.kept },
+            MigrationMessage::StoreSnapshot { id, name: name.clone(), version: snapshot.version },
             out,
         );
         sending.advance(out);
         let new_upload =
-            SnapshotUpload { id, version: snapshot.kept, sending, last_confirmed: None };
+            SnapshotUpload { id, version: snapshot.version, sending, last_confirmed: None };
         self.uploads.insert(name.clone(), new_upload);
     }
 
@@ -248,7 +249,7 @@ impl SnapshotCopies {
     ) {
         self.incoming
             .retain(|(node, _), (incoming_name, _, _)| *node != from || *incoming_name != name);
-        if self.snapshots.get(&name).is_some_and(|snapshot| snapshot.kept >= version) {
+        if self.snapshots.get(&name).is_some_and(|snapshot| snapshot.version >= version) {
             let reason = "a newer copy is stored on this node".to_owned();
             return send(from, MigrationMessage::Failed { id, reason }, out);
         }
@@ -284,7 +285,7 @@ impl SnapshotCopies {
                     let version = *version;
                     self.incoming.remove(&(from, id));
                     send(from, MigrationMessage::Ack { id, bytes: chunk.total }, out);
-                    let snapshot = Snapshot { kept: version, state };
+                    let snapshot = Snapshot { version, state };
                     // Success needs no further response: the sender sees it in the version that
                     // this node publishes.
                     if !self.store(&name, snapshot, out) {
@@ -424,11 +425,11 @@ fn snapshot_holders(name: &Name, view: LocalView<'_>) -> Vec<(SnapshotVersion, N
 }
 
 fn published_snapshot(gossip: &GossipState, node: NodeId, name: &Name) -> Option<SnapshotVersion> {
-    let value = gossip.record_of(node, &NodeRecordKey::Kept(name.clone()))?;
-    if let NodeRecord::Kept(version) = value { Some(*version) } else { None }
+    let value = gossip.record_of(node, &NodeRecordKey::Snapshot(name.clone()))?;
+    if let NodeRecord::Snapshot(version) = value { Some(*version) } else { None }
 }
 
 fn publish_version(name: &Name, version: Option<SnapshotVersion>, out: &mut Outbox) {
-    let value = version.map(NodeRecord::Kept);
-    out.publish_record(NodeRecordKey::Kept(name.clone()), value);
+    let value = version.map(NodeRecord::Snapshot);
+    out.publish_record(NodeRecordKey::Snapshot(name.clone()), value);
 }

@@ -86,7 +86,7 @@ impl Migration {
     /// Returns the version of the snapshot of `name` on this node.
     #[must_use]
     pub fn snapshot_version(&self, name: &Name) -> Option<SnapshotVersion> {
-        self.copies.get(name).map(|snapshot| snapshot.kept)
+        self.copies.get(name).map(|snapshot| snapshot.version)
     }
 
     /// Returns `true` if the node is draining or leaving.
@@ -111,7 +111,7 @@ impl Migration {
         let has_open_hand_offs = self.outgoing.len() > 0;
         !has_open_hand_offs
             && gossip.records_of(self.me).all(|(_, value)| {
-                let NodeRecord::Moved(ForwardingRecord { to, version }) = value else {
+                let NodeRecord::Forwarding(ForwardingRecord { to, version }) = value else {
                     return true;
                 };
                 !membership.is_present(*to) || gossip.agent_records_version(*to) >= Some(*version)
@@ -185,7 +185,7 @@ impl Migration {
             desired_state(view.gossip, name).is_some_and(|desired| desired.spec.handoff.state);
         if is_local_instance && supports_hand_off && !self.outgoing.may_run_at_target(name) {
             let own_snapshot =
-                self.copies.get(name).filter(|snapshot| snapshot.kept.epoch == epoch);
+                self.copies.get(name).filter(|snapshot| snapshot.version.epoch == epoch);
             let state = own_snapshot.map(|snapshot| snapshot.state.clone());
             self.state_conflicts.on_lost(name, epoch, winner, state);
         }
@@ -347,8 +347,8 @@ impl Migration {
             }
             MigrationMessage::Ask { id } => self.incoming.on_ask(now, from, id, out),
             MigrationMessage::Cancel { id } => self.incoming.on_cancel(from, id, out),
-            MigrationMessage::StoreSnapshot { id, name, kept } => {
-                self.copies.on_store_request(from, id, name, kept, out);
+            MigrationMessage::StoreSnapshot { id, name, version } => {
+                self.copies.on_store_request(from, id, name, version, out);
             }
             MigrationMessage::Fetch { id, name } => self.copies.on_fetch(from, id, &name, out),
             MigrationMessage::Ack { id, bytes } => {
@@ -531,9 +531,9 @@ impl Migration {
         let status = MigrationStatus { leaving, drained, plan: self.planned.progress(), departing };
         if status != self.published {
             self.published = status.clone();
-            let value =
-                (status != MigrationStatus::default()).then(|| NodeRecord::Moves(Arc::new(status)));
-            out.publish_record(NodeRecordKey::Moves, value);
+            let value = (status != MigrationStatus::default())
+                .then(|| NodeRecord::Migration(Arc::new(status)));
+            out.publish_record(NodeRecordKey::Migration, value);
         }
     }
 }

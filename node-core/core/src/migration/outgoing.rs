@@ -375,7 +375,7 @@ impl OutgoingHandOffs {
             // An agent that returned and left again has a second entry; its record stays published
             // until that entry expires.
             if self.forwarded.iter().all(|(_, later_name)| *later_name != name) {
-                out.publish_record(NodeRecordKey::Moved(name), None);
+                out.publish_record(NodeRecordKey::Forwarding(name), None);
             }
         }
     }
@@ -390,8 +390,8 @@ impl OutgoingHandOffs {
         out: &mut Outbox,
     ) {
         self.expire_forwarding_records(now, out);
-        let record = NodeRecord::Moved(ForwardingRecord { to, version });
-        out.publish_record(NodeRecordKey::Moved(name.clone()), Some(record));
+        let record = NodeRecord::Forwarding(ForwardingRecord { to, version });
+        out.publish_record(NodeRecordKey::Forwarding(name.clone()), Some(record));
         self.forwarded.push_back((now.at + ForwardingRecord::LIFETIME, name.clone()));
     }
 

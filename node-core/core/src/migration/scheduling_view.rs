@@ -142,6 +142,6 @@ fn pin_of(name: &Name, view: LocalView<'_>) -> Option<NodeId> {
 }
 
 fn moves_of<'a>(node: NodeId, view: LocalView<'a>) -> Option<&'a MigrationStatus> {
-    let value = view.gossip.record_of(node, &NodeRecordKey::Moves)?;
-    if let NodeRecord::Moves(moves) = value { Some(moves) } else { None }
+    let value = view.gossip.record_of(node, &NodeRecordKey::Migration)?;
+    if let NodeRecord::Migration(moves) = value { Some(moves) } else { None }
 }

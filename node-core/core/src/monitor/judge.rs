@@ -40,7 +40,7 @@ pub struct AgentVitals {
     /// Number of calls since the start of the instance, and of failed calls.
     pub calls: (u64, u64),
     /// Number of unexpected exits since the start of the node.
-    pub ended: u64,
+    pub crashes: u64,
 }
 
 /// Evaluates the measurements of every second.
@@ -166,8 +166,8 @@ impl AgentHistory {
             self.calls.pop_front();
         }
         let new_exits =
-            self.ended.map_or(0, |previous_total| agent.ended.saturating_sub(previous_total));
-        self.ended = Some(agent.ended);
+            self.ended.map_or(0, |previous_total| agent.crashes.saturating_sub(previous_total));
+        self.ended = Some(agent.crashes);
         let new_exits = usize::try_from(new_exits)
             .unwrap_or(AlertEvaluator::MAX_EXITS)
             .min(AlertEvaluator::MAX_EXITS);

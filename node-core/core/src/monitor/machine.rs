@@ -132,8 +132,8 @@ impl AlertMonitor {
                 EventKind::AlertAcknowledged { rule, subject: subject.clone() }
             }
         };
-        let key = SharedKey::Quiet(rule, subject);
-        out.write_shared(key, SharedValue::Quiet(Arc::new(silence)));
+        let key = SharedKey::AlertSilence(rule, subject);
+        out.write_shared(key, SharedValue::AlertSilence(Arc::new(silence)));
         out.event_by(actor, kind);
         true
     }
@@ -306,9 +306,9 @@ fn clear(inputs: LocalView<'_>, (rule, subject): AlertKey, alert: &Alert, out: &
 /// Iterates over all alerts.
 fn alerts(gossip: &GossipState) -> impl Iterator<Item = ((AlertRule, &Subject), &Alert)> {
     let min_subject = Subject::Node(NodeId([0; 32]));
-    // All `Alert` keys sort before the first `Quiet` key, which therefore ends the range.
+    // All `Alert` keys sort before the first `AlertSilence` key, which therefore ends the range.
     let keys = SharedKey::Alert(AlertRule::NodeLost, min_subject.clone())
-        ..=SharedKey::Quiet(AlertRule::NodeLost, min_subject);
+        ..=SharedKey::AlertSilence(AlertRule::NodeLost, min_subject);
     gossip.shared().range(keys).filter_map(|entry| match entry {
         (SharedKey::Alert(rule, subject), SharedValue::Alert(alert)) => {
             Some(((*rule, subject), &**alert))
@@ -327,8 +327,8 @@ fn silence_of<'a>(
     rule: AlertRule,
     subject: &Subject,
 ) -> Option<&'a AlertSilence> {
-    let value = gossip.shared().get(&SharedKey::Quiet(rule, subject.clone()))?;
-    if let SharedValue::Quiet(silence) = value { Some(silence) } else { None }
+    let value = gossip.shared().get(&SharedKey::AlertSilence(rule, subject.clone()))?;
+    if let SharedValue::AlertSilence(silence) = value { Some(silence) } else { None }
 }
 
 /// Returns the steward key of an alert.

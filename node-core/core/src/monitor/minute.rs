@@ -11,7 +11,7 @@ pub struct NodeMinute {
     /// Minutes since the Unix epoch.
     pub at: u64,
     /// Summary of each subject.
-    pub of: Vec<SubjectMinute>,
+    pub subjects: Vec<SubjectMinute>,
 }
 
 /// Minute of one subject.
@@ -28,9 +28,9 @@ pub struct SubjectMinute {
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 enum PackedPoint {
     /// Constant value.
-    Still(f32),
+    Constant(f32),
     /// Minimum, mean, maximum and last value.
-    Moved([f32; 4]),
+    Varying([f32; 4]),
 }
 
 impl SubjectMinute {
@@ -52,9 +52,9 @@ impl SubjectMinute {
             (
                 metric,
                 if is_constant {
-                    PackedPoint::Still(last)
+                    PackedPoint::Constant(last)
                 } else {
-                    PackedPoint::Moved([min, mean, max, last])
+                    PackedPoint::Varying([min, mean, max, last])
                 },
             )
         };
@@ -71,8 +71,8 @@ impl SubjectMinute {
     pub fn point(&self, metric: Metric) -> Option<Point> {
         let (_, packed) = self.points.iter().find(|(stored_metric, _)| *stored_metric == metric)?;
         Some(match *packed {
-            PackedPoint::Still(value) => Point::of(value),
-            PackedPoint::Moved([min, mean, max, last]) => Point { min, mean, max, last },
+            PackedPoint::Constant(value) => Point::of(value),
+            PackedPoint::Varying([min, mean, max, last]) => Point { min, mean, max, last },
         })
     }
 }

@@ -178,7 +178,7 @@ impl Recorder {
             (!points.is_empty() || latency.is_some())
                 .then(|| SubjectMinute::new(subject.clone(), points, latency))
         });
-        NodeMinute { at, of: subjects.collect() }
+        NodeMinute { at, subjects: subjects.collect() }
     }
 }
 
@@ -187,7 +187,7 @@ impl SeriesQuery {
     #[must_use]
     pub fn from_minutes(&self, subject: &Subject, minutes: &[NodeMinute]) -> Option<SubjectSeries> {
         let of_subject = |minute: &NodeMinute| -> Option<(u64, SubjectMinute)> {
-            let summary = minute.of.iter().find(|summary| summary.subject == *subject)?;
+            let summary = minute.subjects.iter().find(|summary| summary.subject == *subject)?;
             Some((minute.at * SubjectMinute::SECONDS, summary.clone()))
         };
         let summaries: Vec<(u64, SubjectMinute)> = minutes.iter().filter_map(of_subject).collect();

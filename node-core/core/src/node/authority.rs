@@ -53,7 +53,7 @@ impl Command {
             Self::Register { .. }
             | Self::Deregister { .. }
             | Self::Report { .. }
-            | Self::Merged(
+            | Self::Crdt(
                 CrdtCommand::Count { .. } | CrdtCommand::Variable { reach: CrdtScope::Global, .. },
             ) => RequiredRole::Role(Role::Worker),
             Self::Name(command) => RequiredRole::Role(names::required_role(command)),
@@ -76,7 +76,7 @@ impl Command {
             | Self::SetPortable { .. }
             | Self::SetHome { .. }
             | Self::HandOver { .. }
-            | Self::Merged(CrdtCommand::Variable { reach: CrdtScope::Local, .. })
+            | Self::Crdt(CrdtCommand::Variable { reach: CrdtScope::Local, .. })
             | Self::NoteSettings { .. }
             | Self::NoteGuard { .. } => RequiredRole::OwnUser,
         }
@@ -192,8 +192,8 @@ impl Node {
                 return self.registry.register(now, ticket, None, names, &mut self.out);
             }
             Command::Name(command) => return self.on_name_command(now, ticket, actor, command),
-            Command::Merged(command) => {
-                return Ok(Some(CommandOutcome::Merged(self.on_crdt(now, actor, command)?)));
+            Command::Crdt(command) => {
+                return Ok(Some(CommandOutcome::Crdt(self.on_crdt(now, actor, command)?)));
             }
             Command::Report { reports, class } => {
                 return self.report(now, ticket, actor, reports, class);
@@ -384,8 +384,9 @@ impl Node {
         let valid_certificates = certificates.chain([&self.profile.certificate]);
         let valid_certificates = valid_certificates
             .filter(|certificate| self.roster.revoked().role(certificate).is_some());
-        let kept = valid_certificates.flat_map(|certificate| certificate.signed_by(node)).collect();
-        let revocation = SharedValue::Revoked(Arc::new(Revocation { role, kept }));
+        let valid_links =
+            valid_certificates.flat_map(|certificate| certificate.signed_by(node)).collect();
+        let revocation = SharedValue::Revoked(Arc::new(Revocation { role, valid_links }));
         self.gossip.share(now, SharedKey::Revoked(node), revocation, &mut self.out);
     }
 

@@ -57,7 +57,7 @@ pub enum Command {
     /// Command of the name registry other than `Register` and `Deregister`.
     Name(NameCommand),
     /// Changes a CRDT counter or variable, without consensus.
-    Merged(CrdtCommand),
+    Crdt(CrdtCommand),
     /// Stores events reported by a user or a program, atomically.
     Report { reports: Vec<AppEvent>, class: EventClass },
     /// Requests to join the cluster of a nearby node, or offers a lone node the membership.

@@ -60,7 +60,7 @@ impl Node {
                 };
                 let excerpt = |view: Option<VariableView>| {
                     let value = view?.value.filter(|_| reach == CrdtScope::Global)?;
-                    Some(Excerpt::of(&value))
+                    Some(Excerpt::new(&value))
                 };
                 let new = excerpt(self.crdt_variable(&variable, reach));
                 let name = variable.clone();

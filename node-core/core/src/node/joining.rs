@@ -68,7 +68,7 @@ impl Node {
         let Some((ticket, _)) = self.departure.take_if(|(_, at)| *at <= now.at) else { return };
         let key = SigningKey::from_bytes(&self.out.seed());
         let name = self.profile.name.clone();
-        self.join_cluster(now, Certificate::found(&key, self.me, now.wall), name, now.wall);
+        self.join_cluster(now, Certificate::for_founder(&key, self.me, now.wall), name, now.wall);
         self.replies.push((ticket, Ok(CommandOutcome::Done)));
     }
 

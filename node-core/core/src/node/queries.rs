@@ -491,8 +491,8 @@ impl Node {
                 .collect(),
         };
         PlacementView {
-            candidates: explanation.places.into_iter().map(view).collect(),
-            waiting: explanation.holds.iter().map(|hold| inputs.sentence(hold)).collect(),
+            candidates: explanation.candidates.into_iter().map(view).collect(),
+            waiting: explanation.hold_reasons.iter().map(|hold| inputs.sentence(hold)).collect(),
         }
     }
 
@@ -506,7 +506,7 @@ impl Node {
         let view = |target: FailoverTarget| FailoverTargetView {
             agent: target.name,
             to: target.to,
-            waiting: target.holds.iter().map(|reason| inputs.sentence(reason)).collect(),
+            waiting: target.hold_reasons.iter().map(|reason| inputs.sentence(reason)).collect(),
         };
         let mut targets: Vec<_> = inputs.failover_targets(node).into_iter().map(view).collect();
         for DataAtStake { agent, text, .. } in self.data_at_stake(&Operation::Retire(node)) {

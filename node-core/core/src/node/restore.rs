@@ -109,7 +109,7 @@ impl StoredState {
     /// they carry the time of their proposer and do not take part in the order of the hybrid clock.
     pub(super) fn latest_time(&self) -> Wall {
         let shared = self.shared.iter().map(|(_, stamp, _)| stamp.wall);
-        let events = self.events.iter().filter(|event| !event.fact.is_cluster_change());
+        let events = self.events.iter().filter(|event| !event.payload.is_cluster_change());
         shared.chain(events.map(|event| event.stamp.wall)).max().unwrap_or_default()
     }
 }

@@ -72,7 +72,8 @@ impl Node {
         let Some(owner) = nodes.iter().find(is_owner).map(|member| member.node) else {
             return Vec::new();
         };
-        let mut spec = AgentSpec::new(Name::of_node(owner), Runtime::Program(Program::default()));
+        let mut spec =
+            AgentSpec::new(Name::from_node_id(owner), Runtime::Program(Program::default()));
         spec.placement.labels.clone_from(&job.labels);
         spec.placement.os = PROGRAM_SYSTEMS.map(str::to_owned).to_vec();
         let intent = Intent {
@@ -89,7 +90,7 @@ impl Node {
         let candidate = |node: NodeId| {
             let summary = summary_of(&self.gossip, node)?;
             Some(TaskCandidate {
-                agent: Name::of_node(node),
+                agent: Name::from_node_id(node),
                 node,
                 extra_capabilities: 0,
                 node_load: self.node_load(node),

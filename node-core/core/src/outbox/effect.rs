@@ -72,7 +72,7 @@ pub enum Effect {
     DropEvents(Expiry),
     /// Reports that the disk lost the latest events of this node. Remote members hold its events up
     /// to `last`, and the store must accept no more.
-    Forgotten {
+    OwnEventsLost {
         /// Latest sequence number held by remote members.
         last: u64,
     },

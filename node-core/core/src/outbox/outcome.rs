@@ -30,7 +30,7 @@ pub enum CommandOutcome {
     /// Result of a `NameCommand`.
     Name(NameOutcome),
     /// Result of a change of a CRDT counter or variable.
-    Merged(CrdtOutcome),
+    Crdt(CrdtOutcome),
     /// Receipt for stored events.
     Reported(Receipt),
 }
@@ -99,7 +99,7 @@ pub enum CommandError {
     Name(#[from] NameError),
     /// Error of a change of a CRDT counter or variable.
     #[error(transparent)]
-    Merged(#[from] coordination::CoordinationError),
+    Crdt(#[from] coordination::CoordinationError),
     /// Refused command about the data of an agent.
     #[error(transparent)]
     Data(#[from] super::DataError),

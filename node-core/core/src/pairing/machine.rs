@@ -199,7 +199,7 @@ impl Pairing {
                 PendingRequestKind::Join => self.on_join_answer(now, ticket, result),
                 PendingRequestKind::Withdraw => {}
                 PendingRequestKind::Offer(command_ticket) => {
-                    self.on_offer_answered(command_ticket, &result)
+                    self.on_offer_answered(command_ticket, &result);
                 }
             }
         }

@@ -67,13 +67,13 @@ impl Remedy {
 
     /// Quarantines the damaged database of a stopped node.
     #[must_use]
-    pub fn set_database_aside() -> Self {
+    pub fn quarantine_database() -> Self {
         Self::command("Set the database aside", "node store quarantine")
     }
 
     /// Quarantines the damaged store of the Raft group.
     #[must_use]
-    pub fn set_group_aside() -> Self {
+    pub fn quarantine_raft_store() -> Self {
         Self::command("Continue without it", "coordination quarantine --yes")
     }
 

@@ -32,16 +32,16 @@ pub enum NodeRecordKey {
     /// Claim on a name.
     Claim(Name),
     /// Version of the node's snapshot of an agent's state.
-    Kept(Name),
+    Snapshot(Name),
     /// Migration status of the node.
-    Moves,
+    Migration,
     /// Membership in a group, of the node or one of its agents. This key is much rarer than claims,
     /// so it is allocated separately to keep the enum small.
     Joined(Arc<GroupMembership>),
     /// Members that the node does not consider alive.
     Views,
     /// New node of an agent that was handed off recently.
-    Moved(Name),
+    Forwarding(Name),
     /// Metrics of the node and its agents outside their alert thresholds.
     Breaches,
     /// Failure to run the program of an agent.
@@ -86,13 +86,13 @@ pub enum NodeRecord {
     /// Claim on a name, or membership in a group.
     Claim(Arc<NameClaimRecord>),
     /// Version of the node's snapshot of an agent's state.
-    Kept(SnapshotVersion),
+    Snapshot(SnapshotVersion),
     /// Migration status of the node.
-    Moves(Arc<MigrationStatus>),
+    Migration(Arc<MigrationStatus>),
     /// Members that the node does not consider alive.
     Views(Arc<MemberViews>),
     /// New node of an agent that was handed off recently.
-    Moved(ForwardingRecord),
+    Forwarding(ForwardingRecord),
     /// Metrics of the node and its agents outside their alert thresholds.
     Breaches(Arc<Vec<Breach>>),
     /// Failure to run the program of an agent.
@@ -175,7 +175,7 @@ pub enum SharedKey {
     /// Last alert of a rule and a subject.
     Alert(AlertRule, Subject),
     /// Mute and acknowledgement of the alerts of a rule and a subject.
-    Quiet(AlertRule, Subject),
+    AlertSilence(AlertRule, Subject),
     /// Name of a node. Members that start while that node is down learn its name from this value.
     NodeName(NodeId),
     /// Secret of agents.
@@ -245,7 +245,7 @@ pub enum SharedValue {
     /// Last alert of a rule and a subject.
     Alert(Arc<Alert>),
     /// Mute and acknowledgement of the alerts of a rule and a subject.
-    Quiet(Arc<AlertSilence>),
+    AlertSilence(Arc<AlertSilence>),
     /// Name of a node.
     NodeName(String),
     /// Secret of agents.
@@ -287,9 +287,9 @@ impl NodeRecordKey {
             // These keys share a shard so that they arrive in the order of publication: a node
             // announces that it leaves before it releases its agents.
             Self::Agent(_)
-            | Self::Kept(_)
-            | Self::Moves
-            | Self::Moved(_)
+            | Self::Snapshot(_)
+            | Self::Migration
+            | Self::Forwarding(_)
             | Self::Data(_)
             | Self::StartFailure(_) => RecordKind::Agents,
             Self::Claim(_) | Self::Joined { .. } => RecordKind::Names,

@@ -26,7 +26,7 @@ pub struct SnapshotVersion {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Snapshot {
     /// Version of the snapshot.
-    pub kept: SnapshotVersion,
+    pub version: SnapshotVersion,
     pub state: AgentState,
 }
 

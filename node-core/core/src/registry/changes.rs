@@ -10,7 +10,7 @@ use covey_types::{
     name_claim::{NameClaimRecord, Precedence},
 };
 
-use crate::registry::{ChangeKind, ChangeView, HeldView, MemberView, entry::Claimant};
+use crate::registry::{ChangeKind, ChangeView, ClaimView, MemberView, entry::Claimant};
 
 /// Maximum number of changes in one page.
 pub const MAX_CHANGES_PAGE: usize = 1_000;
@@ -101,8 +101,8 @@ impl ChangedItem {
     }
 }
 
-fn held_view((node, claim): &Claimant) -> HeldView {
-    HeldView {
+fn held_view((node, claim): &Claimant) -> ClaimView {
+    ClaimView {
         node: *node,
         epoch: claim.epoch,
         revision: claim.revision,

@@ -99,7 +99,7 @@ impl Registry {
             return Ok(NameStep::Claim(NameClaim {
                 name,
                 holder,
-                over: released_token,
+                replaces_token: released_token,
                 since,
                 revision,
                 metadata,

@@ -126,7 +126,7 @@ impl NameGrants {
                 let until = until.ago(Self::MARGIN);
                 self.lease.granted = (now < until).then_some((token, until));
             }
-            LeaseUpdate::Over { .. } => self.lease = NodeLease::default(),
+            LeaseUpdate::Lost { .. } => self.lease = NodeLease::default(),
         }
         true
     }

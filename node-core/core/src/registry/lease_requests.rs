@@ -373,7 +373,7 @@ impl Registry {
             let name_claim = NameClaim {
                 name: name.clone(),
                 holder: claim.holder.clone(),
-                over: released_token,
+                replaces_token: released_token,
                 since: claim.since,
                 revision: claim.revision,
                 metadata: claim.metadata.clone(),
@@ -565,7 +565,7 @@ fn to_command_error(name: &Name, failure: NameCommandError) -> CommandError {
             coordination::CoordinationError::OutOfSpace { capacity }.into()
         }
         NameCommandError::Refused(
-            NameLeaseError::Full { capacity } | NameLeaseError::TooMany { most: capacity, .. },
+            NameLeaseError::Full { capacity } | NameLeaseError::TooMany { max: capacity, .. },
         ) => coordination::CoordinationError::Full { capacity }.into(),
     }
 }

@@ -234,10 +234,10 @@ impl Registry {
             | NodeRecordKey::Breaches
             | NodeRecordKey::Later(_)
             | NodeRecordKey::StartFailure(_)
-            | NodeRecordKey::Moved(_)
-            | NodeRecordKey::Kept(_)
+            | NodeRecordKey::Forwarding(_)
+            | NodeRecordKey::Snapshot(_)
             | NodeRecordKey::Data(_)
-            | NodeRecordKey::Moves => {}
+            | NodeRecordKey::Migration => {}
             // A claim of the backend `local` is not in the node's shard, so its absence there is no
             // removal.
             NodeRecordKey::Claim(name)

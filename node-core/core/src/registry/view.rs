@@ -116,13 +116,13 @@ pub struct ChangeView {
 #[serde(rename_all = "snake_case", tag = "kind")]
 pub enum ChangeKind {
     /// The name got this owner.
-    Registered { owner: HeldView },
+    Registered { owner: ClaimView },
     /// The owner changed the metadata.
-    Updated { owner: HeldView },
+    Updated { owner: ClaimView },
     /// The name lost this owner.
-    Removed { owner: HeldView },
+    Removed { owner: ClaimView },
     /// Two nodes claim the name; `reason` is the rule that decided.
-    Conflict { winner: HeldView, loser: HeldView, reason: Precedence },
+    Conflict { winner: ClaimView, loser: ClaimView, reason: Precedence },
     /// A member joined the group.
     Joined { member: MemberView },
     /// A member left the group, or ended.
@@ -134,7 +134,7 @@ pub enum ChangeKind {
 
 /// Claim in a change.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
-pub struct HeldView {
+pub struct ClaimView {
     /// Node that made the claim.
     pub node: NodeId,
     /// Epoch of the agent of this name; "0" for a name without an agent.

@@ -108,7 +108,7 @@ impl AgentLeases {
                 lease.granted = Some((token, until));
                 self.refused.remove(name);
             }
-            LeaseUpdate::Over { holder } => {
+            LeaseUpdate::Lost { holder } => {
                 self.claims.remove(name);
                 self.refused.insert(name.clone(), holder);
             }
@@ -173,7 +173,7 @@ mod tests {
         let name = spec().name;
 
         let is_applied =
-            agent_leases.on_lease_update(&name, Epoch(2), LeaseUpdate::Over { holder: None });
+            agent_leases.on_lease_update(&name, Epoch(2), LeaseUpdate::Lost { holder: None });
 
         assert!(!is_applied);
         assert_eq!(agent_leases.token(&name, at(0)), Some(7));
@@ -185,7 +185,7 @@ mod tests {
         let name = spec().name;
         let holder = Some(NodeId([9; 32]));
 
-        assert!(agent_leases.on_lease_update(&name, CLAIM, LeaseUpdate::Over { holder }));
+        assert!(agent_leases.on_lease_update(&name, CLAIM, LeaseUpdate::Lost { holder }));
         assert_eq!(
             (agent_leases.refused(&name), agent_leases.has_claim(&name)),
             (Some(holder), false)

@@ -23,9 +23,8 @@ impl DecisionInputs<'_> {
             .holder()
             .map(|holder| holder.node)
             .filter(|holder_node| Some(*holder_node) == desired.intent.pin)?;
-        let status = self.view.gossip.record_of(node, &NodeRecordKey::Moves);
-        let will_return =
-            matches!(status, Some(NodeRecord::Moves(moves)) if moves.leaving && !moves.departing);
+        let status = self.view.gossip.record_of(node, &NodeRecordKey::Migration);
+        let will_return = matches!(status, Some(NodeRecord::Migration(moves)) if moves.leaving && !moves.departing);
         (will_return && self.view.membership.is_present(node) && desired.travels(self.view))
             .then_some(node)
     }
@@ -57,7 +56,7 @@ impl DecisionInputs<'_> {
         let is_missing = |candidate: &PlacementCandidate<'_>| {
             !matches!(
                 candidate.reachability,
-                MemberReachability::Present | MemberReachability::Waking
+                MemberReachability::Present | MemberReachability::Resuming
             )
         };
         let is_requested = [&desired.name, &desired.spec.name].into_iter().any(|name| {

@@ -4,7 +4,7 @@ use std::{ops::RangeInclusive, sync::Arc};
 
 use covey_types::{
     agent::{AgentPhase, AgentSpec, Intent, replica::base_of},
-    event::PlacedFor,
+    event::PlacementReason,
     ids::{Name, NodeId},
 };
 
@@ -42,7 +42,7 @@ pub(super) enum Decision {
         /// Generations of the intent. The new instance gets the last one, and exits in any of them
         /// count toward the restart limit.
         generations: RangeInclusive<u64>,
-        reason: PlacedFor,
+        reason: PlacementReason,
     },
     /// Requests the lease of an exclusive agent from the Raft group.
     Claim(Arc<AgentSpec>),
@@ -145,7 +145,7 @@ impl DecisionInputs<'_> {
 
     /// Returns the reason for starting an agent without a present host. The loss of its node counts
     /// as an exit of the previous instance, unless the intent changed since.
-    fn start_reason(&self, desired: &DesiredState<'_>) -> PlacedFor {
+    fn start_reason(&self, desired: &DesiredState<'_>) -> PlacementReason {
         let was_lost = self.holders.all(&desired.name, self.view.gossip).any(|(_, status)| {
             status.generation == desired.intent.generation
                 && matches!(
@@ -156,7 +156,7 @@ impl DecisionInputs<'_> {
                         | AgentPhase::BackingOff
                 )
         });
-        if was_lost { PlacedFor::NodeDown } else { PlacedFor::Unplaced }
+        if was_lost { PlacementReason::NodeDown } else { PlacementReason::Unplaced }
     }
 
     /// Returns the intent that marks the agent as complete, stored under its own name.

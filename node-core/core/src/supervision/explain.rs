@@ -14,9 +14,9 @@ use crate::supervision::{
 #[derive(Clone, Debug)]
 pub struct Explanation {
     /// Every member as a candidate, best first.
-    pub places: Vec<NodeRating>,
+    pub candidates: Vec<NodeRating>,
     /// Reasons why the agent does not run; empty if it runs or should not run.
-    pub holds: Vec<HoldReason>,
+    pub hold_reasons: Vec<HoldReason>,
 }
 
 /// Fail-over target of an agent.
@@ -26,7 +26,7 @@ pub struct FailoverTarget {
     /// Target node; `None` if no node qualifies, or if the choice is random.
     pub to: Option<NodeId>,
     /// Reasons for the lack of a definite target.
-    pub holds: Vec<HoldReason>,
+    pub hold_reasons: Vec<HoldReason>,
 }
 
 impl DecisionInputs<'_> {
@@ -39,7 +39,7 @@ impl DecisionInputs<'_> {
             (rating.excluded.is_empty(), tier, rating.rating, rating.node)
         };
         ratings.sort_by_key(|candidate| std::cmp::Reverse(rank(candidate)));
-        Explanation { places: ratings, holds: self.waiting_reasons(desired, settled) }
+        Explanation { candidates: ratings, hold_reasons: self.waiting_reasons(desired, settled) }
     }
 
     /// Returns the reasons why an agent does not run although it should; `settled` is `true` once
@@ -118,7 +118,7 @@ impl DecisionInputs<'_> {
             },
             TargetChoice::Nowhere(hold) => (None, Some(hold)),
         };
-        FailoverTarget { name: desired.name.clone(), to, holds: hold.into_iter().collect() }
+        FailoverTarget { name: desired.name.clone(), to, hold_reasons: hold.into_iter().collect() }
     }
 
     /// Returns a hold reason as a text for users.
@@ -131,7 +131,9 @@ impl DecisionInputs<'_> {
             HoldReason::Settling => "this node is still syncing".to_owned(),
             HoldReason::Dependency(name) => format!("waits for its dependency {name}"),
             HoldReason::Unknown(name) => format!("waits for {name}, which does not exist"),
-            HoldReason::Near(name) => format!("waits for {name}, which must run on the same node"),
+            HoldReason::Affinity(name) => {
+                format!("waits for {name}, which must run on the same node")
+            }
             HoldReason::Earlier(name) => {
                 format!("waits for {name}, which starts first in its group")
             }

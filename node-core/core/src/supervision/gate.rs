@@ -23,7 +23,7 @@ pub enum HoldReason {
     /// A related agent does not exist.
     Unknown(Name),
     /// An agent that must run on the same node does not run.
-    Near(Name),
+    Affinity(Name),
     /// A sibling with a lower start order starts first.
     Earlier(Name),
     /// A sibling exceeded its restart limit.
@@ -113,7 +113,7 @@ impl DecisionInputs<'_> {
             holds.extend(self.missing_dependency(&dependency.on, HoldReason::Dependency));
         }
         for near in &desired.spec.placement.near {
-            holds.extend(self.missing_dependency(near, HoldReason::Near));
+            holds.extend(self.missing_dependency(near, HoldReason::Affinity));
         }
         if desired.spec.group.is_some() {
             holds.extend(self.failed_sibling(desired).map(HoldReason::FailedSibling));

@@ -1,7 +1,7 @@
 //! Supervision groups: restarts after the exit of a sibling, across nodes.
 //!
 //! A supervision group has no coordinator. Every status carries the time of the agent's latest
-//! unexpected exit ([`AgentStatus::fell`](covey_types::agent::AgentStatus::fell)) as an epoch,
+//! unexpected exit ([`AgentStatus::crash_epoch`](covey_types::agent::AgentStatus::crash_epoch)) as an epoch,
 //! which lies between the epochs of the instances before and after the exit. A member whose
 //! instance is older than a relevant exit of a sibling is restarted, and its new instance is then
 //! younger than that exit. The rule therefore converges, regardless of the node and the order in
@@ -23,7 +23,8 @@ struct Sibling<'a> {
 impl<'a> DecisionInputs<'a> {
     /// Returns `true` if a relevant sibling ended unexpectedly after the start of instance `epoch`.
     pub(super) fn has_sibling_failed(&self, desired: &DesiredState<'_>, epoch: Epoch) -> bool {
-        self.restart_siblings(desired).any(|sibling| sibling.status.is_some_and(|s| s.fell > epoch))
+        self.restart_siblings(desired)
+            .any(|sibling| sibling.status.is_some_and(|s| s.crash_epoch > epoch))
     }
 
     /// Returns a relevant sibling that exceeded its restart limit, which keeps this agent from

@@ -60,8 +60,8 @@ impl ReportingNodes {
 
     /// Records the target of a moved agent, as reported by its source.
     pub fn record_target(&mut self, origin: NodeId, name: &Name, view: LocalView<'_>) {
-        let key = NodeRecordKey::Moved(name.clone());
-        if let Some(NodeRecord::Moved(record)) = view.gossip.record_of(origin, &key) {
+        let key = NodeRecordKey::Forwarding(name.clone());
+        if let Some(NodeRecord::Forwarding(record)) = view.gossip.record_of(origin, &key) {
             self.moved.insert(name.clone(), (*record, view.now.at));
         }
     }
@@ -153,6 +153,6 @@ fn rank(phase: AgentPhase) -> u8 {
 /// Returns `true` if a node has published that it is shutting down.
 #[must_use]
 pub(crate) fn is_leaving(view: LocalView<'_>, node: NodeId) -> bool {
-    let record = view.gossip.record_of(node, &NodeRecordKey::Moves);
-    matches!(record, Some(NodeRecord::Moves(moves)) if moves.leaving)
+    let record = view.gossip.record_of(node, &NodeRecordKey::Migration);
+    matches!(record, Some(NodeRecord::Migration(moves)) if moves.leaving)
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use covey_types::{
     agent::{AgentSpec, AgentStatus},
-    event::PlacedFor,
+    event::PlacementReason,
 };
 
 /// Agent hosted by this node.
@@ -13,7 +13,7 @@ pub struct HostedAgent {
     pub spec: Arc<AgentSpec>,
     pub status: AgentStatus,
     /// Reason for a new instance on this node after the current instance has stopped.
-    pub restart_reason: Option<PlacedFor>,
+    pub restart_reason: Option<PlacementReason>,
     pub migration: MigrationStage,
 }
 

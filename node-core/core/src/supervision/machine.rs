@@ -12,7 +12,7 @@ use std::{
 use covey_state::cluster_state::Voters;
 use covey_types::{
     agent::AgentStatus,
-    event::PlacedFor,
+    event::PlacementReason,
     ids::{Epoch, Name, NodeId},
     lease::LockKey,
     limits::SETTLE_TIMEOUT,
@@ -153,7 +153,7 @@ impl Supervision {
     #[must_use]
     pub fn is_restart_requested(&self, name: &Name, epoch: Epoch) -> bool {
         let hosted = self.hosted.get(name).filter(|hosted| hosted.status.epoch == epoch);
-        hosted.is_some_and(|hosted| hosted.restart_reason == Some(PlacedFor::Requested))
+        hosted.is_some_and(|hosted| hosted.restart_reason == Some(PlacementReason::Requested))
     }
 
     /// Returns every member as a candidate for agents.
@@ -353,7 +353,7 @@ impl Supervision {
                 else {
                     return;
                 };
-                self.end_instance(now, name, Some(PlacedFor::Relation), grace, out);
+                self.end_instance(now, name, Some(PlacementReason::Relation), grace, out);
             }
             Decision::Renew(replacement) => self.stop(now, name, replacement, out),
             Decision::Finish(intent) => {
@@ -401,7 +401,7 @@ fn reachability(view: LocalView<'_>, node: NodeId) -> MemberReachability {
     let membership = view.membership;
     if membership.is_present(node) {
         return if membership.is_resuming(node) {
-            MemberReachability::Waking
+            MemberReachability::Resuming
         } else {
             MemberReachability::Present
         };

@@ -159,7 +159,7 @@ impl PartitionSide {
             reachable: side.reachable
                 + usize::from(matches!(
                     reachability,
-                    MemberReachability::Present | MemberReachability::Waking
+                    MemberReachability::Present | MemberReachability::Resuming
                 )),
             members: side.members + 1,
         })

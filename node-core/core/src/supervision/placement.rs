@@ -37,7 +37,7 @@ pub enum MemberReachability {
     /// Reachable.
     Present,
     /// Reachable, and synchronizing after a resume from sleep.
-    Waking,
+    Resuming,
     /// Expected at any moment: a member that has not had the time to connect.
     Awaited,
     /// Unreachable.

@@ -151,9 +151,10 @@ impl DecisionInputs<'_> {
         let rate = |candidate: &PlacementCandidate<'_>| {
             let mut excluded = exclusions_of(self.view.gossip, desired, candidate);
             let missing_agents = near.iter().filter(|(_, nodes)| !nodes.contains(&candidate.node));
-            excluded.extend(missing_agents.map(|(name, _)| Exclusion::Far((*name).clone())));
+            excluded.extend(missing_agents.map(|(name, _)| Exclusion::Affinity((*name).clone())));
             let colocated_agents = anti_affine.iter().filter(|(_, node)| *node == candidate.node);
-            excluded.extend(colocated_agents.map(|(name, _)| Exclusion::Near(name.clone())));
+            excluded
+                .extend(colocated_agents.map(|(name, _)| Exclusion::AntiAffinity(name.clone())));
             let location = self.location_key(desired.spec, candidate);
             NodeRating {
                 node: candidate.node,

@@ -236,7 +236,7 @@ pub(super) fn choose_numbers(
     old_spec: Option<&AgentSpec>,
     gossip: &GossipState,
 ) -> Result<(), SpecError> {
-    let is_tcp = |port: &Port| port.speaks == PortProtocol::Tcp;
+    let is_tcp = |port: &Port| port.protocol == PortProtocol::Tcp;
     if !spec.ports.iter().any(|port| port.number.is_some() || is_tcp(port)) {
         return Ok(());
     }

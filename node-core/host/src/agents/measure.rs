@@ -18,7 +18,7 @@ pub struct AgentMeasure {
     /// Failed calls: answered with an error, timed out, or unanswered.
     pub failed: u64,
     /// Unexpected exits of the agent on this node since the node started.
-    pub ended: u64,
+    pub crashes: u64,
     /// CPU time of its processes, in milliseconds.
     pub cpu_ms: Option<u64>,
     /// Resident memory of its processes, in KiB.
@@ -41,7 +41,7 @@ impl Host {
                 mailbox: (instance.pending_messages(), instance.limits.mailbox),
                 calls,
                 failed,
-                ended: self.0.exits.count(&instance.name),
+                crashes: self.0.exits.count(&instance.name),
                 cpu_ms: instance.meter.cpu_ms(),
                 memory_kib: instance.meter.memory_kib(),
                 latency: with_latency.then(|| instance.meter.take_latency()).flatten(),

@@ -22,7 +22,7 @@ use crate::log::InstanceLog;
 pub(crate) struct LocalPort {
     name: String,
     pub(crate) number: u16,
-    pub(crate) speaks: PortProtocol,
+    pub(crate) protocol: PortProtocol,
     /// `true` if the engine of a container publishes the port.
     pub(crate) is_published: bool,
     health: HealthCheck,
@@ -40,7 +40,7 @@ impl LocalPort {
         Self {
             name: spec_port.name.clone(),
             number,
-            speaks: spec_port.speaks,
+            protocol: spec_port.protocol,
             is_published: false,
             health: spec_port.health.clone(),
         }

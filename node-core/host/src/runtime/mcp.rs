@@ -260,7 +260,7 @@ fn port(instance: &Instance) -> Result<u16, NodeApiError> {
     }
     let mut ports = instance.ports().iter().map(|port| &port.local);
     ports
-        .find(|port| port.speaks == PortProtocol::Mcp)
+        .find(|port| port.protocol == PortProtocol::Mcp)
         .map(|port| port.number)
         .ok_or_else(starting_error)
 }

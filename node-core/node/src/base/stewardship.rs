@@ -59,7 +59,8 @@ impl Stewardship {
     /// Returns `true` if a member is up and may run programs, as this node sees it.
     pub(crate) fn can_run_programs(&self, node: NodeId) -> bool {
         let membership = self.membership.borrow();
-        let mut eligible = membership.iter().flat_map(|(_, members)| members.able_members(self.me));
+        let mut eligible =
+            membership.iter().flat_map(|(_, members)| members.eligible_members(self.me));
         eligible.any(|eligible| eligible == node)
     }
 

@@ -34,7 +34,7 @@ pub(super) async fn keep_copies(base: Base, content: Content) {
         let eligible = membership
             .borrow()
             .as_ref()
-            .map(|(_, members)| -> BTreeSet<NodeId> { members.able_members(me).collect() });
+            .map(|(_, members)| -> BTreeSet<NodeId> { members.eligible_members(me).collect() });
         let Some(eligible) = eligible else { continue };
         files.retain(|owner, _| is_selected(me, owner, &eligible));
         if let Err(error) = keep(&content, files).await {

@@ -75,13 +75,13 @@ pub(super) async fn repair(base: Base, content: Content) {
         let members: Vec<NodeId> = membership
             .borrow()
             .iter()
-            .flat_map(|(_, members)| members.able_members(base.id))
+            .flat_map(|(_, members)| members.eligible_members(base.id))
             .collect();
         let is_due = next_repair <= Instant::now() || members != asked_members;
         match content.repair(is_due.then_some(&members)).await {
             Ok(true) => next_repair = Instant::now(),
             Ok(false) if is_due => {
-                (next_repair, asked_members) = (Instant::now() + REPAIR_INTERVAL, members)
+                (next_repair, asked_members) = (Instant::now() + REPAIR_INTERVAL, members);
             }
             Ok(false) => {}
             Err(error) => tracing::warn!(%error, "the content store fails"),
@@ -99,7 +99,7 @@ impl Content {
                 self.fetch_objects(first_tree.content, holders, ContentStore::lost_objects).await;
             match result {
                 Ok(()) => {
-                    tracing::info!(trees = damaged_trees.len(), "damaged content was repaired")
+                    tracing::info!(trees = damaged_trees.len(), "damaged content was repaired");
                 }
                 Err(ContentFetchError::NoHolder(_)) => {}
                 Err(error) => tracing::warn!(%error, "damaged content is not repaired"),

@@ -207,9 +207,9 @@ fn episodes(events: impl IntoIterator<Item = Arc<EventRecord>>) -> Vec<AlertEpis
     let mut episodes_by_key: BTreeMap<(AlertRule, Subject, u64), AlertEpisode> = BTreeMap::new();
     for event in events {
         let event_time = event.stamp.wall;
-        let times = event.fact.repeats().map_or(1, |repeats| repeats.times);
+        let times = event.payload.repeats().map_or(1, |repeats| repeats.times);
         if let EventKind::AlertRaised { rule, subject, severity, value, episode } =
-            event.fact.known()
+            event.payload.base_kind()
         {
             let key = (*rule, subject.clone(), *episode);
             let create = || new_episode(*rule, subject, *severity, event_time);
@@ -219,7 +219,7 @@ fn episodes(events: impl IntoIterator<Item = Arc<EventRecord>>) -> Vec<AlertEpis
             entry.raised = entry.raised.min(event_time);
             entry.times = entry.times.max(times);
         } else if let EventKind::AlertCleared { rule, subject, raised, episode } =
-            event.fact.known()
+            event.payload.base_kind()
         {
             let key = (*rule, subject.clone(), *episode);
             let create = || new_episode(*rule, subject, rule.severity(), *raised);
@@ -310,6 +310,6 @@ mod tests {
     fn event(wall: u64, kind: EventKind) -> EventRecord {
         let node = NodeId([1; 32]);
         let stamp = Stamp { wall: Wall(wall), counter: 0, node };
-        EventRecord { origin: node, seq: wall, stamp, actor: None, fact: kind }
+        EventRecord { origin: node, seq: wall, stamp, actor: None, payload: kind }
     }
 }

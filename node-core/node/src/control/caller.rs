@@ -95,8 +95,8 @@ impl Caller {
         }
         let reason = || "state the name of an agent that runs on this node".to_owned();
         let name = name.ok_or_else(|| ErrorCode::BadArguments { reason: reason() })?;
-        let mut residents = self.messages().host().residents().into_iter();
-        let identity = residents.find(|agent| agent.name == name);
+        let mut active_agents = self.messages().host().active_agents().into_iter();
+        let identity = active_agents.find(|agent| agent.name == name);
         identity.ok_or_else(|| ErrorCode::NotRunningHere { name }.into())
     }
 

@@ -373,6 +373,6 @@ mod tests {
         };
         let stamp = Stamp { wall: Wall(seq), counter: 0, node: origin };
         let kind = EventKind::Reported(report);
-        Arc::new(EventRecord { origin, seq, stamp, actor: None, fact: kind }).into()
+        Arc::new(EventRecord { origin, seq, stamp, actor: None, payload: kind }).into()
     }
 }

@@ -164,7 +164,7 @@ pub(super) async fn call(caller: &Caller, request: CallAgent) -> ApiResult<CallA
 
 pub(super) async fn notify(caller: &Caller, request: NotifyAgent) -> ApiResult<Notified> {
     let call = request.0.into_rpc_call(caller)?;
-    let reply = caller.messages().call(RpcCall { answered: false, ..call }).await?;
+    let reply = caller.messages().call(RpcCall { expects_response: false, ..call }).await?;
     Ok(Notified { node: reply.node, duration_us: micros(reply.took) })
 }
 
@@ -189,7 +189,12 @@ pub(super) async fn broadcast(
     let expects_reply = !notice.unwrap_or(false);
     let call = |name| {
         let call = RpcCall::new(name, Arc::clone(&method), params.clone(), timeout);
-        RpcCall { actor: actor.clone(), answered: expects_reply, trace: caller.trace, ..call }
+        RpcCall {
+            actor: actor.clone(),
+            expects_response: expects_reply,
+            trace: caller.trace,
+            ..call
+        }
     };
     send(messages, names, call).await
 }

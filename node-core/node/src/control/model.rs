@@ -125,7 +125,7 @@ fn offer(server: FoundServer, is_taken: impl Fn(&Name) -> bool) -> Option<ModelO
     let mut names = [software.to_owned()].into_iter().chain(numbered);
     let name = names.find_map(|name| Name::new(&name).ok().filter(|name| !is_taken(name)))?;
     let mut spec = AgentSpec::new(name, Runtime::Endpoint { port, url: None });
-    spec.ports.push(Port { speaks: PortProtocol::Openai, ..Port::default() });
+    spec.ports.push(Port { protocol: PortProtocol::Openai, ..Port::default() });
     spec.placement.strategy = PlacementStrategy::Pinned;
     let models = models.into_iter().map(|model| model.id).collect();
     Some(ModelOffer { software: software.to_owned(), port, models, spec })

@@ -172,7 +172,8 @@ pub(super) async fn answer(caller: &Caller, request: AnswerInSession) -> ApiResu
     let agent = agent.ok_or_else(|| ErrorCode::BadArguments { reason: reason() })?;
     let instance = caller.session_client.local_instance(&agent);
     let epoch = instance.ok_or_else(|| ErrorCode::NotRunningHere { name: agent.clone() })?.epoch;
-    let command = SessionCommand::Answer { session, round, agent, epoch, word: answer.to_string() };
+    let command =
+        SessionCommand::Answer { session, round, agent, epoch, response: answer.to_string() };
     caller.session_client.propose(command, None).await?;
     Ok(())
 }

@@ -253,7 +253,7 @@ fn validate_key(key: &IdempotencyKey) -> ApiResult<IdempotencyKey> {
 
 /// Returns the queue of the tasks that require `capabilities`.
 fn queue(capabilities: &[String]) -> ApiResult<Queue> {
-    Queue::of(capabilities).map_err(|_error: covey_state::balancer::QueueError| {
+    Queue::from_words(capabilities).map_err(|_error: covey_state::balancer::QueueError| {
         ErrorCode::bad_value("capabilities", capabilities.join("+")).into()
     })
 }

@@ -136,15 +136,23 @@ impl Agents for Host {
         message: AgentMessage,
         deadline: Instant,
     ) -> Result<Bytes, RpcFault> {
-        let AgentMessage { method, params, key, answered, priority, begun, trace } = message;
+        let AgentMessage {
+            method,
+            params,
+            key,
+            answered: expects_response,
+            priority,
+            begun: start_signal,
+            trace,
+        } = message;
         let call = covey_host::LocalCall {
             method,
             params,
             deadline,
-            begun,
+            start_signal,
             priority,
             key,
-            answered,
+            expects_response,
             trace,
         };
         Self::call(self, name, epoch, call).await.map_err(|error| match error {

@@ -59,7 +59,7 @@ impl Driver {
                 });
             }
             Effect::DropEvents(expiry) => self.parts.store.drop_events(expiry).await,
-            Effect::Forgotten { last } => self.parts.store.report_missing_events(last).await,
+            Effect::OwnEventsLost { last } => self.parts.store.report_missing_events(last).await,
             Effect::StartAgent { spec, epoch, token } => self.start_agent(spec, epoch, token),
             Effect::ProposeNameLease { ticket, command } => {
                 self.lease_tasks.propose_name_lease(ticket, command, &self.results);
@@ -124,7 +124,7 @@ impl Driver {
         let result = tokio::task::spawn_blocking(move || archives.write(&archive)).await;
         match result.map_err(io::Error::other).flatten() {
             Ok(path) => {
-                tracing::info!(path = %path.display(), "archived the state of the former cluster")
+                tracing::info!(path = %path.display(), "archived the state of the former cluster");
             }
             Err(error) => tracing::warn!(%error, "cannot archive the state of the former cluster"),
         }

@@ -241,7 +241,7 @@ impl Driver {
             portable: self.node.portable_members().collect(),
             founder: self.node.is_founder(),
             progress: match (self.node.is_resuming(), self.node.is_settled()) {
-                (true, _) => PeerProgress::Waking,
+                (true, _) => PeerProgress::Resuming,
                 (false, false) => PeerProgress::Starting,
                 (false, true) => PeerProgress::Compared,
             },
@@ -333,7 +333,7 @@ impl Driver {
         if let Some(claim) = self.parts.name_lease.take_expired() {
             self.lease_tasks.release(claim);
             let lock = LockKey::names(self.node.id());
-            let lease_update = LeaseUpdate::Over { holder: None };
+            let lease_update = LeaseUpdate::Lost { holder: None };
             self.handle(Input::Lease { lock, claim, lease_update }).await;
         }
     }

@@ -156,10 +156,10 @@ impl LeaseTask {
             pause = match self.propose(renew).await {
                 Ok(_) => Self::RENEW_INTERVAL,
                 Err(ProposeError::Refused(_) | ProposeError::Forbidden) => {
-                    return self.report(LeaseUpdate::Over { holder: None }).await;
+                    return self.report(LeaseUpdate::Lost { holder: None }).await;
                 }
                 Err(_) if self.expires_at <= Instant::now() => {
-                    return self.report(LeaseUpdate::Over { holder: None }).await;
+                    return self.report(LeaseUpdate::Lost { holder: None }).await;
                 }
                 Err(_) => Self::RETRY_DELAY,
             };
@@ -193,7 +193,7 @@ impl LeaseTask {
                     holder,
                     ..
                 }))) => {
-                    self.report(LeaseUpdate::Over { holder: Some(holder.node) }).await;
+                    self.report(LeaseUpdate::Lost { holder: Some(holder.node) }).await;
                     return None;
                 }
                 // The result is unknown: repeating the same claim yields the same response.
@@ -202,7 +202,7 @@ impl LeaseTask {
                 }
                 Err(error) => {
                     tracing::debug!(lock = %self.claim.lock, %error, "a lease was not granted");
-                    self.report(LeaseUpdate::Over { holder: None }).await;
+                    self.report(LeaseUpdate::Lost { holder: None }).await;
                     return None;
                 }
             }

@@ -22,7 +22,7 @@ pub enum StoreQuarantineError {
     Start(#[from] StartError),
     /// The quarantine failed.
     #[error(transparent)]
-    Aside(#[from] QuarantineDatabaseError),
+    Quarantine(#[from] QuarantineDatabaseError),
 }
 
 /// Quarantines the damaged database of a data folder. The next start creates an empty one, which
@@ -36,7 +36,7 @@ pub async fn quarantine_database(
 ) -> Result<QuarantinedDatabase, StoreQuarantineError> {
     let identity = options.path(IDENTITY);
     if !identity.exists() {
-        return Err(QuarantineDatabaseError::Whole.into());
+        return Err(QuarantineDatabaseError::NotDamaged.into());
     }
     let _lock = open_folder(options)?;
     let key = identity::load_or_create(&identity).map_err(StartError::from)?;

@@ -232,7 +232,7 @@ impl Guard {
     pub(crate) fn apply_remote_change(&self, name: &Name, remote_change: RemoteBreakerChange) {
         let rule = self.0.rules.load().breaker;
         let now = self.now();
-        let gate = match remote_change.turn {
+        let gate = match remote_change.change {
             BreakerChange::Opened { .. } if self.0.gates.has_room(name) => {
                 self.0.gates.open(name, now)
             }

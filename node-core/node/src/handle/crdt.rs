@@ -63,9 +63,8 @@ impl ScopedPrimitives {
     ///
     /// See [`AskError`].
     pub async fn change(&self, command: CrdtCommand) -> Result<CrdtOutcome, AskError> {
-        let response =
-            self.requests.command(self.consensus.node(), Command::Merged(command)).await?;
-        let CommandOutcome::Merged(outcome) = response else { return Err(AskError::TimedOut) };
+        let response = self.requests.command(self.consensus.node(), Command::Crdt(command)).await?;
+        let CommandOutcome::Crdt(outcome) = response else { return Err(AskError::TimedOut) };
         Ok(outcome)
     }
 

@@ -103,7 +103,7 @@ impl TaskClient {
         queue: Option<Queue>,
         strategy: Option<StrategyKind>,
     ) -> Result<(), ProposeError> {
-        self.propose(TaskCommand::Choose { queue, strategy }).await.map(drop)
+        self.propose(TaskCommand::SetStrategy { queue, strategy }).await.map(drop)
     }
 
     /// Returns a task; includes every task that any node accepted before the request.
@@ -158,17 +158,17 @@ impl TaskClient {
     /// # Errors
     ///
     /// See [`ProposeError`]; if the node has stopped, the result lists no candidates.
-    pub async fn balance(&self) -> Result<BalancerView, ProposeError> {
+    pub async fn balancer_view(&self) -> Result<BalancerView, ProposeError> {
         let queues = self.read_tasks(|tasks, _| tasks.queues())?;
         let candidates = self.messages.task_candidates(queues).await.unwrap_or_default();
-        self.read_tasks(|tasks, clock| tasks.balance(clock, &candidates, self.limits()))
+        self.read_tasks(|tasks, clock| tasks.balancer_view(clock, &candidates, self.limits()))
     }
 
     /// Simulates the distribution of a burst of tasks by each strategy.
     ///
     /// # Errors
     ///
-    /// See [`Self::balance`].
+    /// See [`Self::balancer_view`].
     pub async fn preview(
         &self,
         queue: Queue,
@@ -178,7 +178,7 @@ impl TaskClient {
         let candidates =
             self.messages.task_candidates(vec![queue.clone()]).await.unwrap_or_default();
         let candidates = candidates.get(&queue).cloned().unwrap_or_default();
-        let limits = self.limits().of(&queue);
+        let limits = self.limits().for_queue(&queue);
         self.read_tasks(|tasks, clock| {
             let simulate = |kind: Option<StrategyKind>| {
                 let kind = kind.unwrap_or_else(|| tasks.strategy(&queue));

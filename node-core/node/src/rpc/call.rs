@@ -14,12 +14,12 @@ pub struct RpcCall {
     pub method: Arc<str>,
     /// Parameters as JSON.
     pub params: Bytes,
-    /// Timeout of the caller, fail-overs included. If `handling` is set, it covers only the time
+    /// Timeout of the caller, fail-overs included. If `handling_timeout` is set, it covers only the time
     /// until the agent begins the call.
     pub timeout: Duration,
     /// Timeout for the agent from the moment it begins the call. Requires a `key`, under which the
     /// call continues even without a waiting caller.
-    pub handling: Option<Duration>,
+    pub handling_timeout: Option<Duration>,
     /// Priority in the agent's mailbox.
     pub priority: TaskPriority,
     /// Requester, for rate limits that apply per actor.
@@ -29,7 +29,7 @@ pub struct RpcCall {
     pub key: Option<Arc<str>>,
     /// `false` for a notification, which completes with an empty value once the agent's mailbox has
     /// accepted the message.
-    pub answered: bool,
+    pub expects_response: bool,
     /// `true` if a remote node has to sign the response of its agent; requires a `key`.
     pub signed: bool,
     /// Trace context, which is passed to the agent.
@@ -51,11 +51,11 @@ impl RpcCall {
             method: method.into(),
             params,
             timeout,
-            handling: None,
+            handling_timeout: None,
             priority: TaskPriority::default(),
             actor: None,
             key: None,
-            answered: true,
+            expects_response: true,
             signed: false,
             trace: None,
             latest: None,
@@ -76,5 +76,5 @@ pub struct CallReply {
     pub took: Duration,
     /// Signature of that node, if requested; see
     /// [`Attestation`](covey_types::attestation::Attestation).
-    pub seal: Option<NodeSignature>,
+    pub signature: Option<NodeSignature>,
 }

@@ -33,7 +33,7 @@ pub(super) enum FrameHead<'a> {
     Value {
         id: u64,
         /// Signature of the response, if requested.
-        seal: Option<NodeSignature>,
+        signature: Option<NodeSignature>,
     },
     /// Failure of a request.
     Fault { id: u64, fault: RpcFault },
@@ -49,7 +49,7 @@ pub(super) enum FrameHead<'a> {
     /// Response to `Logs`; the body holds the lines.
     Lines { id: u64 },
     /// State change of the sender's circuit breaker for an agent.
-    Turn { name: &'a str, turn: BreakerChange },
+    Breaker { name: &'a str, change: BreakerChange },
     /// Call with a key, a priority or a trace context, or a notification; the body holds the
     /// parameters. Plain calls use the shorter `Call`.
     Keyed {
@@ -62,7 +62,7 @@ pub(super) enum FrameHead<'a> {
         /// Idempotency key.
         key: Option<&'a str>,
         /// `false` for a notification.
-        answered: bool,
+        expects_response: bool,
         priority: TaskPriority,
         /// Timeout for the agent, counted from the moment it begins the call, in milliseconds. With
         /// this timeout, `left_ms` limits only the wait until the agent begins.

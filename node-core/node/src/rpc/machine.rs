@@ -129,7 +129,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         if call.key.as_ref().is_some_and(|key| !(1..=RpcCall::MAX_KEY_LEN).contains(&key.len())) {
             return Err(AgentCallError::BadKey);
         }
-        if call.handling.is_some() && call.key.is_none() {
+        if call.handling_timeout.is_some() && call.key.is_none() {
             return Err(AgentCallError::BadKey);
         }
         if !self.shared.may_call.load(Ordering::Relaxed) {
@@ -146,8 +146,8 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         let end = Instant::now();
         let breaker_change = permit.finish(error::outcome(&result), end);
         self.publish_breaker_change(&call.name, breaker_change);
-        let ((value, seal), Route { node, epoch, .. }) = result?;
-        Ok(CallReply { value, node, epoch, took: end.duration_since(start), seal })
+        let ((value, signature), Route { node, epoch, .. }) = result?;
+        Ok(CallReply { value, node, epoch, took: end.duration_since(start), signature })
     }
 
     /// Executes a call that passed the guard. Returns the response and the route.
@@ -184,8 +184,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     }
 
     fn broadcast_breaker_change(&self, name: &Name, change: BreakerChange) {
-        let Some(frame) =
-            frame::encode(&FrameHead::Turn { name: name.as_str(), turn: change }, &[])
+        let Some(frame) = frame::encode(&FrameHead::Breaker { name: name.as_str(), change }, &[])
         else {
             return;
         };
@@ -265,15 +264,16 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     ) -> Result<SignedValue, FailedAttempt> {
         let Route { node, epoch, token: _ } = route;
         let name = &call.name;
-        let limits = CallLimits { until: deadline, handling: call.handling };
+        let limits = CallLimits { until: deadline, handling: call.handling_timeout };
         let result = if node == self.shared.id {
             self.deliver_message(name, epoch, call.into(), limits).await.map(|value| (value, None))
         } else {
             let head = |id| call_head(call, id, epoch, left_ms(deadline));
             // With a handling timeout, the agent's node enforces both timeouts and reports a fault.
             // This node therefore waits for their sum, plus the transfer of the response.
-            let response_deadline =
-                call.handling.map_or(deadline, |handling| deadline + handling + TRANSFER_MARGIN);
+            let response_deadline = call
+                .handling_timeout
+                .map_or(deadline, |handling| deadline + handling + TRANSFER_MARGIN);
             match self.request(node, name, head, &call.params, response_deadline).await? {
                 PeerResponse::Value(value, seal) => Ok((value, seal)),
                 PeerResponse::Fault(fault) => Err(fault),
@@ -433,7 +433,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
 fn call_head(call: &RpcCall, id: u64, epoch: Epoch, left_ms: u32) -> FrameHead<'_> {
     let name = call.name.as_str();
     let method = &*call.method;
-    let is_plain = call.key.is_none() && call.trace.is_none() && call.answered;
+    let is_plain = call.key.is_none() && call.trace.is_none() && call.expects_response;
     if is_plain && call.priority == TaskPriority::default() {
         return FrameHead::Call { id, name, epoch, method, left_ms };
     }
@@ -444,9 +444,11 @@ fn call_head(call: &RpcCall, id: u64, epoch: Epoch, left_ms: u32) -> FrameHead<'
         method,
         left_ms,
         key: call.key.as_deref(),
-        answered: call.answered,
+        expects_response: call.expects_response,
         priority: call.priority,
-        handling_ms: call.handling.map(|span| u32::try_from(span.as_millis()).unwrap_or(u32::MAX)),
+        handling_ms: call
+            .handling_timeout
+            .map(|span| u32::try_from(span.as_millis()).unwrap_or(u32::MAX)),
         signed: call.signed,
         trace: call.trace,
     }
@@ -458,7 +460,7 @@ impl From<&RpcCall> for AgentMessage {
             method: Arc::clone(&call.method),
             params: call.params.clone(),
             key: call.key.clone(),
-            answered: call.answered,
+            answered: call.expects_response,
             priority: call.priority,
             begun: None,
             trace: call.trace,

@@ -107,7 +107,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
                     method,
                     left_ms,
                     key,
-                    answered,
+                    expects_response,
                     priority,
                     handling_ms,
                     signed,
@@ -115,13 +115,13 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
                 },
                 params,
             ) => {
-                let message = new_message(method, key, &params, answered, priority, trace);
+                let message = new_message(method, key, &params, expects_response, priority, trace);
                 let to = (name.parse()?, epoch);
                 let call = IncomingCall { from, id, to, message, signed, left_ms, handling_ms };
                 self.serve_call(link, call);
             }
-            (FrameHead::Value { id, seal }, value) => {
-                link.complete(id, PeerResponse::Value(value, seal));
+            (FrameHead::Value { id, signature }, value) => {
+                link.complete(id, PeerResponse::Value(value, signature));
             }
             (FrameHead::Fault { id, fault }, _) => link.complete(id, PeerResponse::Fault(fault)),
             (FrameHead::Logs { id, name, lines, stored }, _) => {
@@ -137,13 +137,13 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
                 }
             }
             (FrameHead::Ask { id }, query) => self.serve_query(from, id, &query),
-            (FrameHead::Turn { name, turn }, _) => {
+            (FrameHead::Breaker { name, change }, _) => {
                 // A peer that may not call has seen no failures, so its breaker changes are
                 // ignored.
                 if link.may_call.load(Ordering::Relaxed) {
                     self.shared
                         .guard
-                        .apply_remote_change(&name.parse()?, RemoteBreakerChange { from, turn });
+                        .apply_remote_change(&name.parse()?, RemoteBreakerChange { from, change });
                 }
             }
             (FrameHead::Lines { id }, body) => {
@@ -193,8 +193,9 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
             Ok(value) => {
                 let attestation =
                     key.as_ref().map(|key| Attestation { key, agent: &name, epoch, value });
-                let seal = attestation.map(|attestation| attestation.sign(&self.shared.identity));
-                frame::encode(&FrameHead::Value { id, seal }, value)
+                let signature =
+                    attestation.map(|attestation| attestation.sign(&self.shared.identity));
+                frame::encode(&FrameHead::Value { id, signature }, value)
             }
             Err(fault) => frame::encode(&FrameHead::Fault { id, fault: fault.clone() }, &[]),
         };
@@ -275,7 +276,9 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
             let response = rpc.answer_query(from, &query).await;
             let response = response.filter(|response| response.len() <= MAX_BODY_LEN);
             let frame = match &response {
-                Some(response) => frame::encode(&FrameHead::Value { id, seal: None }, response),
+                Some(response) => {
+                    frame::encode(&FrameHead::Value { id, signature: None }, response)
+                }
                 None => frame::encode(&FrameHead::Fault { id, fault: RpcFault::NotHere }, &[]),
             };
             if let Some(frame) = frame {

@@ -376,7 +376,7 @@ async fn call_timeout_can_start_when_the_agent_begins() {
         let call_with_timeouts = async |key, timeout, handling| {
             let timeout = Duration::from_secs(timeout);
             let handling = Duration::from_secs(handling);
-            let call = RpcCall { timeout, handling: Some(handling), ..keyed("waits", key) };
+            let call = RpcCall { timeout, handling_timeout: Some(handling), ..keyed("waits", key) };
             pair.a.rpc.call(call).await
         };
 
@@ -416,7 +416,7 @@ async fn notification_gets_no_response_but_reports_delivery_errors() {
     let mut pair = Pair::new();
     pair.b.agents.run("echo", 1);
     pair.a.rpc.routes().set(name("echo"), Some(route(B, 1)));
-    let notification = |agent| RpcCall { answered: false, ..call(agent, "never") };
+    let notification = |agent| RpcCall { expects_response: false, ..call(agent, "never") };
 
     let reply = pair.a.rpc.call(notification("echo")).await.unwrap();
     let rpc = pair.a.rpc.clone();
@@ -438,7 +438,7 @@ async fn messages_of_one_caller_are_delivered_in_order() {
         let method = if number.is_multiple_of(7) { "never" } else { "echo" };
         let key = number.is_multiple_of(3).then(|| number.to_string().into());
         let params = Bytes::from(number.to_string());
-        RpcCall { key, params, answered: !number.is_multiple_of(2), ..call("echo", method) }
+        RpcCall { key, params, expects_response: !number.is_multiple_of(2), ..call("echo", method) }
     };
 
     // Starts the calls in order, without yielding to other tasks in between.
@@ -467,7 +467,7 @@ async fn response_is_signed_by_the_node_that_runs_the_agent() {
     let key = SigningKey::from_bytes(&B.0).verifying_key();
     let attestation =
         Attestation { key: "one", agent: &agent, epoch: Epoch(1), value: &reply.value };
-    assert!(attestation.is_signed_by(NodeId(key.to_bytes()), &reply.seal.unwrap()));
+    assert!(attestation.is_signed_by(NodeId(key.to_bytes()), &reply.signature.unwrap()));
 }
 
 fn keyed(method: &str, key: &str) -> RpcCall {

@@ -185,7 +185,7 @@ impl SettingsFollower {
             return;
         }
         let fault = self.raft_fault.borrow_and_update().clone();
-        if let Some(RaftStoreFault::Filling { aside: quarantine_path }) = fault {
+        if let Some(RaftStoreFault::Refilling { quarantine_path }) = fault {
             let path = quarantine_path.display().to_string();
             self.record_events(vec![EventKind::StoreQuarantined { path }]).await;
         }
@@ -201,7 +201,7 @@ impl SettingsFollower {
     async fn propose(&self, group: Option<&RaftGroup>) -> bool {
         while let Some(change) = self.settings.next_pending() {
             if change.expires <= clock::wall() {
-                let reason = if change.handed_on {
+                let reason = if change.is_forwarded {
                     "no answer came in time: the change may have been applied"
                 } else {
                     "no majority was reachable in time"
@@ -220,7 +220,7 @@ impl SettingsFollower {
     /// Proposes a pending change; returns `false` if the change must be tried again.
     async fn propose_change(&self, group: &RaftGroup, change: PendingChange) -> bool {
         let key = change.proposal_key();
-        let PendingChange { id, command, handed_on, .. } = change;
+        let PendingChange { id, command, is_forwarded, .. } = change;
         let result = group.propose(command, key, Self::PROPOSAL_TIMEOUT).await;
         match result {
             Ok(_) => warn_if_unsaved(self.settings.confirm_pending(&id).await),
@@ -232,7 +232,7 @@ impl SettingsFollower {
                 warn_if_unsaved(self.settings.drop_pending(&id, &error.to_string()).await);
             }
             Err(ProposeError::Unknown) => {
-                if !handed_on {
+                if !is_forwarded {
                     warn_if_unsaved(self.settings.mark_forwarded(&id).await);
                 }
                 return false;

@@ -6,8 +6,8 @@ use covey_os::{clock, entropy::EntropyError};
 use covey_state::{
     request_key::IdempotencyKey,
     settings::{
-        ChangeOrigin, HeldSetting, SettingEdit, SettingScope, SettingSources, SettingTarget,
-        SettingView, Settings, SettingsCommand, SettingsError, SettingsVersionView,
+        ChangeOrigin, SettingEdit, SettingScope, SettingSources, SettingTarget, SettingView,
+        Settings, SettingsCommand, SettingsError, SettingsVersionView, StoredSetting,
         UnknownSettingView, Values, public_value, setting,
     },
 };
@@ -47,7 +47,7 @@ struct NodeSettingsInner {
 #[derive(Debug)]
 struct NodeSettingsState {
     stored: StoredSettings,
-    runtime: BTreeMap<Name, HeldSetting>,
+    runtime: BTreeMap<Name, StoredSetting>,
     /// Changes on this node that are not yet recorded as events.
     unrecorded: Vec<EventKind>,
     /// `true` if `stored` differs from the state on disk.
@@ -130,7 +130,7 @@ impl NodeSettings {
     #[must_use]
     pub fn versions(&self, after: u64) -> Vec<SettingsVersionView> {
         self.with_sources(|sources, _| {
-            let versions = sources.cluster.versions().filter(|entry| entry.mark.version > after);
+            let versions = sources.cluster.versions().filter(|entry| entry.origin.version > after);
             versions.map(SettingsVersionView::from).collect()
         })
     }
@@ -167,7 +167,7 @@ impl NodeSettings {
         let mut state = self.0.state.lock();
         for (key, value) in valid_changes? {
             let origin = ChangeOrigin { version: 0, by: me, at: clock::wall() };
-            let new_setting = value.clone().map(|value| HeldSetting { value, mark: origin });
+            let new_setting = value.clone().map(|value| StoredSetting { value, origin });
             let old = match new_setting {
                 Some(new_setting) => state.runtime.insert(key.clone(), new_setting),
                 None => state.runtime.remove(&key),
@@ -249,7 +249,7 @@ impl NodeSettings {
     pub(super) async fn mark_forwarded(&self, id: &str) -> io::Result<()> {
         self.change_and_save(|state| {
             if let Some(entry) = state.stored.pending.iter_mut().find(|entry| entry.id == id) {
-                entry.handed_on = true;
+                entry.is_forwarded = true;
             }
         })
         .await
@@ -377,14 +377,14 @@ impl NodeSettings {
 
 /// Returns the events for the changes made on the node `me` after `version`.
 fn own_change_events(replicated: &Settings, version: u64, me: NodeId) -> Vec<EventKind> {
-    let new_versions = replicated.versions().filter(|entry| entry.mark.version > version);
-    let own_versions = new_versions.filter(|entry| entry.mark.by == me);
+    let new_versions = replicated.versions().filter(|entry| entry.origin.version > version);
+    let own_versions = new_versions.filter(|entry| entry.origin.by == me);
     own_versions
-        .flat_map(|entry| entry.edits.iter().map(|edit| fact(edit, entry.mark.version)))
+        .flat_map(|entry| entry.edits.iter().map(|edit| edit_event(edit, entry.origin.version)))
         .collect()
 }
 
-fn fact(edit: &SettingEdit, version: u64) -> EventKind {
+fn edit_event(edit: &SettingEdit, version: u64) -> EventKind {
     let SettingEdit { target, key, old, new } = edit.clone();
     let [old, new] = [old, new].map(|value| value.map(|value| public_value(&key, value)));
     let (layer, node) = match target {

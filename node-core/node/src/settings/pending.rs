@@ -22,7 +22,7 @@ pub struct PendingChange {
     /// Time at which the change is dropped.
     pub expires: Wall,
     /// `true` after a forwarded proposal without a response: the change may have been committed.
-    pub handed_on: bool,
+    pub is_forwarded: bool,
     /// Idempotency key of the request; `None` if the caller gave none.
     pub key: Option<IdempotencyKey>,
 }
@@ -43,7 +43,7 @@ impl PendingChange {
         let id = covey_types::ids::hex(&entropy::bytes::<8>()?);
         let age = Self::MAX_AGE.saturating_millis();
         let expires = Wall(now.0.saturating_add(age));
-        Ok(Self { id, command, requested: now, expires, handed_on: false, key })
+        Ok(Self { id, command, requested: now, expires, is_forwarded: false, key })
     }
 
     /// Returns the idempotency key of the proposal: the key of the request, or else the identifier.

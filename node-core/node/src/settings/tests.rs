@@ -86,7 +86,7 @@ impl TestNode {
         let kinds = kinds.map(str::to_owned).into();
         let query = StoreEventQuery { kinds, limit: 100, ..StoreEventQuery::default() };
         let page = self.node.query_events(&query).await.unwrap();
-        page.events.iter().rev().map(|event| event.fact.clone()).collect()
+        page.events.iter().rev().map(|event| event.payload.clone()).collect()
     }
 }
 

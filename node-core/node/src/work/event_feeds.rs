@@ -98,10 +98,10 @@ impl EventFeed {
         loop {
             let call =
                 LocalCall::new(Self::METHOD, event.clone(), Instant::now() + Self::RETRY_INTERVAL);
-            let call = LocalCall { answered: false, ..call };
+            let call = LocalCall { expects_response: false, ..call };
             match self.host.call(name, *epoch, call).await {
                 Err(LocalCallError::Busy | LocalCallError::TimedOut) => {
-                    sleep(Self::RETRY_INTERVAL).await
+                    sleep(Self::RETRY_INTERVAL).await;
                 }
                 // The instance is about to end, and the feed with it.
                 Err(
@@ -120,8 +120,8 @@ impl EventFeed {
 /// built-in kind or, if it contains a dot, a prefix of an application's event type.
 fn is_selected(kinds: &[String], event: &Value) -> bool {
     let text = |pointer| event.pointer(pointer).and_then(Value::as_str);
-    let kind = text("/fact/kind");
-    let application_type = text("/fact/type");
+    let kind = text("/payload/kind");
+    let application_type = text("/payload/type");
     let has_type_prefix = |prefix: &str| {
         let rest = application_type.and_then(|name| name.strip_prefix(prefix));
         rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
@@ -141,8 +141,8 @@ mod tests {
 
     #[test]
     fn events_are_selected_by_kind_or_type_prefix() {
-        let order = json!({ "fact": { "kind": "reported", "type": "shop.order.paid" } });
-        let started = json!({ "fact": { "kind": "agent_started", "name": "shop.order" } });
+        let order = json!({ "payload": { "kind": "reported", "type": "shop.order.paid" } });
+        let started = json!({ "payload": { "kind": "agent_started", "name": "shop.order" } });
         let matches_kind = |kind: &str, event| is_selected(&[kind.to_owned()], event);
 
         assert!(["shop.", "shop.order", "reported"].iter().all(|kind| matches_kind(kind, &order)));

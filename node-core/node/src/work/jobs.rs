@@ -51,7 +51,7 @@ pub(crate) fn start(base: &Base, content: Content, folder: PathBuf, cpus: u16) -
     });
     let stewardship = base.stewardship(StatePart::Tasks);
     let runner = JobRunner::new(
-        Name::of_node(base.id),
+        Name::from_node_id(base.id),
         execution,
         interrupted,
         stewardship,

@@ -99,7 +99,7 @@ impl Messages {
         call: RpcCall,
     ) -> impl Future<Output = Result<CallReply, AgentCallError>> + Send {
         self.call_named(call, |call| {
-            let verb = if call.answered { "agent.call" } else { "agent.notify" };
+            let verb = if call.expects_response { "agent.call" } else { "agent.notify" };
             format!("{verb} {}", call.method)
         })
     }

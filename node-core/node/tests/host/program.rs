@@ -53,7 +53,7 @@ async fn notification_and_idempotency_key_reach_the_program() {
     let mut world = World::new();
     world.run(&python("greeter")).await;
     let call = |method: &str, params: &str| request(method, params, WAIT_TIMEOUT);
-    let notification = LocalCall { answered: false, ..call("keep", r#"{"n":1}"#) };
+    let notification = LocalCall { expects_response: false, ..call("keep", r#"{"n":1}"#) };
     let keyed_call = LocalCall { key: Some("k\"1".into()), ..call("keep", r#"{"n":2}"#) };
 
     let result = world.host.call(&name("greeter"), Epoch(1), notification).await.unwrap();
@@ -73,8 +73,9 @@ async fn notifications_to_an_agent_that_does_not_read_are_bounded() {
     spec.limits.mailbox = 4;
     world.run(&spec).await;
     let params = format!("[{:?}]", "x".repeat(1 << 19));
-    let notification = || LocalCall { answered: false, ..request("echo", &params, WAIT_TIMEOUT) };
-    let hang = LocalCall { answered: false, ..request("hang", "", WAIT_TIMEOUT) };
+    let notification =
+        || LocalCall { expects_response: false, ..request("echo", &params, WAIT_TIMEOUT) };
+    let hang = LocalCall { expects_response: false, ..request("hang", "", WAIT_TIMEOUT) };
     world.host.call(&name("greeter"), Epoch(1), hang).await.unwrap();
 
     // Messages in the pipe and in the current write have left the mailbox.
@@ -545,7 +546,7 @@ async fn deadline_can_limit_only_the_wait_for_the_agent_to_begin() {
     let call = |method: &str, params: &str| {
         let begun = watch::Sender::new(false);
         let call = request(method, params, Duration::from_millis(300));
-        world.host.call(&agent, Epoch(1), LocalCall { begun: Some(begun), ..call })
+        world.host.call(&agent, Epoch(1), LocalCall { start_signal: Some(begun), ..call })
     };
 
     let mut first = Box::pin(call("later", r#"{"ms": 600}"#));

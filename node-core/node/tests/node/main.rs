@@ -99,7 +99,7 @@ async fn restarted_node_brings_its_agents_and_its_events_back() {
         ..StoreEventQuery::default()
     };
     let page = node.query_events(&query).await.unwrap();
-    let events: Vec<_> = page.events.iter().map(|event| event.fact.clone()).collect();
+    let events: Vec<_> = page.events.iter().map(|event| event.payload.clone()).collect();
     assert_eq!(events, [EventKind::AgentStartRequested { name: name("tally") }]);
     node.stop("test").await;
 }

@@ -280,7 +280,7 @@ impl RaftStore {
                     changes.log.insert(*index, Some(bytes.clone()));
                 }
                 LogWrite::Truncate(from) => {
-                    self.remove_entries(*from, u64::MAX, &mut changes.log)?
+                    self.remove_entries(*from, u64::MAX, &mut changes.log)?;
                 }
                 LogWrite::Purge(upto) => self.remove_entries(0, *upto, &mut changes.log)?,
                 LogWrite::Meta(key, bytes) => {

@@ -88,23 +88,28 @@ impl RaftGroup {
 
     /// Returns `true` if the forwarded responses come from the nodes that ran the agents.
     fn are_responses_valid(&self, entry: &ProposalEntry) -> bool {
-        let Proposal::Sessions(sessions::SessionCommand::Hear { session, round, heard: responses }) =
-            &entry.proposal
+        let Proposal::Sessions(sessions::SessionCommand::RecordResponses {
+            session,
+            round,
+            responses,
+        }) = &entry.proposal
         else {
             return true;
         };
         let session_details = |state: &ClusterState| {
             let session = state.sessions().get(*session)?;
-            Some((session.call_key(round), session.places.clone()))
+            Some((session.call_key(round), session.participants.clone()))
         };
         // The cluster state rejects responses to an unknown session.
         let Some((key, participants)) = self.state.read(session_details) else { return true };
         responses.iter().all(|response| {
-            let ParticipantAnswer::Word { node, epoch, .. } = response.answer else { return true };
+            let ParticipantAnswer::Answered { node, epoch, .. } = response.answer else {
+                return true;
+            };
             // A participant may have stopped or moved since its response.
             let instance = Some(AgentInstance { node, epoch });
             let took_part = |participant: &Participant| {
-                participant.agent == response.agent && participant.seat == instance
+                participant.agent == response.agent && participant.instance == instance
             };
             (self.is_hosted_on(&response.agent, node) || participants.iter().any(took_part))
                 && response.is_attested(entry.actor, &key)

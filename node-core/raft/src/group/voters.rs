@@ -63,11 +63,11 @@ impl MembershipSnapshot {
 
     /// Steward for `key`, as the node `me` sees it.
     pub(crate) fn steward(&self, me: NodeId, key: &str) -> Option<NodeId> {
-        steward(key, self.able_members(me))
+        steward(key, self.eligible_members(me))
     }
 
     /// Returns the live members without observers, as the node `me` sees them.
-    pub fn able_members(&self, me: NodeId) -> impl Iterator<Item = NodeId> {
+    pub fn eligible_members(&self, me: NodeId) -> impl Iterator<Item = NodeId> {
         let is_up = move |node: &NodeId| *node == me || self.alive.contains(node);
         let eligible =
             self.members.iter().filter(move |(node, role)| is_up(node) && **role != Role::Observer);
@@ -85,7 +85,7 @@ pub enum PeerProgress {
     /// replaced while it was down.
     Starting,
     /// The comparison is pending since the node resumed from sleep.
-    Waking,
+    Resuming,
 }
 
 /// Delays before a change of voters.
@@ -198,7 +198,7 @@ impl VoterReconciler {
         let is_membership_current = match group.membership.borrow().progress {
             PeerProgress::Compared => true,
             PeerProgress::Starting => !is_only_voter,
-            PeerProgress::Waking => false,
+            PeerProgress::Resuming => false,
         };
         let has_majority = group.quorum(metrics).is_reached();
         group.allow_elections(metrics, is_membership_current && has_majority);
@@ -223,8 +223,11 @@ impl VoterReconciler {
             if let Some(change) = self.next_change(group, metrics).await {
                 tracing::info!(?change, "changing the Raft membership");
                 let membership_change = group.raft.change_membership(change, true);
-                match tokio::time::timeout(group.stretch(Self::CHANGE_TIMEOUT), membership_change)
-                    .await
+                match tokio::time::timeout(
+                    group.scale_timeout(Self::CHANGE_TIMEOUT),
+                    membership_change,
+                )
+                .await
                 {
                     Ok(Ok(_)) => {}
                     Ok(Err(error)) => tracing::debug!(%error, "Raft membership change failed"),
@@ -251,7 +254,7 @@ impl VoterReconciler {
         let voters = members.voter_ids().filter_map(|id| Some((id, members.get_node(&id)?.node())));
         let alive = group.membership.borrow().alive.clone();
         let requests = voters.filter(|(_, node)| alive.contains(node)).map(|(id, node)| {
-            group.calls.request(node, Some(id), RaftRequest::Who, Self::REQUEST_TIMEOUT)
+            group.calls.request(node, Some(id), RaftRequest::Identify, Self::REQUEST_TIMEOUT)
         });
         // The results are not needed here: `RaftCalls` records which members were replaced.
         drop(futures::future::join_all(requests).await);
@@ -285,8 +288,12 @@ impl VoterReconciler {
             return;
         }
         for node in peers {
-            match group.calls.request(node, None, RaftRequest::Who, Self::REQUEST_TIMEOUT).await {
-                Ok(RaftResponse::Who { founded: false, .. }) => {}
+            match group
+                .calls
+                .request(node, None, RaftRequest::Identify, Self::REQUEST_TIMEOUT)
+                .await
+            {
+                Ok(RaftResponse::Identity { founded: false, .. }) => {}
                 Ok(_) | Err(_) => return,
             }
         }
@@ -334,6 +341,13 @@ impl VoterReconciler {
         self.missing_since.retain(|id, _| member_ids.contains(id));
     }
 
+    /// Returns `true` if `node` left the cluster, or lost its store and no longer has the Raft id
+    /// `id`.
+    fn is_gone(&self, id: RaftId, node: NodeId, membership: &MembershipSnapshot) -> bool {
+        let has_new_id = self.reported_ids.get(&node).is_some_and(|reported_id| *reported_id != id);
+        !membership.members.contains_key(&node) || has_new_id
+    }
+
     /// Returns the next membership change, if one is due.
     async fn next_change(
         &mut self,
@@ -355,14 +369,8 @@ impl VoterReconciler {
         {
             return Some(ChangeMembers::AddNodes(BTreeMap::from([newcomer])));
         }
-        // The node left the cluster, or lost its store and has a new Raft id.
-        let is_gone = |id: &RaftId| {
-            nodes.get(id).is_none_or(|node| {
-                let has_new_id =
-                    self.reported_ids.get(node).is_some_and(|reported_id| reported_id != id);
-                !membership.members.contains_key(node) || has_new_id
-            })
-        };
+        let is_gone =
+            |id: &RaftId| nodes.get(id).is_none_or(|node| self.is_gone(*id, *node, &membership));
         let gone_learners: BTreeSet<RaftId> =
             nodes.keys().filter(|id| is_gone(id) && !voters.contains(id)).copied().collect();
         if !gone_learners.is_empty() {
@@ -370,12 +378,11 @@ impl VoterReconciler {
         }
         let now = Instant::now();
         let VoterThresholds { probation, absence } = *self.thresholds.borrow();
-        let has_lasted = |times: &BTreeMap<RaftId, Instant>, id: &RaftId, threshold| {
-            times.get(id).is_some_and(|at| now.duration_since(*at) >= threshold)
-        };
+        let has_lasted =
+            |since: Option<&Instant>, threshold| since.is_some_and(|at| now - *at >= threshold);
         let mut spares: Vec<RaftId> = nodes
             .keys()
-            .filter(|id| !voters.contains(id) && has_lasted(&self.healthy_since, id, probation))
+            .filter(|id| !voters.contains(id) && has_lasted(self.healthy_since.get(id), probation))
             .copied()
             .collect();
         let is_portable =
@@ -384,7 +391,7 @@ impl VoterReconciler {
         spares.sort_by_key(|id| (is_portable(id), self.healthy_since.get(id).copied()));
         let lost_voter = voters
             .iter()
-            .find(|id| is_gone(id) || has_lasted(&self.missing_since, id, absence))
+            .find(|id| is_gone(id) || has_lasted(self.missing_since.get(id), absence))
             .copied();
         let target_count = voters_for(membership.members.len());
         let mut next_voters = voters.clone();
@@ -442,8 +449,8 @@ impl VoterReconciler {
             alive.into_iter().filter(|node| is_full_query_due || !group_nodes.contains(node))
         {
             let response =
-                group.calls.request(node, None, RaftRequest::Who, Self::REQUEST_TIMEOUT).await;
-            let Ok(RaftResponse::Who { id, .. }) = response else { continue };
+                group.calls.request(node, None, RaftRequest::Identify, Self::REQUEST_TIMEOUT).await;
+            let Ok(RaftResponse::Identity { id, .. }) = response else { continue };
             self.reported_ids.insert(node, id);
             if !nodes.contains_key(&id) {
                 return Some((id, RaftNode::from(node)));

@@ -89,13 +89,14 @@ impl Primitives {
         if let CoordinationResponse::Held { token } = response {
             return Ok(token);
         }
-        let CoordinationResponse::Waits { asked: queued_revision, .. } = response else {
+        let CoordinationResponse::Queued { request_revision: queued_revision, .. } = response
+        else {
             return Err(ProposeError::Unknown);
         };
         let withdraw_request = |gone| CoordinationCommand::Withdraw {
             lock: lock.clone(),
             holder: holder.clone(),
-            asked: queued_revision,
+            request_revision: queued_revision,
             gone,
         };
         let guard = WithdrawOnDrop::new(self, withdraw_request(true));

@@ -23,16 +23,16 @@ async fn response_to_an_earlier_process_is_dropped() {
     let transport = || Arc::clone(&recorder) as Arc<dyn RaftTransport>;
     let processes = [(); 2].map(|()| RaftCalls::new(transport(), CLUSTER).unwrap());
     let timeout = Duration::from_secs(1);
-    let first_result = processes[0].request(id(1), None, RaftRequest::Index, timeout).await;
+    let first_result = processes[0].request(id(1), None, RaftRequest::ReadIndex, timeout).await;
     assert!(matches!(first_result, Err(RaftCallError::TimedOut)), "{first_result:?}");
 
     let deliver_late_response = async {
         tokio::task::yield_now().await;
         let request_id = recorder.request_ids.lock().unwrap()[0];
-        processes[1].on_response(request_id, RaftResponse::Index(Ok(7)));
+        processes[1].on_response(request_id, RaftResponse::ReadIndex(Ok(7)));
     };
     let (second_result, ()) = tokio::join!(
-        processes[1].request(id(1), None, RaftRequest::Index, timeout),
+        processes[1].request(id(1), None, RaftRequest::ReadIndex, timeout),
         deliver_late_response
     );
 
@@ -47,7 +47,7 @@ struct SilentTransport {
 
 impl RaftTransport for SilentTransport {
     fn send(&self, _: NodeId, message: Bytes) -> bool {
-        if let Some(RaftPacket::Ask { id, .. }) = RaftPacket::decode(&message) {
+        if let Some(RaftPacket::Request { id, .. }) = RaftPacket::decode(&message) {
             self.request_ids.lock().unwrap().push(id);
         }
         true

@@ -41,7 +41,7 @@ async fn all_nodes_report_the_same_changes_across_failover_and_restart() {
     let events_by_node: Vec<_> = (0..3).map(|node| change_events(&site, node)).collect();
     assert!(events_by_node.iter().all(|events| *events == events_by_node[0]));
     let versions = events_by_node[0].iter().map(|event| {
-        let EventKind::VariableChanged { old_version, version, .. } = event.fact else {
+        let EventKind::VariableChanged { old_version, version, .. } = event.payload else {
             panic!("{event:?}")
         };
         (old_version, version)

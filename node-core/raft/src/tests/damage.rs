@@ -61,7 +61,7 @@ async fn flipped_bit_in_any_other_file_is_detected() {
                     assert_eq!(
                         content, intact_content,
                         "damage at byte {offset} of {file:?} changes the content unnoticed"
-                    )
+                    );
                 }
                 Err(error) => assert!(error.is_damage(), "byte {offset} of {file:?}: {error}"),
             }

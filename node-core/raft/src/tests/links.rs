@@ -102,13 +102,13 @@ struct AckingTransport {
 impl RaftTransport for AckingTransport {
     fn send(&self, _: NodeId, message: Bytes) -> bool {
         let kind = match RaftPacket::decode(&message).unwrap() {
-            RaftPacket::Ask { id, .. } => {
+            RaftPacket::Request { id, .. } => {
                 let response = RaftResponse::Append(Ok(AppendEntriesResponse::Success));
                 self.calls.get().unwrap().on_response(id, response);
                 "ask"
             }
-            RaftPacket::Tell { .. } => "tell",
-            RaftPacket::Answer { .. } => "answer",
+            RaftPacket::CommitNotice { .. } => "tell",
+            RaftPacket::Response { .. } => "answer",
         };
         self.message_kinds.lock().unwrap().push(kind);
         true

@@ -32,7 +32,7 @@ async fn job_of_the_survivor_outlasts_its_restart_and_is_entered_once() {
 async fn forced_recovery_keeps_the_jobs_of_the_survivor() {
     let mut site = site_with_survivor().await;
     let job = submit_job(&site).await.unwrap();
-    let next = RaftGroupId { number: 77, ..CLUSTER };
+    let next = RaftGroupId { generation: 77, ..CLUSTER };
 
     site.group(1).recover(&site.path_in(next, 1)).await.unwrap();
     site.stop(1).await;

@@ -7,7 +7,7 @@ use tokio::time::Instant;
 use super::{CLUSTER, CoordinationResponse, ProposeError, Site, id};
 use crate::{RaftGroupId, RecoveryError};
 
-const NEXT: RaftGroupId = RaftGroupId { number: 77, ..CLUSTER };
+const NEXT: RaftGroupId = RaftGroupId { generation: 77, ..CLUSTER };
 
 /// The voter is lost. The other node has every acknowledged change, refuses writes at once, and
 /// recovers by force. The old voter returns as a follower.
@@ -74,7 +74,7 @@ async fn member_with_a_shorter_log_refuses_forced_recovery() {
     let longer_log_result = site.group(2).recovery().await;
 
     assert!(
-        matches!(shorter_log_result, Err(RecoveryError::Elsewhere { node }) if node == id(2)),
+        matches!(shorter_log_result, Err(RecoveryError::LongerLog { node }) if node == id(2)),
         "{shorter_log_result:?}"
     );
     assert_eq!(longer_log_result.unwrap().lost, [id(0), id(1)]);

@@ -67,12 +67,12 @@ async fn damaged_store_of_a_lone_node_is_quarantined_on_request() {
     assert!(node.group().is_none());
     let new_generation = node.quarantine_store().await.unwrap();
     assert!(new_generation.quarantined.join("keyspaces").exists(), "{new_generation:?}");
-    let next = RaftGroupId { number: new_generation.generation, ..CLUSTER };
+    let next = RaftGroupId { generation: new_generation.generation, ..CLUSTER };
     update_membership(&node, next, 1, false);
     fault.wait_for(Option::is_none).await.unwrap();
     assert_eq!(add(&node).await, 1);
     assert_eq!(node.group().unwrap().group_id(), next);
-    assert!(matches!(node.quarantine_store().await, Err(QuarantineError::Whole)));
+    assert!(matches!(node.quarantine_store().await, Err(QuarantineError::NotDamaged)));
     node.close().await;
     let node = start(&folder);
     update_membership(&node, next, 1, false);
@@ -196,7 +196,7 @@ fn start(folder: &TempDir) -> ConsensusHandle {
 
 fn update_membership(node: &ConsensusHandle, group_id: RaftGroupId, members: usize, founder: bool) {
     let members = (0..members).map(|node| (id(node), Role::Admin)).collect();
-    let generation = group_id.number;
+    let generation = group_id.generation;
     node.update_membership(
         group_id.cluster,
         MembershipSnapshot { members, founder, generation, ..Default::default() },

@@ -29,9 +29,15 @@ async fn member_reports_only_on_its_own_agents_and_work() {
     };
     let answer_as_agent = || -> Proposal {
         let agent = name(&format!("on-{victim}"));
-        let word = "1".to_owned();
-        sessions::SessionCommand::Answer { session: 1, round: None, agent, epoch: Epoch(9), word }
-            .into()
+        let response = "1".to_owned();
+        sessions::SessionCommand::Answer {
+            session: 1,
+            round: None,
+            agent,
+            epoch: Epoch(9),
+            response,
+        }
+        .into()
     };
     let membership = site.memberships[&leader].borrow().clone();
     let is_stewarded_by_victim = |session: &u64| {
@@ -39,7 +45,8 @@ async fn member_reports_only_on_its_own_agents_and_work() {
     };
     let session = (1..).find(is_stewarded_by_victim).unwrap();
     let report = || -> Proposal {
-        sessions::SessionCommand::Hear { session, round: 1, heard: Vec::new() }.into()
+        sessions::SessionCommand::RecordResponses { session, round: 1, responses: Vec::new() }
+            .into()
     };
 
     let party = || Party::Agent { name: name(&format!("on-{victim}")), epoch: Epoch(u64::MAX) };
@@ -97,13 +104,17 @@ async fn steward_passes_on_no_answer_without_the_signature_of_its_node() {
         }
     };
     let submit_response = async |agent: &Name, node: usize| {
-        let word = r#"{"option":"approve"}"#.to_owned();
-        let response =
-            ParticipantAnswer::Word { epoch: Epoch(1), node: id(node), word, seal: None };
-        let responses = vec![ParticipantResponse { agent: agent.clone(), answer: response }];
+        let response = r#"{"option":"approve"}"#.to_owned();
+        let answer = ParticipantAnswer::Answered {
+            epoch: Epoch(1),
+            node: id(node),
+            response,
+            signature: None,
+        };
+        let responses = vec![ParticipantResponse { agent: agent.clone(), answer }];
         group
             .propose(
-                sessions::SessionCommand::Hear { session, round: 1, heard: responses },
+                sessions::SessionCommand::RecordResponses { session, round: 1, responses },
                 None,
                 TEST_TIMEOUT,
             )
@@ -112,7 +123,8 @@ async fn steward_passes_on_no_answer_without_the_signature_of_its_node() {
 
     assert_eq!(submit_response(&foreign_agent, third_node).await, Err(ProposeError::Forbidden));
     assert_eq!(submit_response(&foreign_agent, steward).await, Err(ProposeError::Forbidden));
-    let accepted_response = ApplyResponse::Sessions(sessions::SessionResponse::Heard { taken: 1 });
+    let accepted_response =
+        ApplyResponse::Sessions(sessions::SessionResponse::ResponsesRecorded { taken: 1 });
     assert_eq!(submit_response(&own_agent, steward).await, Ok(accepted_response));
 }
 
@@ -136,7 +148,7 @@ async fn paid_task_is_assigned_only_to_the_node_that_runs_the_agent() {
     let strategy = Some(StrategyKind::Auction);
     let setup_proposals: [Proposal; 3] = [
         economics::EconomicsCommand::from(issue).into(),
-        TaskCommand::Choose { queue: None, strategy }.into(),
+        TaskCommand::SetStrategy { queue: None, strategy }.into(),
         TaskCommand::Submit(tasks).into(),
     ];
     for proposal in setup_proposals {
@@ -146,11 +158,14 @@ async fn paid_task_is_assigned_only_to_the_node_that_runs_the_agent() {
         let price = Some(Price { to: id(to), amount });
         let agent = name(&format!("on-{agent_host}"));
         let choices = vec![TaskAssignment { task: 1, attempt: 1, agent, price }];
-        group.propose(TaskCommand::Assign { choices, most: 1 }, None, TEST_TIMEOUT).await
+        group.propose(TaskCommand::Assign { choices, max_in_flight: 1 }, None, TEST_TIMEOUT).await
     };
 
     assert_eq!(assign(steward).await, Err(ProposeError::Forbidden));
-    assert_eq!(assign(agent_host).await, Ok(ApplyResponse::Tasks(TaskResponse::Moved(1))));
+    assert_eq!(
+        assign(agent_host).await,
+        Ok(ApplyResponse::Tasks(TaskResponse::AttemptsChanged(1)))
+    );
 }
 
 /// Regression: any member could report the end of a task in the name of another node.
@@ -165,9 +180,10 @@ async fn only_the_steward_of_a_queue_settles_its_tasks() {
     tasks[0].queue = queue_of(&site, steward);
     let agent = name(&format!("on-{agent_host}"));
     let choice = TaskAssignment { task: 1, attempt: 1, agent: agent.clone(), price: None };
-    for command in
-        [TaskCommand::Submit(tasks), TaskCommand::Assign { choices: vec![choice], most: 1 }]
-    {
+    for command in [
+        TaskCommand::Submit(tasks),
+        TaskCommand::Assign { choices: vec![choice], max_in_flight: 1 },
+    ] {
         site.group(steward).propose(command, None, TEST_TIMEOUT).await.unwrap();
     }
     let settle = async |by: usize| {
@@ -181,9 +197,12 @@ async fn only_the_steward_of_a_queue_settles_its_tasks() {
         Err(ProposeError::Forbidden),
         "forbidden, although the node runs the agent"
     );
-    assert_eq!(settle(steward).await, Ok(ApplyResponse::Tasks(TaskResponse::Moved(1))));
+    assert_eq!(settle(steward).await, Ok(ApplyResponse::Tasks(TaskResponse::AttemptsChanged(1))));
     // A former steward reports results in a batch. A result for a finished task blocks no other.
-    assert_eq!(settle(agent_host).await, Ok(ApplyResponse::Tasks(TaskResponse::Moved(0))));
+    assert_eq!(
+        settle(agent_host).await,
+        Ok(ApplyResponse::Tasks(TaskResponse::AttemptsChanged(0)))
+    );
 }
 
 /// Regression: a worker could release the locks of other nodes, but could not cancel its own tasks.

@@ -50,7 +50,7 @@ async fn restart_cancels_the_waits_of_a_node() {
     site.execute(0, acquire("first")).await.unwrap();
     assert!(matches!(
         site.execute(0, acquire("second")).await,
-        Ok(CoordinationResponse::Waits { ahead: 0, .. })
+        Ok(CoordinationResponse::Queued { ahead: 0, .. })
     ));
 
     site.stop(0).await;

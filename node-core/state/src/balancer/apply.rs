@@ -39,23 +39,23 @@ impl Tasks {
     ) -> Result<TaskResponse, TaskError> {
         match command {
             TaskCommand::Submit(tasks) => self.submit(context, tasks, bills),
-            TaskCommand::Assign { choices, most: max_in_flight } => {
+            TaskCommand::Assign { choices, max_in_flight } => {
                 let started_attempts = choices
                     .into_iter()
                     .filter(|choice| self.assign(context, choice, max_in_flight));
-                Ok(TaskResponse::Moved(saturating_u32(started_attempts.count())))
+                Ok(TaskResponse::AttemptsChanged(saturating_u32(started_attempts.count())))
             }
             TaskCommand::Settle(settlements) => {
                 let settle = |end| self.apply_settlement(context.clock, end, bills);
                 let ended_attempts = settlements.into_iter().filter_map(settle);
-                Ok(TaskResponse::Moved(saturating_u32(ended_attempts.count())))
+                Ok(TaskResponse::AttemptsChanged(saturating_u32(ended_attempts.count())))
             }
             TaskCommand::Cancel(ids) => self.cancel(context.clock, ids, bills),
             TaskCommand::Withdraw { tasks, session } => {
                 let is_own_task = |task: &Task| {
                     task.by == context.by
                         && session.as_ref().is_none_or(|session_name| {
-                            task.wanted.session.as_ref() == Some(session_name)
+                            task.spec.session.as_ref() == Some(session_name)
                         })
                 };
                 match tasks.iter().find(|id| self.get(**id).is_some_and(|task| !is_own_task(task)))
@@ -67,12 +67,12 @@ impl Tasks {
             TaskCommand::Expire(ids) => {
                 let expired_ids =
                     ids.into_iter().filter(|id| self.expire(context.clock, *id, bills));
-                Ok(TaskResponse::Moved(saturating_u32(expired_ids.count())))
+                Ok(TaskResponse::AttemptsChanged(saturating_u32(expired_ids.count())))
             }
-            TaskCommand::Choose { queue, strategy } => self.set_strategy(queue, strategy),
-            TaskCommand::Enter(overlay_tasks) => {
+            TaskCommand::SetStrategy { queue, strategy } => self.set_strategy(queue, strategy),
+            TaskCommand::MergeOverlay(overlay_tasks) => {
                 self.enter(context, overlay_tasks);
-                Ok(TaskResponse::Moved(0))
+                Ok(TaskResponse::AttemptsChanged(0))
             }
         }
     }
@@ -93,18 +93,18 @@ impl Tasks {
         match (queue, strategy) {
             (None, _) => self.strategy = new_strategy,
             (Some(queue), None) => {
-                self.chosen.remove(&queue);
+                self.queue_strategies.remove(&queue);
             }
             (Some(queue), Some(strategy)) => {
-                if self.chosen.len() >= Self::MAX_QUEUE_STRATEGIES
-                    && !self.chosen.contains_key(&queue)
+                if self.queue_strategies.len() >= Self::MAX_QUEUE_STRATEGIES
+                    && !self.queue_strategies.contains_key(&queue)
                 {
                     return Err(TaskError::TooManyQueues { capacity: Self::MAX_QUEUE_STRATEGIES });
                 }
-                self.chosen.insert(queue, strategy);
+                self.queue_strategies.insert(queue, strategy);
             }
         }
-        Ok(TaskResponse::Chosen)
+        Ok(TaskResponse::StrategySet)
     }
 
     /// Returns [`TaskError::PaysByAuction`] if the queue has open tasks that pay. With `None`,
@@ -112,10 +112,10 @@ impl Tasks {
     fn check_unpaid(&self, queue: Option<&Queue>) -> Result<(), TaskError> {
         let is_affected = |open_queue: &Queue| match queue {
             Some(queue) => queue == open_queue,
-            None => !self.chosen.contains_key(open_queue),
+            None => !self.queue_strategies.contains_key(open_queue),
         };
         for (queue, open_tasks) in self.open_queues().filter(|(queue, _)| is_affected(queue)) {
-            let is_paid = |id: &u64| self.get(*id).is_some_and(|task| task.wanted.pay.is_some());
+            let is_paid = |id: &u64| self.get(*id).is_some_and(|task| task.spec.pay.is_some());
             let tasks = saturating_u32(
                 open_tasks.waiting().chain(open_tasks.running()).filter(is_paid).count(),
             );
@@ -197,14 +197,14 @@ impl Tasks {
         }
         let state = TaskState::Queued { not_before: 0, last: None };
         let task = Task {
-            wanted: new_task,
+            spec: new_task,
             by: context.by,
             at: context.at,
             accepted: context.clock,
             expires,
             attempt: 0,
             failures: 0,
-            misfits: 0,
+            schema_mismatches: 0,
             prefers: None,
             prices: BTreeMap::new(),
             state: state.clone(),
@@ -229,12 +229,12 @@ impl Tasks {
         let is_ready = matches!(task.state, TaskState::Queued { not_before, .. } if not_before <= context.clock);
         let is_next_attempt = task.attempt.checked_add(1) == Some(*attempt);
         let is_unexpired = task.expires.is_none_or(|expires| context.clock < expires);
-        let is_price_valid = match (&task.wanted.pay, price) {
+        let is_price_valid = match (&task.spec.pay, price) {
             (Some(pay), Some(price)) => price.amount <= pay.max,
             (None, None) => true,
             (Some(_), None) | (None, Some(_)) => false,
         };
-        let is_full = !task.wanted.queue.is_job() && self.record(agent).in_flight >= max_in_flight;
+        let is_full = !task.spec.queue.is_job() && self.record(agent).in_flight >= max_in_flight;
         let holder = task.lease_holder(context.clock);
         let is_held = holder.is_some();
         let is_lease_holder = holder == Some(agent);
@@ -268,12 +268,12 @@ impl Tasks {
         let task = self.tasks.get(&id).filter(|task| !task.is_over())?;
         let since = match &task.state {
             TaskState::Running { agent: assignee, since } if *assignee == agent => Some(*since),
-            TaskState::Running { .. } | TaskState::Queued { .. } | TaskState::Over { .. } => None,
+            TaskState::Running { .. } | TaskState::Queued { .. } | TaskState::Ended { .. } => None,
         };
         let since = since.filter(|_| task.attempt == attempt);
         let is_current_attempt = since.is_some();
         let is_late = matches!(end, AttemptEnd::Late { .. });
-        let is_schema_mismatch = matches!(end, AttemptEnd::Misfit { .. });
+        let is_schema_mismatch = matches!(end, AttemptEnd::SchemaMismatch { .. });
         let is_unable = matches!(end, AttemptEnd::Unable { .. });
         match end {
             // The result of an abandoned attempt is accepted too, because the work was done.
@@ -287,25 +287,20 @@ impl Tasks {
                 self.end(id, TaskEnd::Done { value: Some(value) }, Some(agent), clock, bills);
             }
             AttemptEnd::Failed { reason } if is_current_attempt => {
-                self.fail(
-                    id,
-                    TaskFailure::Rejected { reason: shorten(reason) },
-                    agent,
-                    clock,
-                    bills,
-                );
+                let failure = TaskFailure::Rejected { reason: shorten(reason) };
+                self.fail(id, failure, agent, clock, bills);
             }
             AttemptEnd::TooLong if is_current_attempt => {
                 self.fail(id, TaskFailure::ResultTooLong, agent, clock, bills);
             }
             AttemptEnd::Lost { reason }
             | AttemptEnd::Late { reason }
-            | AttemptEnd::Misfit { reason }
+            | AttemptEnd::SchemaMismatch { reason }
                 if is_current_attempt =>
             {
                 if let Some(task) = self.tasks.get_mut(&id) {
-                    task.misfits += u32::from(is_schema_mismatch);
-                    if is_late && task.wanted.queue.is_leased() {
+                    task.schema_mismatches += u32::from(is_schema_mismatch);
+                    if is_late && task.spec.queue.is_leased() {
                         task.held_until = clock.saturating_add(Task::RUN_HOLD);
                     }
                     let preference = if is_late { Preference::Same } else { Preference::Other };
@@ -313,7 +308,7 @@ impl Tasks {
                 }
                 self.retry_or_fail(id, reason, agent, clock, bills);
             }
-            AttemptEnd::Untaken { reason } | AttemptEnd::Unable { reason }
+            AttemptEnd::NotStarted { reason } | AttemptEnd::Unable { reason }
                 if is_current_attempt =>
             {
                 let not_before = clock.saturating_add(Self::BACK_OFF);
@@ -334,8 +329,8 @@ impl Tasks {
             | AttemptEnd::Failed { .. }
             | AttemptEnd::Lost { .. }
             | AttemptEnd::Late { .. }
-            | AttemptEnd::Misfit { .. }
-            | AttemptEnd::Untaken { .. }
+            | AttemptEnd::SchemaMismatch { .. }
+            | AttemptEnd::NotStarted { .. }
             | AttemptEnd::Unable { .. } => return None,
         }
         Some(())
@@ -357,7 +352,7 @@ impl Tasks {
         task.prices.retain(|priced_attempt, _| *priced_attempt == attempt);
         let price = task.prices.get(&attempt);
         let bill = price.map(|price| TaskBill::Pay { task: id, price: *price });
-        let refund = task.wanted.pay.as_ref().map(|_| TaskBill::Return { task: id });
+        let refund = task.spec.pay.as_ref().map(|_| TaskBill::Return { task: id });
         bills.extend(bill.or(refund));
     }
 
@@ -378,7 +373,7 @@ impl Tasks {
         let state = self.tasks.get(&id).map(|task| &task.state);
         let since = match state {
             Some(TaskState::Running { since, .. }) => *since,
-            Some(TaskState::Queued { .. } | TaskState::Over { .. }) | None => clock,
+            Some(TaskState::Queued { .. } | TaskState::Ended { .. }) | None => clock,
         };
         let record = self.record_mut(agent);
         record.failed += 1;
@@ -398,7 +393,7 @@ impl Tasks {
         task.failures += 1;
         let is_late = matches!(task.prefers, Some(Preference::Same(_)));
         let failures = task.failures;
-        let max_attempts = task.wanted.attempts;
+        let max_attempts = task.spec.attempts;
         if failures >= max_attempts {
             let failure = TaskFailure::OutOfAttempts { failures, last: shorten(reason) };
             self.fail(id, failure, agent, clock, bills);
@@ -448,7 +443,7 @@ impl Tasks {
     fn agent_of(&self, id: u64) -> Option<Name> {
         match &self.tasks.get(&id)?.state {
             TaskState::Running { agent, .. } => Some(agent.clone()),
-            TaskState::Over { agent, .. } => agent.clone(),
+            TaskState::Ended { agent, .. } => agent.clone(),
             TaskState::Queued { .. } => None,
         }
     }

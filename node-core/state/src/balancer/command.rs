@@ -19,7 +19,7 @@ pub enum TaskCommand {
     Assign {
         choices: Vec<TaskAssignment>,
         /// Maximum number of tasks in flight at one agent, over all queues.
-        most: u32,
+        max_in_flight: u32,
     },
     /// Reports the ends of attempts; repeated and outdated reports have no effect.
     Settle(Vec<Settlement>),
@@ -35,7 +35,7 @@ pub enum TaskCommand {
     /// Expires the tasks whose deadline has passed.
     Expire(Vec<u64>),
     /// Sets the selection strategy.
-    Choose {
+    SetStrategy {
         /// Affected queue; `None`: default of all queues.
         queue: Option<Queue>,
         /// New strategy; `None` restores the default.
@@ -43,7 +43,7 @@ pub enum TaskCommand {
     },
     /// Enters into the log the tasks that the proposing node accepted or ran in its overlay,
     /// without a majority. A repetition has no effect.
-    Enter(OverlayTasks),
+    MergeOverlay(OverlayTasks),
 }
 
 impl TaskCommand {
@@ -56,7 +56,7 @@ impl TaskCommand {
                 | Self::Cancel(_)
                 | Self::Withdraw { .. }
                 | Self::Expire(_)
-                | Self::Enter(_)
+                | Self::MergeOverlay(_)
         )
     }
 
@@ -67,8 +67,8 @@ impl TaskCommand {
             Self::Cancel(tasks) | Self::Withdraw { tasks, .. } | Self::Expire(tasks) => {
                 tasks.clone()
             }
-            Self::Enter(overlay_tasks) => overlay_tasks.tasks.keys().copied().collect(),
-            Self::Submit(_) | Self::Assign { .. } | Self::Choose { .. } => Vec::new(),
+            Self::MergeOverlay(overlay_tasks) => overlay_tasks.tasks.keys().copied().collect(),
+            Self::Submit(_) | Self::Assign { .. } | Self::SetStrategy { .. } => Vec::new(),
         }
     }
 }
@@ -119,9 +119,9 @@ pub enum AttemptEnd {
     /// while it runs.
     Late { reason: String },
     /// The response does not match the JSON Schema of the task: another response is requested.
-    Misfit { reason: String },
+    SchemaMismatch { reason: String },
     /// The agent did not start the task: no attempt is counted.
-    Untaken { reason: String },
+    NotStarted { reason: String },
     /// The agent cannot do the task, such as a node without the program of a job: no attempt is
     /// counted, and the agent is asked again only after all others.
     Unable { reason: String },
@@ -140,8 +140,8 @@ impl AttemptEnd {
             Self::Failed { reason } => Self::Failed { reason: shorten(reason) },
             Self::Lost { reason } => Self::Lost { reason: shorten(reason) },
             Self::Late { reason } => Self::Late { reason: shorten(reason) },
-            Self::Misfit { reason } => Self::Misfit { reason: shorten(reason) },
-            Self::Untaken { reason } => Self::Untaken { reason: shorten(reason) },
+            Self::SchemaMismatch { reason } => Self::SchemaMismatch { reason: shorten(reason) },
+            Self::NotStarted { reason } => Self::NotStarted { reason: shorten(reason) },
             Self::Unable { reason } => Self::Unable { reason: shorten(reason) },
         }
     }
@@ -162,11 +162,11 @@ pub enum TaskResponse {
     /// length, in the order of submission.
     Submitted(Vec<(u64, u32)>),
     /// Number of attempts that started or ended.
-    Moved(u32),
+    AttemptsChanged(u32),
     /// Ids of the cancelled tasks.
     Cancelled(Vec<u64>),
     /// The strategy was set.
-    Chosen,
+    StrategySet,
 }
 
 impl TaskResponse {
@@ -194,7 +194,7 @@ impl TaskResponse {
                 .flat_map(|(first, count)| *first..first.saturating_add(u64::from(*count)))
                 .collect(),
             Self::Cancelled(ids) => ids.clone(),
-            Self::Moved(_) | Self::Chosen => Vec::new(),
+            Self::AttemptsChanged(_) | Self::StrategySet => Vec::new(),
         }
     }
 }

@@ -35,19 +35,19 @@ impl Task {
     /// Returns the reason why an ended task failed, which includes a job with an unsuccessful exit;
     /// `None` if the task succeeded or is still open.
     pub(crate) fn failure(&self) -> Option<Excerpt> {
-        let TaskState::Over { ending, .. } = &self.state else { return None };
+        let TaskState::Ended { ending, .. } = &self.state else { return None };
         match ending {
             TaskEnd::Done { .. } => match self.exit()? {
                 JobExit::Code(0) => None,
-                JobExit::Code(code) => Some(Excerpt::of(&format!("exit code {code}"))),
-                JobExit::Signal(signal) => Some(Excerpt::of(&format!("signal {signal}"))),
+                JobExit::Code(code) => Some(Excerpt::new(&format!("exit code {code}"))),
+                JobExit::Signal(signal) => Some(Excerpt::new(&format!("signal {signal}"))),
                 JobExit::Timeout(ms) => {
-                    Some(Excerpt::of(&format!("timeout of {:?}", Duration::from_millis(ms))))
+                    Some(Excerpt::new(&format!("timeout of {:?}", Duration::from_millis(ms))))
                 }
             },
-            TaskEnd::Failed(failure) => Some(Excerpt::of(&failure.to_string())),
-            TaskEnd::Expired => Some(Excerpt::of("expired")),
-            TaskEnd::Cancelled => Some(Excerpt::of("cancelled")),
+            TaskEnd::Failed(failure) => Some(Excerpt::new(&failure.to_string())),
+            TaskEnd::Expired => Some(Excerpt::new("expired")),
+            TaskEnd::Cancelled => Some(Excerpt::new("cancelled")),
         }
     }
 }

@@ -106,9 +106,8 @@ impl Dispatcher {
         let mut round = DispatchRound::default();
         self.drop_ended(tasks, &mut round);
         self.pools.retain(|queue, _| candidates.contains_key(queue));
-        let is_in_own_queue = |id: &u64| {
-            tasks.get(*id).is_some_and(|task| candidates.contains_key(&task.wanted.queue))
-        };
+        let is_in_own_queue =
+            |id: &u64| tasks.get(*id).is_some_and(|task| candidates.contains_key(&task.spec.queue));
         round.expired =
             tasks.expired(clock).filter(is_in_own_queue).take(Tasks::MAX_SUBMISSION).collect();
         round.next_round_at =
@@ -264,7 +263,7 @@ fn select_any_agent(
     random: &mut RandomSource,
     task: &Task,
 ) -> Result<(Name, Option<Credits>), NoCandidate> {
-    match &task.wanted.pay {
+    match &task.spec.pay {
         Some(pay) => pool.award(pay.max).map(|(agent, price)| (agent, Some(price))),
         None => Ok((pool.choose(random)?, None)),
     }
@@ -292,7 +291,7 @@ pub fn worker(tasks: &Tasks, clock: u64, candidate: &TaskCandidate) -> AgentWork
 
 /// Returns the request for the current attempt; `None` for a job.
 fn task_call(id: u64, task: &Task, agent: &Name) -> Option<TaskCall> {
-    let TaskPayload::Call { method, params } = &task.wanted.payload else { return None };
+    let TaskPayload::Call { method, params } = &task.spec.payload else { return None };
     Some(TaskCall {
         task: id,
         attempt: task.attempt,
@@ -300,9 +299,9 @@ fn task_call(id: u64, task: &Task, agent: &Name) -> Option<TaskCall> {
         key: task.call_key(id),
         method: method.clone(),
         params: params.clone(),
-        check: task.wanted.check.clone(),
-        priority: task.wanted.priority,
-        timeout_ms: task.wanted.timeout_ms,
-        trace: task.wanted.trace,
+        check: task.spec.check.clone(),
+        priority: task.spec.priority,
+        timeout_ms: task.spec.timeout_ms,
+        trace: task.spec.trace,
     })
 }

@@ -27,7 +27,7 @@ impl OverlayTasks {
     #[must_use]
     pub fn cancels(&self) -> bool {
         let is_cancelled =
-            |task: &Task| matches!(task.state, TaskState::Over { ending: TaskEnd::Cancelled, .. });
+            |task: &Task| matches!(task.state, TaskState::Ended { ending: TaskEnd::Cancelled, .. });
         self.tasks.values().any(is_cancelled)
     }
 }
@@ -36,13 +36,13 @@ impl Task {
     /// Returns `true` if both tasks stem from one submission.
     #[must_use]
     pub fn is_same_submission(&self, other: &Self) -> bool {
-        (self.by, self.at, &self.wanted.queue) == (other.by, other.at, &other.wanted.queue)
+        (self.by, self.at, &self.spec.queue) == (other.by, other.at, &other.spec.queue)
     }
 
     /// Returns `true` if the task is a job that runs on `node`.
     #[must_use]
     pub fn runs_on(&self, node: NodeId) -> bool {
-        matches!(&self.state, TaskState::Running { agent, .. } if *agent == Name::of_node(node))
+        matches!(&self.state, TaskState::Running { agent, .. } if *agent == Name::from_node_id(node))
     }
 }
 
@@ -67,7 +67,7 @@ impl Tasks {
 
     /// Cancels an unpaid task that has had no result yet.
     pub(crate) fn discard(&mut self, id: u64, clock: u64) {
-        if self.get(id).is_some_and(|task| !task.is_over() && task.wanted.pay.is_none()) {
+        if self.get(id).is_some_and(|task| !task.is_over() && task.spec.pay.is_none()) {
             self.end(id, TaskEnd::Cancelled, None, clock, &mut Vec::new());
         }
     }
@@ -78,12 +78,13 @@ impl Tasks {
         let OverlayTasks { base, last, clock, tasks } = overlay_tasks;
         // The upper bound prevents an overflow of later ids.
         self.last = self.last.max(last.min(u64::MAX / 2));
-        for (id, task) in tasks.into_iter().filter(|(_, task)| task.wanted.pay.is_none()) {
-            let last_entered_id = self.entered.get(&context.by).copied().unwrap_or(0).max(base);
+        for (id, task) in tasks.into_iter().filter(|(_, task)| task.spec.pay.is_none()) {
+            let last_entered_id =
+                self.last_overlay_ids.get(&context.by).copied().unwrap_or(0).max(base);
             if self.get(id).is_some_and(|existing| existing.is_same_submission(&task)) {
                 self.update_entered(context, id, task);
             } else if last_entered_id < id && id <= self.last {
-                self.entered.insert(context.by, id);
+                self.last_overlay_ids.insert(context.by, id);
                 // The other node has given the same id to a different task, so this task gets a new
                 // id.
                 if self.tasks.contains_key(&id) {
@@ -116,16 +117,16 @@ impl Tasks {
     /// Applies the outcome or the running attempt that a task has in the overlay to the open task
     /// in the log.
     fn update_entered(&mut self, context: ApplyContext, id: u64, overlay_task: Task) {
-        let is_open = |task: &&mut Task| !task.is_over() && task.wanted.pay.is_none();
+        let is_open = |task: &&mut Task| !task.is_over() && task.spec.pay.is_none();
         let Some(task) = self.tasks.get_mut(&id).filter(is_open) else { return };
         let is_taken_over = overlay_task.runs_on(context.by) && !task.runs_on(context.by);
         task.attempt = task.attempt.max(overlay_task.attempt);
-        if let TaskState::Over { ending, agent, at } = overlay_task.state {
+        if let TaskState::Ended { ending, agent, at } = overlay_task.state {
             let at = task.accepted.saturating_add(at.saturating_sub(overlay_task.accepted));
             self.end(id, ending, agent, at, &mut Vec::new());
         } else if is_taken_over {
             task.held_until = 0;
-            let agent = Name::of_node(context.by);
+            let agent = Name::from_node_id(context.by);
             self.remove_from_queue(id, context.clock);
             self.record_mut(&agent).record_assignment(context.clock);
             self.add_to_queue(id, TaskState::Running { agent, since: context.clock });
@@ -138,6 +139,6 @@ impl Tasks {
 fn renumbered(task: Task, at: u64) -> Task {
     let TaskState::Running { agent, .. } = &task.state else { return task };
     let ending = TaskEnd::Failed(TaskFailure::Renumbered);
-    let state = TaskState::Over { ending, agent: Some(agent.clone()), at };
+    let state = TaskState::Ended { ending, agent: Some(agent.clone()), at };
     Task { state, ..task }
 }

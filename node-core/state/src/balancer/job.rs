@@ -63,7 +63,7 @@ impl Task {
     /// Returns the result of a completed job, unless evicted.
     #[must_use]
     pub fn job_result(&self) -> Option<&JobResult> {
-        let TaskState::Over { ending: TaskEnd::Done { value }, .. } = &self.state else {
+        let TaskState::Ended { ending: TaskEnd::Done { value }, .. } = &self.state else {
             return None;
         };
         match value.as_ref()? {
@@ -128,8 +128,8 @@ impl NewTask {
 impl JobView {
     /// Returns the view of a job at `clock`; `None` for other tasks.
     fn new(id: u64, task: &Task, clock: u64) -> Option<Self> {
-        let timeout_ms = task.wanted.stated_timeout_ms();
-        let spec = JobSpec { timeout_ms, ..task.wanted.payload.job()?.clone() };
+        let timeout_ms = task.spec.stated_timeout_ms();
+        let spec = JobSpec { timeout_ms, ..task.spec.payload.job()?.clone() };
         let TaskView { state, agent, by, session, at, elapsed_ms, reason, .. } =
             TaskView::new(id, task, clock);
         Some(Self {
@@ -164,7 +164,7 @@ impl Tasks {
     /// Returns the nesting level of the jobs that the program of the job `parent` submits.
     #[must_use]
     pub fn level_within(&self, parent: u64) -> usize {
-        1 + self.get(parent).map_or(0, |job| job.wanted.queue.job_level())
+        1 + self.get(parent).map_or(0, |job| job.spec.queue.job_level())
     }
 
     /// Counts for each node the running jobs of other classes than that of `queue`. These jobs
@@ -194,7 +194,7 @@ impl Tasks {
             .filter(|(queue, _)| queue.job().is_some_and(|job| job.is_from(node)));
         let open_ids = own_queues.flat_map(|(_, jobs)| jobs.waiting().chain(jobs.running()));
         let jobs = open_ids.filter_map(|id| self.get(id));
-        let files: BTreeSet<ContentId> = jobs.flat_map(|job| job.wanted.job_inputs()).collect();
+        let files: BTreeSet<ContentId> = jobs.flat_map(|job| job.spec.job_inputs()).collect();
         files.into_iter().collect()
     }
 
@@ -204,8 +204,8 @@ impl Tasks {
     pub fn successful_jobs(&self, name: &Name, jobs: &[NewTask]) -> Vec<Option<u64>> {
         let mut ids_by_spec = BTreeMap::new();
         for (id, task) in &self.tasks {
-            if task.wanted.session.as_ref() == Some(name)
-                && let Some(spec) = task.wanted.payload.job()
+            if task.spec.session.as_ref() == Some(name)
+                && let Some(spec) = task.spec.payload.job()
                 && let Some(result) = task.job_result()
                 && result.exit.is_success()
                 && (result.fetched.is_some() || spec.fetch.is_empty())
@@ -246,7 +246,7 @@ mod tests {
         assert!(job.permits(OTHER_NODE) && !job.permits(OWN_NODE));
         assert_eq!(job.labels, spec.needs);
         assert_eq!(task.payload.job(), Some(&spec));
-        assert_eq!(Queue::of(&["gpu=yes"]).unwrap().job(), None);
+        assert_eq!(Queue::from_words(&["gpu=yes"]).unwrap().job(), None);
         let nested = NewTask::job_of_class(&spec, OWN_NODE, JobClass::Level(1)).unwrap();
         assert_eq!((task.queue.job_level(), nested.queue.job_level()), (0, 1));
         let nested = nested.queue.job().unwrap();
@@ -258,7 +258,7 @@ mod tests {
     #[test]
     fn job_takes_no_slot_from_the_jobs_that_it_submits() {
         let spec = JobSpec { command: vec!["true".to_owned()], ..JobSpec::default() };
-        let agent = Name::of_node(OWN_NODE);
+        let agent = Name::from_node_id(OWN_NODE);
         let concurrency = Some(1);
         let node = TaskCandidate {
             agent,
@@ -279,7 +279,7 @@ mod tests {
             let candidates = queues.collect();
             let round = Dispatcher::new(7).round(&tasks, 1, &candidates, LoadLimits::default());
             let started_ids = round.choices.iter().map(|choice| choice.task).collect();
-            let assign = TaskCommand::Assign { choices: round.choices, most: 1 };
+            let assign = TaskCommand::Assign { choices: round.choices, max_in_flight: 1 };
             tasks.apply(context, assign, &mut Vec::new()).unwrap();
             started_ids
         };
@@ -294,7 +294,7 @@ mod tests {
         let job = NewTask::job(&JobSpec::default(), OWN_NODE).unwrap();
         let class = JobClass::Scheduled(AloneRule::Run);
         let run = NewTask::job_of_class(&JobSpec::default(), OWN_NODE, class).unwrap();
-        let agent = Name::of_node(OWN_NODE);
+        let agent = Name::from_node_id(OWN_NODE);
         let concurrency = Some(1);
         let node = TaskCandidate {
             agent,
@@ -312,7 +312,7 @@ mod tests {
             tasks.apply(context, TaskCommand::Submit(batch), &mut Vec::new()).unwrap();
             let round = Dispatcher::new(7).round(&tasks, 1, &candidates, LoadLimits::default());
             let started_ids: Vec<u64> = round.choices.iter().map(|choice| choice.task).collect();
-            let assign = TaskCommand::Assign { choices: round.choices, most: 1 };
+            let assign = TaskCommand::Assign { choices: round.choices, max_in_flight: 1 };
             tasks.apply(context, assign, &mut Vec::new()).unwrap();
             started_ids
         });
@@ -344,7 +344,7 @@ mod tests {
         let job = NewTask::job(&spec, OWN_NODE).unwrap();
         let candidate = |byte| {
             let node = NodeId([byte; 32]);
-            let agent = Name::of_node(node);
+            let agent = Name::from_node_id(node);
             let concurrency = Some(1);
             TaskCandidate {
                 agent,
@@ -373,7 +373,7 @@ mod tests {
             let end = AttemptEnd::Unable { reason: String::new() };
             let agent = choices[0].agent.clone();
             let settlement = Settlement { task: 1, attempt, agent: agent.clone(), end };
-            let assign = TaskCommand::Assign { choices, most: 1 };
+            let assign = TaskCommand::Assign { choices, max_in_flight: 1 };
             tasks.apply(context, assign, &mut Vec::new()).unwrap();
             tasks.apply(context, TaskCommand::Settle(vec![settlement]), &mut Vec::new()).unwrap();
 
@@ -405,7 +405,7 @@ mod tests {
     fn job_in_a_queue_of_agents_is_rejected_and_so_is_the_reverse() {
         let job = NewTask::job(&JobSpec::default(), OWN_NODE).unwrap();
         let call = TaskPayload::Call { method: "run".to_owned(), params: String::new() };
-        let for_agents = NewTask { queue: Queue::of(&["work"]).unwrap(), ..job.clone() };
+        let for_agents = NewTask { queue: Queue::from_words(&["work"]).unwrap(), ..job.clone() };
 
         for task in [for_agents, NewTask { payload: call, ..job }] {
             let error = TaskError::InvalidField { field: "capabilities".to_owned() };

@@ -49,6 +49,6 @@ impl Tasks {
     /// Iterates over the open tasks that pay, with the held amount.
     pub fn held_credits(&self) -> impl Iterator<Item = (u64, Credits)> {
         let open_tasks = self.tasks.iter().filter(|(_, task)| !task.is_over());
-        open_tasks.filter_map(|(id, task)| Some((*id, task.wanted.pay.as_ref()?.max)))
+        open_tasks.filter_map(|(id, task)| Some((*id, task.spec.pay.as_ref()?.max)))
     }
 }

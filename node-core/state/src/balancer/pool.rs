@@ -26,11 +26,11 @@ pub enum NoCandidate {
     #[error("none of the {agents} agents with the required capabilities bids")]
     NoBids { agents: u32 },
     /// All asks exceed the maximum price: pay more, or wait until an agent is less busy.
-    #[error("the lowest ask is {least} credits, and the maximum price is {most}")]
+    #[error("the lowest ask is {lowest_ask} credits, and the maximum price is {max_price}")]
     TooExpensive {
-        least: Credits,
+        lowest_ask: Credits,
         /// Maximum price of the task.
-        most: Credits,
+        max_price: Credits,
     },
 }
 
@@ -133,8 +133,8 @@ impl Pool {
     pub fn award(&mut self, max_price: Credits) -> Result<(Name, Credits), NoCandidate> {
         match self.strategy.award(max_price) {
             Award::Won { slot, price } => Ok((self.assign(slot)?, price)),
-            Award::TooExpensive { least } => {
-                Err(NoCandidate::TooExpensive { least, most: max_price })
+            Award::TooExpensive { lowest_ask } => {
+                Err(NoCandidate::TooExpensive { lowest_ask, max_price })
             }
             Award::NoBids => Err(self.no_candidate()),
         }

@@ -40,7 +40,7 @@ impl Queue {
     /// # Errors
     ///
     /// See [`QueueError`].
-    pub fn of<T: AsRef<str>>(words: &[T]) -> Result<Self, QueueError> {
+    pub fn from_words<T: AsRef<str>>(words: &[T]) -> Result<Self, QueueError> {
         let words = checked_words(words)?;
         if words.contains(JobQueue::WORD) {
             return JobQueue::from_words(&words).map(Self::Jobs).ok_or(QueueError);
@@ -103,7 +103,7 @@ impl FromStr for Queue {
     type Err = QueueError;
 
     fn from_str(text: &str) -> Result<Self, QueueError> {
-        Self::of(&text.split('+').collect::<Vec<_>>())
+        Self::from_words(&text.split('+').collect::<Vec<_>>())
     }
 }
 

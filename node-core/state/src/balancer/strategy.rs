@@ -49,7 +49,7 @@ pub enum Award {
     /// An agent won.
     Won { slot: PoolSlot, price: Credits },
     /// All asks exceed the maximum price.
-    TooExpensive { least: Credits },
+    TooExpensive { lowest_ask: Credits },
     /// No agent bids.
     NoBids,
 }

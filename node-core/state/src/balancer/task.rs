@@ -69,7 +69,7 @@ impl NewTask {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Task {
     /// Task as it was submitted.
-    pub wanted: NewTask,
+    pub spec: NewTask,
     /// Submitting node.
     pub by: NodeId,
     /// Time of the submission, by the clock of that node.
@@ -83,7 +83,7 @@ pub struct Task {
     /// Number of failed attempts.
     pub failures: u32,
     /// Number of attempts whose response did not match the schema.
-    pub misfits: u32,
+    pub schema_mismatches: u32,
     /// Constraint on the agent of the next attempt.
     pub prefers: Option<Preference>,
     /// Prices of attempts that may still succeed; after completion, of the successful attempt.
@@ -123,7 +123,7 @@ pub enum TaskState {
         since: u64,
     },
     /// Ended.
-    Over {
+    Ended {
         ending: TaskEnd,
         agent: Option<Name>,
         /// Raft clock at the end.
@@ -153,13 +153,13 @@ pub(super) type Urgency = (Reverse<TaskPriority>, u64, u64);
 impl Task {
     /// Returns `true` if `agent` handles the task, or is reserved for its next attempt.
     #[must_use]
-    pub fn is_at(&self, agent: &Name) -> bool {
+    pub fn is_assigned_to(&self, agent: &Name) -> bool {
         match &self.state {
             TaskState::Running { agent: assignee, .. } => assignee == agent,
             TaskState::Queued { .. } => {
                 self.prefers.as_ref() == Some(&Preference::Same(agent.clone()))
             }
-            TaskState::Over { .. } => false,
+            TaskState::Ended { .. } => false,
         }
     }
 
@@ -173,7 +173,7 @@ impl Task {
     /// Returns `true` if the task has ended.
     #[must_use]
     pub fn is_over(&self) -> bool {
-        matches!(self.state, TaskState::Over { .. })
+        matches!(self.state, TaskState::Ended { .. })
     }
 
     /// Returns the idempotency key for calls to agents, which is unique to the task and the same in
@@ -184,20 +184,20 @@ impl Task {
     #[must_use]
     pub fn call_key(&self, id: u64) -> String {
         let key = format!("task/{id}/{}", self.at.0);
-        if self.misfits == 0 { key } else { format!("{key}/{}", self.misfits) }
+        if self.schema_mismatches == 0 { key } else { format!("{key}/{}", self.schema_mismatches) }
     }
 
     /// Returns the approximate size in bytes.
     pub(crate) fn size(&self) -> usize {
         let state_size = match &self.state {
-            TaskState::Over { ending: TaskEnd::Done { value }, .. } => {
+            TaskState::Ended { ending: TaskEnd::Done { value }, .. } => {
                 value.as_ref().map_or(0, TaskValue::size)
             }
-            TaskState::Over { ending: TaskEnd::Failed(failure), .. } => failure.size(),
+            TaskState::Ended { ending: TaskEnd::Failed(failure), .. } => failure.size(),
             TaskState::Queued { last, .. } => last.as_ref().map_or(0, String::len),
-            TaskState::Running { .. } | TaskState::Over { .. } => 0,
+            TaskState::Running { .. } | TaskState::Ended { .. } => 0,
         };
-        self.wanted.size() + state_size
+        self.spec.size() + state_size
     }
 
     /// Returns the price of the last attempt that may still succeed, for another attempt with the
@@ -212,12 +212,12 @@ impl Task {
         let price = match self.state {
             TaskState::Queued { .. } => None,
             TaskState::Running { .. } => self.prices.get(&self.attempt),
-            TaskState::Over { .. } => self.prices.values().next(),
+            TaskState::Ended { .. } => self.prices.values().next(),
         };
         price.map(|price| price.amount)
     }
 
     pub(super) fn urgency(&self, id: u64) -> Urgency {
-        (Reverse(self.wanted.priority), self.expires.unwrap_or(u64::MAX), id)
+        (Reverse(self.spec.priority), self.expires.unwrap_or(u64::MAX), id)
     }
 }

@@ -17,22 +17,22 @@ pub struct Tasks {
     pub(super) last: u64,
     pub(super) tasks: BTreeMap<u64, Task>,
     /// Open tasks of each queue.
-    pub(super) lines: BTreeMap<Queue, OpenTasks>,
+    pub(super) open_by_queue: BTreeMap<Queue, OpenTasks>,
     /// Deadlines of the open tasks, as Raft clock and task id.
     pub(super) expiries: BTreeSet<(u64, u64)>,
     /// Retained ended tasks of each queue.
-    over: BTreeMap<Queue, EndedTasks>,
+    ended_by_queue: BTreeMap<Queue, EndedTasks>,
     /// Number of retained ended tasks.
-    remembered: usize,
+    ended_count: usize,
     /// Bytes of open tasks, and of retained ended tasks.
     pub(super) bytes: (usize, usize),
     pub(super) records: BTreeMap<Name, TaskRecord>,
     /// Default strategy.
     pub(super) strategy: StrategyKind,
     /// Strategies of the queues that have their own.
-    pub(super) chosen: BTreeMap<Queue, StrategyKind>,
+    pub(super) queue_strategies: BTreeMap<Queue, StrategyKind>,
     /// Highest id that each node has entered from its overlay.
-    pub(super) entered: BTreeMap<NodeId, u64>,
+    pub(super) last_overlay_ids: BTreeMap<NodeId, u64>,
 }
 
 /// Retained ended tasks of a queue.
@@ -41,7 +41,7 @@ struct EndedTasks {
     /// Task ids in the order of their ends.
     tasks: VecDeque<u64>,
     /// Number of leading tasks whose results were evicted.
-    bare: usize,
+    evicted_count: usize,
     /// Size of all tasks in bytes.
     bytes: usize,
 }
@@ -128,19 +128,19 @@ impl Tasks {
 
     /// Iterates over the queues with open tasks.
     pub fn open_queues(&self) -> impl Iterator<Item = (&Queue, &OpenTasks)> {
-        self.lines.iter()
+        self.open_by_queue.iter()
     }
 
     /// Returns the open tasks of a queue.
     #[must_use]
     pub fn open_tasks_of(&self, queue: &Queue) -> Option<&OpenTasks> {
-        self.lines.get(queue)
+        self.open_by_queue.get(queue)
     }
 
     /// Returns the number of open tasks.
     #[must_use]
     pub fn open_count(&self) -> usize {
-        self.tasks.len() - self.remembered
+        self.tasks.len() - self.ended_count
     }
 
     /// Iterates over the open tasks whose deadline has passed at `clock`.
@@ -170,28 +170,28 @@ impl Tasks {
     pub fn strategy(&self, queue: &Queue) -> StrategyKind {
         // The duration of a job depends on its command, and not on the node.
         let default = if queue.is_job() { StrategyKind::LeastLoaded } else { self.strategy };
-        self.chosen.get(queue).copied().unwrap_or(default)
+        self.queue_strategies.get(queue).copied().unwrap_or(default)
     }
 
     /// Iterates over the queues with their own strategy.
     pub fn chosen(&self) -> impl Iterator<Item = (&Queue, StrategyKind)> {
-        self.chosen.iter().map(|(queue, kind)| (queue, *kind))
+        self.queue_strategies.iter().map(|(queue, kind)| (queue, *kind))
     }
 
     /// Removes an open task from the waiting or running tasks of its queue.
     pub(super) fn remove_from_queue(&mut self, id: u64, clock: u64) {
         let Some(task) = self.tasks.get(&id) else { return };
-        let queue = task.wanted.queue.clone();
+        let queue = task.spec.queue.clone();
         if let TaskState::Running { agent, .. } = &task.state
             && let Some(record) = self.records.get_mut(agent)
         {
             record.record_end(clock);
         }
-        if let Some(queue_tasks) = self.lines.get_mut(&queue) {
+        if let Some(queue_tasks) = self.open_by_queue.get_mut(&queue) {
             queue_tasks.waiting.remove(&task.urgency(id));
             queue_tasks.running.remove(&id);
             if queue_tasks.waiting.is_empty() && queue_tasks.running.is_empty() {
-                self.lines.remove(&queue);
+                self.open_by_queue.remove(&queue);
             }
         }
     }
@@ -203,7 +203,7 @@ impl Tasks {
         debug_assert!(!task.is_over(), "W2: task {id} is queued after its end");
         task.state = state;
         self.bytes.0 += task.size();
-        let queue_tasks = self.lines.entry(task.wanted.queue.clone()).or_default();
+        let queue_tasks = self.open_by_queue.entry(task.spec.queue.clone()).or_default();
         if matches!(task.state, TaskState::Running { .. }) {
             queue_tasks.running.insert(id);
         } else {
@@ -228,46 +228,54 @@ impl Tasks {
             task.held_until = 0;
         } else {
             task.prices.clear();
-            bills.extend(task.wanted.pay.as_ref().map(|_| TaskBill::Return { task: id }));
+            bills.extend(task.spec.pay.as_ref().map(|_| TaskBill::Return { task: id }));
         }
         self.bytes.0 = self.bytes.0.saturating_sub(task.size());
         if let Some(expires) = task.expires {
             self.expiries.remove(&(expires, id));
         }
-        task.state = TaskState::Over { ending, agent, at };
+        task.state = TaskState::Ended { ending, agent, at };
         // An ended call no longer needs its parameters. A job keeps its specification for lists of
         // jobs.
-        if let TaskPayload::Call { params, .. } = &mut task.wanted.payload {
+        if let TaskPayload::Call { params, .. } = &mut task.spec.payload {
             params.clear();
         }
-        task.wanted.check = None;
+        task.spec.check = None;
         task.unable.clear();
-        let queue = task.wanted.queue.clone();
+        let queue = task.spec.queue.clone();
         let bytes = task.size();
         self.bytes.1 += bytes;
-        let history = self.over.entry(queue.clone()).or_default();
+        let history = self.ended_by_queue.entry(queue.clone()).or_default();
         history.tasks.push_back(id);
         history.bytes += bytes;
-        self.remembered += 1;
+        self.ended_count += 1;
         self.evict(&queue);
-        debug_assert!(self.remembered <= self.tasks.len(), "W5: ended tasks are miscounted");
+        debug_assert!(self.ended_count <= self.tasks.len(), "W5: ended tasks are miscounted");
     }
 
     /// Evicts old results and tasks after the history of `queue` has grown. First `queue` shrinks
     /// to its own bounds, then the largest queues shrink until the total fits. See
     /// [`Self::FULL_QUEUES`].
     fn evict(&mut self, queue: &Queue) {
-        while self.over.get(queue).is_some_and(|history| history.bytes > Self::MAX_RETAINED_BYTES) {
+        while self
+            .ended_by_queue
+            .get(queue)
+            .is_some_and(|history| history.bytes > Self::MAX_RETAINED_BYTES)
+        {
             self.drop_oldest(queue);
         }
-        while self.over.get(queue).is_some_and(|history| history.tasks.len() > Self::MAX_ENDED) {
+        while self
+            .ended_by_queue
+            .get(queue)
+            .is_some_and(|history| history.tasks.len() > Self::MAX_ENDED)
+        {
             self.drop_task(queue);
         }
         while self.bytes.1 > Self::FULL_QUEUES * Self::MAX_RETAINED_BYTES {
             let Some(largest) = self.largest_queue(|history| history.bytes) else { return };
             self.drop_oldest(&largest);
         }
-        while self.remembered > Self::FULL_QUEUES * Self::MAX_ENDED {
+        while self.ended_count > Self::FULL_QUEUES * Self::MAX_ENDED {
             let Some(largest) = self.largest_queue(|history| history.tasks.len()) else { return };
             self.drop_task(&largest);
         }
@@ -275,7 +283,7 @@ impl Tasks {
 
     /// Returns the queue with the largest retained history.
     fn largest_queue(&self, size: impl Fn(&EndedTasks) -> usize) -> Option<Queue> {
-        let largest = self.over.iter().max_by_key(|(_, history)| size(history));
+        let largest = self.ended_by_queue.iter().max_by_key(|(_, history)| size(history));
         largest.map(|(queue, _)| queue.clone())
     }
 
@@ -288,11 +296,11 @@ impl Tasks {
 
     /// Evicts the oldest result of a queue; returns `false` if no result is left.
     fn drop_result(&mut self, queue: &Queue) -> bool {
-        let Some(history) = self.over.get_mut(queue) else { return false };
-        while let Some(id) = history.tasks.get(history.bare) {
-            history.bare += 1;
+        let Some(history) = self.ended_by_queue.get_mut(queue) else { return false };
+        while let Some(id) = history.tasks.get(history.evicted_count) {
+            history.evicted_count += 1;
             let state = self.tasks.get_mut(id).map(|task| &mut task.state);
-            if let Some(TaskState::Over { ending: TaskEnd::Done { value }, .. }) = state
+            if let Some(TaskState::Ended { ending: TaskEnd::Done { value }, .. }) = state
                 && let Some(value) = value.take()
             {
                 history.bytes = history.bytes.saturating_sub(value.size());
@@ -305,15 +313,15 @@ impl Tasks {
 
     /// Evicts the oldest task of a queue.
     fn drop_task(&mut self, queue: &Queue) {
-        let Some(history) = self.over.get_mut(queue) else { return };
-        history.bare = history.bare.saturating_sub(1);
+        let Some(history) = self.ended_by_queue.get_mut(queue) else { return };
+        history.evicted_count = history.evicted_count.saturating_sub(1);
         if let Some(task) = history.tasks.pop_front().and_then(|id| self.tasks.remove(&id)) {
-            self.remembered -= 1;
+            self.ended_count -= 1;
             history.bytes = history.bytes.saturating_sub(task.size());
             self.bytes.1 = self.bytes.1.saturating_sub(task.size());
         }
         if history.tasks.is_empty() {
-            self.over.remove(queue);
+            self.ended_by_queue.remove(queue);
         }
     }
 

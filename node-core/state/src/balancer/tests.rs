@@ -55,8 +55,8 @@ fn assign_attempt(
     agent_number: usize,
 ) -> bool {
     let command =
-        TaskCommand::Assign { choices: vec![choice(id, attempt, agent_number)], most: 10 };
-    apply(tasks, context_at(clock), command) == Ok(TaskResponse::Moved(1))
+        TaskCommand::Assign { choices: vec![choice(id, attempt, agent_number)], max_in_flight: 10 };
+    apply(tasks, context_at(clock), command) == Ok(TaskResponse::AttemptsChanged(1))
 }
 
 fn choice(task: u64, attempt: u32, agent_number: usize) -> TaskAssignment {
@@ -72,7 +72,7 @@ fn done(tasks: &mut Tasks, clock: u64, task: u64, attempt: u32) -> u32 {
 fn settle(tasks: &mut Tasks, clock: u64, task: u64, attempt: u32, end: AttemptEnd) -> u32 {
     let settlement = Settlement { task, attempt, agent: agent(1), end };
     match apply(tasks, context_at(clock), TaskCommand::Settle(vec![settlement])) {
-        Ok(TaskResponse::Moved(count)) => count,
+        Ok(TaskResponse::AttemptsChanged(count)) => count,
         result => panic!("{result:?}"),
     }
 }

@@ -208,9 +208,8 @@ impl TaskView {
     /// Returns the view of a task at `clock`.
     #[must_use]
     pub fn new(id: u64, task: &Task, clock: u64) -> Self {
-        let Task {
-            wanted: submission, by, at, accepted, expires, attempt, failures, state, ..
-        } = task;
+        let Task { spec: submission, by, at, accepted, expires, attempt, failures, state, .. } =
+            task;
         let mut agent = None;
         let mut end = clock;
         let mut value = None;
@@ -224,7 +223,7 @@ impl TaskView {
                 agent = Some(current_agent.clone());
                 TaskPhase::Running
             }
-            TaskState::Over { ending, agent: last_agent, at } => {
+            TaskState::Ended { ending, agent: last_agent, at } => {
                 agent.clone_from(last_agent);
                 end = *at;
                 match ending {
@@ -277,7 +276,7 @@ impl Task {
         match &self.state {
             TaskState::Queued { .. } => TaskPhase::Queued,
             TaskState::Running { .. } => TaskPhase::Running,
-            TaskState::Over { ending, .. } => match ending {
+            TaskState::Ended { ending, .. } => match ending {
                 TaskEnd::Done { .. } => TaskPhase::Done,
                 TaskEnd::Failed(_) => TaskPhase::Failed,
                 TaskEnd::Expired => TaskPhase::Expired,
@@ -318,7 +317,7 @@ impl Tasks {
     pub fn page(&self, filter: &TaskFilter, clock: u64) -> TaskPage {
         let TaskFilter { queue, state, before, limit } = filter;
         let matches_filter = |task: &Task| {
-            queue.as_ref().is_none_or(|queue| task.wanted.queue == *queue)
+            queue.as_ref().is_none_or(|queue| task.spec.queue == *queue)
                 && state.is_none_or(|state| task.phase() == state)
         };
         let id_range = ..before.unwrap_or(u64::MAX);
@@ -337,9 +336,10 @@ impl Tasks {
     /// Returns the queues with open or recent tasks, or with their own strategy.
     #[must_use]
     pub fn queues(&self) -> Vec<Queue> {
-        let mut queues: Vec<Queue> = self.lines.keys().chain(self.chosen.keys()).cloned().collect();
+        let mut queues: Vec<Queue> =
+            self.open_by_queue.keys().chain(self.queue_strategies.keys()).cloned().collect();
         let recent_tasks = self.tasks.values().rev().take(100);
-        queues.extend(recent_tasks.map(|task| task.wanted.queue.clone()));
+        queues.extend(recent_tasks.map(|task| task.spec.queue.clone()));
         queues.sort_unstable();
         queues.dedup();
         queues
@@ -348,7 +348,7 @@ impl Tasks {
     /// Returns the distribution of tasks at `clock`; `candidates` lists the capable agents of
     /// [`Self::queues`].
     #[must_use]
-    pub fn balance(
+    pub fn balancer_view(
         &self,
         clock: u64,
         candidates: &BTreeMap<Queue, Vec<TaskCandidate>>,
@@ -371,7 +371,7 @@ impl Tasks {
                 queue: queue.to_string(),
                 is_job: queue.is_job(),
                 strategy: self.strategy(queue),
-                own: self.chosen.contains_key(queue),
+                own: self.queue_strategies.contains_key(queue),
                 waiting: saturating_u32(
                     queue_tasks.map_or(0, |queue_tasks| queue_tasks.waiting().len()),
                 ),

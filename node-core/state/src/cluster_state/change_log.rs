@@ -23,7 +23,7 @@ pub struct ChangeLog {
     /// Time of the last change by the clocks of the proposing nodes; decreases only after a clock
     /// that was far ahead.
     wall: Wall,
-    kept: VecDeque<LoggedChange>,
+    changes: VecDeque<LoggedChange>,
     /// Rate limit of the current minute.
     minute: EventBudget,
 }
@@ -35,7 +35,7 @@ struct LoggedChange {
     counter: u32,
     actor: Option<NodeId>,
     #[serde(with = "covey_types::event::text")]
-    fact: EventKind,
+    payload: EventKind,
 }
 
 impl ChangeLog {
@@ -61,7 +61,7 @@ impl ChangeLog {
     /// Returns the retained changes after number `last_known`, as events of `origin`.
     #[must_use]
     pub fn after(&self, last_known: u64, origin: NodeId) -> Vec<EventRecord> {
-        let last_evicted = self.last.saturating_sub(self.kept.len() as u64);
+        let last_evicted = self.last.saturating_sub(self.changes.len() as u64);
         let skip_count =
             usize::try_from(last_known.saturating_sub(last_evicted)).unwrap_or(usize::MAX);
         let to_event = |(seq, change): (u64, &LoggedChange)| EventRecord {
@@ -69,9 +69,9 @@ impl ChangeLog {
             seq,
             stamp: Stamp { wall: change.wall, counter: change.counter, node: origin },
             actor: change.actor,
-            fact: change.fact.clone(),
+            payload: change.payload.clone(),
         };
-        (last_evicted + 1..).zip(&self.kept).skip(skip_count).map(to_event).collect()
+        (last_evicted + 1..).zip(&self.changes).skip(skip_count).map(to_event).collect()
     }
 
     /// Advances the Raft clock to `clock`. If a minute of the rate limit has ended, records the
@@ -107,15 +107,15 @@ impl ChangeLog {
             self.wall = Wall(0);
         }
         let is_same_time = at <= self.wall;
-        let counter = self.kept.back().map_or(0, |change| change.counter.saturating_add(1));
+        let counter = self.changes.back().map_or(0, |change| change.counter.saturating_add(1));
         let counter = if is_same_time { counter } else { 0 };
         self.wall = self.wall.max(at);
         self.last += 1;
-        if self.kept.len() == Self::MAX_CHANGES {
-            self.kept.pop_front();
+        if self.changes.len() == Self::MAX_CHANGES {
+            self.changes.pop_front();
         }
-        self.kept.push_back(LoggedChange { wall: self.wall, counter, actor, fact: kind });
-        debug_assert!(self.kept.len() as u64 <= self.last, "A3: a change has no number");
+        self.changes.push_back(LoggedChange { wall: self.wall, counter, actor, payload: kind });
+        debug_assert!(self.changes.len() as u64 <= self.last, "A3: a change has no number");
     }
 }
 
@@ -131,7 +131,7 @@ mod tests {
             log.push(None, Wall(at), EventKind::ClockAhead { node: NodeId([1; 32]) });
         }
 
-        let dates: Vec<u64> = log.kept.iter().map(|change| change.wall.0).collect();
+        let dates: Vec<u64> = log.changes.iter().map(|change| change.wall.0).collect();
         assert_eq!(dates, [today + 3_600_000, today, today, today]);
     }
 }

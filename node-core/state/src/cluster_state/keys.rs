@@ -49,7 +49,7 @@ pub(super) struct KeyedResponses {
 struct KeyedResponse {
     digest: [u8; 16],
     revision: u64,
-    granted: ApplyResponse,
+    response: ApplyResponse,
 }
 
 impl RequestKey {
@@ -138,7 +138,7 @@ impl KeyedResponses {
             && let Some((_, _, key)) = self.order.pop_front()
         {
             match self.responses.get_mut(&key) {
-                Some(stored_response) if is_needed(&stored_response.granted) => {
+                Some(stored_response) if is_needed(&stored_response.response) => {
                     stored_response.revision = revision;
                     self.order.push_back((revision, clock, key));
                 }
@@ -151,7 +151,7 @@ impl KeyedResponses {
     pub(super) fn find(&self, key: &RequestKey) -> Result<Option<&ApplyResponse>, KeyError> {
         match self.responses.get(&key.key) {
             Some(stored_response) if stored_response.digest == key.digest => {
-                Ok(Some(&stored_response.granted))
+                Ok(Some(&stored_response.response))
             }
             Some(_) => Err(KeyError::Reused { key: key.key.clone() }),
             None => Ok(None),
@@ -187,7 +187,7 @@ impl KeyedResponses {
         response: ApplyResponse,
     ) {
         let RequestKey { key, digest } = key;
-        let response = KeyedResponse { digest, revision, granted: response };
+        let response = KeyedResponse { digest, revision, response };
         if let Some(replaced) = self.responses.insert(key.clone(), response) {
             let is_same_key = |index: &usize| {
                 self.order.get(*index).is_some_and(|(.., stored_key)| *stored_key == key)
@@ -205,15 +205,16 @@ impl KeyedResponses {
         self.order.extend(new_keys.order);
     }
 
-    /// Changes the stored `Waits` responses of the requests at the revisions `waiting_revisions` to
+    /// Changes the stored `Queued` responses of the requests at the revisions `waiting_revisions` to
     /// `Held` with `token`, after their lease was granted.
     pub(super) fn grant(&mut self, waiting_revisions: &[u64], token: u64) {
         for revision in waiting_revisions {
             for index in self.positions(*revision) {
                 let key = self.order.get(index).map(|(.., key)| key);
                 if let Some(response) = key.and_then(|key| self.responses.get_mut(key))
-                    && let ApplyResponse::Coordination(outcome @ CoordinationResponse::Waits { .. }) =
-                        &mut response.granted
+                    && let ApplyResponse::Coordination(
+                        outcome @ CoordinationResponse::Queued { .. },
+                    ) = &mut response.response
                 {
                     *outcome = CoordinationResponse::Held { token };
                 }

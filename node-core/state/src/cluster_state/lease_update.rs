@@ -30,7 +30,7 @@ pub enum LeaseUpdate {
         until: Instant,
     },
     /// Rejected, or expired.
-    Over { holder: Option<NodeId> },
+    Lost { holder: Option<NodeId> },
 }
 
 impl Voters {

@@ -197,7 +197,7 @@ impl ClusterState {
                 let lock_state = lock.and_then(|lock| self.coordination.lock_state(&lock));
                 // The token of a lease is the revision of the grant.
                 if let Some(lease) = lock_state.and_then(|state| state.lease(self.revision)) {
-                    self.keys.grant(&lease.waited, lease.token);
+                    self.keys.grant(&lease.request_revisions, lease.token);
                 }
                 if let Some(node) = names_owner {
                     self.name_leases.end_leases(self.revision, node, &self.coordination);

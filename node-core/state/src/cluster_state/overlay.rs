@@ -90,13 +90,13 @@ impl Overlay {
                     let schedule = self.state.schedules.get(name);
                     schedule.is_none_or(|schedule| schedule.plan.runs_alone_on(self.node))
                 }
-                ScheduleCommand::Enter { .. } => false,
+                ScheduleCommand::MergeOverlay { .. } => false,
             };
         }
         let Proposal::Tasks(command) = proposal else { return false };
         let is_local = |choice: &TaskAssignment| {
-            let is_job = tasks.get(choice.task).is_some_and(|task| task.wanted.queue.is_job());
-            !is_job || choice.agent == Name::of_node(self.node)
+            let is_job = tasks.get(choice.task).is_some_and(|task| task.spec.queue.is_job());
+            !is_job || choice.agent == Name::from_node_id(self.node)
         };
         match command {
             TaskCommand::Submit(new_tasks) => new_tasks
@@ -104,10 +104,10 @@ impl Overlay {
                 .all(|task| task.queue.is_job() && task.pay.is_none() && task.key.is_none()),
             TaskCommand::Assign { choices, .. } => choices.iter().all(is_local),
             TaskCommand::Cancel(ids) | TaskCommand::Withdraw { tasks: ids, .. } => {
-                ids.iter().filter_map(|id| tasks.get(*id)).all(|task| task.wanted.pay.is_none())
+                ids.iter().filter_map(|id| tasks.get(*id)).all(|task| task.spec.pay.is_none())
             }
             TaskCommand::Settle(_) | TaskCommand::Expire(_) => true,
-            TaskCommand::Choose { .. } | TaskCommand::Enter(_) => false,
+            TaskCommand::SetStrategy { .. } | TaskCommand::MergeOverlay(_) => false,
         }
     }
 
@@ -166,13 +166,13 @@ impl Overlay {
     /// Returns `true` if this node runs an inherited task, or has ended it. The other node reports
     /// its own attempts, since it may have completed one that counts as lost here.
     fn has_handled(&self, task: &Task) -> bool {
-        let TaskState::Over { ending, agent, .. } = &task.state else {
+        let TaskState::Ended { ending, agent, .. } = &task.state else {
             return task.runs_on(self.node);
         };
         match ending {
             TaskEnd::Done { .. } | TaskEnd::Cancelled => true,
             TaskEnd::Failed(_) => {
-                !task.wanted.queue.is_job() || *agent == Some(Name::of_node(self.node))
+                !task.spec.queue.is_job() || *agent == Some(Name::from_node_id(self.node))
             }
             TaskEnd::Expired => false,
         }
@@ -198,7 +198,8 @@ impl Overlay {
         let last = if last > self.base { last } else { 0 };
         let base = self.base;
         let clock = self.state.clock();
-        let enter = |tasks| TaskCommand::Enter(OverlayTasks { base, last, clock, tasks }).into();
+        let enter =
+            |tasks| TaskCommand::MergeOverlay(OverlayTasks { base, last, clock, tasks }).into();
         batches.into_iter().map(enter).collect()
     }
 
@@ -210,7 +211,7 @@ impl Overlay {
             schedules.iter().filter(|(name, current)| self.schedules.get(name) != Some(current));
         let enter = |(name, schedule): (&Name, &Schedule)| {
             let runs = schedule.runs.iter().filter(|run| run.task.is_none_or(|id| id > self.base));
-            ScheduleCommand::Enter {
+            ScheduleCommand::MergeOverlay {
                 name: name.clone(),
                 added: self.edited.contains(name).then(|| Box::new(schedule.plan.clone())),
                 last: schedule.last,
@@ -233,8 +234,8 @@ impl Overlay {
     fn block_if_withheld(&mut self, id: u64) {
         let needs_blocking = |task: &Task| match task.state {
             TaskState::Queued { .. } => true,
-            TaskState::Running { .. } => !task.wanted.queue.is_job(),
-            TaskState::Over { .. } => false,
+            TaskState::Running { .. } => !task.spec.queue.is_job(),
+            TaskState::Ended { .. } => false,
         };
         if self.withholds(id) && self.state.tasks.get(id).is_some_and(needs_blocking) {
             let clock = self.state.clock();
@@ -244,7 +245,7 @@ impl Overlay {
 
     /// Returns `true` if a task may run here although the other node may run it, too.
     fn may_repeat(&self, id: u64) -> bool {
-        let Some(Task { wanted: submission, .. }) = self.state.tasks.get(id) else { return false };
+        let Some(Task { spec: submission, .. }) = self.state.tasks.get(id) else { return false };
         let is_allowed = match self.state.schedules.schedule_of_task(id) {
             Some(schedule) => schedule.plan.runs_alone_on(self.node),
             None => {
@@ -260,14 +261,14 @@ impl ClusterState {
     /// another node is accepted only if the log knows the task, or a schedule of that node planned
     /// it.
     pub(super) fn may_enter(&self, node: NodeId, id: u64, task: &Task) -> bool {
-        let is_own = task.by == node && task.wanted.queue.job().is_none_or(|job| job.is_from(node));
+        let is_own = task.by == node && task.spec.queue.job().is_none_or(|job| job.is_from(node));
         let is_known = self.tasks.get(id).is_some_and(|existing| existing.is_same_submission(task));
         let mut schedules = self.schedules.iter().map(|(_, schedule)| schedule);
         is_own
             || is_known
             || task.is_over()
             || schedules
-                .any(|schedule| schedule.owner == task.by && schedule.plan.task == task.wanted)
+                .any(|schedule| schedule.owner == task.by && schedule.plan.task == task.spec)
     }
 }
 

@@ -32,7 +32,7 @@ struct ProposerProcess {
     oldest: u64,
     outcomes: BTreeMap<u64, ApplyResult>,
     /// Raft clock at the last proposal.
-    heard: u64,
+    last_proposal_at: u64,
 }
 
 impl AppliedProposals {
@@ -44,10 +44,12 @@ impl AppliedProposals {
     /// applied. Also drops the outcomes that are no longer needed.
     pub(super) fn find(&mut self, id: ProposalId, clock: u64) -> Option<ApplyResult> {
         if !self.0.contains_key(&id.process) {
-            self.0.retain(|_, process| process.heard.saturating_add(Self::PROCESS_TTL) > clock);
+            self.0.retain(|_, process| {
+                process.last_proposal_at.saturating_add(Self::PROCESS_TTL) > clock
+            });
         }
         let process = self.0.entry(id.process).or_default();
-        process.heard = clock;
+        process.last_proposal_at = clock;
         if process.oldest < id.oldest {
             process.oldest = id.oldest;
             process.outcomes = process.outcomes.split_off(&id.oldest);

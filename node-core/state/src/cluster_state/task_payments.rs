@@ -17,7 +17,7 @@ impl ClusterState {
         origin: &ProposalOrigin,
         mut command: TaskCommand,
     ) -> ApplyResult {
-        if let TaskCommand::Enter(overlay_tasks) = &mut command {
+        if let TaskCommand::MergeOverlay(overlay_tasks) = &mut command {
             overlay_tasks.tasks.retain(|id, task| self.may_enter(origin.by, *id, task));
         }
         let TaskCommand::Submit(tasks) = command else {

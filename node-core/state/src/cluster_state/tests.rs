@@ -99,8 +99,8 @@ fn lease_is_granted_once_under_a_key() {
     assert_eq!(request_lease(&mut log, "first", "s1"), held_response(1));
     let reused_error = KeyError::Reused { key: IdempotencyKey::new("first").unwrap() };
     assert_eq!(request_lease(&mut log, "first", "s2"), Err(reused_error.into()));
-    for asked in [3, 4] {
-        let waiting_response = CoordinationResponse::Waits { ahead: 0, asked };
+    for request_revision in [3, 4] {
+        let waiting_response = CoordinationResponse::Queued { ahead: 0, request_revision };
         assert_eq!(
             request_lease(&mut log, "second", "s2"),
             Ok(ApplyResponse::Coordination(waiting_response))

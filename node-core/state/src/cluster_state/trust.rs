@@ -87,19 +87,20 @@ impl Proposal {
         let open_task = |id| state.tasks().get(id).filter(|task| !task.is_over());
         let queue_keys = |tasks: &mut dyn Iterator<Item = u64>| {
             let queues: BTreeSet<_> =
-                tasks.filter_map(|id| Some(&open_task(id)?.wanted.queue)).collect();
+                tasks.filter_map(|id| Some(&open_task(id)?.spec.queue)).collect();
             queues.into_iter().map(|queue| format!("tasks/{queue}")).collect()
         };
         match self {
-            Self::Sessions(sessions::SessionCommand::Hear { session, .. }) => {
+            Self::Sessions(sessions::SessionCommand::RecordResponses { session, .. }) => {
                 [Session::steward_key(*session)].into()
             }
             Self::Tasks(balancer::TaskCommand::Assign { choices, .. }) => {
                 queue_keys(&mut choices.iter().map(|choice| choice.task))
             }
             Self::Tasks(balancer::TaskCommand::Settle(settlements)) => {
-                let node = Name::of_node(actor);
-                let is_own_job = |task: &Task| task.wanted.queue.is_job() && task.is_at(&node);
+                let node = Name::from_node_id(actor);
+                let is_own_job =
+                    |task: &Task| task.spec.queue.is_job() && task.is_assigned_to(&node);
                 let task_ids = settlements.iter().map(|end| end.task);
                 queue_keys(&mut task_ids.filter(|id| !open_task(*id).is_some_and(is_own_job)))
             }

@@ -73,10 +73,10 @@ impl PreviousState {
                 Self::Question(question.clone(), answer(state, question))
             }
             CoordinationCommand::Fenced { command, .. } => Self::capture(state, command),
-            CoordinationCommand::Withdraw { lock, holder, asked, .. } => {
+            CoordinationCommand::Withdraw { lock, holder, request_revision, .. } => {
                 let mut leases =
                     state.lock_state(lock).into_iter().flat_map(|lock_state| &lock_state.leases);
-                match leases.find(|lease| lease.was_granted_for(holder, *asked)) {
+                match leases.find(|lease| lease.was_granted_for(holder, *request_revision)) {
                     Some(lease) => capture_lease(lock, lease.token, ReleaseReason::Released),
                     None => Self::Nothing,
                 }
@@ -138,11 +138,11 @@ fn lease_events(
     let ended_lease = ending_lease.filter(|(_, token, _)| find_lease(*token).is_none());
     // The fencing token is the revision of the grant.
     let new_holder = find_lease(revision).map(|lease| lease.holder.clone());
-    let ended_event = ended_lease.map(|(holder, token, how)| EventKind::LeaseEnded {
+    let ended_event = ended_lease.map(|(holder, token, reason)| EventKind::LeaseEnded {
         lock: lock.clone(),
         holder,
         token,
-        how,
+        reason,
     });
     let granted_event =
         new_holder.map(|holder| EventKind::LeaseGranted { lock, holder, token: revision });
@@ -177,9 +177,9 @@ fn counter_value(state: &Coordination, counter: &Name) -> Option<i64> {
 
 fn variable_state(state: &Coordination, variable: &Name) -> Option<(Excerpt, u64)> {
     let last_write = &state.variable(variable)?.last;
-    Some((Excerpt::of(&last_write.value), last_write.version))
+    Some((Excerpt::new(&last_write.value), last_write.version))
 }
 
 fn answer(state: &Coordination, question: &Name) -> Option<Excerpt> {
-    state.decision(question).map(|decision| Excerpt::of(&decision.value))
+    state.decision(question).map(|decision| Excerpt::new(&decision.value))
 }

@@ -34,7 +34,7 @@ pub enum CoordinationCommand {
         lock: LockKey,
         holder: LeaseHolder,
         /// Revision of the request.
-        asked: u64,
+        request_revision: u64,
         /// `true` if the client is gone: a lease that this request has obtained is released.
         gone: bool,
     },
@@ -117,11 +117,11 @@ pub enum CoordinationResponse {
         token: u64,
     },
     /// No permit is free; the request is queued.
-    Waits {
+    Queued {
         /// Number of waiters ahead, without the holders.
         ahead: u32,
         /// Revision of the request.
-        asked: u64,
+        request_revision: u64,
     },
     /// The lease or the wait has ended.
     Free,

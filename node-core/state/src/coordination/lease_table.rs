@@ -86,7 +86,7 @@ impl LeaseTable {
         if let Some(lease) = self.0.get_mut(lock).and_then(|lock_state| lock_state.lease_mut(token))
         {
             lease.renewed = revision;
-            lease.waited.clear();
+            lease.request_revisions.clear();
         }
         Ok(CoordinationResponse::Held { token })
     }
@@ -138,8 +138,8 @@ impl LeaseTable {
             return CoordinationResponse::Held { token };
         }
         if lease.was_granted_for(holder, request_revision) {
-            lease.waited.retain(|revision| *revision != request_revision);
-            if lease.waited.is_empty() {
+            lease.request_revisions.retain(|revision| *revision != request_revision);
+            if lease.request_revisions.is_empty() {
                 self.end_lease(index, lock, token);
             }
         }
@@ -163,7 +163,7 @@ impl LeaseTable {
         token: u64,
     ) -> Result<(), CoordinationError> {
         let holder = &self.lease(lock, token)?.holder;
-        if holder.is(node, agent) {
+        if holder.permits_caller(node, agent) {
             return Ok(());
         }
         Err(CoordinationError::NotHolder { lock: lock.clone(), holder: holder.clone() })

@@ -33,7 +33,7 @@ pub struct Lease {
     pub renewed: u64,
     /// Revisions of the queued requests that this lease was granted to. The list is cleared by the
     /// first renewal, which shows that the holder has learned of the grant.
-    pub waited: Vec<u64>,
+    pub request_revisions: Vec<u64>,
 }
 
 /// Waiter in the queue.
@@ -43,14 +43,14 @@ pub struct Waiter {
     /// Duration of the lease without renewal.
     pub lease: Duration,
     /// Revisions of the requests, oldest first; each can leave the queue separately.
-    pub asked: Vec<u64>,
+    pub request_revisions: Vec<u64>,
 }
 
 impl Lease {
     /// Returns `true` if this lease was granted to the request that `holder` queued at
     /// `request_revision`.
     pub(super) fn was_granted_for(&self, holder: &LeaseHolder, request_revision: u64) -> bool {
-        self.holder == *holder && self.waited.contains(&request_revision)
+        self.holder == *holder && self.request_revisions.contains(&request_revision)
     }
 }
 
@@ -81,12 +81,18 @@ impl LockState {
         if let Some(current_lease) = self.leases.iter_mut().find(|lease| lease.holder == holder) {
             current_lease.lease = lease;
             current_lease.renewed = index;
-            current_lease.waited.clear();
+            current_lease.request_revisions.clear();
             return Ok(CoordinationResponse::Held { token: current_lease.token });
         }
         if self.has_free_permit() {
             debug_assert!(self.queue.is_empty(), "L2: a request passes the queue");
-            self.leases.push(Lease { holder, token: index, lease, renewed: index, waited: vec![] });
+            self.leases.push(Lease {
+                holder,
+                token: index,
+                lease,
+                renewed: index,
+                request_revisions: vec![],
+            });
             debug_assert!(self.is_within_permits(), "L1: more leases than permits");
             return Ok(CoordinationResponse::Held { token: index });
         }
@@ -94,7 +100,8 @@ impl LockState {
             let holder = self.leases.first().map_or(holder, |lease| lease.holder.clone());
             return Err(CoordinationError::Held { lock: lock.clone(), holder });
         }
-        if self.queue.iter().map(|waiter| waiter.asked.len()).sum::<usize>() >= Self::QUEUE_CAPACITY
+        if self.queue.iter().map(|waiter| waiter.request_revisions.len()).sum::<usize>()
+            >= Self::QUEUE_CAPACITY
         {
             return Err(CoordinationError::QueueFull {
                 lock: lock.clone(),
@@ -105,12 +112,12 @@ impl LockState {
         let position = self.queue.iter().position(|waiter| waiter.holder == holder);
         let ahead = position.unwrap_or(self.queue.len());
         match self.queue.get_mut(ahead) {
-            Some(waiter) => waiter.asked.push(index),
-            None => self.queue.push_back(Waiter { holder, lease, asked: vec![index] }),
+            Some(waiter) => waiter.request_revisions.push(index),
+            None => self.queue.push_back(Waiter { holder, lease, request_revisions: vec![index] }),
         }
-        Ok(CoordinationResponse::Waits {
+        Ok(CoordinationResponse::Queued {
             ahead: u32::try_from(ahead).unwrap_or(u32::MAX),
-            asked: index,
+            request_revision: index,
         })
     }
 
@@ -128,9 +135,15 @@ impl LockState {
     pub(super) fn end_lease(&mut self, index: u64, token: u64) {
         self.leases.retain(|lease| lease.token != token);
         if self.has_free_permit()
-            && let Some(Waiter { holder, lease, asked: waited }) = self.queue.pop_front()
+            && let Some(Waiter { holder, lease, request_revisions }) = self.queue.pop_front()
         {
-            self.leases.push(Lease { holder, token: index, lease, renewed: index, waited });
+            self.leases.push(Lease {
+                holder,
+                token: index,
+                lease,
+                renewed: index,
+                request_revisions,
+            });
         }
         debug_assert!(self.is_within_permits(), "L1: more leases than permits");
     }
@@ -138,9 +151,9 @@ impl LockState {
     /// Removes the queued requests for which `should_remove`, called with the holder and the
     /// revision of the request, returns `true`.
     pub(super) fn remove_queued(&mut self, should_remove: impl Fn(&LeaseHolder, u64) -> bool) {
-        self.queue.retain_mut(|Waiter { holder, asked, .. }| {
-            asked.retain(|revision| !should_remove(holder, *revision));
-            !asked.is_empty()
+        self.queue.retain_mut(|Waiter { holder, request_revisions, .. }| {
+            request_revisions.retain(|revision| !should_remove(holder, *revision));
+            !request_revisions.is_empty()
         });
     }
 

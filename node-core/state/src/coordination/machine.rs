@@ -57,8 +57,8 @@ impl Coordination {
                 self.leases.release(index, &lock, token)
             }
             CoordinationCommand::Revoke { lock, token } => self.leases.release(index, &lock, token),
-            CoordinationCommand::Withdraw { lock, holder, asked, gone } => {
-                Ok(self.leases.withdraw_request(index, &lock, &holder, asked, gone))
+            CoordinationCommand::Withdraw { lock, holder, request_revision, gone } => {
+                Ok(self.leases.withdraw_request(index, &lock, &holder, request_revision, gone))
             }
             CoordinationCommand::Expire { lock, token, renewed } => {
                 self.leases.expire(index, &lock, token, renewed)
@@ -138,7 +138,9 @@ impl Coordination {
         let waiters = self.leases.iter().flat_map(|(_, lock_state)| &lock_state.queue);
         let arrivals = self.barriers.iter().flat_map(|(_, barrier)| &barrier.arrived);
         waiters
-            .flat_map(|waiter| waiter.asked.iter().map(|revision| (&waiter.holder, *revision)))
+            .flat_map(|waiter| {
+                waiter.request_revisions.iter().map(|revision| (&waiter.holder, *revision))
+            })
             .chain(arrivals.map(|(party, since)| (party, *since)))
     }
 

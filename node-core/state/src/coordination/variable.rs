@@ -16,9 +16,9 @@ pub struct Variable {
     /// Value rule and permitted writers.
     pub terms: VariableTerms,
     /// Revision of the creation.
-    pub made: u64,
+    pub created_revision: u64,
     /// Version of the last write dropped from the history, or 0.
-    pub forgotten: u64,
+    pub compacted_version: u64,
 }
 
 /// Write to a variable.
@@ -38,15 +38,15 @@ impl Variable {
     pub const HISTORY: usize = 10;
 
     pub(super) fn new(last: VariableWrite, terms: VariableTerms) -> Self {
-        let made = last.version;
-        Self { last, before: VecDeque::new(), terms, made, forgotten: 0 }
+        let created_revision = last.version;
+        Self { last, before: VecDeque::new(), terms, created_revision, compacted_version: 0 }
     }
 
     pub(super) fn write(&mut self, write: VariableWrite) {
         if self.before.len() == Self::HISTORY
             && let Some(oldest) = self.before.pop_front()
         {
-            self.forgotten = oldest.version;
+            self.compacted_version = oldest.version;
         }
         self.before.push_back(std::mem::replace(&mut self.last, write));
     }
@@ -59,7 +59,10 @@ impl Variable {
         let writes = self.before.iter().chain([&self.last]);
         let newer_writes = writes.filter(|write| write.version > version).collect();
         // Version 0 means that the caller has seen no write, so it cannot have missed a removal.
-        (newer_writes, version >= self.forgotten && (version == 0 || version >= self.made))
+        (
+            newer_writes,
+            version >= self.compacted_version && (version == 0 || version >= self.created_revision),
+        )
     }
 
     /// Returns the size of the current and previous values in bytes.

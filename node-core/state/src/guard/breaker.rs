@@ -111,7 +111,7 @@ pub enum BreakerChange {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RemoteBreakerChange {
     pub from: NodeId,
-    pub turn: BreakerChange,
+    pub change: BreakerChange,
 }
 
 impl Breaker {
@@ -234,9 +234,9 @@ impl Breaker {
         if rule.failures == 0 {
             return;
         }
-        let RemoteBreakerChange { from: by, turn } = remote_change;
+        let RemoteBreakerChange { from: by, change } = remote_change;
         let recovery_time = |ms: u32| Duration::from_millis(ms.into()).min(MAX_RECOVERY);
-        match (turn, self.state) {
+        match (change, self.state) {
             (BreakerChange::Closed, _) => self.close(),
             (BreakerChange::Opened { lasts_ms }, State::Closed | State::HalfOpen { .. }) => {
                 // Wait longer than the node that opened the breaker, so that it probes first.

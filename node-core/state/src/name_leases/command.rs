@@ -44,7 +44,7 @@ pub struct NameClaim {
     pub holder: Option<Name>,
     /// Token of an earlier grant of the name that the node has given up. If the release of that
     /// grant is not committed yet, this claim ends the grant first.
-    pub over: Option<u64>,
+    pub replaces_token: Option<u64>,
     /// Time of the claim, by the hybrid clock of the node.
     pub since: (Wall, u32),
     /// Minimum revision of the metadata.
@@ -115,11 +115,11 @@ pub enum NameLeaseError {
         capacity: usize,
     },
     /// The command contains too many names.
-    #[error("{count} names at once are more than {most}")]
+    #[error("{count} names at once are more than {max}")]
     TooMany {
         count: usize,
         /// Maximum number of names in a command.
-        most: usize,
+        max: usize,
     },
 }
 

@@ -31,7 +31,7 @@ pub struct NameLeases {
     /// Recently changed names, each with the cluster revision of the change.
     recent: VecDeque<(u64, Name)>,
     /// Last cluster revision whose changes are no longer all in `recent`.
-    forgotten: u64,
+    compacted_revision: u64,
 }
 
 /// Grant of a name.
@@ -70,7 +70,7 @@ impl NameLeases {
         if command.count() > NameLeaseCommand::MAX_NAMES {
             return Err(NameLeaseError::TooMany {
                 count: command.count(),
-                most: NameLeaseCommand::MAX_NAMES,
+                max: NameLeaseCommand::MAX_NAMES,
             });
         }
         match command {
@@ -136,7 +136,7 @@ impl NameLeases {
     /// Returns the cluster revision of the last change to a holder or metadata.
     #[must_use]
     pub fn last_change(&self) -> u64 {
-        self.recent.back().map_or(self.forgotten, |(index, _)| *index)
+        self.recent.back().map_or(self.compacted_revision, |(index, _)| *index)
     }
 
     /// Returns the names changed after the cluster revision `revision`, possibly with repetitions;
@@ -144,7 +144,7 @@ impl NameLeases {
     pub fn changed_after(&self, revision: u64) -> Option<impl Iterator<Item = &Name>> {
         let is_newer = move |(index, _): &&(u64, Name)| *index > revision;
         let names = self.recent.iter().rev().take_while(is_newer).map(|(_, name)| name);
-        (revision >= self.forgotten).then_some(names)
+        (revision >= self.compacted_revision).then_some(names)
     }
 
     fn claim(
@@ -154,7 +154,8 @@ impl NameLeases {
         lease: u64,
         request: NameClaim,
     ) -> Result<(), NameLeaseError> {
-        let NameClaim { name, holder, over: released_token, since, revision, metadata } = request;
+        let NameClaim { name, holder, replaces_token: released_token, since, revision, metadata } =
+            request;
         if let Some(token) = released_token
             && self.check_holder(node, &name, token).is_ok()
         {
@@ -258,7 +259,7 @@ impl NameLeases {
         if self.recent.len() > Self::MAX_RECENT_CHANGES
             && let Some((oldest, _)) = self.recent.pop_front()
         {
-            self.forgotten = oldest;
+            self.compacted_revision = oldest;
         }
     }
 }

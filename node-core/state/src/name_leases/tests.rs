@@ -213,8 +213,8 @@ fn batch_that_is_too_large_is_refused_whole() {
     let result = log.execute(NODE, NameLeaseCommand::Claim { lease, names });
 
     let count = NameLeaseCommand::MAX_NAMES + 1;
-    let most = NameLeaseCommand::MAX_NAMES;
-    assert_eq!(result, Err(NameLeaseError::TooMany { count, most }));
+    let max = NameLeaseCommand::MAX_NAMES;
+    assert_eq!(result, Err(NameLeaseError::TooMany { count, max }));
     assert_eq!(log.cluster_state.name_leases().iter().count(), 0);
 }
 
@@ -269,7 +269,7 @@ fn late_release_of_a_name_spares_the_next_claim() {
     let lease = log.acquire_lease(NODE, "a");
     let old_token = log.claim(NODE, lease, "x").unwrap();
 
-    let names = vec![NameClaim { over: Some(old_token), ..name_claim("x") }];
+    let names = vec![NameClaim { replaces_token: Some(old_token), ..name_claim("x") }];
     log.execute(NODE, NameLeaseCommand::Claim { lease, names }).unwrap();
     log.release(NODE, "x", old_token);
 
@@ -374,7 +374,7 @@ fn name_claim(text: &str) -> NameClaim {
     NameClaim {
         name: name(text),
         holder: None,
-        over: None,
+        replaces_token: None,
         since: (Wall(7), 0),
         revision: 0,
         metadata: Metadata::new(),

@@ -55,7 +55,7 @@ pub enum QuestionError {
     NotAddressed { question: u64 },
     /// The answer has the wrong form.
     #[error("the answer does not fit question {question}")]
-    Misfit { question: u64 },
+    WrongForm { question: u64 },
     /// The deadline has not passed yet.
     #[error("the deadline of question {question} has not passed yet")]
     Early { question: u64 },

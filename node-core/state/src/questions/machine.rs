@@ -55,7 +55,7 @@ impl Questions {
                     return Err(QuestionError::Late { question });
                 }
                 if !open_question.plan.accepts(&answer) {
-                    return Err(QuestionError::Misfit { question });
+                    return Err(QuestionError::WrongForm { question });
                 }
                 self.end(question, QuestionEnd::Answered { by: context.by, answer }, events)
             }
@@ -110,7 +110,7 @@ impl Questions {
         plan.check()?;
         self.last += 1;
         let id = self.last;
-        let text = Excerpt::of(&plan.text);
+        let text = Excerpt::new(&plan.text);
         let agent = plan.agent.clone();
         events.push(EventKind::PersonAsked { question: id, text, agent });
         let deadline = context.clock.saturating_add(plan.timeout_ms.saturating_mul(1_000_000));
@@ -146,7 +146,7 @@ impl Questions {
         // Every node stores events for a month, and a form may ask for personal data, so the event
         // omits the answer to a form.
         let is_public = !matches!(entry.plan.form, AnswerForm::Fields { .. });
-        let answer = entry.answer().filter(|_| is_public).map(Excerpt::of);
+        let answer = entry.answer().filter(|_| is_public).map(Excerpt::new);
         events.push(EventKind::PersonAnswered { question, answer, in_time });
         self.ended.push_back(entry);
         if self.ended.len() > Self::MAX_ENDED {

@@ -82,7 +82,7 @@ fn answer_after_the_end_is_refused_and_the_first_answer_or_default_counts() {
     assert_eq!(log.question(expired_id).answer(), Some("false"), "the default");
     let answered_event = |question, answer, in_time| EventKind::PersonAnswered {
         question,
-        answer: Some(Excerpt::of(answer)),
+        answer: Some(Excerpt::new(answer)),
         in_time,
     };
     assert_eq!(
@@ -108,7 +108,7 @@ fn only_addressed_people_answer_and_only_in_the_requested_form() {
     let not_addressed = QuestionError::NotAddressed { question };
     assert_eq!(log.answer(KITCHEN, question, "\"red\""), Err(not_addressed.clone().into()));
     assert_eq!(log.apply(ATTIC, answer_as_worker), Err(not_addressed.into()));
-    let wrong_form = QuestionError::Misfit { question };
+    let wrong_form = QuestionError::WrongForm { question };
     assert_eq!(log.answer(ATTIC, question, "\"green\""), Err(wrong_form.into()));
     log.answer(ATTIC, question, "\"red\"").unwrap();
 }
@@ -211,7 +211,7 @@ impl Log {
 
     fn events(&self) -> Vec<EventKind> {
         let events = self.state.change_log().after(0, ASKER).into_iter();
-        events.map(|event| event.fact).collect()
+        events.map(|event| event.payload).collect()
     }
 }
 

@@ -67,7 +67,7 @@ pub struct QuestionView {
 
 impl From<&PersonQuestion> for OpenQuestionView {
     fn from(PersonQuestion { id, plan, at, .. }: &PersonQuestion) -> Self {
-        Self { id: *id, text: Excerpt::of(&plan.text), agent: plan.agent.clone(), at: *at }
+        Self { id: *id, text: Excerpt::new(&plan.text), agent: plan.agent.clone(), at: *at }
     }
 }
 

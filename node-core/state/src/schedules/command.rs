@@ -39,7 +39,7 @@ pub enum ScheduleCommand {
     },
     /// Records the runs that the proposing node decided in its overlay, without a majority. Their
     /// tasks must have been entered first. A repetition has no effect.
-    Enter {
+    MergeOverlay {
         name: Name,
         /// Plan of the schedule, if it was added in the overlay. This plan replaces a different
         /// plan under the same name.

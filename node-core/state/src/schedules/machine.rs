@@ -89,7 +89,7 @@ impl Schedules {
                 self.mark_decided(&name, after, planned)?.record(ScheduledRun { count, ..run });
                 events.push(EventKind::ScheduleMissed { schedule: name, planned, count });
             }
-            ScheduleCommand::Enter { name, added, last, runs } => {
+            ScheduleCommand::MergeOverlay { name, added, last, runs } => {
                 if let Some(plan) = added {
                     self.replace(context, &name, *plan, tasks)?;
                 }
@@ -260,7 +260,7 @@ impl Schedules {
             }
             Err(error) => {
                 let task = None;
-                let reason = Excerpt::of(&error.to_string());
+                let reason = Excerpt::new(&error.to_string());
                 let run = ScheduledRun::new(planned, RunState::Failed);
                 schedule.record(ScheduledRun { reason: Some(reason.clone()), ..run });
                 events.push(EventKind::ScheduleFailed { schedule: name, planned, task, reason });

@@ -157,7 +157,7 @@ impl Schedule {
         clock: u64,
     ) -> Option<EventKind> {
         if let Some(task) = run.task {
-            let belongs_to_schedule = |task: &Task| task.wanted.queue == self.plan.task.queue;
+            let belongs_to_schedule = |task: &Task| task.spec.queue == self.plan.task.queue;
             let is_known = self.runs.iter().any(|recorded_run| recorded_run.task == run.task);
             if is_known || !tasks.get(task).is_some_and(belongs_to_schedule) {
                 return None;

@@ -106,10 +106,10 @@ fn failed_and_missed_runs_are_events() {
         schedule: name(),
         planned: Wall(planned),
         task: Some(task),
-        reason: Excerpt::of(reason),
+        reason: Excerpt::new(reason),
     };
     let missed = EventKind::ScheduleMissed { schedule: name(), planned: Wall(40), count: 2 };
-    let events = log.state.change_log().after(0, OWNER).into_iter().map(|event| event.fact);
+    let events = log.state.change_log().after(0, OWNER).into_iter().map(|event| event.payload);
     assert_eq!(
         events.collect::<Vec<_>>(),
         [failed(20, 1, "exit code 3"), missed, failed(50, 2, "signal 9")]
@@ -191,9 +191,13 @@ fn log_rejects_another_node_during_the_lease() {
     let mut log = Log::with_schedule(OverlapRule::Skip);
     log.run(20).unwrap();
     log.assign_and_lose(OWNER, 0);
-    let choice = TaskAssignment { task: 1, attempt: 2, agent: Name::of_node(STEWARD), price: None };
+    let choice =
+        TaskAssignment { task: 1, attempt: 2, agent: Name::from_node_id(STEWARD), price: None };
 
-    log.apply_at(Task::RUN_HOLD - 1, TaskCommand::Assign { choices: vec![choice], most: 1 });
+    log.apply_at(
+        Task::RUN_HOLD - 1,
+        TaskCommand::Assign { choices: vec![choice], max_in_flight: 1 },
+    );
 
     assert_eq!(log.state.tasks().get(1).unwrap().attempt, 1);
 }
@@ -230,7 +234,7 @@ fn run_that_times_out_has_failed() {
 
     log.complete_task(1, r#"{"exit":{"timeout":5000}}"#);
 
-    assert_eq!(log.schedule().runs[0].reason, Some(Excerpt::of("timeout of 5s")));
+    assert_eq!(log.schedule().runs[0].reason, Some(Excerpt::new("timeout of 5s")));
 }
 
 /// Cluster state with one schedule, which was added at `Wall(10)`.
@@ -261,7 +265,7 @@ impl Log {
 
     /// Runs a round of the steward in which only `node` is up; returns `true` if it gets a task.
     fn dispatch(&mut self, node: NodeId, clock: u64) -> bool {
-        let agent = Name::of_node(node);
+        let agent = Name::from_node_id(node);
         let concurrency = Some(1);
         let candidate = TaskCandidate {
             agent,
@@ -275,7 +279,7 @@ impl Log {
         let round =
             Dispatcher::new(7).round(self.state.tasks(), clock, &candidates, LoadLimits::default());
         let has_task = !round.choices.is_empty();
-        self.apply_at(clock, TaskCommand::Assign { choices: round.choices, most: 1 });
+        self.apply_at(clock, TaskCommand::Assign { choices: round.choices, max_in_flight: 1 });
         has_task
     }
 
@@ -284,14 +288,14 @@ impl Log {
         assert!(self.dispatch(node, clock));
         let attempt = self.state.tasks().get(1).unwrap().attempt;
         let end = AttemptEnd::Late { reason: String::new() };
-        let settlement = Settlement { task: 1, attempt, agent: Name::of_node(node), end };
+        let settlement = Settlement { task: 1, attempt, agent: Name::from_node_id(node), end };
         self.apply_at(clock, TaskCommand::Settle(vec![settlement]));
     }
 
     /// Assigns `task` to a node, and completes its job with `result`.
     fn complete_task(&mut self, task: u64, result: &str) {
         let choice = TaskAssignment { task, attempt: 1, agent: name(), price: None };
-        self.apply(TaskCommand::Assign { choices: vec![choice], most: 1 }).unwrap();
+        self.apply(TaskCommand::Assign { choices: vec![choice], max_in_flight: 1 }).unwrap();
         let end = AttemptEnd::Done { value: TaskValue::of_job(result), took_us: 1 };
         let settlement = Settlement { task, attempt: 1, agent: name(), end };
         self.apply(TaskCommand::Settle(vec![settlement])).unwrap();

@@ -22,12 +22,12 @@ pub enum SessionCommand {
         agent: Name,
         epoch: Epoch,
         /// Response as JSON.
-        word: String,
+        response: String,
     },
     /// Submits responses and failures collected by the steward; outdated entries are ignored.
-    Hear { session: u64, round: u32, heard: Vec<ParticipantResponse> },
+    RecordResponses { session: u64, round: u32, responses: Vec<ParticipantResponse> },
     /// Ends a round whose deadline has passed.
-    Time { session: u64, round: u32 },
+    ExpireRound { session: u64, round: u32 },
     /// Cancels a session.
     Cancel { session: u64, reason: String },
     /// Rates a participant of an ended session.
@@ -54,14 +54,16 @@ impl ParticipantResponse {
     /// response to the call with the idempotency key `key`. A failure needs no signature.
     #[must_use]
     pub fn is_attested(&self, reporter: NodeId, key: &str) -> bool {
-        let ParticipantAnswer::Word { epoch, node, word: answer, seal } = &self.answer else {
+        let ParticipantAnswer::Answered { epoch, node, response: answer, signature } = &self.answer
+        else {
             return true;
         };
         let agent = &self.agent;
         let epoch = *epoch;
         let value = answer.as_bytes();
         let attestation = Attestation { key, agent, epoch, value };
-        *node == reporter || seal.is_some_and(|seal| attestation.is_signed_by(*node, &seal))
+        *node == reporter
+            || signature.is_some_and(|signature| attestation.is_signed_by(*node, &signature))
     }
 }
 
@@ -69,16 +71,16 @@ impl ParticipantResponse {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ParticipantAnswer {
     /// The participant answered.
-    Word {
+    Answered {
         epoch: Epoch,
         node: NodeId,
         /// Response as JSON.
-        word: String,
+        response: String,
         /// Signature of that node; `None` if the node itself reports the response.
-        seal: Option<NodeSignature>,
+        signature: Option<NodeSignature>,
     },
     /// The participant failed.
-    Nothing(ParticipantFailure),
+    Failed(ParticipantFailure),
 }
 
 /// Result of a command.
@@ -87,12 +89,12 @@ pub enum SessionResponse {
     /// The session has started.
     Started { session: u64 },
     /// Responses and failures were accepted.
-    Heard {
+    ResponsesRecorded {
         /// Number of accepted responses and failures.
         taken: u32,
     },
     /// The round has ended.
-    Timed,
+    RoundExpired,
     /// The session is cancelled.
     Cancelled,
     /// The rating is stored.

@@ -39,7 +39,7 @@ impl Session {
         plan.quorum_percent = Some(plan.quorum_percent.unwrap_or(description.quorum));
         let participants = plan.participants.iter().map(|(agent, instance)| Participant {
             agent: agent.clone(),
-            seat: *instance,
+            instance: *instance,
             state: ParticipantState::Idle,
             answered: false,
         });
@@ -54,7 +54,7 @@ impl Session {
             phase: String::new(),
             round_deadline: 0,
             answer_by: Wall::default(),
-            places: participants.collect(),
+            participants: participants.collect(),
             spares: plan.spares.iter().cloned().collect(),
             messages: 0,
             step: context.revision,
@@ -90,20 +90,20 @@ impl Session {
         let is_awaited = |participant: &&Participant| {
             self.end.is_none() && participant.state == ParticipantState::Awaited
         };
-        self.places.iter().filter(is_awaited)
+        self.participants.iter().filter(is_awaited)
     }
 
     /// Returns the number of participants that must respond for a result.
     #[must_use]
     pub fn quorum(&self) -> usize {
         let percent = usize::from(self.plan.quorum_percent.unwrap_or_default());
-        (self.places.len() * percent).div_ceil(100)
+        (self.participants.len() * percent).div_ceil(100)
     }
 
     /// Returns the number of participants that have answered.
     #[must_use]
     pub fn answered(&self) -> usize {
-        self.places.iter().filter(|participant| participant.answered).count()
+        self.participants.iter().filter(|participant| participant.answered).count()
     }
 
     /// Returns the number of participants that have answered, or are asked in this round.
@@ -111,7 +111,7 @@ impl Session {
         let is_asked = |participant: &&Participant| {
             participant.answered || participant.state != ParticipantState::Idle
         };
-        self.places.iter().filter(is_asked).count()
+        self.participants.iter().filter(is_asked).count()
     }
 
     /// Returns the maximum length of a response in bytes.
@@ -198,7 +198,7 @@ impl Session {
         answer: &ParticipantAnswer,
     ) -> bool {
         match answer {
-            ParticipantAnswer::Word { epoch, node, word: answer, seal: _ } => {
+            ParticipantAnswer::Answered { epoch, node, response: answer, signature: _ } => {
                 let instance = AgentInstance { node: *node, epoch: *epoch };
                 match self.record_answer(
                     context,
@@ -214,7 +214,7 @@ impl Session {
                     Err(_rejected) => false,
                 }
             }
-            ParticipantAnswer::Nothing(failure) => self.fail(context, agent, failure.clone()),
+            ParticipantAnswer::Failed(failure) => self.fail(context, agent, failure.clone()),
         }
     }
 
@@ -261,32 +261,32 @@ impl Session {
         result.map_err(|problem| SessionError::Malformed { agent: agent(), problem })?;
         self.messages += 1;
         self.step = context.revision;
-        if let Some(participant) = self.places.get_mut(index) {
+        if let Some(participant) = self.participants.get_mut(index) {
             participant.state = ParticipantState::Answered;
             participant.answered = true;
-            participant.seat = Some(answer.instance);
+            participant.instance = Some(answer.instance);
         }
         let instance = answer.instance;
         let submitted_by = context.actor;
         self.append_journal(
             context,
-            JournalEvent::Said {
+            JournalEvent::Answered {
                 agent: agent(),
-                seat: instance,
+                instance,
                 submitted_by,
-                word: answer.json.to_owned(),
+                response: answer.json.to_owned(),
             },
         );
         Ok(())
     }
 
     fn find_participant(&self, agent: &Name) -> Option<(usize, &Participant)> {
-        self.places.iter().enumerate().find(|(_, participant)| participant.agent == *agent)
+        self.participants.iter().enumerate().find(|(_, participant)| participant.agent == *agent)
     }
 
     /// Records the failure of a pending participant; returns `false` if no response was pending.
     fn fail(&mut self, context: SessionContext, agent: &Name, failure: ParticipantFailure) -> bool {
-        let entry = self.places.iter_mut().find(|participant| participant.agent == *agent);
+        let entry = self.participants.iter_mut().find(|participant| participant.agent == *agent);
         let Some(participant) =
             entry.filter(|participant| participant.state == ParticipantState::Awaited)
         else {
@@ -302,7 +302,7 @@ impl Session {
             .then(|| self.spares.pop_front())
             .flatten();
         match &spare {
-            Some(spare) => (participant.agent, participant.seat) = (spare.clone(), None),
+            Some(spare) => (participant.agent, participant.instance) = (spare.clone(), None),
             None => participant.state = ParticipantState::Failed,
         }
         self.append_journal(
@@ -325,7 +325,7 @@ impl Session {
     /// Advances the session as far as possible without further responses.
     fn advance(&mut self, context: SessionContext) {
         while self.end.is_none() {
-            let participants = self.places.iter().enumerate();
+            let participants = self.participants.iter().enumerate();
             let awaited = participants
                 .filter(|(_, participant)| participant.state == ParticipantState::Awaited);
             let awaited: Vec<usize> = awaited.map(|(index, _)| index).collect();
@@ -361,7 +361,7 @@ impl Session {
         question.phase.clone_into(&mut self.phase);
         self.set_round_deadline(context);
         self.step = context.revision;
-        for (index, participant) in self.places.iter_mut().enumerate() {
+        for (index, participant) in self.participants.iter_mut().enumerate() {
             let is_asked = question.recipients.contains(&index);
             participant.state =
                 if is_asked { ParticipantState::Awaited } else { ParticipantState::Idle };
@@ -410,12 +410,7 @@ impl Session {
 
     fn append_journal(&mut self, context: SessionContext, event: JournalEvent) {
         let round = self.round;
-        self.journal.push(JournalEntry {
-            at: context.at,
-            clock: context.clock,
-            round,
-            what: event,
-        });
+        self.journal.push(JournalEntry { at: context.at, clock: context.clock, round, event });
     }
 }
 
@@ -426,7 +421,7 @@ fn check_instance(
     node: NodeId,
     epoch: Epoch,
 ) -> Result<(), SessionError> {
-    match participant.seat {
+    match participant.instance {
         Some(instance) if epoch < instance.epoch => {
             Err(SessionError::StaleInstance { agent: participant.agent.clone() })
         }

@@ -20,8 +20,8 @@ use crate::sessions::{
 pub struct Sessions {
     running: BTreeMap<u64, Session>,
     /// Recently ended sessions by id.
-    over: BTreeMap<u64, Session>,
-    /// Id and size in bytes of each session in `over`, in the order in which they ended.
+    ended: BTreeMap<u64, Session>,
+    /// Id and size in bytes of each session in `ended`, in the order in which they ended.
     order: VecDeque<(u64, usize)>,
     kept_bytes: usize,
     history: ParticipantHistory,
@@ -64,18 +64,22 @@ impl Sessions {
     ) -> SessionResult {
         let response = match command {
             SessionCommand::Start(plan) => self.start(context, *plan, events)?,
-            SessionCommand::Answer { session, round, agent, epoch, word: answer } => {
+            SessionCommand::Answer { session, round, agent, epoch, response: answer } => {
                 let instance = AgentInstance { node: context.actor, epoch };
                 let answer = SubmittedAnswer { agent: &agent, instance, json: &answer };
                 self.running_mut(session)?.apply_submission(context, round, &answer)?;
-                SessionResponse::Heard { taken: 1 }
+                SessionResponse::ResponsesRecorded { taken: 1 }
             }
-            SessionCommand::Hear { session, round, heard } => SessionResponse::Heard {
-                taken: self.running_mut(session)?.apply_responses(context, round, &heard)?,
-            },
-            SessionCommand::Time { session, round } => {
+            SessionCommand::RecordResponses { session, round, responses } => {
+                SessionResponse::ResponsesRecorded {
+                    taken: self
+                        .running_mut(session)?
+                        .apply_responses(context, round, &responses)?,
+                }
+            }
+            SessionCommand::ExpireRound { session, round } => {
                 self.running_mut(session)?.expire_round(context, round)?;
-                SessionResponse::Timed
+                SessionResponse::RoundExpired
             }
             SessionCommand::Cancel { session, mut reason } => {
                 reason.truncate(reason.floor_char_boundary(Self::MAX_REASON_BYTES));
@@ -94,7 +98,7 @@ impl Sessions {
     /// Returns a running or ended session.
     #[must_use]
     pub fn get(&self, session: u64) -> Option<&Session> {
-        self.running.get(&session).or_else(|| self.over.get(&session))
+        self.running.get(&session).or_else(|| self.ended.get(&session))
     }
 
     /// Returns the running sessions by id.
@@ -104,7 +108,7 @@ impl Sessions {
 
     /// Returns the kept ended sessions, highest id first.
     pub fn iter_ended(&self) -> impl Iterator<Item = &Session> {
-        self.over.values().rev()
+        self.ended.values().rev()
     }
 
     /// Returns the records of participants.
@@ -134,15 +138,15 @@ impl Sessions {
         events.push(EventKind::SessionStarted {
             session: id,
             protocol: session.plan.protocol.clone(),
-            participants: u32::try_from(session.places.len()).unwrap_or(u32::MAX),
-            subject: Excerpt::of(&session.plan.subject),
+            participants: u32::try_from(session.participants.len()).unwrap_or(u32::MAX),
+            subject: Excerpt::new(&session.plan.subject),
         });
         self.running.insert(id, session);
         Ok(SessionResponse::Started { session: id })
     }
 
     fn running_mut(&mut self, session: u64) -> Result<&mut Session, SessionError> {
-        if self.over.contains_key(&session) {
+        if self.ended.contains_key(&session) {
             return Err(SessionError::Ended { session });
         }
         self.running.get_mut(&session).ok_or(SessionError::UnknownSession { session })
@@ -153,8 +157,8 @@ impl Sessions {
             return Err(SessionError::StillRunning { session });
         }
         let ended_session =
-            self.over.get_mut(&session).ok_or(SessionError::UnknownSession { session })?;
-        if !ended_session.places.iter().any(|participant| participant.agent == agent) {
+            self.ended.get_mut(&session).ok_or(SessionError::UnknownSession { session })?;
+        if !ended_session.participants.iter().any(|participant| participant.agent == agent) {
             return Err(SessionError::NotParticipant { agent, session });
         }
         if ended_session.assessed.contains_key(&agent) {
@@ -169,7 +173,7 @@ impl Sessions {
         Ok(SessionResponse::Assessed)
     }
 
-    /// Moves the sessions that have ended from `running` to `over`, and evicts the oldest ones
+    /// Moves the sessions that have ended from `running` to `ended`, and evicts the oldest ones
     /// beyond the limits.
     fn archive_ended(&mut self, events: &mut Vec<EventKind>) {
         let ended = self.running.extract_if(.., |_, session| session.end.is_some());
@@ -180,12 +184,12 @@ impl Sessions {
             let bytes = session.size_estimate();
             self.kept_bytes += bytes;
             self.order.push_back((id, bytes));
-            self.over.insert(id, session);
+            self.ended.insert(id, session);
         }
         while self.order.len() > Self::MAX_ENDED || self.kept_bytes > Self::MAX_ENDED_BYTES {
             let Some((oldest, bytes)) = self.order.pop_front() else { break };
             self.kept_bytes -= bytes;
-            self.over.remove(&oldest);
+            self.ended.remove(&oldest);
         }
     }
 
@@ -201,11 +205,11 @@ impl Sessions {
         };
         for entry in &session.journal {
             // A spare has taken the place of this participant.
-            if let super::JournalEvent::Replaced { agent, .. } = &entry.what {
+            if let super::JournalEvent::Replaced { agent, .. } = &entry.event {
                 self.history.record_mut(agent, session.id).asked += 1;
             }
         }
-        for (index, participant) in session.places.iter().enumerate() {
+        for (index, participant) in session.participants.iter().enumerate() {
             // The session ended early without this response, which is not held against the agent.
             if participant.state == super::ParticipantState::Awaited {
                 continue;
@@ -243,6 +247,6 @@ fn session_event(session: &Session) -> Option<EventKind> {
         session: session.id,
         protocol: session.plan.protocol.clone(),
         outcome,
-        summary: Excerpt::of(&summary),
+        summary: Excerpt::new(&summary),
     })
 }

@@ -40,7 +40,7 @@ pub struct Session {
     /// Deadline of the round for participants, by the clock of the node that started the round.
     pub answer_by: Wall,
     /// Participants, in the order of the plan.
-    pub places: Vec<Participant>,
+    pub participants: Vec<Participant>,
     /// Unused substitutes.
     pub spares: VecDeque<Name>,
     /// Number of messages sent and received.
@@ -62,7 +62,7 @@ pub struct Session {
 pub struct Participant {
     pub agent: Name,
     /// Last known instance of the agent.
-    pub seat: Option<AgentInstance>,
+    pub instance: Option<AgentInstance>,
     pub state: ParticipantState,
     /// `true` if the participant has answered in any round.
     pub answered: bool,
@@ -115,7 +115,7 @@ pub struct JournalEntry {
     /// Cluster time in nanoseconds.
     pub clock: u64,
     pub round: u32,
-    pub what: JournalEvent,
+    pub event: JournalEvent,
 }
 
 /// Event of a session.
@@ -128,13 +128,13 @@ pub enum JournalEvent {
         participants: Vec<Name>,
     },
     /// A participant answered.
-    Said {
+    Answered {
         agent: Name,
-        seat: AgentInstance,
+        instance: AgentInstance,
         /// Node that submitted the response: the steward, or the node of the agent.
         submitted_by: NodeId,
         /// Response as JSON.
-        word: String,
+        response: String,
     },
     /// A participant failed.
     Failed { agent: Name, failure: ParticipantFailure },
@@ -193,14 +193,14 @@ impl Session {
     /// Returns the approximate size in bytes.
     #[must_use]
     pub fn size_estimate(&self) -> usize {
-        let entry_sizes = self.journal.iter().map(|entry| match &entry.what {
+        let entry_sizes = self.journal.iter().map(|entry| match &entry.event {
             // Counted three times, because the run and the result may each hold a copy.
-            JournalEvent::Said { word: answer, .. } => 200 + 3 * answer.len(),
+            JournalEvent::Answered { response: answer, .. } => 200 + 3 * answer.len(),
             JournalEvent::Asked { participants, .. } => 100 + participants.len() * 40,
             JournalEvent::Failed { .. } | JournalEvent::Replaced { .. } | JournalEvent::Ended => {
                 100
             }
         });
-        2_000 + self.plan.subject.len() + self.places.len() * 300 + entry_sizes.sum::<usize>()
+        2_000 + self.plan.subject.len() + self.participants.len() * 300 + entry_sizes.sum::<usize>()
     }
 }

@@ -58,16 +58,16 @@ impl Log {
         let round = self.session(session).round;
         let responses =
             answers.iter().map(|(agent, response)| response_of(agent, response)).collect();
-        self.apply(STEWARD, SessionCommand::Hear { session, round, heard: responses })
+        self.apply(STEWARD, SessionCommand::RecordResponses { session, round, responses })
     }
 
     fn fail(&mut self, session: u64, agent: &str, failure: ParticipantFailure) -> SessionResult {
         let round = self.session(session).round;
         let responses = vec![ParticipantResponse {
             agent: name(agent),
-            answer: ParticipantAnswer::Nothing(failure),
+            answer: ParticipantAnswer::Failed(failure),
         }];
-        self.apply(STEWARD, SessionCommand::Hear { session, round, heard: responses })
+        self.apply(STEWARD, SessionCommand::RecordResponses { session, round, responses })
     }
 
     fn respond(
@@ -80,15 +80,12 @@ impl Log {
         let agent = name(agent);
         let epoch = Epoch(1);
         let response = response.to_string();
-        self.apply(
-            node,
-            SessionCommand::Answer { session, round: None, agent, epoch, word: response },
-        )
+        self.apply(node, SessionCommand::Answer { session, round: None, agent, epoch, response })
     }
 
     fn expire_round(&mut self, session: u64) -> SessionResult {
         let round = self.session(session).round;
-        self.apply(STEWARD, SessionCommand::Time { session, round })
+        self.apply(STEWARD, SessionCommand::ExpireRound { session, round })
     }
 
     fn session(&self, session: u64) -> &Session {
@@ -116,7 +113,7 @@ fn response_of(agent: &str, response: &Value) -> ParticipantResponse {
     let response = response.to_string();
     ParticipantResponse {
         agent: name(agent),
-        answer: ParticipantAnswer::Word { epoch, node, word: response, seal: None },
+        answer: ParticipantAnswer::Answered { epoch, node, response, signature: None },
     }
 }
 

@@ -214,7 +214,7 @@ impl Session {
             subject: self.plan.subject.clone(),
             state: self.state(),
             phase: self.phase.clone(),
-            participants: count(self.places.len()),
+            participants: count(self.participants.len()),
             answered: count(self.answered()),
             by: self.by,
             at: self.at,
@@ -234,9 +234,9 @@ impl Session {
             None => self.round_deadline.saturating_sub(clock) / 1_000_000,
         };
         let participants =
-            self.places.iter().enumerate().map(|(index, participant)| ParticipantView {
+            self.participants.iter().enumerate().map(|(index, participant)| ParticipantView {
                 agent: participant.agent.clone(),
-                node: participant.seat.map(|instance| instance.node),
+                node: participant.instance.map(|instance| instance.node),
                 state: participant.state,
                 remark: self.run.participant_note(index),
                 assessed: self.assessed.get(&participant.agent).copied(),
@@ -280,12 +280,12 @@ impl Session {
             text: String::new(),
             participants: Vec::new(),
         };
-        match &entry.what {
+        match &entry.event {
             JournalEvent::Asked { phase, participants } => {
                 (view.kind, view.text, view.participants) =
                     (NoteKind::Asked, phase.clone(), participants.clone());
             }
-            JournalEvent::Said { agent, seat: instance, submitted_by, word: answer } => {
+            JournalEvent::Answered { agent, instance, submitted_by, response: answer } => {
                 (view.kind, view.text) = (NoteKind::Answered, answer.clone());
                 (view.agent, view.node) = (Some(agent.clone()), Some(instance.node));
                 (view.epoch, view.submitted_by) = (Some(instance.epoch), Some(*submitted_by));

@@ -9,8 +9,8 @@ use covey_types::{
 };
 
 use crate::settings::{
-    ChangeOrigin, HeldSetting, SCHEMA, Setting, SettingScope, SettingTarget, SettingValue,
-    Settings, Values,
+    ChangeOrigin, SCHEMA, Setting, SettingScope, SettingTarget, SettingValue, Settings,
+    StoredSetting, Values,
 };
 
 /// All sources of a node's settings.
@@ -22,7 +22,7 @@ pub struct SettingSources<'a> {
     /// Replicated settings.
     pub cluster: &'a Settings,
     /// Overrides on the running node.
-    pub runtime: &'a BTreeMap<Name, HeldSetting>,
+    pub runtime: &'a BTreeMap<Name, StoredSetting>,
 }
 
 /// Effective value with its source.
@@ -74,8 +74,8 @@ impl SettingSources<'_> {
                 version,
             })
         };
-        let stored_layer = |layer, entry: Option<&HeldSetting>| {
-            entry.and_then(|entry| parse_layer(layer, &entry.value, Some(&entry.mark)))
+        let stored_layer = |layer, entry: Option<&StoredSetting>| {
+            entry.and_then(|entry| parse_layer(layer, &entry.value, Some(&entry.origin)))
         };
         let cluster =
             stored_layer(SettingLayer::Cluster, self.cluster.value(SettingTarget::Cluster, &key));

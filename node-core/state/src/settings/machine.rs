@@ -6,19 +6,19 @@ use covey_types::ids::Name;
 use serde::{Deserialize, Serialize};
 
 use crate::settings::{
-    ChangeOrigin, HeldSetting, SettingChange, SettingEdit, SettingProblem, SettingScope,
-    SettingTarget, SettingValue, SettingsCommand, SettingsError, SettingsHow, SettingsResponse,
-    SettingsResult, SettingsVersion, setting,
+    ChangeOrigin, SettingChange, SettingEdit, SettingProblem, SettingScope, SettingTarget,
+    SettingValue, SettingsChangeKind, SettingsCommand, SettingsError, SettingsResponse,
+    SettingsResult, SettingsVersion, StoredSetting, setting,
 };
 
 /// Replicated settings and their recent versions.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Settings {
-    values: BTreeMap<(SettingTarget, Name), HeldSetting>,
+    values: BTreeMap<(SettingTarget, Name), StoredSetting>,
     /// Recent versions, oldest first.
     versions: VecDeque<SettingsVersion>,
     /// Last version dropped from the history, or 0.
-    forgotten: u64,
+    compacted_version: u64,
 }
 
 /// Text of each value, by target and key.
@@ -50,25 +50,25 @@ impl Settings {
         if expected.is_some_and(|expected| expected != version) {
             return Err(SettingsError::VersionConflict { version });
         }
-        let (new_values, how) = match command {
+        let (new_values, kind) = match command {
             SettingsCommand::Change { changes, .. } => {
-                (self.values_after(changes)?, SettingsHow::Changed)
+                (self.values_after(changes)?, SettingsChangeKind::Changed)
             }
             SettingsCommand::RollBack { to, .. } => {
-                (self.values_at(to)?, SettingsHow::RolledBack { to })
+                (self.values_at(to)?, SettingsChangeKind::RolledBack { to })
             }
-            SettingsCommand::Reset { .. } => (ValueTexts::new(), SettingsHow::Reset),
+            SettingsCommand::Reset { .. } => (ValueTexts::new(), SettingsChangeKind::Reset),
         };
         if new_values.len() > Self::CAPACITY {
             return Err(SettingsError::Full { capacity: Self::CAPACITY });
         }
-        Ok(self.commit_version(origin, how, &new_values))
+        Ok(self.commit_version(origin, kind, &new_values))
     }
 
     /// Returns the current version, or 0 before the first change.
     #[must_use]
     pub fn version(&self) -> u64 {
-        self.versions.back().map_or(self.forgotten, |version| version.mark.version)
+        self.versions.back().map_or(self.compacted_version, |version| version.origin.version)
     }
 
     /// Returns the versions in the history, oldest first.
@@ -77,13 +77,13 @@ impl Settings {
     }
 
     /// Returns all values with their targets.
-    pub fn values(&self) -> impl Iterator<Item = (SettingTarget, &Name, &HeldSetting)> {
+    pub fn values(&self) -> impl Iterator<Item = (SettingTarget, &Name, &StoredSetting)> {
         self.values.iter().map(|((target, key), entry)| (*target, key, entry))
     }
 
     /// Returns the value of a setting for a target.
     #[must_use]
-    pub fn value(&self, target: SettingTarget, key: &Name) -> Option<&HeldSetting> {
+    pub fn value(&self, target: SettingTarget, key: &Name) -> Option<&StoredSetting> {
         self.values.get(&(target, key.clone()))
     }
 
@@ -141,8 +141,8 @@ impl Settings {
 
     /// Returns the values at `version`.
     fn values_at(&self, version: u64) -> Result<ValueTexts, SettingsError> {
-        let is_known = version == self.forgotten
-            || self.versions.iter().any(|entry| entry.mark.version == version);
+        let is_known = version == self.compacted_version
+            || self.versions.iter().any(|entry| entry.origin.version == version);
         if !is_known {
             return Err(SettingsError::UnknownVersion { version });
         }
@@ -152,7 +152,7 @@ impl Settings {
             .versions
             .iter()
             .rev()
-            .take_while(|newer_version| newer_version.mark.version > version)
+            .take_while(|newer_version| newer_version.origin.version > version)
         {
             for SettingEdit { target, key, old, .. } in &newer_version.edits {
                 let slot = (*target, key.clone());
@@ -168,7 +168,7 @@ impl Settings {
     fn commit_version(
         &mut self,
         origin: ChangeOrigin,
-        how: SettingsHow,
+        kind: SettingsChangeKind,
         new_values: &ValueTexts,
     ) -> SettingsResponse {
         let edits = diff_values(&self.texts(), new_values);
@@ -180,12 +180,12 @@ impl Settings {
             let slot = (*target, key.clone());
             match new {
                 Some(value) => {
-                    self.values.insert(slot, HeldSetting { value: value.clone(), mark: origin })
+                    self.values.insert(slot, StoredSetting { value: value.clone(), origin })
                 }
                 None => self.values.remove(&slot),
             };
         }
-        self.versions.push_back(SettingsVersion { mark: origin, how, edits });
+        self.versions.push_back(SettingsVersion { origin, kind, edits });
         self.prune_history();
         SettingsResponse { version: origin.version, changed }
     }
@@ -198,7 +198,7 @@ impl Settings {
             && let Some(oldest) = self.versions.pop_front()
         {
             edits -= oldest.edits.len();
-            self.forgotten = oldest.mark.version;
+            self.compacted_version = oldest.origin.version;
         }
     }
 }

@@ -11,11 +11,11 @@ use crate::settings::SettingTarget;
 
 /// Value with its author and time.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct HeldSetting {
+pub struct StoredSetting {
     /// Value in the format that [`SettingKind::parse`](super::SettingKind::parse) reads.
     pub value: String,
     /// Author and time of the change.
-    pub mark: ChangeOrigin,
+    pub origin: ChangeOrigin,
 }
 
 /// Version, author and time of a change.
@@ -33,8 +33,8 @@ pub struct ChangeOrigin {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SettingsVersion {
     /// Author and time.
-    pub mark: ChangeOrigin,
-    pub how: SettingsHow,
+    pub origin: ChangeOrigin,
+    pub kind: SettingsChangeKind,
     /// Edits; each setting at most once per target.
     pub edits: Vec<SettingEdit>,
 }
@@ -42,7 +42,7 @@ pub struct SettingsVersion {
 /// Type of the change that created a version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case")]
-pub enum SettingsHow {
+pub enum SettingsChangeKind {
     /// Values were set or unset.
     Changed,
     /// An earlier version was restored.

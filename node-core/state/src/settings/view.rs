@@ -10,7 +10,7 @@ use ts_rs::TS;
 
 use crate::settings::{
     Level, Resolved, SCHEMA, Setting, SettingEdit, SettingKind, SettingScope, SettingSources,
-    SettingTarget, Settings, SettingsHow, SettingsVersion, setting, write_span,
+    SettingTarget, Settings, SettingsChangeKind, SettingsVersion, setting, write_span,
 };
 
 /// Setting with its effective value on a node.
@@ -101,7 +101,7 @@ pub struct SettingsVersionView {
     pub by: NodeId,
     /// Time of the change.
     pub at: Wall,
-    pub how: SettingsHow,
+    pub kind: SettingsChangeKind,
     pub edits: Vec<SettingEdit>,
 }
 
@@ -137,15 +137,15 @@ impl SettingView {
 }
 
 fn node_overrides(setting: &Setting, replicated: &Settings) -> Vec<SettingLayerView> {
-    let view = |(target, key, entry): (SettingTarget, &Name, &super::HeldSetting)| {
+    let view = |(target, key, entry): (SettingTarget, &Name, &super::StoredSetting)| {
         let SettingTarget::Node(node) = target else { return None };
         (key.as_str() == setting.key).then(|| SettingLayerView {
             layer: SettingLayer::Node,
             node: Some(node),
             value: entry.value.clone(),
-            by: Some(entry.mark.by),
-            at: Some(entry.mark.at),
-            version: Some(entry.mark.version),
+            by: Some(entry.origin.by),
+            at: Some(entry.origin.at),
+            version: Some(entry.origin.version),
         })
     };
     replicated.values().filter_map(view).collect()
@@ -200,7 +200,7 @@ impl From<&SettingKind> for SettingKindView {
 
 impl From<&SettingsVersion> for SettingsVersionView {
     fn from(version: &SettingsVersion) -> Self {
-        let SettingsVersion { mark: origin, how, edits } = version.clone();
-        Self { version: origin.version, by: origin.by, at: origin.at, how, edits }
+        let SettingsVersion { origin, kind, edits } = version.clone();
+        Self { version: origin.version, by: origin.by, at: origin.at, kind, edits }
     }
 }

@@ -69,7 +69,7 @@ impl PartEnd {
     fn rejected(reason: &str) -> Self {
         let value = None;
         let files = None;
-        let failure = Some(Excerpt::of(reason));
+        let failure = Some(Excerpt::new(reason));
         Self { failure, has_effect: false, may_repeat: false, value, files }
     }
 
@@ -79,16 +79,16 @@ impl PartEnd {
         let (value, files) = task_result(task);
         let has_lost_attempts = task.failures > 0;
         let (has_effect, may_repeat) = match &task.state {
-            TaskState::Over { ending: TaskEnd::Done { .. }, .. } => {
+            TaskState::Ended { ending: TaskEnd::Done { .. }, .. } => {
                 let reports_failure = matches!(task.exit(), Some(JobExit::Code(code)) if code != 0);
                 (has_lost_attempts || !reports_failure, true)
             }
-            TaskState::Over { ending: TaskEnd::Failed(failure), .. } => {
+            TaskState::Ended { ending: TaskEnd::Failed(failure), .. } => {
                 // A result that is too long means that the work itself was done.
                 let is_done = *failure == TaskFailure::ResultTooLong;
                 (has_lost_attempts || is_done, !is_done)
             }
-            TaskState::Over { ending: TaskEnd::Expired | TaskEnd::Cancelled, .. }
+            TaskState::Ended { ending: TaskEnd::Expired | TaskEnd::Cancelled, .. }
             | TaskState::Queued { .. }
             | TaskState::Running { .. } => (task.attempt > 0, false),
         };
@@ -98,7 +98,7 @@ impl PartEnd {
 
 /// Returns the result of an ended task as JSON, and the files of a job.
 fn task_result(task: &Task) -> (Option<String>, Option<ContentId>) {
-    let TaskState::Over { ending: TaskEnd::Done { value: Some(value) }, .. } = &task.state else {
+    let TaskState::Ended { ending: TaskEnd::Done { value: Some(value) }, .. } = &task.state else {
         return (None, None);
     };
     let result = match value {
@@ -163,7 +163,7 @@ impl Workflow {
     /// tasks if `is_forced`, and otherwise only those that have not begun.
     pub(super) fn stop(&mut self, reason: &str, is_forced: bool, tasks: &mut TaskWriter<'_>) {
         self.phase = WorkflowPhase::Undoing;
-        self.reason.get_or_insert_with(|| Excerpt::of(reason));
+        self.reason.get_or_insert_with(|| Excerpt::new(reason));
         let mut tasks_to_cancel = Vec::new();
         for step in self.steps.values_mut() {
             if step.state == StepState::Waiting {
@@ -179,14 +179,14 @@ impl Workflow {
                     }
                     if has_begun {
                         part.has_effect = true;
-                        self.quiet_at = tasks.context.clock.saturating_add(UNDO_DELAY_NANOS);
+                        self.undo_not_before = tasks.context.clock.saturating_add(UNDO_DELAY_NANOS);
                     }
                     tasks_to_cancel.extend(part.task);
                 } else if part.phase != PartPhase::Ready {
                     continue;
                 }
                 part.phase = PartPhase::Failed;
-                step.reason.get_or_insert_with(|| Excerpt::of("stopped"));
+                step.reason.get_or_insert_with(|| Excerpt::new("stopped"));
             }
         }
         if !tasks_to_cancel.is_empty() {
@@ -298,7 +298,7 @@ impl Workflow {
                 .saturating_mul(1 << (tries - 1).min(32))
                 .min(MAX_RETRY_DELAY_NANOS),
         };
-        let not_before = tasks.context.clock.saturating_add(delay).max(self.quiet_at);
+        let not_before = tasks.context.clock.saturating_add(delay).max(self.undo_not_before);
         let result = self.task(name, part).map(|task| tasks.submit(task, not_before));
         let reason = match result {
             Ok(Ok(id)) => {
@@ -341,7 +341,7 @@ impl Workflow {
                 self.bytes = bytes;
             } else {
                 part.value = None;
-                failure.get_or_insert_with(|| Excerpt::of(&values_too_large_message()));
+                failure.get_or_insert_with(|| Excerpt::new(&values_too_large_message()));
             }
         }
         part.phase = if failure.is_some() { PartPhase::Failed } else { PartPhase::Done };
@@ -403,7 +403,7 @@ impl Workflow {
         let not_undone: Vec<&str> = not_undone.map(|(name, _)| name.as_str()).collect();
         if let Some(reason) = self.reason.as_mut().filter(|_| !not_undone.is_empty()) {
             let text = format!("not undone: {}; {}", not_undone.join(", "), reason.as_str());
-            *reason = Excerpt::of(&text);
+            *reason = Excerpt::new(&text);
         }
         // Free the plan and the values, which views do not need.
         self.plan = WorkflowPlan::default();

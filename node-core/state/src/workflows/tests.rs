@@ -73,7 +73,7 @@ fn failure_undoes_the_effects_in_reverse_unless_a_step_handles_it() {
     assert_eq!(wire::from_bytes::<ClusterState>(&bytes).unwrap(), log.state);
     log.complete_task(7, &json!({ "exit": { "code": 9 } }));
     assert_eq!(log.phase(), WorkflowPhase::Failed);
-    let reason = Excerpt::of("not undone: disk; step use: exit code 2");
+    let reason = Excerpt::new("not undone: disk; step use: exit code 2");
     assert_eq!(log.events(), [EventKind::WorkflowFailed { workflow: name(), reason }]);
 }
 
@@ -202,7 +202,7 @@ impl Log {
         // Longer than the delay before a retry.
         self.clock += 60_000_000_000;
         let choice = TaskAssignment { task, attempt: 1, agent: name(), price: None };
-        self.apply(TaskCommand::Assign { choices: vec![choice], most: 1 }).unwrap();
+        self.apply(TaskCommand::Assign { choices: vec![choice], max_in_flight: 1 }).unwrap();
     }
 
     /// Assigns `task` to a node, and completes its job with `result`.
@@ -214,7 +214,7 @@ impl Log {
     }
 
     fn spec(&self, task: u64) -> &JobSpec {
-        self.state.tasks().get(task).unwrap().wanted.payload.job().unwrap()
+        self.state.tasks().get(task).unwrap().spec.payload.job().unwrap()
     }
 
     /// Returns the command line of the job of `task`.
@@ -232,7 +232,7 @@ impl Log {
 
     fn events(&self) -> Vec<EventKind> {
         let events = self.state.change_log().after(0, OWNER);
-        events.into_iter().map(|event| event.fact).collect()
+        events.into_iter().map(|event| event.payload).collect()
     }
 }
 

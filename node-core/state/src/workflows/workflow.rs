@@ -43,7 +43,7 @@ pub struct Workflow {
     /// Size of all kept values in bytes.
     pub(super) bytes: usize,
     /// Raft clock before which no effect is undone, because stopped programs may still be running.
-    pub(super) quiet_at: u64,
+    pub(super) undo_not_before: u64,
 }
 
 /// State of a workflow.
@@ -195,7 +195,7 @@ impl Workflow {
             plan,
             steps,
             bytes: 0,
-            quiet_at: 0,
+            undo_not_before: 0,
         }
     }
 

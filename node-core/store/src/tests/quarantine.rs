@@ -58,7 +58,7 @@ async fn intact_database_is_not_quarantined() {
 
     let result = quarantine_database(&folder.database(), A, NOW).await;
 
-    assert!(matches!(result, Err(QuarantineDatabaseError::Whole)), "{result:?}");
+    assert!(matches!(result, Err(QuarantineDatabaseError::NotDamaged)), "{result:?}");
     let (_store, loaded) = open(&folder.database()).await;
     assert_eq!(loaded.event_extents[&A], SeqRange::up_to(3));
 }
@@ -330,7 +330,7 @@ fn profile() -> Profile {
         name: "amber-otter".to_owned(),
         labels: [("rack".to_owned(), "1".to_owned())].into(),
         programs: None,
-        certificate: Certificate::found(&SigningKey::from_bytes(&[3; 32]), A, Wall(5)),
+        certificate: Certificate::for_founder(&SigningKey::from_bytes(&[3; 32]), A, Wall(5)),
         cluster_name: "otters".to_owned(),
         founded: Wall(5),
         whereabouts: covey_core::records::Whereabouts::default(),

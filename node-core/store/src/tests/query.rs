@@ -29,7 +29,7 @@ async fn events_of_any_shape_round_trip() {
     let make_event = |seq: u64| {
         let stamp = stamp(A, seq);
         let actor = (seq > 100).then_some(B);
-        Arc::new(EventRecord { origin: A, seq, stamp, actor, fact: kind(seq) })
+        Arc::new(EventRecord { origin: A, seq, stamp, actor, payload: kind(seq) })
     };
     let events: Vec<Arc<EventRecord>> = (1..=300).map(make_event).collect();
 

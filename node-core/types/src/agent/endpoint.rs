@@ -7,7 +7,7 @@ impl AgentSpec {
     #[must_use]
     pub fn serves_models(&self) -> bool {
         matches!(self.runtime, Runtime::Endpoint { url: Some(_), .. })
-            || self.ports.iter().any(|port| port.speaks == PortProtocol::Openai)
+            || self.ports.iter().any(|port| port.protocol == PortProtocol::Openai)
     }
 
     /// Validates the agent of a server that listens at `port`, or of an API at `url`.
@@ -28,7 +28,8 @@ impl AgentSpec {
             ),
             (
                 is_api
-                    || only_port.is_some_and(|port| port.speaks.is_http() && port.number.is_none()),
+                    || only_port
+                        .is_some_and(|port| port.protocol.is_http() && port.number.is_none()),
                 "ports",
                 "one port that speaks HTTP; `runtime.port` is its number",
             ),
@@ -79,9 +80,9 @@ mod tests {
     #[test]
     fn endpoint_is_one_http_port_of_one_computer() {
         let placement = Placement { strategy: PlacementStrategy::Pinned, ..Placement::default() };
-        let spec = |port, speaks, replicas| {
+        let spec = |port, protocol, replicas| {
             let runtime = Runtime::Endpoint { port, url: None };
-            let ports = vec![Port { speaks, ..Port::default() }];
+            let ports = vec![Port { protocol, ..Port::default() }];
             let spec = AgentSpec::new(Name::new("ollama").unwrap(), runtime);
             AgentSpec { ports, replicas, placement: placement.clone(), ..spec }
         };

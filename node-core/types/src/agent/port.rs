@@ -12,7 +12,7 @@ use ts_rs::TS;
 pub struct Port {
     /// Name, unique among the ports of the agent: lower-case letters, digits and hyphens.
     pub name: String,
-    pub speaks: PortProtocol,
+    pub protocol: PortProtocol,
     /// Port number, which the program gets as `PORT` and `PORT_NAME`; `None`: a free port. A TCP
     /// port keeps its first number permanently.
     pub number: Option<u16>,
@@ -25,7 +25,7 @@ impl Default for Port {
     fn default() -> Self {
         Self {
             name: "web".to_owned(),
-            speaks: PortProtocol::default(),
+            protocol: PortProtocol::default(),
             number: None,
             health: HealthCheck::default(),
             reach: PortReach::default(),
@@ -52,7 +52,7 @@ impl Port {
     /// for a number that is reserved for the nodes.
     #[must_use]
     pub fn tcp_number(&self) -> Option<u16> {
-        self.number.filter(|_| self.speaks == PortProtocol::Tcp && !self.belongs_to_nodes())
+        self.number.filter(|_| self.protocol == PortProtocol::Tcp && !self.belongs_to_nodes())
     }
 
     /// Returns `true` if the local network reaches one of the ports.
@@ -144,9 +144,9 @@ mod tests {
 
     #[test]
     fn only_the_first_http_port_can_be_open_to_the_lan() {
-        let port = |name: &str, speaks, reach| Port {
+        let port = |name: &str, protocol, reach| Port {
             name: name.to_owned(),
-            speaks,
+            protocol,
             reach,
             ..Port::default()
         };
@@ -166,8 +166,8 @@ mod tests {
 
     #[test]
     fn only_tcp_ports_outside_the_reserved_range_have_a_tcp_number() {
-        let tcp_number = |speaks, number| {
-            let port = Port { speaks, number: Some(number), ..Port::default() };
+        let tcp_number = |protocol, number| {
+            let port = Port { protocol, number: Some(number), ..Port::default() };
             port.tcp_number()
         };
 

@@ -109,7 +109,7 @@ impl Runtime {
     /// its `ports`.
     #[must_use]
     pub fn serves_mcp(&self, ports: &[Port]) -> bool {
-        self.stdio() == Stdio::Mcp || ports.iter().any(|port| port.speaks == PortProtocol::Mcp)
+        self.stdio() == Stdio::Mcp || ports.iter().any(|port| port.protocol == PortProtocol::Mcp)
     }
 }
 

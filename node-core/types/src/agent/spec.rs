@@ -126,7 +126,7 @@ pub enum SpecError {
     /// State hand-off of an exclusive agent, whose state would be transferred before the agent
     /// ends: remove `handoff.state`.
     #[error("agents of class exclusive do not support state hand-off")]
-    HandsOver,
+    ExclusiveHandOff,
     /// Field without its precondition.
     #[error("{field} needs {needs}")]
     Needs { field: &'static str, needs: &'static str },
@@ -227,7 +227,7 @@ impl AgentSpec {
     /// Returns the first violated rule.
     pub fn check(&self) -> Result<(), SpecError> {
         if self.class == PartitionClass::Exclusive && self.handoff.state {
-            return Err(SpecError::HandsOver);
+            return Err(SpecError::ExclusiveHandOff);
         }
         metadata::check(&self.metadata)?;
         self.check_program()?;
@@ -269,7 +269,7 @@ impl AgentSpec {
             return Err(SpecError::Needs { field: "limits.concurrency", needs });
         }
         if self.limits.tokens_per_day.is_some() && !self.serves_models() {
-            let needs = "a hosted API, or a port with `\"speaks\": \"openai\"`";
+            let needs = "a hosted API, or a port with `\"protocol\": \"openai\"`";
             return Err(SpecError::Needs { field: "limits.tokens_per_day", needs });
         }
         let is_spread = self.placement.strategy == PlacementStrategy::Spread && self.replicas > 1;
@@ -352,7 +352,7 @@ impl AgentSpec {
         if self.runtime.kind() == RuntimeKind::Builtin {
             return Err(SpecError::Needs { field: "ports", needs: "a program" });
         }
-        let speaks_http = |port: &Port| port.speaks.is_http();
+        let speaks_http = |port: &Port| port.protocol.is_http();
         if self.name.as_str().contains('/') && self.ports.iter().any(speaks_http) {
             let needs = "an agent without a namespace in its name, which is part of its address";
             return Err(SpecError::Needs { field: "ports", needs });
@@ -374,9 +374,9 @@ impl AgentSpec {
                 let needs = "the first port that speaks HTTP: the address leads there";
                 return Err(SpecError::Needs { field: "ports.reach", needs });
             }
-            if port.speaks == PortProtocol::Openai && !is_first_http_port {
+            if port.protocol == PortProtocol::Openai && !is_first_http_port {
                 let needs = "the models at the first port that speaks HTTP";
-                return Err(SpecError::Needs { field: "ports.speaks", needs });
+                return Err(SpecError::Needs { field: "ports.protocol", needs });
             }
             if !speaks_http(port) && port.belongs_to_nodes() {
                 let needs = "a number outside of 4700 to 4799, the ports of Covey itself";

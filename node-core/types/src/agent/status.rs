@@ -19,10 +19,10 @@ pub struct AgentStatus {
     /// Restarts since the last start by a user, on any node.
     pub restarts: u32,
     /// Times of the exits within the window of the restart rule, oldest first.
-    pub ends: Vec<Wall>,
+    pub exit_times: Vec<Wall>,
     /// Epoch drawn at the latest unexpected exit; zero if the agent never failed. A sibling in the
     /// supervision group restarts if its own epoch is lower.
-    pub fell: Epoch,
+    pub crash_epoch: Epoch,
     pub last_exit: Option<AgentExit>,
 }
 

@@ -50,7 +50,7 @@ impl Excerpt {
 
     /// Returns the value, or its beginning with an ellipsis.
     #[must_use]
-    pub fn of(value: &str) -> Self {
+    pub fn new(value: &str) -> Self {
         if value.len() <= Self::MAX_LEN {
             return Self(value.to_owned());
         }
@@ -83,7 +83,7 @@ impl EventKind {
             clippy::wildcard_enum_match_arm,
             reason = "all other kinds are observations of a node"
         )]
-        match self.known() {
+        match self.base_kind() {
             Self::LeaseGranted { lock, .. } | Self::LeaseEnded { lock, .. } => {
                 Some(lock.name.clone())
             }
@@ -118,7 +118,7 @@ impl EventKind {
     /// itself.
     #[must_use]
     pub fn is_cluster_change(&self) -> bool {
-        matches!(self.known(), Self::ChangesOmitted { .. }) || self.changed_object().is_some()
+        matches!(self.base_kind(), Self::ChangesOmitted { .. }) || self.changed_object().is_some()
     }
 }
 

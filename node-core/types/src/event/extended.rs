@@ -9,7 +9,7 @@ use crate::{ids::Name, time::Wall};
 
 /// Event of a later version, or with [`Repeats`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ExtendedFact {
+pub struct ExtendedPayload {
     text: EventBody,
     known: Option<Box<EventKind>>,
 }
@@ -31,12 +31,12 @@ pub struct Repeats {
 #[derive(Serialize)]
 struct Repeated<'a> {
     #[serde(flatten)]
-    fact: &'a EventKind,
+    payload: &'a EventKind,
     #[serde(flatten)]
     repeats: &'a Repeats,
 }
 
-impl ExtendedFact {
+impl ExtendedPayload {
     /// Parses the text of a payload; `known` is the part that this version understands.
     pub(super) fn read(text: &str, known: Option<EventKind>) -> serde_json::Result<Self> {
         #[derive(Deserialize)]
@@ -61,7 +61,7 @@ impl EventKind {
     /// Returns the part of the payload that this version understands: the plain variant inside an
     /// extended event if there is one, and otherwise `self`.
     #[must_use]
-    pub fn known(&self) -> &Self {
+    pub fn base_kind(&self) -> &Self {
         self.extended().and_then(|extended| extended.known.as_deref()).unwrap_or(self)
     }
 
@@ -74,11 +74,11 @@ impl EventKind {
     /// Returns the payload with these repeats.
     #[must_use]
     pub fn repeated(self, repeats: &Repeats) -> Self {
-        let text = serde_json::to_string(&Repeated { fact: &self, repeats }).unwrap_or_default();
-        ExtendedFact::read(&text, Some(self.clone())).map_or(self, Self::Extended)
+        let text = serde_json::to_string(&Repeated { payload: &self, repeats }).unwrap_or_default();
+        ExtendedPayload::read(&text, Some(self.clone())).map_or(self, Self::Extended)
     }
 
-    fn extended(&self) -> Option<&ExtendedFact> {
+    fn extended(&self) -> Option<&ExtendedPayload> {
         if let Self::Extended(extended) = self { Some(extended) } else { None }
     }
 

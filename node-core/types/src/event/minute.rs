@@ -12,7 +12,7 @@ pub struct EventBudget {
     /// Start of the minute, in nanoseconds.
     began: u64,
     /// Number of published events of all names.
-    told: u32,
+    published_count: u32,
     /// Numbers of published and omitted events of each name.
     names: BTreeMap<Name, (u32, u64)>,
     /// Number of omitted events of names without their own count.
@@ -70,7 +70,7 @@ impl EventBudget {
 
     /// Counts an event of `name`.
     pub fn count(&mut self, name: Name) -> BudgetVerdict {
-        let is_full = self.told >= Self::MAX_EVENTS;
+        let is_full = self.published_count >= Self::MAX_EVENTS;
         if is_full && !self.names.contains_key(&name) {
             self.others += 1;
             return if self.others == 1 {
@@ -82,7 +82,7 @@ impl EventBudget {
         let (published, omitted) = self.names.entry(name.clone()).or_default();
         if !is_full && *published < Self::MAX_PER_NAME {
             *published += 1;
-            self.told += 1;
+            self.published_count += 1;
             return BudgetVerdict::Recorded;
         }
         *omitted += 1;

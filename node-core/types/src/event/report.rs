@@ -49,7 +49,7 @@ pub struct BatchPlace {
     /// Number of preceding events.
     pub index: u32,
     /// Size of the batch.
-    pub of: u32,
+    pub size: u32,
 }
 
 /// Error of a batch of events; nothing changed.
@@ -173,7 +173,7 @@ impl BatchPlace {
     /// Returns `true` for the last event of a batch.
     #[must_use]
     pub fn is_last(self) -> bool {
-        self.index.saturating_add(1) >= self.of
+        self.index.saturating_add(1) >= self.size
     }
 }
 

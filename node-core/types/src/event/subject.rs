@@ -13,7 +13,7 @@ impl EventKind {
             clippy::wildcard_enum_match_arm,
             reason = "all other kinds concern neither a node nor an agent"
         )]
-        match self.known() {
+        match self.base_kind() {
             Self::MemberAdmitted { node, .. }
             | Self::MemberRevoked { node }
             | Self::RoleChanged { node, .. }
@@ -82,8 +82,8 @@ impl EventKind {
             | Self::ClaimLost { winner: node, .. }
             | Self::AgentHandedOver { to: node, .. }
             | Self::HandOverFailed { to: node, .. }
-            | Self::StateRestored { keeper: node, .. }
-            | Self::StateLost { keeper: node, .. } => node.to_string(),
+            | Self::StateRestored { snapshot_node: node, .. }
+            | Self::StateLost { snapshot_node: node, .. } => node.to_string(),
             // Each alert has separate episodes.
             Self::AlertRaised { rule, subject, .. } | Self::AlertCleared { rule, subject, .. } => {
                 format!("{rule:?} {subject:?}")

@@ -9,7 +9,7 @@ use serde::{
 };
 
 use super::{
-    AppEvent, BatchPlace, EventBody, EventClass, EventId, EventKind, EventType, ExtendedFact,
+    AppEvent, BatchPlace, EventBody, EventClass, EventId, EventKind, EventType, ExtendedPayload,
 };
 use crate::ids::Name;
 pub use crate::wire::tagged::serialize;
@@ -53,7 +53,7 @@ impl EventKind {
         match serde_json::from_str::<Self>(text) {
             Err(error) if is_report => Err(error),
             Ok(kind) if !is_report && kind.is_all_of(text) => Ok(kind),
-            parse_result => ExtendedFact::read(text, parse_result.ok()).map(Self::Extended),
+            parse_result => ExtendedPayload::read(text, parse_result.ok()).map(Self::Extended),
         }
     }
 }
@@ -105,7 +105,7 @@ mod tests {
     fn report_parses_equally_from_text_and_from_a_json_value() {
         let kind = json!({
             "kind": "reported", "type": "shop.order", "body": { "total": 12, "of": ["a\"}", {}] },
-            "correlation": "o-7", "batch": { "index": 1, "of": 3 }, "source": "till",
+            "correlation": "o-7", "batch": { "index": 1, "size": 3 }, "source": "till",
         });
         let parsed_kind: EventKind = serde_json::from_value(kind).unwrap();
         let text = serde_json::to_string(&parsed_kind).unwrap();
@@ -127,7 +127,7 @@ mod tests {
             let kind = EventKind::from_json(text).unwrap();
 
             assert_eq!(serde_json::to_string(&kind).unwrap(), text);
-            let known_json = serde_json::to_value(kind.known()).unwrap();
+            let known_json = serde_json::to_value(kind.base_kind()).unwrap();
             let is_known = expected_kind.is_some_and(|kind| {
                 known_json.get("took_ms").is_none() && known_json["kind"] == kind
             });
@@ -147,7 +147,7 @@ mod tests {
         let text = r#"{"kind":"agent_started","name":"b","times":3,"since":7,"names":["a","b"]}"#;
         assert_eq!(serde_json::to_string(&kind).unwrap(), text);
         assert_eq!(EventKind::from_json(text).unwrap(), kind);
-        assert_eq!((kind.known(), kind.repeats()), (&started, Some(repeats)));
+        assert_eq!((kind.base_kind(), kind.repeats()), (&started, Some(repeats)));
     }
 
     #[test]

@@ -162,8 +162,8 @@ async fn start_worker(
 /// 99th percentile of the task duration, from acceptance to end, in milliseconds.
 async fn p99_task_duration_ms(node: &NodeHandle, kind: StrategyKind) -> Result<f64, BenchError> {
     let task_client = node.task_client();
-    let choose_result = task_client.choose(None, Some(kind)).await;
-    choose_result.map_err(|error| refused_error("balancer.set", &error))?;
+    let result = task_client.set_strategy(None, Some(kind)).await;
+    result.map_err(|error| refused_error("balancer.set", &error))?;
     let mut ids = Vec::new();
     for _ in 0..TASKS {
         let next_submit_at = Instant::now() + SUBMIT_INTERVAL;

@@ -66,7 +66,7 @@ pub(super) async fn measure(report: &mut Report, peers: Option<&Path>) -> Result
     let spec = json!({
         "name": "model",
         "runtime": { "kind": "endpoint", "port": SERVER_PORT },
-        "ports": [{ "speaks": "openai" }],
+        "ports": [{ "protocol": "openai" }],
         "placement": { "strategy": "pinned" },
     });
     node.ask("agent.start", &json!({ "spec": spec, "pin": null })).await?;

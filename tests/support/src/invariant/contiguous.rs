@@ -14,7 +14,7 @@ const NAME: &str = "contiguous";
 pub fn check(world: &World) -> Result<(), Violation> {
     let mut first_replicas = BTreeMap::new();
     for (index, process) in world.live() {
-        for holding in process.node.digest().holdings {
+        for holding in process.node.digest().nodes {
             for (kind, shard) in holding.shards.into_iter().enumerate() {
                 let key = (holding.origin, holding.incarnation, kind, shard.version);
                 let (first_index, hash) = *first_replicas.entry(key).or_insert((index, shard.hash));

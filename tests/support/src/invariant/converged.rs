@@ -23,7 +23,7 @@ pub fn check(world: &World) -> Result<(), Violation> {
             first.get_or_insert_with(|| (index, digest.clone(), shared.clone()));
         if digest != *expected || shared != *expected_shared {
             let differences = [
-                difference("holdings", &expected.holdings, &digest.holdings),
+                difference("holdings", &expected.nodes, &digest.nodes),
                 difference("buckets", expected_shared, &shared),
                 difference("events", &expected.events, &digest.events),
             ];

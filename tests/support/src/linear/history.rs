@@ -44,7 +44,7 @@ pub enum OpResult {
     /// Result from a variable.
     Variable(VariableRet),
     /// The operation had no effect, and will have none.
-    Undone,
+    NoEffect,
 }
 
 /// Reference to a pending call.
@@ -67,7 +67,8 @@ impl History {
     /// Records the result of a call. For a call with an unknown outcome, do not call this: the call
     /// stays pending.
     pub fn end(&mut self, at: u64, handle: &CallHandle, operation: &Operation, result: OpResult) {
-        let count = if result == OpResult::Undone { &mut self.undone } else { &mut self.answered };
+        let count =
+            if result == OpResult::NoEffect { &mut self.undone } else { &mut self.answered };
         *count += 1;
         match (operation, result) {
             (Operation::Lock(_), OpResult::Lock(ret)) => {

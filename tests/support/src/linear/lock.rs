@@ -34,7 +34,7 @@ pub enum LockOp {
         token: u64,
     },
     /// Tries to renew or release the lock with the token of another holder.
-    Meddle {
+    UseForeignToken {
         /// Fencing token.
         token: u64,
     },
@@ -44,7 +44,7 @@ pub enum LockOp {
         of: usize,
     },
     /// Reads the state.
-    Look,
+    Read,
 }
 
 /// Result of a lock operation.
@@ -65,7 +65,7 @@ pub enum LockRet {
     Freed,
     /// Result of a read: holder and fencing token, of any one of several holders; `None` if the
     /// lock is free.
-    Was(Option<(u64, u64)>),
+    Read(Option<(u64, u64)>),
 }
 
 /// State of a lock.
@@ -133,7 +133,7 @@ pub fn with_ends(mut calls: Vec<Call<LockOp, LockRet>>, early: bool) -> Vec<Call
             overlaps
                 && match other.result() {
                     Some(LockRet::Taken { by }) => by == holder,
-                    Some(LockRet::Was(Some((by, token)))) => {
+                    Some(LockRet::Read(Some((by, token)))) => {
                         by == holder && call.result() != Some(&LockRet::Held(*token))
                     }
                     _ => false,
@@ -150,7 +150,10 @@ pub fn with_ends(mut calls: Vec<Call<LockOp, LockRet>>, early: bool) -> Vec<Call
             let lease = if early || is_abandoned { 0 } else { lease };
             Some(Call::pending(LockOp::End { of }, call.started_at.saturating_add(lease)))
         }
-        LockOp::Release { .. } | LockOp::Meddle { .. } | LockOp::End { .. } | LockOp::Look => None,
+        LockOp::Release { .. }
+        | LockOp::UseForeignToken { .. }
+        | LockOp::End { .. }
+        | LockOp::Read => None,
     };
     let ends: Vec<_> = calls.iter().enumerate().filter_map(expiry_of).collect();
     calls.extend(ends);
@@ -251,7 +254,7 @@ impl LockState {
             (Some(Obligation::End), _) => is_end,
             (Some(Obligation::FreePermit), None) => true,
             (Some(Obligation::FreePermit), Some(ret)) => {
-                matches!(ret, LockRet::Fenced | LockRet::Was(None))
+                matches!(ret, LockRet::Fenced | LockRet::Read(None))
                     || after.holds.len() > self.holds.len()
             }
             (Some(Obligation::Observation), None) => false,
@@ -276,7 +279,7 @@ impl LockState {
             LockOp::Release { token } => {
                 state.present_token(*token, ret, |_| (None, LockRet::Freed))
             }
-            LockOp::Meddle { token } => {
+            LockOp::UseForeignToken { token } => {
                 state.present_token(*token, ret, |hold| (Some(hold), LockRet::NotHolder))
             }
             LockOp::End { of } => {
@@ -285,13 +288,13 @@ impl LockState {
                     state.holds.iter().find(|hold| hold.by == *of && (hold.is_seen || must_end));
                 expired_hold.map(|hold| state.with_hold(hold, None)).into_iter().collect()
             }
-            LockOp::Look => match ret {
-                Some(LockRet::Was(None)) if state.holds.is_empty() => vec![state.clone()],
-                Some(LockRet::Was(Some((holder, token)))) => {
-                    let read_result = LockRet::Was(Some((*holder, *token)));
+            LockOp::Read => match ret {
+                Some(LockRet::Read(None)) if state.holds.is_empty() => vec![state.clone()],
+                Some(LockRet::Read(Some((holder, token)))) => {
+                    let read_result = LockRet::Read(Some((*holder, *token)));
                     state.present_token(*token, ret, |hold| {
                         let is_same_holder = hold.holder == *holder;
-                        (Some(hold), if is_same_holder { read_result } else { LockRet::Was(None) })
+                        (Some(hold), if is_same_holder { read_result } else { LockRet::Read(None) })
                     })
                 }
                 _ => Vec::new(),
@@ -309,7 +312,7 @@ impl Model for Lock {
         // These calls can be ignored if their result is unknown. A renewal only delays the end of a
         // lease, and the model never forces a lease to end.
         let has_no_effect =
-            matches!(op, LockOp::Renew { .. } | LockOp::Meddle { .. } | LockOp::Look);
+            matches!(op, LockOp::Renew { .. } | LockOp::UseForeignToken { .. } | LockOp::Read);
         if ret.is_none() && has_no_effect {
             return Vec::new();
         }

@@ -54,7 +54,7 @@ fn version_of_an_unknown_write_is_learned_once() {
     let history = |second| {
         [
             Call::pending(write(1, None), 0),
-            completed_call(10, 11, VariableOp::Read, VariableRet::Was(Some((1, 7)))),
+            completed_call(10, 11, VariableOp::Read, VariableRet::Read(Some((1, 7)))),
             completed_call(12, 13, write(2, Some(6)), VariableRet::Conflict(7)),
             completed_call(14, 15, write(3, Some(7)), VariableRet::Wrote(second)),
         ]
@@ -133,7 +133,7 @@ fn valid_token_of_another_holder_is_rejected() {
         let acquire = LockOp::Acquire { holder: 1, lease: 100, permits: 1 };
         let calls = vec![
             completed_call(0, 1, acquire, LockRet::Held(5)),
-            completed_call(started_at, started_at + 1, LockOp::Meddle { token: 5 }, ret),
+            completed_call(started_at, started_at + 1, LockOp::UseForeignToken { token: 5 }, ret),
         ];
         with_ends(calls, false)
     };

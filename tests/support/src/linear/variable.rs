@@ -35,7 +35,7 @@ pub enum VariableRet {
     /// Version conflict, with the current version.
     Conflict(u64),
     /// Result of a read: value and version; `None` if the variable does not exist.
-    Was(Option<(u64, u64)>),
+    Read(Option<(u64, u64)>),
 }
 
 /// State of a variable.
@@ -97,10 +97,10 @@ impl Model for Variable {
                 | VariableOp::Erase { expected: Some(expected) },
                 Some(VariableRet::Conflict(version)),
             ) if expected != version => state.observe_version(*version),
-            (VariableOp::Read, Some(VariableRet::Was(None))) => {
+            (VariableOp::Read, Some(VariableRet::Read(None))) => {
                 state.current.is_none().then(|| state.clone())
             }
-            (VariableOp::Read, Some(VariableRet::Was(Some((value, version))))) => {
+            (VariableOp::Read, Some(VariableRet::Read(Some((value, version))))) => {
                 let has_same_value =
                     state.current.is_some_and(|(stored_value, _)| stored_value == *value);
                 has_same_value.then(|| state.observe_version(*version)).flatten()

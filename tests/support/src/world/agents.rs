@@ -56,7 +56,7 @@ impl World {
         match host.map_or(StartOutcome::Cancelled, |host| host.complete_start(&name, epoch)) {
             StartOutcome::Cancelled => {}
             StartOutcome::Warm => {
-                self.deliver(machine, boot_count, Input::AgentWarm { name, epoch })
+                self.deliver(machine, boot_count, Input::AgentWarm { name, epoch });
             }
             StartOutcome::Running => {
                 self.deliver(machine, boot_count, Input::AgentStarted { name, epoch });

@@ -39,12 +39,15 @@ impl World {
     /// Returns a cluster whose machines are all off, with disks that already list all members. This
     /// skips pairing, which is too slow for large clusters.
     #[must_use]
-    pub fn grown(setup: Setup) -> Self {
+    pub fn preformed(setup: Setup) -> Self {
         let mut world = Self::new(setup);
         let issued_at = Wall(Self::EPOCH_MS);
         let key = world.machine(0).key.clone();
-        let founder =
-            Certificate::found(&SigningKey::from_bytes(&world.rng.bytes()), world.id(0), issued_at);
+        let founder = Certificate::for_founder(
+            &SigningKey::from_bytes(&world.rng.bytes()),
+            world.id(0),
+            issued_at,
+        );
         let mut shared = BTreeMap::new();
         let mut certificates = Vec::new();
         for (serial, machine) in (1..).zip(&world.machines) {

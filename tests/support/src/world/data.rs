@@ -74,7 +74,7 @@ pub(crate) enum DataStep {
     Operate(DataOperation),
 }
 
-/// Reason of every failure on a machine in [`World::full`].
+/// Reason of every failure on a machine in [`World::full_disks`].
 const FULL_STORE_ERROR: &str = "the content store is full";
 
 impl World {
@@ -249,7 +249,7 @@ impl World {
         };
         if has_snapshot(machine) {
             DataOutcome::Fetched
-        } else if self.full.contains(&machine) {
+        } else if self.full_disks.contains(&machine) {
             DataOutcome::Refused(FULL_STORE_ERROR.to_owned())
         } else if sources.iter().filter_map(|node| self.index(*node)).any(can_deliver) {
             self.update_catalog(machine, name, |catalog| catalog.add(snapshot));
@@ -324,7 +324,7 @@ impl World {
 
     fn snapshot(&mut self, machine: usize, name: &Name, cause: SnapshotCause) -> DataOutcome {
         let files = self.files(machine, name);
-        if self.full.contains(&machine) && !self.catalog(machine, name).is_unchanged(&files) {
+        if self.full_disks.contains(&machine) && !self.catalog(machine, name).is_unchanged(&files) {
             self.update_catalog(machine, name, |catalog| {
                 catalog.folder.iter_mut().for_each(|folder| folder.is_behind = true);
             });

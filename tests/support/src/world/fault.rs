@@ -116,10 +116,8 @@ impl Faults {
                 let previous_quality =
                     std::mem::replace(&mut world.network.link_quality, LinkQuality::STORM);
                 if previous_quality != LinkQuality::STORM {
-                    world.recover_after(
-                        self.random_duration(500, 5_000),
-                        Recovery::LinkQuality(previous_quality),
-                    );
+                    let duration = self.random_duration(500, 5_000);
+                    world.recover_after(duration, Recovery::LinkQuality(previous_quality));
                 }
             }
             Some(Fault::SlowDisk) => {
@@ -130,7 +128,7 @@ impl Faults {
             Some(Fault::AgentCrash) => {
                 let names: Vec<_> = world.running().into_iter().collect();
                 if let Some(name) = self.rng.pick(&names) {
-                    for (machine, _) in world.copies(name) {
+                    for (machine, _) in world.instances(name) {
                         world.crash_agent(machine, name);
                     }
                 }
@@ -146,10 +144,8 @@ impl Faults {
             Some(Fault::Sleep) => {
                 world.sleep(machine, self.rng.chance(500));
                 let clock_paused = self.rng.chance(500);
-                world.recover_after(
-                    self.random_duration(500, 15_000),
-                    Recovery::Wake(machine, clock_paused),
-                );
+                let duration = self.random_duration(500, 15_000);
+                world.recover_after(duration, Recovery::Wake(machine, clock_paused));
             }
             None => {}
         }

@@ -102,7 +102,7 @@ impl World {
             GroupStep::Voters => self.report_voters(),
             GroupStep::SendRequest(key) => self.send_lease_requests(key),
             GroupStep::Arrive(key, (sent_on_node_clock, sent_at)) => {
-                self.handle_lease_request(key, sent_on_node_clock, sent_at)
+                self.handle_lease_request(key, sent_on_node_clock, sent_at);
             }
             GroupStep::Guard(key) => self.check_guard(key),
             GroupStep::NameProposal(machine, boot_count, ticket) => {
@@ -198,7 +198,7 @@ impl World {
         let lease_over = |holder| Input::Lease {
             lock: claim.lock.clone(),
             claim: id,
-            lease_update: LeaseUpdate::Over { holder },
+            lease_update: LeaseUpdate::Lost { holder },
         };
         let input = match outcome {
             Ok(CoordinationResponse::Held { token }) => {
@@ -237,7 +237,7 @@ impl World {
             return;
         }
         self.group.claims.remove(&key);
-        let lease_update = LeaseUpdate::Over { holder: None };
+        let lease_update = LeaseUpdate::Lost { holder: None };
         let input = Input::Lease { lock: claim.lock, claim: id, lease_update };
         self.after(Self::ATTEMPT_TIMEOUT, SimEvent::Deliver { machine, boot_count, input });
     }
@@ -386,6 +386,6 @@ impl World {
             .find(is_expired)
             .map(|(key, claim)| (*key, claim.lock.clone()))?;
         self.release_claim(key);
-        Some(Input::Lease { lock, claim: key.2, lease_update: LeaseUpdate::Over { holder: None } })
+        Some(Input::Lease { lock, claim: key.2, lease_update: LeaseUpdate::Lost { holder: None } })
     }
 }

@@ -225,7 +225,7 @@ impl World {
     /// Version of a machine's replica of a shard.
     fn shard_version(&self, machine: usize, origin: NodeId, kind: RecordKind) -> u64 {
         let digest = self.node(machine).map(covey_core::Node::digest).unwrap_or_default();
-        let holding = digest.holdings.into_iter().find(|holding| holding.origin == origin);
+        let holding = digest.nodes.into_iter().find(|holding| holding.origin == origin);
         let position = RecordKind::ALL.into_iter().position(|other| other == kind);
         let shard = holding
             .zip(position)
@@ -236,7 +236,7 @@ impl World {
     /// Returns `true` if the planted bug drops this effect.
     fn is_dropped_by_bug(&self, machine: usize, effect: &Effect) -> bool {
         let runs_elsewhere =
-            |name: &Name| self.copies(name).into_iter().any(|(other, _)| other != machine);
+            |name: &Name| self.instances(name).into_iter().any(|(other, _)| other != machine);
         self.setup.planted.is_some_and(|planted| planted.drops_effect(effect, runs_elsewhere))
     }
 
@@ -303,7 +303,7 @@ impl World {
                 let input = Input::EventsDropped { firsts, more };
                 self.after(delay, SimEvent::Deliver { machine, boot_count, input });
             }
-            Effect::Forgotten { last } => assert!(
+            Effect::OwnEventsLost { last } => assert!(
                 self.setup.planted == Some(Planted::EarlyAcknowledgement),
                 "E2: others hold events of machine {machine:?} up to {last}, and its disk does not"
             ),

@@ -99,7 +99,7 @@
   const nameHint = $derived.by(() => {
     if (edits) return "An agent keeps its name.";
     if (exists) return "This agent exists and will be replaced.";
-    if (draft.speaks === "http") return `Address: ${hostOf(name === "" ? "NAME" : name)}`;
+    if (draft.protocol === "http") return `Address: ${hostOf(name === "" ? "NAME" : name)}`;
     return draft.stdio === "json_rpc"
       ? "Programs call the agent by this name."
       : "Unique in the cluster.";

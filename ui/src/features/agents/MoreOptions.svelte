@@ -43,7 +43,7 @@
     faults.dependsOn,
   ]}
 >
-  {#if draft.speaks === "http"}
+  {#if draft.protocol === "http"}
     <TextField
       label="Health check path"
       hint="Must answer with a status below 400. Empty: the port must accept connections."
@@ -81,7 +81,7 @@
   />
   <NumberField
     label="Startup timeout (ms)"
-    hint={draft.speaks === ""
+    hint={draft.protocol === ""
       ? "Until the agent answers initialize."
       : "Until the program listens on its port."}
     fault={faults.start}

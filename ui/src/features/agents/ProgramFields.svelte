@@ -57,10 +57,10 @@
     return file.endsWith(".py") ? `python3 ${file}` : `./${file}`;
   }
 
-  function setProtocol(speaks: Draft["speaks"]) {
-    if (draft.startMs === defaultStartTimeoutMs(draft.speaks))
-      draft.startMs = defaultStartTimeoutMs(speaks);
-    draft.speaks = speaks;
+  function setProtocol(protocol: Draft["protocol"]) {
+    if (draft.startMs === defaultStartTimeoutMs(draft.protocol))
+      draft.startMs = defaultStartTimeoutMs(protocol);
+    draft.protocol = protocol;
   }
 
   /** Fills empty fields from the first file that was picked. */
@@ -116,10 +116,10 @@
       <SelectField
         label="Protocol"
         options={PROTOCOLS}
-        bind:value={() => draft.speaks, setProtocol}
+        bind:value={() => draft.protocol, setProtocol}
       />
     {/if}
-    {#if draft.speaks !== ""}
+    {#if draft.protocol !== ""}
       <NumberField
         label="Port"
         hint={draft.template === "container"

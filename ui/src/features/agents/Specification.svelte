@@ -45,8 +45,8 @@
     <dt>Working folder</dt>
     <dd><code>{runtime.folder}</code></dd>
   {/if}
-  {#each agent.ports as { name, number, speaks, health } (name)}
-    <dt>{speaks === "tcp" ? "TCP port" : "HTTP port"}</dt>
+  {#each agent.ports as { name, number, protocol, health } (name)}
+    <dt>{protocol === "tcp" ? "TCP port" : "HTTP port"}</dt>
     <dd>
       {number ?? "Automatic"}{health.path === null ? "" : `, health check at ${health.path}`}
     </dd>

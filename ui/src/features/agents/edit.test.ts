@@ -18,8 +18,8 @@ const base: AgentSpec = {
   restart: { policy: "permanent", max_restarts: 9, window_ms: 1_000, backoff_ms: 7 },
   metadata: { team: "web" },
   ports: [
-    { name: "web", speaks: "http", number: 8_000, health: health("/ok") },
-    { name: "db", speaks: "tcp", number: 5_432, health: health(null) },
+    { name: "web", protocol: "http", number: 8_000, health: health("/ok") },
+    { name: "db", protocol: "tcp", number: 5_432, health: health(null) },
   ],
 };
 

@@ -25,7 +25,7 @@ export function draftOf(spec: AgentSpec): Draft {
     ...emptyDraft(templateOf(spec)),
     ...runtimeDraft(runtime),
     name: spec.name,
-    speaks: port?.speaks ?? "",
+    protocol: port?.protocol ?? "",
     port: port?.number ?? null,
     healthPath: port?.health.path ?? "",
     healthMs: port?.health.timeout_ms ?? null,
@@ -62,7 +62,7 @@ function templateOf({ runtime, ports }: AgentSpec): Template {
   if (runtime.kind === "container") return "container";
   if (runtime.kind === "endpoint") return "web";
   if (sourceOf(runtime) !== undefined && ports.length === 0) return "python";
-  return ports[0]?.speaks === "http" ? "web" : "program";
+  return ports[0]?.protocol === "http" ? "web" : "program";
 }
 
 function runtimeDraft(runtime: AgentSpec["runtime"]): Partial<Draft> {
@@ -102,7 +102,7 @@ const joinCommand = (command: readonly string[]): string =>
  */
 export function duplicate(spec: AgentSpec, name: string): AgentSpec {
   const ports = spec.ports.map((port) =>
-    port.speaks === "tcp" ? { ...port, number: null } : port,
+    port.protocol === "tcp" ? { ...port, number: null } : port,
   );
   return { ...spec, name, ports };
 }

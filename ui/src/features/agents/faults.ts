@@ -62,7 +62,7 @@ export function faultsOf(draft: Draft): Faults {
   const isImage = draft.template !== "container" || IMAGE.test(draft.image.trim());
   const invalidVolume = volumes.find((volume) => !VOLUME.test(volume));
   const invalidSecret = spec.secrets?.find((secret) => !SECRET.test(secret));
-  const hasSlash = draft.speaks === "http" && spec.name.includes("/");
+  const hasSlash = draft.protocol === "http" && spec.name.includes("/");
   const faults: Record<keyof Faults, string | undefined> = {
     command: hasCommand ? undefined : "Enter the command of the program",
     image: isImage ? undefined : "Enter the name of an image, for example nginx:1",

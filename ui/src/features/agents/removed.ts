@@ -23,10 +23,10 @@ export function removedOf(
   const recent = events
     .slice(-SCANNED_EVENTS)
     .filter(({ stamp }) => stamp.wall > now - LISTED_FOR_MS);
-  for (const { fact } of recent.flatMap(splitByAgent)) {
-    if (fact.kind === "agent_removed") removed.add(fact.name);
-    if (fact.kind === "agent_exited" && fact.reason.kind !== "stopped") {
-      failures.set(fact.name, exitCause(fact.reason));
+  for (const { payload } of recent.flatMap(splitByAgent)) {
+    if (payload.kind === "agent_removed") removed.add(payload.name);
+    if (payload.kind === "agent_exited" && payload.reason.kind !== "stopped") {
+      failures.set(payload.name, exitCause(payload.reason));
     }
   }
   return [...removed]

@@ -30,9 +30,9 @@ const failed = agent("photos", {
 });
 
 test("removed agent is listed for a minute with its failure, unless it is back", () => {
-  const event = (seq: number, fact: EventKind) => {
+  const event = (seq: number, payload: EventKind) => {
     const stamp = { wall: 1_000 * seq, counter: 0, node: "n1" };
-    return { origin: "n1", seq, stamp, actor: null, fact };
+    return { origin: "n1", seq, stamp, actor: null, payload };
   };
   const events = [
     event(100, { kind: "agent_removed", name: "old" }),

@@ -45,7 +45,7 @@ test("web service gets a port, a longer start timeout and no memory limit", () =
   expect(toSpec(draft)).toMatchObject({
     runtime: { kind: "program", stdio: "log" },
     limits: { memory_mib: 1_048_576, start_ms: 60_000 },
-    ports: [{ name: "web", speaks: "http", number: null, health }],
+    ports: [{ name: "web", protocol: "http", number: null, health }],
   });
   const [port] = toSpec({ ...draft, port: 8_000, healthPath: "/health" }).ports ?? [];
   expect(port).toMatchObject({ number: 8_000, health: { path: "/health" } });
@@ -59,12 +59,12 @@ test("another template keeps the entries, and ignores those that it has no field
 
   expect(switchTemplate(draft, "program")).toMatchObject({
     ...entries,
-    speaks: "",
+    protocol: "",
     startMs: 10_000,
   });
   expect(switchTemplate(echo, "web")).toMatchObject({
     ...entries,
-    speaks: "http",
+    protocol: "http",
     startMs: 60_000,
   });
   expect(faultsOf(echo)).toEqual({});
@@ -75,9 +75,9 @@ test("another template keeps the entries, and ignores those that it has no field
 test("container has an image, volumes and a port, and programs get secrets", () => {
   const draft = { ...emptyDraft("container"), image: "db:1", volumes: "data:/data", port: 5_432 };
 
-  expect(toSpec({ ...draft, speaks: "tcp", secrets: "TOKEN, KEY" })).toMatchObject({
+  expect(toSpec({ ...draft, protocol: "tcp", secrets: "TOKEN, KEY" })).toMatchObject({
     runtime: { kind: "container", image: "db:1", volumes: ["data:/data"], stdio: "log" },
-    ports: [{ name: "tcp", speaks: "tcp", number: 5_432 }],
+    ports: [{ name: "tcp", protocol: "tcp", number: 5_432 }],
     secrets: ["TOKEN", "KEY"],
   });
   const faults = faultsOf({ ...draft, image: "", volumes: "./data:/data", secrets: "1st" });

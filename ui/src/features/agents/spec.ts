@@ -29,7 +29,7 @@ export type Draft = {
   image: string;
   volumes: string;
   /** Protocol of the port; empty: the program has no port. */
-  speaks: PortProtocol | "";
+  protocol: PortProtocol | "";
   /** Port number; null: any free port. */
   port: number | null;
   healthPath: string;
@@ -105,8 +105,8 @@ export function isBuiltin(template: Template): template is Builtin {
 }
 
 /** Default start timeout. Servers take longer to listen than agents to respond. */
-export const defaultStartTimeoutMs = (speaks: Draft["speaks"]): number =>
-  speaks === "" ? 10_000 : 60_000;
+export const defaultStartTimeoutMs = (protocol: Draft["protocol"]): number =>
+  protocol === "" ? 10_000 : 60_000;
 
 /** Default stop timeout. Short for exclusive agents, because each takeover waits for it. */
 export const defaultStopTimeoutMs = (draft: Pick<Draft, "class">): number =>
@@ -116,7 +116,7 @@ export const MAX_STOP_MS = 365 * 86_400_000;
 
 export function emptyDraft(template: Template): Draft {
   const isUserProgram = !isBuiltin(template) && template !== "python";
-  const speaks = template === "web" || template === "container" ? "http" : "";
+  const protocol = template === "web" || template === "container" ? "http" : "";
   return {
     template,
     name: isUserProgram ? "" : template === "python" ? "greeter" : template,
@@ -127,7 +127,7 @@ export function emptyDraft(template: Template): Draft {
     stdio: isUserProgram ? "log" : "json_rpc",
     image: "",
     volumes: "",
-    speaks,
+    protocol,
     port: null,
     healthPath: "",
     healthMs: null,
@@ -136,7 +136,7 @@ export function emptyDraft(template: Template): Draft {
     capabilities: template === "python" ? "greet" : "",
     policy: "permanent",
     memoryMib: isUserProgram ? null : 512,
-    startMs: defaultStartTimeoutMs(speaks),
+    startMs: defaultStartTimeoutMs(protocol),
     stopMs: null,
     os: "",
     labels: "",
@@ -158,11 +158,11 @@ export function emptyDraft(template: Template): Draft {
 }
 
 /** Fields that a template sets, and that its form may hide. */
-const TEMPLATE_FIELDS = ["template", "speaks", "stdio"];
+const TEMPLATE_FIELDS = ["template", "protocol", "stdio"];
 
 /** Switches the form to another template, and keeps the values that the user has changed. */
 export function switchTemplate(draft: Draft, template: Template): Draft {
-  const empty = { ...emptyDraft(draft.template), startMs: defaultStartTimeoutMs(draft.speaks) };
+  const empty = { ...emptyDraft(draft.template), startMs: defaultStartTimeoutMs(draft.protocol) };
   const entries = Object.entries(draft).filter(
     ([field, value]) => !TEMPLATE_FIELDS.includes(field) && value !== empty[field as keyof Draft],
   );
@@ -221,7 +221,7 @@ export function toSpec(draft: Draft): SpecDraft {
             order: draft.groupOrder,
           },
     depends_on: splitList(draft.dependsOn).map((on) => ({ on, loss: draft.onLoss })),
-    ports: draft.speaks === "" ? [] : [portOf(draft, draft.speaks)],
+    ports: draft.protocol === "" ? [] : [portOf(draft, draft.protocol)],
     secrets: isBuiltin(draft.template) ? [] : splitList(draft.secrets),
     data: draft.data
       ? { copy_every_s: 5, exclude: [], takeover_after_s: 30, max_loss_s: 60, unattended: false }
@@ -234,11 +234,11 @@ export function keepsState({ handoff, stdio, data }: Draft): boolean {
   return handoff && stdio === "json_rpc" && !data;
 }
 
-function portOf({ port, healthPath, healthMs }: Draft, speaks: PortProtocol): Port {
-  const path = speaks === "tcp" ? "" : healthPath.trim();
+function portOf({ port, healthPath, healthMs }: Draft, protocol: PortProtocol): Port {
+  const path = protocol === "tcp" ? "" : healthPath.trim();
   const timeout = path === "" || healthMs === null ? {} : { timeout_ms: healthMs };
   const health = { path: path === "" ? null : path, every_ms: 5_000, failures: 3, ...timeout };
-  return { name: speaks === "tcp" ? "tcp" : "web", speaks, number: port, health };
+  return { name: protocol === "tcp" ? "tcp" : "web", protocol, number: port, health };
 }
 
 /** Returns `true` if the replicas can be spread by a label. */

@@ -14,17 +14,17 @@
   import { moveAgent } from "$lib/state/commands";
 
   type Props = {
-    fact: ClaimLost;
+    payload: ClaimLost;
     /** Node that stopped its instance. */
     loser: string;
     nodeName: (id: string) => string;
   };
-  const { fact, loser, nodeName }: Props = $props();
+  const { payload, loser, nodeName }: Props = $props();
 
-  const name = $derived(fact.name);
+  const name = $derived(payload.name);
   const node = $derived(cluster.agent(name)?.node);
 
-  const fields = $derived(compareClaims(fact.won, fact.lost));
+  const fields = $derived(compareClaims(payload.won, payload.lost));
 </script>
 
 {#if fields.length > 0 || node}

@@ -35,7 +35,7 @@
   const { event, related, result, now, nodeName, onclose }: Props = $props();
 
   const correlation = $derived(correlationOf(event));
-  const parent = $derived(event.fact.kind === "reported" ? event.fact.parent : undefined);
+  const parent = $derived(event.payload.kind === "reported" ? event.payload.parent : undefined);
   const json = $derived(JSON.stringify(recordOf(event), null, 2));
 </script>
 
@@ -75,9 +75,9 @@
           <span class="quiet">after {period(result.stamp.wall - event.stamp.wall)}</span>
         </dd>
       {/if}
-      {#if event.fact.kind === "agent_exited"}
+      {#if event.payload.kind === "agent_exited"}
         <dt>Exit</dt>
-        <dd>{exitSentence(event.fact.reason)}</dd>
+        <dd>{exitSentence(event.payload.reason)}</dd>
       {/if}
       {#if correlation !== undefined}
         <dt>Correlation</dt>
@@ -89,8 +89,8 @@
       {/if}
     </Properties>
   </Section>
-  {#if event.fact.kind === "claim_lost"}
-    <Claims fact={event.fact} loser={event.origin} {nodeName} />
+  {#if event.payload.kind === "claim_lost"}
+    <Claims payload={event.payload} loser={event.origin} {nodeName} />
   {/if}
   <Section title="Related events">
     <RecentEvents folds={related.map(foldOf)} {now} {nodeName} none="No related events." />

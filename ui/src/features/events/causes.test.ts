@@ -7,7 +7,7 @@ import { sequenceOf } from "./causes";
 test("event follows its cause across sources", () => {
   const event = (seq: number, source: string, parent?: string): EventRecord => ({
     ...{ origin: "a", seq, actor: null, stamp: { wall: seq, counter: 0, node: "a" } },
-    fact: {
+    payload: {
       kind: "reported",
       type: "order.paid",
       body: {},

@@ -16,12 +16,12 @@ export function sequenceOf(
   nodeName: (id: string) => string,
 ): { lanes: readonly string[]; steps: readonly Step[] } {
   const source = (event: EventRecord): string =>
-    (event.fact.kind === "reported" ? event.fact.source : undefined) ??
+    (event.payload.kind === "reported" ? event.payload.source : undefined) ??
     eventSource(event, nodeName);
   const lanes = [...new Set(events.map(source))];
   const indexByKey = new Map(events.map((event, index) => [eventKey(event), index]));
   const steps = events.map((event) => {
-    const parent = event.fact.kind === "reported" ? event.fact.parent : undefined;
+    const parent = event.payload.kind === "reported" ? event.payload.parent : undefined;
     // A parent is written as `ORIGIN/SEQ`, and an event key as `ORIGIN-SEQ`.
     const cause = parent === undefined ? undefined : indexByKey.get(parent.replace("/", "-"));
     return { event, lane: lanes.indexOf(source(event)), cause };

@@ -24,12 +24,12 @@
   <p class="quiet">No changes yet. Every change is listed here and can be reverted.</p>
 {:else}
   <ol>
-    {#each versions as { version, by, at, how, edits }, index (version)}
+    {#each versions as { version, by, at, kind, edits }, index (version)}
       <li>
         <div class="head">
           <span>
             <span class="number">{version}</span>
-            {describeChangeKind(how)} by {nodeName(by)}
+            {describeChangeKind(kind)} by {nodeName(by)}
             <time class="quiet" title={formatDateTime(at)}>{ago(at, now)}</time>
           </span>
           {#if index > 0}

@@ -22,16 +22,16 @@ export function absencesOf(events: readonly EventRecord[]): Absence[] {
     if (absence !== undefined) absence.until = until;
     openAbsences.delete(node);
   };
-  for (const { origin, stamp, fact } of events) {
-    const at = fact.since ?? stamp.wall;
-    if (fact.kind === "node_started") endAbsence(origin, at);
+  for (const { origin, stamp, payload } of events) {
+    const at = payload.since ?? stamp.wall;
+    if (payload.kind === "node_started") endAbsence(origin, at);
     const originAbsence = openAbsences.get(origin);
     if (originAbsence !== undefined) originAbsence.isPartition = true;
-    if (fact.kind === "member_up") endAbsence(fact.node, at);
-    if (fact.kind !== "member_down" || openAbsences.has(fact.node)) continue;
-    const absence = { node: fact.node, from: at, until: null, isPartition: false };
+    if (payload.kind === "member_up") endAbsence(payload.node, at);
+    if (payload.kind !== "member_down" || openAbsences.has(payload.node)) continue;
+    const absence = { node: payload.node, from: at, until: null, isPartition: false };
     absences.push(absence);
-    openAbsences.set(fact.node, absence);
+    openAbsences.set(payload.node, absence);
   }
   return absences;
 }

@@ -9,14 +9,14 @@ import { type Instance, instancesOf, packLane } from "./instances";
 const EMPTY_CLUSTER = { agents: [], nodes: [] };
 
 function eventsOf(
-  ...entries: [wall: number, origin: string, fact: EventRecord["fact"]][]
+  ...entries: [wall: number, origin: string, payload: EventRecord["payload"]][]
 ): EventRecord[] {
-  return entries.map(([wall, origin, fact], seq) => ({
+  return entries.map(([wall, origin, payload], seq) => ({
     origin,
     seq,
     stamp: { wall, counter: 0, node: origin },
     actor: null,
-    fact,
+    payload,
   }));
 }
 

@@ -1,6 +1,12 @@
 // Rebuilds the instances of agents from events: node, start, end, and the reason for each move.
 
-import type { AgentView, EventRecord, EventKind, NodeView, PlacedFor } from "$lib/ipc/bindings";
+import type {
+  AgentView,
+  EventRecord,
+  EventKind,
+  NodeView,
+  PlacementReason,
+} from "$lib/ipc/bindings";
 import { exitCause } from "$lib/format/agent";
 import { splitByAgent } from "$lib/format/event";
 
@@ -26,7 +32,7 @@ const PLACEMENT_REASONS = {
   restart: "restart",
   requested: "requested",
   relation: "a related agent stopped",
-} as const satisfies Record<PlacedFor, string>;
+} as const satisfies Record<PlacementReason, string>;
 
 /** Outcome of an instance; `runs` until it ends. */
 export type End = "runs" | "ended" | "failed" | "lost" | "moved";
@@ -97,44 +103,44 @@ class HistoryBuilder {
     this.#start = start;
   }
 
-  addEvent({ origin, stamp, fact }: EventRecord): void {
+  addEvent({ origin, stamp, payload }: EventRecord): void {
     // Repeats of an event are merged into one record, which is stamped later. `since` is then the
     // time of the first occurrence, and `times` their number.
-    const firstAt = fact.since ?? stamp.wall;
-    const at = fact.times === 1 ? firstAt : stamp.wall;
-    switch (fact.kind) {
+    const firstAt = payload.since ?? stamp.wall;
+    const at = payload.times === 1 ? firstAt : stamp.wall;
+    switch (payload.kind) {
       case "agent_placed":
-        this.#moveReasons.set(`${origin} ${fact.name}`, PLACEMENT_REASONS[fact.reason]);
-        this.#placedAt.set(`${origin} ${fact.name}`, firstAt);
+        this.#moveReasons.set(`${origin} ${payload.name}`, PLACEMENT_REASONS[payload.reason]);
+        this.#placedAt.set(`${origin} ${payload.name}`, firstAt);
         return;
       case "agent_started":
-        this.#recordStart(origin, fact.name, firstAt);
+        this.#recordStart(origin, payload.name, firstAt);
         return;
       case "agent_exited":
-        if (fact.next === "starting" || fact.next === "backing_off") {
+        if (payload.next === "starting" || payload.next === "backing_off") {
           // The agent restarts, so its instance continues. Create it if its start was not recorded.
-          this.#currentInstance(origin, fact.name);
+          this.#currentInstance(origin, payload.name);
           return;
         }
-        this.#recordEnd(origin, fact.name, at, {
-          end: fact.next === "failed" ? "failed" : "ended",
-          endDescription: exitCause(fact.reason),
+        this.#recordEnd(origin, payload.name, at, {
+          end: payload.next === "failed" ? "failed" : "ended",
+          endDescription: exitCause(payload.reason),
         });
         return;
       case "agent_handed_over":
-        this.#moveReasons.set(`${fact.to} ${fact.name}`, "moved with its state");
-        this.#recordEnd(origin, fact.name, at, { end: "moved", endDescription: "handed over" });
+        this.#moveReasons.set(`${payload.to} ${payload.name}`, "moved with its state");
+        this.#recordEnd(origin, payload.name, at, { end: "moved", endDescription: "handed over" });
         return;
       case "claim_lost":
-        if (this.#running.has(`${origin} ${fact.name}`)) {
-          this.#recordEnd(origin, fact.name, at, {
+        if (this.#running.has(`${origin} ${payload.name}`)) {
+          this.#recordEnd(origin, payload.name, at, {
             end: "ended",
             endDescription: "stopped as a duplicate",
           });
         }
         return;
       case "agent_removed":
-        for (const instance of this.#runningWhere((instance) => instance.agent === fact.name)) {
+        for (const instance of this.#runningWhere((instance) => instance.agent === payload.name)) {
           this.#recordEnd(instance.node, instance.agent, at, {
             end: "ended",
             endDescription: "removed",
@@ -145,13 +151,13 @@ class HistoryBuilder {
         this.#recordNodeLoss(origin, at, "its node restarted");
         return;
       case "member_down":
-        this.#recordNodeLoss(fact.node, at, "its node went offline");
+        this.#recordNodeLoss(payload.node, at, "its node went offline");
         return;
       case "node_cordoned":
-        this.#recordScheduling(fact.node, at, fact.cordoned ? "cordon" : "open");
+        this.#recordScheduling(payload.node, at, payload.cordoned ? "cordon" : "open");
         return;
       case "drain_requested":
-        this.#recordScheduling(fact.node, at, "drain");
+        this.#recordScheduling(payload.node, at, "drain");
         return;
       default:
         return;

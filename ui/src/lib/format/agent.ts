@@ -62,7 +62,7 @@ export function kindOf({ runtime, ports }: Pick<AgentView, "runtime" | "ports">)
   if (runtime.kind === "builtin" || runtime.kind === "container") return runtime.kind;
   if (runtime.kind === "endpoint") return "web";
   if (ports.length === 0) return "program";
-  return ports.some(({ speaks }) => speaks !== "tcp") ? "web" : "tcp";
+  return ports.some(({ protocol }) => protocol !== "tcp") ? "web" : "tcp";
 }
 
 /**
@@ -85,7 +85,7 @@ export function acceptsMessages(runtime: Runtime): boolean {
 /** Returns `true` for servers of the Model Context Protocol, whose methods are tools. */
 export function servesMcp({ runtime, ports }: Pick<AgentView, "runtime" | "ports">): boolean {
   const isServer = runtime.kind === "program" && runtime.stdio === "mcp";
-  return isServer || ports.some(({ speaks }) => speaks === "mcp");
+  return isServer || ports.some(({ protocol }) => protocol === "mcp");
 }
 
 export type AgentAddress = { host: string; url: string };
@@ -109,7 +109,7 @@ export function addressOf(
   port?: string,
 ): AgentAddress | undefined {
   if (ports.length === 0) return undefined;
-  if (ports.every(({ speaks }) => speaks === "tcp")) {
+  if (ports.every(({ protocol }) => protocol === "tcp")) {
     const host = `localhost:${ports[0]?.number ?? ""}`;
     return { host, url: host };
   }

@@ -11,7 +11,7 @@ export const SNAPSHOT_STATUSES = {
   conflict: "Conflict",
   last_seconds: "Last seconds",
   removed: "Removed agent",
-  aside: "Other history",
+  superseded: "Other history",
 } as const satisfies Record<SnapshotStanding, string>;
 
 /**

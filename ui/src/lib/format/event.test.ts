@@ -38,7 +38,7 @@ test.each(["agent_cloned", "constructor"])("kind %s of a later version is neutra
   expect(mentions(unknownEvent)).toEqual({ nodes: ["n1"], agents: [] });
 });
 
-function event(fact: EventKind, sentence: Sentence): EventView {
+function event(payload: EventKind, sentence: Sentence): EventView {
   const stamp = { wall: 0, counter: 0, node: "n1" };
-  return { origin: "n1", seq: 1, stamp, actor: null, fact, sentence };
+  return { origin: "n1", seq: 1, stamp, actor: null, payload, sentence };
 }

@@ -110,7 +110,7 @@ const APPEARANCES = {
 /** Appearance of a kind that only a later version knows. */
 const UNKNOWN: Appearance = { category: "nodes", tone: "idle" };
 
-function appearanceOf({ fact: { kind } }: EventRecord): Appearance {
+function appearanceOf({ payload: { kind } }: EventRecord): Appearance {
   return Object.hasOwn(APPEARANCES, kind) ? APPEARANCES[kind] : UNKNOWN;
 }
 
@@ -121,64 +121,64 @@ export const eventCategory = (event: EventRecord): string =>
  * Returns the tone of an event. The kind determines the tone, except for exits and raised alerts.
  */
 export function eventTone(event: EventRecord): Tone {
-  const { fact } = event;
-  if (fact.kind === "agent_exited") {
-    if (fact.next === "failed") return "bad";
-    if (fact.reason.kind === "stopped") return "idle";
-    if (fact.reason.kind === "exited" && fact.reason.code === 0) return "idle";
+  const { payload } = event;
+  if (payload.kind === "agent_exited") {
+    if (payload.next === "failed") return "bad";
+    if (payload.reason.kind === "stopped") return "idle";
+    if (payload.reason.kind === "exited" && payload.reason.code === 0) return "idle";
   }
-  if (fact.kind === "alert_raised" && fact.severity !== "critical") return "warn";
+  if (payload.kind === "alert_raised" && payload.severity !== "critical") return "warn";
   return appearanceOf(event).tone;
 }
 
 export const eventKey = ({ origin, seq }: EventRecord): string => `${origin}-${seq}`;
 
 /** Returns the type of an application event, or the kind of any other event. */
-export const eventType = ({ fact }: EventRecord): string =>
-  fact.kind === "reported" ? fact.type : fact.kind;
+export const eventType = ({ payload }: EventRecord): string =>
+  payload.kind === "reported" ? payload.type : payload.kind;
 
 /** Returns the type of an event for people: `shop.order`, `agent move requested`. */
-export const eventLabel = ({ fact }: EventRecord): string =>
-  fact.kind === "reported" ? fact.type : withSpaces(fact.kind);
+export const eventLabel = ({ payload }: EventRecord): string =>
+  payload.kind === "reported" ? payload.type : withSpaces(payload.kind);
 
 /** Returns the correlation id of an application event, or the name of the changed object. */
-export function correlationOf({ fact }: EventRecord): string | undefined {
-  switch (fact.kind) {
+export function correlationOf({ payload }: EventRecord): string | undefined {
+  switch (payload.kind) {
     case "reported":
-      return fact.correlation;
+      return payload.correlation;
     case "lease_granted":
     case "lease_ended":
-      return fact.lock.name;
+      return payload.lock.name;
     case "barrier_ended":
-      return fact.barrier;
+      return payload.barrier;
     case "counter_created":
     case "counter_removed":
-      return fact.counter;
+      return payload.counter;
     case "variable_changed":
-      return fact.variable;
+      return payload.variable;
     case "question_settled":
     case "question_reopened":
-      return fact.question;
+      return payload.question;
     case "session_started":
     case "session_ended":
-      return `session/${fact.session}`;
+      return `session/${payload.session}`;
     case "person_asked":
     case "person_answered":
-      return `question/${fact.question}`;
+      return `question/${payload.question}`;
     case "changes_omitted":
-      return fact.name ?? undefined;
+      return payload.name ?? undefined;
     case "auction_opened":
     case "auction_closed":
     case "auction_cancelled":
-      return `auction/${fact.auction}`;
+      return `auction/${payload.auction}`;
     case "credits_issued":
       return "ledger";
     case "schedule_failed":
     case "schedule_missed":
-      return fact.schedule;
+      return payload.schedule;
     case "workflow_done":
     case "workflow_failed":
-      return fact.workflow;
+      return payload.workflow;
     default:
       return undefined;
   }
@@ -198,22 +198,22 @@ export function eventSource(event: EventRecord, nodeName: (id: string) => string
  * Returns the sentence of an event, followed by the number of repeats or by the truncated body of
  * an application event.
  */
-export function eventSentence({ fact, sentence, repeats }: EventView): Sentence {
+export function eventSentence({ payload, sentence, repeats }: EventView): Sentence {
   if (repeats !== undefined) return [...sentence, ` (${repeats})`];
-  const body = fact.kind === "reported" ? JSON.stringify(fact.body) : "{}";
+  const body = payload.kind === "reported" ? JSON.stringify(payload.body) : "{}";
   return body === "{}" ? sentence : [...sentence, `  ${truncate(body)}`];
 }
 
 /** Returns an event as it is stored, without its description. */
-export function recordOf({ origin, seq, stamp, actor, fact }: EventRecord): EventRecord {
-  return { origin, seq, stamp, actor, fact };
+export function recordOf({ origin, seq, stamp, actor, payload }: EventRecord): EventRecord {
+  return { origin, seq, stamp, actor, payload };
 }
 
 /** Splits an event that covers several agents into one event per agent. */
 export function splitByAgent<E extends EventRecord>(event: E): E[] {
-  const { names, ...fact } = event.fact;
+  const { names, ...payload } = event.payload;
   if (names === undefined) return [event];
-  return names.map((name) => ({ ...event, fact: { ...fact, name } as EventKind }));
+  return names.map((name) => ({ ...event, payload: { ...payload, name } as EventKind }));
 }
 
 /** Returns the nodes and agents that an event concerns. */
@@ -222,6 +222,7 @@ export function mentions(event: EventView): { nodes: string[]; agents: string[] 
   const nodes = references.flatMap((part) => ("node" in part ? [part.node] : []));
   return {
     nodes: [...new Set(isClusterChange(event) ? nodes : [event.origin, ...nodes])],
-    agents: event.fact.names ?? references.flatMap((part) => ("agent" in part ? [part.agent] : [])),
+    agents:
+      event.payload.names ?? references.flatMap((part) => ("agent" in part ? [part.agent] : [])),
   };
 }

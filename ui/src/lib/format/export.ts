@@ -4,7 +4,7 @@ import type { EventRecord } from "$lib/ipc/bindings";
 
 import { recordOf } from "./event";
 
-const CSV_HEADER = ["origin", "seq", "time", "kind", "type", "correlation", "parent", "fact"];
+const CSV_HEADER = ["origin", "seq", "time", "kind", "type", "correlation", "parent", "payload"];
 
 /** Serializes events as JSON, one on each line. */
 export function toNdjson(events: readonly EventRecord[]): string {
@@ -13,17 +13,17 @@ export function toNdjson(events: readonly EventRecord[]): string {
 
 /** Serializes events as CSV, one in each row. */
 export function toCsv(events: readonly EventRecord[]): string {
-  const row = ({ origin, seq, stamp, fact }: EventRecord) => {
-    const report = fact.kind === "reported" ? fact : undefined;
+  const row = ({ origin, seq, stamp, payload }: EventRecord) => {
+    const report = payload.kind === "reported" ? payload : undefined;
     return [
       origin,
       String(seq),
       new Date(stamp.wall).toISOString(),
-      fact.kind,
+      payload.kind,
       report?.type ?? "",
       report?.correlation ?? "",
       report?.parent ?? "",
-      JSON.stringify(fact),
+      JSON.stringify(payload),
     ];
   };
   return csvOf([CSV_HEADER, ...events.map(row)]);

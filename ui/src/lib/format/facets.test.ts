@@ -43,7 +43,7 @@ test("exports have one event on each line, quoted where needed", () => {
 
   expect(JSON.parse(toNdjson([record]))).toEqual(record);
   const [head, row] = toCsv([record]).split("\r\n");
-  expect(head).toBe("origin,seq,time,kind,type,correlation,parent,fact");
+  expect(head).toBe("origin,seq,time,kind,type,correlation,parent,payload");
   expect(row).toContain('n1,1,1970-01-01T00:00:00.000Z,reported,shop.order,,,"{""kind""');
 });
 
@@ -61,6 +61,6 @@ function reported(type: string): Extract<EventKind, { kind: "reported" }> {
   return { kind: "reported", type, body: {} };
 }
 
-function event(wall: number, fact: EventKind): EventRecord {
-  return { origin: "n1", seq: 1, stamp: { wall, counter: 0, node: "n1" }, actor: null, fact };
+function event(wall: number, payload: EventKind): EventRecord {
+  return { origin: "n1", seq: 1, stamp: { wall, counter: 0, node: "n1" }, actor: null, payload };
 }

@@ -6,19 +6,22 @@ import { type Fold, foldEvents, lineOf } from "./fold";
 import { sentenceText } from "./sentence";
 
 let seq = 0;
-function event(origin: string, seconds: number, fact: EventView["fact"]): EventView {
+function event(origin: string, seconds: number, payload: EventView["payload"]): EventView {
   const stamp = { wall: seconds * 1_000, counter: 0, node: origin };
-  return { origin, seq: (seq += 1), stamp, actor: null, fact, sentence: sentenceOf(fact) };
+  return { origin, seq: (seq += 1), stamp, actor: null, payload, sentence: sentenceOf(payload) };
 }
 
 /** Stand-in for the sentence of the node. */
-function sentenceOf(fact: EventKind): Sentence {
-  if (fact.kind === "reported") return [fact.type];
-  if ((fact.kind === "alert_raised" || fact.kind === "alert_cleared") && "node" in fact.subject) {
-    return [`${fact.kind} on `, fact.subject, ": value"];
+function sentenceOf(payload: EventKind): Sentence {
+  if (payload.kind === "reported") return [payload.type];
+  if (
+    (payload.kind === "alert_raised" || payload.kind === "alert_cleared") &&
+    "node" in payload.subject
+  ) {
+    return [`${payload.kind} on `, payload.subject, ": value"];
   }
-  if (fact.kind === "agent_exited") return [`${fact.name} ${fact.next}`];
-  return "name" in fact ? [`${fact.kind} ${fact.name}`] : [fact.kind];
+  if (payload.kind === "agent_exited") return [`${payload.name} ${payload.next}`];
+  return "name" in payload ? [`${payload.kind} ${payload.name}`] : [payload.kind];
 }
 
 const member = (kind: "member_up" | "member_suspected", node: string): EventKind => ({

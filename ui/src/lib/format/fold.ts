@@ -72,8 +72,8 @@ function isWithinGap(burst: Burst, event: EventRecord): boolean {
 }
 
 /** Agent of an event; null if the event is about several, or none. */
-const agentOf = ({ fact }: EventRecord): string | null =>
-  fact.names === undefined && "name" in fact ? fact.name : null;
+const agentOf = ({ payload }: EventRecord): string | null =>
+  payload.names === undefined && "name" in payload ? payload.name : null;
 
 /** Maximum number of agents that get a line each, and of computers that one line names. */
 const MAX_NAMED = 3;
@@ -107,7 +107,7 @@ function splitBurst(burst: Burst): Fold[] {
   }
   return parts.flatMap((part) => {
     const agentBursts = byAgent(part);
-    const hasGroupEvent = part.some(({ fact }) => fact.names !== undefined);
+    const hasGroupEvent = part.some(({ payload }) => payload.names !== undefined);
     return agentBursts.length <= MAX_NAMED && !hasGroupEvent
       ? agentBursts.map(toFold)
       : [toFold(part)];
@@ -115,10 +115,10 @@ function splitBurst(burst: Burst): Fold[] {
 }
 
 /** Returns `true` if an event reports the failure of an agent, or the effect of an outage on it. */
-const isDisruption = ({ fact }: EventRecord): boolean =>
-  fact.kind === "claim_lost" ||
-  (fact.kind === "agent_placed" && fact.reason === "node_down") ||
-  (fact.kind === "agent_exited" && fact.next === "failed");
+const isDisruption = ({ payload }: EventRecord): boolean =>
+  payload.kind === "claim_lost" ||
+  (payload.kind === "agent_placed" && payload.reason === "node_down") ||
+  (payload.kind === "agent_exited" && payload.next === "failed");
 
 function toFold(events: Burst): Fold {
   if (events.length === 1) return foldOf(events[0]);
@@ -128,65 +128,65 @@ function toFold(events: Burst): Fold {
 
 /** Groups events by agent. Every event about an agent has a name. */
 const byAgent = (events: readonly EventView[]): Burst[] => [
-  ...groupBy(events.flatMap(splitByAgent), ({ fact }) =>
-    "name" in fact ? fact.name : null,
+  ...groupBy(events.flatMap(splitByAgent), ({ payload }) =>
+    "name" in payload ? payload.name : null,
   ).values(),
 ];
 
 const isAboutAgents = (event: EventRecord) => ["agents", "failed"].includes(topicOf(event));
 
 /** Returns the key by which events are folded. */
-function topicOf({ origin, fact }: EventRecord): string {
-  switch (fact.kind) {
+function topicOf({ origin, payload }: EventRecord): string {
+  switch (payload.kind) {
     case "member_up":
     case "member_suspected":
     case "member_down":
       return "connection";
     case "alert_raised":
     case "alert_cleared":
-      if (fact.rule === "node_lost" || fact.rule === "no_quorum") return "connection";
-      return `${fact.kind} ${ruleKey(fact.rule)}`;
+      if (payload.rule === "node_lost" || payload.rule === "no_quorum") return "connection";
+      return `${payload.kind} ${ruleKey(payload.rule)}`;
     case "agent_exited":
-      return fact.next === "failed" ? "failed" : "agents";
+      return payload.next === "failed" ? "failed" : "agents";
     case "agent_start_requested":
     case "agent_placed":
     case "agent_started":
     case "claim_lost":
       return "agents";
     case "reported":
-      return `${origin} ${fact.type}`;
+      return `${origin} ${payload.type}`;
     case "node_started":
-      return `${fact.kind} ${fact.version}`;
+      return `${payload.kind} ${payload.version}`;
     default:
-      return JSON.stringify([origin, { ...fact, times: undefined, since: undefined }]);
+      return JSON.stringify([origin, { ...payload, times: undefined, since: undefined }]);
   }
 }
 
 /** Returns the line for a fold. */
 export function lineOf({ events }: Fold): Line {
   const [newest] = events;
-  const { fact } = newest;
+  const { payload } = newest;
   const line = singleLine(newest);
-  if (events.length === 1 && fact.names === undefined) return line;
+  if (events.length === 1 && payload.names === undefined) return line;
   if (topicOf(newest) === "connection") return connectionLine(newest, events);
-  if (fact.kind === "alert_raised" || fact.kind === "alert_cleared") {
+  if (payload.kind === "alert_raised" || payload.kind === "alert_cleared") {
     const subjects = subjectsOf(events);
     if (subjects.length > 1) {
       // The sentence of an alert is its title, its subject, and then its value.
       const title = newest.sentence.slice(0, 1);
-      const noun = "node" in fact.subject ? "computer" : Object.keys(fact.subject).join();
+      const noun = "node" in payload.subject ? "computer" : Object.keys(payload.subject).join();
       return { ...line, parts: [...title, ...listOrCount(subjects, noun)] };
     }
   }
-  if (fact.kind === "node_started") {
+  if (payload.kind === "node_started") {
     const nodes = [...new Set(events.map(({ origin }) => origin))];
     const names = joinList(nodes.map((node): SentencePart => ({ node })));
     const subject = nodes.length > MAX_NAMED ? [`${count(nodes.length)} computers`] : names;
     if (nodes.length > 1)
-      return { ...line, parts: [...subject, ` started, version ${fact.version}`] };
+      return { ...line, parts: [...subject, ` started, version ${payload.version}`] };
   }
   if (!isAboutAgents(newest)) {
-    const description = fact.kind === "reported" ? [fact.type] : newest.sentence;
+    const description = payload.kind === "reported" ? [payload.type] : newest.sentence;
     return { ...line, parts: [...description, ` (${count(countOccurrences(events))} times)`] };
   }
   const agents = byAgent(events);
@@ -199,8 +199,8 @@ function singleLine(event: EventView): Line {
 
 /** Returns the distinct subjects (nodes, agents or schedules) of the alerts in `events`. */
 function subjectsOf(events: readonly EventRecord[]): SentencePart[] {
-  const subjects = events.flatMap(({ fact }) =>
-    fact.kind === "alert_raised" || fact.kind === "alert_cleared" ? [fact.subject] : [],
+  const subjects = events.flatMap(({ payload }) =>
+    payload.kind === "alert_raised" || payload.kind === "alert_cleared" ? [payload.subject] : [],
   );
   return [...groupBy(subjects, subjectKey).values()].flatMap(([subject]) =>
     "cluster" in subject ? [] : [subject],
@@ -209,7 +209,7 @@ function subjectsOf(events: readonly EventRecord[]): SentencePart[] {
 
 /** Counts the occurrences that `events` stand for. */
 const countOccurrences = (events: readonly EventRecord[]) =>
-  events.reduce((times, { fact }) => times + (fact.times ?? 1), 0);
+  events.reduce((times, { payload }) => times + (payload.times ?? 1), 0);
 
 /** Summarizes the events of many agents in one line. `agents` holds one burst per agent. */
 function summarizeAgents(failed: boolean, agents: readonly Burst[]): Line {
@@ -217,20 +217,20 @@ function summarizeAgents(failed: boolean, agents: readonly Burst[]): Line {
     agents.filter((agentEvents) => agentEvents.some(test)).length;
   const agentsText = `${count(agents.length)} agents`;
   if (failed) return { tone: "bad", label: "Failed", parts: [`${agentsText} keep crashing`] };
-  const duplicateCount = countAgentsWith(({ fact }) => fact.kind === "claim_lost");
+  const duplicateCount = countAgentsWith(({ payload }) => payload.kind === "claim_lost");
   if (duplicateCount > 0) {
     const text = `${count(duplicateCount)} agents ran twice during a network split. Duplicates were stopped.`;
     return { tone: "idle", label: "Resolved", parts: [text] };
   }
   const movedCount = countAgentsWith(
-    ({ fact }) => fact.kind === "agent_placed" && fact.reason === "node_down",
+    ({ payload }) => payload.kind === "agent_placed" && payload.reason === "node_down",
   );
   if (movedCount > 0) {
     const text = `${count(movedCount)} agents restarted on other computers: theirs went offline`;
     return { tone: "moving", label: "Moved", parts: [text] };
   }
-  const startedCount = agents.filter(([{ fact }]) => fact.kind === "agent_started").length;
-  const stoppedCount = agents.filter(([{ fact }]) => fact.kind === "agent_exited").length;
+  const startedCount = agents.filter(([{ payload }]) => payload.kind === "agent_started").length;
+  const stoppedCount = agents.filter(([{ payload }]) => payload.kind === "agent_exited").length;
   const tone = startedCount + stoppedCount < agents.length ? "moving" : "ok";
   if (startedCount === agents.length)
     return { tone, label: "Started", parts: [`${agentsText} started`] };
@@ -261,19 +261,19 @@ function connectionLine(newest: EventView, events: readonly EventRecord[]): Line
   let outageCount = 1;
   let from = newest.stamp.wall;
   let until: number | undefined;
-  for (const { origin, fact, stamp } of events) {
-    if (fact.kind === "member_up") {
+  for (const { origin, payload, stamp } of events) {
+    if (payload.kind === "member_up") {
       // Events are newest first: a node that went down again later does not count as up.
-      if (!reports.some(({ reporter, subject }) => reporter === origin && subject === fact.node))
-        recoveredNodes.add(fact.node);
+      if (!reports.some(({ reporter, subject }) => reporter === origin && subject === payload.node))
+        recoveredNodes.add(payload.node);
       until ??= stamp.wall;
-    } else if (fact.kind === "member_down" || fact.kind === "member_suspected") {
-      wasLost ||= fact.kind === "member_down";
-      reports.push({ reporter: origin, subject: fact.node });
-      outageCount = Math.max(outageCount, fact.times ?? 1);
-      from = Math.min(from, fact.since ?? stamp.wall);
-    } else if (fact.kind === "alert_raised") {
-      wasLost ||= fact.rule === "node_lost";
+    } else if (payload.kind === "member_down" || payload.kind === "member_suspected") {
+      wasLost ||= payload.kind === "member_down";
+      reports.push({ reporter: origin, subject: payload.node });
+      outageCount = Math.max(outageCount, payload.times ?? 1);
+      from = Math.min(from, payload.since ?? stamp.wall);
+    } else if (payload.kind === "alert_raised") {
+      wasLost ||= payload.rule === "node_lost";
     }
   }
   const [latestReport] = reports;

@@ -75,7 +75,7 @@ test("agent without a phase is stopped or unplaced, by its intent", () => {
 
 test("address of an agent has the port of the panel, and replicas share one", () => {
   const health = { path: null, every_ms: 5_000, failures: 3 };
-  const ports: Port[] = [{ name: "web", speaks: "http", number: null, health }];
+  const ports: Port[] = [{ name: "web", protocol: "http", number: null, health }];
   const photos = { id: "photos", replica_of: null, ports };
   const address = { host: "photos.localhost:4703", url: "http://photos.localhost:4703" };
 
@@ -83,7 +83,7 @@ test("address of an agent has the port of the panel, and replicas share one", ()
   expect(addressOf({ id: "photos.1", replica_of: "photos", ports }, "4703")).toEqual(address);
   expect(addressOf({ ...photos, ports: [] }, "4703")).toBeUndefined();
 
-  const tcp: Port = { name: "tcp", speaks: "tcp", number: 5_432, health };
+  const tcp: Port = { name: "tcp", protocol: "tcp", number: 5_432, health };
   expect(addressOf({ ...photos, ports: [tcp, ...ports] }, "4703")).toEqual(address);
   expect(addressOf({ ...photos, ports: [tcp] })?.url).toBe("localhost:5432");
 

@@ -5,8 +5,14 @@ import type { EventRecord } from "$lib/ipc/bindings";
 import { resultOf } from "./result";
 
 let seq = 0;
-const event = (fact: object, origin = "00a1") =>
-  ({ origin, seq: (seq += 1), stamp: { wall: seq }, actor: null, fact }) as unknown as EventRecord;
+const event = (payload: object, origin = "00a1") =>
+  ({
+    origin,
+    seq: (seq += 1),
+    stamp: { wall: seq },
+    actor: null,
+    payload,
+  }) as unknown as EventRecord;
 
 test("result of an action is the first outcome of its subject", () => {
   const start = event({ kind: "agent_start_requested", name: "web" });

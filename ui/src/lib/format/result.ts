@@ -29,7 +29,7 @@ const RESULT_RULES: Partial<Record<Kind, ResultRule>> = {
  * such event is known, or if a later action on the same subject precedes it.
  */
 export function resultOf<E extends EventRecord>(action: E, events: readonly E[]): E | undefined {
-  const rule = RESULT_RULES[action.fact.kind];
+  const rule = RESULT_RULES[action.payload.kind];
   if (rule === undefined) return undefined;
   const { subjectField, kinds } = rule;
   const subject = subjectOf(action, subjectField);
@@ -38,13 +38,13 @@ export function resultOf<E extends EventRecord>(action: E, events: readonly E[])
     .find(
       (event) =>
         (subjectOf(event, subjectField) === subject ||
-          event.fact.names?.includes(String(subject))) &&
-        (kinds.includes(event.fact.kind) ||
-          RESULT_RULES[event.fact.kind]?.subjectField === subjectField),
+          event.payload.names?.includes(String(subject))) &&
+        (kinds.includes(event.payload.kind) ||
+          RESULT_RULES[event.payload.kind]?.subjectField === subjectField),
     );
-  return nextEvent && kinds.includes(nextEvent.fact.kind) ? nextEvent : undefined;
+  return nextEvent && kinds.includes(nextEvent.payload.kind) ? nextEvent : undefined;
 }
 
-function subjectOf({ origin, fact }: EventRecord, field: ResultRule["by"]): unknown {
-  return fact.kind === "drained" ? origin : (fact as Record<string, unknown>)[field];
+function subjectOf({ origin, payload }: EventRecord, field: ResultRule["by"]): unknown {
+  return payload.kind === "drained" ? origin : (payload as Record<string, unknown>)[field];
 }

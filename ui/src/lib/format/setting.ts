@@ -6,7 +6,7 @@ import type {
   SettingKindView,
   SettingLayer,
   SettingTarget,
-  SettingsHow,
+  SettingsChangeKind,
 } from "$lib/ipc/bindings";
 
 export const LAYERS = {
@@ -50,7 +50,7 @@ export function formatTarget(target: SettingTarget, nodeName: (id: string) => st
   return target === "cluster" ? "for all nodes" : `for ${nodeName(target.node)}`;
 }
 
-export function describeChangeKind(changeKind: SettingsHow): string {
+export function describeChangeKind(changeKind: SettingsChangeKind): string {
   if (changeKind === "changed") return "Changed";
   return changeKind === "reset" ? "Reset" : `Rolled back to ${changeKind.rolled_back.to}`;
 }

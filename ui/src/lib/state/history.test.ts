@@ -12,7 +12,7 @@ const event = (seq: number): EventView => ({
   stamp: { wall: seq, counter: 0, node: "a" },
   actor: null,
   sentence: [],
-  fact: { kind: "agent_started", name: "greeter" },
+  payload: { kind: "agent_started", name: "greeter" },
 });
 
 test("node that was restarted shows its stored events, and how long they are kept", async () => {

@@ -32,7 +32,7 @@ export class Past {
   events = $derived.by(() => {
     const eventsByKey = new Map(this.#olderEvents.map((event) => [eventKey(event), event]));
     for (const event of cluster.events) {
-      if (this.#kinds?.has(event.fact.kind) ?? true) eventsByKey.set(eventKey(event), event);
+      if (this.#kinds?.has(event.payload.kind) ?? true) eventsByKey.set(eventKey(event), event);
     }
     return [...eventsByKey.values()].sort(byStamp);
   });

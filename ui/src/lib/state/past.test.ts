@@ -12,7 +12,7 @@ const event = (seq: number): EventView => ({
   stamp: { wall: seq, counter: 0, node: "a" },
   actor: null,
   sentence: [],
-  fact: { kind: "agent_started", name: `worker.${seq}` },
+  payload: { kind: "agent_started", name: `worker.${seq}` },
 });
 
 const cursorOf = (args: unknown) => (args as { before?: string }).before;

@@ -29,7 +29,7 @@ class Rebalance {
   readonly #isLive = $derived(link().kind === "live");
   /** Key of the latest event that started, paused, resumed or ended a plan; empty without one. */
   readonly #lastChangeKey = $derived.by(() => {
-    const event = cluster.arrived.findLast(({ fact }) => fact.kind === "rebalance_set");
+    const event = cluster.arrived.findLast(({ payload }) => payload.kind === "rebalance_set");
     return event === undefined ? "" : eventKey(event);
   });
   #timer: ReturnType<typeof setTimeout> | undefined;

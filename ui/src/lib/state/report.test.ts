@@ -19,10 +19,10 @@ test("report has no environment, files or messages of agents", () => {
   ]);
 
   const stamp = { wall: 1, counter: 0, node: "a" };
-  const fact = { kind: "reported", type: "shop.paid", body: { card: "4" } } as const;
-  expect(publicPart({ origin: "a", seq: 1, stamp, actor: null, fact })).toEqual({
+  const payload = { kind: "reported", type: "shop.paid", body: { card: "4" } } as const;
+  expect(publicPart({ origin: "a", seq: 1, stamp, actor: null, payload })).toEqual({
     ...{ origin: "a", seq: 1, stamp },
-    fact: { kind: "reported" },
+    payload: { kind: "reported" },
   });
 });
 

@@ -73,7 +73,7 @@ export function withoutPrivate(value: unknown): unknown {
 }
 
 /** Returns an event with only its `PUBLIC_FIELDS`, which omits texts of applications and people. */
-export function publicPart({ origin, seq, stamp, fact }: EventRecord): unknown {
-  const publicEntries = Object.entries(fact).filter(([field]) => PUBLIC_FIELDS.includes(field));
-  return { origin, seq, stamp, fact: Object.fromEntries(publicEntries) as unknown };
+export function publicPart({ origin, seq, stamp, payload }: EventRecord): unknown {
+  const publicEntries = Object.entries(payload).filter(([field]) => PUBLIC_FIELDS.includes(field));
+  return { origin, seq, stamp, payload: Object.fromEntries(publicEntries) as unknown };
 }

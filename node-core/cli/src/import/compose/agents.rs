@@ -128,7 +128,7 @@ fn set_ports(
     // Put HTTP ports first, because the program gets the first port as `PORT`.
     ports.sort_by_key(|port| !port.speaks_http);
     for ServicePort { number, published, speaks_http, is_shared } in ports {
-        let has_web = spec.ports.iter().any(|port| port.speaks == PortProtocol::Http);
+        let has_web = spec.ports.iter().any(|port| port.protocol == PortProtocol::Http);
         let is_unprivileged = number >= FIRST_UNPRIVILEGED_PORT;
         // An agent has at most one HTTP port. A port that other services connect to stays a TCP
         // port, unless its number is privileged.
@@ -149,14 +149,14 @@ fn set_ports(
             let text = format!("localhost:{published} is now {address}");
             note(ImportNoteKind::Changed, text);
         }
-        let (port, speaks) = if is_web {
+        let (port, protocol) = if is_web {
             ("web".to_owned(), PortProtocol::Http)
         } else {
             owners.insert(number, name.clone());
             (format!("tcp-{number}"), PortProtocol::Tcp)
         };
         let number = Some(number);
-        spec.ports.push(Port { name: port, speaks, number, ..Port::default() });
+        spec.ports.push(Port { name: port, protocol, number, ..Port::default() });
         spec.limits.start_ms = SERVER_START_MS;
     }
 }
@@ -169,7 +169,7 @@ fn set_health(service: &mut ComposeService, notes: &mut ImportNotes) {
     spec.limits.start_ms = spec.limits.start_ms.max(health.start_ms);
     let (number, path) = health.request.clone().unzip();
     let is_requested =
-        |port: &&mut Port| port.speaks == PortProtocol::Http && port.number == number;
+        |port: &&mut Port| port.protocol == PortProtocol::Http && port.number == number;
     if let Some(port) = spec.ports.iter_mut().find(is_requested) {
         port.health = HealthCheck { path, ..health.check.clone() };
         return;
@@ -191,7 +191,7 @@ fn set_hosts(services: &mut [ComposeService], notes: &mut ImportNotes) {
     let mut targets: Vec<(String, Vec<u16>, Option<Name>)> = Vec::new();
     for ComposeService { hosts, spec, .. } in &*services {
         let ports: Vec<u16> = spec.ports.iter().filter_map(Port::tcp_number).collect();
-        let serves_http = spec.ports.iter().any(|port| port.speaks == PortProtocol::Http);
+        let serves_http = spec.ports.iter().any(|port| port.protocol == PortProtocol::Http);
         let http_agent = serves_http.then(|| spec.name.clone());
         targets.extend(hosts.iter().map(|host| (host.clone(), ports.clone(), http_agent.clone())));
     }

@@ -256,7 +256,7 @@ impl ServiceReader<'_> {
                 "replicas" => spec.replicas = parse_value(value)?,
                 "restart_policy" | "resources" => {}
                 key => {
-                    self.note_unsupported(name, &format!("deploy.{key}"), "it is for Docker Swarm")
+                    self.note_unsupported(name, &format!("deploy.{key}"), "it is for Docker Swarm");
                 }
             }
         }

@@ -112,7 +112,7 @@ fn normalize_path(path: &Path) -> PathBuf {
                 normalized.pop();
             }
             Component::Prefix(_) | Component::RootDir | Component::Normal(_) => {
-                normalized.push(part)
+                normalized.push(part);
             }
         }
     }

@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, time::Duration};
 
 use covey_types::{
     agent::{AgentPhase, ExitReason},
-    event::PlacedFor,
+    event::PlacementReason,
     ids::Name,
     metadata::Metadata,
     name_claim::Precedence,
@@ -27,11 +27,11 @@ fn thousand_crashes_are_aggregated_into_few_events() {
     let events = store.events();
     assert!(events.len() < 50, "{} events", events.len());
     for expected_kind in [exited("a", AgentPhase::BackingOff), placed("a"), started("a")] {
-        let matching_events = events.iter().filter(|kind| *kind.known() == expected_kind);
+        let matching_events = events.iter().filter(|kind| *kind.base_kind() == expected_kind);
         assert_eq!(matching_events.map(times).sum::<u64>(), 1_000, "{expected_kind:?}");
     }
     assert_eq!(
-        events.last().map(EventKind::known),
+        events.last().map(EventKind::base_kind),
         Some(&started("a")),
         "the last event is not aggregated"
     );
@@ -95,7 +95,7 @@ impl Store {
 
     /// Returns the events recorded since the last call.
     fn events(&mut self) -> Vec<EventKind> {
-        self.sync().iter().map(|event| event.fact.clone()).collect()
+        self.sync().iter().map(|event| event.payload.clone()).collect()
     }
 }
 
@@ -112,7 +112,7 @@ fn started(agent: &str) -> EventKind {
 }
 
 fn placed(agent: &str) -> EventKind {
-    EventKind::AgentPlaced { name: name(agent), reason: PlacedFor::Restart }
+    EventKind::AgentPlaced { name: name(agent), reason: PlacementReason::Restart }
 }
 
 fn exited(agent: &str, next: AgentPhase) -> EventKind {

@@ -86,7 +86,7 @@ impl Store {
 fn change(seq: u64) -> Arc<EventRecord> {
     let stamp = Stamp { wall: Wall(seq), counter: 0, node: GROUP };
     let kind = EventKind::CounterCreated { counter: Name::new("hits").unwrap() };
-    Arc::new(EventRecord { origin: GROUP, seq, stamp, actor: Some(ME), fact: kind })
+    Arc::new(EventRecord { origin: GROUP, seq, stamp, actor: Some(ME), payload: kind })
 }
 
 fn numbers(events: &[Arc<EventRecord>]) -> Vec<u64> {

@@ -27,8 +27,8 @@ fn own_events_are_recovered_and_numbering_continues_above_them() {
 
     let new_events = store.sync();
     assert_eq!(numbers(&new_events), [33, 34]);
-    assert_eq!(new_events[0].fact, EventKind::EventsLost { from: 4, to: 32 });
-    assert_eq!(new_events[1].fact, started());
+    assert_eq!(new_events[0].payload, EventKind::EventsLost { from: 4, to: 32 });
+    assert_eq!(new_events[1].payload, started());
     store.advance(Duration::from_secs(1));
     store.events.on_timeout(store.now, &mut store.out);
     let Some(Publication::Events(pushed_events)) = store.take_publications().pop() else {
@@ -134,7 +134,7 @@ fn store_numbering_from(from: u64) -> Store {
 
 fn loss_event(origin: NodeId, from: u64, seq: u64) -> Arc<EventRecord> {
     let template = EventRecord::clone(&event(origin, seq, None));
-    Arc::new(EventRecord { fact: EventKind::EventsLost { from, to: seq - 1 }, ..template })
+    Arc::new(EventRecord { payload: EventKind::EventsLost { from, to: seq - 1 }, ..template })
 }
 
 fn started() -> EventKind {
@@ -170,7 +170,8 @@ impl Store {
 
     fn take_reported_losses(&mut self) -> Vec<u64> {
         self.collect_effects();
-        let last = |effect| if let Effect::Forgotten { last } = effect { Some(last) } else { None };
+        let last =
+            |effect| if let Effect::OwnEventsLost { last } = effect { Some(last) } else { None };
         std::mem::take(&mut self.effects).into_iter().filter_map(last).collect()
     }
 

@@ -170,7 +170,7 @@ fn digest_exchange_lists_only_differing_groups() {
 
     let comparison = messages.iter().find_map(|(_, message)| {
         let SyncMessage::Compare { digest, .. } = message else { return None };
-        Some((digest.groups.clone(), digest.holdings.len()))
+        Some((digest.groups.clone(), digest.nodes.len()))
     });
     assert_eq!(comparison, Some((vec![1], 1)));
     assert_eq!(a.digest(), b.digest());

@@ -144,10 +144,10 @@ impl Replica {
                 | NodeRecordKey::Breaches
                 | NodeRecordKey::Later(_)
                 | NodeRecordKey::StartFailure(_)
-                | NodeRecordKey::Moved(_)
-                | NodeRecordKey::Kept(_)
+                | NodeRecordKey::Forwarding(_)
+                | NodeRecordKey::Snapshot(_)
                 | NodeRecordKey::Data(_)
-                | NodeRecordKey::Moves
+                | NodeRecordKey::Migration
                 | NodeRecordKey::Agent(_)
                 | NodeRecordKey::Joined { .. } => None,
             })

@@ -33,10 +33,13 @@ fn setting_the_same_members_twice_has_no_effect() {
 
 fn roster_of(peers: u8) -> Roster {
     let key = SigningKey::from_bytes(&[7; 32]);
-    let own_certificate = Certificate::found(&key, ME, Wall(1));
+    let own_certificate = Certificate::for_founder(&key, ME, Wall(1));
     let admin = SigningKey::from_bytes(&[8; 32]);
-    let admin_certificate =
-        Certificate::found(&key, covey_types::NodeId(admin.verifying_key().to_bytes()), Wall(1));
+    let admin_certificate = Certificate::for_founder(
+        &key,
+        covey_types::NodeId(admin.verifying_key().to_bytes()),
+        Wall(1),
+    );
     let mut shared = SharedValues::default();
     for number in 1..=peers {
         let certificate =

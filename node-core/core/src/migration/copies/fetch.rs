@@ -54,11 +54,12 @@ impl SnapshotCopies {
         let local_snapshot = self
             .snapshots
             .get(name)
-            .filter(|local_snapshot| is_same_generation(&local_snapshot.kept));
+            .filter(|local_snapshot| is_same_generation(&local_snapshot.version));
         let live_holders = holders.iter().filter(|(_, node)| view.membership.is_present(*node));
         let newest_remote = live_holders.max().copied();
         if let Some(local_snapshot) = local_snapshot
-            && newest_remote.is_none_or(|(remote_version, _)| remote_version <= local_snapshot.kept)
+            && newest_remote
+                .is_none_or(|(remote_version, _)| remote_version <= local_snapshot.version)
         {
             return restore(name, epoch, self.me, local_snapshot.state.clone(), out);
         }
@@ -66,7 +67,7 @@ impl SnapshotCopies {
             let backup_node =
                 holders.iter().max().map(|(_, backup_node)| backup_node).or(failed.first());
             if let Some(backup_node) = backup_node {
-                out.event(EventKind::StateLost { name: name.clone(), keeper: *backup_node });
+                out.event(EventKind::StateLost { name: name.clone(), snapshot_node: *backup_node });
             }
             return out.effect(Effect::RestoreAgent { name: name.clone(), epoch, state: None });
         };
@@ -95,6 +96,6 @@ pub(super) fn restore(
     state: AgentState,
     out: &mut Outbox,
 ) {
-    out.event(EventKind::StateRestored { name: name.clone(), keeper: backup_node });
+    out.event(EventKind::StateRestored { name: name.clone(), snapshot_node: backup_node });
     out.effect(Effect::RestoreAgent { name: name.clone(), epoch, state: Some(state) });
 }

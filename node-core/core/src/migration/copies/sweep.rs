@@ -18,8 +18,11 @@ impl SnapshotCopies {
     /// agents that run here.
     pub(super) fn sweep(&mut self, view: LocalView<'_>, out: &mut Outbox) {
         self.backup_nodes.expire(view.now.at);
-        let versions: Vec<(Name, SnapshotVersion)> =
-            self.snapshots.iter().map(|(name, snapshot)| (name.clone(), snapshot.kept)).collect();
+        let versions: Vec<(Name, SnapshotVersion)> = self
+            .snapshots
+            .iter()
+            .map(|(name, snapshot)| (name.clone(), snapshot.version))
+            .collect();
         for (name, version) in versions {
             let desired = desired_state(view.gossip, &name);
             let is_current = desired.is_some_and(|desired_agent| {

@@ -95,7 +95,7 @@ fn failure_rate_of_few_calls_raises_nothing() {
 fn repeated_exits_raise_and_clear() {
     let mut judge = AlertEvaluator::new(ME);
     let mut breaches_at = |second: u64, ended: u64| {
-        let vitals = agent_vitals(|a| a.ended = ended);
+        let vitals = agent_vitals(|a| a.crashes = ended);
         judge.judge(at(second), &vitals, &Values::default())
     };
     assert_eq!(breaches_at(0, 7), [], "crashes before the window are not counted");
@@ -114,8 +114,8 @@ fn repeated_exits_raise_and_clear() {
 fn restart_breach_lasts_while_no_instance_runs() {
     let mut judge = AlertEvaluator::new(ME);
     let values = Values::default();
-    judge.judge(at(0), &agent_vitals(|a| a.ended = 0), &values);
-    judge.judge(at(1), &agent_vitals(|a| a.ended = 3), &values);
+    judge.judge(at(0), &agent_vitals(|a| a.crashes = 0), &values);
+    judge.judge(at(1), &agent_vitals(|a| a.crashes = 3), &values);
 
     let breaches = judge.judge(at(2), &Vitals::default(), &values);
 
@@ -199,7 +199,7 @@ fn agent_vitals(change: impl FnOnce(&mut AgentVitals)) -> Vitals {
         name: Name::new("adder").unwrap(),
         mailbox: (0, 64),
         calls: (0, 0),
-        ended: 0,
+        crashes: 0,
     };
     change(&mut agent);
     node_vitals(|vitals| vitals.agents.push(agent))

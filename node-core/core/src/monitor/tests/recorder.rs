@@ -62,7 +62,7 @@ fn minute_is_emitted_when_complete() {
         minutes.iter().map(|minute| minute.at).collect::<Vec<_>>(),
         [START / 60, START / 60 + 1]
     );
-    let point = minutes[0].of[0].point(Metric::Cpu).unwrap();
+    let point = minutes[0].subjects[0].point(Metric::Cpu).unwrap();
     assert_eq!(point, Point { min: 0.0, mean: 29.5, max: 59.0, last: 59.0 });
 }
 

@@ -42,7 +42,7 @@ impl Node {
         let first_start = stored.profile.is_none();
         let profile = stored.profile.unwrap_or_else(|| {
             let certificate =
-                Certificate::found(&SigningKey::from_bytes(&out.seed()), me, now.wall);
+                Certificate::for_founder(&SigningKey::from_bytes(&out.seed()), me, now.wall);
             Profile::for_new_cluster(restore.default_name, certificate, now.wall)
         });
         let gossip = GossipState::new(now, me, stored.incarnation, stored.shared);

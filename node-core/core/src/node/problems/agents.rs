@@ -51,7 +51,7 @@ impl Node {
 /// Returns the problem of an agent that failed, or has not recovered from its exits.
 fn crash_problem(name: &Name, status: &AgentStatus, now: Wall) -> Option<ProblemView> {
     let age = |then: Wall| Duration::from_millis(now.0.saturating_sub(then.0));
-    let has_exited = status.ends.last().is_some_and(|end| age(*end) < RECENT_EXIT_WINDOW);
+    let has_exited = status.exit_times.last().is_some_and(|end| age(*end) < RECENT_EXIT_WINDOW);
     let is_unstable = match status.phase {
         AgentPhase::BackingOff => true,
         AgentPhase::Starting => has_exited,
@@ -68,7 +68,7 @@ fn crash_problem(name: &Name, status: &AgentStatus, now: Wall) -> Option<Problem
         (ProblemKind::AgentFailed, format!("{name} keeps crashing"))
     } else if is_unstable && is_unhealthy {
         (ProblemKind::AgentUnhealthy, format!("{name} fails its health check"))
-    } else if is_unstable && status.ends.len() >= CRASH_LOOP_EXITS {
+    } else if is_unstable && status.exit_times.len() >= CRASH_LOOP_EXITS {
         (ProblemKind::AgentRestarting, format!("{name} keeps crashing"))
     } else {
         return None;
@@ -81,7 +81,7 @@ fn crash_problem(name: &Name, status: &AgentStatus, now: Wall) -> Option<Problem
 /// Returns the reason of an exit, with the last line of output.
 fn exit_cause(exit: &AgentExit) -> String {
     match exit.tail.iter().map(|line| line.trim()).rfind(|line| !line.is_empty()) {
-        Some(line) => format!("{}: {}", exit.reason, Excerpt::of(line).as_str()),
+        Some(line) => format!("{}: {}", exit.reason, Excerpt::new(line).as_str()),
         None => exit.reason.to_string(),
     }
 }

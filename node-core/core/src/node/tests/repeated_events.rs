@@ -35,9 +35,9 @@ fn events_of_a_flapping_breaker_are_limited_per_minute() {
 #[test]
 fn changes_without_consensus_are_recorded_where_they_are_made() {
     let mut node = TestNode::start();
-    node.command(Command::Merged(CrdtCommand::Count { counter: name("hits"), by: -3 }));
+    node.command(Command::Crdt(CrdtCommand::Count { counter: name("hits"), by: -3 }));
     let write = |variable, reach, command| {
-        Command::Merged(CrdtCommand::Variable { variable: name(variable), reach, command })
+        Command::Crdt(CrdtCommand::Variable { variable: name(variable), reach, command })
     };
     let value = |text: &str| VariableCommand::Write { value: text.to_owned(), expected: None };
     let erase = || VariableCommand::Erase { expected: None };
@@ -52,8 +52,8 @@ fn changes_without_consensus_are_recorded_where_they_are_made() {
     let events: Vec<EventKind> = node.stored_events();
     let hits = EventKind::CounterChanged { counter: name("hits"), by: -3, value: "-3".to_owned() };
     let written_event = |variable, scope, (old, new): (Option<&str>, Option<&str>), removed| {
-        let old = old.map(Excerpt::of);
-        let new = new.map(Excerpt::of);
+        let old = old.map(Excerpt::new);
+        let new = new.map(Excerpt::new);
         EventKind::VariableWritten { variable: name(variable), scope, old, new, removed }
     };
     assert_eq!(
@@ -74,7 +74,7 @@ impl TestNode {
     fn stored_events(&mut self) -> Vec<EventKind> {
         self.sync();
         let kind = |record: &StoreRecord| {
-            if let StoreRecord::Event(event) = record { Some(event.fact.clone()) } else { None }
+            if let StoreRecord::Event(event) = record { Some(event.payload.clone()) } else { None }
         };
         self.disk.iter().filter_map(kind).collect()
     }

@@ -113,7 +113,7 @@ fn setting_change_is_recorded_before_the_response() {
     assert!(node.replies.is_empty());
     node.sync();
     assert_eq!(node.replies, [(Ticket(900), Ok(CommandOutcome::Done))]);
-    let is_change_event = |record: &StoreRecord| matches!(record, StoreRecord::Event(event) if event.fact == kind && event.actor == Some(event.origin));
+    let is_change_event = |record: &StoreRecord| matches!(record, StoreRecord::Event(event) if event.payload == kind && event.actor == Some(event.origin));
     assert!(node.disk.iter().any(is_change_event));
 }
 

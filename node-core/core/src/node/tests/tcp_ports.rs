@@ -109,6 +109,6 @@ fn start(spec: AgentSpec, replace: bool) -> Command {
 
 fn server(name: &str, number: Option<u16>) -> AgentSpec {
     let program = Program { command: vec!["server".to_owned()], ..Program::default() };
-    let port = Port { speaks: PortProtocol::Tcp, number, ..Port::default() };
+    let port = Port { protocol: PortProtocol::Tcp, number, ..Port::default() };
     AgentSpec { runtime: Runtime::Program(program), ports: vec![port], ..echo(name) }
 }

@@ -484,7 +484,7 @@ pub(super) fn lone_identity(number: u8, founded: Wall) -> LocalIdentity {
         founded,
         version: String::from("0.1.0"),
         os: String::from("linux"),
-        certificate: Certificate::found(&cluster_key, id(number), founded),
+        certificate: Certificate::for_founder(&cluster_key, id(number), founded),
         key: key(number),
         addresses: vec![format!("/memory/{number}")],
         members: [id(number)].into(),

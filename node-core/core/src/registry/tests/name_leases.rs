@@ -378,7 +378,7 @@ impl Group {
         )]
         let input = match effect {
             Effect::Claim { lock, claim, .. } => {
-                Some(Input::Lease { lock, claim, lease_update: LeaseUpdate::Over { holder: None } })
+                Some(Input::Lease { lock, claim, lease_update: LeaseUpdate::Lost { holder: None } })
             }
             Effect::ProposeNameLease { ticket, .. } => {
                 Some(Input::NameLeaseResponse { ticket, result: Err(NameCommandError::Unknown) })
@@ -470,7 +470,7 @@ impl World {
         let claim = NameClaim {
             name: name.clone(),
             holder: None,
-            over: None,
+            replaces_token: None,
             since: (Wall(5_000), 0),
             revision: 0,
             metadata: Metadata::new(),
@@ -490,7 +490,7 @@ impl World {
 
     fn deliver_expiry(&mut self) {
         let (claim, _) = self.group.claim.unwrap();
-        let lease_update = LeaseUpdate::Over { holder: None };
+        let lease_update = LeaseUpdate::Lost { holder: None };
         self.deliver(Input::Lease { lock: LockKey::names(ME), claim, lease_update });
         self.settle();
     }

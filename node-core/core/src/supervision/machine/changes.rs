@@ -77,7 +77,7 @@ impl Supervision {
     pub(super) fn on_record(&mut self, origin: NodeId, key: &NodeRecordKey, view: LocalView<'_>) {
         match key {
             NodeRecordKey::Agent(name) => self.on_status(origin, name, view),
-            NodeRecordKey::Moved(name) => self.holders.record_target(origin, name, view),
+            NodeRecordKey::Forwarding(name) => self.holders.record_target(origin, name, view),
             NodeRecordKey::Summary => {
                 self.assignments.record_sample(origin);
                 self.dirty.append(&mut self.waiting);
@@ -86,8 +86,8 @@ impl Supervision {
                 self.dirty.insert(name.clone());
             }
             NodeRecordKey::Claim(_)
-            | NodeRecordKey::Kept(_)
-            | NodeRecordKey::Moves
+            | NodeRecordKey::Snapshot(_)
+            | NodeRecordKey::Migration
             | NodeRecordKey::Joined(_)
             | NodeRecordKey::Views
             | NodeRecordKey::Breaches

@@ -8,7 +8,7 @@ use covey_types::{
     agent::{
         AgentExit, AgentPhase, AgentSpec, AgentStatus, ExitConsequence, ExitReason, PartitionClass,
     },
-    event::{EventKind, PlacedFor},
+    event::{EventKind, PlacementReason},
     ids::{Epoch, Name},
     lease::LockKey,
     time::Now,
@@ -78,12 +78,8 @@ impl Supervision {
             return self.report_all_stopped(out);
         }
         if hosted.status.phase == AgentPhase::Stopping {
-            let kind = EventKind::AgentExited {
-                name: name.clone(),
-                reason: exit.reason,
-                next: AgentPhase::Stopping,
-            };
-            out.event(kind);
+            let next = AgentPhase::Stopping;
+            out.event(EventKind::AgentExited { name: name.clone(), reason: exit.reason, next });
             if let Some(reason) = hosted.restart_reason
                 && !self.leaving
             {
@@ -101,8 +97,9 @@ impl Supervision {
             out.event(EventKind::AgentExited { name, reason, next: AgentPhase::Failed });
             return;
         }
-        let AgentStatus { ends, .. } = &mut hosted.status;
-        let consequence = ExitConsequence::from_exit(ends, now.wall, &hosted.spec.restart, &exit);
+        let AgentStatus { exit_times, .. } = &mut hosted.status;
+        let consequence =
+            ExitConsequence::from_exit(exit_times, now.wall, &hosted.spec.restart, &exit);
         let (next_phase, delay) = match consequence {
             ExitConsequence::Restart(delay) => {
                 hosted.status.restarts += 1;
@@ -126,7 +123,7 @@ impl Supervision {
             next: next_phase,
         });
         if consequence != ExitConsequence::Finish {
-            hosted.status.fell = out.epoch(now);
+            hosted.status.crash_epoch = out.epoch(now);
         }
         hosted.status.last_exit = Some(exit);
         set_phase(now, hosted, next_phase, out);
@@ -136,11 +133,11 @@ impl Supervision {
     pub(super) fn on_restart_due(&mut self, now: Now, name: &Name, out: &mut Outbox) {
         let Some(hosted) = self.hosted.get_mut(name) else { return };
         if hosted.status.phase == AgentPhase::BackingOff {
-            self.start_instance(now, name, PlacedFor::Restart, out);
+            self.start_instance(now, name, PlacementReason::Restart, out);
         } else if hosted.status.phase == AgentPhase::Failed {
             // Fills the exit history, so that the next exit parks the agent again unless the
             // instance outlives the window of the restart rule.
-            hosted.status.ends.fill(now.wall);
+            hosted.status.exit_times.fill(now.wall);
             hosted.status.restarts = hosted.status.restarts.saturating_add(1);
             // The conditions for running, such as a majority, are not checked for a parked agent.
             // The agent therefore passes through `BackingOff`, where `reconcile` checks them before
@@ -201,14 +198,15 @@ impl Supervision {
         now: Now,
         spec: Arc<AgentSpec>,
         generations: RangeInclusive<u64>,
-        reason: PlacedFor,
+        reason: PlacementReason,
         out: &mut Outbox,
     ) {
         // The loss of its node counts as an exit of the previous instance.
-        let fell = if reason == PlacedFor::NodeDown { out.epoch(now) } else { Epoch(0) };
+        let crash_epoch =
+            if reason == PlacementReason::NodeDown { out.epoch(now) } else { Epoch(0) };
         let name = spec.name.clone();
         let status = AgentStatus {
-            fell,
+            crash_epoch,
             ..self.initial_status(now, &name, &generations, AgentPhase::Starting)
         };
         let hosted =
@@ -236,8 +234,10 @@ impl Supervision {
             phase,
             since: now.wall,
             restarts: ended_status.map_or(0, |ended_status| ended_status.restarts),
-            ends: ended_status.map(|ended_status| ended_status.ends.clone()).unwrap_or_default(),
-            fell: Epoch(0),
+            exit_times: ended_status
+                .map(|ended_status| ended_status.exit_times.clone())
+                .unwrap_or_default(),
+            crash_epoch: Epoch(0),
             last_exit: ended_status.and_then(|ended_status| ended_status.last_exit.clone()),
         }
     }
@@ -247,7 +247,7 @@ impl Supervision {
         &mut self,
         now: Now,
         name: &Name,
-        reason: PlacedFor,
+        reason: PlacementReason,
         out: &mut Outbox,
     ) {
         let token = self.agent_leases.token(name, now.at);
@@ -279,13 +279,13 @@ impl Supervision {
         out: &mut Outbox,
     ) {
         let Some(hosted) = self.hosted.get_mut(name) else { return };
-        let restart_reason = replacement.is_some().then_some(PlacedFor::Requested);
+        let restart_reason = replacement.is_some().then_some(PlacementReason::Requested);
         let grace = hosted.spec.stop_grace();
         if let Some((spec, generation)) = replacement {
             hosted.spec = spec;
             hosted.status.generation = generation;
             hosted.status.restarts = 0;
-            hosted.status.ends.clear();
+            hosted.status.exit_times.clear();
         }
         self.end_instance(now, name, restart_reason, grace, out);
     }
@@ -296,7 +296,7 @@ impl Supervision {
         &mut self,
         now: Now,
         name: &Name,
-        restart_reason: Option<PlacedFor>,
+        restart_reason: Option<PlacementReason>,
         grace: Duration,
         out: &mut Outbox,
     ) {
@@ -338,14 +338,14 @@ impl Supervision {
             return;
         }
         match lease_update {
-            LeaseUpdate::Over { .. } if self.hosted.contains_key(name) => {
+            LeaseUpdate::Lost { .. } if self.hosted.contains_key(name) => {
                 self.stop_without_lease(now, name, out);
             }
             LeaseUpdate::Granted { .. } if self.leaving && !self.hosted.contains_key(name) => {
                 self.release(name, out);
             }
             // The next sweep requests the lease again.
-            LeaseUpdate::Over { .. } => {}
+            LeaseUpdate::Lost { .. } => {}
             LeaseUpdate::Granted { .. } => {
                 self.dirty.insert(name.clone());
             }

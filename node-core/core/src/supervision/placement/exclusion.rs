@@ -17,7 +17,7 @@ pub enum Exclusion {
     Absent,
     /// The node has not published its summary yet.
     #[error("not synced yet")]
-    Undescribed,
+    NoSummary,
     /// Observers host no agents.
     #[error("observers host no agents")]
     Observer,
@@ -69,10 +69,10 @@ pub enum Exclusion {
     StartFailure(String),
     /// An agent that must share the node runs elsewhere.
     #[error("{0}, which must run on the same node, does not run there")]
-    Far(Name),
+    Affinity(Name),
     /// An agent that must not share the node is there.
     #[error("{0}, which must run on a different node, runs there")]
-    Near(Name),
+    AntiAffinity(Name),
 }
 
 /// Returns the constraints that exclude `candidate` regardless of other agents; empty if the node
@@ -94,7 +94,7 @@ pub fn exclusions(
         violations.push(Exclusion::Cordoned);
     }
     let Some(summary) = candidate.summary else {
-        violations.push(Exclusion::Undescribed);
+        violations.push(Exclusion::NoSummary);
         return violations;
     };
     if candidate.agents >= summary.max_agents {

@@ -138,7 +138,7 @@ mod tests {
             Port { name: "ui".to_owned(), ..Port::default() },
             Port {
                 name: "tcp".to_owned(),
-                speaks: PortProtocol::Tcp,
+                protocol: PortProtocol::Tcp,
                 number: Some(free_port),
                 ..Port::default()
             },

@@ -246,7 +246,7 @@ impl DataFolders {
     /// Records that the folder may have changes that are in no snapshot, if the disk has room for that.
     pub(crate) fn mark_behind(&self, name: &Name) {
         let mark = |catalog: &mut Catalog| {
-            catalog.folder.iter_mut().for_each(|folder| folder.is_behind = true)
+            catalog.folder.iter_mut().for_each(|folder| folder.is_behind = true);
         };
         if let Err(error) = self.update(name, mark) {
             tracing::debug!(agent = %name, %error, "catalog does not record a failed snapshot");

@@ -142,7 +142,7 @@ impl Mailbox {
         let slot = instance.reserve_slot().ok_or(LocalCallError::Busy)?;
         let (reply, result) = oneshot::channel();
         let slot = Some(slot);
-        let begun = call.begun.clone();
+        let begun = call.start_signal.clone();
         let trace = call.trace;
         let waiter = MailboxWaiter { reply, slot, begun, trace };
         let rank = self.queue(call.priority, true, QueuedMessage::Call(line, waiter))?;
@@ -168,7 +168,7 @@ impl Mailbox {
         call: &LocalCall,
     ) -> Result<Bytes, LocalCallError> {
         let mut pending_answer = pending_answer?;
-        let Some(begun) = &call.begun else {
+        let Some(begun) = &call.start_signal else {
             return match timeout_at(call.deadline, &mut pending_answer.result).await {
                 Ok(result) => result.unwrap_or(Err(LocalCallError::Crashed)),
                 Err(_elapsed) => Err(LocalCallError::TimedOut),

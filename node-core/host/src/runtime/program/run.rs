@@ -434,7 +434,9 @@ fn exit_reason(status: ExitStatus) -> ExitReason {
 mod tests {
     use std::{collections::BTreeSet, env};
 
-    use super::{INHERITED, LOCALE_PREFIX, PROXY_SUFFIX, account, is_inherited, search_path};
+    use super::{
+        INHERITED, LOCALE_PREFIX, PROXY_SUFFIX, account_variables, is_inherited, search_path,
+    };
 
     #[test]
     fn search_path_contains_the_folder_of_the_node_executable() {

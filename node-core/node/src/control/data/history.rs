@@ -90,7 +90,7 @@ impl KnownData {
             Some(newest) if newest.id() == id => Some(SnapshotStanding::Newest),
             Some(newest) if precedes(newest) => Some(SnapshotStanding::Earlier),
             None if is_removed && !self.has_agent => Some(SnapshotStanding::Earlier),
-            Some(_) | None => is_off_history.then_some(SnapshotStanding::Aside),
+            Some(_) | None => is_off_history.then_some(SnapshotStanding::Superseded),
         }
     }
 }

@@ -63,7 +63,7 @@ pub enum SnapshotStanding {
     /// Data of a removed agent of the same name.
     Removed,
     /// Earlier snapshot of the other side of a conflict, or of a removed agent.
-    Aside,
+    Superseded,
 }
 
 impl SnapshotStanding {

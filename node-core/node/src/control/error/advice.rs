@@ -130,7 +130,7 @@ pub(super) fn question(reason: &QuestionError) -> &'static str {
             "No action is needed: the list of questions shows the answer that counts."
         }
         QuestionError::NotAddressed { .. } => "Answer on a computer that the question addresses.",
-        QuestionError::Misfit { .. } => "Choose one of the options, or fill in all fields.",
+        QuestionError::WrongForm { .. } => "Choose one of the options, or fill in all fields.",
         QuestionError::Early { .. } => "Wait for the deadline.",
         QuestionError::Invalid { .. } => "Correct the question.",
         QuestionError::Full { .. } => "Answer open questions first.",

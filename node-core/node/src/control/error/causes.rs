@@ -84,7 +84,7 @@ impl From<CommandError> for ApiError {
             CommandError::Report(ReportError::UnknownParent { parent }) => {
                 ErrorCode::UnknownParent { parent }
             }
-            CommandError::Merged(error) => return error.into(),
+            CommandError::Crdt(error) => return error.into(),
             CommandError::Report(error) => ErrorCode::BadEvent { reason: error.to_string() },
             CommandError::Unconfirmed { first, count } => ErrorCode::Unconfirmed { first, count },
             CommandError::EventsMissing => ErrorCode::Unavailable { reason: error.to_string() },
@@ -214,7 +214,7 @@ impl From<RecoveryError> for ApiError {
         match error {
             RecoveryError::Forbidden => ErrorCode::Forbidden { required_role: Role::Admin },
             RecoveryError::Store(error) => generation_error(&error),
-            RecoveryError::HasQuorum | RecoveryError::Outside | RecoveryError::Elsewhere { .. } => {
+            RecoveryError::HasQuorum | RecoveryError::Outside | RecoveryError::LongerLog { .. } => {
                 ErrorCode::RecoveryImpossible { reason: error.to_string() }
             }
         }
@@ -226,7 +226,9 @@ impl From<QuarantineError> for ApiError {
     fn from(error: QuarantineError) -> Self {
         match error {
             QuarantineError::Forbidden => ErrorCode::Forbidden { required_role: Role::Admin },
-            QuarantineError::Whole => ErrorCode::RecoveryImpossible { reason: error.to_string() },
+            QuarantineError::NotDamaged => {
+                ErrorCode::RecoveryImpossible { reason: error.to_string() }
+            }
             QuarantineError::Store(error) => generation_error(&error),
         }
         .into()

@@ -1,6 +1,6 @@
 //! Reads stored events: conversion of queries, and commands that combine several reads.
 
-use covey_store::{Edge, FollowPosition, Followed};
+use covey_store::{Edge, FollowPage, FollowPosition};
 use covey_types::DurationExt as _;
 use tokio::time::{Instant, timeout_at};
 
@@ -71,8 +71,8 @@ fn parse_position(text: &str) -> ApiResult<FollowPosition> {
     text.parse().map_err(|_| ErrorCode::bad_value("position", text).into())
 }
 
-fn followed_view(batch: Followed) -> EventsFollowed {
-    let Followed { events, gaps, position, more } = batch;
+fn followed_view(batch: FollowPage) -> EventsFollowed {
+    let FollowPage { events, gaps, position, more } = batch;
     let events = events.into_iter().map(EventView::from).collect();
     EventsFollowed { events, gaps, position: position.to_string(), more }
 }

@@ -170,7 +170,7 @@ impl ClientJobs {
                 match shared.control.caller.task_client.cancel(jobs.to_vec()).await {
                     Ok(_) | Err(ProposeError::Refused(_)) => break,
                     Err(error) => {
-                        tracing::debug!(%error, "cannot cancel the jobs of a disconnected client")
+                        tracing::debug!(%error, "cannot cancel the jobs of a disconnected client");
                     }
                 }
                 sleep(pause).await;

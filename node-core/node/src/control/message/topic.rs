@@ -82,7 +82,7 @@ pub(crate) async fn publish(caller: &Caller, request: Publish) -> ApiResult<Publ
     let method: Arc<str> = MESSAGE_METHOD.into();
     let call = |name| {
         let call = RpcCall::new(name, Arc::clone(&method), params.clone(), timeout);
-        RpcCall { actor: actor.clone(), answered: false, trace: caller.trace, ..call }
+        RpcCall { actor: actor.clone(), expects_response: false, trace: caller.trace, ..call }
     };
     let outcomes = send(messages, names, call).await?;
     let total = outcomes.len();

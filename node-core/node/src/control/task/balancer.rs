@@ -34,7 +34,7 @@ pub struct SetBalancer {
 }
 
 pub(crate) async fn balancer(control: &Control, _: GetBalancer) -> ApiResult<BalancerView> {
-    Ok(control.caller.task_client.balance().await?)
+    Ok(control.caller.task_client.balancer_view().await?)
 }
 
 /// Returns the result of the current strategy, then of the requested strategy.

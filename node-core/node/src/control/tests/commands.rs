@@ -347,7 +347,7 @@ async fn settings_are_changed_compared_and_rolled_back() {
     assert_eq!(edits, edit);
     assert_eq!((&rollback["outcome"], &rollback["changed"]), (&json!("committed"), &json!(1)));
     assert_eq!(history[1]["version"], rollback["version"]);
-    assert_eq!(history[1]["how"], json!({ "rolled_back": { "to": first_version } }));
+    assert_eq!(history[1]["kind"], json!({ "rolled_back": { "to": first_version } }));
     let list = call("setting.list", json!({})).await;
     let lease = |setting: &&Value| setting["key"] == "locks.lease";
     let lease = list["settings"].as_array().unwrap().iter().find(lease).unwrap();

@@ -43,7 +43,7 @@ impl FakeViews {
 pub(super) fn event(seq: u64) -> Arc<EventRecord> {
     let stamp = Stamp { wall: Wall(seq), counter: 0, node: THIS };
     let kind = EventKind::MemberUp { node: OTHER };
-    Arc::new(EventRecord { origin: THIS, seq, stamp, actor: None, fact: kind })
+    Arc::new(EventRecord { origin: THIS, seq, stamp, actor: None, payload: kind })
 }
 
 pub(super) fn agent(name: &str) -> AgentView {

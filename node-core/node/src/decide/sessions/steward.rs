@@ -131,7 +131,7 @@ impl SessionContext {
             let pending = session.pending_participants().map(|participant| {
                 // With a budget, a later instance must not get the question: it would spend the
                 // budget again.
-                let pinned_instance = participant.seat.filter(|_| has_budget);
+                let pinned_instance = participant.instance.filter(|_| has_budget);
                 (participant.agent.clone(), pinned_instance.map(|instance| instance.epoch))
             });
             SessionProgress {
@@ -203,7 +203,9 @@ impl SessionContext {
         round: u32,
         responses: Vec<ParticipantResponse>,
     ) -> Result<(), ProposeError> {
-        match self.propose(SessionCommand::Hear { session: self.id, round, heard: responses }).await
+        match self
+            .propose(SessionCommand::RecordResponses { session: self.id, round, responses })
+            .await
         {
             Ok(_) | Err(ProposeError::Refused(_)) => Ok(()),
             Err(error) => Err(error),
@@ -212,7 +214,7 @@ impl SessionContext {
 
     /// Proposes the end of a round. The leader may refuse, since its clock decides.
     async fn propose_round_end(&self, round: u32) {
-        let result = self.propose(SessionCommand::Time { session: self.id, round }).await;
+        let result = self.propose(SessionCommand::ExpireRound { session: self.id, round }).await;
         match result {
             Ok(_) => {}
             Err(ProposeError::Refused(ApplyError::Sessions(SessionError::TooEarly))) => {
@@ -243,7 +245,7 @@ impl SessionContext {
                 "settled": settled, "summary": summary, "result": result,
             });
             let names: Vec<_> =
-                session.places.iter().map(|participant| participant.agent.clone()).collect();
+                session.participants.iter().map(|participant| participant.agent.clone()).collect();
             description.notifies.then(|| (names, params.to_string(), session.call_key("end")))
         };
         let (notification, _) =
@@ -252,7 +254,7 @@ impl SessionContext {
         let key: Arc<str> = key.into();
         let notify = |name: Name| {
             let call = RpcCall::new(name, "session.ended", params.clone().into(), NOTIFY_TIMEOUT);
-            self.rpc.call(RpcCall { key: Some(Arc::clone(&key)), answered: false, ..call })
+            self.rpc.call(RpcCall { key: Some(Arc::clone(&key)), expects_response: false, ..call })
         };
         let results = join_all(names.into_iter().map(notify)).await;
         let lost = results.iter().filter(|result| result.is_err()).count();
@@ -296,36 +298,36 @@ impl RepeatedCall {
             match self.rpc.call(RpcCall { key, signed, latest: self.latest, ..call }).await {
                 Ok(reply) if reply.value.len() > self.max_answer_len => {
                     let problem = InvalidOption::TooLong { max: self.max_answer_len };
-                    return ParticipantAnswer::Nothing(ParticipantFailure::Malformed { problem });
+                    return ParticipantAnswer::Failed(ParticipantFailure::Malformed { problem });
                 }
                 Ok(reply) => {
-                    let word = String::from_utf8_lossy(&reply.value).into_owned();
-                    let CallReply { epoch, node, seal, .. } = reply;
-                    return ParticipantAnswer::Word { epoch, node, word, seal };
+                    let response = String::from_utf8_lossy(&reply.value).into_owned();
+                    let CallReply { epoch, node, signature, .. } = reply;
+                    return ParticipantAnswer::Answered { epoch, node, response, signature };
                 }
                 Err(AgentCallError::Agent { mut message, .. }) => {
                     message.truncate(message.floor_char_boundary(MAX_ERROR_LEN));
-                    return ParticipantAnswer::Nothing(ParticipantFailure::Declined { message });
+                    return ParticipantAnswer::Failed(ParticipantFailure::Declined { message });
                 }
                 Err(AgentCallError::Stopped { .. }) => {
-                    return ParticipantAnswer::Nothing(ParticipantFailure::Gone);
+                    return ParticipantAnswer::Failed(ParticipantFailure::Gone);
                 }
                 // The call is not repeated, because the agent may have spent its part of the budget
                 // already.
                 Err(AgentCallError::TimedOut { .. }) if self.has_budget => {
-                    return ParticipantAnswer::Nothing(ParticipantFailure::Silent);
+                    return ParticipantAnswer::Failed(ParticipantFailure::Silent);
                 }
                 Err(AgentCallError::Crashed { .. }) if self.has_budget => {
-                    return ParticipantAnswer::Nothing(ParticipantFailure::Gone);
+                    return ParticipantAnswer::Failed(ParticipantFailure::Gone);
                 }
                 // A repetition could reach the next instance, which does not know the response.
                 Err(AgentCallError::Lost { .. }) if self.has_budget && self.latest.is_none() => {
-                    return ParticipantAnswer::Nothing(ParticipantFailure::Gone);
+                    return ParticipantAnswer::Failed(ParticipantFailure::Gone);
                 }
                 Err(AgentCallError::Unknown { .. })
                     if started_at.elapsed() > UNKNOWN_AGENT_TIMEOUT =>
                 {
-                    return ParticipantAnswer::Nothing(ParticipantFailure::Gone);
+                    return ParticipantAnswer::Failed(ParticipantFailure::Gone);
                 }
                 Err(error) => {
                     tracing::debug!(%agent, %error, "retrying the call of a participant");

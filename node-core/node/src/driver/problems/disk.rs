@@ -23,12 +23,12 @@ pub(super) fn problems(me: NodeId, parts: &NodeParts) -> Vec<ProblemView> {
                     "Stop the node, set the database aside, and start the node. Other members, if \
                      any, restore the data.",
                 )
-                .remedy(Remedy::set_database_aside())
+                .remedy(Remedy::quarantine_database())
         }
     });
     let group = parts.consensus.fault().borrow().clone();
     let group = group.map(|fault| match fault {
-        RaftStoreFault::Filling { aside: quarantine_path } => {
+        RaftStoreFault::Refilling { quarantine_path } => {
             let detail = format!(
                 "Other nodes send the data. The damaged files are in {}.",
                 quarantine_path.display()
@@ -43,7 +43,7 @@ pub(super) fn problems(me: NodeId, parts: &NodeParts) -> Vec<ProblemView> {
                 format!("Restore {} from a backup, or continue without it.", path.display());
             problem(ProblemKind::GroupDamaged, text)
                 .detail(detail)
-                .remedy(Remedy::set_group_aside())
+                .remedy(Remedy::quarantine_raft_store())
         }
         RaftStoreFault::Unusable { path, reason } => {
             let text = format!("Consensus is unavailable on this node: {reason}");

@@ -32,7 +32,7 @@ pub(super) fn other_clusters(facts: &DoctorFacts<'_>) -> CheckView {
     if let Some(near) = nearby.iter().find(|near| near.join_key == KeyMatch::Other) {
         return CheckView::new(kind, Verdict::Warn, "A node nearby has another join key")
             .with_evidence(evidence)
-            .with_fix(join_key_fix(is_alone, near.members < 2));
+            .with_fix(join_key_fix(is_alone, near.members));
     }
     if !is_alone {
         let title = "Nodes of other clusters are nearby, and are not connected";
@@ -47,8 +47,8 @@ pub(super) fn other_clusters(facts: &DoctorFacts<'_>) -> CheckView {
 ///
 /// Only a node that is alone in its cluster can join another, so the fix depends on which of the
 /// two nodes is alone.
-fn join_key_fix(is_alone: bool, peer_is_alone: bool) -> &'static str {
-    match (is_alone, peer_is_alone) {
+fn join_key_fix(is_alone: bool, peer_member_count: u16) -> &'static str {
+    match (is_alone, peer_member_count < 2) {
         (true, _) => {
             "Give both the same join key and start them again, or let this node in by hand: \
              `covey node ask NAME` here, and accept there."

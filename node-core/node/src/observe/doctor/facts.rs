@@ -94,7 +94,8 @@ impl DoctorFacts<'_> {
     /// Formats the ports of the lobby and the fabric: the bound ones, otherwise the configured
     /// ones.
     pub(super) fn ports(&self) -> String {
-        let ports = self.evidence.ports.iter().map(|port| port.has.unwrap_or(port.wanted));
+        let ports =
+            self.evidence.ports.iter().map(|port| port.bound_port.unwrap_or(port.configured_port));
         ports.map(|port| port.to_string()).collect::<Vec<_>>().join(" and ")
     }
 

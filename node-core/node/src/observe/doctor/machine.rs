@@ -40,8 +40,11 @@ pub(crate) fn collect_evidence(
     peers: &[IpAddr],
     cannot_receive: bool,
 ) -> MachineEvidence {
-    let taken_ports = ports.iter().filter(|port| port.wanted != 0 && port.has != Some(port.wanted));
-    let holders = taken_ports.filter_map(|port| Some((port.wanted, holder(TCP, port.wanted)?)));
+    let taken_ports = ports
+        .iter()
+        .filter(|port| port.configured_port != 0 && port.bound_port != Some(port.configured_port));
+    let holders = taken_ports
+        .filter_map(|port| Some((port.configured_port, holder(TCP, port.configured_port)?)));
     let holders = holders.collect();
     let multicast_holder = if cannot_receive { holder(UDP, MULTICAST_PORT) } else { None };
     let sources = peers.iter().filter_map(|peer| Some((*peer, source(*peer)?))).collect();

@@ -172,7 +172,7 @@ pub(super) fn firewall(facts: &DoctorFacts<'_>) -> CheckView {
         };
         let mut peer_lines = Vec::new();
         for (port, probe) in facts.evidence.ports.iter().zip([lobby, fabric]) {
-            let number = port.has.unwrap_or(port.wanted);
+            let number = port.bound_port.unwrap_or(port.configured_port);
             match probe {
                 ProbeResult::Open => {}
                 ProbeResult::Refused => {

@@ -27,7 +27,7 @@ pub(super) fn ports(facts: &DoctorFacts<'_>) -> CheckView {
     let mut fix = None;
     for port in &facts.evidence.ports {
         let network = port.network;
-        let Some(bound_port) = port.has else {
+        let Some(bound_port) = port.bound_port else {
             verdict = Verdict::Fail;
             evidence.push(format!("The {network} has no port."));
             fix = Some(
@@ -37,15 +37,18 @@ pub(super) fn ports(facts: &DoctorFacts<'_>) -> CheckView {
             );
             continue;
         };
-        if port.wanted == 0 || port.wanted == bound_port {
+        if port.configured_port == 0 || port.configured_port == bound_port {
             evidence.push(format!("The {network} listens on port {bound_port}."));
             continue;
         }
         verdict = verdict.max(Verdict::Warn);
-        let holder =
-            facts.machine.holders.iter().find(|(taken_port, _)| *taken_port == port.wanted);
+        let holder = facts
+            .machine
+            .holders
+            .iter()
+            .find(|(taken_port, _)| *taken_port == port.configured_port);
         let by = holder.map_or_else(String::new, |(_, holder)| format!(" by {holder}"));
-        let configured_port = port.wanted;
+        let configured_port = port.configured_port;
         evidence.push(format!(
             "Port {configured_port} is taken{by}, so the {network} listens on port {bound_port}."
         ));

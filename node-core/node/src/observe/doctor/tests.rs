@@ -188,7 +188,7 @@ fn disabled_multicast_is_a_fault_only_without_other_discovery() {
 #[test]
 fn taken_port_is_named_with_its_holder() {
     let mut case = healthy();
-    case.evidence.ports[0].has = Some(40_000);
+    case.evidence.ports[0].bound_port = Some(40_000);
     case.machine.holders = vec![(4_700, "nginx (process 12)".to_owned())];
 
     let check = case.assert_only(CheckKind::Port, Verdict::Warn);
@@ -500,7 +500,8 @@ fn join_key_is_listed_among_the_sources() {
 }
 
 fn healthy() -> Case {
-    let port = |network, port| PortReport { network, wanted: port, has: Some(port) };
+    let port =
+        |network, port| PortReport { network, configured_port: port, bound_port: Some(port) };
     let answer = PeerAnswer {
         version: "0.1.0".to_owned(),
         clock_ms: 2,

@@ -124,7 +124,7 @@ impl AgentTotals {
     ) -> Sample {
         let mut values = vec![
             (Metric::AgentMailbox, to_f32(agent.mailbox.0.into())),
-            (Metric::AgentRestarts, to_f32(agent.ended)),
+            (Metric::AgentRestarts, to_f32(agent.crashes)),
         ];
         if let Some(kib) = agent.memory_kib {
             values.push((Metric::AgentMemory, to_f32(kib.saturating_mul(1_024))));
@@ -192,7 +192,7 @@ fn vitals_of(agent: &AgentMeasure) -> AgentVitals {
         name: agent.name.clone(),
         mailbox: agent.mailbox,
         calls: (agent.calls, agent.failed),
-        ended: agent.ended,
+        crashes: agent.crashes,
     }
 }
 

@@ -82,7 +82,7 @@ impl MetricHistory {
             if hour * 60 < to && (hour + 1) * 60 > from {
                 for_each_minute(&fs::read(path)?, |mut minute| {
                     if (from..to).contains(&minute.at) {
-                        minute.of.retain(|entry| is_selected(&entry.subject));
+                        minute.subjects.retain(|entry| is_selected(&entry.subject));
                         minutes.push(minute);
                     }
                 });

@@ -211,7 +211,7 @@ impl Monitor {
             SeriesSubjects::Agent(name) => vec![Subject::Agent(name.clone())],
             SeriesSubjects::Agents => {
                 let stored_subjects =
-                    minutes.iter().flat_map(|minute| &minute.of).map(|entry| &entry.subject);
+                    minutes.iter().flat_map(|minute| &minute.subjects).map(|entry| &entry.subject);
                 let all_subjects: BTreeSet<&Subject> =
                     recorder.subjects().chain(stored_subjects).collect();
                 let agents = all_subjects.into_iter().filter(|subject| subject.agent().is_some());

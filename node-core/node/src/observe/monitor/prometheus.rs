@@ -64,7 +64,7 @@ pub(super) fn text(
             |agent| agent.failed,
         ),
         ("covey_agent_ends_total", "Unexpected exits of the agent on this node.", |agent| {
-            agent.ended
+            agent.crashes
         }),
     ];
     for (name, doc, read_value) in counters {

@@ -7,7 +7,7 @@ use covey_types::{
     certificate::Role,
     event::{
         BarrierBreak, BarrierOutcome, BreakerTransition, DownCause, EventKind, EventRecord,
-        Excerpt, PlacedFor, PlanPhase, ReleaseReason, Repeats, SessionOutcome, SettingLayer,
+        Excerpt, PlacementReason, PlanPhase, ReleaseReason, Repeats, SessionOutcome, SettingLayer,
     },
     lease::{LeaseHolder, LockKey, LockKind},
     name_claim::{NameBackend, Precedence},
@@ -25,7 +25,7 @@ use super::{
 /// Describes how often a coalesced event occurred, or how much earlier a single event occurred that
 /// was recorded late. Returns `None` for all other events.
 pub(crate) fn describe_repeats(event: &EventRecord) -> Option<String> {
-    let Repeats { times, since, names } = event.fact.repeats()?;
+    let Repeats { times, since, names } = event.payload.repeats()?;
     let span = duration(event.stamp.wall.0.saturating_sub(since.0));
     Some(match (times, names.len()) {
         (1, _) => format!("{span} earlier"),
@@ -38,7 +38,7 @@ pub(crate) fn describe_repeats(event: &EventRecord) -> Option<String> {
 #[expect(clippy::too_many_lines, reason = "one arm for each kind of event")]
 pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
     let origin = &event.origin;
-    match event.fact.known() {
+    match event.payload.base_kind() {
         EventKind::NodeStarted { version } => {
             sentence![origin, format!(" started, version {version}")]
         }
@@ -113,11 +113,11 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
         EventKind::AgentRemoved { name } => sentence![origin, " removed ", agent(name)],
         EventKind::AgentPlaced { name, reason } => {
             let reason = match reason {
-                PlacedFor::Unplaced => "not running",
-                PlacedFor::NodeDown => "its computer went offline",
-                PlacedFor::Restart => "restart",
-                PlacedFor::Requested => "requested",
-                PlacedFor::Relation => "a related agent stopped",
+                PlacementReason::Unplaced => "not running",
+                PlacementReason::NodeDown => "its computer went offline",
+                PlacementReason::Restart => "restart",
+                PlacementReason::Requested => "requested",
+                PlacementReason::Relation => "a related agent stopped",
             };
             sentence![agent(name), " scheduled on ", origin, ": ", reason]
         }
@@ -129,15 +129,15 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
         EventKind::HandOverFailed { name, to, reason } => {
             sentence![agent(name), " could not move from ", origin, " to ", to, detail(reason)]
         }
-        EventKind::StateRestored { name, keeper } => {
-            sentence![agent(name), " restored on ", origin, " from the snapshot on ", keeper]
+        EventKind::StateRestored { name, snapshot_node } => {
+            sentence![agent(name), " restored on ", origin, " from the snapshot on ", snapshot_node]
         }
-        EventKind::StateLost { name, keeper } => sentence![
+        EventKind::StateLost { name, snapshot_node } => sentence![
             agent(name),
             " restarted without its state on ",
             origin,
             ": no connection to the snapshot on ",
-            keeper
+            snapshot_node
         ],
         EventKind::ClaimLost { name, winner, reason, .. } => {
             let reason = match reason {
@@ -259,8 +259,8 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
             sentence![session_on_node(holder), format!(" leads {} in term {token}", lock.name)]
         }
         EventKind::LeaseGranted { lock, holder, token } => lease(holder, "acquired", lock, *token),
-        EventKind::LeaseEnded { lock, holder, token, how } => {
-            let (verb, cause) = match how {
+        EventKind::LeaseEnded { lock, holder, token, reason } => {
+            let (verb, cause) = match reason {
                 ReleaseReason::Released => ("released", ""),
                 ReleaseReason::Expired => ("lost", "lease expired"),
                 ReleaseReason::Revoked => ("lost", "revoked"),

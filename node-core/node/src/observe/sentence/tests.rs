@@ -108,7 +108,7 @@ fn duration_has_seconds_only_below_ten_minutes() {
 fn event(kind: &Value) -> EventRecord {
     let event_kind = EventKind::from_json(&kind.to_string()).unwrap();
     let stamp = Stamp { wall: Wall(60_000), counter: 0, node: ORIGIN };
-    EventRecord { origin: ORIGIN, seq: 1, stamp, actor: None, fact: event_kind }
+    EventRecord { origin: ORIGIN, seq: 1, stamp, actor: None, payload: event_kind }
 }
 
 fn text(kind: &Value) -> String {

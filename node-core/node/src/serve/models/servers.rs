@@ -167,7 +167,7 @@ fn ports_of_agents(host: &Host) -> BTreeMap<u16, Option<Name>> {
             (number, (protocol == PortProtocol::Openai).then(|| name.clone()))
         })
     };
-    host.residents().into_iter().flat_map(agent_ports).collect()
+    host.active_agents().into_iter().flat_map(agent_ports).collect()
 }
 
 /// Returns the servers of the agents on this node that stand for an API at a URL. The host fetches
@@ -177,7 +177,7 @@ fn url_servers(host: &Host) -> Vec<ModelServer> {
         let models = parse_models(&host.models_of_api(&name, epoch)?)?;
         Some(ModelServer { agent: name, models })
     };
-    host.residents().into_iter().filter_map(server).collect()
+    host.active_agents().into_iter().filter_map(server).collect()
 }
 
 /// Returns the response of the program at a port; `None` while nothing listens there.

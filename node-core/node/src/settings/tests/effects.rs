@@ -241,7 +241,7 @@ async fn check_drain_deadline(node: &TestNode) {
 
     let query = json!({ "kinds": ["drain_requested"] });
     let events = node.call("event.query", query).await.unwrap();
-    let until = events["events"][0]["fact"]["until"].as_u64().unwrap();
+    let until = events["events"][0]["payload"]["until"].as_u64().unwrap();
     assert!((290_000..=310_000).contains(&(until - before)), "{} ms", until - before);
     node.call("node.cordon", json!({ "node": node.node.id(), "on": false })).await.unwrap();
 }

@@ -20,9 +20,9 @@ const BEGIN_TIMEOUT: Duration = Duration::from_secs(10);
 pub(super) async fn run(messages: Messages, task_call: TaskCall) -> Option<Settlement> {
     let TaskCall { task, attempt, agent, key, method, params, check, priority, timeout_ms, trace } =
         task_call;
-    let handling = Some(Duration::from_millis(timeout_ms));
+    let handling_timeout = Some(Duration::from_millis(timeout_ms));
     let call = RpcCall::new(agent.clone(), method, params.into_bytes().into(), BEGIN_TIMEOUT);
-    let call = RpcCall { key: Some(key.into()), handling, priority, trace, ..call };
+    let call = RpcCall { key: Some(key.into()), handling_timeout, priority, trace, ..call };
     let result = messages.call_named(call, |_| format!("task {task}")).await;
     let end = apply_schema(attempt_end(result)?, check).await.bounded();
     Some(Settlement { task, attempt, agent, end })
@@ -42,7 +42,9 @@ async fn apply_schema(end: AttemptEnd, check: Option<String>) -> AttemptEnd {
     });
     match validation.await.unwrap_or_else(|error| Err(error.to_string())) {
         Ok(()) => end,
-        Err(error) => AttemptEnd::Misfit { reason: format!("the answer does not fit: {error}") },
+        Err(error) => {
+            AttemptEnd::SchemaMismatch { reason: format!("the answer does not fit: {error}") }
+        }
     }
 }
 
@@ -76,7 +78,7 @@ fn attempt_end(result: Result<CallReply, AgentCallError>) -> Option<AttemptEnd> 
         | AgentCallError::Unreachable { .. }
         | AgentCallError::Busy { .. }
         | AgentCallError::Guarded(_)
-        | AgentCallError::Refused => AttemptEnd::Untaken { reason },
+        | AgentCallError::Refused => AttemptEnd::NotStarted { reason },
     })
 }
 
@@ -97,7 +99,7 @@ mod tests {
         assert_eq!(apply_schema(done("42"), check()).await, done("42"));
         assert_eq!(apply_schema(done("41"), None).await, done("41"));
         let mismatch = apply_schema(done("41"), check()).await;
-        assert!(matches!(mismatch, AttemptEnd::Misfit { .. }), "{mismatch:?}");
+        assert!(matches!(mismatch, AttemptEnd::SchemaMismatch { .. }), "{mismatch:?}");
     }
 
     #[test]
@@ -105,7 +107,7 @@ mod tests {
         let name = Name::new("a").unwrap();
         let node = NodeId([1; 32]);
         let is_untaken =
-            |error| matches!(attempt_end(Err(error)), Some(AttemptEnd::Untaken { .. }));
+            |error| matches!(attempt_end(Err(error)), Some(AttemptEnd::NotStarted { .. }));
         let is_lost = |error| matches!(attempt_end(Err(error)), Some(AttemptEnd::Lost { .. }));
         let is_late = |error| matches!(attempt_end(Err(error)), Some(AttemptEnd::Late { .. }));
 

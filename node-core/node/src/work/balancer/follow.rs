@@ -226,7 +226,7 @@ impl TaskSteward {
         }
         let mut commands = Vec::new();
         if !choices.is_empty() {
-            commands.push(TaskCommand::Assign { choices, most: limits.in_flight });
+            commands.push(TaskCommand::Assign { choices, max_in_flight: limits.in_flight });
         }
         if !expired.is_empty() {
             commands.push(TaskCommand::Expire(expired));

@@ -138,7 +138,7 @@ fn group_by_queue(
 }
 
 fn queue_of(consensus: &ConsensusHandle, task: u64) -> Option<Queue> {
-    let find = |state: &ClusterState| Some(state.tasks().get(task)?.wanted.queue.clone());
+    let find = |state: &ClusterState| Some(state.tasks().get(task)?.spec.queue.clone());
     consensus.group()?.read_tasks(find)
 }
 
@@ -147,13 +147,13 @@ fn estimated_size(settlement: &Settlement) -> usize {
     /// Size of the numbers and the agent name.
     const OVERHEAD_BYTES: usize = 96;
     let text_len = match &settlement.end {
-        AttemptEnd::Done { value, .. } => value.estimated_size(),
+        AttemptEnd::Done { value, .. } => value.size(),
         AttemptEnd::TooLong => 0,
         AttemptEnd::Failed { reason: text }
         | AttemptEnd::Lost { reason: text }
         | AttemptEnd::Late { reason: text }
-        | AttemptEnd::Misfit { reason: text }
-        | AttemptEnd::Untaken { reason: text }
+        | AttemptEnd::SchemaMismatch { reason: text }
+        | AttemptEnd::NotStarted { reason: text }
         | AttemptEnd::Unable { reason: text } => text.len(),
     };
     text_len + OVERHEAD_BYTES
@@ -178,7 +178,7 @@ mod tests {
 
         let pending = [
             TaskCommand::Submit(vec![NewTask { attempts: 2, ..job }]),
-            TaskCommand::Assign { choices: vec![choice], most: 1 },
+            TaskCommand::Assign { choices: vec![choice], max_in_flight: 1 },
             TaskCommand::Settle(vec![lost.clone()]),
             TaskCommand::Settle(vec![done.clone()]),
         ]
@@ -198,7 +198,8 @@ mod tests {
             agent: Name::new("a").unwrap(),
             end: AttemptEnd::Done { value: TaskValue::Response("1".to_owned()), took_us: 1 },
         };
-        let queue = |task: u64| Queue::of(&[if task.is_multiple_of(2) { "even" } else { "odd" }]);
+        let queue =
+            |task: u64| Queue::from_words(&[if task.is_multiple_of(2) { "even" } else { "odd" }]);
 
         let groups = group_by_queue((1..=4).map(end).collect(), |task| queue(task).ok());
 

@@ -116,7 +116,7 @@ impl JobExecution {
         };
         let end = match preparation {
             Ok(job) => {
-                let limit = Duration::from_millis(task.wanted.timeout_ms);
+                let limit = Duration::from_millis(task.spec.timeout_ms);
                 let start = Instant::now();
                 let lease = job.lease;
                 let expiry = async {
@@ -139,7 +139,7 @@ impl JobExecution {
                         AttemptEnd::Lost { reason: "its computer lost the others".to_owned() }
                     }
                     Ok(result) if has_timed_out => {
-                        let exit = JobExit::Timeout(task.wanted.timeout_ms);
+                        let exit = JobExit::Timeout(task.spec.timeout_ms);
                         success_end(JobResult { exit, ..result }, start.elapsed())
                     }
                     Ok(result) => success_end(result, start.elapsed()),
@@ -149,7 +149,7 @@ impl JobExecution {
             Err(error) => failure_end(&error),
         };
         self.jobs.close_spool(id);
-        let has_begun = !matches!(end, AttemptEnd::Untaken { .. } | AttemptEnd::Unable { .. });
+        let has_begun = !matches!(end, AttemptEnd::NotStarted { .. } | AttemptEnd::Unable { .. });
         let clean_up =
             move || if has_begun { clear_but_keep_marker(&folder) } else { remove(&folder) };
         if let Err(error) = spawn_blocking(clean_up).await {
@@ -161,7 +161,7 @@ impl JobExecution {
     /// Returns `true` if the run of a schedule is still assigned to this node.
     async fn confirm_lease(&self, id: u64, task: &Task) -> bool {
         let Some(group) = self.jobs.consensus.group() else { return false };
-        group.confirms_run(id, &task.wanted.queue).await
+        group.confirms_run(id, &task.spec.queue).await
     }
 
     /// Deletes the marker of a job whose end is reported.
@@ -178,12 +178,12 @@ impl JobExecution {
         task: &Task,
         folder: &Path,
     ) -> Result<PreparedJob, ExecutionError> {
-        let processors = self.processors.get(task.wanted.queue.job_class()).cloned();
+        let processors = self.processors.get(task.spec.queue.job_class()).cloned();
         let processor = async { processors?.acquire_owned().await.ok() };
         let Ok(Some(_processor)) = timeout(BEGIN_TIMEOUT, processor).await else {
             return Err(ExecutionError::NotBegun("all processors of the node are busy"));
         };
-        let queue = task.wanted.queue.clone();
+        let queue = task.spec.queue.clone();
         let unable = task.unable.clone();
         let candidates = self.requests.read(move |node| {
             let (own_candidates, other_candidates): (Vec<_>, Vec<_>) = node
@@ -199,7 +199,7 @@ impl JobExecution {
         if !is_permitted {
             return Err(ExecutionError::NotBegun("the node does not run this program"));
         }
-        let spec = task.wanted.payload.job().ok_or(ExecutionError::NoJob)?.clone();
+        let spec = task.spec.payload.job().ok_or(ExecutionError::NoJob)?.clone();
         let work = folder.join("work");
         let input = folder.join("input");
         // `io::Error::other` hides the kind of the error. A full disk then does not fail the job:
@@ -231,13 +231,13 @@ impl JobExecution {
         let program = JobProgram { program, secrets: spec.secrets.clone(), stdin, arguments };
         // Makes the job's marker durable (J3). Jobs with several attempts may run twice anyway, and
         // skip the sync, which would slow down a map with thousands of jobs.
-        if task.wanted.attempts == 1 {
+        if task.spec.attempts == 1 {
             let parent = self.folder.clone();
             let sync_result = spawn_blocking(move || folder::sync(&parent)).await;
             sync_result.map_err(io::Error::other)?.map_err(io::Error::other)?;
         }
         let mut lease = None;
-        if task.wanted.queue.is_leased() {
+        if task.spec.queue.is_leased() {
             lease = Some(RunLease::acquire(|| self.confirm_lease(id, task)).await);
         }
         Ok(PreparedJob { submitter: task.by, spec, program, has_alternative, lease, _processor })
@@ -408,7 +408,7 @@ fn success_end(result: JobResult, took: Duration) -> AttemptEnd {
 fn failure_end(error: &ExecutionError) -> AttemptEnd {
     let reason = error.to_string();
     match error {
-        ExecutionError::NotBegun(_) => AttemptEnd::Untaken { reason },
+        ExecutionError::NotBegun(_) => AttemptEnd::NotStarted { reason },
         ExecutionError::CannotRun(_) => AttemptEnd::Unable { reason },
         ExecutionError::NoJob | ExecutionError::SameName(_) => AttemptEnd::Failed { reason },
         // An argument or a pattern is invalid, or the output too long.

@@ -167,7 +167,7 @@ impl JobRunner {
             let queues = tasks.open_queues().filter(|(queue, _)| queue.is_job());
             let running = queues.flat_map(|(_, jobs)| jobs.running());
             let attempt = |id| {
-                let task = tasks.get(id).filter(|task| task.is_at(&self.name))?;
+                let task = tasks.get(id).filter(|task| task.is_assigned_to(&self.name))?;
                 Some((id, task.attempt))
             };
             // Also checks the jobs that the runner knows: one that waits for its next attempt on

@@ -119,7 +119,7 @@ impl Logind {
             requests.request(|reply| DriverRequest::Command { actor: *own_id, command, reply });
         let vote_hand_over = async {
             if let Some(group) = consensus.group() {
-                group.leave_for_a_while(limit).await;
+                group.leave_temporarily(limit).await;
             }
         };
         // The computer sleeps whatever the outcome. Agents that remain fail over as usual.

@@ -69,7 +69,7 @@ impl Client {
     /// Reads every lock, counter and variable once.
     pub(super) async fn read_all(mut self) {
         for object in 0..OBJECTS {
-            self.execute(object, &Operation::Lock(LockOp::Look)).await;
+            self.execute(object, &Operation::Lock(LockOp::Read)).await;
             self.execute(object, &Operation::Counter(CounterOp::Read)).await;
             self.execute(object, &Operation::Variable(VariableOp::Read)).await;
         }
@@ -79,7 +79,7 @@ impl Client {
         let lease = u64::try_from(Self::LEASE.as_micros()).unwrap();
         let token = self.tokens.get(&object).copied();
         match (token, self.rng.below(8)) {
-            (_, 0) => LockOp::Look,
+            (_, 0) => LockOp::Read,
             (Some(token), 1..=4) => LockOp::Renew { token, lease },
             (Some(token), 5..=6) => LockOp::Release { token },
             _ => LockOp::Acquire { holder: self.node.try_into().unwrap(), lease, permits: 1 },
@@ -186,7 +186,7 @@ impl Client {
                 Err(ProposeError::Unknown | ProposeError::Stopped { .. }) => was_submitted = true,
                 // Only this attempt failed. An earlier one may still be applied.
                 Err(_) if was_submitted => {}
-                Err(_) => return Some(OpResult::Undone),
+                Err(_) => return Some(OpResult::NoEffect),
             }
         }
         None
@@ -209,7 +209,7 @@ impl Client {
             .group
             .read_linearizable(timeout, |cluster_state| read_state(cluster_state.coordination()))
             .await;
-        Some(read_result.map_or(OpResult::Undone, |(result, _)| result))
+        Some(read_result.map_or(OpResult::NoEffect, |(result, _)| result))
     }
 
     /// Remembers the token or the version in a result for later requests.
@@ -223,10 +223,12 @@ impl Client {
             OpResult::Variable(
                 VariableRet::Wrote(version)
                 | VariableRet::Conflict(version)
-                | VariableRet::Was(Some((_, version))),
+                | VariableRet::Read(Some((_, version))),
             ) => drop(self.versions.insert(object, *version)),
-            OpResult::Lock(_) | OpResult::Counter(_) | OpResult::Variable(_) | OpResult::Undone => {
-            }
+            OpResult::Lock(_)
+            | OpResult::Counter(_)
+            | OpResult::Variable(_)
+            | OpResult::NoEffect => {}
         }
     }
 }
@@ -270,13 +272,13 @@ fn result_of_read(name: &Name, operation: &Operation, state: &Coordination) -> O
                 state.lock_state(&lock(name)).and_then(|lock_state| lock_state.leases.first());
             let holder =
                 lease.map(|lease| (number(lease.holder.node).try_into().unwrap(), lease.token));
-            OpResult::Lock(LockRet::Was(holder))
+            OpResult::Lock(LockRet::Read(holder))
         }
         Operation::Counter(_) => OpResult::Counter(state.counter(name).value),
         Operation::Variable(_) => {
             let current = state.variable(name).map(|variable| &variable.last);
             let current = current.map(|last| (last.value.parse().unwrap(), last.version));
-            OpResult::Variable(VariableRet::Was(current))
+            OpResult::Variable(VariableRet::Read(current))
         }
     }
 }

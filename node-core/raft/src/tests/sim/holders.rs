@@ -184,13 +184,13 @@ impl Caller {
         } else {
             CoordinationCommand::Release { lock, token }
         };
-        let mut pending = self.begin(primitive, LockOp::Meddle { token });
+        let mut pending = self.begin(primitive, LockOp::UseForeignToken { token });
         pending.add(self.with_timeout(self.commit(command)).await);
         self.end(pending);
     }
 
     async fn read_lease(&mut self, primitive: usize) {
-        let mut pending = self.begin(primitive, LockOp::Look);
+        let mut pending = self.begin(primitive, LockOp::Read);
         let lock = lock_key(primitive);
         let read = self.primitives.lock_state(&lock, Freshness::Linearizable);
         let result = self.with_timeout(async {
@@ -198,7 +198,7 @@ impl Caller {
         });
         let result = result.await;
         pending.add(result.clone().map(|first| {
-            LockRet::Was(first.map(|lease| (holder_number(&lease.holder), lease.token)))
+            LockRet::Read(first.map(|lease| (holder_number(&lease.holder), lease.token)))
         }));
         self.end(pending);
         if let Ok(Some(lease)) = result {
@@ -311,7 +311,7 @@ impl Pending {
                 self.may_still_apply = true;
                 None
             }
-            Err(_) => Some(OpResult::Undone),
+            Err(_) => Some(OpResult::NoEffect),
         };
     }
 }

@@ -140,7 +140,7 @@ impl RaftTransport for Port {
             rules.trace.write_usize(from * 8 + to);
         }
         let append = match RaftPacket::decode(&message) {
-            Some(RaftPacket::Ask { id, question: RaftRequest::Append(append), .. }) => {
+            Some(RaftPacket::Request { id, request: RaftRequest::Append(append), .. }) => {
                 Some((id, append))
             }
             _ => None,
@@ -154,7 +154,7 @@ impl RaftTransport for Port {
             && !network.connects(from, to)
         {
             let response = RaftResponse::Append(Ok(AppendEntriesResponse::Success));
-            let forged_packet = (RaftPacket::Answer { id, answer: response }).encode().unwrap();
+            let forged_packet = (RaftPacket::Response { id, response }).encode().unwrap();
             network.deliver(now, to, from, &forged_packet);
         }
         network.send(now, from, to, &message)

@@ -17,7 +17,7 @@ use crate::{
     GroupView, MembershipSnapshot, PeerProgress, RaftGroupId, RaftRole, group::voters::voters_for,
 };
 
-pub(super) const CLUSTER: RaftGroupId = RaftGroupId { cluster: ClusterId([9; 32]), number: 0 };
+pub(super) const CLUSTER: RaftGroupId = RaftGroupId { cluster: ClusterId([9; 32]), generation: 0 };
 /// Time slice of each machine in microseconds, which is also the minimum latency of a message.
 pub(super) const STEP: u64 = 5_000;
 
@@ -370,7 +370,7 @@ impl World {
                 self.partition(|from, to| (from == machine) != (to == machine));
             }
             Fault::OneWay { from, to } => {
-                self.partition(|sender, receiver| (sender, receiver) == (from, to))
+                self.partition(|sender, receiver| (sender, receiver) == (from, to));
             }
             Fault::Split { at } => self.partition(|from, to| (from < at) != (to < at)),
             Fault::Loss { permille } => self.site.network.lock().loss = permille,
@@ -430,7 +430,7 @@ impl World {
                 alive,
                 portable: std::collections::BTreeSet::new(),
                 founder: observer == 0,
-                progress: if is_resuming { PeerProgress::Waking } else { PeerProgress::Compared },
+                progress: if is_resuming { PeerProgress::Resuming } else { PeerProgress::Compared },
                 ..MembershipSnapshot::default()
             };
             running.membership_sender.send_if_modified(|membership| {

@@ -66,7 +66,7 @@ impl TaskStrategy for Chooser {
         let Some(((lowest_ask, _), slot)) = self.asks.first() else { return Award::NoBids };
         let lowest_price = lowest_ask.rounded_up();
         if lowest_price > max_price {
-            return Award::TooExpensive { least: lowest_price };
+            return Award::TooExpensive { lowest_ask: lowest_price };
         }
         Award::Won { slot, price: self.second_price(slot).min(max_price) }
     }

@@ -48,10 +48,10 @@ fn price_never_exceeds_the_maximum_of_the_task() {
 fn ask_above_the_payment_does_not_win() {
     let mut pool = pool(&[(1, 1_000, 3), (2, 1_000, 9)]);
 
-    let too_expensive = NoCandidate::TooExpensive { least: credits(3), most: credits(2) };
+    let too_expensive = NoCandidate::TooExpensive { lowest_ask: credits(3), max_price: credits(2) };
     assert_eq!(pool.award(credits(2)), Err(too_expensive));
     pool.award(credits(3)).unwrap();
-    let too_expensive = NoCandidate::TooExpensive { least: credits(6), most: credits(3) };
+    let too_expensive = NoCandidate::TooExpensive { lowest_ask: credits(6), max_price: credits(3) };
     assert_eq!(pool.award(credits(3)), Err(too_expensive), "each task in flight raises the ask");
 }
 
@@ -95,7 +95,8 @@ fn newcomer_is_tried_with_one_task_at_the_price_of_the_others() {
 #[test]
 fn underpaid_task_waits_and_blocks_no_other() {
     let mut tasks = Tasks::default();
-    let by_auction = TaskCommand::Choose { queue: None, strategy: Some(StrategyKind::Auction) };
+    let by_auction =
+        TaskCommand::SetStrategy { queue: None, strategy: Some(StrategyKind::Auction) };
     apply(&mut tasks, context_at(0), by_auction).unwrap();
     let paid_task = |max_price| NewTask {
         pay: Some(Pay { max: credits(max_price), by: None }),
@@ -106,7 +107,7 @@ fn underpaid_task_waits_and_blocks_no_other() {
     let round = run_round(&tasks, 0);
     assert_eq!(round.choices[0].price, Some(price(50)));
     let choices = round.choices;
-    apply(&mut tasks, context_at(0), TaskCommand::Assign { choices, most: 10 }).unwrap();
+    apply(&mut tasks, context_at(0), TaskCommand::Assign { choices, max_in_flight: 10 }).unwrap();
     super::done(&mut tasks, 2 * SECOND, first_task, 1);
 
     let ids = super::accept(&mut tasks, vec![paid_task(1), paid_task(2), new_task("a")]);
@@ -114,7 +115,7 @@ fn underpaid_task_waits_and_blocks_no_other() {
 
     let choice = |task, price| TaskAssignment { task, attempt: 1, agent: agent(1), price };
     assert_eq!(round.choices, [choice(ids[1], Some(price(2))), choice(ids[2], None)]);
-    let too_expensive = NoCandidate::TooExpensive { least: credits(2), most: credits(1) };
+    let too_expensive = NoCandidate::TooExpensive { lowest_ask: credits(2), max_price: credits(1) };
     assert_eq!(round.stuck.get(&queue("a")), Some(&too_expensive));
 }
 

@@ -148,8 +148,9 @@ impl World {
                 program.queue.push(task_call.priority, true, task_call.task);
                 self.begin(number);
             }
-            let assign = TaskCommand::Assign { choices: round.choices, most: 10 };
-            if apply(&mut self.tasks, context_at(self.clock), assign) == Ok(TaskResponse::Moved(0))
+            let assign = TaskCommand::Assign { choices: round.choices, max_in_flight: 10 };
+            if apply(&mut self.tasks, context_at(self.clock), assign)
+                == Ok(TaskResponse::AttemptsChanged(0))
             {
                 return;
             }
@@ -211,7 +212,7 @@ impl World {
 
     fn check(&self, seed: u64) {
         for (id, task) in self.tasks.iter() {
-            let TaskState::Over { ending, .. } = &task.state else { panic!("seed {seed}: {id}") };
+            let TaskState::Ended { ending, .. } = &task.state else { panic!("seed {seed}: {id}") };
             if self.crashing_tasks.contains(&id) {
                 let failure =
                     TaskFailure::OutOfAttempts { failures: 5, last: "it ended".to_owned() };

@@ -279,14 +279,16 @@ impl Log {
     fn assign(&mut self, task: u64, attempt: u32, price: u64) {
         let price = Some(Price { to: WORKER, amount: credits(price) });
         let choices = vec![TaskAssignment { task, attempt, agent: agent(1), price }];
-        self.apply_ok(TaskCommand::Assign { choices, most: 10 });
+        self.apply_ok(TaskCommand::Assign { choices, max_in_flight: 10 });
     }
 
     fn try_assign(&mut self, task: u64, amount: Option<Credits>) -> u32 {
         let price = amount.map(|amount| Price { to: WORKER, amount });
         let choices = vec![TaskAssignment { task, attempt: 1, agent: agent(1), price }];
-        match self.apply(TaskCommand::Assign { choices, most: 10 }.into()) {
-            Ok(ApplyResponse::Tasks(crate::balancer::TaskResponse::Moved(count))) => count,
+        match self.apply(TaskCommand::Assign { choices, max_in_flight: 10 }.into()) {
+            Ok(ApplyResponse::Tasks(crate::balancer::TaskResponse::AttemptsChanged(count))) => {
+                count
+            }
             result => panic!("{result:?}"),
         }
     }
@@ -329,7 +331,7 @@ fn done() -> AttemptEnd {
 }
 
 fn set_strategy(capability: Option<&str>, strategy: Option<StrategyKind>) -> TaskCommand {
-    TaskCommand::Choose { queue: capability.map(queue), strategy }
+    TaskCommand::SetStrategy { queue: capability.map(queue), strategy }
 }
 
 fn credits(amount: u64) -> Credits {

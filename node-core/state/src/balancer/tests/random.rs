@@ -65,14 +65,14 @@ fn random_command(random: &mut RandomSource, tasks: &Tasks) -> TaskCommand {
                     let task = id(random);
                     let attempt = attempt(random, task);
                     // Sometimes uses an invalid price.
-                    let is_paid = tasks.get(task).is_some_and(|task| task.wanted.pay.is_some());
+                    let is_paid = tasks.get(task).is_some_and(|task| task.spec.pay.is_some());
                     let amount = credits(random.draw() % 9);
                     let price =
                         (is_paid == (random.below(9) > 0)).then_some(Price { to: NODE, amount });
                     TaskAssignment { task, attempt, agent: agent(random.below(4)), price }
                 })
                 .collect(),
-            most: 3,
+            max_in_flight: 3,
         },
         5..=7 => TaskCommand::Settle(
             (0..3)
@@ -88,14 +88,14 @@ fn random_command(random: &mut RandomSource, tasks: &Tasks) -> TaskCommand {
                         1 => AttemptEnd::Failed { reason },
                         2 => AttemptEnd::Lost { reason },
                         3 => AttemptEnd::Late { reason },
-                        4 => AttemptEnd::Misfit { reason },
-                        _ => AttemptEnd::Untaken { reason },
+                        4 => AttemptEnd::SchemaMismatch { reason },
+                        _ => AttemptEnd::NotStarted { reason },
                     };
                     Settlement { task, attempt, agent: agent(random.below(4)), end }
                 })
                 .collect(),
         ),
-        8 => TaskCommand::Choose {
+        8 => TaskCommand::SetStrategy {
             queue: [None, Some(queue("a"))][random.below(2)].clone(),
             strategy: [None, Some(StrategyKind::Auction), Some(StrategyKind::Auction)]
                 [random.below(3)],
@@ -125,15 +125,15 @@ fn check_ledger(state: &ClusterState, seed: u64) {
     assert_eq!(ledger.audit().faults, [], "seed {seed}");
     assert_eq!(ledger.audit_tasks(state.tasks().held_credits()), [], "seed {seed}");
     for (_, task) in state.tasks().iter() {
-        let is_paid = matches!(task.phase(), TaskPhase::Done) && task.wanted.pay.is_some();
-        let max_price = task.wanted.pay.as_ref().map_or(Credits::ZERO, |pay| pay.max);
+        let is_paid = matches!(task.phase(), TaskPhase::Done) && task.spec.pay.is_some();
+        let max_price = task.spec.pay.as_ref().map_or(Credits::ZERO, |pay| pay.max);
         assert!(task.price().is_none_or(|price| price <= max_price), "seed {seed}");
         assert!(!task.is_over() || is_paid || task.price().is_none(), "seed {seed}");
     }
     for queue in ["a", "b"].map(queue) {
         let by_auction = state.tasks().strategy(&queue) == StrategyKind::Auction;
         let is_open_and_paid = |(_, task): (u64, &Task)| {
-            !task.is_over() && task.wanted.queue == queue && task.wanted.pay.is_some()
+            !task.is_over() && task.spec.queue == queue && task.spec.pay.is_some()
         };
         assert!(by_auction || !state.tasks().iter().any(is_open_and_paid), "seed {seed}");
     }
@@ -147,7 +147,7 @@ fn check_steps(previous_tasks: &BTreeMap<u64, Task>, tasks: &Tasks, seed: u64) {
             current.attempt >= previous.attempt && current.failures >= previous.failures,
             "seed {seed}: {id}"
         );
-        assert!(current.failures <= current.wanted.attempts, "seed {seed}: {id}");
+        assert!(current.failures <= current.spec.attempts, "seed {seed}: {id}");
         if let (TaskState::Running { agent: old, .. }, TaskState::Running { agent: new, .. }) =
             (&previous.state, &current.state)
         {
@@ -166,7 +166,7 @@ fn check(tasks: &Tasks, ended_states: &mut BTreeMap<u64, TaskState>, seed: u64) 
     let mut running = 0;
     let mut bytes = (0, 0);
     for (id, task) in tasks.iter() {
-        let open_tasks = tasks.open_tasks_of(&task.wanted.queue);
+        let open_tasks = tasks.open_tasks_of(&task.spec.queue);
         match &task.state {
             TaskState::Queued { .. } => {
                 waiting += 1;
@@ -185,7 +185,7 @@ fn check(tasks: &Tasks, ended_states: &mut BTreeMap<u64, TaskState>, seed: u64) 
                 *in_flight.entry(agent.clone()).or_insert(0) += 1;
                 bytes.0 += task.size();
             }
-            TaskState::Over { .. } => {
+            TaskState::Ended { .. } => {
                 let first_state = ended_states.entry(id).or_insert_with(|| task.state.clone());
                 assert_eq!(*first_state, task.state, "seed {seed}: {id} ended twice");
                 bytes.1 += task.size();

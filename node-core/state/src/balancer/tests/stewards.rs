@@ -98,7 +98,7 @@ impl World {
         let amount = Credits::new(FUNDS).unwrap();
         world.propose(Proposal::Economics(ledger::LedgerCommand::Issue { to, amount }.into()));
         let strategy = Some(StrategyKind::Auction);
-        world.propose(TaskCommand::Choose { queue: None, strategy }.into());
+        world.propose(TaskCommand::SetStrategy { queue: None, strategy }.into());
         (0..3).for_each(|number| world.stewards.push(Steward::new(seed * 3 + number)));
         world
     }
@@ -192,7 +192,7 @@ impl World {
         }
         // A proposal may be lost, and is then repeated.
         if self.random.below(5) > 0 && !round.choices.is_empty() {
-            self.propose(TaskCommand::Assign { choices: round.choices, most: 3 }.into());
+            self.propose(TaskCommand::Assign { choices: round.choices, max_in_flight: 3 }.into());
         }
         if self.random.below(3) > 0 {
             let ends = self.stewards[number].ends.clone();
@@ -278,7 +278,7 @@ impl World {
         assert_eq!(tasks.open_count(), 0, "seed {seed}: {:?}", tasks.open_queues().next());
         for id in &self.accepted {
             let task = tasks.get(*id).unwrap_or_else(|| panic!("seed {seed}: {id} is lost"));
-            let TaskState::Over { ending: TaskEnd::Done { value }, .. } = &task.state else {
+            let TaskState::Ended { ending: TaskEnd::Done { value }, .. } = &task.state else {
                 panic!("seed {seed}: {id} is {:?}", task.state)
             };
             let effect = self.effects.get(&task.call_key(*id));
@@ -307,7 +307,7 @@ impl World {
             let task = self.committed.tasks().get(*id).unwrap();
             let price = task.price().filter(|price| !price.is_zero());
             assert_eq!(payments.remove(id), price.map(|price| (1, price)), "seed {seed}: {id}");
-            assert!(price.is_none() == task.wanted.pay.is_none(), "seed {seed}: {task:?}");
+            assert!(price.is_none() == task.spec.pay.is_none(), "seed {seed}: {task:?}");
         }
         assert!(payments.is_empty(), "seed {seed}: {payments:?}");
         assert_eq!(ledger.balance(&Account::Escrow), 0, "seed {seed}");

@@ -24,7 +24,7 @@ fn task_is_done_once() {
 
     let task = tasks.get(id).unwrap();
     let ending = TaskEnd::Done { value: Some(TaskValue::Response("42".to_owned())) };
-    let expected_state = TaskState::Over { ending, agent: Some(agent(1)), at: 2 * SECOND };
+    let expected_state = TaskState::Ended { ending, agent: Some(agent(1)), at: 2 * SECOND };
     assert_eq!(task.state, expected_state);
     let record = tasks.record(&agent(1));
     assert_eq!((record.in_flight, record.assigned, record.done), (0, 1, 1));
@@ -47,10 +47,10 @@ fn agent_at_its_limit_gets_no_task_of_any_queue() {
     let ids = accept(&mut tasks, vec![new_task("a"), new_task("b")]);
     let choice = |task: u64| vec![super::choice(task, 1, 1)];
 
-    let first = TaskCommand::Assign { choices: choice(ids[0]), most: 1 };
-    assert_eq!(apply(&mut tasks, context_at(SECOND), first), Ok(TaskResponse::Moved(1)));
-    let second = TaskCommand::Assign { choices: choice(ids[1]), most: 1 };
-    assert_eq!(apply(&mut tasks, context_at(SECOND), second), Ok(TaskResponse::Moved(0)));
+    let first = TaskCommand::Assign { choices: choice(ids[0]), max_in_flight: 1 };
+    assert_eq!(apply(&mut tasks, context_at(SECOND), first), Ok(TaskResponse::AttemptsChanged(1)));
+    let second = TaskCommand::Assign { choices: choice(ids[1]), max_in_flight: 1 };
+    assert_eq!(apply(&mut tasks, context_at(SECOND), second), Ok(TaskResponse::AttemptsChanged(0)));
 }
 
 #[test]
@@ -71,7 +71,7 @@ fn lost_attempts_are_repeated_after_pauses_and_then_fail() {
     }
 
     assert_eq!(pauses, [Tasks::BACK_OFF, 2 * Tasks::BACK_OFF]);
-    let TaskState::Over { ending: TaskEnd::Failed(failure), .. } = &tasks.get(id).unwrap().state
+    let TaskState::Ended { ending: TaskEnd::Failed(failure), .. } = &tasks.get(id).unwrap().state
     else {
         panic!("{:?}", tasks.get(id))
     };
@@ -86,7 +86,7 @@ fn unaccepted_attempts_are_not_counted() {
     for attempt in 1..=50 {
         let clock = u64::from(attempt) * SECOND;
         assert!(super::assign_attempt(&mut tasks, clock, id, attempt, 1));
-        let untaken = AttemptEnd::Untaken { reason: "busy".to_owned() };
+        let untaken = AttemptEnd::NotStarted { reason: "busy".to_owned() };
         super::settle(&mut tasks, clock, id, attempt, untaken);
     }
 
@@ -108,7 +108,7 @@ fn first_answer_of_two_attempts_is_the_result() {
     let second_result = Settlement { task: id, attempt: 2, agent: agent(2), end: second_result };
     assert_eq!(
         apply(&mut tasks, context_at(5 * SECOND), TaskCommand::Settle(vec![second_result])),
-        Ok(TaskResponse::Moved(0))
+        Ok(TaskResponse::AttemptsChanged(0))
     );
 
     let first = tasks.record(&agent(1));
@@ -144,13 +144,13 @@ fn task_expires_at_its_time_and_not_before() {
 
     assert_eq!(
         apply(&mut tasks, context_at(SECOND - 1), TaskCommand::Expire(vec![id])),
-        Ok(TaskResponse::Moved(0))
+        Ok(TaskResponse::AttemptsChanged(0))
     );
     assert!(!assign(&mut tasks, SECOND, id, 1));
     assert_eq!(tasks.expired(SECOND).collect::<Vec<_>>(), [id]);
     assert_eq!(
         apply(&mut tasks, context_at(SECOND), TaskCommand::Expire(vec![id])),
-        Ok(TaskResponse::Moved(1))
+        Ok(TaskResponse::AttemptsChanged(1))
     );
     assert_eq!(tasks.expiries().next(), None);
 }
@@ -332,7 +332,7 @@ fn invalid_result_is_retried_under_a_new_key_on_another_agent() {
     let first_key = tasks.get(id).unwrap().call_key(id);
     assert!(assign(&mut tasks, SECOND, id, 1));
 
-    let schema_mismatch = AttemptEnd::Misfit { reason: "42 was expected".to_owned() };
+    let schema_mismatch = AttemptEnd::SchemaMismatch { reason: "42 was expected".to_owned() };
     assert_eq!(super::settle(&mut tasks, SECOND, id, 1, schema_mismatch), 1);
 
     assert_ne!(tasks.get(id).unwrap().call_key(id), first_key);
@@ -391,8 +391,9 @@ fn node_cancels_only_its_own_tasks() {
 #[test]
 fn strategy_is_set_per_queue_or_as_the_default() {
     let mut tasks = Tasks::default();
-    let mut choose =
-        |queue, strategy| apply(&mut tasks, context_at(0), TaskCommand::Choose { queue, strategy });
+    let mut choose = |queue, strategy| {
+        apply(&mut tasks, context_at(0), TaskCommand::SetStrategy { queue, strategy })
+    };
     choose(None, Some(StrategyKind::Capability)).unwrap();
     choose(Some(queue("a")), Some(StrategyKind::RoundRobin)).unwrap();
     assert_eq!(tasks.strategy(&queue("a")), StrategyKind::RoundRobin);
@@ -401,7 +402,7 @@ fn strategy_is_set_per_queue_or_as_the_default() {
     apply(
         &mut tasks,
         context_at(0),
-        TaskCommand::Choose { queue: Some(queue("a")), strategy: None },
+        TaskCommand::SetStrategy { queue: Some(queue("a")), strategy: None },
     )
     .unwrap();
 

@@ -37,11 +37,11 @@ fn lock_events_report_acquisition_and_each_kind_of_release() {
 
     let granted_event =
         |session, token| EventKind::LeaseGranted { lock: lock(), holder: holder(session), token };
-    let ended_event = |session, token, how| EventKind::LeaseEnded {
+    let ended_event = |session, token, reason| EventKind::LeaseEnded {
         lock: lock(),
         holder: holder(session),
         token,
-        how,
+        reason,
     };
     let expected = [
         granted_event("a", 1),
@@ -75,15 +75,15 @@ fn variable_events_report_bounded_old_and_new_values() {
     log.execute(CoordinationCommand::Erase { variable: name("mode"), expected: None }).unwrap();
 
     let changed_event = |old: Option<&str>, new: Option<&str>, old_version, version| {
-        let old = old.map(Excerpt::of);
-        let new = new.map(Excerpt::of);
+        let old = old.map(Excerpt::new);
+        let new = new.map(Excerpt::new);
         EventKind::VariableChanged { variable: name("mode"), old, new, old_version, version }
     };
     let events = log.event_kinds();
     assert_eq!(events[0], changed_event(None, Some("fast"), 0, 1));
     assert_eq!(events[2], changed_event(Some("fast"), Some(&long_value), 1, 4));
     assert_eq!(events[3], changed_event(Some(&long_value), None, 4, 5));
-    let excerpt = Excerpt::of(&long_value);
+    let excerpt = Excerpt::new(&long_value);
     assert!(excerpt.as_str().len() <= Excerpt::MAX_LEN && excerpt.as_str().ends_with('…'));
 }
 
@@ -119,8 +119,8 @@ fn counters_questions_and_barriers_report_their_start_and_end() {
     let expected = [
         EventKind::CounterCreated { counter: name("hits") },
         EventKind::CounterRemoved { counter: name("hits"), value: "4".to_owned() },
-        EventKind::QuestionSettled { question: name("who"), answer: Excerpt::of("me") },
-        EventKind::QuestionReopened { question: name("who"), answer: Excerpt::of("me") },
+        EventKind::QuestionSettled { question: name("who"), answer: Excerpt::new("me") },
+        EventKind::QuestionReopened { question: name("who"), answer: Excerpt::new("me") },
         ended_event(7, BarrierOutcome::Opened),
         ended_event(9, node_lost),
     ];
@@ -262,7 +262,7 @@ impl Log {
     }
 
     fn event_kinds(&self) -> Vec<EventKind> {
-        self.change_events().into_iter().map(|event| event.fact).collect()
+        self.change_events().into_iter().map(|event| event.payload).collect()
     }
 }
 

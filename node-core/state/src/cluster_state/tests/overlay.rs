@@ -55,7 +55,7 @@ fn overlay_is_merged_once_wherever_the_merge_is_interrupted() {
         );
         log.end(SURVIVOR, FIRST_OVERLAY_ID + 2, done_attempt());
         assert_eq!(log.runs()[1], (30, RunState::Done));
-        assert_eq!(log.tasks().record(&Name::of_node(SURVIVOR)).in_flight, 0);
+        assert_eq!(log.tasks().record(&Name::from_node_id(SURVIVOR)).in_flight, 0);
         assert_eq!(log.tasks().next_id(), FIRST_OVERLAY_ID + 4);
     }
 }
@@ -196,7 +196,7 @@ fn no_job_is_merged_in_the_name_of_another_node() {
     let tasks = [(FIRST_OVERLAY_ID, forger_state.tasks().get(1).unwrap().clone())].into();
 
     let overlay_tasks = OverlayTasks { base: 0, last: FIRST_OVERLAY_ID, clock: 0, tasks };
-    log.propose(SURVIVOR, TaskCommand::Enter(overlay_tasks)).unwrap();
+    log.propose(SURVIVOR, TaskCommand::MergeOverlay(overlay_tasks)).unwrap();
 
     assert_eq!(log.jobs(), []);
 }
@@ -227,14 +227,15 @@ trait Side {
     /// Assigns a job to `node`, and returns `true` if the job then runs there.
     fn assign(&mut self, node: NodeId, task: u64) -> bool {
         let attempt = self.cluster_state().tasks().get(task).unwrap().attempt + 1;
-        let choice = TaskAssignment { task, attempt, agent: Name::of_node(node), price: None };
-        self.propose(node, TaskCommand::Assign { choices: vec![choice], most: 1 }).unwrap();
+        let choice = TaskAssignment { task, attempt, agent: Name::from_node_id(node), price: None };
+        self.propose(node, TaskCommand::Assign { choices: vec![choice], max_in_flight: 1 })
+            .unwrap();
         self.cluster_state().tasks().get(task).unwrap().runs_on(node)
     }
 
     fn end(&mut self, node: NodeId, task: u64, end: AttemptEnd) {
         let attempt = self.cluster_state().tasks().get(task).unwrap().attempt;
-        let settlement = Settlement { task, attempt, agent: Name::of_node(node), end };
+        let settlement = Settlement { task, attempt, agent: Name::from_node_id(node), end };
         self.propose(node, TaskCommand::Settle(vec![settlement])).unwrap();
     }
 

@@ -26,7 +26,7 @@ fn request_for_an_agent_asserts_that_it_runs_on_the_sender() {
     let party = || Party::Agent { name: agent.clone(), epoch };
     let bid = auction::AuctionOffer::Bid(amount);
     let pay = Some(Pay { max: amount, by: Some((agent.clone(), epoch)) });
-    let word = "1".to_owned();
+    let response = "1".to_owned();
     let requests: [Proposal; 4] = [
         economics(ledger::LedgerCommand::Transfer {
             from: party(),
@@ -43,7 +43,7 @@ fn request_for_an_agent_asserts_that_it_runs_on_the_sender() {
             round: None,
             agent: agent.clone(),
             epoch,
-            word,
+            response,
         }
         .into(),
     ];
@@ -65,7 +65,7 @@ fn node_that_is_paid_for_a_task_runs_the_agent_that_is_chosen() {
     };
     let choices = vec![choice("a", Some(TWO)), choice("b", None)];
 
-    let request: Proposal = balancer::TaskCommand::Assign { choices, most: 1 }.into();
+    let request: Proposal = balancer::TaskCommand::Assign { choices, max_in_flight: 1 }.into();
 
     assert_eq!(request.hosts(ONE), [(name("a"), TWO)].into());
 }
@@ -73,11 +73,11 @@ fn node_that_is_paid_for_a_task_runs_the_agent_that_is_chosen() {
 #[test]
 fn only_the_node_of_a_job_reports_its_end_besides_the_steward() {
     let mut state = ClusterState::default();
-    let node = Name::of_node(ONE);
+    let node = Name::from_node_id(ONE);
     let command = vec!["true".to_owned()];
     let job = NewTask::job(&JobSpec { command, ..JobSpec::default() }, TWO).unwrap();
     let choice = TaskAssignment { task: 1, attempt: 1, agent: node.clone(), price: None };
-    let assign = balancer::TaskCommand::Assign { choices: vec![choice], most: 0 };
+    let assign = balancer::TaskCommand::Assign { choices: vec![choice], max_in_flight: 0 };
     for task_command in [balancer::TaskCommand::Submit(vec![job]), assign] {
         state.apply(ProposalEntry::new(TWO, Wall(7), task_command)).unwrap();
     }

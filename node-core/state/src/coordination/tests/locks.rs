@@ -28,8 +28,9 @@ fn lock_is_granted_in_fifo_order_with_growing_tokens() {
         tokens.push(log.first_lease().token);
     }
 
-    let expected = [(0, 2), (1, 3), (2, 4)]
-        .map(|(ahead, asked)| Ok(CoordinationResponse::Waits { ahead, asked }));
+    let expected = [(0, 2), (1, 3), (2, 4)].map(|(ahead, request_revision)| {
+        Ok(CoordinationResponse::Queued { ahead, request_revision })
+    });
     assert_eq!(responses, expected);
     assert!(tokens.is_sorted() && tokens.windows(2).all(|pair| pair[0] < pair[1]), "{tokens:?}");
     assert_eq!(log.first_lease().holder, holder("d"));
@@ -116,7 +117,7 @@ fn repeated_acquire_neither_queues_twice_nor_loses_the_token() {
     assert_eq!(log.execute(acquire("a", false)), Ok(CoordinationResponse::Held { token }));
     assert_eq!(
         log.execute(acquire("b", true)),
-        Ok(CoordinationResponse::Waits { ahead: 0, asked: 4 })
+        Ok(CoordinationResponse::Queued { ahead: 0, request_revision: 4 })
     );
     let error = CoordinationError::Held { lock: lock(), holder: holder("a") };
     assert_eq!(log.execute(acquire("c", false)), Err(error));
@@ -128,13 +129,13 @@ fn cancelled_waiter_is_skipped() {
     let mut log = Log::default();
     let token = log.expect_token(acquire("a", true));
     log.execute(acquire("b", true)).unwrap();
-    let asked = log.index;
+    let request_revision = log.index;
     log.execute(acquire("c", true)).unwrap();
 
     log.execute(CoordinationCommand::Withdraw {
         lock: lock(),
         holder: holder("b"),
-        asked,
+        request_revision,
         gone: true,
     })
     .unwrap();
@@ -155,7 +156,7 @@ fn cancelling_one_of_two_waits_keeps_the_other() {
     let withdraw_request = CoordinationCommand::Withdraw {
         lock: lock(),
         holder: holder.clone(),
-        asked: second,
+        request_revision: second,
         gone: true,
     };
     log.execute(withdraw_request).unwrap();
@@ -172,9 +173,14 @@ fn cancelled_wait_releases_its_unobserved_grant() {
     let queue_and_grant = |log: &mut Log| {
         let token = log.expect_token(acquire("a", true));
         log.execute(acquire("b", true)).unwrap();
-        let asked = log.index;
+        let request_revision = log.index;
         log.execute(CoordinationCommand::Release { lock: lock(), token }).unwrap();
-        CoordinationCommand::Withdraw { lock: lock(), holder: holder("b"), asked, gone: true }
+        CoordinationCommand::Withdraw {
+            lock: lock(),
+            holder: holder("b"),
+            request_revision,
+            gone: true,
+        }
     };
     let mut log = Log::default();
     let withdraw_request = queue_and_grant(&mut log);
@@ -241,8 +247,12 @@ fn agent_and_session_of_one_name_are_two_holders() {
 fn no_member_waits_or_holds_in_the_name_of_another() {
     let own_node = NODE;
     let other_node = NodeId([2; 32]);
-    let withdraw_request =
-        CoordinationCommand::Withdraw { lock: lock(), holder: holder("a"), asked: 1, gone: true };
+    let withdraw_request = CoordinationCommand::Withdraw {
+        lock: lock(),
+        holder: holder("a"),
+        request_revision: 1,
+        gone: true,
+    };
 
     for command in [acquire("a", true), withdraw_request, arrive("a", 2)] {
         assert!(
@@ -283,11 +293,11 @@ fn semaphore_has_as_many_holders_as_permits() {
         ["a", "b"].map(|session| log.expect_token(acquire_permit(pool(), session, 2, true)));
     assert_eq!(
         log.execute(acquire_permit(pool(), "c", 2, true)),
-        Ok(CoordinationResponse::Waits { ahead: 0, asked: 3 })
+        Ok(CoordinationResponse::Queued { ahead: 0, request_revision: 3 })
     );
     assert_eq!(
         log.execute(acquire_permit(pool(), "d", 2, true)),
-        Ok(CoordinationResponse::Waits { ahead: 1, asked: 4 })
+        Ok(CoordinationResponse::Queued { ahead: 1, request_revision: 4 })
     );
     let mismatch = CoordinationError::Permits { lock: pool(), permits: 2 };
     assert_eq!(log.execute(acquire_permit(pool(), "e", 3, true)), Err(mismatch));

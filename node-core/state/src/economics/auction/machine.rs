@@ -29,8 +29,8 @@ pub struct Auctions {
     last: u64,
     open: OpenAuctions,
     /// Recently closed auctions by number.
-    over: BTreeMap<u64, Auction>,
-    /// Numbers of the auctions in `over`, in the order in which they closed.
+    closed: BTreeMap<u64, Auction>,
+    /// Numbers of the auctions in `closed`, in the order in which they closed.
     ended: std::collections::VecDeque<u64>,
 }
 
@@ -103,7 +103,7 @@ impl Auctions {
     /// Returns an open or recently closed auction.
     #[must_use]
     pub fn get(&self, auction: u64) -> Option<&Auction> {
-        self.open.get(auction).or_else(|| self.over.get(&auction))
+        self.open.get(auction).or_else(|| self.closed.get(&auction))
     }
 
     /// Returns `true` for a closed auction, and `false` for one that is open or not created yet.
@@ -140,7 +140,7 @@ impl Auctions {
 
     /// Returns the recently closed auctions in the order of opening.
     pub fn closed(&self) -> impl DoubleEndedIterator<Item = (u64, &Auction)> {
-        self.over.iter().map(|(number, auction)| (*number, auction))
+        self.closed.iter().map(|(number, auction)| (*number, auction))
     }
 
     fn create(
@@ -165,7 +165,7 @@ impl Auctions {
         ledger.record_instance(origin.by, seller);
         self.last = self.last.saturating_add(1);
         let auction = self.last;
-        let lot = Excerpt::of(&terms.lot);
+        let lot = Excerpt::new(&terms.lot);
         let kind = kind.name.to_owned();
         let seller = account.clone();
         events.push(EventKind::AuctionOpened { auction, auction_kind: kind, lot, seller });
@@ -264,9 +264,9 @@ impl Auctions {
         auction.outcome = Some(auction.rules.mechanism_mut().refund(&mut ledger));
         auction.phase = AuctionPhase::Cancelled;
         auction.ended = origin.clock;
-        let lot = Excerpt::of(&auction.lot);
+        let lot = Excerpt::new(&auction.lot);
         let kind = auction.rules.mechanism().kind().name.to_owned();
-        let cause = Excerpt::of(&reason);
+        let cause = Excerpt::new(&reason);
         events.push(EventKind::AuctionCancelled {
             auction: number,
             auction_kind: kind,
@@ -313,7 +313,7 @@ impl Auctions {
         events.push(EventKind::AuctionClosed {
             auction: number,
             auction_kind: auction.rules.mechanism().kind().name.to_owned(),
-            lot: Excerpt::of(&auction.lot),
+            lot: Excerpt::new(&auction.lot),
             seller: auction.seller.clone(),
             winner: outcome.sale.as_ref().map(|sale| sale.winner.clone()),
             price: outcome.sale.as_ref().map(|sale| sale.price),
@@ -326,12 +326,12 @@ impl Auctions {
     }
 
     fn store_closed(&mut self, number: u64, auction: Auction) {
-        self.over.insert(number, auction);
+        self.closed.insert(number, auction);
         self.ended.push_back(number);
         if self.ended.len() > Self::MAX_CLOSED
             && let Some(oldest) = self.ended.pop_front()
         {
-            self.over.remove(&oldest);
+            self.closed.remove(&oldest);
         }
     }
 
@@ -368,7 +368,7 @@ impl Auctions {
 
     /// Returns the error for an offer to an auction that is not open.
     fn offer_error(&self, number: u64, offer: &AuctionOffer) -> AuctionError {
-        match (self.over.get(&number), offer) {
+        match (self.closed.get(&number), offer) {
             (Some(closed_auction), AuctionOffer::Reveal { .. })
                 if closed_auction.phase != AuctionPhase::Cancelled =>
             {
@@ -379,7 +379,7 @@ impl Auctions {
     }
 
     fn not_open_error(&self, auction: u64) -> AuctionError {
-        match self.over.get(&auction) {
+        match self.closed.get(&auction) {
             Some(closed_auction) => {
                 AuctionError::WrongPhase { auction, phase: closed_auction.phase }
             }
@@ -403,7 +403,7 @@ fn late_offer_error(auction: u64, phase: AuctionPhase, offer: &AuctionOffer) -> 
 fn check_terms(terms: &AuctionTerms) -> Result<&'static AuctionKind, AuctionError> {
     let kind = KINDS.iter().find(|kind| kind.name == terms.kind);
     let kind =
-        kind.ok_or_else(|| AuctionError::UnknownKind { kind: Excerpt::of(&terms.kind).into() })?;
+        kind.ok_or_else(|| AuctionError::UnknownKind { kind: Excerpt::new(&terms.kind).into() })?;
     check_count("the description of the lot", terms.lot.len(), Auctions::MAX_TEXT_BYTES)?;
     check_count(
         "the list of bidders",

@@ -10,7 +10,7 @@ pub struct AccountBalance {
     /// Sum of the postings that are no longer kept.
     pub(super) forward: i64,
     /// Number of kept postings of this account.
-    pub(super) kept: u32,
+    pub(super) posting_count: u32,
     /// Latest instance that acted for the agent.
     pub(super) instance: Option<AccountInstance>,
 }

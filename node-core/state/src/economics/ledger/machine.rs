@@ -26,7 +26,7 @@ pub struct Ledger {
     /// Deadline and number of each hold that ends by the clock.
     schedule: BTreeSet<(u64, u64)>,
     /// Number of the hold of each paid task, by task number.
-    pub(super) of_tasks: BTreeMap<u64, u64>,
+    pub(super) task_holds: BTreeMap<u64, u64>,
     /// Number of the last hold.
     held: u64,
     pub(super) postings: VecDeque<Posting>,
@@ -196,7 +196,7 @@ impl Ledger {
         if self.accounts.len() < Self::MAX_ACCOUNTS || self.accounts.contains_key(account) {
             return Ok(());
         }
-        self.accounts.retain(|_, balance| balance.balance != 0 || balance.kept > 0);
+        self.accounts.retain(|_, balance| balance.balance != 0 || balance.posting_count > 0);
         if self.accounts.len() < Self::MAX_ACCOUNTS {
             return Ok(());
         }
@@ -495,7 +495,7 @@ impl Ledger {
     fn carry_forward(&mut self, account: &Account, delta: i64) {
         if let Some(balance) = self.accounts.get_mut(account) {
             balance.forward = balance.forward.saturating_add(delta);
-            balance.kept = balance.kept.saturating_sub(1);
+            balance.posting_count = balance.posting_count.saturating_sub(1);
         }
     }
 }
@@ -503,6 +503,6 @@ impl Ledger {
 impl AccountBalance {
     fn add_posting(&mut self, delta: i64) {
         self.balance = self.balance.saturating_add(delta);
-        self.kept = self.kept.saturating_add(1);
+        self.posting_count = self.posting_count.saturating_add(1);
     }
 }

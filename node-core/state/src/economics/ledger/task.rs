@@ -48,7 +48,7 @@ impl Ledger {
         let from = party.account(origin.by);
         let hold =
             self.create_hold(origin, CreditHold { from, amount, end: CreditHoldEnd::Task(task) });
-        self.of_tasks.insert(task, hold);
+        self.task_holds.insert(task, hold);
     }
 
     /// Pays a completed task: `to` receives the price, and the rest of the hold is released.
@@ -59,14 +59,14 @@ impl Ledger {
         to: Account,
         price: Credits,
     ) {
-        if let Some(hold) = self.of_tasks.remove(&task) {
+        if let Some(hold) = self.task_holds.remove(&task) {
             self.capture(origin, hold, PostingReason::Captured, to, price);
         }
     }
 
     /// Releases the hold of a task that failed or was cancelled.
     pub(crate) fn release_task_hold(&mut self, origin: &ProposalOrigin, task: u64) {
-        if let Some(hold) = self.of_tasks.remove(&task) {
+        if let Some(hold) = self.task_holds.remove(&task) {
             self.release(origin, hold);
         }
     }

@@ -133,7 +133,7 @@ fn queued_calls_do_not_pass_an_open_breaker() {
 #[test]
 fn remotely_opened_breaker_waits_for_the_remote_probe() {
     let mut breaker = Breaker::new(ME);
-    let remote_change = |change| RemoteBreakerChange { from: OTHER, turn: change };
+    let remote_change = |change| RemoteBreakerChange { from: OTHER, change };
 
     breaker.apply_remote_change(
         at(0),
@@ -159,7 +159,7 @@ fn remotely_opened_breaker_probes_itself_without_updates() {
     breaker.apply_remote_change(
         at(0),
         &RULE,
-        RemoteBreakerChange { from: OTHER, turn: BreakerChange::Opened { lasts_ms: 5_000 } },
+        RemoteBreakerChange { from: OTHER, change: BreakerChange::Opened { lasts_ms: 5_000 } },
     );
 
     let (pass, change) = breaker.admit(at(7_500), &RULE).unwrap();
@@ -176,7 +176,7 @@ fn disabled_breaker_admits_every_call() {
     breaker.apply_remote_change(
         at(3),
         &disabled_rule,
-        RemoteBreakerChange { from: OTHER, turn: BreakerChange::Opened { lasts_ms: 9 } },
+        RemoteBreakerChange { from: OTHER, change: BreakerChange::Opened { lasts_ms: 9 } },
     );
     assert_eq!(breaker.admit(at(3), &disabled_rule), Ok((CallPass::Regular, None)));
 
@@ -231,7 +231,7 @@ fn open_breaker_admits_no_call_early_for_every_seed() {
                     breaker.apply_remote_change(
                         at(now),
                         &RULE,
-                        RemoteBreakerChange { from: OTHER, turn: change },
+                        RemoteBreakerChange { from: OTHER, change },
                     );
                 }
             }

@@ -178,7 +178,7 @@ impl Protocol for Panel {
     fn participant_note(&self, index: usize) -> String {
         let answer = self.answers.get(index).and_then(Option::as_ref);
         let reason = || Some(&self.scores.get(index)?.as_ref()?.reason);
-        answer.or_else(reason).map_or_else(String::new, |text| Excerpt::of(text).into())
+        answer.or_else(reason).map_or_else(String::new, |text| Excerpt::new(text).into())
     }
 
     fn matches_result(&self, _place: usize) -> Option<bool> {

@@ -176,7 +176,7 @@ impl Protocol for Review {
     fn participant_note(&self, index: usize) -> String {
         if index == 0 {
             let proposal = self.proposal.as_ref().or(self.rejected.as_ref());
-            return proposal.map_or_else(String::new, |text| Excerpt::of(text).into());
+            return proposal.map_or_else(String::new, |text| Excerpt::new(text).into());
         }
         match self.verdicts.get(index) {
             Some(Some(ReviewVerdict { accepts: true, critique })) if critique.is_empty() => {
@@ -184,7 +184,7 @@ impl Protocol for Review {
             }
             Some(Some(ReviewVerdict { accepts, critique })) => {
                 let verdict = if *accepts { "accepts" } else { "objects" };
-                format!("{verdict}: {}", Excerpt::of(critique).as_str())
+                format!("{verdict}: {}", Excerpt::new(critique).as_str())
             }
             Some(None) | None => String::new(),
         }

@@ -98,9 +98,9 @@ fn fractional_shares(capacity: u64, demands: &[u64], weights: &[u64]) -> Vec<f64
     for _ in 0..100 {
         let middle = f64::midpoint(low, high);
         if shares_at(middle).iter().sum::<f64>() <= float(capacity) {
-            low = middle
+            low = middle;
         } else {
-            high = middle
+            high = middle;
         }
     }
     shares_at(low)

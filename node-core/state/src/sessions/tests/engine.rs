@@ -33,7 +33,7 @@ fn lost_participant_is_skipped_or_replaced_or_ends_the_session() {
     assert_eq!(log.session(aborted).end, Some(end));
     let journal = &log.session(replaced).journal;
     let replacement = JournalEvent::Replaced { agent: name("a"), by: name("x") };
-    assert!(journal.iter().any(|entry| entry.what == replacement), "{journal:?}");
+    assert!(journal.iter().any(|entry| entry.event == replacement), "{journal:?}");
     let record = log.state.history().record_of(&name("a"));
     assert_eq!((record.asked, record.answered), (3, 0), "it failed in each session");
 }
@@ -52,7 +52,7 @@ fn replacement_has_as_long_to_answer_as_the_one_that_failed() {
     log.expire_round(vote).unwrap();
 
     let session = log.session(vote);
-    assert_eq!(session.places[0].state, ParticipantState::Awaited);
+    assert_eq!(session.participants[0].state, ParticipantState::Awaited);
     assert_eq!(session.round_deadline, log.clock + SessionPlan::DEFAULT_ANSWER_TIMEOUT_MS * MS);
 }
 

@@ -20,7 +20,7 @@ fn second_ballot_is_refused_and_the_first_counts() {
     let relayed = log.submit_responses(vote, &[("a", ballot("reject"))]);
 
     assert_eq!(second_ballot, Err(SessionError::AlreadyAnswered { agent: name("a") }));
-    assert_eq!(relayed, Ok(SessionResponse::Heard { taken: 0 }));
+    assert_eq!(relayed, Ok(SessionResponse::ResponsesRecorded { taken: 0 }));
     assert_eq!(log.session(vote).view(0).participants[0].remark, "approve");
 }
 
@@ -85,7 +85,7 @@ fn response_for_another_round_or_from_an_unasked_agent_is_refused() {
 
     let responses = vec![response_of("a", &json!({ "price": 3 }))];
     let old_round =
-        log.apply(STEWARD, SessionCommand::Hear { session: deal, round: 1, heard: responses });
+        log.apply(STEWARD, SessionCommand::RecordResponses { session: deal, round: 1, responses });
     let not_asked = log.respond(OTHER, deal, "b", &json!({ "accept": true }));
 
     assert_eq!(old_round, Err(SessionError::WrongRound { round: 1, current: 2 }));
@@ -205,11 +205,11 @@ fn failure_of_a_participant_that_is_not_awaited_changes_nothing() {
 
     assert_eq!(
         log.fail(vote, "a", ParticipantFailure::Gone),
-        Ok(SessionResponse::Heard { taken: 0 })
+        Ok(SessionResponse::ResponsesRecorded { taken: 0 })
     );
     assert_eq!(
         log.fail(vote, "z", ParticipantFailure::Gone),
-        Ok(SessionResponse::Heard { taken: 0 })
+        Ok(SessionResponse::ResponsesRecorded { taken: 0 })
     );
     assert_eq!(log.session(vote).end, None);
 }

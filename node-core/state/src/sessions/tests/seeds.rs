@@ -37,12 +37,12 @@ fn every_session_ends_once_and_counts_each_response_once_for_every_seed() {
             }
             let agent = NAMES[random_below(8)];
             let answer = match random_below(12) {
-                0 => ParticipantAnswer::Nothing(ParticipantFailure::Gone),
+                0 => ParticipantAnswer::Failed(ParticipantFailure::Gone),
                 choice => response_of(agent, &response_for(&log, session, choice)).answer,
             };
             let round = log.session(session).round.saturating_sub(u32::from(random_below(6) == 0));
             let responses = vec![ParticipantResponse { agent: name(agent), answer }];
-            let hear = SessionCommand::Hear { session, round, heard: responses };
+            let hear = SessionCommand::RecordResponses { session, round, responses };
             // Two stewards submit the same responses. Many of these commands are rejected on
             // purpose, so their results are ignored.
             drop(log.apply(STEWARD, hear.clone()));
@@ -59,7 +59,7 @@ fn every_session_ends_once_and_counts_each_response_once_for_every_seed() {
             .journal
             .iter()
             .filter_map(|entry| {
-                let JournalEvent::Said { agent, .. } = &entry.what else { return None };
+                let JournalEvent::Answered { agent, .. } = &entry.event else { return None };
                 Some((entry.round, agent.clone()))
             })
             .collect();

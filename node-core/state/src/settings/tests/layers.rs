@@ -6,8 +6,8 @@ use covey_types::{event::SettingLayer, ids::Name, time::Wall};
 
 use super::{A, B, Log, change, changes, key};
 use crate::settings::{
-    ChangeOrigin, HeldSetting, Level, Resolved, SettingSources, SettingTarget, SettingValue,
-    SettingView, UnknownSettingView, setting,
+    ChangeOrigin, Level, Resolved, SettingSources, SettingTarget, SettingValue, SettingView,
+    StoredSetting, UnknownSettingView, setting,
 };
 
 #[test]
@@ -16,7 +16,7 @@ fn higher_layer_wins_and_names_its_author() {
     let mut file = BTreeMap::new();
     let mut runtime = BTreeMap::new();
     let level =
-        |log: &Log, file: &BTreeMap<Name, String>, runtime: &BTreeMap<Name, HeldSetting>| {
+        |log: &Log, file: &BTreeMap<Name, String>, runtime: &BTreeMap<Name, StoredSetting>| {
             let sources = SettingSources { me: A, file, cluster: &log.settings, runtime };
             let Resolved { value, layer, .. } = sources.resolve(setting("log.level").unwrap());
             let SettingValue::Level(level) = value else { panic!("{value:?}") };
@@ -30,8 +30,8 @@ fn higher_layer_wins_and_names_its_author() {
     effective.push(level(&log, &file, &runtime));
     log.apply(changes(vec![change(SettingTarget::Node(A), "log.level", Some("debug"))])).unwrap();
     effective.push(level(&log, &file, &runtime));
-    let mark = ChangeOrigin { version: 0, by: A, at: Wall(7) };
-    runtime.insert(key("log.level"), HeldSetting { value: "trace".to_owned(), mark });
+    let origin = ChangeOrigin { version: 0, by: A, at: Wall(7) };
+    runtime.insert(key("log.level"), StoredSetting { value: "trace".to_owned(), origin });
     effective.push(level(&log, &file, &runtime));
 
     let expected = [

@@ -4,8 +4,8 @@ use covey_types::wire;
 
 use super::{A, B, Log, change, changes, key};
 use crate::settings::{
-    SettingEdit, SettingProblem, SettingTarget, Settings, SettingsCommand, SettingsError,
-    SettingsHow, SettingsResponse,
+    SettingEdit, SettingProblem, SettingTarget, Settings, SettingsChangeKind, SettingsCommand,
+    SettingsError, SettingsResponse,
 };
 
 #[test]
@@ -16,7 +16,7 @@ fn value_is_stored_normalized_with_its_author() {
 
     assert_eq!(response, SettingsResponse { version: 1, changed: 1 });
     let entry = log.settings.value(SettingTarget::Cluster, &key("locks.lease")).unwrap();
-    assert_eq!((entry.value.as_str(), entry.mark.by, entry.mark.at.0), ("2m", A, 1_000));
+    assert_eq!((entry.value.as_str(), entry.origin.by, entry.origin.at.0), ("2m", A, 1_000));
 }
 
 #[test]
@@ -114,7 +114,10 @@ fn rollback_is_one_version_and_can_be_undone() {
     assert_eq!(response, SettingsResponse { version: 4, changed: 2 });
     assert_eq!(log.text(SettingTarget::Cluster, "locks.lease"), Some("1m"));
     assert_eq!(log.text(SettingTarget::Cluster, "log.level"), None);
-    assert_eq!(log.settings.versions().last().unwrap().how, SettingsHow::RolledBack { to: 1 });
+    assert_eq!(
+        log.settings.versions().last().unwrap().kind,
+        SettingsChangeKind::RolledBack { to: 1 }
+    );
     log.apply(SettingsCommand::RollBack { to: 3, expected: None }).unwrap();
     assert_eq!(log.text(SettingTarget::Cluster, "locks.lease"), Some("2m"));
     assert_eq!(log.text(SettingTarget::Cluster, "log.level"), Some("debug"));

@@ -100,7 +100,7 @@ impl World {
                 let task = *id;
                 let agent = name();
                 let choices = vec![TaskAssignment { task, attempt, agent, price: None }];
-                TaskCommand::Assign { choices, most: 1 }.into()
+                TaskCommand::Assign { choices, max_in_flight: 1 }.into()
             }
             _ => {
                 let attempt = task.attempt;

@@ -110,8 +110,8 @@ async fn prepare_auctions(node: &NodeHandle) -> Result<(), BenchError> {
     let issue = ledger::LedgerCommand::Issue { to: Account::Owner(node.id()), amount };
     let issue_result = node.market().propose(issue, None).await;
     issue_result.map_err(|error| refused_error("ledger.issue", &error))?;
-    let choose_result = node.task_client().choose(None, Some(StrategyKind::Auction)).await;
-    choose_result.map_err(|error| refused_error("balancer.set", &error))
+    let result = node.task_client().set_strategy(None, Some(StrategyKind::Auction)).await;
+    result.map_err(|error| refused_error("balancer.set", &error))
 }
 
 /// Seconds from the submission of all tasks to the end of the last; checks that each was paid once.

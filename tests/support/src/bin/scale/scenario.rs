@@ -43,7 +43,7 @@ impl Scenario {
     /// The condition that was not met within a minute.
     pub(crate) fn new(nodes: usize, names: usize) -> Result<Self, String> {
         let setup = Setup { measured: true, decoding: Some(nodes), ..Setup::new(1, nodes + 1) };
-        let mut world = World::grown(setup);
+        let mut world = World::preformed(setup);
         world.rest();
         (0..nodes).for_each(|index| world.boot(index));
         let figures = Figures { nodes, names, ..Figures::default() };

@@ -58,7 +58,7 @@ pub(super) async fn events(person: &Person<'_>) {
     let order = json!({ "type": "shop.order", "body": { "total": 12 }, "correlation": "o-7" });
     let appended = person.run("event.append", json!({ "events": [order] })).await;
     let event = person.run("event.get", json!({ "event": appended["first"] })).await;
-    assert_eq!(event["fact"]["body"]["total"], 12);
+    assert_eq!(event["payload"]["body"]["total"], 12);
     person
         .await_value(("event.query", json!({ "kinds": ["shop."] })), "/events/0", event.clone())
         .await;

@@ -17,12 +17,12 @@ pub(super) const OPEN: &str = "auction.open";
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct BidQuestion {
     pub(super) auction: AuctionView,
-    pub(super) you: BidderYou,
+    pub(super) you: BidderAccount,
 }
 
 /// Account of the agent.
 #[derive(Clone, Debug, Serialize)]
-pub(super) struct BidderYou {
+pub(super) struct BidderAccount {
     pub(super) account: Account,
     /// Balance in credits, without the holds for bids.
     pub(super) balance: i64,

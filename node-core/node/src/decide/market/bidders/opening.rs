@@ -11,7 +11,7 @@ use covey_types::{NodeId, account::Account, ids::unhex};
 use futures::future::join_all;
 use tokio::time::sleep;
 
-use super::answer::{self, BidQuestion, BidderYou, OPEN, RevealReply};
+use super::answer::{self, BidQuestion, BidderAccount, OPEN, RevealReply};
 use crate::decide::market::Market;
 
 /// Timeout for the response of an agent.
@@ -22,7 +22,7 @@ const RETRY_DELAY: Duration = Duration::from_millis(200);
 /// Reveals all sealed bids of this node during the reveal phase.
 pub(super) async fn reveal_all(market: Market, host: Host, auction: u64) {
     let read_unrevealed = || {
-        let agents = host.residents();
+        let agents = host.active_agents();
         let find = |economics: &Economics, clock| {
             unrevealed_bids(economics, auction, clock, market.node(), agents)
         };
@@ -73,7 +73,7 @@ fn unrevealed_bids(
         let commitment = auction.unrevealed_commitment(&account)?;
         let balance = economics.ledger().balance(&account);
         let auction = auction.view(number, clock, true);
-        let question = BidQuestion { auction, you: BidderYou { account, balance } };
+        let question = BidQuestion { auction, you: BidderAccount { account, balance } };
         Some(UnrevealedBid { agent, commitment, question })
     };
     let bidders = std::iter::once(None).chain(agents.into_iter().map(Some));

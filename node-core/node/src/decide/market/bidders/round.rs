@@ -13,7 +13,7 @@ use covey_types::{Credits, Name, account::Account, ids::unhex};
 use futures::future::join_all;
 use tokio::{sync::watch, time::sleep};
 
-use super::answer::{self, BID, BidQuestion, BidReply, BidderYou};
+use super::answer::{self, BID, BidQuestion, BidReply, BidderAccount};
 use crate::decide::market::{Market, TradingParty};
 
 /// Maximum response time of agents; less in a short auction.
@@ -96,7 +96,7 @@ impl BiddingAgents {
                 .is_none_or(|capability| party.is_capable(capability));
             account != view.seller && is_capable && qualification.admits(&account)
         };
-        update_agents(&mut self.agents, host.residents().into_iter().filter(is_eligible));
+        update_agents(&mut self.agents, host.active_agents().into_iter().filter(is_eligible));
         Some(view)
     }
 
@@ -117,7 +117,7 @@ impl BiddingAgents {
             let account = Account::Agent(agent.name.clone());
             let balance =
                 self.market.read_local(|economics, _| economics.ledger().balance(&account));
-            let you = BidderYou { account, balance: balance.unwrap_or_default() };
+            let you = BidderAccount { account, balance: balance.unwrap_or_default() };
             let question = BidQuestion { auction: view.clone(), you };
             async move { answer::call_agent::<BidReply>(host, agent, BID, &question, timeout).await }
         });

@@ -35,7 +35,7 @@ fn only_requested_series_are_loaded() {
 
     let minutes = history.read(0, u64::MAX, |subject| subject.node().is_some()).unwrap();
 
-    assert_eq!(minutes[0].of.len(), 1);
+    assert_eq!(minutes[0].subjects.len(), 1);
 }
 
 #[test]
@@ -134,5 +134,5 @@ fn minute(at: u64, agents: u16) -> NodeMinute {
     };
     let names = (0..agents).map(|agent| format!("shop.order-worker-{agent}").parse().unwrap());
     let subjects = names.map(Subject::Agent).chain([Subject::Node(NodeId([1; 32]))]);
-    NodeMinute { at, of: subjects.map(points).collect() }
+    NodeMinute { at, subjects: subjects.map(points).collect() }
 }

@@ -90,7 +90,7 @@ fn agent() -> AgentMeasure {
         mailbox: (1, 64),
         calls: 7,
         failed: 1,
-        ended: 0,
+        crashes: 0,
         cpu_ms: None,
         memory_kib: Some(4),
         latency: None,

@@ -43,10 +43,10 @@ pub struct English {
     closes: u64,
     /// Number of times that a late bid moved the deadline.
     extended: u64,
-    /// Number of all bids, including those dropped from `rungs`.
+    /// Number of all bids, including those dropped from `recent_bids`.
     bids: u64,
     /// Newest bids; the last one leads.
-    rungs: VecDeque<EnglishBid>,
+    recent_bids: VecDeque<EnglishBid>,
     /// Hold for the leading bid.
     hold: Option<u64>,
     sold: bool,
@@ -66,7 +66,7 @@ impl English {
 
     fn minimum_bid(&self) -> Credits {
         let raise = |last_bid: &EnglishBid| last_bid.amount.checked_add(self.increment).unwrap_or(Credits::MAX);
-        self.rungs.back().map_or(self.reserve.max(Credits::ONE), raise)
+        self.recent_bids.back().map_or(self.reserve.max(Credits::ONE), raise)
     }
 
     /// Returns the state of the last bid.
@@ -80,15 +80,15 @@ impl English {
 
     fn add_bid(&mut self, bid: EnglishBid) {
         self.bids = self.bids.saturating_add(1);
-        if self.rungs.len() == Self::MAX_DISPLAYED_BIDS {
-            self.rungs.pop_front();
+        if self.recent_bids.len() == Self::MAX_DISPLAYED_BIDS {
+            self.recent_bids.pop_front();
         }
         let extended_deadline = bid.at.saturating_add(self.extension);
         if self.extension > 0 && extended_deadline > self.closes {
             self.closes = extended_deadline;
             self.extended = self.extended.saturating_add(1);
         }
-        self.rungs.push_back(bid);
+        self.recent_bids.push_back(bid);
     }
 }
 
@@ -117,7 +117,7 @@ impl Mechanism for English {
             closes,
             extended: 0,
             bids: 0,
-            rungs: VecDeque::new(),
+            recent_bids: VecDeque::new(),
             hold: None,
             sold: false,
         })
@@ -159,7 +159,7 @@ impl Mechanism for English {
 
     fn end_phase(&mut self, ledger: &mut AuctionLedger<'_>) -> Option<AuctionOutcome> {
         let mut outcome = AuctionOutcome::default();
-        if let (Some(hold), Some(winning_bid)) = (self.hold.take(), self.rungs.back()) {
+        if let (Some(hold), Some(winning_bid)) = (self.hold.take(), self.recent_bids.back()) {
             ledger.sell(&mut outcome, hold, winning_bid.amount, winning_bid.amount);
             self.sold = true;
         }
@@ -179,7 +179,7 @@ impl Mechanism for English {
     }
 
     fn leader(&self) -> Option<&Account> {
-        self.rungs.back().map(|bid| &bid.bidder)
+        self.recent_bids.back().map(|bid| &bid.bidder)
     }
 
     fn bids(&self) -> u64 {
@@ -187,7 +187,7 @@ impl Mechanism for English {
     }
 
     fn view(&self, _clock: u64) -> AuctionBidsView {
-        let rows = (1..=self.bids).rev().zip(self.rungs.iter().rev());
+        let rows = (1..=self.bids).rev().zip(self.recent_bids.iter().rev());
         let row = |(position, bid): (u64, &EnglishBid)| BidRow {
             position,
             bidder: bid.bidder.clone(),

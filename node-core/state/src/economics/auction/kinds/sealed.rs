@@ -80,7 +80,7 @@ impl<P: Pricing> Mechanism for SealedBids<P> {
             closes,
             revealing: false,
             envelopes: Vec::new(),
-            places: BTreeMap::new(),
+            index_by_bidder: BTreeMap::new(),
         };
         Ok(Self(sealed, PhantomData))
     }
@@ -150,7 +150,7 @@ impl<P: Pricing> Mechanism for SealedBids<P> {
     }
 
     fn unrevealed_commitment(&self, account: &Account) -> Option<[u8; 32]> {
-        let envelope = self.0.envelopes.get(*self.0.places.get(account)?)?;
+        let envelope = self.0.envelopes.get(*self.0.index_by_bidder.get(account)?)?;
         envelope.is_unrevealed().then_some(envelope.commitment)
     }
 
@@ -186,7 +186,7 @@ struct Sealed {
     /// Bids in the order of commitments.
     envelopes: Vec<Envelope>,
     /// Index of each bidder in `envelopes`.
-    places: BTreeMap<Account, usize>,
+    index_by_bidder: BTreeMap<Account, usize>,
 }
 
 /// Sealed bid of one bidder.
@@ -228,7 +228,7 @@ impl Sealed {
         if self.revealing {
             return Err(AuctionError::PhaseEnded { auction: ledger.auction() });
         }
-        if self.places.contains_key(bidder) {
+        if self.index_by_bidder.contains_key(bidder) {
             return Err(AuctionError::AlreadyCommitted { account: bidder.clone() });
         }
         if self.envelopes.len() >= Self::CAPACITY {
@@ -236,7 +236,7 @@ impl Sealed {
         }
         let deposit = tenth(ledger.balance(bidder));
         let hold = ledger.hold(bidder, deposit)?;
-        self.places.insert(bidder.clone(), self.envelopes.len());
+        self.index_by_bidder.insert(bidder.clone(), self.envelopes.len());
         let bidder = bidder.clone();
         let at = ledger.clock();
         self.envelopes.push(Envelope {
@@ -259,7 +259,7 @@ impl Sealed {
         if !self.revealing {
             return Err(AuctionError::RevealNotStarted { auction: ledger.auction() });
         }
-        let index = self.places.get(bidder);
+        let index = self.index_by_bidder.get(bidder);
         let Some(envelope) = index.and_then(|index| self.envelopes.get_mut(*index)) else {
             return Err(AuctionError::NotCommitted { account: account() });
         };
