@@ -271,7 +271,7 @@ impl StoreWriter {
                 Ok(size) => self.on_written(size, &batch),
                 Err(error) => {
                     let reason = self.publish_failure(&error).await;
-                    let retry_at = Instant::now();
+                    let retry_at = Instant::now() + Self::RETRY_INTERVAL;
                     let unwritten =
                         UnwrittenRecords { tickets: Vec::new(), batch, reason, retry_at };
                     self.defer_records(unwritten, tickets);
@@ -294,7 +294,6 @@ impl StoreWriter {
             self.waiting_reports.push_back(StoreEvent::Overrun);
         }
         unwritten.tickets.extend(tickets);
-        unwritten.retry_at = unwritten.retry_at.max(Instant::now() + Self::RETRY_INTERVAL);
         self.unwritten = Some(unwritten);
         self.send_reports();
     }
@@ -450,6 +449,7 @@ impl StoreWriter {
     }
 
     async fn next_incarnation(&mut self) -> Result<Incarnation, sql::Error> {
+        self.ensure_undamaged()?;
         let mut transaction = self.file.connection.begin().await?;
         let last = load::incarnation(&mut transaction).await?;
         let last =

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use covey_core::message::SeqRange;
 use covey_types::Ticket;
-use tokio::sync::mpsc;
+use tokio::{sync::mpsc, time::timeout};
 
 use super::{
     A, Folder, Store, StoreEvent, TestStore, appended, event, open, started, writer_options,
@@ -41,6 +41,40 @@ async fn failed_write_is_retried_when_the_disk_recovers() {
     store.close().await;
     let (_store, loaded) = open(&folder.database()).await;
     assert_eq!(loaded.event_extents.get(&A), Some(&SeqRange::up_to(3)));
+}
+
+#[tokio::test]
+async fn steady_jobs_do_not_postpone_the_retry() {
+    let folder = Folder::new();
+    let options = writer_options(&folder.database()).busy_timeout(Duration::from_millis(10));
+    let (events, receiver) = mpsc::channel(16);
+    let (store, _) = Store::open_with(&folder.database(), A, events, options).await.unwrap();
+    let mut store = TestStore { store, receiver };
+    let mut blocker = writer_options(&folder.database()).connect().await.unwrap();
+    sql::raw_sql("BEGIN IMMEDIATE").execute(&mut blocker).await.unwrap();
+    store.append(1, vec![event(A, 1, 1, started())]).await;
+    assert!(matches!(store.notifications(1).await[..], [StoreEvent::Failed { .. }]));
+    sql::raw_sql("ROLLBACK").execute(&mut blocker).await.unwrap();
+    blocker.close().await.unwrap();
+
+    let send_jobs = async {
+        while store.store.fault().is_some() {
+            store.store.flush().await;
+        }
+    };
+    timeout(Duration::from_secs(60), send_jobs).await.expect("the write is retried");
+
+    assert_eq!(store.notifications(2).await, [appended(1), StoreEvent::Recovered]);
+}
+
+#[tokio::test]
+async fn damaged_database_issues_no_incarnation() {
+    let folder = Folder::new();
+    let (store, _) = open(&folder.database()).await;
+
+    store.store.report_missing_events(5).await;
+
+    assert!(store.next_incarnation().await.is_err());
 }
 
 /// One event above the limit of pending writes is reported as an overflow. No event is lost.
