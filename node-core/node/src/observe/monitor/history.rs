@@ -2,16 +2,17 @@
 //!
 //! A file begins with a magic number that includes the format version. Each record has a length and
 //! a checksum, and an invalid record ends the file. Files are not synced: a power failure may lose
-//! the last seconds.
+//! the last seconds, and leave a torn record, which the next append cuts off.
 
 use std::{
     fs,
-    io::{self, Write as _},
+    io::{self, Seek as _, SeekFrom, Write as _},
     path::{Path, PathBuf},
 };
 
 use covey_core::monitor::NodeMinute;
 use covey_types::{alert::Subject, wire};
+use parking_lot::Mutex;
 
 /// Maximum size of all files in bytes; beyond it, the oldest hours are deleted.
 ///
@@ -27,16 +28,19 @@ const RETAINED_HOURS: u64 = 24;
 const MAX_RECORD_LEN: usize = 64 << 20;
 
 /// Hourly files in a folder.
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 pub(super) struct MetricHistory {
     folder: PathBuf,
     max_len: u64,
+    /// Hour and length of the file after the last complete append. A file that still has this
+    /// length is not checked again.
+    last_append: Mutex<Option<(u64, u64)>>,
 }
 
 impl MetricHistory {
     /// Returns the history in `folder`, which is created with the first record.
     pub(super) fn new(folder: PathBuf) -> Self {
-        Self { folder, max_len: MAX_LEN }
+        Self { folder, max_len: MAX_LEN, last_append: Mutex::default() }
     }
 
     #[cfg(test)]
@@ -44,7 +48,8 @@ impl MetricHistory {
         Self { max_len, ..self }
     }
 
-    /// Appends a minute, and deletes hours beyond the age and size limits.
+    /// Appends a minute, and deletes hours beyond the age and size limits. A file of another format
+    /// version is replaced, because the minute would be unreadable in that file.
     ///
     /// # Errors
     ///
@@ -53,16 +58,30 @@ impl MetricHistory {
         fs::create_dir_all(&self.folder)?;
         let body = wire::to_bytes(minute).map_err(io::Error::other)?;
         let len = u32::try_from(body.len()).map_err(io::Error::other)?;
-        let path = self.path(minute.at / 60);
-        let mut frame = Vec::with_capacity(body.len() + 16);
+        let hour = minute.at / 60;
+        let path = self.path(hour);
+        let mut last_append = self.last_append.lock();
         if !path.exists() {
-            self.delete_old_files(minute.at / 60)?;
+            self.delete_old_files(hour)?;
+        }
+        let mut file =
+            fs::OpenOptions::new().write(true).create(true).truncate(false).open(&path)?;
+        let mut end = file.metadata()?.len();
+        if *last_append != Some((hour, end)) {
+            end = intact_len(&fs::read(&path)?) as u64;
+            file.set_len(end)?;
+        }
+        let mut frame = Vec::with_capacity(body.len() + 16);
+        if end == 0 {
             frame.extend_from_slice(MAGIC);
         }
         frame.extend_from_slice(&len.to_le_bytes());
         frame.extend_from_slice(&checksum(&body));
         frame.extend_from_slice(&body);
-        fs::OpenOptions::new().append(true).create(true).open(path)?.write_all(&frame)
+        file.seek(SeekFrom::Start(end))?;
+        file.write_all(&frame)?;
+        *last_append = Some((hour, end + frame.len() as u64));
+        Ok(())
     }
 
     /// Returns the stored minutes in the range `from..to`, in order, with only the subjects
@@ -136,22 +155,33 @@ fn is_hour_file(path: &Path) -> bool {
 fn for_each_minute(bytes: &[u8], mut visit: impl FnMut(NodeMinute)) {
     // Files of other format versions are ignored.
     let Some(mut rest) = bytes.strip_prefix(MAGIC) else { return };
-    while let Some((minute, remainder)) = decode_record(rest) {
-        visit(minute);
+    while let Some((body, remainder)) = split_record(rest) {
+        // An intact record of a later version may not decode, and must not hide the next records.
+        if let Ok(minute) = wire::from_bytes(body) {
+            visit(minute);
+        }
         rest = remainder;
     }
 }
 
-/// Decodes the first record, and returns its minute and the remaining bytes; `None` if the record
-/// is torn or damaged.
-fn decode_record(bytes: &[u8]) -> Option<(NodeMinute, &[u8])> {
+/// Returns the length of a file up to its first invalid record; zero without the magic number.
+fn intact_len(bytes: &[u8]) -> usize {
+    let Some(mut rest) = bytes.strip_prefix(MAGIC) else { return 0 };
+    while let Some((_, remainder)) = split_record(rest) {
+        rest = remainder;
+    }
+    bytes.len() - rest.len()
+}
+
+/// Returns the body of the first record, and the remaining bytes; `None` if the record is torn or
+/// damaged.
+fn split_record(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
     let (len, rest) = bytes.split_first_chunk::<4>()?;
     let (stored_checksum, rest) = rest.split_first_chunk::<4>()?;
     let len =
         usize::try_from(u32::from_le_bytes(*len)).ok().filter(|len| *len <= MAX_RECORD_LEN)?;
     let (body, rest) = rest.split_at_checked(len)?;
-    (checksum(body) == *stored_checksum).then_some(())?;
-    Some((wire::from_bytes(body).ok()?, rest))
+    (checksum(body) == *stored_checksum).then_some((body, rest))
 }
 
 fn checksum(body: &[u8]) -> [u8; 4] {

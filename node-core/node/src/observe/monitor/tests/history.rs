@@ -58,6 +58,33 @@ fn torn_tail_hides_no_earlier_minute() {
 }
 
 #[test]
+fn minute_after_a_torn_tail_or_another_format_is_read() {
+    let folder = tempfile::tempdir().unwrap();
+    let history = MetricHistory::new(folder.path().to_owned());
+    history.append(&minute(HOUR * 60, 3)).unwrap();
+    history.append(&minute(HOUR * 60 + 1, 3)).unwrap();
+    let path = folder.path().join(format!("{HOUR}.hour"));
+    let intact = fs::read(&path).unwrap();
+    let cases = [
+        (intact[..intact.len() - 9].to_vec(), vec![0, 2]),
+        ([intact.as_slice(), &[0; 64]].concat(), vec![0, 1, 2]),
+        (intact[..3].to_vec(), vec![2]),
+        (Vec::new(), vec![2]),
+        (b"covey-m2 and more".to_vec(), vec![2]),
+    ];
+
+    for (content, expected) in cases {
+        fs::write(&path, content).unwrap();
+        let restarted = MetricHistory::new(folder.path().to_owned());
+        restarted.append(&minute(HOUR * 60 + 2, 3)).unwrap();
+
+        let minutes = restarted.read(0, u64::MAX, |_| true).unwrap();
+        let offsets: Vec<u64> = minutes.iter().map(|minute| minute.at - HOUR * 60).collect();
+        assert_eq!(offsets, expected);
+    }
+}
+
+#[test]
 fn wrong_clock_deletes_no_hour() {
     let folder = tempfile::tempdir().unwrap();
     let history = MetricHistory::new(folder.path().to_owned());
