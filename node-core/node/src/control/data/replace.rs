@@ -7,7 +7,7 @@
 use std::{collections::BTreeMap, fs, io, path::PathBuf, sync::Arc, time::Duration};
 
 use covey_content::StoredFolder;
-use covey_core::{Command, Node, data::DataError};
+use covey_core::{Command, CommandOutcome, Node, data::DataError};
 use covey_types::{
     ContentId, Name, NodeId,
     agent::{AgentSpec, DataStart, SnapshotCause},
@@ -22,6 +22,7 @@ use super::{
 };
 use crate::{
     NodeHandle,
+    base::requests::AskError,
     content::Content,
     control::{ApiError, ApiResult, Control, ErrorCode},
     work::data::{self, PutError},
@@ -152,17 +153,35 @@ pub(super) async fn start_agents(node: &NodeHandle, agents: Vec<NewAgent>) -> Ap
         Ok::<(), ApiError>(())
     };
     let preparation = create.await;
-    for name in created_names {
+    resume_or_remove(created_names, preparation, |command| node.command(node.id(), command)).await
+}
+
+/// Resumes the created agents, or removes them if `preparation` failed. Tries every agent, and
+/// returns the first error.
+async fn resume_or_remove<F>(
+    names: Vec<Name>,
+    preparation: ApiResult<()>,
+    mut execute: impl FnMut(Command) -> F,
+) -> ApiResult<()>
+where
+    F: Future<Output = Result<CommandOutcome, AskError>>,
+{
+    let is_prepared = preparation.is_ok();
+    let mut result = preparation;
+    for name in names {
         // Remove the agents after a failure, because they would otherwise run on an empty folder at
         // their next start.
-        let command = if preparation.is_ok() {
-            Command::ResumeAgent { name }
+        let command = if is_prepared {
+            Command::ResumeAgent { name: name.clone() }
         } else {
-            Command::RemoveAgent { name }
+            Command::RemoveAgent { name: name.clone() }
         };
-        node.command(node.id(), command).await?;
+        if let Err(error) = execute(command).await {
+            tracing::warn!(agent = %name, %error, "created agent was neither resumed nor removed");
+            result = result.and(Err(error.into()));
+        }
     }
-    preparation
+    result
 }
 
 /// Returns the specification of an agent, or of a replica, with a data folder.
@@ -210,8 +229,12 @@ async fn replace(node: &NodeHandle, name: &Name, files: Replacement) -> ApiResul
         node.command(node.id(), Command::StopAgent { name: name.clone() }).await?;
     }
     let result = replace_stopped(node, name, files).await;
-    if should_run {
-        node.command(node.id(), Command::ResumeAgent { name: name.clone() }).await?;
+    if should_run
+        && let Err(error) =
+            node.command(node.id(), Command::ResumeAgent { name: name.clone() }).await
+    {
+        tracing::warn!(agent = %name, %error, "agent was not resumed after a change of its files");
+        return result.and(Err(error.into()));
     }
     result
 }
@@ -267,4 +290,27 @@ fn put_error(name: &Name, error: PutError) -> ApiError {
 
 fn exclude_patterns(spec: &AgentSpec) -> Vec<String> {
     spec.data.as_ref().map(|folder| folder.exclude.clone()).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::future::ready;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn failed_removal_skips_no_agent_and_hides_no_error() {
+        let names = ["a", "b"].map(|text| Name::new(text).unwrap());
+        let cause = ErrorCode::Unavailable { reason: "disk full".to_owned() };
+        let mut commands = Vec::new();
+        let execute = |command| {
+            commands.push(command);
+            ready(Err(AskError::TimedOut))
+        };
+
+        let result = resume_or_remove(names.to_vec(), Err(cause.clone().into()), execute).await;
+
+        assert_eq!(result.unwrap_err().cause, cause);
+        assert_eq!(commands, names.map(|name| Command::RemoveAgent { name }));
+    }
 }
