@@ -71,8 +71,8 @@ struct SnapshotFetch {
     last_message: Instant,
     /// Nodes that did not deliver the snapshot.
     failed: BTreeSet<NodeId>,
-    /// Number of timeouts.
-    timeouts: u32,
+    /// Number of timeouts of each node that was asked.
+    timeouts: BTreeMap<NodeId, u32>,
 }
 
 impl SnapshotCopies {
@@ -381,8 +381,9 @@ impl SnapshotCopies {
         let timed_out_fetches = self.fetching.extract_if(.., |_, fetching| is_timed_out(fetching));
         let timed_out_fetches: Vec<(Name, SnapshotFetch)> = timed_out_fetches.collect();
         for (name, mut fetching) in timed_out_fetches {
-            fetching.timeouts += 1;
-            if fetching.timeouts > Self::MAX_TIMEOUTS {
+            let timeouts = fetching.timeouts.entry(fetching.from).or_default();
+            *timeouts += 1;
+            if *timeouts > Self::MAX_TIMEOUTS {
                 fetching.failed.insert(fetching.from);
             }
             self.find_snapshot(

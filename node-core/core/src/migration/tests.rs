@@ -1,1 +1,108 @@
-//! Each side of a hand-off, tested separately.
+//! Requests for snapshots, with holders that the test scripts.
+
+use std::{iter, sync::Arc, time::Duration};
+
+use covey_types::{
+    agent::{AgentPhase, AgentStatus},
+    certificate::Certificate,
+    hlc::{Clock, Stamp},
+    ids::{Epoch, Incarnation, Name, NodeId},
+    time::{Instant, Now, Wall},
+};
+use ed25519_dalek::SigningKey;
+
+use super::copies::SnapshotCopies;
+use crate::{
+    gossip::{GossipState, shared::SharedValues},
+    membership::{Membership, Roster},
+    message::{DetectorMessage, GossipDelta, LivenessStamp, Message, MigrationMessage, ShardDelta},
+    outbox::{Effect, Outbox},
+    records::{NodeRecord, NodeRecordKey, SharedKey, SharedValue, SnapshotVersion},
+    supervision::LocalView,
+};
+
+const ME: NodeId = NodeId([0; 32]);
+/// Nodes that publish the same snapshot, in the order in which they are asked.
+const HOLDERS: [NodeId; 2] = [NodeId([2; 32]), NodeId([1; 32])];
+const NOW: Now = Now { at: Instant(1_000_000), wall: Wall(1_000) };
+
+#[test]
+fn each_silent_holder_is_asked_equally_often() {
+    let name = Name::new("counter").unwrap();
+    let mut out = Outbox::new(Clock::new(ME, Wall(0)), [1; 32]);
+    let gossip = gossip_with_snapshots(&name, &mut out);
+    let roster = roster();
+    let membership = live_holders(&roster, &mut out);
+    let mut view =
+        LocalView { now: NOW, gossip: &gossip, roster: &roster, membership: &membership };
+    let mut copies = SnapshotCopies::new(NOW, ME, Vec::new());
+
+    copies.on_instance_start(&name, Epoch(2), view, &mut out);
+    for _ in 0..30 {
+        view.now.at = view.now.at + Duration::from_secs(1);
+        copies.on_timeout(view.now, view, &mut out);
+    }
+
+    let requests = iter::from_fn(|| out.poll_effect()).filter_map(|effect| {
+        let Effect::Send { to, message: Message::Migration(message) } = effect else { return None };
+        matches!(message, MigrationMessage::Fetch { .. }).then_some(to)
+    });
+    assert_eq!(requests.collect::<Vec<_>>(), HOLDERS.map(|holder| [holder; 9]).concat());
+}
+
+/// Returns a state in which `name` starts on this node, and the holders publish its snapshot.
+fn gossip_with_snapshots(name: &Name, out: &mut Outbox) -> GossipState {
+    let mut gossip = GossipState::new(NOW, ME, Incarnation(1), Vec::new());
+    let status = AgentStatus {
+        epoch: Epoch(2),
+        generation: 1,
+        phase: AgentPhase::Starting,
+        since: NOW.wall,
+        restarts: 0,
+        ends: Vec::new(),
+        fell: Epoch(0),
+        last_exit: None,
+    };
+    let record = NodeRecord::Agent(Arc::new(status));
+    gossip.write_record(NOW, NodeRecordKey::Agent(name.clone()), Some(record), out);
+    for holder in HOLDERS {
+        let key = NodeRecordKey::Kept(name.clone());
+        let version = SnapshotVersion { generation: 1, epoch: Epoch(1), seq: 1 };
+        let delta = ShardDelta {
+            origin: holder,
+            incarnation: Incarnation(1),
+            kind: key.kind(),
+            from: 0,
+            to: 1,
+            whole: false,
+            changes: vec![(1, key, Some(NodeRecord::Kept(version)))],
+        };
+        gossip.on_delta(NOW, holder, GossipDelta::Shard(delta), &|_| true, out);
+    }
+    gossip
+}
+
+fn roster() -> Roster {
+    let key = SigningKey::from_bytes(&[7; 32]);
+    let mut shared = SharedValues::default();
+    for holder in HOLDERS {
+        let value = SharedValue::Member(Arc::new(Certificate::found(&key, holder, Wall(1))));
+        let stamp = Stamp { wall: Wall(2), counter: 0, node: ME };
+        shared.merge(SharedKey::Member(holder), stamp, value);
+    }
+    Roster::new(&Certificate::found(&key, ME, Wall(1)), &shared, NOW.wall)
+}
+
+fn live_holders(roster: &Roster, out: &mut Outbox) -> Membership {
+    let mut membership = Membership::new(NOW, ME, Incarnation(1));
+    membership.on_roster(NOW, roster, out);
+    let stamp = LivenessStamp { incarnation: Incarnation(1), refuted: 0 };
+    for holder in HOLDERS {
+        membership.on_connected(NOW, holder, out);
+        for seq in 1..=2 {
+            let heartbeat = DetectorMessage::Heartbeat { stamp, seq, resuming: false };
+            membership.on_detect(NOW, holder, heartbeat, out);
+        }
+    }
+    membership
+}

@@ -1,6 +1,6 @@
 //! Instances that wait for their state: requests for snapshots.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use covey_types::{
     agent::AgentState,
@@ -27,7 +27,7 @@ impl SnapshotCopies {
         out: &mut Outbox,
     ) {
         self.fetching.remove(name);
-        self.find_snapshot(name, epoch, BTreeSet::new(), 0, view, out);
+        self.find_snapshot(name, epoch, BTreeSet::new(), BTreeMap::new(), view, out);
     }
 
     /// Restores the local snapshot if no live node has a newer one, and otherwise requests the
@@ -39,7 +39,7 @@ impl SnapshotCopies {
         name: &Name,
         epoch: Epoch,
         failed: BTreeSet<NodeId>,
-        timeouts: u32,
+        timeouts: BTreeMap<NodeId, u32>,
         view: LocalView<'_>,
         out: &mut Outbox,
     ) {
