@@ -97,6 +97,18 @@ fn member_joins_no_other_cluster_before_it_left_its_own() {
 }
 
 #[test]
+fn repeated_leave_is_answered_only_after_the_departure() {
+    let mut world = World::cluster(setup(1, 3));
+    let first = world.command(1, Command::LeaveCluster);
+
+    let second_reply = world.ask(1, Command::LeaveCluster);
+
+    assert_ne!(world.node(1).unwrap().cluster(), world.node(0).unwrap().cluster());
+    assert_eq!(second_reply, Some(Ok(CommandOutcome::Done)));
+    assert_eq!(world.reply(first), Some(Ok(CommandOutcome::Done)));
+}
+
+#[test]
 fn refused_node_stays_outside() {
     let (mut world, request) = world_with_join_request(1);
 

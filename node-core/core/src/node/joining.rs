@@ -55,21 +55,25 @@ impl Node {
         now: Now,
         ticket: Ticket,
     ) -> Option<CommandOutcome> {
-        if self.roster.iter().count() < 2 || self.departure.is_some() {
+        if let Some((tickets, _)) = &mut self.departure {
+            tickets.push(ticket);
+            return None;
+        }
+        if self.roster.iter().count() < 2 {
             return Some(CommandOutcome::Done);
         }
         self.pairing.disable_automatic_join();
         self.gossip.share(now, SharedKey::Member(self.me), SharedValue::Deleted, &mut self.out);
-        self.departure = Some((ticket, now.at + Self::DEPARTURE_DELAY));
+        self.departure = Some((vec![ticket], now.at + Self::DEPARTURE_DELAY));
         None
     }
 
     pub(super) fn leave_cluster_if_due(&mut self, now: Now) {
-        let Some((ticket, _)) = self.departure.take_if(|(_, at)| *at <= now.at) else { return };
+        let Some((tickets, _)) = self.departure.take_if(|(_, at)| *at <= now.at) else { return };
         let key = SigningKey::from_bytes(&self.out.seed());
         let name = self.profile.name.clone();
         self.join_cluster(now, Certificate::for_founder(&key, self.me, now.wall), name, now.wall);
-        self.replies.push((ticket, Ok(CommandOutcome::Done)));
+        self.replies.extend(tickets.into_iter().map(|ticket| (ticket, Ok(CommandOutcome::Done))));
     }
 
     /// Joins a different cluster: archives the state of the previous cluster, and transfers the

@@ -124,8 +124,8 @@ pub struct Node {
     pub(super) hand_over: Option<PendingHandOver>,
     /// Join requests last published to the other admins.
     pub(super) published_requests: Vec<RequestView>,
-    /// Command that requested to leave the cluster, and the time of the departure.
-    pub(super) departure: Option<(Ticket, Instant)>,
+    /// Commands that requested to leave the cluster, and the time of the departure.
+    pub(super) departure: Option<(Vec<Ticket>, Instant)>,
     /// Claims deferred until this node has synchronized after a resume, with their actors.
     pub(super) deferred_commands: Vec<(Ticket, NodeId, Command)>,
 }
@@ -319,8 +319,9 @@ impl Node {
         let deadlines =
             deadlines.into_iter().chain(self.registry.next_timeout()).chain(graceful_leave);
         let deadlines = deadlines.chain(self.data.next_timeout());
-        let deadlines =
-            deadlines.chain(self.omitted_timeout()).chain(self.departure.map(|(_, at)| at));
+        let deadlines = deadlines
+            .chain(self.omitted_timeout())
+            .chain(self.departure.as_ref().map(|(_, at)| *at));
         let deadlines = deadlines.chain(self.hand_over.map(|pending| pending.until));
         deadlines.chain(self.events.next_timeout()).chain(self.pairing.next_timeout()).min()
     }
