@@ -26,7 +26,7 @@ use hyper::{
     Method, Response, StatusCode,
     body::Incoming,
     client::conn::http1,
-    header::{AUTHORIZATION, CONTENT_TYPE, HOST, SEC_WEBSOCKET_PROTOCOL},
+    header::{AUTHORIZATION, CONTENT_TYPE, HOST, HeaderValue, SEC_WEBSOCKET_PROTOCOL},
 };
 use hyper_util::rt::TokioIo;
 use serde::de::DeserializeOwned;
@@ -35,7 +35,7 @@ use tar::{Archive, Builder};
 use tokio::{io::DuplexStream, net::TcpStream, task::spawn_blocking, time::timeout};
 use tokio_tungstenite::{
     WebSocketStream,
-    tungstenite::{Message, client::IntoClientRequest as _},
+    tungstenite::{self, Message, client::IntoClientRequest as _, error::ProtocolError},
 };
 use tokio_util::io::{StreamReader, SyncIoBridge};
 
@@ -125,7 +125,7 @@ impl Client {
     ) -> CliResult<R::Reply> {
         let arguments = covey_node::control::to_json(request);
         let reply = self.call(R::COMMAND, &arguments, limit).await?;
-        serde_json::from_value(reply).map_err(|_| CliError::MalformedResponse)
+        serde_json::from_value(reply).map_err(CliError::malformed)
     }
 
     /// Executes a command by its wire name, with the timeout `limit`.
@@ -159,7 +159,7 @@ impl Client {
             archive.into_inner()?.flush()
         });
         let response = self.post_body("content/tree", "application/x-tar", body).await?;
-        serde_json::from_value(response).map_err(|_| CliError::MalformedResponse)
+        serde_json::from_value(response).map_err(CliError::malformed)
     }
 
     /// Downloads the archive at `path` below `/api`, and unpacks it into `folder`, which may exist.
@@ -185,7 +185,7 @@ impl Client {
     async fn post_body(&self, path: &str, media_type: &str, body: Body) -> CliResult<Value> {
         let (response, _connection) = self.send(Method::POST, path, media_type, body).await?;
         let body = read_body(response.into_body()).await?;
-        serde_json::from_slice(&body).map_err(|_| CliError::MalformedResponse)
+        serde_json::from_slice(&body).map_err(CliError::malformed)
     }
 
     /// Sends a request to `path` below `/api`, and returns the successful response with its
@@ -205,14 +205,14 @@ impl Client {
             .header(AUTHORIZATION, format!("Bearer {}", self.endpoint.token))
             .header(CONTENT_TYPE, media_type)
             .body(body)
-            .map_err(|_| CliError::MalformedResponse)?;
+            .map_err(CliError::malformed)?;
         let response =
             sender.send_request(request).await.map_err(|error| self.lost_response_error(&error))?;
         if response.status() == StatusCode::OK {
             return Ok((response, sender));
         }
         let api_error = serde_json::from_slice::<ApiError>(&read_body(response.into_body()).await?);
-        Err(api_error.map_or(CliError::MalformedResponse, CliError::from))
+        Err(api_error.map_or_else(CliError::malformed, CliError::from))
     }
 
     /// Subscribes to a topic.
@@ -222,7 +222,7 @@ impl Client {
             "subscribe": { "id": 1, "topic": topic.name(), "params": topic.params() }
         });
         let result = socket.send(Message::text(request.to_string())).await;
-        result.map_err(|_lost| CliError::MalformedResponse)?;
+        result.map_err(|_lost| CliError::Lost)?;
         Ok(Feed { socket, frames: VecDeque::new() })
     }
 
@@ -234,26 +234,25 @@ impl Client {
         // Disable Nagle's algorithm, which delays short messages until the previous one is
         // acknowledged.
         stream.set_nodelay(true).map_err(|source| CliError::Io { what: "connect", source })?;
-        let protocol_error = |_| CliError::MalformedResponse;
         let address = format!("ws://{authority}/api/{path}");
-        let mut request = address.into_client_request().map_err(protocol_error)?;
+        let mut request = address.into_client_request().map_err(CliError::malformed)?;
         let protocols = format!("covey, {}", self.endpoint.token);
-        let protocols = protocols.parse().map_err(|_| CliError::MalformedResponse)?;
+        let protocols = protocols.parse::<HeaderValue>().map_err(CliError::malformed)?;
         request.headers_mut().insert(SEC_WEBSOCKET_PROTOCOL, protocols);
         let handshake = tokio_tungstenite::client_async(request, stream).await;
-        Ok(handshake.map_err(protocol_error)?.0)
+        Ok(handshake.map_err(handshake_error)?.0)
     }
 
     /// Returns the address of an agent at this node's port.
     pub(super) fn url_of(&self, agent: &Name) -> CliResult<String> {
-        let port = self.endpoint.url.rsplit(':').next().ok_or(CliError::MalformedResponse)?;
+        let port = self.endpoint.url.rsplit(':').next().ok_or(CliError::MalformedResponse(None))?;
         Ok(format!("http://{agent}.localhost:{port}"))
     }
 
     /// Returns the address for MCP clients, and their key.
     pub(super) fn mcp_address(&self, access: McpAccess) -> CliResult<(String, String)> {
-        let port = self.endpoint.url.rsplit(':').next().ok_or(CliError::MalformedResponse)?;
-        let token = Token::read(&self.endpoint.token).ok_or(CliError::MalformedResponse)?;
+        let port = self.endpoint.url.rsplit(':').next().ok_or(CliError::MalformedResponse(None))?;
+        let token = Token::read(&self.endpoint.token).ok_or(CliError::MalformedResponse(None))?;
         Ok((format!("http://localhost:{port}/mcp"), token.mcp_key(access).reveal()))
     }
 
@@ -279,7 +278,7 @@ impl Client {
     /// over the port, and must not receive the token.
     async fn connect(&self) -> CliResult<(&str, Sender)> {
         let authority =
-            self.endpoint.url.strip_prefix("http://").ok_or(CliError::MalformedResponse)?;
+            self.endpoint.url.strip_prefix("http://").ok_or(CliError::MalformedResponse(None))?;
         let timeout_error = |_| CliError::TimedOut("the node did not answer in time".to_owned());
         let sender =
             timeout(PROOF_TIMEOUT, self.verify_identity(authority)).await.map_err(timeout_error)?;
@@ -333,10 +332,20 @@ fn no_node_error(folder: String, holder: Holder) -> CliError {
     }
 }
 
+/// Returns the error for a failed WebSocket handshake.
+fn handshake_error(error: tungstenite::Error) -> CliError {
+    let is_lost = matches!(
+        error,
+        tungstenite::Error::Io(_)
+            | tungstenite::Error::Protocol(ProtocolError::HandshakeIncomplete)
+    );
+    if is_lost { CliError::Lost } else { CliError::malformed(error) }
+}
+
 /// Reads the whole body of a response.
 async fn read_body(body: Incoming) -> CliResult<Bytes> {
     let to_cli_error = |error: Box<dyn std::error::Error + Send + Sync>| {
-        if error.is::<LengthLimitError>() { CliError::MalformedResponse } else { CliError::Lost }
+        if error.is::<LengthLimitError>() { CliError::malformed(error) } else { CliError::Lost }
     };
     Ok(Limited::new(body, MAX_RESPONSE_LEN).collect().await.map_err(to_cli_error)?.to_bytes())
 }
@@ -359,7 +368,7 @@ impl Feed {
             match self.socket.next().await {
                 Some(Ok(Message::Text(text))) => {
                     let frames = serde_json::from_str(text.as_str());
-                    self.frames = frames.map_err(|_| CliError::MalformedResponse)?;
+                    self.frames = frames.map_err(CliError::malformed)?;
                 }
                 Some(Ok(Message::Ping(_) | Message::Pong(_))) => {}
                 Some(Ok(Message::Binary(_) | Message::Close(_) | Message::Frame(_)) | Err(_))
@@ -397,12 +406,12 @@ impl<T: DeserializeOwned> TopicTable<T> {
     pub(super) fn apply(&mut self, frame: Frame) -> CliResult<()> {
         self.view.apply(frame).map_err(|error| match error {
             FrameError::Remote(error) => CliError::from(*error),
-            FrameError::NoId => CliError::MalformedResponse,
+            FrameError::NoId => CliError::MalformedResponse(None),
         })?;
         let parse_row =
-            |(id, row): (&String, &Value)| Some((id.clone(), T::deserialize(row).ok()?));
-        let rows = self.view.0.iter().map(parse_row).collect::<Option<_>>();
-        self.rows = rows.ok_or(CliError::MalformedResponse)?;
+            |(id, row): (&String, &Value)| T::deserialize(row).map(|row| (id.clone(), row));
+        let rows = self.view.0.iter().map(parse_row).collect::<Result<_, _>>();
+        self.rows = rows.map_err(CliError::malformed)?;
         Ok(())
     }
 }
@@ -436,6 +445,13 @@ mod tests {
     use tar::{EntryType, Header};
 
     use super::*;
+
+    #[test]
+    fn interrupted_handshake_is_a_lost_connection() {
+        let error = tungstenite::Error::Io(io::ErrorKind::ConnectionReset.into());
+
+        assert!(matches!(handshake_error(error), CliError::Lost));
+    }
 
     #[test]
     fn fetched_files_leave_the_access_rights_of_existing_folders() {

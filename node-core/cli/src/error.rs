@@ -1,6 +1,6 @@
 //! Errors of the command line and their exit codes.
 
-use std::{io, process::ExitCode};
+use std::{error::Error, io, process::ExitCode};
 
 use covey_node::{
     base::options::OptionsError,
@@ -47,7 +47,7 @@ pub(super) enum CliError {
     Lost,
     /// The response does not match this version of the control interface.
     #[error("unknown response of the node: use the same version of Covey for both")]
-    MalformedResponse,
+    MalformedResponse(#[source] Option<Box<dyn Error + Send + Sync>>),
     /// An operation of the operating system failed.
     #[error("cannot {what}: {source}")]
     Io {
@@ -76,6 +76,11 @@ impl CliError {
     /// Exit code of a check that has found, and already printed, a problem.
     pub(super) const UNHEALTHY: Self = Self::Exit(5);
 
+    /// Returns the error for a response that failed to parse with `cause`.
+    pub(super) fn malformed(cause: impl Into<Box<dyn Error + Send + Sync>>) -> Self {
+        Self::MalformedResponse(Some(cause.into()))
+    }
+
     /// Returns the error code for the JSON output. For `Refused`, the `ApiError` of the node has a
     /// more specific code.
     pub(super) fn code(&self) -> &'static str {
@@ -87,7 +92,7 @@ impl CliError {
             Self::Exit(_)
             | Self::Refused(_)
             | Self::Failed(_)
-            | Self::MalformedResponse
+            | Self::MalformedResponse(_)
             | Self::Io { .. }
             | Self::Start(_)
             | Self::Quarantine(_)
@@ -110,7 +115,7 @@ impl CliError {
             Self::Refused(_)
             | Self::Failed(_)
             | Self::Lost
-            | Self::MalformedResponse
+            | Self::MalformedResponse(_)
             | Self::Io { .. }
             | Self::Start(_)
             | Self::Quarantine(_)
@@ -123,5 +128,21 @@ impl CliError {
 impl From<ApiError> for CliError {
     fn from(error: ApiError) -> Self {
         Self::Refused(Box::new(error))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::out::failure;
+
+    #[test]
+    fn malformed_response_names_its_cause() {
+        let cause = serde_json::from_str::<u8>("true").unwrap_err();
+        let ending = format!(": {cause}");
+
+        let text = failure(&CliError::malformed(cause));
+
+        assert!(text.ends_with(&ending), "{text}");
     }
 }

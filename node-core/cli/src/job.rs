@@ -52,16 +52,16 @@ pub(super) async fn run(client: &Client, out: &Out, args: RunArgs) -> CliResult<
     let jobs = RunJobs { jobs, name: None, attempts: None, parent: parent() };
     if detach {
         let response = client.request(&jobs).await?;
-        let number = response.tasks.first().copied().ok_or(CliError::MalformedResponse)?;
+        let number = response.tasks.first().copied().ok_or(CliError::MalformedResponse(None))?;
         out.result(&serde_json::json!({ "job": number }), || number.to_string());
         return Ok(());
     }
     let mut socket = JobSocket::open(client).await?;
     socket.run(jobs).await?;
     let JobMessage::Accepted(numbers) = socket.next().await? else {
-        return Err(CliError::MalformedResponse);
+        return Err(CliError::MalformedResponse(None));
     };
-    let number = numbers.first().copied().ok_or(CliError::MalformedResponse)?;
+    let number = numbers.first().copied().ok_or(CliError::MalformedResponse(None))?;
     let view = {
         let mut job_end = pin!(follow(&mut socket, out, number));
         tokio::select! {

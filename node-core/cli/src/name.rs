@@ -38,8 +38,8 @@ pub(super) async fn run(client: &Client, out: &Out, verb: NameVerb) -> CliResult
         NameVerb::Search { terms, count: true, .. } => {
             let terms = search_terms(client, terms).await?;
             let count = client.request(&CountNames { terms }).await?;
-            let qualifier = if count.exact { "" } else { " at least" };
-            out.result(&count, || format!("{}{qualifier}", count.count));
+            let qualifier = if count.exact { "" } else { "at least " };
+            out.result(&count, || format!("{qualifier}{}", count.count));
             Ok(())
         }
         NameVerb::Search { terms, after, limit, .. } => {

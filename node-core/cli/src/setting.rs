@@ -183,7 +183,7 @@ async fn watch(client: &Client, out: &Out, after: Option<u64>) -> CliResult<()> 
                 continue;
             }
             let entry: SettingsVersionView =
-                serde_json::from_value(row).map_err(|_| CliError::MalformedResponse)?;
+                serde_json::from_value(row).map_err(CliError::malformed)?;
             version_text(&entry, &names).lines().for_each(|line| out.line(line));
         }
     }

@@ -90,9 +90,7 @@ async fn follow(
     let mut feed = client.watch(&Topic::Logs { name: agent.clone() }).await?;
     while let Some(rows) = feed.next_rows(out).await? {
         let lines = rows.into_iter().map(serde_json::from_value::<LogLine>);
-        let lines: Vec<_> =
-            // The serde error would not help the user: the node sent a row that is not a log line.
-            lines.collect::<Result<_, _>>().map_err(|_invalid| CliError::MalformedResponse)?;
+        let lines: Vec<_> = lines.collect::<Result<_, _>>().map_err(CliError::malformed)?;
         let lines = filter.newest(lines, limit).into_iter();
         let lines: Vec<_> = lines.map(|line| AgentLine { agent, line }).collect();
         // The limit applies only to the first frame, which holds the earlier lines.

@@ -83,8 +83,7 @@ async fn watch(client: &Client, out: &Out, lines: usize) -> CliResult<()> {
                 out.json_line(&row);
                 continue;
             }
-            let event: EventView =
-                serde_json::from_value(row).map_err(|_| CliError::MalformedResponse)?;
+            let event: EventView = serde_json::from_value(row).map_err(CliError::malformed)?;
             if !event.payload.is_cluster_change() && !names.0.contains_key(&event.origin) {
                 names = node::names(client).await?;
             }

@@ -164,10 +164,14 @@ impl ScriptScanner {
             (Some(SingleQuotes), [b'\'', ..])
             | (Some(DoubleQuotes), [b'"', ..])
             | (Some(Backquotes), [b'`', ..])
-            | (Some(Comment), [b'\n', ..])
             | (Some(Parentheses | Arithmetic), [b')', ..]) => {
                 self.open.pop();
                 (1, &[])
+            }
+            // The newline is scanned again outside the comment, where it may begin a here-document.
+            (Some(Comment), [b'\n', ..]) => {
+                self.open.pop();
+                (0, &[])
             }
             (Some(SingleQuotes | Comment | HereDocument), _) => (1, &[]),
             (_, [b'\\', ..]) => (2, &[]),
@@ -247,6 +251,7 @@ mod tests {
 
         assert!(!is_accepted(&["sh", "-c", "awk '{print {}}'"]));
         assert!(!is_accepted(&["sh", "-c", "cat <<END\n{}\nEND"]));
+        assert!(!is_accepted(&["sh", "-c", "cat <<END # note\n{}\nEND"]));
         assert!(!is_accepted(&["python3.12", "-uc", "print('{}')"]));
         assert!(is_accepted(&["python3", "-c", "import sys", "{}"]));
         assert!(is_accepted(&["python3", "train.py", "-c", "{}"]));

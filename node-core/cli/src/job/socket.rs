@@ -51,8 +51,8 @@ impl JobSocket {
         loop {
             match self.0.next().await {
                 Some(Ok(Message::Text(text))) => {
-                    let reply = serde_json::from_str::<JobReply>(text.as_str()).ok();
-                    return match reply.ok_or(CliError::MalformedResponse)? {
+                    let reply = serde_json::from_str::<JobReply>(text.as_str());
+                    return match reply.map_err(CliError::malformed)? {
                         JobReply::Accepted(jobs) => Ok(JobMessage::Accepted(jobs)),
                         JobReply::Ended(jobs) => Ok(JobMessage::Ended(jobs)),
                         JobReply::Error(error) => Err(error.into()),

@@ -16,8 +16,7 @@ pub(super) async fn run(client: &Client, out: &Out, prefix: String) -> CliResult
                 out.json_line(&row);
                 continue;
             }
-            let change: ChangeView =
-                serde_json::from_value(row).map_err(|_| CliError::MalformedResponse)?;
+            let change: ChangeView = serde_json::from_value(row).map_err(CliError::malformed)?;
             out.line(&line(&change, &names));
         }
     }
