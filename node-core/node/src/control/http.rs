@@ -322,7 +322,13 @@ async fn command(
     Path(name): Path<String>,
     body: Result<Bytes, BytesRejection>,
 ) -> ApiResult<Json<Value>> {
-    let body = body.map_err(|_| ErrorCode::RequestTooLarge { max: MAX_BODY_LEN })?;
+    let body = body.map_err(|rejection| {
+        if rejection.status() == StatusCode::PAYLOAD_TOO_LARGE {
+            ErrorCode::RequestTooLarge { max: MAX_BODY_LEN }
+        } else {
+            ErrorCode::BadArguments { reason: rejection.body_text() }
+        }
+    })?;
     let arguments = if body.is_empty() { Ok(Value::Null) } else { serde_json::from_slice(&body) };
     let arguments = arguments.map_err(|error: serde_json::Error| ErrorCode::BadArguments {
         reason: error.to_string(),

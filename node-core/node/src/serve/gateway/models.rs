@@ -327,9 +327,11 @@ async fn read_body(body: Body) -> Result<(Bytes, SemaphorePermit<'static>), Mode
     let mut parts = Vec::new();
     let mut length = 0_usize;
     while let Some(part) = chunks.next().await {
-        let part = part.ok().filter(|part| length + part.len() <= MAX_BODY_LEN);
-        let part = part.ok_or(ModelError::TooLong { max: MAX_BODY_LEN })?;
+        let part = part.map_err(|error| ModelError::Unreadable { reason: error.to_string() })?;
         length += part.len();
+        if length > MAX_BODY_LEN {
+            return Err(ModelError::TooLong { max: MAX_BODY_LEN });
+        }
         let missing_kib = length.div_ceil(1 << 10).saturating_sub(permit.num_permits());
         let missing_kib = u32::try_from(missing_kib).unwrap_or(u32::MAX);
         permit
@@ -401,6 +403,15 @@ mod tests {
         }
 
         assert!(requests.iter().all(|(body, permit)| body == "{}" && permit.num_permits() == 1));
+    }
+
+    #[tokio::test]
+    async fn interrupted_body_is_a_bad_request() {
+        let parts = stream::iter([Ok("{"), Err(io::Error::other("reset"))]);
+
+        let error = read_body(Body::from_stream(parts)).await.unwrap_err();
+
+        assert_eq!(error.status(), StatusCode::BAD_REQUEST);
     }
 
     #[test]

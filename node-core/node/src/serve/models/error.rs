@@ -15,6 +15,9 @@ pub(crate) enum ModelError {
     /// The body is too long.
     #[error("the request is longer than {max} bytes")]
     TooLong { max: usize },
+    /// The body ended early, or its framing is invalid.
+    #[error("the request cannot be read: {reason}")]
+    Unreadable { reason: String },
     /// The requests of all clients take too much memory.
     #[error("too many long requests wait for an answer on this computer: try again in a moment")]
     NoRoom,
@@ -53,7 +56,7 @@ impl ModelError {
         match self {
             Self::ForeignPage | Self::Observer => StatusCode::FORBIDDEN,
             Self::TooLong { .. } => StatusCode::PAYLOAD_TOO_LARGE,
-            Self::NoModel => StatusCode::BAD_REQUEST,
+            Self::Unreadable { .. } | Self::NoModel => StatusCode::BAD_REQUEST,
             Self::UnknownPath { .. } | Self::UnknownModel { .. } => StatusCode::NOT_FOUND,
             Self::NoRoom | Self::Away { .. } | Self::Asleep { .. } => {
                 StatusCode::SERVICE_UNAVAILABLE
@@ -69,6 +72,7 @@ impl ModelError {
             Self::ForeignPage => ("foreign_page", None),
             Self::Observer => ("observer", None),
             Self::TooLong { .. } => ("request_too_large", None),
+            Self::Unreadable { .. } => ("unreadable_request", None),
             Self::NoRoom => ("no_room", None),
             Self::NoModel => ("missing_required_parameter", Some("model")),
             Self::UnknownPath { .. } => ("unknown_url", None),
