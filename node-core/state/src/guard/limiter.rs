@@ -21,6 +21,8 @@ struct RateCount {
     /// Bucket of a node rate, or of this node's share of a cluster rate without a majority.
     bucket: Bucket,
     grant: GrantedTokens,
+    /// Quota of this node's share, if the latest token of a cluster rate came from `bucket`.
+    last_share: Option<Quota>,
     passed: u64,
     refused: u64,
 }
@@ -147,13 +149,16 @@ impl Limiter {
         }
     }
 
-    /// Gives back the token of a call that was admitted but not made.
+    /// Gives back the token of a call that was admitted but not made. The token of a cluster rate
+    /// goes to the source of the latest token: the grant, or the share of this node.
     pub fn return_tokens(&mut self, now: Instant, rule: &RateRule, actor: Option<&Name>) {
         let Some(count) = self.counts.get_mut(&key(rule, actor)) else { return };
         count.passed = count.passed.saturating_sub(1);
         let grant = &mut count.grant;
         if rule.scope == RateScope::Node {
             count.bucket.return_tokens(&rule.quota, 1);
+        } else if let Some(share) = &count.last_share {
+            count.bucket.return_tokens(share, 1);
         } else if now < grant.expires {
             grant.count += 1;
             grant.used = grant.used.saturating_sub(1);
@@ -231,11 +236,19 @@ impl RateCount {
         if tokens.count > 0 && now < tokens.expires {
             tokens.count -= 1;
             tokens.used = tokens.used.saturating_add(1);
+            self.last_share = None;
             return TokenDecision::Passed;
         }
         if now < tokens.no_majority_until {
             return match policy {
-                NoMajorityPolicy::Open => self.take_local(now, &quota.share(parties)),
+                NoMajorityPolicy::Open => {
+                    let share = quota.share(parties);
+                    let decision = self.take_local(now, &share);
+                    if decision == TokenDecision::Passed {
+                        self.last_share = Some(share);
+                    }
+                    decision
+                }
                 NoMajorityPolicy::Closed => {
                     let retry = tokens.no_majority_until.since(now);
                     TokenDecision::Limited(RateLimited { retry, shortage: Shortage::Majority })
@@ -265,7 +278,7 @@ impl RateCount {
     }
 
     fn counters(&self, now: Instant, rule: &RateRule) -> CallerCounters {
-        let Self { bucket, grant: tokens, passed, refused } = *self;
+        let Self { bucket, grant: tokens, passed, refused, .. } = *self;
         let no_majority = now < tokens.no_majority_until;
         let (remaining, next) = match rule.scope {
             RateScope::Node => {

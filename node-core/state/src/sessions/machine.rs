@@ -214,6 +214,10 @@ impl Sessions {
             if participant.state == super::ParticipantState::Awaited {
                 continue;
             }
+            // No round asked this participant, or none waited for its response.
+            if !participant.answered && !has_failed(session, &participant.agent) {
+                continue;
+            }
             let record = self.history.record_mut(&participant.agent, session.id);
             record.asked += 1;
             record.answered += u64::from(participant.answered);
@@ -223,6 +227,13 @@ impl Sessions {
             }
         }
     }
+}
+
+/// Returns `true` if `agent` failed in any round of `session`.
+fn has_failed(session: &Session, agent: &Name) -> bool {
+    session.journal.iter().any(|entry| {
+        matches!(&entry.what, super::JournalEvent::Failed { agent: failed, .. } if failed == agent)
+    })
 }
 
 fn session_event(session: &Session) -> Option<EventKind> {

@@ -73,6 +73,7 @@ impl Ledger {
             LedgerCommand::Transfer { from, to, amount } => {
                 let account = self.account_of(origin.by, &from)?;
                 self.check_transfer(&account, &to, amount)?;
+                self.ensure_capacity(&to)?;
                 self.record_instance(origin.by, &from);
                 self.post(
                     origin,
@@ -189,6 +190,8 @@ impl Ledger {
     }
 
     /// Checks that an account can be opened, and evicts unused accounts at the limit.
+    ///
+    /// Must be the last check of a command, because an error has to leave the state unchanged.
     pub(in crate::economics) fn ensure_capacity(
         &mut self,
         account: &Account,
@@ -196,11 +199,12 @@ impl Ledger {
         if self.accounts.len() < Self::MAX_ACCOUNTS || self.accounts.contains_key(account) {
             return Ok(());
         }
-        self.accounts.retain(|_, balance| balance.balance != 0 || balance.posting_count > 0);
-        if self.accounts.len() < Self::MAX_ACCOUNTS {
-            return Ok(());
+        let is_used = |balance: &AccountBalance| balance.balance != 0 || balance.kept > 0;
+        if self.accounts.values().filter(|balance| is_used(balance)).count() >= Self::MAX_ACCOUNTS {
+            return Err(LedgerError::Full { capacity: Self::MAX_ACCOUNTS });
         }
-        Err(LedgerError::Full { capacity: Self::MAX_ACCOUNTS })
+        self.accounts.retain(|_, balance| is_used(balance));
+        Ok(())
     }
 
     /// Creates a hold that [`Self::check_hold`] has allowed, and returns its number.
@@ -342,7 +346,7 @@ impl Ledger {
     }
 
     fn check_transfer(
-        &mut self,
+        &self,
         from: &Account,
         to: &Account,
         amount: Credits,
@@ -353,8 +357,7 @@ impl Ledger {
         if !to.is_payable() {
             return Err(LedgerError::NotPayable { account: to.clone() });
         }
-        self.check_balance(from, amount)?;
-        self.ensure_capacity(to)
+        self.check_balance(from, amount)
     }
 
     fn create_timed_hold(
@@ -373,6 +376,7 @@ impl Ledger {
         let account = self.account_of(origin.by, from)?;
         self.check_transfer(&account, &to, amount)?;
         self.check_hold(&account, amount)?;
+        self.ensure_capacity(&to)?;
         self.record_instance(origin.by, from);
         let nanos = span.saturating_nanos();
         let ends = origin.clock.saturating_add(nanos);

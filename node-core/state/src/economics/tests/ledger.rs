@@ -1,6 +1,6 @@
 //! Issue, transfer, hold, capture, release; statements, audit and bounds.
 
-use super::{ADA, Account, BEN, CAL, Duration, Log, Party, SECOND, Wall, credits};
+use super::{ADA, Account, BEN, CAL, Duration, Log, NodeId, Party, SECOND, Wall, agent, credits};
 use crate::economics::{
     Ledger,
     ledger::{CostPurpose, LedgerCommand, LedgerError, LedgerResponse, PostingReason, csv},
@@ -164,6 +164,50 @@ fn old_postings_are_carried_forward_and_the_ledger_balances() {
 }
 
 #[test]
+fn refused_account_evicts_no_other_account() {
+    let origin = Log::default().next_origin(ADA);
+    let mut ledger = Ledger::default();
+    let issue = |ledger: &mut Ledger, to| {
+        ledger.apply(&origin, LedgerCommand::Issue { to, amount: credits(1) }, &mut Vec::new())
+    };
+    // The account of the issuer is the first one.
+    for number in 1..Ledger::MAX_ACCOUNTS {
+        issue(&mut ledger, numbered_account(number)).unwrap();
+    }
+    ledger.record_instance(ADA, &agent("idle", 1));
+    let count = ledger.accounts().count();
+
+    let result = issue(&mut ledger, Account::Owner(BEN));
+
+    assert_eq!(result, Err(LedgerError::Full { capacity: Ledger::MAX_ACCOUNTS }));
+    assert_eq!(ledger.accounts().count(), count);
+}
+
+#[test]
+fn refused_hold_evicts_no_account() {
+    let origin = Log::default().next_origin(ADA);
+    let mut ledger = Ledger::default();
+    let issue = LedgerCommand::Issue { to: Account::Owner(ADA), amount: credits(1_000_000) };
+    ledger.apply(&origin, issue, &mut Vec::new()).unwrap();
+    let hold = |ledger: &mut Ledger| {
+        let to = Account::Owner(BEN);
+        let hold = LedgerCommand::Hold { from: Party::Owner, to, amount: credits(1), span: MINUTE };
+        ledger.apply(&origin, hold, &mut Vec::new())
+    };
+    for _ in 0..Ledger::MAX_HOLDS {
+        hold(&mut ledger).unwrap();
+    }
+    for number in ledger.accounts().count()..Ledger::MAX_ACCOUNTS {
+        ledger.open(&numbered_account(number)).unwrap();
+    }
+
+    let result = hold(&mut ledger);
+
+    assert_eq!(result, Err(LedgerError::Full { capacity: Ledger::MAX_HOLDS }));
+    assert_eq!(ledger.accounts().count(), Ledger::MAX_ACCOUNTS);
+}
+
+#[test]
 fn audit_finds_a_balance_that_was_tampered_with() {
     let log = Log::funded();
     let mut json = serde_json::to_value(log.state.ledger()).unwrap();
@@ -213,4 +257,10 @@ impl Log {
 
 fn transfer(to: Account, amount: u64) -> LedgerCommand {
     LedgerCommand::Transfer { from: Party::Owner, to, amount: credits(amount) }
+}
+
+fn numbered_account(number: usize) -> Account {
+    let mut id = [0; 32];
+    id[..size_of::<usize>()].copy_from_slice(&number.to_le_bytes());
+    Account::Owner(NodeId(id))
 }

@@ -197,6 +197,21 @@ fn without_a_majority_a_rule_fails_open_or_closed() {
     }));
 }
 
+#[test]
+fn unused_token_returns_to_the_share_without_a_majority() {
+    let scope = RateScope::Cluster(NoMajorityPolicy::Open);
+    let rule = RateRule { scope, ..node_rule(quota(10, 2)) };
+    let mut limiter = Limiter::default();
+    assert!(matches!(limiter.take(at(0), &rule, None, 2), TokenDecision::Draw(_)));
+    limiter.on_grant(at(1), at(0), &rule, None, None);
+    assert_eq!(limiter.take(at(2), &rule, None, 2), TokenDecision::Passed);
+
+    limiter.return_tokens(at(2), &rule, None);
+
+    assert_eq!(limiter.take(at(2), &rule, None, 2), TokenDecision::Passed);
+    assert!(matches!(limiter.take(at(2), &rule, None, 2), TokenDecision::Limited(_)));
+}
+
 /// Tokens that a node kept for longer would add to those granted to other nodes later, and exceed
 /// the rate.
 #[test]

@@ -88,6 +88,20 @@ fn separate_judges_see_all_answers_without_their_authors() {
 }
 
 #[test]
+fn judge_that_was_never_asked_has_no_missed_answer() {
+    let mut log = Log::default();
+    let panel = log.start(plan("panel", 3, &[("judges", "c")]));
+
+    for solver in ["a", "b"] {
+        log.fail(panel, solver, ParticipantFailure::Gone).unwrap();
+    }
+
+    assert!(log.session(panel).end.is_some());
+    let asked = ["a", "b", "c"].map(|agent| log.state.history().record_of(&name(agent)).asked);
+    assert_eq!(asked, [1, 1, 0]);
+}
+
+#[test]
 fn no_round_starts_once_the_tokens_are_used_up() {
     let mut log = Log::default();
     let review = log.start(plan("review", 2, &[("tokens", "100")]));
