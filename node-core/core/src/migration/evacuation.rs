@@ -206,9 +206,8 @@ impl Evacuation {
     /// Counts the agents in `stopping` that are no longer on this node as moved.
     fn count_stopped(&mut self, local_agents: &[(&Name, AgentPhase)]) {
         let stopping_count = self.stopping.len();
-        let is_still_here =
-            |name: &Name| local_agents.iter().any(|(local_name, _)| *local_name == name);
-        self.stopping.retain(is_still_here);
+        let local_names: BTreeSet<&Name> = local_agents.iter().map(|(name, _)| *name).collect();
+        self.stopping.retain(|name| local_names.contains(name));
         let stopped_count = u32::try_from(stopping_count - self.stopping.len()).unwrap_or(u32::MAX);
         self.moved = self.moved.saturating_add(stopped_count);
     }
