@@ -7,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-use covey_cluster::{Cluster, bystander, hold};
+use covey_cluster::{Cluster, StopOnDrop, bystander, hold};
 use serde_json::{Value, json};
 
 /// Default duration of the load: three timeouts of the failure detector. `COVEY_BUSY_MINUTES`
@@ -33,8 +33,8 @@ fn cpu_load_causes_no_failover_and_no_false_death() {
                 }
             });
         }
+        let _stop_guard = StopOnDrop(&should_stop);
         hold(load_duration());
-        should_stop.store(true, Ordering::Relaxed);
     });
 
     cluster.await_all();

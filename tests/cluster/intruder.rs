@@ -8,7 +8,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use covey_cluster::{Cluster, Lan, Node, builtin, eventually};
+use covey_cluster::{Cluster, Lan, Node, StopOnDrop, builtin, eventually};
 use serde_json::json;
 
 /// Maximum memory growth of a node under a flood. Non-members may hold 256 handshakes and 128
@@ -93,8 +93,9 @@ fn check_under_attack(attack: impl Fn(&Lan, &Node)) {
             }
             slowest
         });
+        let stop_guard = StopOnDrop(&should_stop);
         attack(&cluster.lan, target);
-        should_stop.store(true, Ordering::Relaxed);
+        drop(stop_guard);
         caller_thread.join().unwrap()
     });
 

@@ -7,7 +7,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use covey_cluster::{Cluster, eventually, hold, rounds_or};
+use covey_cluster::{Cluster, StopOnDrop, eventually, hold, rounds_or};
 use serde_json::json;
 
 use crate::consensus::await_full_voter_set;
@@ -53,12 +53,13 @@ fn partitioned_holder_releases_the_name_before_it_is_granted_again() {
                 }
                 last_held_at
             });
+            let stop_guard = StopOnDrop(&is_granted);
             let (second_token, _) =
                 eventually("another node is granted the name", EXPIRY_TIMEOUT, || {
                     claim(&cluster, new_holder)
                 });
             let granted_at = Instant::now();
-            is_granted.store(true, Ordering::Relaxed);
+            drop(stop_guard);
             (watch.join().unwrap(), second_token, granted_at)
         });
 

@@ -3,13 +3,12 @@
 use std::{
     io::Write as _,
     net::{Ipv4Addr, Shutdown, TcpStream},
-    panic::{AssertUnwindSafe, catch_unwind, resume_unwind},
     sync::atomic::{AtomicBool, Ordering},
     thread,
     time::{Duration, Instant},
 };
 
-use covey_cluster::{Cluster, Node, eventually, rounds_or, site};
+use covey_cluster::{Cluster, Node, StopOnDrop, eventually, rounds_or, site};
 use serde_json::json;
 
 use crate::services::{Address, ECHO_PORT, TIMEOUT, get, photos, read_to_end};
@@ -106,13 +105,9 @@ fn with_request_load(
             let clients = (0..CLIENTS).map(|_| scope.spawn(move || run_client(address)));
             clients.collect::<Vec<_>>()
         });
-        // A panic of the event is caught so that the clients stop; otherwise the scope would never
-        // end.
-        let result = catch_unwind(AssertUnwindSafe(|| event(cluster)));
-        should_stop.store(true, Ordering::Relaxed);
-        if let Err(panic) = result {
-            resume_unwind(panic);
-        }
+        let stop_guard = StopOnDrop(&should_stop);
+        event(cluster);
+        drop(stop_guard);
         clients
             .map(|clients| clients.into_iter().map(|client| client.join().unwrap()).max().unwrap())
     })

@@ -9,7 +9,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use covey_cluster::{Cluster, ErrorResponse, Node, builtin, eventually, is_sampled};
+use covey_cluster::{Cluster, ErrorResponse, Node, StopOnDrop, builtin, eventually, is_sampled};
 use serde_json::{Value, json};
 
 const TIMEOUT: Duration = Duration::from_secs(120);
@@ -72,15 +72,6 @@ fn rolling_restart_loses_and_doubles_no_count() {
     for (n, count) in counts.iter().enumerate() {
         let node = nodes[n % nodes.len()].read().unwrap();
         assert_eq!(call_counter(&node, n, "get"), Ok(*count), "{}", counter_name(n));
-    }
-}
-
-/// Stops the callers on drop, also when the test fails.
-struct StopOnDrop<'a>(&'a AtomicBool);
-
-impl Drop for StopOnDrop<'_> {
-    fn drop(&mut self) {
-        self.0.store(true, Ordering::Relaxed);
     }
 }
 

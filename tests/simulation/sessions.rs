@@ -196,8 +196,7 @@ impl Scenario {
         let state = &self.nodes[node];
         // The steward is the reachable node with the lowest index.
         let is_steward = state.up && state.reachable.iter().min() == Some(&node);
-        let has_become_steward =
-            is_steward && !std::mem::replace(&mut self.nodes[node].is_steward, is_steward);
+        let was_steward = std::mem::replace(&mut self.nodes[node].is_steward, is_steward);
         if !is_steward {
             return;
         }
@@ -206,7 +205,7 @@ impl Scenario {
             return;
         }
         if self.planted == Planted::Restart
-            && has_become_steward
+            && !was_steward
             && !session.journal.is_empty()
             && node > 0
         {

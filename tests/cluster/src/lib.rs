@@ -49,4 +49,4 @@ pub use panel::Panel;
 pub use podman::Podman;
 pub use slow::{CpuShare, Delay};
 pub use volume::Volume;
-pub use wait::{eventually, hold, is_sampled, rounds, rounds_or};
+pub use wait::{StopOnDrop, eventually, hold, is_sampled, rounds, rounds_or};

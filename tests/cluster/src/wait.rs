@@ -1,6 +1,7 @@
-//! Polling with a timeout.
+//! Polling with a timeout, and the end of polling threads.
 
 use std::{
+    sync::atomic::{AtomicBool, Ordering},
     thread,
     time::{Duration, Instant},
 };
@@ -36,6 +37,17 @@ pub fn eventually<T>(
 /// Sleeps for the duration of an injected fault.
 pub fn hold(duration: Duration) {
     thread::sleep(duration);
+}
+
+/// Sets a stop flag on drop. A scope waits for its threads even after a panic, so a test that fails
+/// without setting their flag would hang.
+#[derive(Debug)]
+pub struct StopOnDrop<'a>(pub &'a AtomicBool);
+
+impl Drop for StopOnDrop<'_> {
+    fn drop(&mut self) {
+        self.0.store(true, Ordering::Relaxed);
+    }
 }
 
 /// Default number of repetitions of a fault, which is the number that Covey's guarantees state.

@@ -134,14 +134,25 @@ fn rust_items(line: &str) -> impl Iterator<Item = (&str, &str)> {
     })
 }
 
-/// Returns `true` if a file whose path ends with `file` contains the text `item`. The folder `src`
+/// Returns `true` if a file whose path ends with `file` contains the word `item`. The folder `src`
 /// may be left out of `file`.
 fn item_exists(file: &str, item: &str, contents: &BTreeMap<String, String>) -> bool {
     let ends_with_file = |path: &str| {
         path.strip_suffix(file).is_some_and(|rest| rest.is_empty() || rest.ends_with('/'))
     };
     let is_named = |path: &str| ends_with_file(path) || ends_with_file(&path.replace("/src/", "/"));
-    contents.iter().any(|(path, text)| is_named(path) && text.contains(item))
+    contents.iter().any(|(path, text)| is_named(path) && has_word(text, item))
+}
+
+/// Returns `true` if `word` is empty, or occurs in `text` outside a longer identifier.
+fn has_word(text: &str, word: &str) -> bool {
+    let is_identifier = |c: char| c.is_alphanumeric() || c == '_';
+    let is_whole = |(start, _): (usize, &str)| {
+        let before = text.get(..start).unwrap_or_default();
+        let after = text.get(start + word.len()..).unwrap_or_default();
+        !before.ends_with(is_identifier) && !after.starts_with(is_identifier)
+    };
+    word.is_empty() || text.match_indices(word).any(is_whole)
 }
 
 #[cfg(test)]
@@ -200,6 +211,11 @@ mod tests {
             findings_in("`iter.rs`\n`writer.rs::SPACE`\n"),
             ["docs/a.md:1: iter.rs is not in the tree", "docs/a.md:2: SPACE is not in the tree"]
         );
+    }
+
+    #[test]
+    fn part_of_an_identifier_is_no_item() {
+        assert_eq!(findings_in("`writer.rs::ROO` and `writer.rs::OOM`\n").len(), 2);
     }
 
     #[test]

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use super::RpcFault;
 
 /// Frame version; incremented by changes that older nodes cannot decode.
-const VERSION: u8 = 2;
+pub(super) const VERSION: u8 = 2;
 
 /// Head of a frame, which defines the meaning of the body.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

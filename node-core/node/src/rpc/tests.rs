@@ -266,9 +266,11 @@ async fn log_replicas_are_stored_for_their_sender_unless_it_runs_no_agents() {
 #[tokio::test]
 async fn garbage_of_a_peer_is_dropped() {
     let pair = Pair::new();
-    let garbage = ["", "\u{1}", "\u{1}\u{0}", "\u{7}xyz", "\u{1}\u{4}\u{0}\u{3}"];
+    let version = frame::VERSION;
+    let garbage =
+        [vec![], vec![version + 1, 0], vec![version], vec![version, 0], vec![version, 4, 0, 3]];
 
-    pair.a.rpc.deliver(B, garbage.map(|text| Bytes::from_static(text.as_bytes())).to_vec());
+    pair.a.rpc.deliver(B, garbage.map(Bytes::from).to_vec());
 
     assert_eq!(pair.a.rpc.counts()[&B], (0, 5));
 }

@@ -30,7 +30,7 @@ fn history_is_linearizable_and_durable() {
     if let Some((seed, reason)) = failure {
         panic!(
             "seed {seed}: {reason}\nreplay: COVEY_SEED={seed} cargo test -p covey-raft --lib \
-             history_is_linearizable"
+             history_is_linearizable_and_durable"
         );
     }
     let reports = reports.into_inner().unwrap();
@@ -48,7 +48,7 @@ fn write_failures_lose_no_acknowledged_entry() {
     if let Some((seed, reason)) = failure {
         panic!(
             "seed {seed}: {reason}\nreplay: COVEY_SEED={seed} cargo test -p covey-raft --lib \
-             write_failures_lose_no"
+             write_failures_lose_no_acknowledged_entry"
         );
     }
 }

@@ -173,8 +173,11 @@ async fn p99_task_duration_ms(node: &NodeHandle, kind: StrategyKind) -> Result<f
     }
     let wait_result = task_client.wait(ids, STEP_TIMEOUT).await;
     let wait_result = wait_result.map_err(|error| refused_error("task.wait", &error))?;
-    let done_tasks = wait_result.tasks.iter().filter(|task| task.state == TaskPhase::Done);
-    let mut durations_ms: Vec<u64> = done_tasks.map(|task| task.elapsed_ms).collect();
+    // The slowest tasks are the likeliest to fail, so a percentile without them would be too low.
+    if let Some(task) = wait_result.tasks.iter().find(|task| task.state != TaskPhase::Done) {
+        return Err(refused_error("task.wait", &format!("{:?}: {:?}", task.state, task.reason)));
+    }
+    let mut durations_ms: Vec<u64> = wait_result.tasks.iter().map(|task| task.elapsed_ms).collect();
     durations_ms.sort_unstable();
     let index = (durations_ms.len() * 99).div_ceil(100).saturating_sub(1);
     let p99_ms = durations_ms.get(index).copied().unwrap_or(u64::MAX);
