@@ -231,8 +231,8 @@ impl GossipState {
     }
 
     /// Drops the records of earlier incarnations of `node`, even before any record of `incarnation`
-    /// arrives.
-    pub fn begin_incarnation(&mut self, node: NodeId, incarnation: Incarnation, out: &mut Outbox) {
+    /// arrives, and rejects them from peers that still hold them.
+    pub fn fence_incarnation(&mut self, node: NodeId, incarnation: Incarnation, out: &mut Outbox) {
         if self.incarnation(node).is_some_and(|stored_incarnation| stored_incarnation < incarnation)
             && node != self.me
         {
@@ -251,19 +251,6 @@ impl GossipState {
             for (key, _) in replica.iter() {
                 out.internal_event(InternalEvent::RecordChanged(node, key.clone()));
             }
-        }
-    }
-
-    /// Drops the records of earlier incarnations of `node`, and rejects them from peers that still
-    /// hold them.
-    pub fn fence_incarnation(&mut self, node: NodeId, incarnation: Incarnation, out: &mut Outbox) {
-        if node != self.me
-            && self
-                .incarnation(node)
-                .is_some_and(|stored_incarnation| stored_incarnation < incarnation)
-        {
-            self.drop_records(node, out);
-            self.holdings.insert(node, NodeCopy::new(node, incarnation));
         }
     }
 

@@ -338,7 +338,7 @@ impl Node {
         match message {
             Message::Detector(detector_message) => {
                 if let Some((node, incarnation)) = detector_message.incarnation(from) {
-                    self.gossip.begin_incarnation(node, incarnation, &mut self.out);
+                    self.gossip.fence_incarnation(node, incarnation, &mut self.out);
                 }
                 self.membership.on_detect(now, from, detector_message, &mut self.out);
             }
