@@ -71,7 +71,9 @@ pub(crate) fn start(base: &Base, content: &Content) {
     base.tunnels.register(move |from, request, tunnel| {
         server.clone().serve(requests.clone(), from, request, tunnel)
     });
-    base.tasks.spawn(content.clone().announce_kept_trees());
+    base.supervise_with("content announcements", content.clone(), |_, content| {
+        content.announce_kept_trees()
+    });
     base.supervise_with("content copies", content.clone(), copies::keep_copies);
     base.supervise_with("content trimming", content.clone(), upkeep::trim);
     base.supervise_with("content repair", content.clone(), upkeep::repair);

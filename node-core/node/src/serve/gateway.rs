@@ -136,14 +136,14 @@ pub(crate) fn start(
     let host = base.host.clone();
     base.tunnels.register(move |_, request, stream| tunnel::accept(host.clone(), request, stream));
     let Base { net, host, supervisor, tasks, .. } = base.clone();
-    let connections = Connections::default();
+    let connections = Connections::new(supervisor.clone());
     Gateway { net, host, rpc, connections, traces, models, wake, supervisor, tasks }
 }
 
 impl Gateway {
     /// Returns a copy of this gateway with a separate connection pool and separate load counts.
     pub(crate) fn with_own_connections(&self) -> Self {
-        Self { connections: Connections::default(), ..self.clone() }
+        Self { connections: Connections::new(self.supervisor.clone()), ..self.clone() }
     }
 
     /// Opens a connection to an agent, or to its least busy replica. Waits until `deadline` for an

@@ -1,28 +1,47 @@
 //! Delivery of new events to agents of this node.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{
+    collections::{BTreeMap, VecDeque},
+    sync::Arc,
+    time::Duration,
+};
 
 use bytes::Bytes;
 use covey_host::{AgentIdentity, Host, LocalCall, LocalCallError};
 use covey_os::task::Task;
 use covey_store::{Edge, EventReadError, FollowPosition, Store};
-use covey_types::Name;
+use covey_types::{Name, event::EventRecord};
 use parking_lot::Mutex;
 use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
+use crate::base::supervisor::Supervisor;
+
 /// Running feeds by agent; cheap to clone.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct EventFeeds(Arc<Mutex<BTreeMap<Name, Task>>>);
+#[derive(Clone, Debug)]
+pub(crate) struct EventFeeds {
+    feeds: Arc<Mutex<BTreeMap<Name, Task>>>,
+    supervisor: Supervisor,
+}
 
 /// Delivery of new events to one instance of an agent.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct EventFeed {
     pub(crate) store: Store,
     pub(crate) host: Host,
     pub(crate) agent: AgentIdentity,
     /// Selected kinds, as in a query; all events if empty.
     pub(crate) kinds: Vec<String>,
+}
+
+/// Progress of a feed. The progress outlives a panic of the task, so that the restarted task skips
+/// no event, and repeats at most the event that was being delivered.
+#[derive(Debug)]
+struct FeedProgress {
+    /// Position after the events that were read.
+    position: FollowPosition,
+    /// Events of the last read that wait for their delivery, oldest first.
+    pending: VecDeque<Arc<EventRecord>>,
 }
 
 /// Reason for the early end of a feed.
@@ -37,12 +56,18 @@ enum FeedError {
 }
 
 impl EventFeeds {
+    pub(crate) fn new(supervisor: Supervisor) -> Self {
+        Self { feeds: Arc::default(), supervisor }
+    }
+
     /// Delivers each later event until the instance ends; replaces an earlier feed of the agent.
     pub(crate) async fn start(&self, feed: EventFeed) -> Result<(), EventReadError> {
         let position = feed.store.event_position(Edge::Newest).await?;
         let name = feed.agent.name.clone();
-        let task = Task::spawn(feed.run(position));
-        let mut feeds = self.0.lock();
+        let progress = Arc::new(Mutex::new(FeedProgress { position, pending: VecDeque::new() }));
+        let run = move || feed.clone().run(Arc::clone(&progress));
+        let task = Task::spawn(self.supervisor.supervise("event feed", run));
+        let mut feeds = self.feeds.lock();
         feeds.retain(|_, feed| !feed.is_finished());
         feeds.insert(name, task);
         Ok(())
@@ -50,7 +75,7 @@ impl EventFeeds {
 
     /// Ends the feed of an agent, if there is one.
     pub(crate) fn stop(&self, agent: &Name) {
-        self.0.lock().remove(agent);
+        self.feeds.lock().remove(agent);
     }
 }
 
@@ -62,33 +87,44 @@ impl EventFeed {
     /// Timeout of one attempt, and the pause after it while the mailbox is full.
     const RETRY_INTERVAL: Duration = Duration::from_millis(200);
 
-    async fn run(self, position: FollowPosition) {
+    async fn run(self, progress: Arc<Mutex<FeedProgress>>) {
         let AgentIdentity { name, epoch, .. } = &self.agent;
         tokio::select! {
             () = self.host.ended(name, *epoch) => {}
-            result = self.follow(position) => if let Err(error) = result {
+            result = self.follow(&progress) => if let Err(error) = result {
                 tracing::warn!(agent = %name, %error, "agent receives no more events");
             },
         }
     }
 
     /// Delivers events until the store closes.
-    async fn follow(&self, mut position: FollowPosition) -> Result<(), FeedError> {
+    async fn follow(&self, progress: &Mutex<FeedProgress>) -> Result<(), FeedError> {
         let mut commits = self.store.subscribe_events();
+        self.deliver_pending(progress).await?;
         loop {
             // Marked before the read, so that the wait misses no event.
             commits.mark_unchanged();
+            let position = progress.lock().position.clone();
             let page = self.store.follow_events(&position, Self::BATCH_SIZE).await?;
-            for event in &page.events {
-                let event = serde_json::to_value(event).unwrap_or_default();
-                if is_selected(&self.kinds, &event) {
-                    self.deliver(event.to_string().into()).await?;
-                }
-            }
-            position = page.position;
+            *progress.lock() =
+                FeedProgress { position: page.position, pending: page.events.into() };
+            self.deliver_pending(progress).await?;
             if !page.more && commits.changed().await.is_err() {
                 return Ok(());
             }
+        }
+    }
+
+    /// Delivers the selected events among the pending events.
+    async fn deliver_pending(&self, progress: &Mutex<FeedProgress>) -> Result<(), LocalCallError> {
+        loop {
+            let next = progress.lock().pending.front().cloned();
+            let Some(event) = next else { return Ok(()) };
+            let event = serde_json::to_value(&*event).unwrap_or_default();
+            if is_selected(&self.kinds, &event) {
+                self.deliver(event.to_string().into()).await?;
+            }
+            progress.lock().pending.pop_front();
         }
     }
 

@@ -64,7 +64,7 @@ impl Messages {
             requests: base.requests.clone(),
             async_calls: AsyncCalls::default(),
             traces,
-            event_feeds: EventFeeds::default(),
+            event_feeds: EventFeeds::new(base.supervisor.clone()),
             tasks: base.tasks.clone(),
         }
     }

@@ -1,22 +1,30 @@
 //! Panics in the long-lived tasks of a node.
 
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 
-use covey_core::problems::ProblemKind;
+use covey_core::{Command, problems::ProblemKind};
+use covey_types::Name;
 use serde_json::json;
 use tokio::time::{sleep, timeout};
 
-use super::{TEST_TIMEOUT, builtin, eventually, lone_node, until};
-use crate::{Views, control::Control, driver::StopCause};
+use super::{TEST_TIMEOUT, builtin, endpoints, eventually, lone_node, start, until};
+use crate::{
+    Views,
+    control::Control,
+    driver::StopCause,
+    serve::gateway::{PortClients, TcpListeners},
+};
 
 /// Tasks of a new node that are not restarted.
 const CRITICAL: [&str; 1] = ["job runner"];
+/// Task that returns soon after the start, perhaps before a panic is planted.
+const SHORT_LIVED: &str = "content announcements";
 
 #[tokio::test]
 async fn each_task_restarts_after_a_panic_and_is_listed_as_a_problem() {
     let (_site, control) = lone_node().await;
     let mut tasks = control.node.parts.supervisor.faults.running();
-    tasks.retain(|task| !CRITICAL.contains(task));
+    tasks.retain(|task| !CRITICAL.contains(task) && *task != SHORT_LIVED);
     assert!(tasks.contains(&"schedule steward") && tasks.len() >= 18, "{tasks:?}");
     assert_eq!(internal_error(&control.view_now().await.unwrap()), None);
 
@@ -25,7 +33,7 @@ async fn each_task_restarts_after_a_panic_and_is_listed_as_a_problem() {
     }
 
     for task in &tasks {
-        wait_for_restart(&control, task).await;
+        wait_until_running(&control, task).await;
     }
     let lists_all_tasks = |text: String| tasks.iter().all(|task| text.contains(task));
     until(&control, |views| internal_error(views).is_some_and(lists_all_tasks)).await;
@@ -42,7 +50,7 @@ async fn schedules_run_again_after_a_panic_of_their_steward() {
 
     for task in ["schedule steward", "task steward"] {
         faults.plant_panic(task);
-        wait_for_restart(&control, task).await;
+        wait_until_running(&control, task).await;
     }
 
     let task = json!({ "capabilities": ["add"], "method": "add", "params": { "by": 1 } });
@@ -54,6 +62,72 @@ async fn schedules_run_again_after_a_panic_of_their_steward() {
         runs.iter().any(|run| run["state"] == "done").then_some(())
     };
     eventually(&control, has_run).await;
+}
+
+#[tokio::test]
+async fn event_feed_restarts_after_a_panic() {
+    let (_site, control) = lone_node().await;
+    start(&control, "listener", "echo").await;
+
+    let subscription = json!({ "kinds": ["shop."], "agent": "listener" });
+    control.call("event.subscribe", subscription).await.unwrap();
+
+    assert_restarts(&control, "event feed").await;
+}
+
+#[tokio::test]
+async fn tcp_listener_restarts_after_a_panic() {
+    let (_site, control) = lone_node().await;
+    let gateway = control.node.parts.gateway.clone();
+    let mut listeners = TcpListeners::new(gateway, PortClients::Programs);
+
+    // Port 0 selects a free port.
+    listeners.set(BTreeMap::from([(0, Name::new("db").unwrap())])).await;
+
+    assert_restarts(&control, "TCP listener").await;
+}
+
+#[tokio::test]
+async fn follower_of_an_mcp_server_restarts_after_a_panic() {
+    let (_site, control) = lone_node().await;
+    // The label matches no node on purpose, because the node of this test cannot run programs.
+    let spec = json!({
+        "name": "tools",
+        "placement": { "labels": { "room": "none" } },
+        "runtime": { "kind": "program", "command": ["sleep", "600"], "stdio": "mcp" },
+    });
+    let spec = serde_json::from_value(spec).unwrap();
+
+    let command = Command::StartAgent { spec, pin: None, replace: false };
+    control.node.command(control.node.id(), command).await.unwrap();
+    // The node searches for servers when a name changes.
+    start(&control, "bystander", "echo").await;
+
+    assert_restarts(&control, "MCP server").await;
+}
+
+#[tokio::test]
+async fn panic_of_a_lease_stops_the_node() {
+    let (_site, control) = lone_node().await;
+    let mut exclusive = builtin("writer", "echo");
+    exclusive["spec"]["class"] = json!("exclusive");
+    // The start is refused until the node has counted its voters.
+    eventually(&control, async || control.call("agent.start", exclusive.clone()).await.ok()).await;
+    control.call("name.wait", json!({ "name": "writer", "timeout_ms": 30_000 })).await.unwrap();
+
+    control.node.parts.supervisor.faults.plant_panic("lease");
+
+    assert_stops(&control, "lease").await;
+}
+
+#[tokio::test]
+async fn panic_of_the_http_endpoint_stops_the_node() {
+    let (_site, control) = lone_node().await;
+    let _endpoint = endpoints::open(&control).await;
+
+    control.node.parts.supervisor.faults.plant_panic("HTTP endpoint");
+
+    assert_stops(&control, "HTTP endpoint").await;
 }
 
 #[tokio::test]
@@ -82,19 +156,27 @@ async fn panic_in_a_lower_crate_stops_the_node() {
     futures::future::join_all(stops).await;
 }
 
+/// Plants a panic in `task`, and asserts that the task runs again and is listed as a problem.
+async fn assert_restarts(control: &Control, task: &str) {
+    wait_until_running(control, task).await;
+    control.node.parts.supervisor.faults.plant_panic(task);
+    wait_until_running(control, task).await;
+    until(control, |views| internal_error(views).is_some_and(|text| text.contains(task))).await;
+}
+
 async fn assert_stops(control: &Control, task: &str) {
     let cause = timeout(TEST_TIMEOUT, control.node.stopped()).await.unwrap();
     let message = format!("the task \"{task}\" panicked: planted");
     assert_eq!(*cause, StopCause::Broken { message });
 }
 
-async fn wait_for_restart(control: &Control, task: &str) {
-    let restart = async {
+async fn wait_until_running(control: &Control, task: &str) {
+    let wait = async {
         while !control.node.parts.supervisor.faults.running().contains(&task) {
             sleep(Duration::from_millis(10)).await;
         }
     };
-    assert!(timeout(TEST_TIMEOUT, restart).await.is_ok(), "{task} was not restarted");
+    assert!(timeout(TEST_TIMEOUT, wait).await.is_ok(), "{task} does not run");
 }
 
 /// Returns the node's problem about panics, as text.

@@ -14,6 +14,8 @@ use hyper::client::conn::http1::SendRequest;
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
 
+use crate::base::supervisor::Supervisor;
+
 /// Lifetime of a pooled connection. It is long enough for a page or a burst, and short because some
 /// servers accept only one connection at a time.
 const LIFETIME: Duration = Duration::from_secs(1);
@@ -38,6 +40,7 @@ struct ConnectionTable {
     /// Task that closes pooled connections at the end of their lifetime; `None` once the pool is
     /// empty.
     expiry: Option<Task>,
+    supervisor: Supervisor,
 }
 
 /// HTTP connection to an instance.
@@ -49,6 +52,10 @@ pub(super) struct HttpConnection {
 }
 
 impl Connections {
+    pub(super) fn new(supervisor: Supervisor) -> Self {
+        Self(Arc::new(Mutex::new(ConnectionTable { supervisor, ..ConnectionTable::default() })))
+    }
+
     /// Sorts instances by load, the least busy first. Among instances with equal load, those on the
     /// node `own_id` come first, and the others rotate round-robin.
     pub(super) fn sort(&self, instances: &mut [Instance], own_id: NodeId) {
@@ -80,7 +87,12 @@ impl Connections {
             table.idle.pop_front();
         }
         table.idle.push_back(connection);
-        table.expiry.get_or_insert_with(|| Task::spawn(self.clone().expire()));
+        if table.expiry.is_none() {
+            let connections = self.clone();
+            let expire = move || connections.clone().expire();
+            let task = Task::spawn(table.supervisor.supervise("connection expiry", expire));
+            table.expiry = Some(task);
+        }
     }
 
     /// Removes from the pool the newest connection to `instance` that is ready for a request.
@@ -129,7 +141,7 @@ mod tests {
     use covey_types::Epoch;
     use hyper::client::conn::http1;
     use hyper_util::rt::TokioIo;
-    use tokio::io::AsyncReadExt as _;
+    use tokio::{io::AsyncReadExt as _, task::yield_now, time::timeout};
 
     use super::*;
 
@@ -157,6 +169,23 @@ mod tests {
         connections.keep(connection);
         assert_eq!(server.read(&mut [0]).await.unwrap(), 0, "it is closed after a while");
         assert!(connections.take(&instance("photos", 1, 1)).is_none());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn idle_connection_is_closed_after_a_panic_of_the_expiry() {
+        let (client, mut server) = tokio::io::duplex(64);
+        let (sender, connection) = http1::handshake(TokioIo::new(client)).await.unwrap();
+        drop(tokio::spawn(connection.without_shutdown()));
+        let supervisor = Supervisor::default();
+        let connections = Connections::new(supervisor.clone());
+        let opened = Instant::now();
+        connections.keep(HttpConnection { instance: instance("photos", 1, 1), opened, sender });
+        yield_now().await;
+
+        supervisor.faults.plant_panic("connection expiry");
+
+        let read_len = timeout(10 * LIFETIME, server.read(&mut [0])).await.unwrap().unwrap();
+        assert_eq!((read_len, supervisor.recent_panics().len()), (0, 1));
     }
 
     #[test]
