@@ -1,43 +1,52 @@
-// What an operator does to what is agreed on: take, break, add, write, remove, recover by force.
+// Locks, barriers, counters and variables on a real node; quorum and roles on recorded nodes.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { noQuorum, survivor } from "./mock/problems.mjs";
+import { nodeId } from "./replay/generate.mjs";
+import { SCENES } from "./replay/scenes.mjs";
 import { panel } from "./support/harness.mjs";
+import { seedCoordination } from "./support/seed.mjs";
 
-const at = panel();
+const { real, replay } = panel({ nodes: 1, seed: seedCoordination });
 
-/** The row of a table of the page that has a cell with this text. */
+/** Returns the table row that contains `text`. */
 const rowOf = (page, text) => page.getByRole("row").filter({ hasText: text });
 
-test("lock is taken from its holder after one more click, and the next in line has it", async () => {
-  await at("three", {}, async ({ page, go }) => {
+/** Replies as a node that has lost the majority. */
+function loseQuorum(node) {
+  const minority = SCENES.minority();
+  for (const command of ["coordination.get", "coordination.recovery"])
+    node.stub(command, minority.recorded(command));
+}
+
+test("lock is revoked after a confirmation, and passes to the next waiter", async () => {
+  await real({}, async ({ page, go }) => {
     await go("#/settings?tab=developer");
     const lock = rowOf(page, "nightly-backup");
-    await lock.getByText("operator on brisk-heron").waitFor();
+    await lock.getByText("operator on amber-otter").waitFor();
     await lock.getByRole("button", { name: "Revoke…" }).click();
     await page
       .getByText(
-        "token 1,131 is rejected. It learns this with its next request; unfenced work continues. Next: a-second-one on amber-otter.",
+        /token [\d,]+ is rejected\. It learns this with its next request; unfenced work continues\. Next: waiter on amber-otter\./,
       )
       .waitFor();
     await page.getByRole("button", { name: "Revoke", exact: true }).click();
 
-    await lock.getByText("a-second-one on amber-otter").waitFor();
+    await lock.getByText("waiter on amber-otter").waitFor();
     await page
-      .getByText("nightly-backup revoked from operator on brisk-heron")
+      .getByText("nightly-backup revoked from operator on amber-otter")
       .waitFor();
   });
 });
 
-test("leader is deposed, and a barrier is broken for those who wait", async () => {
-  await at("three", {}, async ({ page, world, go }) => {
+test("leader is deposed, and a barrier is broken for its waiters", async () => {
+  await real({}, async ({ page, node, go }) => {
     await go("#/settings?tab=developer");
     await rowOf(page, "scheduler")
       .getByRole("button", { name: "Depose…" })
       .click();
-    await page.getByText("term 1,198 is rejected").waitFor();
+    await page.getByText(/term [\d,]+ is rejected/).waitFor();
     await page.getByRole("button", { name: "Depose", exact: true }).click();
     await page.getByText("No elected leaders.").waitFor();
 
@@ -47,12 +56,13 @@ test("leader is deposed, and a barrier is broken for those who wait", async () =
     await rowOf(page, "phase-two")
       .getByText("Broken by operator on amber-otter")
       .waitFor();
-    assert.equal(world.agreed.barriers[0].generation, 0);
+    const { barriers } = await node.call("coordination.get");
+    assert.deepEqual(barriers[0].arrived, []);
   });
 });
 
-test("counter is added to, and removed where that means something", async () => {
-  await at("three", {}, async ({ page, world, go }) => {
+test("counter is added to, and only a counter of the Raft group can be removed", async () => {
+  await real({}, async ({ page, node, go }) => {
     await go("#/settings?tab=developer");
     await page.getByRole("button", { name: "Add to visits" }).click();
     const dialog = page.getByRole("dialog", { name: "Add to visits" });
@@ -72,15 +82,16 @@ test("counter is added to, and removed where that means something", async () => 
     await page.getByText("Its value, 9223372036854775807").waitFor();
     await page.getByRole("button", { name: "Remove builds" }).click();
     await rowOf(page, "builds").waitFor({ state: "detached" });
+    const { counters } = await node.call("coordination.get");
     assert.deepEqual(
-      world.agreed.counters.map(({ name }) => name),
+      counters.map(({ name }) => name),
       ["visits"],
     );
   });
 });
 
-test("variable is made with a rule, written, and removed", async () => {
-  await at("three", {}, async ({ page, world, go }) => {
+test("variable is created with a rule, written, and removed", async () => {
+  await real({}, async ({ page, node, go }) => {
     await go("#/settings?tab=developer");
     await page.getByRole("button", { name: "Create variable…" }).click();
     await page.getByLabel("Name", { exact: true }).fill("level");
@@ -95,8 +106,8 @@ test("variable is made with a rule, written, and removed", async () => {
     await page.getByLabel("Range").fill("1..9");
     await make.click();
     await page.getByText("level created").waitFor();
-    const made = world.agreed.variables.at(-1);
-    assert.deepEqual(made.terms.rule, { integer: { min: 1, max: 9 } });
+    const { found } = await node.call("variable.get", { variable: "level" });
+    assert.deepEqual(found.terms.rule, { integer: { min: 1, max: 9 } });
 
     await page.getByRole("button", { name: "Open level" }).click();
     await page.getByText("Whole number from 1 to 9.").waitFor();
@@ -112,33 +123,57 @@ test("variable is made with a rule, written, and removed", async () => {
   });
 });
 
-test("write over what another wrote meanwhile is refused, and both values are shown", async () => {
-  await at("three", { expected: /409/ }, async ({ page, world, go }) => {
+test("coordination shows the voters, and reports a lost quorum at once", async () => {
+  await replay("trouble", {}, async ({ page, node, go }) => {
+    const { variables } = node.recorded("coordination.get");
+    variables.find(({ name }) => name === "note").writes = 2;
     await go("#/settings?tab=developer");
-    await page.getByRole("button", { name: "Open mode" }).click();
-    await page.getByLabel("Value").fill("mine");
-    world.agreed.write("mode", "theirs", undefined, world.nodes[1].id);
-    await page.getByRole("button", { name: "Save" }).click();
+    const status = page.getByRole("status").first();
+    await status.getByText("Consensus: healthy").waitFor();
+    const roles = await page
+      .locator("[data-status]")
+      .evaluateAll((rows) => rows.map((row) => row.dataset.status));
+    assert.deepEqual(roles.toSorted(), [
+      ...["leader", "learner", "learner", "learner"],
+      ...["voter", "voter"],
+    ]);
+    await page.getByText("operator on brisk-heron").waitFor();
+    const row = (name) => page.getByRole("row").filter({ hasText: name });
+    await row("visits").getByText("Merged").waitFor();
+    await row("note").getByText("Merged: keep all, 2 values").waitFor();
+    await row("scratch").getByText("This node").waitFor();
 
-    const told = page.getByRole("alert");
-    await told
-      .getByText(/brisk-heron wrote version [\d,]+ meanwhile/)
-      .waitFor();
-    await told.getByText("theirs", { exact: true }).waitFor();
-    assert.equal(await page.getByLabel("Your value").inputValue(), "mine");
-    assert.equal(world.agreed.variables[0].value, "theirs");
+    loseQuorum(node);
 
-    await told.getByRole("button", { name: "Overwrite" }).click();
-    await told.waitFor({ state: "detached" });
-    assert.equal(world.agreed.variables[0].value, "mine");
+    await status.getByText("No quorum").waitFor();
+    await status.getByText("1 of the 2 voters").waitFor();
   });
 });
 
-test("the survivor of two is offered no recovery at first", async () => {
-  await at("three", {}, async ({ page, world }) => {
-    world.mute = true;
-    world.problems = [survivor()];
-    world.changed();
+test("confirmations group the digits of a token and a term", async () => {
+  await replay("three", {}, async ({ page, node, go }) => {
+    for (const { leases } of node.recorded("coordination.get").locks)
+      leases[0].token = 1_131;
+    await go("#/settings?tab=developer");
+    await rowOf(page, "nightly-backup")
+      .getByRole("button", { name: "Revoke…" })
+      .click();
+    await page.getByText("token 1,131 is rejected").waitFor();
+    await page.keyboard.press("Escape");
+    await page.getByRole("button", { name: "Depose…" }).click();
+    await page.getByText("term 1,131 is rejected").waitFor();
+  });
+});
+
+test("survivor of two computers is not offered a recovery at first", async () => {
+  await replay("minority", {}, async ({ page, node }) => {
+    const { problems } = node.row("status");
+    const survivor = {
+      ...problems.find(({ kind }) => kind === "no_quorum"),
+      severity: "notice",
+      text: "Jobs and schedules continue on this computer",
+    };
+    node.patch("status", "status", { problems: [survivor] });
 
     await page
       .getByRole("region", { name: "Health" })
@@ -149,31 +184,43 @@ test("the survivor of two is offered no recovery at first", async () => {
   });
 });
 
-test("what a recovery by force loses is listed before it, and it takes the cluster's name", async () => {
-  await at("three", {}, async ({ page, world, go }) => {
-    world.mute = true;
-    world.problems = [noQuorum()];
-    world.changed();
-    const said = page.getByText("No majority: 1 of 2 needed voters reachable");
-    await said.waitFor();
-    assert.equal(await said.count(), 1, "the first page says it once");
+test("forced recovery lists its losses, and requires the name of the cluster", async () => {
+  await replay("minority", {}, async ({ page, node, go }) => {
+    const { cluster_name: name } = node.row("status");
+    node.recorded("coordination.recovery").unconfirmed = 1;
+    node.stub("coordination.recover", () => {
+      node.stub(
+        "coordination.get",
+        SCENES.three().recorded("coordination.get"),
+      );
+      return { revision: 1 };
+    });
+    const problem = page.getByText(
+      "No majority: 1 of 2 needed voters reachable",
+    );
+    await problem.waitFor();
+    assert.equal(await problem.count(), 1, "Home lists it once");
     await go("#/settings?tab=developer");
     const lost = page.getByRole("region", { name: "Forced recovery" });
     await lost
       .getByText(
-        "Lost: changes that brisk-heron, calm-lynx acknowledged while this node was offline.",
+        /Lost: changes that (brisk-heron, calm-lynx|calm-lynx, brisk-heron) acknowledged while this node was offline\./,
       )
       .waitFor();
     await lost.getByText("1 of them unconfirmed").waitFor();
     await lost.getByRole("button", { name: "Force recovery…" }).click();
-    const deed = page.getByRole("button", {
+    const recover = page.getByRole("button", {
       name: "Force recovery",
       exact: true,
     });
-    await deed.click();
-    assert.equal(world.mute, true, "a click alone must not recover it");
-    await page.getByLabel("Type studio to confirm").fill("studio");
-    await deed.click();
+    await recover.click();
+    assert.deepEqual(
+      node.sent("coordination.recover"),
+      [],
+      "a click alone must not recover it",
+    );
+    await page.getByLabel(`Type ${name} to confirm`).fill(name);
+    await recover.click();
     await page.getByText("Cluster recovered from this node").waitFor();
     await page
       .getByRole("status")
@@ -183,15 +230,13 @@ test("what a recovery by force loses is listed before it, and it takes the clust
   });
 });
 
-test("worker sees no button that it may not press", async () => {
-  await at("three", {}, async ({ page, world, go }) => {
+test("worker and observer see no button that they may not press", async () => {
+  await replay("three", {}, async ({ page, node, go }) => {
     const buttons = (name) =>
       page.getByRole("main").getByRole("button", { name });
     const become = (role) => {
-      world.nodes = world.nodes.map((node) =>
-        node.this ? { ...node, role } : node,
-      );
-      world.changed();
+      node.patch("nodes", nodeId(0), { role });
+      node.patch("status", "status", { role });
     };
     await go("#/settings?tab=developer");
     await buttons("Depose…").waitFor();
@@ -208,7 +253,7 @@ test("worker sees no button that it may not press", async () => {
     await buttons("Open mode").click();
     await page.getByRole("dialog").getByLabel("Value").waitFor();
     assert.equal(await page.getByRole("button", { name: "Save" }).count(), 0);
-    world.mute = true;
+    loseQuorum(node);
     await page.keyboard.press("Escape");
     await page.getByText("An admin can do this").waitFor();
   });

@@ -1,17 +1,38 @@
-// Data of agents in a made-up cluster: conflicts, the agent that waits, and removed agents.
+// Data of agents on a recorded node: conflicts, an agent that waits, and removed agents.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { nodeId } from "./replay/generate.mjs";
 import { panel, seriousFaults } from "./support/harness.mjs";
 import { until } from "./support/webdriver.mjs";
 
-const at = panel();
-const commands = (world) => world.data.done.map(({ command }) => command);
+const { replay } = panel();
+const MINUTE_MS = 60_000;
+
+const historyOf = (node) => node.recorded("data.history", { name: "notes" });
 
 test("conflict shows what differs, and its side is restored before it is discarded", async () => {
-  await at("data", {}, async ({ page, world, go }) => {
-    await go("#/agents/planner-3?tab=data");
+  await replay("three", {}, async ({ page, node, go }) => {
+    const history = historyOf(node);
+    const { snapshots } = history;
+    const conflict = {
+      ...snapshots[0],
+      id: "c0".repeat(32),
+      standing: "conflict",
+      node: nodeId(2),
+      since: Date.now() - 95 * MINUTE_MS,
+      taken: Date.now() - 41 * MINUTE_MS,
+    };
+    history.snapshots = [...snapshots, conflict];
+    const changes = [{ path: "calendars/ann/dentist.ics", kind: "removed" }];
+    node.stub("data.diff", { changes, total: 1 });
+    node.stub("data.restore", conflict);
+    node.stub("data.discard", () => {
+      assert.equal(node.sent("data.restore").length, 1);
+      history.snapshots = snapshots;
+    });
+    await go("#/agents/notes?tab=data");
     const card = page.getByRole("region", { name: /^Conflict with/ });
     await card.getByText(/between .* and /).waitFor();
     await card.getByText("calendars/ann/dentist.ics").waitFor();
@@ -21,15 +42,23 @@ test("conflict shows what differs, and its side is restored before it is discard
     await page.getByRole("button", { name: /^Use the files of/ }).click();
 
     await card.waitFor({ state: "detached" });
-    assert.deepEqual(commands(world), ["data.restore", "data.discard"]);
-    assert.equal(world.data.done[0].snapshot, world.data.done[1].id);
+    assert.equal(node.sent("data.restore")[0].snapshot, conflict.id);
+    assert.equal(node.sent("data.discard")[0].id, conflict.id);
   });
 });
 
 test("waiting agent names its computer, and starts after a confirmation", async () => {
-  await at("data", {}, async ({ page, world, go }) => {
-    const [, second, third] = world.nodes.map(({ name }) => name);
-    await go("#/agents/planner-7");
+  await replay("three", {}, async ({ page, node, go }) => {
+    const [, second, third] = node.rows("nodes").map(({ name }) => name);
+    const offer = { node: nodeId(1), taken: Date.now() - 22 * MINUTE_MS };
+    historyOf(node).wait = { holder: nodeId(2), offer };
+    node.patch("agents", "notes", {
+      phase: null,
+      node: null,
+      waiting: [`waits for ${third}, which has its newest data`],
+    });
+    node.stub("data.accept_loss");
+    await go("#/agents/notes");
     const card = page.getByRole("region", { name: `Waiting for ${third}` });
 
     const label = new RegExp(
@@ -38,13 +67,19 @@ test("waiting agent names its computer, and starts after a confirmation", async 
     await card.getByRole("button", { name: label }).click();
     await page.getByRole("button", { name: `Start without ${third}` }).click();
 
-    await until("the loss is accepted", () => world.data.done.length > 0);
-    assert.deepEqual(commands(world), ["data.accept_loss"]);
+    const sent = () => node.sent("data.accept_loss");
+    await until("the loss is accepted", () => sent().length > 0);
+    assert.deepEqual(sent(), [{ name: "notes" }]);
   });
 });
 
 test("data of a removed agent is found from the list of agents", async () => {
-  await at("data", {}, async ({ page, go }) => {
+  await replay("three", {}, async ({ page, node, go }) => {
+    const history = historyOf(node);
+    const snapshots = [{ ...history.snapshots[0], standing: "removed" }];
+    const removed = { ...history, name: "album", has_agent: false, snapshots };
+    node.stub("data.list", [removed]);
+    node.stub("data.history", removed);
     await go("#/agents");
 
     await page.getByRole("link", { name: "album" }).click();

@@ -1,14 +1,15 @@
-// What the keyboard does: pages, tables, palette, theme; and what it must not do.
+// Keyboard use of pages, tables, the palette and the theme.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { tick } from "./replay/generate.mjs";
 import { panel, shown } from "./support/harness.mjs";
 
-const at = panel();
+const { replay } = panel();
 
 test("g and a letter lead to each page", async () => {
-  await at("three", {}, async ({ page }) => {
+  await replay("three", {}, async ({ page }) => {
     for (const [letter, title] of [
       ["a", "Agents"],
       ["c", "Computers"],
@@ -29,8 +30,8 @@ test("g and a letter lead to each page", async () => {
   });
 });
 
-test("rows are walked and opened, and the keyboard goes on from there", async () => {
-  await at("three", {}, async ({ page, go }) => {
+test("rows are navigated and opened, and the keyboard resumes at the same row", async () => {
+  await replay("three", {}, async ({ page, go }) => {
     await go("#/agents");
     await page.keyboard.press("j");
     await page.keyboard.press("j");
@@ -49,7 +50,7 @@ test("rows are walked and opened, and the keyboard goes on from there", async ()
 });
 
 test("entries of a form survive another template and the first Escape", async () => {
-  await at("three", {}, async ({ page }) => {
+  await replay("three", {}, async ({ page }) => {
     await page.keyboard.press("n");
     const form = page.getByRole("dialog");
     const command = form.getByLabel("Command", { exact: true });
@@ -64,7 +65,7 @@ test("entries of a form survive another template and the first Escape", async ()
 });
 
 test("focus survives rows that change every moment", async () => {
-  await at("three", {}, async ({ page, world, go }) => {
+  await replay("three", {}, async ({ page, node, go }) => {
     await go("#/agents");
     await page.keyboard.press("j");
     await page.keyboard.press("j");
@@ -74,14 +75,15 @@ test("focus survives rows that change every moment", async () => {
       );
     const before = await name();
     for (let i = 0; i < 5; i += 1) {
-      await shown(page, () => world.tick(1));
+      await shown(page, () => tick(node));
     }
     assert.equal(await name(), before);
   });
 });
 
 test("palette finds an agent by a part of its name, and stops one after a second Enter", async () => {
-  await at("trouble", {}, async ({ page, world }) => {
+  await replay("trouble", {}, async ({ page, node }) => {
+    node.stub("agent.stop");
     await page.keyboard.press("Control+k");
     await page.keyboard.type("planner-3");
     await page.keyboard.press("Enter");
@@ -93,15 +95,15 @@ test("palette finds an agent by a part of its name, and stops one after a second
     await palette.getByText("covey stop counter-1", { exact: true }).waitFor();
     await page.keyboard.press("Enter");
     await palette.getByText("Choose it again to confirm.").waitFor();
-    assert.equal(world.agents.get("counter-1").should_run, true);
+    assert.deepEqual(node.sent("agent.stop"), []);
     await page.keyboard.press("Enter");
     await page.getByText("Stopping counter-1…").waitFor();
-    assert.equal(world.agents.get("counter-1").should_run, false);
+    assert.deepEqual(node.sent("agent.stop"), [{ name: "counter-1" }]);
   });
 });
 
-test("keys do nothing while one types", async () => {
-  await at("three", {}, async ({ page, go }) => {
+test("shortcuts are off in a text field", async () => {
+  await replay("three", {}, async ({ page, go }) => {
     await go("#/agents");
     await page.keyboard.press("/");
     await page.keyboard.type("gn?");
@@ -111,7 +113,7 @@ test("keys do nothing while one types", async () => {
 });
 
 test("T shows the list of computers as a map and back", async () => {
-  await at("three", {}, async ({ page, go }) => {
+  await replay("three", {}, async ({ page, go }) => {
     await go("#/computers");
     const list = page.getByRole("grid", { name: "Computers" });
     await list.waitFor();
@@ -123,7 +125,7 @@ test("T shows the list of computers as a map and back", async () => {
 });
 
 test("theme is switched by key and kept", async () => {
-  await at("three", {}, async ({ page }) => {
+  await replay("three", {}, async ({ page }) => {
     await page.keyboard.press("Control+Shift+l");
     assert.equal(
       await page.evaluate(() => document.documentElement.dataset.theme),
@@ -138,8 +140,8 @@ test("theme is switched by key and kept", async () => {
   });
 });
 
-test("person gives an action another key, unless that is taken", async () => {
-  await at("three", {}, async ({ page, go }) => {
+test("shortcut is rebound, unless the key is taken", async () => {
+  await replay("three", {}, async ({ page, go }) => {
     await go("#/settings");
     await page.getByText("Change a shortcut").click();
     await page.getByLabel("Action", { exact: true }).selectOption("go.agents");

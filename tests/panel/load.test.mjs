@@ -6,6 +6,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { tick } from "./replay/generate.mjs";
 import { panel, shown } from "./support/harness.mjs";
 import {
   framesPerSecond,
@@ -15,7 +16,7 @@ import {
   writes,
 } from "./support/load.mjs";
 
-const at = panel();
+const { replay } = panel();
 
 const MINUTE = 60;
 const SECONDS = Number(process.env.COVEY_LOAD_SECONDS ?? MINUTE);
@@ -31,17 +32,20 @@ test(
   "agents table under load has no long task and keeps its memory",
   { timeout: 180_000 },
   async (t) => {
-    await at("load", {}, async ({ page, world, go }) => {
+    await replay("load", {}, async ({ page, node, go }) => {
       await go("#/agents");
-      const { tasks, growth, script } = await underLoad(page, world, SECONDS);
-      const tick = p95(script);
+      const { tasks, growth, script } = await underLoad(page, node, SECONDS);
+      const tickMs = p95(script);
       t.diagnostic(
-        `script of a tick p95 ${tick.toFixed(1)} ms, heap +${growth.toFixed(1)} MiB`,
+        `script of a tick p95 ${tickMs.toFixed(1)} ms, heap +${growth.toFixed(1)} MiB`,
       );
       if (TIMED) {
         assert.deepEqual(tasks, []);
         const all = script.map((ms) => ms.toFixed(1)).join(" ");
-        assert.ok(tick <= TICK_P95_MS, `a tick takes ${tick} ms of: ${all}`);
+        assert.ok(
+          tickMs <= TICK_P95_MS,
+          `a tick takes ${tickMs} ms of: ${all}`,
+        );
       }
       assert.ok(growth <= HEAP_GROWTH_MIB, `heap grew by ${growth} MiB`);
     });
@@ -50,9 +54,9 @@ test(
 
 for (const place of ["home", "activity"]) {
   test(`${place} under load has no long task`, async (t) => {
-    await at("load", {}, async ({ page, world, go }) => {
+    await replay("load", {}, async ({ page, node, go }) => {
       await go(`#/${place}`);
-      const { tasks, script } = await underLoad(page, world, SECONDS / 10);
+      const { tasks, script } = await underLoad(page, node, SECONDS / 10);
       t.diagnostic(`script of a second p95 ${p95(script).toFixed(1)} ms`);
       if (TIMED) assert.deepEqual(tasks, []);
     });
@@ -60,13 +64,13 @@ for (const place of ["home", "activity"]) {
 }
 
 test("a tick writes only the changes of visible rows", async () => {
-  await at("load", {}, async ({ page, world, go }) => {
+  await replay("load", {}, async ({ page, node, go }) => {
     await go("#/agents");
-    await shown(page, () => world.tick(1));
+    await shown(page, () => tick(node));
     const rows = await page.locator('[role="grid"] [role="row"]').count();
     await watchWrites(page);
     for (let second = 0; second < TICKS; second += 1) {
-      await shown(page, () => world.tick(1));
+      await shown(page, () => tick(node));
     }
     const { texts, others } = await writes(page);
     assert.deepEqual(others, []);
@@ -80,9 +84,9 @@ test(
   "map under load has no long task and keeps its memory",
   { timeout: 180_000 },
   async (t) => {
-    await at("load", {}, async ({ page, world, go }) => {
+    await replay("load", {}, async ({ page, node, go }) => {
       await go("#/computers?view=map");
-      const { tasks, growth, script } = await underLoad(page, world, SECONDS);
+      const { tasks, growth, script } = await underLoad(page, node, SECONDS);
       const fps = await framesPerSecond(page);
       t.diagnostic(
         `script of a second p95 ${p95(script).toFixed(1)} ms, heap +${growth.toFixed(1)} MiB, ${fps.toFixed(0)} frames/s`,
@@ -97,7 +101,7 @@ test(
   "ten thousand agents filter within a frame or two",
   { timeout: 120_000 },
   async () => {
-    await at("many", {}, async ({ page, go }) => {
+    await replay("many", {}, async ({ page, go }) => {
       await go("#/agents");
       await page.locator('[role="row"][aria-rowindex="2"]').waitFor();
       const rows = await page.locator('[role="grid"] [role="row"]').count();

@@ -1,16 +1,35 @@
-// What a person does in the market: bid by each way, open an auction, give credits.
+// Bids, auctions and transfers on two real nodes; outcomes and costs on a recorded node.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { nodeId } from "./replay/generate.mjs";
 import { panel } from "./support/harness.mjs";
+import {
+  commitBid,
+  issueCredits,
+  openAuction,
+  startAgents,
+} from "./support/seed.mjs";
 
-const at = panel();
+const { real, replay } = panel({
+  nodes: 2,
+  async seed(node, other) {
+    await startAgents(node, ["planner-3"], node.id);
+    await issueCredits(node, other);
+  },
+});
 
 const rowOf = (page, text) => page.getByRole("row").filter({ hasText: text });
 
-test("bid that is too low is refused in words, and a higher one leads", async () => {
-  await at("three", {}, async ({ page, world, go }) => {
+test("bid below the minimum is not sent, and a higher bid leads", async () => {
+  await real({}, async ({ page, node, other, go }) => {
+    const auction = await openAuction(other, "english", "an hour of a GPU");
+    await node.call("auction.bid", { auction, amount: 85, agent: "planner-3" });
+    const bids = [];
+    page.on("request", (request) => {
+      if (request.url().endsWith("/auction.bid")) bids.push(request);
+    });
     await go("#/auctions");
     await page.getByRole("button", { name: "an hour of a GPU" }).click();
     const sheet = page.getByRole("complementary");
@@ -22,18 +41,18 @@ test("bid that is too low is refused in words, and a higher one leads", async ()
       "Minimum bid: 90 credits.",
     );
     await button.click({ force: true });
-    assert.ok(!world.market.sent.some((text) => text.includes("auction.bid")));
+    assert.deepEqual(bids, []);
 
     await sheet.getByLabel("Your bid").fill("95");
     await button.click();
     await page.getByText("Your bid leads").waitFor();
-    await sheet.getByText(`${world.self.name} bid 95.`).waitFor();
+    await sheet.getByText(`${node.name} bid 95.`).waitFor();
   });
 });
 
 test("agent of this computer bids with its own credits", async () => {
-  await at("three", {}, async ({ page, go }) => {
-    await go("#/auctions/1");
+  await real({}, async ({ page, other, go }) => {
+    await go(`#/auctions/${await openAuction(other, "english", "a vase")}`);
     const sheet = page.getByRole("complementary");
     await sheet.getByLabel("Bid as").selectOption("planner-3");
     await sheet.getByText("planner-3 has 500 credits.").waitFor();
@@ -43,9 +62,9 @@ test("agent of this computer bids with its own credits", async () => {
   });
 });
 
-test("lot of a falling price is taken at the price of the moment", async () => {
-  await at("three", {}, async ({ page, go }) => {
-    await go("#/auctions/2");
+test("lot of a Dutch auction is bought at the current price", async () => {
+  await real({}, async ({ page, other, go }) => {
+    await go(`#/auctions/${await openAuction(other, "dutch", "a rack")}`);
     const sheet = page.getByRole("complementary");
     await sheet.getByText("falls by 5 in").waitFor();
     await sheet.getByLabel("Maximum price").fill("110");
@@ -56,80 +75,62 @@ test("lot of a falling price is taken at the price of the moment", async () => {
   });
 });
 
-test("sealed bid is sent as a commitment with its opening", async () => {
-  await at("three", {}, async ({ page, world, go }) => {
-    const { market } = world;
-    market.auctions[2].seller = market.other;
-    market.post("issue", market.me, 1_000_000, "issued");
-    await go("#/auctions/3");
+test("sealed bid is sent as a commitment", async () => {
+  await real({}, async ({ page, other, go }) => {
+    await go(
+      `#/auctions/${await openAuction(other, "first_price", "a domain")}`,
+    );
     const sheet = page.getByRole("complementary");
-    await sheet.getByText("2 bids, 0 revealed.").waitFor();
-    await sheet.getByLabel("Your bid").fill("314159");
+    await sheet.getByLabel("Your bid").fill("314");
+    const commits = [];
+    page.on("request", (request) => {
+      if (request.url().endsWith("/auction.commit"))
+        commits.push(request.postDataJSON());
+    });
     await sheet.getByRole("button", { name: "Send sealed bid" }).click();
 
-    await page.getByText("10 credits held until it is revealed").waitFor();
-    await sheet.getByText("3 bids, 0 revealed.").waitFor();
-    const sent = market.sent.filter((text) => text.includes("auction.commit"));
-    assert.equal(sent.length, 1);
-    assert.match(sent[0], /"commitment":"[0-9a-f]{64}"/);
-    assert.match(sent[0], /"opening":\{"amount":314159,"nonce":"[0-9a-f]{64}"/);
+    await page.getByText(/\d+ credits held until it is revealed/).waitFor();
+    await sheet.getByText("1 bid, 0 revealed.").waitFor();
+    assert.equal(commits.length, 1);
+    const [{ commitment, opening }] = commits;
+    assert.match(commitment, /^[0-9a-f]{64}$/);
+    assert.equal(opening.amount, 314);
+    assert.match(opening.nonce, /^[0-9a-f]{64}$/);
   });
 });
 
-test("outcome is worked out in numbers", async () => {
-  await at("three", {}, async ({ page, go }) => {
-    await go("#/auctions/4");
-    await page.getByText("won with a bid of 90 and pays 60 to").waitFor();
-    await rowOf(page, "Forfeited deposit").getByText("Fees").waitFor();
-  });
-});
-
-test("auction is opened with what its kind asks for", async () => {
-  await at("three", {}, async ({ page, world, go }) => {
-    world.market.postings = [];
-    await go("#/auctions");
-    await page.getByRole("button", { name: "Start an auction" }).click();
-    const dialog = page.getByRole("dialog", { name: "Start an auction" });
-    const poor = "No one else has credits to bid with.";
-    await dialog.getByText(poor).waitFor();
-    await dialog.getByLabel("Lot", { exact: true }).fill("a vase");
-    await dialog.getByLabel("Type").selectOption("dutch");
-    const open = dialog.getByRole("button", { name: "Start auction" });
-    assert.equal(
-      await open.getAttribute("title"),
-      "Fill in the required fields.",
-    );
-    await dialog.getByLabel("Start (credits)").fill("80");
-    await dialog.getByLabel("Step (credits)").fill("4");
-    await open.click();
-
-    await page.getByText("Auction 5 started").waitFor();
-    const sheet = page.getByRole("complementary");
-    await sheet.getByText("From 80 to").waitFor();
-    await sheet.getByText(poor).waitFor();
-    assert.equal(world.market.auctions[4].bidding.step, 4);
-  });
-});
-
-test("seller closes and cancels after one more click", async () => {
-  await at("three", {}, async ({ page, world, go }) => {
-    await go("#/auctions/3");
+test("seller cancels an auction after a confirmation", async () => {
+  await real({}, async ({ page, node, other, go }) => {
+    const auction = await openAuction(node, "first_price", "a desk");
+    await commitBid(other, auction);
+    await go(`#/auctions/${auction}`);
     await page.getByRole("button", { name: "Cancel…" }).click();
+    await page.getByText("The deposits of brisk-heron go back.").waitFor();
     await page
-      .getByText("The deposits of brisk-heron and planner-3 go back.")
+      .getByText(`covey auction cancel ${auction}`, { exact: true })
       .waitFor();
-    await page.getByText("covey auction cancel 3", { exact: true }).waitFor();
-    await page.getByRole("button", { name: "Cancel auction 3" }).click();
+    await page
+      .getByRole("button", { name: `Cancel auction ${auction}` })
+      .click();
 
-    await page.getByText("Auction 3 cancelled").waitFor();
-    assert.equal(world.market.auctions[2].phase, "cancelled");
+    await page.getByText(`Auction ${auction} cancelled`).waitFor();
+    assert.equal(
+      (await node.call("auction.get", { auction })).phase,
+      "cancelled",
+    );
   });
 });
 
-test("balance explains itself line by line", async () => {
-  await at("three", { expected: /409/ }, async ({ page, world, go }) => {
+test("statement explains a balance line by line", async () => {
+  await real({ expected: /status of 4/ }, async ({ page, node, other, go }) => {
+    const account = "agent/planner-3";
+    const auction = await openAuction(other, "english", "a lamp");
+    await node.call("auction.bid", { auction, amount: 45, agent: "planner-3" });
+    const balance = async () =>
+      (await node.call("ledger.statement", { account })).balance;
+    const before = await balance();
     await go("#/auctions?view=ledger");
-    await page.getByLabel("Account", { exact: true }).fill("agent/planner-3");
+    await page.getByLabel("Account", { exact: true }).fill(account);
     const amount = page.getByLabel("Amount", { exact: true });
     await amount.fill("5000");
     await page.getByRole("button", { name: "Transfer" }).click();
@@ -143,16 +144,89 @@ test("balance explains itself line by line", async () => {
     const sheet = page.getByRole("complementary");
     await sheet.getByText("of which 0 brought forward").waitFor();
     await rowOf(sheet, "Transferred").getByText("+40").waitFor();
-    await rowOf(sheet, "Held, auction 1").getByText("-85").waitFor();
-    assert.equal(world.market.statement("agent/planner-3").balance, 455);
+    await rowOf(sheet, `Held, auction ${auction}`).getByText("-45").waitFor();
+    assert.equal(await balance(), before + 40);
   });
 });
 
-test("budget that runs out is marked, and costs name what was paid for", async () => {
-  await at("three", {}, async ({ page, world, go }) => {
-    const own = page.getByRole("row").filter({ hasText: world.self.name });
+test("form of an auction requires the options of its kind", async () => {
+  await real({}, async ({ page, node, go }) => {
+    // The page believes that no account has credits.
+    await page.route("**/ledger.accounts", (route) =>
+      route.fulfill({ json: [] }),
+    );
+    await go("#/auctions");
+    await page.getByRole("button", { name: "Start an auction" }).click();
+    const dialog = page.getByRole("dialog", { name: "Start an auction" });
+    const poor = "No one else has credits to bid with.";
+    await dialog.getByText(poor).waitFor();
+    await dialog.getByLabel("Lot", { exact: true }).fill("a chair");
+    await dialog.getByLabel("Type").selectOption("dutch");
+    const open = dialog.getByRole("button", { name: "Start auction" });
+    assert.equal(
+      await open.getAttribute("title"),
+      "Fill in the required fields.",
+    );
+    await dialog.getByLabel("Start (credits)").fill("80");
+    await dialog.getByLabel("Step (credits)").fill("4");
+    await dialog.getByLabel("Duration (s)").fill("600");
+    await open.click();
+
+    const notice = await page.getByText(/^Auction \d+ started/).innerText();
+    const sheet = page.getByRole("complementary");
+    await sheet.getByText("From 80 to").waitFor();
+    await sheet.getByText(poor).waitFor();
+    const auction = Number(/\d+/.exec(notice));
+    const { bidding } = await node.call("auction.get", { auction });
+    assert.equal(bidding.step, 4);
+  });
+});
+
+test("cancellation names every bidder whose deposit goes back", async () => {
+  await replay("three", {}, async ({ page, node, go }) => {
+    const { auction } = node
+      .recorded("auction.list")
+      .find(({ kind }) => kind === "first_price");
+    const { rows } = node.recorded("auction.get", { auction }).bidding;
+    rows.push({
+      ...rows[0],
+      position: rows[0].position + 1,
+      bidder: "agent/planner-3",
+    });
+    await go(`#/auctions/${auction}`);
+    await page.getByRole("button", { name: "Cancel…" }).click();
+    await page
+      .getByText("The deposits of brisk-heron and planner-3 go back.")
+      .waitFor();
+  });
+});
+
+test("outcome lists the price and forfeited deposits", async () => {
+  await replay("three", {}, async ({ page, node, go }) => {
+    const { auction } = node
+      .recorded("auction.list")
+      .find(({ phase }) => phase === "sold");
+    const { outcome } = node.recorded("auction.get", { auction });
+    outcome.payments.push({
+      from: "agent/planner-3",
+      to: "fees",
+      amount: 9,
+      reason: "forfeit",
+    });
+    await go(`#/auctions/${auction}`);
+    await page.getByText("won with a bid of 90 and pays 90 to").waitFor();
+    await rowOf(page, "Forfeited deposit").getByText("Fees").waitFor();
+  });
+});
+
+test("budget that runs out is marked, and costs name their purpose", async () => {
+  await replay("three", {}, async ({ page, node, go }) => {
+    const account = `owner/${nodeId(0)}`;
+    const cost = { account, purpose: { kind: "task" }, paid: 120, received: 0 };
+    node.stub("ledger.costs", [cost]);
+    const own = rowOf(page, "amber-otter");
     await go("#/auctions?view=ledger");
-    await own.getByText("7 h", { exact: true }).waitFor();
+    await own.getByText("8 h", { exact: true }).waitFor();
 
     await go("#/auctions?view=costs");
     await own.filter({ hasText: "Tasks" }).getByText("120").waitFor();

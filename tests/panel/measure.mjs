@@ -14,8 +14,9 @@ import { framesPerSecond, underLoad } from "./support/load.mjs";
 import { PROGRAM } from "./support/program.mjs";
 import { watch } from "./support/screen.mjs";
 import { until } from "./support/webdriver.mjs";
-import { SCENES } from "./mock/scenes.mjs";
-import { serve } from "./mock/server.mjs";
+import { tick } from "./replay/generate.mjs";
+import { SCENES } from "./replay/scenes.mjs";
+import { serve } from "./replay/server.mjs";
 
 /** Measured runs, after one warm-up run. */
 const RUNS = 5;
@@ -41,27 +42,27 @@ function report(name, samples) {
 
 /** Measures the panel with 50 generated nodes and 1,000 agents, all of which change each second. */
 async function load() {
-  const world = SCENES.load();
-  const node = await serve(world);
+  const node = SCENES.load();
+  const server = await serve(node);
   const browser = await launch();
-  const { page } = await open(browser, node.url);
+  const { page } = await open(browser, server.url);
   await page.setViewportSize(MAP_VIEWPORT);
   await go(page, "#/computers?view=map");
   await isMapOf(page, MAP);
-  const map = await underLoad(page, world, LOAD_SECONDS);
+  const map = await underLoad(page, node, LOAD_SECONDS);
   const frames = [];
   for (let run = 0; run < RUNS; run += 1) {
-    const ticking = setInterval(() => world.tick(1), 1_000);
+    const ticking = setInterval(() => tick(node), 1_000);
     frames.push(await framesPerSecond(page));
     clearInterval(ticking);
   }
   await go(page, "#/agents");
-  const agents = await underLoad(page, world, LOAD_SECONDS);
+  const agents = await underLoad(page, node, LOAD_SECONDS);
   report("tick_p95", agents.script);
   report("long_tasks", [map.tasks.length, agents.tasks.length]);
   report("map_fps", frames);
   await browser.close();
-  await node.close();
+  await server.close();
 }
 
 async function isMapOf(page, size) {

@@ -1,26 +1,28 @@
-// What nodes measured, by picture and by table, and what a person does about an alert.
+// Metrics as charts and tables, alerts and traces, on recorded nodes.
 
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { test } from "node:test";
 
+import { nodeId } from "./replay/generate.mjs";
 import { panel } from "./support/harness.mjs";
 
-const at = panel();
+const { replay } = panel();
+const HOUR_MS = 3_600_000;
 
-test("cells of the heat map are read out along the arrow keys, gaps as such", async () => {
-  await at("trouble", {}, async ({ page, go }) => {
+test("arrow keys announce the cells of the heat map, including gaps", async () => {
+  await replay("trouble", {}, async ({ page, go }) => {
     await go("#/load?tab=charts");
     const map = page.getByRole("button", { name: /^CPU of 6 nodes/ });
     await map.focus();
     await page.keyboard.press("ArrowLeft");
-    const said = page.locator("figcaption .description");
-    await said.getByText(/^amber-otter, .*%$/).waitFor();
+    const description = page.locator("figcaption .description");
+    await description.getByText(/^amber-otter, .*%$/).waitFor();
 
     // The third by name is down: it does not answer.
     await page.keyboard.press("ArrowDown");
     await page.keyboard.press("ArrowDown");
-    await said.getByText(/^calm-lynx, .*No data$/).waitFor();
+    await description.getByText(/^calm-lynx, .*No data$/).waitFor();
     await page.keyboard.press("Enter");
     const around = page.getByRole("region", { name: /^Around / });
     await around.getByRole("listitem").first().waitFor();
@@ -42,9 +44,15 @@ test("cells of the heat map are read out along the arrow keys, gaps as such", as
 });
 
 test("map and links show the computers as another one reaches them", async () => {
-  await at("three", {}, async ({ page, world, go }) => {
-    const [, second, third] = world.nodes;
-    world.torn.add([second.id, third.id].toSorted().join(" "));
+  await replay("three", {}, async ({ page, node, go }) => {
+    const [, second, third] = node.rows("nodes");
+    const measured = node
+      .recorded("node.links")
+      .find((row) => row.node === second.id);
+    Object.assign(
+      measured.links.find((row) => row.node === third.id),
+      { state: "down", link: null },
+    );
     await go("#/computers?view=map");
     const map = page.getByRole("img", { name: /^Map of 3 nodes/ });
     await map.waitFor();
@@ -59,8 +67,8 @@ test("map and links show the computers as another one reaches them", async () =>
   });
 });
 
-test("table says the same as the picture, and how much is missing", async () => {
-  await at("trouble", {}, async ({ page, go }) => {
+test("table of the heat map counts missing samples, and is exported", async () => {
+  await replay("trouble", {}, async ({ page, go }) => {
     await go("#/load?tab=charts");
     await page.getByRole("heading", { name: "Load" }).waitFor();
     await page.keyboard.press("Shift+T");
@@ -77,61 +85,97 @@ test("table says the same as the picture, and how much is missing", async () => 
   });
 });
 
-test("alert is acknowledged and silenced, and counts no more", async () => {
-  await at("trouble", {}, async ({ page, go, world }) => {
+test("alert is acknowledged and silenced, and no longer counts", async () => {
+  await replay("trouble", {}, async ({ page, node, go }) => {
+    const { id, rule, subject } = node
+      .rows("alerts")
+      .find((alert) => alert.rule === "node_lost" && alert.state === "active");
+    const change = (fields) => () => node.patch("alerts", id, fields);
+    const by = nodeId(0);
+    node.stub(
+      "alert.acknowledge",
+      change({ state: "acknowledged", acknowledged: { by, at: Date.now() } }),
+    );
+    node.stub(
+      "alert.mute",
+      change({ muted: { by, until: Date.now() + HOUR_MS } }),
+    );
+    node.stub("alert.unmute", change({ muted: null }));
+    const counted = (count) =>
+      page.getByRole("link", {
+        name: new RegExp(`Load.*\\b${count} alert`, "s"),
+      });
     await go("#/load");
     const list = page.getByRole("list", { name: "Active alerts" });
     const lost = list.getByRole("listitem").filter({ hasText: "Offline" });
-    await page.getByRole("link", { name: /Load.*2 alerts/s }).waitFor();
+    await counted(2).waitFor();
     await lost.getByRole("button", { name: "Acknowledge" }).click();
     await lost.getByText("acknowledged by amber-otter").waitFor();
-    await page.getByRole("link", { name: /Load.*1 alert/s }).waitFor();
+    await counted(1).waitFor();
 
     await lost.getByRole("button", { name: "Silence for 1 hour" }).click();
     await lost.getByText(/silenced for/).waitFor();
     await lost.getByRole("button", { name: "End silence" }).click();
     await lost.getByRole("button", { name: "Silence for 1 hour" }).waitFor();
-    const held = [...world.monitor.alerts.values()];
-    assert.equal(
-      held.find(({ rule }) => rule === "node_lost").state,
-      "acknowledged",
-    );
+    assert.deepEqual(node.sent("alert.acknowledge"), [{ rule, subject }]);
+    assert.deepEqual(node.sent("alert.mute"), [
+      { rule, subject, duration_ms: HOUR_MS },
+    ]);
   });
 });
 
-test("status bar counts an alert as a problem, and leads to where each is told once", async () => {
-  await at("trouble", {}, async ({ page, world }) => {
-    const all = world.status().problems;
-    const problems = all.filter(({ severity }) => severity !== "notice");
-    world.monitor.raise("cpu", { node: world.nodes[1].id }, { value: 93 });
-    const bar = page.getByRole("contentinfo");
-    const counted = (number) =>
-      bar.getByRole("link", { name: `${number} problems` });
-    await counted(problems.length + 1).click();
-    const list = page.getByRole("region", { name: "Health" });
-    await list.getByText("High CPU on brisk-heron: 93 %").waitFor();
-    assert.equal(await list.getByRole("listitem").count(), all.length + 1);
-    await list
-      .getByRole("listitem")
-      .filter({ hasText: "High CPU" })
-      .getByRole("button", { name: "View alert" })
-      .click();
+test("status bar counts the problems without notices, and leads to their list", async () => {
+  await replay("trouble", {}, async ({ page, node, go }) => {
+    const all = node.row("status").problems;
+    const count = all.filter(({ severity }) => severity !== "notice").length;
+    const counted = (count) =>
+      page
+        .getByRole("contentinfo")
+        .getByRole("link", { name: `${count} problems` });
+    const withAlert = (severity) => {
+      const action = { command: "open", arguments: { place: "#/load" } };
+      const alert = {
+        ...all[0],
+        kind: "threshold",
+        severity,
+        text: "High CPU on brisk-heron: 93 %",
+        remedies: [
+          {
+            label: "View alert",
+            line: "covey alert",
+            action,
+            warning: null,
+            snapshot_taken: null,
+          },
+        ],
+      };
+      node.patch("status", "status", { problems: [...all, alert] });
+    };
+    await go("#/agents");
+
+    withAlert("warning");
+    await counted(count + 1).click();
+    const list = page
+      .getByRole("region", { name: "Health" })
+      .getByRole("listitem");
+    const item = list.filter({ hasText: "High CPU on brisk-heron: 93 %" });
+    await item.waitFor();
+    assert.equal(await list.count(), all.length + 1);
+    await item.getByRole("button", { name: "View alert" }).click();
     await page.getByRole("heading", { name: "Load", level: 1 }).waitFor();
-    await page
-      .getByRole("listitem")
-      .filter({ hasText: "High CPU" })
-      .getByRole("button", { name: "Silence for 1 hour" })
-      .click();
-    await counted(problems.length).waitFor();
+
+    withAlert("notice");
+    await counted(count).waitFor();
   });
 });
 
-test("without an alert the page says what is watched for", async () => {
-  await at("three", {}, async ({ page, go }) => {
+test("without an alert, the page lists the rules", async () => {
+  await replay("three", {}, async ({ page, node, go }) => {
+    node.setRows("alerts", []);
     await go("#/load");
     await page.getByText("No active alerts").waitFor();
     await page
-      .getByText("Raised at 85 % for 30 s, resolved below 77 % for 30 s.")
+      .getByText("Raised at 85 % for 30 s, resolved below 76.5 % for 30 s.")
       .waitFor();
     await page.getByRole("link", { name: "alerts.cpu" }).click();
     const search = page.getByRole("searchbox", { name: "Search" });
@@ -139,8 +183,11 @@ test("without an alert the page says what is watched for", async () => {
   });
 });
 
-test("busiest agents of a minute are sorted by what a person looks for", async () => {
-  await at("three", {}, async ({ page, go }) => {
+test("busiest agents are sorted by the chosen column", async () => {
+  await replay("three", {}, async ({ page, node, go }) => {
+    node.recorded("metrics.now").forEach(({ values }, index) => {
+      for (const value of values) value.change = ((index * 5) % 7) - 3;
+    });
     await go("#/load?tab=charts");
     const list = page.getByRole("region", { name: "Busiest agents" });
     await list.getByText("1 min", { exact: true }).click();
@@ -158,23 +205,24 @@ test("busiest agents of a minute are sorted by what a person looks for", async (
   });
 });
 
-test("charts of an agent leave out what cannot be measured", async () => {
-  await at("three", {}, async ({ page, go, world }) => {
-    const inside = [...world.agents.values()].find(
-      ({ runtime }) => runtime.kind === "builtin",
-    );
-    await go(`#/load?tab=charts&agent=${inside.id}`);
+test("charts of an agent omit metrics that have no samples", async () => {
+  await replay("three", {}, async ({ page, go }) => {
+    await go("#/load?tab=charts&agent=echo-0");
     await page.getByText(/No data in this time range: CPU, Memory/).waitFor();
     await page.getByRole("img", { name: /^Mailbox: last/ }).waitFor();
   });
 });
 
 test("chosen trace shows its steps, with their computers and errors", async () => {
-  await at("three", {}, async ({ page, go, world }) => {
+  await replay("three", {}, async ({ page, node, go }) => {
+    const [{ name }] = node.recorded("trace.list").traces;
+    const failed = node
+      .recorded("trace.get")
+      .spans.findLast(({ error }) => error);
     await go("#/load?tab=traces");
-    await page.getByRole("button", { name: "GET /photos" }).click();
-    const step = page.getByRole("row", { name: /agent\.call resize/ });
-    await step.getByText(world.nodes[1].name).waitFor();
-    await step.getByText("no answer in time").waitFor();
+    await page.getByRole("button", { name }).first().click();
+    const step = page.getByRole("row", { name: failed.error }).last();
+    await step.getByText(node.row("nodes", failed.node).name).waitFor();
+    await step.getByText(failed.name).waitFor();
   });
 });

@@ -1,18 +1,34 @@
-// Where agents are, were and would go: timeline, reasons, drain, conflicts and differing views.
+// Placement on recorded nodes: timeline, failover preview, drain, conflicts and the agent form.
 
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { test } from "node:test";
 
+import { emit, nodeId, setAgents } from "./replay/generate.mjs";
+import { queryEvents } from "./replay/node.mjs";
 import { panel, seriousFaults, settled } from "./support/harness.mjs";
 
-const at = panel();
+const { replay } = panel();
 const DRAINED = `#/computers/${"00a5".repeat(16)}`;
 const DOWN = `#/computers/${"00a3".repeat(16)}`;
 const UP = `#/computers/${"00a4".repeat(16)}?view=list`;
 
-test("timeline has a lane for each node and says why an agent came there", async () => {
-  await at("moves", {}, async ({ page, go }) => {
+/** Lets the agents of a node fail over to the first node, except for the agent `stuck`. */
+function stubFailover(node, stuck) {
+  node.stub("node.what_if", (args) =>
+    node
+      .rows("agents")
+      .filter((agent) => agent.node === args.node)
+      .map(({ id }) =>
+        id === stuck
+          ? { agent: id, to: null, waiting: ["no eligible node"] }
+          : { agent: id, to: nodeId(0), waiting: [] },
+      ),
+  );
+}
+
+test("timeline has a lane for each node, and gives the reason for a move", async () => {
+  await replay("moves", {}, async ({ page, go }) => {
     await page.keyboard.press("g");
     await page.keyboard.press("t");
     const chart = page.getByRole("group", {
@@ -44,7 +60,7 @@ test("timeline has a lane for each node and says why an agent came there", async
 });
 
 test("timeline is one stop of the Tab key, and arrows go from bar to bar", async () => {
-  await at("moves", {}, async ({ page, go }) => {
+  await replay("moves", {}, async ({ page, go }) => {
     await go("#/activity");
     const stops = page.locator(".chart [data-stop]");
     await stops.first().waitFor();
@@ -71,8 +87,8 @@ test("timeline is one stop of the Tab key, and arrows go from bar to bar", async
   });
 });
 
-test("table twin of the timeline has as many lives as the picture", async () => {
-  await at("moves", {}, async ({ page, go }) => {
+test("table of the timeline has as many instances as the chart", async () => {
+  await replay("moves", {}, async ({ page, go }) => {
     await go("#/activity");
     const stops = page.locator(".chart [data-stop]");
     await stops.first().waitFor();
@@ -94,10 +110,12 @@ test("table twin of the timeline has as many lives as the picture", async () => 
   });
 });
 
-test("timeline looks back as far as one chooses, by button and by key", async () => {
-  await at("moves", {}, async ({ page, world, go }) => {
+test("range of the timeline is chosen by button and by key", async () => {
+  await replay("moves", {}, async ({ page, node, go }) => {
     // The timeline needs several pages.
-    world.page = 10;
+    node.stub("event.query", (query) =>
+      queryEvents(node.rows("events"), { ...query, limit: 10 }),
+    );
     await go("#/activity");
     const chart = page.getByRole("group", { name: /^Placement of / });
     const old = chart.getByRole("link", { name: /^importer on amber-otter/ });
@@ -130,7 +148,7 @@ test("timeline looks back as far as one chooses, by button and by key", async ()
 
     await page.keyboard.press("Shift+T");
     const grid = page.getByRole("grid", { name: "Timeline as a table" });
-    // The table draws the rows in sight: the oldest first.
+    // The table draws only visible rows, so the oldest must come first.
     await grid.getByRole("button", { name: "From" }).click();
     await grid.getByText("importer").first().waitFor();
     assert.equal(await grid.getByText("importer").count(), 2);
@@ -141,8 +159,8 @@ test("timeline looks back as far as one chooses, by button and by key", async ()
 });
 
 for (const size of ["phone", "desk"]) {
-  test(`labels of the axis stand apart and whole whatever is shown, ${size}`, async () => {
-    await at("moves", { size }, async ({ page, go }) => {
+  test(`axis labels neither overlap nor clip in any range, ${size}`, async () => {
+    await replay("moves", { size }, async ({ page, go }) => {
       for (const range of ["5m", "15m", "1h", "all"]) {
         await go(`#/activity?range=${range}`);
         await page.locator(".chart [data-stop]").first().waitFor();
@@ -160,22 +178,26 @@ for (const size of ["phone", "desk"]) {
             .getBoundingClientRect();
           return { labels, edge: { left, right } };
         });
-        const words = `${range}: ${labels.map(({ text }) => text).join(" | ")}`;
-        assert.ok(labels.length >= 3, words);
-        assert.equal(labels.at(-1).text, "now", words);
-        assert.ok(labels[0].left >= edge.left, words);
-        assert.ok(labels.at(-1).right <= edge.right, words);
+        const message = `${range}: ${labels.map(({ text }) => text).join(" | ")}`;
+        assert.ok(labels.length >= 3, message);
+        assert.equal(labels.at(-1).text, "now", message);
+        assert.ok(labels[0].left >= edge.left, message);
+        assert.ok(labels.at(-1).right <= edge.right, message);
         for (const [i, label] of labels.slice(1).entries()) {
-          assert.ok(label.left - labels[i].right >= 8, words);
-          assert.notEqual(label.text, labels[i].text, words);
+          assert.ok(label.left - labels[i].right >= 8, message);
+          assert.notEqual(label.text, labels[i].text, message);
         }
       }
     });
   });
 }
 
-test("agent that cannot be placed says why in the list and on its page", async () => {
-  await at("moves", {}, async ({ page, go }) => {
+test("agent that cannot be placed shows the reason in the list and on its page", async () => {
+  await replay("moves", {}, async ({ page, node, go }) => {
+    const { candidates } = node.recorded("agent.explain", { name: "renderer" });
+    candidates
+      .find(({ name }) => name === "brisk-heron")
+      .excluded.unshift("cordoned: accepts no new agents");
     await go("#/agents");
     await page
       .getByRole("row", { name: /renderer.*no eligible node/ })
@@ -189,9 +211,11 @@ test("agent that cannot be placed says why in the list and on its page", async (
   });
 });
 
-test("loss of a node is foretold before it happens", async () => {
-  await at("moves", {}, async ({ page, world, go }) => {
-    world.update("planner-3", { pin: world.nodes[3].id });
+test("failover preview lists the targets, and agents that have none", async () => {
+  await replay("moves", {}, async ({ page, node, go }) => {
+    stubFailover(node, "planner-3");
+    const { link } = node.row("nodes", nodeId(3));
+    node.patch("nodes", nodeId(3), { link: { ...link, rtt_p95_us: 1_400 } });
     await go(UP);
     const forecast = page.getByRole("region", {
       name: "Failover preview",
@@ -208,12 +232,25 @@ test("loss of a node is foretold before it happens", async () => {
   });
 });
 
-test("node is cordoned, drained after a preview, followed, and opened again", async () => {
-  await at("moves", {}, async ({ page, world, go }) => {
+test("node is cordoned, drained after a preview, and uncordoned", async () => {
+  await replay("moves", {}, async ({ page, node, go }) => {
+    const id = nodeId(3);
+    const schedule = (drain) =>
+      node.patch("nodes", id, {
+        scheduling: { cordoned: true, leaving: false, drain },
+      });
+    const draining = (moved) => ({
+      deadline: Date.now() + 300_000,
+      remaining: 5 - moved,
+      moved,
+      failed: [],
+    });
+    stubFailover(node);
+    node.stub("node.cordon", ({ on }) =>
+      on ? schedule(null) : node.patch("nodes", id, { scheduling: undefined }),
+    );
+    node.stub("node.drain", () => schedule(draining(0)));
     await go(UP);
-    const node = world.nodes[3].id;
-    const scheduling = () =>
-      world.nodes.find(({ id }) => id === node).scheduling;
     await page.getByRole("button", { name: "Cordon", exact: true }).click();
     await page.getByRole("button", { name: "Cordon dusty-wren" }).click();
     await page.getByRole("row", { name: /dusty-wren.*Cordoned/ }).waitFor();
@@ -226,10 +263,11 @@ test("node is cordoned, drained after a preview, followed, and opened again", as
     await page.getByLabel("Deadline").selectOption({ label: "5 minutes" });
     await page.getByRole("button", { name: "Drain dusty-wren" }).click();
     await page.getByText("5 agents left, 0 moved.").waitFor();
-    const left = scheduling().drain.deadline - Date.now();
-    assert.ok(left > 0 && left <= 300_000);
+    assert.deepEqual(node.sent("node.drain"), [
+      { node: id, deadline_ms: 300_000 },
+    ]);
 
-    world.handOver("planner-3", world.nodes[0].id);
+    schedule(draining(1));
     await page.getByText("4 agents left, 1 moved.").waitFor();
     await page.getByText("1 of 5").waitFor();
 
@@ -238,19 +276,22 @@ test("node is cordoned, drained after a preview, followed, and opened again", as
     await page
       .getByRole("region", { name: "No new agents" })
       .waitFor({ state: "detached" });
-    assert.equal(scheduling(), undefined);
+    assert.deepEqual(node.sent("node.cordon"), [
+      { node: id, on: true },
+      { node: id, on: false },
+    ]);
   });
 });
 
-test("drain that fails for an agent names it and the reason", async () => {
-  await at("moves", {}, async ({ page, go }) => {
+test("failed hand-off of a drain shows its reason", async () => {
+  await replay("moves", {}, async ({ page, go }) => {
     await go(DRAINED);
     await page.getByText("it gave no state within 10 s").waitFor();
   });
 });
 
-test("members that see a node otherwise, lag, or have another version are named", async () => {
-  await at("moves", {}, async ({ page, world, go }) => {
+test("members that disagree, lag, or have another version are named", async () => {
+  await replay("moves", {}, async ({ page, node, go }) => {
     await go(DOWN);
     await page.getByText("early-finch reports").waitFor();
     await go("#/computers?view=membership");
@@ -262,7 +303,7 @@ test("members that see a node otherwise, lag, or have another version are named"
       .waitFor();
     await card.getByText("Conflicting reports").waitFor();
 
-    world.setNode(world.nodes[1].id, { version: "0.2.0" });
+    node.patch("nodes", nodeId(1), { version: "0.2.0" });
     await go("#/computers?view=list");
     await page
       .getByRole("row", { name: /brisk-heron.* 0\.2\.0 1 h/ })
@@ -271,7 +312,8 @@ test("members that see a node otherwise, lag, or have another version are named"
 });
 
 test("conflict names winner, loser, reason and both values", async () => {
-  await at("moves", {}, async ({ page, go }) => {
+  await replay("moves", {}, async ({ page, node, go }) => {
+    node.stub("agent.move");
     await go("#/activity?kind=claim_lost");
     await page.getByRole("row", { name: /studio\/printer/ }).click();
     const event = page.getByRole("complementary");
@@ -287,8 +329,17 @@ test("conflict names winner, loser, reason and both values", async () => {
   });
 });
 
-test("more options are checked as they are typed, and sent", async () => {
-  await at("three", {}, async ({ page, world, go }) => {
+test("more options are validated as they are typed, and sent", async () => {
+  await replay("three", {}, async ({ page, node, go }) => {
+    node.stub("agent.start", () => {
+      const echo = node.row("agents", "echo-0");
+      const replicas = [1, 2, 3].map((number) => ({
+        ...echo,
+        id: `worker.${number}`,
+        replica_of: "worker",
+      }));
+      setAgents(node, [...node.rows("agents"), ...replicas]);
+    });
     await go("#/agents");
     await page.keyboard.press("n");
     await page.getByText("Echo", { exact: true }).click();
@@ -308,12 +359,12 @@ test("more options are checked as they are typed, and sent", async () => {
     await page.getByLabel("State when moved").selectOption("yes");
     await page.getByRole("button", { name: "Start worker" }).click();
     await page.getByRole("dialog").waitFor({ state: "detached" });
-    // The copies have a page of their own, and one row in the list.
+    // The replicas have a page of their own, and one row in the list.
     await page.getByRole("row", { name: /^worker\.3/ }).waitFor();
     assert.equal(await page.getByRole("row", { name: /^worker/ }).count(), 3);
     await go("#/agents");
     await page.getByRole("row", { name: /worker · 3 copies/ }).waitFor();
-    const { spec } = world.started.at(-1);
+    const { spec } = node.sent("agent.start").at(-1);
     assert.equal(spec.replicas, 3);
     assert.equal(spec.placement.spread_by, "room");
     assert.deepEqual(spec.depends_on, [{ on: "echo-0", loss: "ignore" }]);
@@ -322,8 +373,9 @@ test("more options are checked as they are typed, and sent", async () => {
   });
 });
 
-test("placement is said in fields with their meaning, summed up, and sent", async () => {
-  await at("three", {}, async ({ page, world, go }) => {
+test("placement fields are validated, summarized, and sent", async () => {
+  await replay("three", {}, async ({ page, node, go }) => {
+    node.stub("agent.start");
     await go("#/agents");
     await page.keyboard.press("n");
     const dialog = page.getByRole("dialog");
@@ -341,7 +393,7 @@ test("placement is said in fields with their meaning, summed up, and sent", asyn
     await dialog
       .getByText("echo-0 cannot be on the same and on a different node")
       .waitFor();
-    assert.equal(world.started.length, 0);
+    assert.equal(node.sent("agent.start").length, 0);
     assert.deepEqual(await seriousFaults(page), []);
 
     await dialog.getByLabel("Different node from").fill("counter-1");
@@ -361,7 +413,7 @@ test("placement is said in fields with their meaning, summed up, and sent", asyn
     await dialog.getByRole("button", { name: "Form", exact: true }).click();
     await dialog.getByRole("button", { name: "Start worker" }).click();
     await dialog.waitFor({ state: "detached" });
-    const { spec } = world.started.at(-1);
+    const { spec } = node.sent("agent.start").at(-1);
     assert.deepEqual(spec.placement.near, ["echo-0", "tomorrow"]);
     assert.deepEqual(spec.placement.apart, ["counter-1"]);
     assert.deepEqual(spec.placement.capabilities, ["gpu"]);
@@ -370,8 +422,8 @@ test("placement is said in fields with their meaning, summed up, and sent", asyn
   });
 });
 
-test("cable that was out leaves nothing to dismiss, with 311 agents", async () => {
-  await at("three", {}, async ({ page, world, go }) => {
+test("partition of 311 agents leaves nothing to dismiss", async () => {
+  await replay("three", {}, async ({ page, node, go }) => {
     const pages = ["#/", "#/agents", "#/computers"];
     const buttons = async () => {
       const found = [];
@@ -384,19 +436,18 @@ test("cable that was out leaves nothing to dismiss, with 311 agents", async () =
     };
     const before = await buttons();
 
-    const [first, , third] = world.nodes;
-    world.fact({ kind: "member_down", node: third.id, cause: "silent" });
+    const third = nodeId(2);
+    emit(node, { kind: "member_down", node: third, cause: "silent" });
     const names = Array.from({ length: 311 }, (_, i) => `worker.${i}`);
     for (const name of names) {
-      world.fact({ kind: "agent_placed", name, reason: "node_down" });
-      world.fact({ kind: "agent_started", name });
+      emit(node, { kind: "agent_placed", name, reason: "node_down" });
+      emit(node, { kind: "agent_started", name });
     }
-    world.fact({ kind: "member_up", node: third.id });
+    emit(node, { kind: "member_up", node: third });
     for (const name of names) {
-      const claim = { winner: third.id, reason: "epoch", won: {}, lost: {} };
-      world.fact({ kind: "claim_lost", name, ...claim }, first.id);
+      const claim = { winner: third, reason: "epoch", won: {}, lost: {} };
+      emit(node, { kind: "claim_lost", name, ...claim });
     }
-    world.changed();
 
     await go("#/");
     await page

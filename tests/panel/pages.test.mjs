@@ -1,85 +1,20 @@
-// Every page in every situation: nothing serious for axe, nothing wider than a phone, nothing foreign.
+// Every page in every scene: no serious finding of axe, no overflow on a phone, no foreign request.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { tick } from "./replay/generate.mjs";
+import { SCENES } from "./replay/scenes.mjs";
 import { SIZES } from "./support/browser.mjs";
 import { panel, seriousFaults, settled } from "./support/harness.mjs";
+import { AUCTIONS, SESSIONS, VIEWS } from "./support/views.mjs";
 
-const at = panel();
-
-const VIEWS = {
-  alone: [
-    "#/",
-    "#/agents",
-    "#/computers",
-    "#/computers?view=membership",
-    "#/sessions",
-    "#/auctions",
-    "#/auctions?view=ledger",
-    "#/load",
-    "#/load?tab=charts",
-    "#/load?tab=tasks",
-    "#/activity",
-    "#/settings?tab=developer",
-  ],
-  asking: ["#/", "#/computers"],
-  request: ["#/", "#/computers"],
-  moves: [
-    "#/",
-    "#/computers",
-    `#/computers/${"00a5".repeat(16)}`,
-    `#/computers/${"00a3".repeat(16)}`,
-    "#/computers?view=membership",
-    "#/agents",
-    "#/agents/renderer",
-    "#/activity",
-    "#/activity?range=all",
-    "#/activity?view=table",
-  ],
-  uneven: ["#/computers?view=list", "#/computers?show=rebalance"],
-  trouble: [
-    "#/",
-    "#/agents",
-    "#/agents/planner-3",
-    "#/agents/planner-3?tab=logs",
-    "#/agents/planner-3?tab=try",
-    "#/agents/planner-3?tab=activity",
-    "#/agents/planner-3?tab=settings",
-    "#/agents/planner-7",
-    "#/agents?q=nothing",
-    "#/agents?view=tree",
-    "#/agents/nobody",
-    "#/computers?view=list",
-    `#/computers/${"00a3".repeat(16)}`,
-    "#/computers?view=membership",
-    "#/sessions?view=participants",
-    "#/sessions/12",
-    "#/sessions/17",
-    "#/auctions?view=costs",
-    "#/auctions/1",
-    "#/auctions/2",
-    "#/auctions/3",
-    "#/auctions/4",
-    "#/auctions?view=ledger",
-    "#/load",
-    "#/load?tab=charts",
-    "#/load?tab=charts&view=table",
-    "#/load?tab=charts&agent=echo-4",
-    "#/load?tab=traces",
-    "#/load?tab=strategy",
-    "#/activity",
-    "#/activity?kind=member_down",
-    "#/settings",
-    "#/settings?tab=cluster",
-    "#/settings?tab=developer",
-  ],
-};
+const { replay } = panel();
 
 for (const theme of ["light", "dark"]) {
   for (const [scene, hashes] of Object.entries(VIEWS)) {
     test(`axe finds nothing serious, ${scene} in ${theme}`, async () => {
-      await at(scene, { theme }, async ({ page, go }) => {
+      await replay(scene, { theme }, async ({ page, go }) => {
         for (const hash of hashes) {
           await go(hash);
           await settled(page);
@@ -93,8 +28,8 @@ for (const theme of ["light", "dark"]) {
     });
   }
 
-  test(`axe finds nothing serious in what lies over the page, ${theme}`, async () => {
-    await at("trouble", { theme }, async ({ page, go }) => {
+  test(`axe finds nothing serious in dialogs, ${theme}`, async () => {
+    await replay("trouble", { theme }, async ({ page, go }) => {
       const check = async (what) =>
         assert.deepEqual(await seriousFaults(page), [], what);
       await page.keyboard.press("Control+k");
@@ -115,7 +50,7 @@ for (const theme of ["light", "dark"]) {
       await page.getByRole("button", { name: "Remove…" }).click();
       await check("remove");
       await page.keyboard.press("Escape");
-      // The page takes the order out of its address.
+      // The page removes the intent from its address.
       await page.evaluate(() => {
         location.hash = "#/settings?do=report";
       });
@@ -128,7 +63,7 @@ for (const theme of ["light", "dark"]) {
 
 for (const [scene, hashes] of Object.entries(VIEWS)) {
   test(`no page scrolls sideways at 360 px, ${scene}`, async () => {
-    await at(scene, { size: "phone" }, async ({ page, go }) => {
+    await replay(scene, { size: "phone" }, async ({ page, go }) => {
       for (const hash of hashes) {
         await go(hash);
         const wide = await page.evaluate(() => {
@@ -148,13 +83,13 @@ for (const [scene, hashes] of Object.entries(VIEWS)) {
   });
 }
 
-test("words of a table stay in their column beside an inspector at 1024 px", async () => {
+test("texts of a table stay in their column beside an inspector at 1024 px", async () => {
   const viewport = { width: 1024, height: 768 };
-  await at("trouble", { viewport }, async ({ page, go }) => {
+  await replay("trouble", { viewport }, async ({ page, go }) => {
     for (const hash of [
       `#/computers/${"00a3".repeat(16)}?view=list`,
-      "#/auctions/1",
-      "#/sessions/17",
+      AUCTIONS[0],
+      SESSIONS[0],
     ]) {
       await go(hash);
       await page.getByRole("complementary").waitFor();
@@ -177,7 +112,7 @@ test("words of a table stay in their column beside an inspector at 1024 px", asy
 
 test("names on the map stand out in high contrast, and when it is switched off", async () => {
   const options = { forcedColors: "active" };
-  await at("three", options, async ({ page, world, go }) => {
+  await replay("three", options, async ({ page, node, go }) => {
     await go("#/computers?view=map");
     await page.evaluate(() => {
       const { strokeText } = CanvasRenderingContext2D.prototype;
@@ -186,7 +121,7 @@ test("names on the map stand out in high contrast, and when it is switched off",
         strokeText.apply(this, name);
       };
     });
-    world.tick();
+    tick(node);
     const drawn = await page.waitForFunction(() => globalThis.drawn);
     const { ink, rim } = await drawn.jsonValue();
     assert.ok(contrast(ink, rim) >= 7, `${ink} on ${rim}`);
@@ -210,8 +145,8 @@ function luminance(colour) {
   return 0.2126 * red + 0.7152 * green + 0.0722 * blue;
 }
 
-test("five places fit on a phone, and their words stand apart and whole", async () => {
-  await at("three", { size: "phone" }, async ({ page, go }) => {
+test("five pages fit in the navigation of a phone, with whole labels", async () => {
+  await replay("three", { size: "phone" }, async ({ page, go }) => {
     const last = page.locator("nav li").nth(4);
     const { x, width } = await last.boundingBox();
     assert.ok(x + width <= SIZES.phone.width, `${x + width} px`);
@@ -233,8 +168,8 @@ test("five places fit on a phone, and their words stand apart and whole", async 
   });
 });
 
-test("every key of the sheet of keys is written on its cap", async () => {
-  await at("three", {}, async ({ page }) => {
+test("every key in the sheet of shortcuts has a caption", async () => {
+  await replay("three", {}, async ({ page }) => {
     await page.keyboard.press("?");
     const caps = page.getByRole("dialog").locator("kbd");
     await caps.first().waitFor();
@@ -256,40 +191,48 @@ function excess(page, selector) {
 }
 
 test("Home of six nodes fits 1280 × 800 without scrolling", async () => {
-  await at("trouble", {}, async ({ page }) => {
+  await replay("trouble", {}, async ({ page }) => {
     await settled(page);
     assert.equal(await excess(page, "main .page"), 0);
   });
 });
 
-test("Home states who waits, what is wrong with its remedy, and where agents are reached", async () => {
-  await at("home", {}, async ({ page }) => {
+test("Home shows a join request, a problem with its remedy, and the address of an agent", async () => {
+  await replay("home", {}, async ({ page, node }) => {
+    node.stub("pairing.refuse", () =>
+      node.patch("pairing", "pairing", { requests: [] }),
+    );
+    node.stub("agent.restart", () => {
+      const healthy = SCENES.three();
+      node.setRows("agents", healthy.rows("agents"));
+      node.patch("status", "status", {
+        ...healthy.row("status"),
+        problems: [],
+      });
+    });
     const health = page.getByRole("region", { name: "Health" });
     await health
       .getByText("9 of 10 agents are healthy, all 3 computers are reachable")
       .waitFor();
     await health
-      .getByText(
-        "exited with code 1: RuntimeError: no route to the warehouse",
-        { exact: true },
-      )
+      .getByText("exited with code 3: the ladder slipped", { exact: true })
       .waitFor();
     const agents = page.getByRole("table", { name: "Agents" });
     assert.equal(await agents.getByRole("row").count(), 11);
-    await agents.getByRole("link", { name: "echo-0.localhost" }).waitFor();
+    await agents.getByRole("link", { name: "site.localhost" }).waitFor();
     await settled(page);
     assert.equal(await excess(page, "main .page"), 0);
 
     await page.getByRole("button", { name: "Decline" }).click();
-    await page.getByText("407 915").waitFor({ state: "detached" });
+    await page.locator(".code").waitFor({ state: "detached" });
     assert.equal(await excess(page, "main .page, main .column"), 0);
     await health.getByRole("button", { name: "Restart" }).click();
     await health.getByText("All 10 agents are healthy").waitFor();
   });
 });
 
-test("words beside buttons and charts stand on their line", async () => {
-  await at("home", {}, async ({ page }) => {
+test("texts beside buttons and charts are aligned with them", async () => {
+  await replay("home", {}, async ({ page }) => {
     await settled(page);
     const middle = async (part) => {
       const { y, height } = await part.boundingBox();
@@ -313,7 +256,7 @@ test("words beside buttons and charts stand on their line", async () => {
 });
 
 test("token leaves the address bar and survives a reload", async () => {
-  await at("three", {}, async ({ page }) => {
+  await replay("three", {}, async ({ page }) => {
     await page.waitForURL((url) => !url.href.includes("token"));
     await page.reload();
     await page.getByText("Connected to amber-otter").waitFor();
@@ -321,7 +264,7 @@ test("token leaves the address bar and survives a reload", async () => {
 });
 
 test("page is pinned with its filter, and a column of its table is hidden", async () => {
-  await at("three", {}, async ({ page, go }) => {
+  await replay("three", {}, async ({ page, go }) => {
     await go("#/agents?kind=builtin");
     await page.getByRole("button", { name: "Page menu" }).click();
     await page.getByRole("button", { name: "Pin this page" }).click();

@@ -3,12 +3,26 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { nodeId } from "./replay/generate.mjs";
 import { panel, seriousFaults } from "./support/harness.mjs";
 
-const at = panel();
+const { replay } = panel();
 
 test("portable computer is away until its network is marked as home", async () => {
-  await at("three", {}, async ({ page, world, go }) => {
+  await replay("three", {}, async ({ page, node, go }) => {
+    const setNetwork = (home) =>
+      node.patch("status", "status", {
+        network: { name: "192.0.2.0/24", home },
+        away: !home,
+      });
+    setNetwork(true);
+    node.stub("node.portable", ({ portable }) =>
+      node.patch("nodes", nodeId(0), { portable }),
+    );
+    node.stub("node.home", ({ home }) => {
+      setNetwork(home);
+      node.patch("nodes", nodeId(0), { away: !home });
+    });
     await go("#/computers?view=membership");
     await page.getByRole("switch", { name: "Portable" }).click();
     await page.getByText("This computer is portable").waitFor();
@@ -22,19 +36,18 @@ test("portable computer is away until its network is marked as home", async () =
       .click();
 
     await mode.waitFor({ state: "detached" });
-    assert.equal(world.network.home, true);
+    assert.deepEqual(node.sent("node.home"), [{ home: false }, { home: true }]);
   });
 });
 
 test("computer that is away asks before it stops an agent at home", async () => {
-  await at("three", {}, async ({ page, world, go }) => {
-    world.nodes = world.nodes.map((node) =>
-      node.this
-        ? { ...node, portable: true, away: true }
-        : { ...node, state: "down", link: null },
-    );
-    world.update("echo-0", { node: null, phase: null });
-    world.changed();
+  await replay("three", {}, async ({ page, node, go }) => {
+    node.patch("status", "status", { away: true });
+    node.patch("nodes", nodeId(0), { portable: true, away: true });
+    for (const id of [1, 2].map(nodeId))
+      node.patch("nodes", id, { state: "down", link: null });
+    node.patch("agents", "echo-0", { node: null, phase: null });
+    node.stub("agent.stop");
     const stop = async (answer) => {
       await page.getByRole("button", { name: "Stop", exact: true }).click();
       await page.getByRole("button", { name: "Stop echo-0" }).click();
@@ -42,15 +55,14 @@ test("computer that is away asks before it stops an agent at home", async () => 
       assert.deepEqual(await seriousFaults(page), []);
       await page.getByRole("button", { name: answer }).click();
     };
-    const shouldRun = () => world.agents.get("echo-0").should_run;
     await go("#/agents/echo-0");
     await page.getByRole("button", { name: "Away from home" }).waitFor();
 
     await stop("Cancel");
-    assert.equal(shouldRun(), true);
+    assert.deepEqual(node.sent("agent.stop"), []);
     await stop("Change anyway");
 
     await page.getByText("Stopping echo-0…").waitFor();
-    assert.equal(shouldRun(), false);
+    assert.deepEqual(node.sent("agent.stop"), [{ name: "echo-0" }]);
   });
 });

@@ -83,6 +83,10 @@ test("conflicting write shows both values, and can overwrite", async () => {
   await page.getByRole("button", { name: "Save" }).click();
   const conflict = page.getByRole("alert");
   await conflict.getByText("theirs", { exact: true }).waitFor();
+  await conflict.getByText(/studio wrote version [\d,]+ meanwhile/).waitFor();
+  assert.equal(await page.getByLabel("Your value").inputValue(), "mine");
+  const kept = await studio.call("variable.get", { variable: "mode" });
+  assert.equal(kept.found.value, "theirs");
   await conflict.getByRole("button", { name: "Overwrite" }).click();
   await page.getByText("mode saved").waitFor();
 
@@ -96,7 +100,7 @@ test("conflicting write shows both values, and can overwrite", async () => {
   await close();
 });
 
-test("group whose voter is lost is recovered from the panel of the other node", async () => {
+test("without a quorum, settings are queued, and the panel forces a recovery", async () => {
   const kitchen = await cluster.start("kitchen");
   const { link } = await studio.call("invite.create", { role: "admin" });
   await kitchen.call("cluster.join", { link });
@@ -113,6 +117,7 @@ test("group whose voter is lost is recovered from the panel of the other node", 
   await studio.kill();
 
   const { page, close } = await open(browser, kitchen.panel);
+  page.setDefaultTimeout(TIMEOUT_MS);
   await go(page, "#/settings?tab=developer");
   const lost = page.getByRole("region", { name: "Forced recovery" });
   await lost
@@ -120,6 +125,8 @@ test("group whose voter is lost is recovered from the panel of the other node", 
       "Lost: changes that studio acknowledged while this node was offline.",
     )
     .waitFor({ timeout: TIMEOUT_MS });
+  await queueAndWithdraw(page);
+  await go(page, "#/settings?tab=developer");
   const status = await kitchen.call("status.get");
   await lost.getByRole("button", { name: "Force recovery…" }).click();
   await page
@@ -139,6 +146,19 @@ test("group whose voter is lost is recovered from the panel of the other node", 
   assert.equal(found.value, "kept");
   await close();
 });
+
+/** Changes a setting without a quorum, which queues the change, and withdraws it. */
+async function queueAndWithdraw(page) {
+  await go(page, "#/settings?tab=cluster");
+  const row = page.locator('[data-key="locks.lease"]');
+  await row.getByRole("button", { name: "Change locks.lease" }).click();
+  await row.getByLabel("Value").fill("2m");
+  await row.getByRole("button", { name: "Save", exact: true }).click();
+  await row.getByRole("button", { name: "Queue change" }).click();
+  await page.getByText("locks.lease=2m", { exact: true }).waitFor();
+  await page.getByRole("button", { name: "Cancel locks.lease=2m" }).click();
+  await page.getByText("Pending changes").waitFor({ state: "detached" });
+}
 
 /** Treats an error as "not yet". */
 function no() {

@@ -1,26 +1,36 @@
-// What a person does with sessions: look at one, begin one, cancel it.
+// Sessions and questions to people, on a real node and on a recorded node.
 
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { test } from "node:test";
 
 import { panel } from "./support/harness.mjs";
+import { LONG_MS, startAgents } from "./support/seed.mjs";
 
-const at = panel();
+const { real, replay } = panel({
+  nodes: 1,
+  seed: (node) =>
+    startAgents(node, ["echo-0", "counter-1", "clerk-1", "scout"]),
+});
 
-test("session shows its result, its tally and who said what", async () => {
-  await at("three", {}, async ({ page, go }) => {
+test("session shows its result, tally and journal, and is exported and replayed", async () => {
+  await replay("three", {}, async ({ page, node, go }) => {
+    const sessions = node.recorded("session.list");
+    sessions.find(({ state }) => state === "running").remaining_ms = 41_000;
     await go("#/sessions");
     const running = page.getByRole("row", { name: /which index to build/ });
     await running.getByText("Voting", { exact: true }).waitFor();
     await running.getByText("41 s left", { exact: true }).waitFor();
     await page.getByRole("row", { name: /deploy 2.4/ }).click();
     const sheet = page.getByRole("complementary");
-    await sheet.getByText("approve, with 3 of 5 ballots").first().waitFor();
+    const { summary } = sessions.find(
+      ({ subject }) => subject === "deploy 2.4",
+    );
+    await sheet.getByText(summary).first().waitFor();
     await sheet.getByText("The line marks the threshold").waitFor();
     await sheet.getByRole("img", { name: "Sequence of messages" }).waitFor();
     const journal = sheet.getByRole("table", { name: "Journal" });
-    assert.equal(await journal.getByRole("row").count(), 8);
+    assert.equal(await journal.getByRole("row").count(), 6);
     await journal.getByText("did not answer in time").waitFor();
 
     const download = page.waitForEvent("download");
@@ -28,8 +38,8 @@ test("session shows its result, its tally and who said what", async () => {
     const saved = await readFile(await (await download).path(), "utf8");
     assert.equal(JSON.parse(saved).row.subject, "deploy 2.4");
 
-    await sheet.getByRole("slider").fill("3");
-    await sheet.getByText(/^After .*: Response from planner-3/).waitFor();
+    await sheet.getByRole("slider").fill("1");
+    await sheet.getByText(/^After .*: Response from clerk-/).waitFor();
     const buffer = Buffer.from(saved);
     const file = { name: "vote.json", mimeType: "application/json", buffer };
     await page.locator("input[type=file]").setInputFiles(file);
@@ -38,22 +48,34 @@ test("session shows its result, its tally and who said what", async () => {
 });
 
 test("response is rated, and participants are ranked by their records", async () => {
-  await at("three", {}, async ({ page, go }) => {
-    await go("#/sessions/12");
+  await real({}, async ({ page, node, go }) => {
+    const { session } = await node.call("session.start", {
+      protocol: "vote",
+      participants: ["clerk-1"],
+      answer_timeout_ms: LONG_MS / 2,
+      timeout_ms: LONG_MS,
+    });
+    await go(`#/sessions/${session}`);
     await page.getByRole("button", { name: "Rate…" }).click();
     const dialog = page.getByRole("dialog", { name: "Rate a participant" });
     await dialog.getByLabel("Accuracy (%)").fill("90");
-    await dialog.getByRole("button", { name: "Rate planner-1" }).click();
-    await page.getByText("planner-1 rated").waitFor();
+    await dialog.getByRole("button", { name: "Rate clerk-1" }).click();
+    await page.getByText("clerk-1 rated").waitFor();
 
     await go("#/sessions?view=participants");
-    const row = page.getByRole("row", { name: /planner-1/ });
+    const row = page.getByRole("row", { name: /clerk-1/ });
     await row.getByText("90 %", { exact: true }).waitFor();
   });
 });
 
-test("session is begun with what its protocol asks for, and cancelled", async () => {
-  await at("three", {}, async ({ page, world, go }) => {
+test("session is started with the options of its protocol, cancelled, and repeated", async () => {
+  await real({}, async ({ page, node, go }) => {
+    // The session must outlast the test, however slow the machine is.
+    await page.route("**/session.start", (route) => {
+      const timeouts = { answer_timeout_ms: LONG_MS / 2, timeout_ms: LONG_MS };
+      const postData = { ...route.request().postDataJSON(), ...timeouts };
+      return route.continue({ postData });
+    });
     await go("#/sessions");
     await page.getByRole("button", { name: "Start a session" }).click();
     const dialog = page.getByRole("dialog", { name: "Start a session" });
@@ -61,7 +83,7 @@ test("session is begun with what its protocol asks for, and cancelled", async ()
     await dialog.getByLabel("Rule").selectOption("unanimous");
     const start = dialog.getByRole("button", { name: "Start session" });
     assert.equal(await start.getAttribute("title"), "Choose participants.");
-    await dialog.getByRole("checkbox", { name: "planner-3" }).check();
+    await dialog.getByRole("checkbox", { name: "scout" }).check();
     assert.equal(
       await dialog
         .getByRole("checkbox", { name: /echo|ticker|counter/ })
@@ -69,11 +91,11 @@ test("session is begun with what its protocol asks for, and cancelled", async ()
       0,
       "they answer no question of a session",
     );
-    await dialog.getByLabel("Find participants").fill("planner-3");
+    await dialog.getByLabel("Find participants").fill("scout");
     await dialog.getByRole("button", { name: "Select 1" }).waitFor();
     assert.equal(await dialog.getByRole("checkbox").count(), 1);
     await dialog
-      .getByText("covey session start vote --with planner-3 --about")
+      .getByText("covey session start vote --with scout --about")
       .waitFor();
     await start.click();
 
@@ -81,67 +103,78 @@ test("session is begun with what its protocol asks for, and cancelled", async ()
       .getByText(/^Session \d+ started/)
       .first()
       .waitFor();
-    const [begun] = world.sessions.all;
-    assert.equal(begun.row.subject, "paint it blue");
-    assert.equal(begun.options.rule, "unanimous");
+    const [{ id: session }] = await node.call("session.list");
+    const read = () => node.call("session.get", { session });
+    const started = await read();
+    assert.equal(started.row.subject, "paint it blue");
+    assert.equal(started.options.rule, "unanimous");
     await page.getByRole("button", { name: "Cancel…" }).click();
     await page
-      .getByRole("button", { name: `Cancel session ${begun.row.id}` })
+      .getByRole("button", { name: `Cancel session ${session}` })
       .click();
     await page
       .getByText(/^Session \d+ cancelled/)
       .first()
       .waitFor();
-    assert.equal(begun.row.state, "cancelled");
+    assert.equal((await read()).row.state, "cancelled");
 
     await page.getByRole("button", { name: "Start again…" }).click();
     const subject = dialog.getByLabel("Subject");
     assert.equal(await subject.inputValue(), "paint it blue");
     assert.ok(
-      await dialog.getByRole("checkbox", { name: "planner-3" }).isChecked(),
+      await dialog.getByRole("checkbox", { name: "scout" }).isChecked(),
     );
   });
 });
 
-test("place without sessions explains the protocols", async () => {
-  await at("alone", {}, async ({ page, go }) => {
+test("page without sessions explains the protocols", async () => {
+  await replay("alone", {}, async ({ page, go }) => {
     await go("#/sessions");
     await page.getByText("No sessions yet").waitFor();
     await page.getByText("contract net").waitFor();
   });
 });
 
-test("questions to people stand on Home until they are answered", async () => {
-  await at("three", {}, async ({ page, world, go }) => {
-    const question = (id, text, form) => ({
-      id,
-      text,
-      form,
-      agent: "deployer",
-      by: world.nodes[1].id,
-      at: world.now(),
-      deadline: world.now() + 600_000,
-      default: false,
+test("questions to people stay on Home until they are answered", async () => {
+  await real({}, async ({ page, node, go }) => {
+    const schema = {
+      type: "object",
+      properties: { port: { type: "integer" } },
+      required: ["port"],
+    };
+    // A question from the control endpoint names no agent, so the test adds one.
+    await page.route("**/person.questions", async (route) => {
+      const questions = await (await route.fetch()).json();
+      const json = questions.map((question) => ({
+        ...question,
+        agent: "deployer",
+      }));
+      await route.fulfill({ json });
     });
-    const properties = { port: { type: "integer" } };
-    const schema = JSON.stringify({ properties, required: ["port"] });
-    world.questions = [
-      question(3, "Deploy 2.4?", "approval"),
-      question(4, "Which port?", { fields: { schema } }),
-    ];
-    world.changed();
+    const answers = Promise.all([
+      node.call("person.ask", { question: "Deploy 2.4?", timeout_ms: LONG_MS }),
+      node.call("person.ask", {
+        question: "Which port?",
+        schema,
+        timeout_ms: LONG_MS,
+      }),
+    ]);
     await go("#/");
 
     await page.getByText("deployer waits for an answer").first().waitFor();
     await page.getByRole("button", { name: "Approve" }).click();
-    await page.getByText("Deploy 2.4?").waitFor({ state: "detached" });
+    await page
+      .getByRole("heading", { name: "Deploy 2.4?" })
+      .waitFor({ state: "detached" });
     await page.getByLabel("Port (required)").fill("80");
     await page.getByRole("button", { name: "Send answer" }).click();
-    await page.getByText("Which port?").waitFor({ state: "detached" });
+    await page
+      .getByRole("heading", { name: "Which port?" })
+      .waitFor({ state: "detached" });
 
-    assert.deepEqual(world.answers, [
-      { question: 3, answer: true },
-      { question: 4, answer: { port: 80 } },
-    ]);
+    assert.deepEqual(
+      (await answers).map(({ answer }) => answer),
+      [true, { port: 80 }],
+    );
   });
 });

@@ -1,7 +1,7 @@
 // A real cluster: `covey node` processes on loopback that find each other on this machine.
 
 import { spawn } from "node:child_process";
-import { once } from "node:events";
+import { on, once } from "node:events";
 import {
   closeSync,
   mkdirSync,
@@ -45,6 +45,16 @@ export class Cluster {
     mkdirSync(this.runtime, { mode: 0o700 });
   }
 
+  /** Folder that holds the data folders of the nodes. */
+  get home() {
+    return this.#home;
+  }
+
+  /** Nodes in the order of their first start. */
+  get nodes() {
+    return this.#nodes;
+  }
+
   get runtime() {
     return join(this.#home, "run");
   }
@@ -74,7 +84,6 @@ export class Cluster {
 
 /** A node as a process with a folder of its own. */
 class RealNode {
-  #folder;
   #env;
   #more;
   #child;
@@ -82,19 +91,19 @@ class RealNode {
 
   constructor(name, folder, env, more) {
     this.name = name;
-    this.#folder = folder;
+    this.folder = folder;
     this.#env = env;
     this.#more = more;
     mkdirSync(folder, { mode: 0o700 });
   }
 
   get #logPath() {
-    return `${this.#folder}.log`;
+    return `${this.folder}.log`;
   }
 
   #run(args, stdio) {
     const env = { ...process.env, ...this.#env };
-    return spawn(BINARY, ["--data", this.#folder, ...args], { env, stdio });
+    return spawn(BINARY, ["--data", this.folder, ...args], { env, stdio });
   }
 
   /** Starts the process, and waits for its control endpoint. */
@@ -127,7 +136,7 @@ class RealNode {
   }
 
   #endpoint() {
-    return JSON.parse(readFileSync(join(this.#folder, "control.json"), "utf8"));
+    return JSON.parse(readFileSync(join(this.folder, "control.json"), "utf8"));
   }
 
   /** The address of its panel, with the token. */
@@ -176,12 +185,7 @@ class RealNode {
    * returns it with the time of its push.
    */
   async watchEvents() {
-    const { url, token } = this.#endpoint();
-    const socket = new WebSocket(`${url.replace("http", "ws")}/api/subscribe`, [
-      "covey",
-      token,
-    ]);
-    this.#sockets.push(socket);
+    const socket = this.#connect();
     const received = [];
     socket.on("message", (data) => {
       const pushedAt = clock();
@@ -197,6 +201,28 @@ class RealNode {
     await once(socket, "message");
     return (what, fits) =>
       until(what, () => received.find(({ event }) => fits(event)), START_MS);
+  }
+
+  /** Returns the rows of a topic's snapshot. */
+  async snapshot(topic, params = {}) {
+    const socket = this.#connect();
+    await once(socket, "open");
+    socket.send(JSON.stringify({ subscribe: { id: 1, topic, params } }));
+    for await (const [data] of on(socket, "message")) {
+      const [frame] = JSON.parse(String(data));
+      if (frame === undefined) continue;
+      socket.close();
+      if (frame.error) throw new Error(`${topic}: ${frame.error.why}`);
+      return frame.rows;
+    }
+  }
+
+  #connect() {
+    const { url, token } = this.#endpoint();
+    const address = `${url.replace("http", "ws")}/api/subscribe`;
+    const socket = new WebSocket(address, ["covey", token]);
+    this.#sockets.push(socket);
+    return socket;
   }
 
   /** Ends the process as a power cut would. */

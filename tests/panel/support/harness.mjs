@@ -1,39 +1,81 @@
-// One browser for a test file, and a panel before a made-up world for each test.
+// One browser for a test file, with a panel on a real node or on a replayed node for each test.
 
 import assert from "node:assert/strict";
 import { createRequire } from "node:module";
 import { after, before } from "node:test";
 
-import { SCENES } from "../mock/scenes.mjs";
-import { serve } from "../mock/server.mjs";
+import { SCENES } from "../replay/scenes.mjs";
+import { serve } from "../replay/server.mjs";
 import { feedOf, launch, open } from "./browser.mjs";
+import { Cluster } from "./cluster.mjs";
+import { join, NAMES, waitForLeader, TIMEOUT_MS } from "./seed.mjs";
 import { until } from "./webdriver.mjs";
 
 const AXE = createRequire(import.meta.url).resolve("axe-core/axe.min.js");
 
-export function panel() {
+/**
+ * Returns the functions `real` and `replay`, which run a test on a new page. The test fails on
+ * console errors other than `options.expected`.
+ *
+ * The tests of a file share a cluster of `nodes` real nodes, which `seed` prepares.
+ */
+export function panel({ nodes: count = 0, seed } = {}) {
   let browser;
+  let cluster;
+  let nodes;
   before(async () => {
     browser = await launch();
+    if (count > 0) nodes = await startCluster();
   });
-  after(() => browser.close());
+  after(() => Promise.all([browser?.close(), cluster?.end()]));
 
-  /** Runs `act` with a page before the world of `scene`; no fault may be left in its console. */
-  return async function at(scene, options, act) {
-    const world = SCENES[scene]();
-    const node = await serve(world);
-    const { page, faults, close } = await open(browser, node.url, options);
+  async function startCluster() {
+    cluster = new Cluster();
+    const starts = NAMES.slice(0, count).map((name) => cluster.start(name));
+    const [first, ...others] = await Promise.all(starts);
+    await waitForLeader(first);
+    for (const other of others) await join(first, other);
+    await seed?.(first, ...others);
+    return [first, ...others];
+  }
+
+  async function run(url, options, act) {
+    const { page, faults, close } = await open(browser, url, options);
     try {
-      await act({ page, world, node, go: (hash) => go(page, hash) });
+      await act({ page, go: (hash) => go(page, hash) });
       assert.deepEqual(
         faults.filter((fault) => !options.expected?.test(fault)),
         [],
       );
     } finally {
       await close();
-      await node.close();
     }
-  };
+  }
+
+  /** Runs `act` on the panel of the first real node. */
+  function real(options, act) {
+    const [node, other] = nodes;
+    return run(node.panel, options, (window) => {
+      window.page.setDefaultTimeout(TIMEOUT_MS);
+      return act({ ...window, node, other });
+    });
+  }
+
+  /** Runs `act` on a node that replays `scene`. Each command must have a recorded reply or a stub. */
+  async function replay(scene, options, act) {
+    const node = SCENES[scene]();
+    const server = await serve(node);
+    try {
+      await run(server.url, options, async (window) => {
+        await act({ ...window, node, server });
+        assert.deepEqual([...node.unanswered], []);
+      });
+    } finally {
+      await server.close();
+    }
+  }
+
+  return { real, replay };
 }
 
 /** Goes to a page of the panel and waits until it is drawn. The page takes `do` out of its address. */
@@ -49,7 +91,7 @@ export async function go(page, hash) {
   await painted(page);
 }
 
-/** Waits until a frame with all that the document holds was painted. */
+/** Waits until the current document is painted. */
 function painted(page) {
   return page.evaluate(
     () =>
@@ -59,7 +101,7 @@ function painted(page) {
   );
 }
 
-/** Waits until all that the page asked for has come, nothing moves any more, and it is painted. */
+/** Waits until all subscriptions are answered, animations have ended, and the page is painted. */
 export async function settled(page) {
   await until(
     "every subscription is answered",
@@ -75,16 +117,16 @@ export async function settled(page) {
   await painted(page);
 }
 
-/** Does `act`, which changes agents, and waits until the page has painted what it was told of them. */
+/** Runs `act`, which changes agents, and waits until the page has painted the change. */
 export async function shown(page, act) {
   const patches = () => feedOf(page).patches.get("agents") ?? 0;
   const before = patches();
   act();
-  await until("the page is told", () => patches() > before);
+  await until("the page gets a patch", () => patches() > before);
   await painted(page);
 }
 
-/** What axe holds to be serious or critical on the page as it is. */
+/** Returns the serious and critical findings of axe on the current page. */
 export async function seriousFaults(page) {
   // The policy of the page forbids a script in the document; one from the protocol may run.
   await page.evaluate(await axeSource());

@@ -1,5 +1,6 @@
 // Measures the cost of the panel while a generated cluster changes each second.
 
+import { tick } from "../replay/generate.mjs";
 import { shown } from "./harness.mjs";
 
 /** Main-thread time from which a user notices a task as a hitch, in milliseconds. */
@@ -12,7 +13,7 @@ const LARGEST_PARTS = 5;
  * tasks, in milliseconds, and the growth of the heap in MiB. Times are thread times, so other load
  * on the machine does not count.
  */
-export async function underLoad(page, world, seconds) {
+export async function underLoad(page, node, seconds) {
   const client = await page.context().newCDPSession(page);
   await client.send("Performance.enable", { timeDomain: "threadTicks" });
   const metric = async (name) =>
@@ -24,7 +25,7 @@ export async function underLoad(page, world, seconds) {
     return (await metric("JSHeapUsedSize")) / 2 ** 20;
   };
   for (let i = 0; i < 3; i += 1) {
-    await shown(page, () => world.tick(1));
+    await shown(page, () => tick(node));
   }
   const before = await heap();
   const browser = page.context().browser();
@@ -38,7 +39,7 @@ export async function underLoad(page, world, seconds) {
   const script = [];
   for (let second = 0; second < seconds; second += 1) {
     const start = await metric("ScriptDuration");
-    world.tick(1);
+    tick(node);
     // The measurement covers one whole second.
     await page.waitForTimeout(1_000);
     script.push(((await metric("ScriptDuration")) - start) * 1_000);

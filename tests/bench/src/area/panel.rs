@@ -1,7 +1,9 @@
 //! Panel: load on the page, and latency from event to screen.
 //!
-//! Measured in Chromium. For the load, a simulated node publishes 50 nodes and 1,000 agents that
-//! all change each second, for a minute on the map and a minute on the table of agents.
+//! Measured in Chromium. For the load, a replayed node publishes 50 generated nodes and 1,000
+//! agents that all change each second, for a minute on the map and a minute on the table of agents:
+//! `tick_p95` is the script time of the main thread per second of the table, `long_tasks` are its
+//! tasks over 50 ms on either page, both in thread time; `map_fps` are frames in wall time.
 //!
 //! - `tick_p95`: script time of the main thread per second on the table, in thread time.
 //! - `long_tasks`: tasks of the main thread over 50 ms of thread time, on either page.

@@ -1,4 +1,4 @@
-// Serves the built panel and speaks the control protocol on loopback, for a made-up world.
+// Serves the built panel on loopback, and speaks the control protocol for a `ReplayNode`.
 
 import { createHmac } from "node:crypto";
 import { createReadStream, existsSync, statSync } from "node:fs";
@@ -8,8 +8,7 @@ import { fileURLToPath } from "node:url";
 
 import { WebSocketServer } from "ws";
 
-import { Refused } from "./refused.mjs";
-import { LONGEST_TURN_MS, Sight } from "./sight.mjs";
+import { LONGEST_TURN_MS, Throttle } from "./throttle.mjs";
 
 const DIST = join(dirname(fileURLToPath(import.meta.url)), "../../../ui/dist");
 const TYPES = {
@@ -21,7 +20,7 @@ const TYPES = {
 };
 const FRAME_MS = 100;
 
-export async function serve(world, { port = 0, token = "test-token" } = {}) {
+export async function serve(node, { port = 0, token = "test-token" } = {}) {
   const server = createServer((request, response) => {
     const url = new URL(request.url, "http://localhost");
     if (url.pathname.startsWith("/api/command/"))
@@ -54,12 +53,8 @@ export async function serve(world, { port = 0, token = "test-token" } = {}) {
     }
     let text = "";
     for await (const chunk of request) text += chunk;
-    try {
-      return answer(200, world.call(name, text === "" ? {} : JSON.parse(text)));
-    } catch (error) {
-      if (error instanceof Refused) return answer(409, { error: error.body });
-      throw error;
-    }
+    const { reply, error } = node.call(name, JSON.parse(text || "{}"));
+    return error ? answer(409, { error }) : answer(200, reply);
   }
 
   const sockets = new WebSocketServer({
@@ -84,23 +79,23 @@ export async function serve(world, { port = 0, token = "test-token" } = {}) {
 
   function attend(ws) {
     const readers = new Map();
-    const say = (frames) => {
+    const send = (frames) => {
       if (frames.length > 0) ws.send(JSON.stringify(frames));
     };
-    /** What a reader has not been told yet, as frames: one, or none. */
-    const news = (reader) => {
-      const now = world.rows(reader.topic, reader.params);
-      const late = reader.sight.late(now, reader.known, fieldsOf);
-      if (late.size > 0) next ??= setTimeout(tell, LONGEST_TURN_MS);
-      const told = now
+    /** Returns the frame with the changes that a reader lacks, if there are any. */
+    const framesFor = (reader) => {
+      const now = node.rows(reader.topic);
+      const late = reader.throttle.late(now, reader.known, fieldsOf);
+      if (late.size > 0) next ??= setTimeout(flush, LONGEST_TURN_MS);
+      const current = now
         .filter(({ id }) => !late.has(id))
         .map((row) => [row, reader.known.get(row.id)]);
-      const rows = told.flatMap(([row, known]) => changed(row, known));
+      const rows = current.flatMap(([row, known]) => changed(row, known));
       const ids = new Set(now.map((row) => row.id));
       const grows = reader.topic === "events" || reader.topic === "logs";
-      // A row that lost a field is told of whole, as one that went and came.
+      // A row that lost a field is removed and sent again in full.
       const shrunk = new Set(
-        told
+        current
           .filter(([row, known]) => lostField(row, known))
           .map(([{ id }]) => id),
       );
@@ -123,21 +118,21 @@ export async function serve(world, { port = 0, token = "test-token" } = {}) {
       return [{ kind, id, topic, seq, at: Date.now(), rows, removed }];
     };
     let due;
-    /** When a part of what waits is told, if nothing else is before. */
+    /** Timer that sends delayed rows if no other change comes first. */
     let next;
-    const tell = () => {
+    const flush = () => {
       due ??= setTimeout(() => {
         due = undefined;
         clearTimeout(next);
         next = undefined;
-        say([...readers.values()].flatMap(news));
+        send([...readers.values()].flatMap(framesFor));
       }, FRAME_MS);
     };
-    world.listeners.add(tell);
-    // A node says something each second; a link that is silent is held to be dead.
+    node.listeners.add(flush);
+    // The panel treats a silent link as lost.
     const alive = setInterval(() => ws.send("[]"), 1_000);
     ws.on("close", () => {
-      world.listeners.delete(tell);
+      node.listeners.delete(flush);
       clearInterval(alive);
       clearTimeout(due);
       clearTimeout(next);
@@ -145,16 +140,19 @@ export async function serve(world, { port = 0, token = "test-token" } = {}) {
     ws.on("message", (data) => {
       const message = JSON.parse(String(data));
       if (message.subscribe) {
-        const { id, topic, params } = message.subscribe;
+        const { id, topic } = message.subscribe;
         const reader = {
-          ...{ id, topic, params, seq: 0, known: new Map() },
-          sight: new Sight(),
+          id,
+          topic,
+          seq: 0,
+          known: new Map(),
+          throttle: new Throttle(),
         };
         readers.set(id, reader);
-        say(news(reader));
+        send(framesFor(reader));
       } else if (message.see) {
-        readers.get(message.see.id)?.sight.see(message.see.rows);
-        tell();
+        readers.get(message.see.id)?.throttle.see(message.see.rows);
+        flush();
       } else readers.delete(message.unsubscribe);
     });
   }
@@ -198,7 +196,7 @@ export async function serve(world, { port = 0, token = "test-token" } = {}) {
   };
 }
 
-/** The fields of a row as JSON, which says whether one of them changed. */
+/** Returns the fields of a row as JSON texts, for comparison. */
 function fieldsOf(row) {
   return new Map(
     Object.entries(row)
@@ -211,17 +209,17 @@ function lostField(row, known) {
   return [...(known?.keys() ?? [])].some((field) => row[field] === undefined);
 }
 
-/** What a reader must be told of a row: all of it, its `id` and what changed, or nothing. */
+/** Returns the patch for a row: the whole row, its `id` with the changed fields, or nothing. */
 function changed(row, known) {
   if (known === undefined || lostField(row, known)) return [row];
-  const news = [...fieldsOf(row)].filter(
+  const changes = [...fieldsOf(row)].filter(
     ([field, text]) => known.get(field) !== text,
   );
-  if (news.length === 0) return [];
+  if (changes.length === 0) return [];
   return [
     {
       id: row.id,
-      ...Object.fromEntries(news.map(([field]) => [field, row[field]])),
+      ...Object.fromEntries(changes.map(([field]) => [field, row[field]])),
     },
   ];
 }

@@ -1,15 +1,15 @@
-// What a reader does not see can wait, as a node has it: of its rows out of sight it is told a moment
-// later that a number changed.
+// Delays changes of numbers in rows that are not visible, as a node does. The load on the panel
+// depends on it.
 
-/** Rows out of sight take turns: in each, one of so many parts of them is told. */
+/** Hidden rows are sent in turns, one of this many parts in each. */
 const PARTS = 4;
-/** A turn goes with what else is told after so long, */
+/** Time after which a turn is sent along with other changes. */
 const TURN_MS = 800;
-/** or by itself after so long. */
+/** Time after which a turn is sent on its own. */
 export const LONGEST_TURN_MS = 1_250;
 
-export class Sight {
-  /** Ids of the visible rows; none: all. */
+export class Throttle {
+  /** Ids of the visible rows; null: all. */
   rows = null;
   turn = 0;
   turned = 0;
@@ -18,7 +18,7 @@ export class Sight {
     this.rows = rows && new Set(rows);
   }
 
-  /** The ids of what changed and waits. */
+  /** Returns the ids of the changed rows that are delayed. */
   late(rows, known, fieldsOf) {
     if (this.rows === null) return new Set();
     const part = this.part();
@@ -44,13 +44,13 @@ function partOf(id) {
   return ([...id].reduce(mix, 0x811c9dc5) >>> 16) % PARTS;
 }
 
-/** Whether fields, as JSON by their names, differ, and in numbers alone. */
+/** Returns `true` if the fields differ, and only in numbers. */
 function numbersDiffer(old, now) {
   if (old === undefined || old.size !== now.size) return false;
-  const news = [...now].filter(([field, text]) => old.get(field) !== text);
+  const changes = [...now].filter(([field, text]) => old.get(field) !== text);
   return (
-    news.length > 0 &&
-    news.every(([field, text]) => bare(text) === bare(old.get(field) ?? ""))
+    changes.length > 0 &&
+    changes.every(([field, text]) => bare(text) === bare(old.get(field) ?? ""))
   );
 }
 

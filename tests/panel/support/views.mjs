@@ -1,0 +1,76 @@
+// Addresses of the pages that are checked in each scene.
+
+import { SCENES } from "../replay/scenes.mjs";
+
+const three = SCENES.three();
+/** Pages of the recorded sessions and auctions; those that are running come first. */
+export const SESSIONS = three
+  .recorded("session.list")
+  .map(({ id }) => `#/sessions/${id}`);
+export const AUCTIONS = three
+  .recorded("auction.list")
+  .map(({ auction }) => `#/auctions/${auction}`);
+
+export const VIEWS = {
+  alone: [
+    "#/",
+    "#/agents",
+    "#/computers",
+    "#/computers?view=membership",
+    "#/sessions",
+    "#/auctions",
+    "#/auctions?view=ledger",
+    "#/load",
+    "#/load?tab=charts",
+    "#/load?tab=tasks",
+    "#/activity",
+    "#/settings?tab=developer",
+  ],
+  asking: ["#/", "#/computers"],
+  request: ["#/", "#/computers"],
+  moves: [
+    "#/",
+    "#/computers",
+    `#/computers/${"00a5".repeat(16)}`,
+    `#/computers/${"00a3".repeat(16)}`,
+    "#/computers?view=membership",
+    "#/agents",
+    "#/agents/renderer",
+    "#/activity",
+    "#/activity?range=all",
+    "#/activity?view=table",
+  ],
+  uneven: ["#/computers?view=list", "#/computers?show=rebalance"],
+  trouble: [
+    "#/",
+    "#/agents",
+    "#/agents/planner-3",
+    "#/agents/planner-3?tab=logs",
+    "#/agents/planner-3?tab=try",
+    "#/agents/planner-3?tab=activity",
+    "#/agents/planner-3?tab=settings",
+    "#/agents/planner-7",
+    "#/agents?q=nothing",
+    "#/agents?view=tree",
+    "#/agents/nobody",
+    "#/computers?view=list",
+    `#/computers/${"00a3".repeat(16)}`,
+    "#/computers?view=membership",
+    "#/sessions?view=participants",
+    ...SESSIONS,
+    "#/auctions?view=costs",
+    ...AUCTIONS,
+    "#/auctions?view=ledger",
+    "#/load",
+    "#/load?tab=charts",
+    "#/load?tab=charts&view=table",
+    "#/load?tab=charts&agent=echo-4",
+    "#/load?tab=traces",
+    "#/load?tab=strategy",
+    "#/activity",
+    "#/activity?kind=member_down",
+    "#/settings",
+    "#/settings?tab=cluster",
+    "#/settings?tab=developer",
+  ],
+};
