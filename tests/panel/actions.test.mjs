@@ -1,15 +1,15 @@
-// Actions on two real nodes: agents, logs, members, events and settings.
+// Tests actions on two real nodes: agents, logs, members, events and settings.
 
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { test } from "node:test";
 
-import { panel } from "./support/harness.mjs";
+import { setUpPanel } from "./support/harness.mjs";
 import {
-  agentOf,
+  findAgent,
   moveAgent,
   waitUntil,
-  python,
+  pythonRuntime,
   startAgents,
 } from "./support/seed.mjs";
 
@@ -25,7 +25,7 @@ for line in sys.stdin:
         print(json.dumps({"jsonrpc": "2.0", "id": message["id"], "result": {}}), flush=True)
 `;
 
-const { real } = panel({
+const { real } = setUpPanel({
   nodes: 2,
   seed: (node) =>
     startAgents(
@@ -41,18 +41,18 @@ test("admin changes the role of a member and undoes it, but not while observing"
     const { name, id } = other;
     await page.getByLabel(`Role of ${name}`).selectOption("admin");
     await page.getByText(`${name} has the role Admin`).waitFor();
-    const role = async () =>
+    const readRole = async () =>
       (await node.call("node.get", { node: id })).node.role;
-    assert.equal(await role(), "admin");
+    assert.equal(await readRole(), "admin");
     await page.getByRole("button", { name: "Undo" }).click();
     await page.getByText(`${name} has the role Operator`).waitFor();
-    assert.equal(await role(), "operator");
+    assert.equal(await readRole(), "operator");
 
     await page.keyboard.press("Control+k");
     await page.keyboard.type("observe only");
     await page.keyboard.press("Enter");
-    const create = page.getByRole("button", { name: "Create invite" });
-    await create.click({ force: true });
+    const createButton = page.getByRole("button", { name: "Create invite" });
+    await createButton.click({ force: true });
     await page.getByText("This panel only observes.").waitFor();
     assert.equal((await node.call("pairing.get")).invites.length, 0);
     await page.getByRole("button", { name: "Observe only" }).click();
@@ -77,7 +77,7 @@ test("program written in the panel starts on the chosen node, and its errors are
       await page.getByRole("heading", { name: "greeter", level: 1 }).waitFor();
       await page.locator("main .state", { hasText: "Running" }).waitFor();
 
-      const agent = await agentOf(node, "greeter");
+      const agent = await findAgent(node, "greeter");
       assert.equal(agent.pin, other.id);
       assert.deepEqual(agent.runtime.command, ["python3", "agent.py"]);
       const { runtime } = await node.call("agent.spec", { name: "greeter" });
@@ -116,7 +116,7 @@ test("tool of an MCP server has a form, and assistants get their configuration",
 
 test("log is searched, and names the computers that wrote it", async () => {
   await real({}, async ({ page, node, other, go }) => {
-    const spec = { name: "logger", runtime: python(LOGGER) };
+    const spec = { name: "logger", runtime: pythonRuntime(LOGGER) };
     await node.call("agent.start", { spec, pin: node.id });
     for (const [host, text] of [
       [node, "refused at first"],
@@ -193,7 +193,7 @@ test("agent is stopped, resumed, moved, and removed only after its name is typed
     await page.getByRole("button", { name: "Remove…" }).click();
     await page.getByRole("button", { name: "Remove echo-0" }).click();
     assert.ok(
-      await agentOf(node, "echo-0"),
+      await findAgent(node, "echo-0"),
       "a click alone must not remove it",
     );
     await page.getByLabel("Type echo-0 to confirm").fill("echo-0");
@@ -201,7 +201,7 @@ test("agent is stopped, resumed, moved, and removed only after its name is typed
     await page.getByRole("grid", { name: "Agents" }).waitFor();
     await waitUntil(
       "echo-0 is gone",
-      async () => !(await agentOf(node, "echo-0")),
+      async () => !(await findAgent(node, "echo-0")),
     );
     await page
       .getByText("Just removed:")
@@ -259,7 +259,7 @@ test("marked agents are stopped together, and a failure shows its cause", async 
     const progress = page.getByRole("region", { name: "Progress" });
     await progress.getByText("1 of 2 agents done, 1 failed").waitFor();
     await progress.getByText("There is no agent gone").waitFor();
-    assert.equal((await agentOf(node, "echo-4")).should_run, false);
+    assert.equal((await findAgent(node, "echo-4")).should_run, false);
   });
 });
 
@@ -270,14 +270,14 @@ test("invite is shown once with its link, and revoked", async () => {
     await page.getByText(/^covey:\/\/join\//).waitFor();
     const download = page.waitForEvent("download");
     await page.getByRole("button", { name: "Save as file" }).click();
-    const saved = await readFile(await (await download).path(), "utf8");
-    assert.match(saved, /^covey:\/\/join\/\S+\n$/);
+    const fileText = await readFile(await (await download).path(), "utf8");
+    assert.match(fileText, /^covey:\/\/join\/\S+\n$/);
     await page.getByRole("button", { name: /^Revoke invite/ }).click();
     await page
       .getByRole("button", { name: /^Revoke invite/ })
       .waitFor({ state: "detached" });
     const link = page.getByText(/^covey:\/\/join\//);
-    assert.equal(await link.count(), 0, "a revoked link admits nobody");
+    assert.equal(await link.count(), 0, "the revoked link is hidden");
   });
 });
 
@@ -301,8 +301,8 @@ test("events of a correlation are one click away, and can be exported", async ()
     const download = page.waitForEvent("download");
     await page.getByRole("button", { name: "Export NDJSON" }).click();
 
-    const saved = await readFile(await (await download).path(), "utf8");
-    const types = saved
+    const fileText = await readFile(await (await download).path(), "utf8");
+    const types = fileText
       .trim()
       .split("\n")
       .map((line) => JSON.parse(line).fact.type);
@@ -312,8 +312,8 @@ test("events of a correlation are one click away, and can be exported", async ()
 
 test("setting is rejected with its bounds, changed, overridden, and rolled back", async () => {
   await real({ expected: /status of 4/ }, async ({ page, node, go }) => {
-    const version = async () => (await node.call("setting.list")).version;
-    const before = await version();
+    const readVersion = async () => (await node.call("setting.list")).version;
+    const initialVersion = await readVersion();
     await go("#/settings?tab=cluster");
     await page.getByRole("searchbox", { name: "Search" }).fill("lock renewal");
     const row = page.locator('[data-key="locks.lease"]');
@@ -324,14 +324,14 @@ test("setting is rejected with its bounds, changed, overridden, and rolled back"
     await value.fill("13h");
     await row.getByRole("button", { name: "Save", exact: true }).click();
     await row.getByText("expected 1s to 12h").waitFor();
-    assert.equal(await version(), before);
+    assert.equal(await readVersion(), initialVersion);
 
     await value.fill("90s");
     await row.getByRole("button", { name: "Save", exact: true }).click();
     await page
       .locator('[data-key="locks.lease"][data-layer="cluster"]')
       .waitFor();
-    const first = await version();
+    const firstVersion = await readVersion();
 
     await row.getByRole("button", { name: "Change locks.lease" }).click();
     await row.getByLabel("Applies to").selectOption("here");
@@ -350,7 +350,7 @@ test("setting is rejected with its bounds, changed, overridden, and rolled back"
     await page.getByRole("button", { name: "Roll back", exact: true }).click();
     await row.getByText("90s", { exact: true }).waitFor();
     assert.deepEqual((await node.call("setting.history")).at(-1).how, {
-      rolled_back: { to: first },
+      rolled_back: { to: firstVersion },
     });
   });
 });

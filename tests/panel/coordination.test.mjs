@@ -1,14 +1,14 @@
-// Locks, barriers, counters and variables on a real node; quorum and roles on recorded nodes.
+// Tests locks, barriers, counters and variables on a real node, and quorum and roles on recordings.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { nodeId } from "./replay/generate.mjs";
 import { SCENES } from "./replay/scenes.mjs";
-import { panel } from "./support/harness.mjs";
+import { setUpPanel } from "./support/harness.mjs";
 import { seedCoordination } from "./support/seed.mjs";
 
-const { real, replay } = panel({ nodes: 1, seed: seedCoordination });
+const { real, replay } = setUpPanel({ nodes: 1, seed: seedCoordination });
 
 /** Returns the table row that contains `text`. */
 const rowOf = (page, text) => page.getByRole("row").filter({ hasText: text });
@@ -17,7 +17,7 @@ const rowOf = (page, text) => page.getByRole("row").filter({ hasText: text });
 function loseQuorum(node) {
   const minority = SCENES.minority();
   for (const command of ["coordination.get", "coordination.recovery"])
-    node.stub(command, minority.recorded(command));
+    node.stub(command, minority.replyTo(command));
 }
 
 test("lock is revoked after a confirmation, and passes to the next waiter", async () => {
@@ -72,10 +72,10 @@ test("counter is added to, and only a counter of the Raft group can be removed",
     await dialog.getByRole("button", { name: "Add to visits" }).click();
     await page.getByText("visits is now -7").waitFor();
 
-    const merged = rowOf(page, "visits").getByRole("button", {
+    const removeButton = rowOf(page, "visits").getByRole("button", {
       name: "Remove…",
     });
-    assert.equal(await merged.getAttribute("aria-disabled"), "true");
+    assert.equal(await removeButton.getAttribute("aria-disabled"), "true");
     await rowOf(page, "builds")
       .getByRole("button", { name: "Remove…" })
       .click();
@@ -98,16 +98,21 @@ test("variable is created with a rule, written, and removed", async () => {
     await page.getByLabel("Value").fill("3");
     await page.getByLabel("Type").selectOption("integer");
     await page.getByLabel("Range").fill("9");
-    const make = page.getByRole("button", {
+    const createButton = page.getByRole("button", {
       name: "Create variable",
       exact: true,
     });
-    assert.equal(await make.getAttribute("title"), "Enter the allowed values.");
+    assert.equal(
+      await createButton.getAttribute("title"),
+      "Enter the allowed values.",
+    );
     await page.getByLabel("Range").fill("1..9");
-    await make.click();
+    await createButton.click();
     await page.getByText("level created").waitFor();
-    const { found } = await node.call("variable.get", { variable: "level" });
-    assert.deepEqual(found.terms.rule, { integer: { min: 1, max: 9 } });
+    const { found: variable } = await node.call("variable.get", {
+      variable: "level",
+    });
+    assert.deepEqual(variable.terms.rule, { integer: { min: 1, max: 9 } });
 
     await page.getByRole("button", { name: "Open level" }).click();
     await page.getByText("Whole number from 1 to 9.").waitFor();
@@ -125,23 +130,23 @@ test("variable is created with a rule, written, and removed", async () => {
 
 test("coordination shows the voters, and reports a lost quorum at once", async () => {
   await replay("trouble", {}, async ({ page, node, go }) => {
-    const { variables } = node.recorded("coordination.get");
+    const { variables } = node.replyTo("coordination.get");
     variables.find(({ name }) => name === "note").writes = 2;
     await go("#/settings?tab=developer");
     const status = page.getByRole("status").first();
     await status.getByText("Consensus: healthy").waitFor();
     const roles = await page
       .locator("[data-status]")
-      .evaluateAll((rows) => rows.map((row) => row.dataset.status));
+      .evaluateAll((rows) => rows.map((findRow) => findRow.dataset.status));
     assert.deepEqual(roles.toSorted(), [
       ...["leader", "learner", "learner", "learner"],
       ...["voter", "voter"],
     ]);
     await page.getByText("operator on brisk-heron").waitFor();
-    const row = (name) => page.getByRole("row").filter({ hasText: name });
-    await row("visits").getByText("Merged").waitFor();
-    await row("note").getByText("Merged: keep all, 2 values").waitFor();
-    await row("scratch").getByText("This node").waitFor();
+    const findRow = (name) => page.getByRole("row").filter({ hasText: name });
+    await findRow("visits").getByText("Merged").waitFor();
+    await findRow("note").getByText("Merged: keep all, 2 values").waitFor();
+    await findRow("scratch").getByText("This node").waitFor();
 
     loseQuorum(node);
 
@@ -152,7 +157,7 @@ test("coordination shows the voters, and reports a lost quorum at once", async (
 
 test("confirmations group the digits of a token and a term", async () => {
   await replay("three", {}, async ({ page, node, go }) => {
-    for (const { leases } of node.recorded("coordination.get").locks)
+    for (const { leases } of node.replyTo("coordination.get").locks)
       leases[0].token = 1_131;
     await go("#/settings?tab=developer");
     await rowOf(page, "nightly-backup")
@@ -179,20 +184,17 @@ test("survivor of two computers is not offered a recovery at first", async () =>
       .getByRole("region", { name: "Health" })
       .getByText("Jobs and schedules continue on this computer")
       .waitFor();
-    const recovery = page.getByRole("button", { name: "Force recovery…" });
-    assert.equal(await recovery.count(), 0);
+    const recoverButton = page.getByRole("button", { name: "Force recovery…" });
+    assert.equal(await recoverButton.count(), 0);
   });
 });
 
 test("forced recovery lists its losses, and requires the name of the cluster", async () => {
   await replay("minority", {}, async ({ page, node, go }) => {
     const { cluster_name: name } = node.row("status");
-    node.recorded("coordination.recovery").unconfirmed = 1;
+    node.replyTo("coordination.recovery").unconfirmed = 1;
     node.stub("coordination.recover", () => {
-      node.stub(
-        "coordination.get",
-        SCENES.three().recorded("coordination.get"),
-      );
+      node.stub("coordination.get", SCENES.three().replyTo("coordination.get"));
       return { revision: 1 };
     });
     const problem = page.getByText(
@@ -201,26 +203,26 @@ test("forced recovery lists its losses, and requires the name of the cluster", a
     await problem.waitFor();
     assert.equal(await problem.count(), 1, "Home lists it once");
     await go("#/settings?tab=developer");
-    const lost = page.getByRole("region", { name: "Forced recovery" });
-    await lost
+    const recoveryCard = page.getByRole("region", { name: "Forced recovery" });
+    await recoveryCard
       .getByText(
         /Lost: changes that (brisk-heron, calm-lynx|calm-lynx, brisk-heron) acknowledged while this node was offline\./,
       )
       .waitFor();
-    await lost.getByText("1 of them unconfirmed").waitFor();
-    await lost.getByRole("button", { name: "Force recovery…" }).click();
-    const recover = page.getByRole("button", {
+    await recoveryCard.getByText("1 of them unconfirmed").waitFor();
+    await recoveryCard.getByRole("button", { name: "Force recovery…" }).click();
+    const recoverButton = page.getByRole("button", {
       name: "Force recovery",
       exact: true,
     });
-    await recover.click();
+    await recoverButton.click();
     assert.deepEqual(
-      node.sent("coordination.recover"),
+      node.requestsOf("coordination.recover"),
       [],
       "a click alone must not recover it",
     );
     await page.getByLabel(`Type ${name} to confirm`).fill(name);
-    await recover.click();
+    await recoverButton.click();
     await page.getByText("Cluster recovered from this node").waitFor();
     await page
       .getByRole("status")
@@ -232,25 +234,25 @@ test("forced recovery lists its losses, and requires the name of the cluster", a
 
 test("worker and observer see no button that they may not press", async () => {
   await replay("three", {}, async ({ page, node, go }) => {
-    const buttons = (name) =>
+    const findButtons = (name) =>
       page.getByRole("main").getByRole("button", { name });
-    const become = (role) => {
+    const setRole = (role) => {
       node.patch("nodes", nodeId(0), { role });
       node.patch("status", "status", { role });
     };
     await go("#/settings?tab=developer");
-    await buttons("Depose…").waitFor();
+    await findButtons("Depose…").waitFor();
 
-    become("worker");
-    await buttons("Depose…").waitFor({ state: "detached" });
+    setRole("worker");
+    await findButtons("Depose…").waitFor({ state: "detached" });
     for (const name of ["Revoke…", "Break…", "Reopen…"])
-      assert.equal(await buttons(name).count(), 0, name);
-    assert.equal(await buttons("Add to visits").count(), 1);
+      assert.equal(await findButtons(name).count(), 0, name);
+    assert.equal(await findButtons("Add to visits").count(), 1);
 
-    become("observer");
-    await buttons("Add to visits").waitFor({ state: "detached" });
-    assert.equal(await buttons("Create variable…").count(), 0);
-    await buttons("Open mode").click();
+    setRole("observer");
+    await findButtons("Add to visits").waitFor({ state: "detached" });
+    assert.equal(await findButtons("Create variable…").count(), 0);
+    await findButtons("Open mode").click();
     await page.getByRole("dialog").getByLabel("Value").waitFor();
     assert.equal(await page.getByRole("button", { name: "Save" }).count(), 0);
     loseQuorum(node);

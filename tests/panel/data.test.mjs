@@ -1,16 +1,16 @@
-// Data of agents on a recorded node: conflicts, an agent that waits, and removed agents.
+// Tests the data of agents on a recorded node: conflicts, a waiting agent, and removed agents.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { nodeId } from "./replay/generate.mjs";
-import { panel, seriousFaults } from "./support/harness.mjs";
+import { setUpPanel, findSeriousFaults } from "./support/harness.mjs";
 import { until } from "./support/webdriver.mjs";
 
-const { replay } = panel();
+const { replay } = setUpPanel();
 const MINUTE_MS = 60_000;
 
-const historyOf = (node) => node.recorded("data.history", { name: "notes" });
+const historyOf = (node) => node.replyTo("data.history", { name: "notes" });
 
 test("conflict shows what differs, and its side is restored before it is discarded", async () => {
   await replay("three", {}, async ({ page, node, go }) => {
@@ -29,47 +29,51 @@ test("conflict shows what differs, and its side is restored before it is discard
     node.stub("data.diff", { changes, total: 1 });
     node.stub("data.restore", conflict);
     node.stub("data.discard", () => {
-      assert.equal(node.sent("data.restore").length, 1);
+      assert.equal(node.requestsOf("data.restore").length, 1);
       history.snapshots = snapshots;
     });
     await go("#/agents/notes?tab=data");
     const card = page.getByRole("region", { name: /^Conflict with/ });
     await card.getByText(/between .* and /).waitFor();
     await card.getByText("calendars/ann/dentist.ics").waitFor();
-    assert.deepEqual(await seriousFaults(page), []);
+    assert.deepEqual(await findSeriousFaults(page), []);
 
     await card.getByRole("button", { name: "Use this one…" }).click();
     await page.getByRole("button", { name: /^Use the files of/ }).click();
 
     await card.waitFor({ state: "detached" });
-    assert.equal(node.sent("data.restore")[0].snapshot, conflict.id);
-    assert.equal(node.sent("data.discard")[0].id, conflict.id);
+    assert.equal(node.requestsOf("data.restore")[0].snapshot, conflict.id);
+    assert.equal(node.requestsOf("data.discard")[0].id, conflict.id);
   });
 });
 
 test("waiting agent names its computer, and starts after a confirmation", async () => {
   await replay("three", {}, async ({ page, node, go }) => {
-    const [, second, third] = node.rows("nodes").map(({ name }) => name);
+    const [, secondName, thirdName] = node
+      .rows("nodes")
+      .map(({ name }) => name);
     const offer = { node: nodeId(1), taken: Date.now() - 22 * MINUTE_MS };
     historyOf(node).wait = { holder: nodeId(2), offer };
     node.patch("agents", "notes", {
       phase: null,
       node: null,
-      waiting: [`waits for ${third}, which has its newest data`],
+      waiting: [`waits for ${thirdName}, which has its newest data`],
     });
     node.stub("data.accept_loss");
     await go("#/agents/notes");
-    const card = page.getByRole("region", { name: `Waiting for ${third}` });
+    const card = page.getByRole("region", { name: `Waiting for ${thirdName}` });
 
     const label = new RegExp(
-      `^Start on ${second} from the snapshot of .*\\d:\\d`,
+      `^Start on ${secondName} from the snapshot of .*\\d:\\d`,
     );
     await card.getByRole("button", { name: label }).click();
-    await page.getByRole("button", { name: `Start without ${third}` }).click();
+    await page
+      .getByRole("button", { name: `Start without ${thirdName}` })
+      .click();
 
-    const sent = () => node.sent("data.accept_loss");
-    await until("the loss is accepted", () => sent().length > 0);
-    assert.deepEqual(sent(), [{ name: "notes" }]);
+    const readRequests = () => node.requestsOf("data.accept_loss");
+    await until("the loss is accepted", () => readRequests().length > 0);
+    assert.deepEqual(readRequests(), [{ name: "notes" }]);
   });
 });
 
@@ -77,15 +81,20 @@ test("data of a removed agent is found from the list of agents", async () => {
   await replay("three", {}, async ({ page, node, go }) => {
     const history = historyOf(node);
     const snapshots = [{ ...history.snapshots[0], standing: "removed" }];
-    const removed = { ...history, name: "album", has_agent: false, snapshots };
-    node.stub("data.list", [removed]);
-    node.stub("data.history", removed);
+    const removedHistory = {
+      ...history,
+      name: "album",
+      has_agent: false,
+      snapshots,
+    };
+    node.stub("data.list", [removedHistory]);
+    node.stub("data.history", removedHistory);
     await go("#/agents");
 
     await page.getByRole("link", { name: "album" }).click();
     await page.getByLabel("Open the snapshot").click();
 
     await page.getByRole("dialog").getByText("index.db").waitFor();
-    assert.deepEqual(await seriousFaults(page), []);
+    assert.deepEqual(await findSeriousFaults(page), []);
   });
 });

@@ -1,12 +1,12 @@
-// Keyboard use of pages, tables, the palette and the theme.
+// Tests the keyboard in pages, tables, the palette and the theme.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { tick } from "./replay/generate.mjs";
-import { panel, shown } from "./support/harness.mjs";
+import { setUpPanel, applyAndPaint } from "./support/harness.mjs";
 
-const { replay } = panel();
+const { replay } = setUpPanel();
 
 test("g and a letter lead to each page", async () => {
   await replay("three", {}, async ({ page }) => {
@@ -35,15 +35,15 @@ test("rows are navigated and opened, and the keyboard resumes at the same row", 
     await go("#/agents");
     await page.keyboard.press("j");
     await page.keyboard.press("j");
-    const focused = () =>
+    const readFocusedRow = () =>
       page.evaluate(() => document.activeElement.getAttribute("aria-rowindex"));
-    assert.equal(await focused(), "3");
+    assert.equal(await readFocusedRow(), "3");
     await page.keyboard.press("Enter");
     await page.locator("main .state").waitFor();
     await page.keyboard.press("Escape");
     await page.getByRole("grid", { name: "Agents" }).waitFor();
     await page.keyboard.press("j");
-    assert.equal(await focused(), "3");
+    assert.equal(await readFocusedRow(), "3");
     await page.keyboard.press("m");
     await page.getByText("1 marked").waitFor();
   });
@@ -64,20 +64,20 @@ test("entries of a form survive another template and the first Escape", async ()
   });
 });
 
-test("focus survives rows that change every moment", async () => {
+test("focus survives rows that change continuously", async () => {
   await replay("three", {}, async ({ page, node, go }) => {
     await go("#/agents");
     await page.keyboard.press("j");
     await page.keyboard.press("j");
-    const name = () =>
+    const readFocusedName = () =>
       page.evaluate(
         () => document.activeElement.querySelector(".name")?.textContent,
       );
-    const before = await name();
+    const initialName = await readFocusedName();
     for (let i = 0; i < 5; i += 1) {
-      await shown(page, () => tick(node));
+      await applyAndPaint(page, () => tick(node));
     }
-    assert.equal(await name(), before);
+    assert.equal(await readFocusedName(), initialName);
   });
 });
 
@@ -95,10 +95,10 @@ test("palette finds an agent by a part of its name, and stops one after a second
     await palette.getByText("covey stop counter-1", { exact: true }).waitFor();
     await page.keyboard.press("Enter");
     await palette.getByText("Choose it again to confirm.").waitFor();
-    assert.deepEqual(node.sent("agent.stop"), []);
+    assert.deepEqual(node.requestsOf("agent.stop"), []);
     await page.keyboard.press("Enter");
     await page.getByText("Stopping counter-1…").waitFor();
-    assert.deepEqual(node.sent("agent.stop"), [{ name: "counter-1" }]);
+    assert.deepEqual(node.requestsOf("agent.stop"), [{ name: "counter-1" }]);
   });
 });
 

@@ -1,4 +1,4 @@
-// Reference load: 50 nodes and 1,000 agents that all change each second.
+// Tests the panel under the reference load: 50 nodes and 1,000 agents that all change each second.
 //
 // A run of a minute also checks the time bounds that `cargo xtask bench panel` reports. Shorter
 // runs are too noisy on a busy machine.
@@ -7,25 +7,25 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { tick } from "./replay/generate.mjs";
-import { panel, shown } from "./support/harness.mjs";
+import { setUpPanel, applyAndPaint } from "./support/harness.mjs";
 import {
-  framesPerSecond,
+  measureFrameRate,
   p95,
-  underLoad,
+  measureUnderLoad,
   watchWrites,
-  writes,
+  readWrites,
 } from "./support/load.mjs";
 
-const { replay } = panel();
+const { replay } = setUpPanel();
 
-const MINUTE = 60;
-const SECONDS = Number(process.env.COVEY_LOAD_SECONDS ?? MINUTE);
-/** True if the run is long enough to check time bounds. */
-const TIMED = SECONDS >= MINUTE;
+const MINUTE_S = 60;
+const SECONDS = Number(process.env.COVEY_LOAD_SECONDS ?? MINUTE_S);
+/** Only a run of a minute checks the time bounds. */
+const IS_TIMED = SECONDS >= MINUTE_S;
 /** Bound on the p95 of main-thread script time for one tick. */
 const TICK_P95_MS = 8;
 const HEAP_GROWTH_MIB = 10;
-/** Ticks in which each write to the page is counted. */
+/** The writes to the page are counted for this many ticks. */
 const TICKS = 5;
 
 test(
@@ -34,17 +34,21 @@ test(
   async (t) => {
     await replay("load", {}, async ({ page, node, go }) => {
       await go("#/agents");
-      const { tasks, growth, script } = await underLoad(page, node, SECONDS);
+      const { tasks, growth, script } = await measureUnderLoad(
+        page,
+        node,
+        SECONDS,
+      );
       const tickMs = p95(script);
       t.diagnostic(
         `script of a tick p95 ${tickMs.toFixed(1)} ms, heap +${growth.toFixed(1)} MiB`,
       );
-      if (TIMED) {
+      if (IS_TIMED) {
         assert.deepEqual(tasks, []);
-        const all = script.map((ms) => ms.toFixed(1)).join(" ");
+        const samples = script.map((ms) => ms.toFixed(1)).join(" ");
         assert.ok(
           tickMs <= TICK_P95_MS,
-          `a tick takes ${tickMs} ms of: ${all}`,
+          `a tick takes ${tickMs} ms of: ${samples}`,
         );
       }
       assert.ok(growth <= HEAP_GROWTH_MIB, `heap grew by ${growth} MiB`);
@@ -56,9 +60,13 @@ for (const place of ["home", "activity"]) {
   test(`${place} under load has no long task`, async (t) => {
     await replay("load", {}, async ({ page, node, go }) => {
       await go(`#/${place}`);
-      const { tasks, script } = await underLoad(page, node, SECONDS / 10);
+      const { tasks, script } = await measureUnderLoad(
+        page,
+        node,
+        SECONDS / 10,
+      );
       t.diagnostic(`script of a second p95 ${p95(script).toFixed(1)} ms`);
-      if (TIMED) assert.deepEqual(tasks, []);
+      if (IS_TIMED) assert.deepEqual(tasks, []);
     });
   });
 }
@@ -66,17 +74,20 @@ for (const place of ["home", "activity"]) {
 test("a tick writes only the changes of visible rows", async () => {
   await replay("load", {}, async ({ page, node, go }) => {
     await go("#/agents");
-    await shown(page, () => tick(node));
+    await applyAndPaint(page, () => tick(node));
     const rows = await page.locator('[role="grid"] [role="row"]').count();
     await watchWrites(page);
     for (let second = 0; second < TICKS; second += 1) {
-      await shown(page, () => tick(node));
+      await applyAndPaint(page, () => tick(node));
     }
-    const { texts, others } = await writes(page);
-    assert.deepEqual(others, []);
+    const { texts, others: otherWrites } = await readWrites(page);
+    assert.deepEqual(otherWrites, []);
     // Two texts change in each row: the restarts and the age.
-    const most = 2 * rows * (TICKS + 1);
-    assert.ok(texts >= rows && texts <= most, `${texts} texts of ${most}`);
+    const maxTexts = 2 * rows * (TICKS + 1);
+    assert.ok(
+      texts >= rows && texts <= maxTexts,
+      `${texts} texts of ${maxTexts}`,
+    );
   });
 });
 
@@ -86,12 +97,16 @@ test(
   async (t) => {
     await replay("load", {}, async ({ page, node, go }) => {
       await go("#/computers?view=map");
-      const { tasks, growth, script } = await underLoad(page, node, SECONDS);
-      const fps = await framesPerSecond(page);
+      const { tasks, growth, script } = await measureUnderLoad(
+        page,
+        node,
+        SECONDS,
+      );
+      const fps = await measureFrameRate(page);
       t.diagnostic(
         `script of a second p95 ${p95(script).toFixed(1)} ms, heap +${growth.toFixed(1)} MiB, ${fps.toFixed(0)} frames/s`,
       );
-      if (TIMED) assert.deepEqual(tasks, []);
+      if (IS_TIMED) assert.deepEqual(tasks, []);
       assert.ok(growth <= HEAP_GROWTH_MIB, `heap grew by ${growth} MiB`);
     });
   },
@@ -106,13 +121,13 @@ test(
       await page.locator('[role="row"][aria-rowindex="2"]').waitFor();
       const rows = await page.locator('[role="grid"] [role="row"]').count();
       assert.ok(rows < 60, `${rows} rows exist of 10,000`);
-      const took = await page.evaluate(async () => {
+      const durationMs = await page.evaluate(async () => {
         const input = document.querySelector("[data-filter]");
         const start = performance.now();
         input.value = "planner-99";
         input.dispatchEvent(new InputEvent("input", { bubbles: true }));
-        await new Promise((done) =>
-          requestAnimationFrame(() => setTimeout(done)),
+        await new Promise((resolve) =>
+          requestAnimationFrame(() => setTimeout(resolve)),
         );
         return performance.now() - start;
       });
@@ -120,7 +135,7 @@ test(
         await page.locator('[role="grid"]').getAttribute("aria-rowcount"),
         "30",
       );
-      if (TIMED) assert.ok(took < 150, `${took} ms`);
+      if (IS_TIMED) assert.ok(durationMs < 150, `${durationMs} ms`);
     });
   },
 );

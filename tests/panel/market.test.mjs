@@ -1,10 +1,10 @@
-// Bids, auctions and transfers on two real nodes; outcomes and costs on a recorded node.
+// Tests bids, auctions and transfers on two real nodes, and outcomes and costs on a recorded node.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { nodeId } from "./replay/generate.mjs";
-import { panel } from "./support/harness.mjs";
+import { setUpPanel } from "./support/harness.mjs";
 import {
   commitBid,
   issueCredits,
@@ -12,7 +12,7 @@ import {
   startAgents,
 } from "./support/seed.mjs";
 
-const { real, replay } = panel({
+const { real, replay } = setUpPanel({
   nodes: 2,
   async seed(node, other) {
     await startAgents(node, ["planner-3"], node.id);
@@ -126,16 +126,20 @@ test("statement explains a balance line by line", async () => {
     const account = "agent/planner-3";
     const auction = await openAuction(other, "english", "a lamp");
     await node.call("auction.bid", { auction, amount: 45, agent: "planner-3" });
-    const balance = async () =>
+    const readBalance = async () =>
       (await node.call("ledger.statement", { account })).balance;
-    const before = await balance();
+    const initialBalance = await readBalance();
     await go("#/auctions?view=ledger");
     await page.getByLabel("Account", { exact: true }).fill(account);
     const amount = page.getByLabel("Amount", { exact: true });
     await amount.fill("5000");
     await page.getByRole("button", { name: "Transfer" }).click();
     await page.getByText(/5000 are needed/).waitFor();
-    assert.equal(await amount.inputValue(), "5000", "a refusal keeps it");
+    assert.equal(
+      await amount.inputValue(),
+      "5000",
+      "the field keeps the rejected amount",
+    );
     await amount.fill("40");
     await page.getByRole("button", { name: "Transfer" }).click();
     await page.getByText("40 credits transferred").waitFor();
@@ -145,7 +149,7 @@ test("statement explains a balance line by line", async () => {
     await sheet.getByText("of which 0 brought forward").waitFor();
     await rowOf(sheet, "Transferred").getByText("+40").waitFor();
     await rowOf(sheet, `Held, auction ${auction}`).getByText("-45").waitFor();
-    assert.equal(await balance(), before + 40);
+    assert.equal(await readBalance(), initialBalance + 40);
   });
 });
 
@@ -158,24 +162,24 @@ test("form of an auction requires the options of its kind", async () => {
     await go("#/auctions");
     await page.getByRole("button", { name: "Start an auction" }).click();
     const dialog = page.getByRole("dialog", { name: "Start an auction" });
-    const poor = "No one else has credits to bid with.";
-    await dialog.getByText(poor).waitFor();
+    const warning = "No one else has credits to bid with.";
+    await dialog.getByText(warning).waitFor();
     await dialog.getByLabel("Lot", { exact: true }).fill("a chair");
     await dialog.getByLabel("Type").selectOption("dutch");
-    const open = dialog.getByRole("button", { name: "Start auction" });
+    const startButton = dialog.getByRole("button", { name: "Start auction" });
     assert.equal(
-      await open.getAttribute("title"),
+      await startButton.getAttribute("title"),
       "Fill in the required fields.",
     );
     await dialog.getByLabel("Start (credits)").fill("80");
     await dialog.getByLabel("Step (credits)").fill("4");
     await dialog.getByLabel("Duration (s)").fill("600");
-    await open.click();
+    await startButton.click();
 
     const notice = await page.getByText(/^Auction \d+ started/).innerText();
     const sheet = page.getByRole("complementary");
     await sheet.getByText("From 80 to").waitFor();
-    await sheet.getByText(poor).waitFor();
+    await sheet.getByText(warning).waitFor();
     const auction = Number(/\d+/.exec(notice));
     const { bidding } = await node.call("auction.get", { auction });
     assert.equal(bidding.step, 4);
@@ -185,9 +189,9 @@ test("form of an auction requires the options of its kind", async () => {
 test("cancellation names every bidder whose deposit goes back", async () => {
   await replay("three", {}, async ({ page, node, go }) => {
     const { auction } = node
-      .recorded("auction.list")
+      .replyTo("auction.list")
       .find(({ kind }) => kind === "first_price");
-    const { rows } = node.recorded("auction.get", { auction }).bidding;
+    const { rows } = node.replyTo("auction.get", { auction }).bidding;
     rows.push({
       ...rows[0],
       position: rows[0].position + 1,
@@ -204,9 +208,9 @@ test("cancellation names every bidder whose deposit goes back", async () => {
 test("outcome lists the price and forfeited deposits", async () => {
   await replay("three", {}, async ({ page, node, go }) => {
     const { auction } = node
-      .recorded("auction.list")
+      .replyTo("auction.list")
       .find(({ phase }) => phase === "sold");
-    const { outcome } = node.recorded("auction.get", { auction });
+    const { outcome } = node.replyTo("auction.get", { auction });
     outcome.payments.push({
       from: "agent/planner-3",
       to: "fees",
@@ -224,11 +228,11 @@ test("budget that runs out is marked, and costs name their purpose", async () =>
     const account = `owner/${nodeId(0)}`;
     const cost = { account, purpose: { kind: "task" }, paid: 120, received: 0 };
     node.stub("ledger.costs", [cost]);
-    const own = rowOf(page, "amber-otter");
+    const ownRow = rowOf(page, "amber-otter");
     await go("#/auctions?view=ledger");
-    await own.getByText("8 h", { exact: true }).waitFor();
+    await ownRow.getByText("8 h", { exact: true }).waitFor();
 
     await go("#/auctions?view=costs");
-    await own.filter({ hasText: "Tasks" }).getByText("120").waitFor();
+    await ownRow.filter({ hasText: "Tasks" }).getByText("120").waitFor();
   });
 });

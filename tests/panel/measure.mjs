@@ -1,7 +1,5 @@
-// Measures for `cargo xtask bench`: `node measure.mjs load | screen | window` prints one JSON object
-// a line, `{"name", "samples"}`.
-//
-// The benchmark runs this script, and computes its figures from the samples.
+// `node measure.mjs load | screen | window` takes samples for `cargo xtask bench`, and prints one
+// object `{"name", "samples"}` on each line. The benchmark computes its figures from the samples.
 
 import { setTimeout as pause } from "node:timers/promises";
 
@@ -10,17 +8,17 @@ import { Cluster } from "./support/cluster.mjs";
 import { Desktop } from "./support/desktop.mjs";
 import { Display } from "./support/display.mjs";
 import { go } from "./support/harness.mjs";
-import { framesPerSecond, underLoad } from "./support/load.mjs";
+import { measureFrameRate, measureUnderLoad } from "./support/load.mjs";
 import { PROGRAM } from "./support/program.mjs";
-import { watch } from "./support/screen.mjs";
+import { watchScreen } from "./support/screen.mjs";
 import { until } from "./support/webdriver.mjs";
 import { tick } from "./replay/generate.mjs";
 import { SCENES } from "./replay/scenes.mjs";
 import { serve } from "./replay/server.mjs";
 
-/** Measured runs, after one warm-up run. */
+/** This many runs are measured, after one warm-up run. */
 const RUNS = 5;
-/** Seconds under load, for each of the two pages. */
+/** Each of the two pages is under load for this many seconds. */
 const LOAD_SECONDS = 60;
 /** Expected size of the map, and the viewport that yields it. */
 const MAP = "800×480";
@@ -29,35 +27,39 @@ const MAP_VIEWPORT = { width: 886, height: 800 };
 const AGENTS = 30;
 /** Number of node losses. */
 const LOSSES = 5;
-/** Timeout, with room for a busy machine. */
+/** This timeout leaves room for a busy machine. */
 const TIMEOUT_MS = 30_000;
 /** Time after which a started app counts as idle. */
-const REST_MS = 60_000;
+const IDLE_AFTER_MS = 60_000;
 
-const MEASURES = { load, screen, window };
+const MEASURES = {
+  load: measureLoad,
+  screen: measureScreen,
+  window: measureWindow,
+};
 
 function report(name, samples) {
   console.log(JSON.stringify({ name, samples }));
 }
 
 /** Measures the panel with 50 generated nodes and 1,000 agents, all of which change each second. */
-async function load() {
+async function measureLoad() {
   const node = SCENES.load();
   const server = await serve(node);
   const browser = await launch();
   const { page } = await open(browser, server.url);
   await page.setViewportSize(MAP_VIEWPORT);
   await go(page, "#/computers?view=map");
-  await isMapOf(page, MAP);
-  const map = await underLoad(page, node, LOAD_SECONDS);
+  await waitForMapSize(page, MAP);
+  const map = await measureUnderLoad(page, node, LOAD_SECONDS);
   const frames = [];
   for (let run = 0; run < RUNS; run += 1) {
-    const ticking = setInterval(() => tick(node), 1_000);
-    frames.push(await framesPerSecond(page));
-    clearInterval(ticking);
+    const timer = setInterval(() => tick(node), 1_000);
+    frames.push(await measureFrameRate(page));
+    clearInterval(timer);
   }
   await go(page, "#/agents");
-  const agents = await underLoad(page, node, LOAD_SECONDS);
+  const agents = await measureUnderLoad(page, node, LOAD_SECONDS);
   report("tick_p95", agents.script);
   report("long_tasks", [map.tasks.length, agents.tasks.length]);
   report("map_fps", frames);
@@ -65,27 +67,27 @@ async function load() {
   await server.close();
 }
 
-async function isMapOf(page, size) {
-  const drawn = () =>
+async function waitForMapSize(page, size) {
+  const readSize = () =>
     page
       .locator(".map canvas")
       .evaluate((map) => `${map.clientWidth}×${map.clientHeight}`);
-  await until(`a map of ${size}`, async () => (await drawn()) === size);
+  await until(`a map of ${size}`, async () => (await readSize()) === size);
 }
 
 /** Measures the delay from an event on one of three real nodes to its pixels in the panel. */
-async function screen() {
+async function measureScreen() {
   const cluster = new Cluster({ COVEY_JOIN_KEY: "key-of-the-bench" });
   const browser = await launch();
   try {
     const studio = await cluster.start("studio");
     const kitchen = await cluster.start("kitchen");
     const nodes = [studio, kitchen, await cluster.start("attic")];
-    await together(studio, nodes.length);
+    await waitForMembers(studio, nodes.length);
     const { page } = await open(browser, studio.panel);
     const panel = new Panel(page, studio, await studio.watchEvents());
     // A join key admits only workers, so the founder sends the commands.
-    const founder = await find(nodes, async (node) => {
+    const founder = await findNode(nodes, async (node) => {
       const { role } = await node.call("status.get");
       return role === "admin";
     });
@@ -95,7 +97,7 @@ async function screen() {
     await go(page, "#/computers");
     for (let loss = 0; loss < LOSSES; loss += 1) {
       await panel.watchLoss(kitchen);
-      await together(studio, nodes.length);
+      await waitForMembers(studio, nodes.length);
     }
     report("event_to_screen_p95", panel.delays);
   } finally {
@@ -104,7 +106,7 @@ async function screen() {
   }
 }
 
-async function together(node, size) {
+async function waitForMembers(node, size) {
   await until(
     `${size} nodes agree`,
     async () => {
@@ -115,44 +117,46 @@ async function together(node, size) {
   );
 }
 
-async function find(nodes, fits) {
-  for (const node of nodes) if (await fits(node)) return node;
-  throw new Error("no node fits");
+async function findNode(nodes, matches) {
+  for (const node of nodes) if (await matches(node)) return node;
+  throw new Error("no node matches");
 }
 
-/** The panel of one node, with the events of that node. */
+/** Times the panel of one node against the events of that node. */
 class Panel {
   /** Delays from the stamp of an event to its pixels. */
   delays = [];
-  #counted = new Set();
+  #seenEvents = new Set();
   #page;
   #node;
-  #events;
+  #waitForEvent;
 
   constructor(page, node, events) {
     this.#page = page;
     this.#node = node;
-    this.#events = events;
+    this.#waitForEvent = events;
   }
 
   /**
    * Runs `act`, and records the delay from this node's stamp of the event `kind` about `subject` to
    * the matching row on screen.
    */
-  async #shows({ kind, subject }, { pattern, gone }, act) {
-    const shown = await watch(this.#page, "[role=row]", pattern, { gone });
+  async #timeEvent({ kind, subject }, { pattern, gone }, act) {
+    const waitForScreen = await watchScreen(this.#page, "[role=row]", pattern, {
+      gone,
+    });
     await act();
-    const at = await shown();
-    const { event } = await this.#events(
+    const shownAt = await waitForScreen();
+    const { event } = await this.#waitForEvent(
       `${kind} of ${subject}`,
       (event) =>
         event.origin === this.#node.id &&
         event.fact.kind === kind &&
         (event.fact.name ?? event.fact.node) === subject &&
-        !this.#counted.has(event),
+        !this.#seenEvents.has(event),
     );
-    this.#counted.add(event);
-    this.delays.push(at - event.stamp.wall);
+    this.#seenEvents.add(event);
+    this.delays.push(shownAt - event.stamp.wall);
   }
 
   /** Starts a program on the panel's node, and kills it. */
@@ -164,12 +168,12 @@ class Panel {
       restart: { policy: "temporary" },
     };
     const args = { spec, pin: this.#node.id };
-    await this.#shows(
+    await this.#timeEvent(
       { kind: "agent_started", subject: name },
       { pattern: new RegExp(`${name}\\b.*Running`) },
       () => founder.call("agent.start", args),
     );
-    await this.#shows(
+    await this.#timeEvent(
       { kind: "agent_exited", subject: name },
       { pattern: new RegExp(`${name}\\b.*Running`), gone: true },
       () =>
@@ -182,7 +186,7 @@ class Panel {
 
   /** Kills a node, and starts it again. */
   async watchLoss(node) {
-    await this.#shows(
+    await this.#timeEvent(
       { kind: "member_down", subject: node.id },
       { pattern: new RegExp(`${node.name}.*Unreachable`) },
       () => node.kill(),
@@ -192,18 +196,18 @@ class Panel {
 }
 
 /** Measures the desktop app on its own display: time to the first frame, and idle memory. */
-async function window() {
+async function measureWindow() {
   const frames = [];
   const memory = [];
   for (let run = 0; run <= RUNS; run += 1) {
     const display = await Display.open();
     const desktop = await Desktop.make();
-    const begun = performance.now();
+    const startedAt = performance.now();
     desktop.launch({ DISPLAY: display.name, WAYLAND_DISPLAY: "" });
-    const painted = await display.painted(TIMEOUT_MS);
+    const paintedAt = await display.waitForPaint(TIMEOUT_MS);
     if (run > 0) {
-      frames.push(painted - begun);
-      await pause(begun + REST_MS - performance.now());
+      frames.push(paintedAt - startedAt);
+      await pause(startedAt + IDLE_AFTER_MS - performance.now());
       memory.push(desktop.proportionalMib());
     }
     await desktop.end();

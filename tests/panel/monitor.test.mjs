@@ -1,13 +1,13 @@
-// Metrics as charts and tables, alerts and traces, on recorded nodes.
+// Tests charts, tables of metrics, alerts and traces on recorded nodes.
 
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { test } from "node:test";
 
 import { nodeId } from "./replay/generate.mjs";
-import { panel } from "./support/harness.mjs";
+import { setUpPanel } from "./support/harness.mjs";
 
-const { replay } = panel();
+const { replay } = setUpPanel();
 const HOUR_MS = 3_600_000;
 
 test("arrow keys announce the cells of the heat map, including gaps", async () => {
@@ -19,18 +19,18 @@ test("arrow keys announce the cells of the heat map, including gaps", async () =
     const description = page.locator("figcaption .description");
     await description.getByText(/^amber-otter, .*%$/).waitFor();
 
-    // The third by name is down: it does not answer.
+    // The third node by name is down, and has no samples.
     await page.keyboard.press("ArrowDown");
     await page.keyboard.press("ArrowDown");
     await description.getByText(/^calm-lynx, .*No data$/).waitFor();
     await page.keyboard.press("Enter");
-    const around = page.getByRole("region", { name: /^Around / });
-    await around.getByRole("listitem").first().waitFor();
-    await around.getByRole("term").first().waitFor();
-    await around.getByRole("button", { name: "Back to now" }).click();
-    await around.waitFor({ state: "detached" });
+    const detailCard = page.getByRole("region", { name: /^Around / });
+    await detailCard.getByRole("listitem").first().waitFor();
+    await detailCard.getByRole("term").first().waitFor();
+    await detailCard.getByRole("button", { name: "Back to now" }).click();
+    await detailCard.waitFor({ state: "detached" });
 
-    const painted = await map.locator("canvas").evaluate((canvas) => {
+    const colourCount = await map.locator("canvas").evaluate((canvas) => {
       const { data } = canvas
         .getContext("2d")
         .getImageData(0, 0, canvas.width, canvas.height);
@@ -39,18 +39,18 @@ test("arrow keys announce the cells of the heat map, including gaps", async () =
         colours.add(`${data[i]},${data[i + 1]},${data[i + 2]}`);
       return colours.size;
     });
-    assert.ok(painted > 4, `${painted} colours`);
+    assert.ok(colourCount > 4, `${colourCount} colours`);
   });
 });
 
 test("map and links show the computers as another one reaches them", async () => {
   await replay("three", {}, async ({ page, node, go }) => {
     const [, second, third] = node.rows("nodes");
-    const measured = node
-      .recorded("node.links")
+    const report = node
+      .replyTo("node.links")
       .find((row) => row.node === second.id);
     Object.assign(
-      measured.links.find((row) => row.node === third.id),
+      report.links.find((row) => row.node === third.id),
       { state: "down", link: null },
     );
     await go("#/computers?view=map");
@@ -80,8 +80,8 @@ test("table of the heat map counts missing samples, and is exported", async () =
     await page.keyboard.press("Control+k");
     await page.keyboard.type("export cpu by node");
     await page.keyboard.press("Enter");
-    const saved = await readFile(await (await download).path(), "utf8");
-    assert.match(saved, /^Computer,Last,Min,Mean,Max,Missing\r\n/);
+    const fileText = await readFile(await (await download).path(), "utf8");
+    assert.match(fileText, /^Computer,Last,Min,Mean,Max,Missing\r\n/);
   });
 });
 
@@ -90,35 +90,40 @@ test("alert is acknowledged and silenced, and no longer counts", async () => {
     const { id, rule, subject } = node
       .rows("alerts")
       .find((alert) => alert.rule === "node_lost" && alert.state === "active");
-    const change = (fields) => () => node.patch("alerts", id, fields);
+    const patchAlert = (fields) => () => node.patch("alerts", id, fields);
     const by = nodeId(0);
     node.stub(
       "alert.acknowledge",
-      change({ state: "acknowledged", acknowledged: { by, at: Date.now() } }),
+      patchAlert({
+        state: "acknowledged",
+        acknowledged: { by, at: Date.now() },
+      }),
     );
     node.stub(
       "alert.mute",
-      change({ muted: { by, until: Date.now() + HOUR_MS } }),
+      patchAlert({ muted: { by, until: Date.now() + HOUR_MS } }),
     );
-    node.stub("alert.unmute", change({ muted: null }));
-    const counted = (count) =>
+    node.stub("alert.unmute", patchAlert({ muted: null }));
+    const findNavigationLink = (count) =>
       page.getByRole("link", {
         name: new RegExp(`Load.*\\b${count} alert`, "s"),
       });
     await go("#/load");
     const list = page.getByRole("list", { name: "Active alerts" });
-    const lost = list.getByRole("listitem").filter({ hasText: "Offline" });
-    await counted(2).waitFor();
-    await lost.getByRole("button", { name: "Acknowledge" }).click();
-    await lost.getByText("acknowledged by amber-otter").waitFor();
-    await counted(1).waitFor();
+    const alertItem = list.getByRole("listitem").filter({ hasText: "Offline" });
+    await findNavigationLink(2).waitFor();
+    await alertItem.getByRole("button", { name: "Acknowledge" }).click();
+    await alertItem.getByText("acknowledged by amber-otter").waitFor();
+    await findNavigationLink(1).waitFor();
 
-    await lost.getByRole("button", { name: "Silence for 1 hour" }).click();
-    await lost.getByText(/silenced for/).waitFor();
-    await lost.getByRole("button", { name: "End silence" }).click();
-    await lost.getByRole("button", { name: "Silence for 1 hour" }).waitFor();
-    assert.deepEqual(node.sent("alert.acknowledge"), [{ rule, subject }]);
-    assert.deepEqual(node.sent("alert.mute"), [
+    await alertItem.getByRole("button", { name: "Silence for 1 hour" }).click();
+    await alertItem.getByText(/silenced for/).waitFor();
+    await alertItem.getByRole("button", { name: "End silence" }).click();
+    await alertItem
+      .getByRole("button", { name: "Silence for 1 hour" })
+      .waitFor();
+    assert.deepEqual(node.requestsOf("alert.acknowledge"), [{ rule, subject }]);
+    assert.deepEqual(node.requestsOf("alert.mute"), [
       { rule, subject, duration_ms: HOUR_MS },
     ]);
   });
@@ -126,16 +131,18 @@ test("alert is acknowledged and silenced, and no longer counts", async () => {
 
 test("status bar counts the problems without notices, and leads to their list", async () => {
   await replay("trouble", {}, async ({ page, node, go }) => {
-    const all = node.row("status").problems;
-    const count = all.filter(({ severity }) => severity !== "notice").length;
-    const counted = (count) =>
+    const problems = node.row("status").problems;
+    const count = problems.filter(
+      ({ severity }) => severity !== "notice",
+    ).length;
+    const findProblemsLink = (count) =>
       page
         .getByRole("contentinfo")
         .getByRole("link", { name: `${count} problems` });
-    const withAlert = (severity) => {
+    const addAlert = (severity) => {
       const action = { command: "open", arguments: { place: "#/load" } };
       const alert = {
-        ...all[0],
+        ...problems[0],
         kind: "threshold",
         severity,
         text: "High CPU on brisk-heron: 93 %",
@@ -149,23 +156,23 @@ test("status bar counts the problems without notices, and leads to their list", 
           },
         ],
       };
-      node.patch("status", "status", { problems: [...all, alert] });
+      node.patch("status", "status", { problems: [...problems, alert] });
     };
     await go("#/agents");
 
-    withAlert("warning");
-    await counted(count + 1).click();
+    addAlert("warning");
+    await findProblemsLink(count + 1).click();
     const list = page
       .getByRole("region", { name: "Health" })
       .getByRole("listitem");
     const item = list.filter({ hasText: "High CPU on brisk-heron: 93 %" });
     await item.waitFor();
-    assert.equal(await list.count(), all.length + 1);
+    assert.equal(await list.count(), problems.length + 1);
     await item.getByRole("button", { name: "View alert" }).click();
     await page.getByRole("heading", { name: "Load", level: 1 }).waitFor();
 
-    withAlert("notice");
-    await counted(count).waitFor();
+    addAlert("notice");
+    await findProblemsLink(count).waitFor();
   });
 });
 
@@ -185,7 +192,7 @@ test("without an alert, the page lists the rules", async () => {
 
 test("busiest agents are sorted by the chosen column", async () => {
   await replay("three", {}, async ({ page, node, go }) => {
-    node.recorded("metrics.now").forEach(({ values }, index) => {
+    node.replyTo("metrics.now").forEach(({ values }, index) => {
       for (const value of values) value.change = ((index * 5) % 7) - 3;
     });
     await go("#/load?tab=charts");
@@ -215,14 +222,14 @@ test("charts of an agent omit metrics that have no samples", async () => {
 
 test("chosen trace shows its steps, with their computers and errors", async () => {
   await replay("three", {}, async ({ page, node, go }) => {
-    const [{ name }] = node.recorded("trace.list").traces;
-    const failed = node
-      .recorded("trace.get")
+    const [{ name }] = node.replyTo("trace.list").traces;
+    const failedSpan = node
+      .replyTo("trace.get")
       .spans.findLast(({ error }) => error);
     await go("#/load?tab=traces");
     await page.getByRole("button", { name }).first().click();
-    const step = page.getByRole("row", { name: failed.error }).last();
-    await step.getByText(node.row("nodes", failed.node).name).waitFor();
-    await step.getByText(failed.name).waitFor();
+    const step = page.getByRole("row", { name: failedSpan.error }).last();
+    await step.getByText(node.row("nodes", failedSpan.node).name).waitFor();
+    await step.getByText(failedSpan.name).waitFor();
   });
 });

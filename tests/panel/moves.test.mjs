@@ -1,4 +1,4 @@
-// Placement on recorded nodes: timeline, failover preview, drain, conflicts and the agent form.
+// Tests placement on recorded nodes: timeline, failover preview, drain, conflicts and agent form.
 
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
@@ -6,21 +6,25 @@ import { test } from "node:test";
 
 import { emit, nodeId, setAgents } from "./replay/generate.mjs";
 import { queryEvents } from "./replay/node.mjs";
-import { panel, seriousFaults, settled } from "./support/harness.mjs";
+import {
+  setUpPanel,
+  findSeriousFaults,
+  waitUntilSettled,
+} from "./support/harness.mjs";
 
-const { replay } = panel();
-const DRAINED = `#/computers/${"00a5".repeat(16)}`;
-const DOWN = `#/computers/${"00a3".repeat(16)}`;
-const UP = `#/computers/${"00a4".repeat(16)}?view=list`;
+const { replay } = setUpPanel();
+const DRAINED_NODE = `#/computers/${"00a5".repeat(16)}`;
+const DOWN_NODE = `#/computers/${"00a3".repeat(16)}`;
+const HEALTHY_NODE = `#/computers/${"00a4".repeat(16)}?view=list`;
 
-/** Lets the agents of a node fail over to the first node, except for the agent `stuck`. */
-function stubFailover(node, stuck) {
+/** Lets the agents of a node fail over to the first node, except for `stuckAgent`. */
+function stubFailover(node, stuckAgent) {
   node.stub("node.what_if", (args) =>
     node
       .rows("agents")
       .filter((agent) => agent.node === args.node)
       .map(({ id }) =>
-        id === stuck
+        id === stuckAgent
           ? { agent: id, to: null, waiting: ["no eligible node"] }
           : { agent: id, to: nodeId(0), waiting: [] },
       ),
@@ -69,13 +73,13 @@ test("timeline is one stop of the Tab key, and arrows go from bar to bar", async
       1,
     );
     await stops.first().focus();
-    const lane = () =>
+    const readLane = () =>
       page.evaluate(() => document.activeElement.dataset.lane.slice(0, 4));
-    assert.equal(await lane(), "00a1");
+    assert.equal(await readLane(), "00a1");
     await page.keyboard.press("ArrowDown");
-    assert.equal(await lane(), "00a2");
+    assert.equal(await readLane(), "00a2");
     await page.keyboard.press("End");
-    assert.equal(await lane(), "00a5");
+    assert.equal(await readLane(), "00a5");
     await page
       .locator(".description")
       .getByText(/on early-finch/)
@@ -92,21 +96,24 @@ test("table of the timeline has as many instances as the chart", async () => {
     await go("#/activity");
     const stops = page.locator(".chart [data-stop]");
     await stops.first().waitFor();
-    await settled(page);
-    const drawn = await stops.count();
+    await waitUntilSettled(page);
+    const barCount = await stops.count();
     await go("#/activity?view=table");
     const grid = page.getByRole("grid", { name: "Timeline as a table" });
     await grid.waitFor();
-    assert.equal(Number(await grid.getAttribute("aria-rowcount")), drawn + 1);
+    assert.equal(
+      Number(await grid.getAttribute("aria-rowcount")),
+      barCount + 1,
+    );
     await grid.getByText("calm-lynx: its node went offline").first().waitFor();
 
-    // The document holds only the visible rows.
+    // The document holds only the visible rows, so the test counts those of the export.
     const download = page.waitForEvent("download");
     await page.keyboard.press("Control+k");
     await page.keyboard.type("export timeline");
     await page.keyboard.press("Enter");
-    const saved = await readFile(await (await download).path(), "utf8");
-    assert.equal(saved.trim().split("\r\n").length, drawn + 1);
+    const fileText = await readFile(await (await download).path(), "utf8");
+    assert.equal(fileText.trim().split("\r\n").length, barCount + 1);
   });
 });
 
@@ -118,33 +125,35 @@ test("range of the timeline is chosen by button and by key", async () => {
     );
     await go("#/activity");
     const chart = page.getByRole("group", { name: /^Placement of / });
-    const old = chart.getByRole("link", { name: /^importer on amber-otter/ });
-    const lost = chart.getByRole("link", { name: /lost with its node$/ });
-    await lost.first().waitFor();
-    assert.equal(await old.count(), 0);
+    const oldBars = chart.getByRole("link", {
+      name: /^importer on amber-otter/,
+    });
+    const lostBars = chart.getByRole("link", { name: /lost with its node$/ });
+    await lostBars.first().waitFor();
+    assert.equal(await oldBars.count(), 0);
 
     await page.getByText("1 h", { exact: true }).click();
     await page
       .getByRole("group", { name: /^Placement of the last hour, 5 lanes/ })
       .waitFor();
-    await old.waitFor();
-    // The choice has the focus, and keys work from there.
+    await oldBars.waitFor();
+    // The selected range has the focus, and the shortcuts still work.
     await page.keyboard.press("+");
     await page.keyboard.press("+");
     await page
       .getByRole("group", { name: /^Placement of the last 5 minutes/ })
       .waitFor();
     await page.waitForURL((url) => url.href.includes("range=5m"));
-    assert.equal(await lost.count(), 0);
+    assert.equal(await lostBars.count(), 0);
     await page.keyboard.press("+");
-    for (const place of ["15m", "1h", "all"]) {
+    for (const range of ["15m", "1h", "all"]) {
       await page.keyboard.press("-");
-      await page.waitForURL((url) => url.href.includes(`range=${place}`));
+      await page.waitForURL((url) => url.href.includes(`range=${range}`));
     }
     await page
       .getByRole("group", { name: /^Placement of all events since/ })
       .waitFor();
-    assert.equal(await old.count(), 2);
+    assert.equal(await oldBars.count(), 2);
 
     await page.keyboard.press("Shift+T");
     const grid = page.getByRole("grid", { name: "Timeline as a table" });
@@ -154,7 +163,7 @@ test("range of the timeline is chosen by button and by key", async () => {
     assert.equal(await grid.getByText("importer").count(), 2);
     await page.getByText("15 min", { exact: true }).click();
     await grid.getByText("importer").first().waitFor({ state: "detached" });
-    assert.deepEqual(await seriousFaults(page), []);
+    assert.deepEqual(await findSeriousFaults(page), []);
   });
 });
 
@@ -164,7 +173,7 @@ for (const size of ["phone", "desk"]) {
       for (const range of ["5m", "15m", "1h", "all"]) {
         await go(`#/activity?range=${range}`);
         await page.locator(".chart [data-stop]").first().waitFor();
-        await settled(page);
+        await waitUntilSettled(page);
         const { labels, edge } = await page.evaluate(() => {
           const boxes = [...document.querySelectorAll(".axis span")].map(
             (label) => {
@@ -194,7 +203,7 @@ for (const size of ["phone", "desk"]) {
 
 test("agent that cannot be placed shows the reason in the list and on its page", async () => {
   await replay("moves", {}, async ({ page, node, go }) => {
-    const { candidates } = node.recorded("agent.explain", { name: "renderer" });
+    const { candidates } = node.replyTo("agent.explain", { name: "renderer" });
     candidates
       .find(({ name }) => name === "brisk-heron")
       .excluded.unshift("cordoned: accepts no new agents");
@@ -203,9 +212,9 @@ test("agent that cannot be placed shows the reason in the list and on its page",
       .getByRole("row", { name: /renderer.*no eligible node/ })
       .waitFor();
     await go("#/agents/renderer");
-    const why = page.getByRole("region", { name: "Not running" });
-    await why.getByText("no eligible node").waitFor();
-    await why
+    const reasonCard = page.getByRole("region", { name: "Not running" });
+    await reasonCard.getByText("no eligible node").waitFor();
+    await reasonCard
       .getByText("cordoned: accepts no new agents; lacks the capability gpu")
       .waitFor();
   });
@@ -216,7 +225,7 @@ test("failover preview lists the targets, and agents that have none", async () =
     stubFailover(node, "planner-3");
     const { link } = node.row("nodes", nodeId(3));
     node.patch("nodes", nodeId(3), { link: { ...link, rtt_p95_us: 1_400 } });
-    await go(UP);
+    await go(HEALTHY_NODE);
     const forecast = page.getByRole("region", {
       name: "Failover preview",
     });
@@ -235,11 +244,11 @@ test("failover preview lists the targets, and agents that have none", async () =
 test("node is cordoned, drained after a preview, and uncordoned", async () => {
   await replay("moves", {}, async ({ page, node, go }) => {
     const id = nodeId(3);
-    const schedule = (drain) =>
+    const setDrain = (drain) =>
       node.patch("nodes", id, {
         scheduling: { cordoned: true, leaving: false, drain },
       });
-    const draining = (moved) => ({
+    const makeDrain = (moved) => ({
       deadline: Date.now() + 300_000,
       remaining: 5 - moved,
       moved,
@@ -247,10 +256,10 @@ test("node is cordoned, drained after a preview, and uncordoned", async () => {
     });
     stubFailover(node);
     node.stub("node.cordon", ({ on }) =>
-      on ? schedule(null) : node.patch("nodes", id, { scheduling: undefined }),
+      on ? setDrain(null) : node.patch("nodes", id, { scheduling: undefined }),
     );
-    node.stub("node.drain", () => schedule(draining(0)));
-    await go(UP);
+    node.stub("node.drain", () => setDrain(makeDrain(0)));
+    await go(HEALTHY_NODE);
     await page.getByRole("button", { name: "Cordon", exact: true }).click();
     await page.getByRole("button", { name: "Cordon dusty-wren" }).click();
     await page.getByRole("row", { name: /dusty-wren.*Cordoned/ }).waitFor();
@@ -263,11 +272,11 @@ test("node is cordoned, drained after a preview, and uncordoned", async () => {
     await page.getByLabel("Deadline").selectOption({ label: "5 minutes" });
     await page.getByRole("button", { name: "Drain dusty-wren" }).click();
     await page.getByText("5 agents left, 0 moved.").waitFor();
-    assert.deepEqual(node.sent("node.drain"), [
+    assert.deepEqual(node.requestsOf("node.drain"), [
       { node: id, deadline_ms: 300_000 },
     ]);
 
-    schedule(draining(1));
+    setDrain(makeDrain(1));
     await page.getByText("4 agents left, 1 moved.").waitFor();
     await page.getByText("1 of 5").waitFor();
 
@@ -276,7 +285,7 @@ test("node is cordoned, drained after a preview, and uncordoned", async () => {
     await page
       .getByRole("region", { name: "No new agents" })
       .waitFor({ state: "detached" });
-    assert.deepEqual(node.sent("node.cordon"), [
+    assert.deepEqual(node.requestsOf("node.cordon"), [
       { node: id, on: true },
       { node: id, on: false },
     ]);
@@ -285,14 +294,14 @@ test("node is cordoned, drained after a preview, and uncordoned", async () => {
 
 test("failed hand-off of a drain shows its reason", async () => {
   await replay("moves", {}, async ({ page, go }) => {
-    await go(DRAINED);
+    await go(DRAINED_NODE);
     await page.getByText("it gave no state within 10 s").waitFor();
   });
 });
 
 test("members that disagree, lag, or have another version are named", async () => {
   await replay("moves", {}, async ({ page, node, go }) => {
-    await go(DOWN);
+    await go(DOWN_NODE);
     await page.getByText("early-finch reports").waitFor();
     await go("#/computers?view=membership");
     const card = page.getByRole("region", { name: "Sync" });
@@ -348,7 +357,7 @@ test("more options are validated as they are typed, and sent", async () => {
     await page.getByText("Placement", { exact: true }).click();
     await page.getByLabel("Copies").fill("300");
     await page.getByText("A whole number from 1 to 256").waitFor();
-    assert.deepEqual(await seriousFaults(page), []);
+    assert.deepEqual(await findSeriousFaults(page), []);
     await page.getByLabel("Copies").fill("3");
     await page
       .getByLabel("Placement strategy")
@@ -364,7 +373,7 @@ test("more options are validated as they are typed, and sent", async () => {
     assert.equal(await page.getByRole("row", { name: /^worker/ }).count(), 3);
     await go("#/agents");
     await page.getByRole("row", { name: /worker · 3 copies/ }).waitFor();
-    const { spec } = node.sent("agent.start").at(-1);
+    const { spec } = node.requestsOf("agent.start").at(-1);
     assert.equal(spec.replicas, 3);
     assert.equal(spec.placement.spread_by, "room");
     assert.deepEqual(spec.depends_on, [{ on: "echo-0", loss: "ignore" }]);
@@ -393,8 +402,8 @@ test("placement fields are validated, summarized, and sent", async () => {
     await dialog
       .getByText("echo-0 cannot be on the same and on a different node")
       .waitFor();
-    assert.equal(node.sent("agent.start").length, 0);
-    assert.deepEqual(await seriousFaults(page), []);
+    assert.equal(node.requestsOf("agent.start").length, 0);
+    assert.deepEqual(await findSeriousFaults(page), []);
 
     await dialog.getByLabel("Different node from").fill("counter-1");
     await dialog.getByLabel("Required labels").fill("gpu room=lab");
@@ -408,12 +417,17 @@ test("placement fields are validated, summarized, and sent", async () => {
       )
       .waitFor();
     await dialog.getByRole("button", { name: "JSON", exact: true }).click();
-    const raw = await dialog.getByLabel("Specification (JSON)").inputValue();
-    assert.deepEqual(JSON.parse(raw).placement.near, ["echo-0", "tomorrow"]);
+    const specText = await dialog
+      .getByLabel("Specification (JSON)")
+      .inputValue();
+    assert.deepEqual(JSON.parse(specText).placement.near, [
+      "echo-0",
+      "tomorrow",
+    ]);
     await dialog.getByRole("button", { name: "Form", exact: true }).click();
     await dialog.getByRole("button", { name: "Start worker" }).click();
     await dialog.waitFor({ state: "detached" });
-    const { spec } = node.sent("agent.start").at(-1);
+    const { spec } = node.requestsOf("agent.start").at(-1);
     assert.deepEqual(spec.placement.near, ["echo-0", "tomorrow"]);
     assert.deepEqual(spec.placement.apart, ["counter-1"]);
     assert.deepEqual(spec.placement.capabilities, ["gpu"]);
@@ -425,27 +439,27 @@ test("placement fields are validated, summarized, and sent", async () => {
 test("partition of 311 agents leaves nothing to dismiss", async () => {
   await replay("three", {}, async ({ page, node, go }) => {
     const pages = ["#/", "#/agents", "#/computers"];
-    const buttons = async () => {
-      const found = [];
+    const readButtons = async () => {
+      const labels = [];
       for (const hash of pages) {
         await go(hash);
-        await settled(page);
-        found.push(await page.getByRole("button").allInnerTexts());
+        await waitUntilSettled(page);
+        labels.push(await page.getByRole("button").allInnerTexts());
       }
-      return found;
+      return labels;
     };
-    const before = await buttons();
+    const initialButtons = await readButtons();
 
-    const third = nodeId(2);
-    emit(node, { kind: "member_down", node: third, cause: "silent" });
+    const thirdId = nodeId(2);
+    emit(node, { kind: "member_down", node: thirdId, cause: "silent" });
     const names = Array.from({ length: 311 }, (_, i) => `worker.${i}`);
     for (const name of names) {
       emit(node, { kind: "agent_placed", name, reason: "node_down" });
       emit(node, { kind: "agent_started", name });
     }
-    emit(node, { kind: "member_up", node: third });
+    emit(node, { kind: "member_up", node: thirdId });
     for (const name of names) {
-      const claim = { winner: third, reason: "epoch", won: {}, lost: {} };
+      const claim = { winner: thirdId, reason: "epoch", won: {}, lost: {} };
       emit(node, { kind: "claim_lost", name, ...claim });
     }
 
@@ -453,6 +467,6 @@ test("partition of 311 agents leaves nothing to dismiss", async () => {
     await page
       .getByText("311 agents ran twice during a network split.")
       .waitFor();
-    assert.deepEqual(await buttons(), before);
+    assert.deepEqual(await readButtons(), initialButtons);
   });
 });

@@ -1,4 +1,4 @@
-// Every page in every scene: no serious finding of axe, no overflow on a phone, no foreign request.
+// Checks the pages of each scene for serious findings of axe, overflow, and foreign requests.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -6,10 +6,14 @@ import { test } from "node:test";
 import { tick } from "./replay/generate.mjs";
 import { SCENES } from "./replay/scenes.mjs";
 import { SIZES } from "./support/browser.mjs";
-import { panel, seriousFaults, settled } from "./support/harness.mjs";
+import {
+  setUpPanel,
+  findSeriousFaults,
+  waitUntilSettled,
+} from "./support/harness.mjs";
 import { AUCTIONS, SESSIONS, VIEWS } from "./support/views.mjs";
 
-const { replay } = panel();
+const { replay } = setUpPanel();
 
 for (const theme of ["light", "dark"]) {
   for (const [scene, hashes] of Object.entries(VIEWS)) {
@@ -17,9 +21,9 @@ for (const theme of ["light", "dark"]) {
       await replay(scene, { theme }, async ({ page, go }) => {
         for (const hash of hashes) {
           await go(hash);
-          await settled(page);
+          await waitUntilSettled(page);
           assert.deepEqual(
-            await seriousFaults(page),
+            await findSeriousFaults(page),
             [],
             `${hash} in ${theme}`,
           );
@@ -30,8 +34,8 @@ for (const theme of ["light", "dark"]) {
 
   test(`axe finds nothing serious in dialogs, ${theme}`, async () => {
     await replay("trouble", { theme }, async ({ page, go }) => {
-      const check = async (what) =>
-        assert.deepEqual(await seriousFaults(page), [], what);
+      const check = async (dialogName) =>
+        assert.deepEqual(await findSeriousFaults(page), [], dialogName);
       await page.keyboard.press("Control+k");
       await check("palette");
       await page.keyboard.press("Escape");
@@ -66,7 +70,7 @@ for (const [scene, hashes] of Object.entries(VIEWS)) {
     await replay(scene, { size: "phone" }, async ({ page, go }) => {
       for (const hash of hashes) {
         await go(hash);
-        const wide = await page.evaluate(() => {
+        const overflows = await page.evaluate(() => {
           const boxes = [
             document.documentElement,
             document.querySelector("main .page"),
@@ -77,7 +81,7 @@ for (const [scene, hashes] of Object.entries(VIEWS)) {
             .filter((box) => box && box.scrollWidth > box.clientWidth + 1)
             .map((box) => `${box.tagName}.${box.className}`);
         });
-        assert.deepEqual(wide, [], hash);
+        assert.deepEqual(overflows, [], hash);
       }
     });
   });
@@ -93,19 +97,19 @@ test("texts of a table stay in their column beside an inspector at 1024 px", asy
     ]) {
       await go(hash);
       await page.getByRole("complementary").waitFor();
-      await settled(page);
-      const wide = await page.evaluate(() =>
+      await waitUntilSettled(page);
+      const overflows = await page.evaluate(() =>
         [...document.querySelectorAll("td, th, [role=gridcell]")].flatMap(
           (cell) => {
-            const room = parseFloat(getComputedStyle(cell).paddingRight);
-            const edge = cell.getBoundingClientRect().right - room;
+            const padding = parseFloat(getComputedStyle(cell).paddingRight);
+            const edge = cell.getBoundingClientRect().right - padding;
             return [...cell.children]
               .filter((part) => part.getBoundingClientRect().right > edge + 1)
               .map((part) => part.textContent);
           },
         ),
       );
-      assert.deepEqual(wide, [], hash);
+      assert.deepEqual(overflows, [], hash);
     }
   });
 });
@@ -117,27 +121,35 @@ test("names on the map stand out in high contrast, and when it is switched off",
     await page.evaluate(() => {
       const { strokeText } = CanvasRenderingContext2D.prototype;
       CanvasRenderingContext2D.prototype.strokeText = function (...name) {
-        globalThis.drawn = { ink: this.fillStyle, rim: this.strokeStyle };
+        globalThis.strokeColours = {
+          ink: this.fillStyle,
+          rim: this.strokeStyle,
+        };
         strokeText.apply(this, name);
       };
     });
     tick(node);
-    const drawn = await page.waitForFunction(() => globalThis.drawn);
-    const { ink, rim } = await drawn.jsonValue();
-    assert.ok(contrast(ink, rim) >= 7, `${ink} on ${rim}`);
+    const strokeColours = await page.waitForFunction(
+      () => globalThis.strokeColours,
+    );
+    const { ink, rim } = await strokeColours.jsonValue();
+    assert.ok(computeContrast(ink, rim) >= 7, `${ink} on ${rim}`);
 
     await page.emulateMedia({ forcedColors: "none" });
-    await page.waitForFunction((ink) => globalThis.drawn.ink !== ink, ink);
+    await page.waitForFunction(
+      (ink) => globalThis.strokeColours.ink !== ink,
+      ink,
+    );
   });
 });
 
 /** Returns the contrast of two colours `#rrggbb`, as WCAG 2 defines it. */
-function contrast(...colours) {
-  const [low, high] = colours.map(luminance).sort((a, b) => a - b);
+function computeContrast(...colours) {
+  const [low, high] = colours.map(computeLuminance).sort((a, b) => a - b);
   return (high + 0.05) / (low + 0.05);
 }
 
-function luminance(colour) {
+function computeLuminance(colour) {
   const [red, green, blue] = [1, 3, 5].map((start) => {
     const value = parseInt(colour.slice(start, start + 2), 16) / 255;
     return value <= 0.04045 ? value / 12.92 : ((value + 0.055) / 1.055) ** 2.4;
@@ -147,23 +159,24 @@ function luminance(colour) {
 
 test("five pages fit in the navigation of a phone, with whole labels", async () => {
   await replay("three", { size: "phone" }, async ({ page, go }) => {
-    const last = page.locator("nav li").nth(4);
-    const { x, width } = await last.boundingBox();
+    const lastItem = page.locator("nav li").nth(4);
+    const { x, width } = await lastItem.boundingBox();
     assert.ok(x + width <= SIZES.phone.width, `${x + width} px`);
     for (const hash of ["#/", "#/agents", "#/settings"]) {
       await go(hash);
-      await settled(page);
-      const tight = await page.evaluate(() =>
-        [...document.querySelectorAll("nav li")].flatMap((place) => {
-          const outer = place.getBoundingClientRect();
-          const words = [...place.querySelectorAll(".label")];
-          const word = words.find((word) => word.checkVisibility());
-          const inner = word.getBoundingClientRect();
-          const fits = inner.left >= outer.left && inner.right <= outer.right;
-          return fits ? [] : [word.textContent];
+      await waitUntilSettled(page);
+      const clippedLabels = await page.evaluate(() =>
+        [...document.querySelectorAll("nav li")].flatMap((item) => {
+          const outer = item.getBoundingClientRect();
+          const labels = [...item.querySelectorAll(".label")];
+          const label = labels.find((label) => label.checkVisibility());
+          const inner = label.getBoundingClientRect();
+          const isInside =
+            inner.left >= outer.left && inner.right <= outer.right;
+          return isInside ? [] : [label.textContent];
         }),
       );
-      assert.deepEqual(tight, [], hash);
+      assert.deepEqual(clippedLabels, [], hash);
     }
   });
 });
@@ -171,29 +184,29 @@ test("five pages fit in the navigation of a phone, with whole labels", async () 
 test("every key in the sheet of shortcuts has a caption", async () => {
   await replay("three", {}, async ({ page }) => {
     await page.keyboard.press("?");
-    const caps = page.getByRole("dialog").locator("kbd");
-    await caps.first().waitFor();
-    const words = await caps.allTextContents();
-    assert.ok(words.includes("+"));
-    assert.ok(words.every((word) => word !== ""));
+    const keys = page.getByRole("dialog").locator("kbd");
+    await keys.first().waitFor();
+    const captions = await keys.allTextContents();
+    assert.ok(captions.includes("+"));
+    assert.ok(captions.every((caption) => caption !== ""));
   });
 });
 
-/** Pixels by which the elements of `selector` exceed their room, in total. */
-function excess(page, selector) {
+/** Returns the pixels by which the elements of `selector` overflow, in total. */
+function measureOverflow(page, selector) {
   return page
     .locator(selector)
     .evaluateAll((boxes) =>
       boxes
         .map((box) => box.scrollHeight - box.clientHeight)
-        .reduce((sum, over) => sum + over, 0),
+        .reduce((sum, overflow) => sum + overflow, 0),
     );
 }
 
 test("Home of six nodes fits 1280 × 800 without scrolling", async () => {
   await replay("trouble", {}, async ({ page }) => {
-    await settled(page);
-    assert.equal(await excess(page, "main .page"), 0);
+    await waitUntilSettled(page);
+    assert.equal(await measureOverflow(page, "main .page"), 0);
   });
 });
 
@@ -203,10 +216,10 @@ test("Home shows a join request, a problem with its remedy, and the address of a
       node.patch("pairing", "pairing", { requests: [] }),
     );
     node.stub("agent.restart", () => {
-      const healthy = SCENES.three();
-      node.setRows("agents", healthy.rows("agents"));
+      const healthyNode = SCENES.three();
+      node.setRows("agents", healthyNode.rows("agents"));
       node.patch("status", "status", {
-        ...healthy.row("status"),
+        ...healthyNode.row("status"),
         problems: [],
       });
     });
@@ -220,12 +233,12 @@ test("Home shows a join request, a problem with its remedy, and the address of a
     const agents = page.getByRole("table", { name: "Agents" });
     assert.equal(await agents.getByRole("row").count(), 11);
     await agents.getByRole("link", { name: "site.localhost" }).waitFor();
-    await settled(page);
-    assert.equal(await excess(page, "main .page"), 0);
+    await waitUntilSettled(page);
+    assert.equal(await measureOverflow(page, "main .page"), 0);
 
     await page.getByRole("button", { name: "Decline" }).click();
     await page.locator(".code").waitFor({ state: "detached" });
-    assert.equal(await excess(page, "main .page, main .column"), 0);
+    assert.equal(await measureOverflow(page, "main .page, main .column"), 0);
     await health.getByRole("button", { name: "Restart" }).click();
     await health.getByText("All 10 agents are healthy").waitFor();
   });
@@ -233,8 +246,8 @@ test("Home shows a join request, a problem with its remedy, and the address of a
 
 test("texts beside buttons and charts are aligned with them", async () => {
   await replay("home", {}, async ({ page }) => {
-    await settled(page);
-    const middle = async (part) => {
+    await waitUntilSettled(page);
+    const measureMiddle = async (part) => {
       const { y, height } = await part.boundingBox();
       return y + height / 2;
     };
@@ -242,15 +255,17 @@ test("texts beside buttons and charts are aligned with them", async () => {
       .getByRole("table", { name: "Computers" })
       .getByRole("row")
       .nth(1);
-    for (const [word, other] of [
+    for (const [text, neighbour] of [
       [
         page.getByRole("link", { name: "All agents" }),
         page.getByRole("button", { name: "Start an agent" }),
       ],
       [row.locator(".meter .number"), row.getByRole("link")],
     ]) {
-      const apart = Math.abs((await middle(word)) - (await middle(other)));
-      assert.ok(apart <= 1, `${await word.textContent()}: ${apart} px`);
+      const distance = Math.abs(
+        (await measureMiddle(text)) - (await measureMiddle(neighbour)),
+      );
+      assert.ok(distance <= 1, `${await text.textContent()}: ${distance} px`);
     }
   });
 });

@@ -1,22 +1,22 @@
-// Join requests, discovered computers, archives and removal of members, on recorded nodes.
+// Tests join requests, discovered computers, archives and the removal of members on recorded nodes.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { nodeId } from "./replay/generate.mjs";
 import { SCENES } from "./replay/scenes.mjs";
-import { panel } from "./support/harness.mjs";
+import { setUpPanel } from "./support/harness.mjs";
 
-const { replay } = panel();
+const { replay } = setUpPanel();
 
 /** Returns the pairing code of a request as the page shows it. */
 const codeOf = ({ digits }) => `${digits.slice(0, 3)} ${digits.slice(3)}`;
 
 /** Returns two members of the cluster `studio`, of which one admits others, and a lone computer. */
-function discovered() {
-  const [lone] = SCENES.nearby().row("pairing").nearby;
+function makeNearbyNodes() {
+  const [loneNode] = SCENES.nearby().row("pairing").nearby;
   const studio = {
-    ...lone,
+    ...loneNode,
     cluster: "abcd".repeat(16),
     cluster_name: "studio",
     members: 3,
@@ -24,7 +24,7 @@ function discovered() {
   return [
     { ...studio, node: "beda".repeat(16), name: "studio-b", admits: false },
     { ...studio, node: "cafe".repeat(16), name: "studio-a" },
-    { ...lone, node: "dada".repeat(16), name: "windy-crane" },
+    { ...loneNode, node: "dada".repeat(16), name: "windy-crane" },
   ];
 }
 
@@ -40,13 +40,13 @@ test("join request shows its code, and the second computer becomes an admin by d
     await page.getByRole("button", { name: "Accept calm-lynx" }).click();
 
     await page.getByText(codeOf(request)).waitFor({ state: "detached" });
-    assert.deepEqual(node.sent("pairing.accept"), [
+    assert.deepEqual(node.requestsOf("pairing.accept"), [
       { node: request.node, role: "admin" },
     ]);
   });
 });
 
-test("postponed request stays on the page Computers, and a flood is one card", async () => {
+test("postponed request stays on the page Computers, and many requests share one card", async () => {
   await replay("request", {}, async ({ page, node, go }) => {
     const [request] = node.row("pairing").requests;
     node.stub("pairing.refuse", () =>
@@ -68,8 +68,12 @@ test("postponed request stays on the page Computers, and a flood is one card", a
     }));
     node.patch("pairing", "pairing", { requests });
     await page.getByText("4 computers want to join").waitFor();
-    const accept = page.getByRole("button", { name: /^Accept/ });
-    assert.equal(await accept.count(), 0, "a flood is one card");
+    const acceptButtons = page.getByRole("button", { name: /^Accept/ });
+    assert.equal(
+      await acceptButtons.count(),
+      0,
+      "many requests share one card",
+    );
   });
 });
 
@@ -92,7 +96,7 @@ test("lone computer has a first step on every page, and its doctor skips unteste
       await go(hash);
       await page.getByRole("button", { name: step }).first().waitFor();
     }
-    // A link that the desktop opened joins nothing by itself.
+    // A link that the desktop opens needs a confirmation before the node joins.
     const link = "covey://join/abc?at=10.0.0.1:4700";
     await go(`#/computers?do=join&link=${encodeURIComponent(link)}`);
     const field = page.getByLabel("Invite link or address");
@@ -107,39 +111,39 @@ test("lone computer has a first step on every page, and its doctor skips unteste
 
 test("computer with its own agents and counters sees the join plan first", async () => {
   await replay("nearby", {}, async ({ page, node, go }) => {
-    Object.assign(node.recorded("cluster.plan"), {
+    Object.assign(node.replyTo("cluster.plan"), {
       agents: { count: 1, names: ["planner"] },
       counters: { count: 2, names: ["hits", "jobs"] },
     });
-    const nearby = discovered().map((row) => ({
+    const nearby = makeNearbyNodes().map((row) => ({
       ...row,
       offers: row.name === "studio-a",
     }));
     node.patch("pairing", "pairing", { nearby });
     const request = SCENES.asking().row("pairing").own_request;
-    const asks = (unconfirmed) => () =>
+    const setOwnRequest = (unconfirmed) => () =>
       node.patch("pairing", "pairing", {
         own_request: { ...request, unconfirmed },
       });
-    node.stub("pairing.request", asks(true));
-    node.stub("pairing.confirm", asks(false));
+    node.stub("pairing.request", setOwnRequest(true));
+    node.stub("pairing.confirm", setOwnRequest(false));
     await page.getByText("studio-a invites this computer").waitFor();
     const rows = page.getByRole("button", { name: /^Ask to join/ });
     assert.equal(await rows.count(), 2, "a row for each cluster");
-    const ask = page.getByRole("button", { name: "Ask to join studio" });
+    const askButton = page.getByRole("button", { name: "Ask to join studio" });
     const dialog = page.getByRole("dialog");
-    await ask.click();
+    await askButton.click();
     await dialog.getByText("Counters (2)").waitFor();
     await dialog.getByText("planner").waitFor();
     await dialog.getByRole("button", { name: "Cancel" }).click();
     await dialog.waitFor({ state: "detached" });
-    assert.deepEqual(node.sent("pairing.request"), []);
+    assert.deepEqual(node.requestsOf("pairing.request"), []);
 
-    await ask.click();
+    await askButton.click();
     await dialog.getByRole("button", { name: "Join" }).click();
     await page.getByText(codeOf(request)).waitFor();
     assert.deepEqual(
-      node.sent("pairing.request"),
+      node.requestsOf("pairing.request"),
       [{ node: nearby[1].node }],
       "studio-a admits others",
     );
@@ -160,8 +164,8 @@ test("computer with its own agents and counters sees the join plan first", async
 
 test("member adds lone computers, and must leave before it joins another cluster", async () => {
   await replay("three", {}, async ({ page, node, go }) => {
-    node.recorded("cluster.plan").cluster_name = "home";
-    node.patch("pairing", "pairing", { nearby: discovered() });
+    node.replyTo("cluster.plan").cluster_name = "home";
+    node.patch("pairing", "pairing", { nearby: makeNearbyNodes() });
     node.stub("pairing.request");
     node.stub("cluster.leave");
     await go("#/computers");
@@ -171,10 +175,10 @@ test("member adds lone computers, and must leave before it joins another cluster
         document.activeElement.ariaLabel?.startsWith("Add "),
       );
     }
-    const add = page.getByRole("button", { name: "Add windy-crane" });
-    await add.click();
+    const addButton = page.getByRole("button", { name: "Add windy-crane" });
+    await addButton.click();
     await page.getByText("Press Ask to join on windy-crane").waitFor();
-    assert.equal(await add.getAttribute("aria-disabled"), null);
+    assert.equal(await addButton.getAttribute("aria-disabled"), null);
     await page.getByText("To join it, leave this cluster first.").waitFor();
     assert.equal(
       await page.getByRole("button", { name: /^Ask to join/ }).count(),
@@ -228,8 +232,8 @@ test("archive is shown and replayed, and conflicts are listed", async () => {
     await go("#/computers?view=membership");
     await page.getByText("1 other member").waitFor();
     await page.getByRole("button", { name: "Show archive of attic" }).click();
-    const held = page.getByRole("table", { name: "Archive of attic" });
-    await held.getByRole("row", { name: /visits.*12/ }).waitFor();
+    const archiveTable = page.getByRole("table", { name: "Archive of attic" });
+    await archiveTable.getByRole("row", { name: /visits.*12/ }).waitFor();
 
     await page
       .getByRole("button", { name: "Restore archive of attic" })
@@ -257,7 +261,7 @@ test("command that would lose data states the loss, and the user may force it", 
       );
       await go("#/computers?view=membership");
       const dialog = page.getByRole("dialog", { name: /data is at risk/ });
-      const remove = async () => {
+      const removeMember = async () => {
         await page
           .getByRole("row", { name })
           .getByRole("button", { name: "Remove…" })
@@ -267,12 +271,12 @@ test("command that would lose data states the loss, and the user may force it", 
         await dialog.getByText(risks[0]).waitFor();
       };
 
-      await remove();
+      await removeMember();
       await dialog.getByRole("button", { name: "Cancel" }).click();
       await dialog.waitFor({ state: "detached" });
-      assert.deepEqual(node.sent("member.revoke"), [{ node: id }]);
+      assert.deepEqual(node.requestsOf("member.revoke"), [{ node: id }]);
 
-      await remove();
+      await removeMember();
       await dialog.getByRole("button", { name: "Go on anyway" }).click();
       await page.getByText(`${name} was removed from the cluster`).waitFor();
     },

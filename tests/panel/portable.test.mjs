@@ -1,12 +1,12 @@
-// A laptop: its switch, its home network, and changes from away.
+// Tests a laptop: its switch, its home network, and changes made away from home.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { nodeId } from "./replay/generate.mjs";
-import { panel, seriousFaults } from "./support/harness.mjs";
+import { setUpPanel, findSeriousFaults } from "./support/harness.mjs";
 
-const { replay } = panel();
+const { replay } = setUpPanel();
 
 test("portable computer is away until its network is marked as home", async () => {
   await replay("three", {}, async ({ page, node, go }) => {
@@ -27,16 +27,19 @@ test("portable computer is away until its network is marked as home", async () =
     await page.getByRole("switch", { name: "Portable" }).click();
     await page.getByText("This computer is portable").waitFor();
     await page.getByRole("button", { name: "Forget network" }).click();
-    const mode = page.getByRole("button", { name: "Away from home" });
-    await mode.waitFor();
+    const awayButton = page.getByRole("button", { name: "Away from home" });
+    await awayButton.waitFor();
 
     await page.getByRole("button", { name: "Mark as home…" }).click();
     await page
       .getByRole("button", { name: "Mark as home", exact: true })
       .click();
 
-    await mode.waitFor({ state: "detached" });
-    assert.deepEqual(node.sent("node.home"), [{ home: false }, { home: true }]);
+    await awayButton.waitFor({ state: "detached" });
+    assert.deepEqual(node.requestsOf("node.home"), [
+      { home: false },
+      { home: true },
+    ]);
   });
 });
 
@@ -48,21 +51,21 @@ test("computer that is away asks before it stops an agent at home", async () => 
       node.patch("nodes", id, { state: "down", link: null });
     node.patch("agents", "echo-0", { node: null, phase: null });
     node.stub("agent.stop");
-    const stop = async (answer) => {
+    const stopAgent = async (answer) => {
       await page.getByRole("button", { name: "Stop", exact: true }).click();
       await page.getByRole("button", { name: "Stop echo-0" }).click();
       await page.getByText("cannot see echo-0").waitFor();
-      assert.deepEqual(await seriousFaults(page), []);
+      assert.deepEqual(await findSeriousFaults(page), []);
       await page.getByRole("button", { name: answer }).click();
     };
     await go("#/agents/echo-0");
     await page.getByRole("button", { name: "Away from home" }).waitFor();
 
-    await stop("Cancel");
-    assert.deepEqual(node.sent("agent.stop"), []);
-    await stop("Change anyway");
+    await stopAgent("Cancel");
+    assert.deepEqual(node.requestsOf("agent.stop"), []);
+    await stopAgent("Change anyway");
 
     await page.getByText("Stopping echo-0…").waitFor();
-    assert.deepEqual(node.sent("agent.stop"), [{ name: "echo-0" }]);
+    assert.deepEqual(node.requestsOf("agent.stop"), [{ name: "echo-0" }]);
   });
 });

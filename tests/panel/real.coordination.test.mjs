@@ -1,4 +1,4 @@
-// Coordination on real nodes: a revoked lease, a conflicting write, and a forced recovery.
+// Tests coordination on real nodes: a revoked lease, a conflicting write, and a forced recovery.
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
@@ -18,7 +18,10 @@ before(async () => {
   studio = await cluster.start("studio");
   await until(
     "the Raft group is ready",
-    () => studio.call("counter.add", { counter: "ready", by: 1 }).catch(no),
+    () =>
+      studio
+        .call("counter.add", { counter: "ready", by: 1 })
+        .catch(returnFalse),
     TIMEOUT_MS,
   );
 });
@@ -30,7 +33,7 @@ after(async () => {
 
 test("token of a lock that the panel revoked is rejected", async () => {
   const lock = { kind: "lock", name: "backup" };
-  const first = await studio.call("lease.acquire", {
+  const firstLease = await studio.call("lease.acquire", {
     ...{ lock, session: "job", lease_ms: 600_000 },
   });
   const { page, faults, close } = await open(browser, studio.panel);
@@ -39,31 +42,34 @@ test("token of a lock that the panel revoked is rejected", async () => {
   await page.getByRole("button", { name: "Revoke", exact: true }).click();
   await page.getByText("backup revoked from job on studio").waitFor();
 
-  const fence = { lock, token: first.token };
-  for (const ask of [
-    () => studio.call("lease.renew", { lock, token: first.token }),
+  const fence = { lock, token: firstLease.token };
+  for (const sendRequest of [
+    () => studio.call("lease.renew", { lock, token: firstLease.token }),
     () =>
       studio.call("variable.set", { variable: "done", value: "yes", fence }),
   ])
     await assert.rejects(
-      ask,
+      sendRequest,
       /fencing token \d+ of the lock backup is no longer valid/,
     );
-  const next = await studio.call("lease.acquire", { lock, session: "other" });
-  assert.ok(next.token > first.token);
-  const trace = () => studio.call("event.trace", { correlation: "backup" });
+  const nextLease = await studio.call("lease.acquire", {
+    lock,
+    session: "other",
+  });
+  assert.ok(nextLease.token > firstLease.token);
+  const readTrace = () => studio.call("event.trace", { correlation: "backup" });
   await until(
     "all events are stored",
-    async () => (await trace()).events.length === 3,
+    async () => (await readTrace()).events.length === 3,
     TIMEOUT_MS,
   );
-  const { events } = await trace();
+  const { events } = await readTrace();
   assert.deepEqual(
     events.map(({ fact }) => [fact.kind, fact.token, fact.how]),
     [
-      ["lease_granted", first.token, undefined],
-      ["lease_ended", first.token, "revoked"],
-      ["lease_granted", next.token, undefined],
+      ["lease_granted", firstLease.token, undefined],
+      ["lease_ended", firstLease.token, "revoked"],
+      ["lease_granted", nextLease.token, undefined],
     ],
   );
   assert.ok(events.every(({ actor }) => actor === studio.id));
@@ -85,16 +91,18 @@ test("conflicting write shows both values, and can overwrite", async () => {
   await conflict.getByText("theirs", { exact: true }).waitFor();
   await conflict.getByText(/studio wrote version [\d,]+ meanwhile/).waitFor();
   assert.equal(await page.getByLabel("Your value").inputValue(), "mine");
-  const kept = await studio.call("variable.get", { variable: "mode" });
-  assert.equal(kept.found.value, "theirs");
+  const conflictRead = await studio.call("variable.get", { variable: "mode" });
+  assert.equal(conflictRead.found.value, "theirs");
   await conflict.getByRole("button", { name: "Overwrite" }).click();
   await page.getByText("mode saved").waitFor();
 
-  const { found } = await studio.call("variable.get", { variable: "mode" });
-  assert.equal(found.value, "mine");
-  assert.ok(found.version > version);
+  const { found: variable } = await studio.call("variable.get", {
+    variable: "mode",
+  });
+  assert.equal(variable.value, "mine");
+  assert.ok(variable.version > version);
   assert.deepEqual(
-    found.history.map(({ value }) => value),
+    variable.history.map(({ value }) => value),
     ["slow", "theirs"],
   );
   await close();
@@ -108,9 +116,9 @@ test("without a quorum, settings are queued, and the panel forces a recovery", a
   await until(
     "kitchen has the variable",
     async () => {
-      const asked = { variable: "mode", stale: true };
-      const read = await kitchen.call("variable.get", asked).catch(no);
-      return read?.found?.value === "kept";
+      const args = { variable: "mode", stale: true };
+      const reply = await kitchen.call("variable.get", args).catch(returnFalse);
+      return reply?.found?.value === "kept";
     },
     TIMEOUT_MS,
   );
@@ -119,8 +127,8 @@ test("without a quorum, settings are queued, and the panel forces a recovery", a
   const { page, close } = await open(browser, kitchen.panel);
   page.setDefaultTimeout(TIMEOUT_MS);
   await go(page, "#/settings?tab=developer");
-  const lost = page.getByRole("region", { name: "Forced recovery" });
-  await lost
+  const recoveryCard = page.getByRole("region", { name: "Forced recovery" });
+  await recoveryCard
     .getByText(
       "Lost: changes that studio acknowledged while this node was offline.",
     )
@@ -128,7 +136,7 @@ test("without a quorum, settings are queued, and the panel forces a recovery", a
   await queueAndWithdraw(page);
   await go(page, "#/settings?tab=developer");
   const status = await kitchen.call("status.get");
-  await lost.getByRole("button", { name: "Force recovery…" }).click();
+  await recoveryCard.getByRole("button", { name: "Force recovery…" }).click();
   await page
     .getByLabel(`Type ${status.cluster_name} to confirm`)
     .fill(status.cluster_name);
@@ -142,8 +150,10 @@ test("without a quorum, settings are queued, and the panel forces a recovery", a
     .getByText("Consensus: healthy")
     .waitFor({ timeout: TIMEOUT_MS });
 
-  const { found } = await kitchen.call("variable.get", { variable: "mode" });
-  assert.equal(found.value, "kept");
+  const { found: variable } = await kitchen.call("variable.get", {
+    variable: "mode",
+  });
+  assert.equal(variable.value, "kept");
   await close();
 });
 
@@ -161,6 +171,6 @@ async function queueAndWithdraw(page) {
 }
 
 /** Treats an error as "not yet". */
-function no() {
+function returnFalse() {
   return false;
 }

@@ -1,5 +1,5 @@
-// Data on real nodes, by the panel alone: a folder goes in, a deleted file comes back the next day, and a
-// new cluster continues from an export.
+// Tests data on real nodes through the panel: a folder is imported, a deleted file is restored the
+// next day, and a new cluster continues from an export.
 
 import assert from "node:assert/strict";
 import {
@@ -21,15 +21,15 @@ import { until } from "./support/webdriver.mjs";
 
 const TIMEOUT_MS = 60_000;
 const home = mkdtempSync(join(tmpdir(), "covey-data-"));
-const inHome = (path) => join(home, path);
-const first = new Cluster({
+const resolvePath = (path) => join(home, path);
+const firstCluster = new Cluster({
   LD_PRELOAD: "/usr/$LIB/faketime/libfaketimeMT.so.1",
-  FAKETIME_TIMESTAMP_FILE: inHome("clock"),
+  FAKETIME_TIMESTAMP_FILE: resolvePath("clock"),
   FAKETIME_DONT_FAKE_MONOTONIC: "1",
   FAKETIME_NO_CACHE: "1",
   NO_FAKE_STAT: "1",
 });
-const second = new Cluster();
+const secondCluster = new Cluster();
 let browser;
 
 before(async () => {
@@ -38,16 +38,16 @@ before(async () => {
 
 after(async () => {
   await browser?.close();
-  await Promise.all([first.end(), second.end()]);
+  await Promise.all([firstCluster.end(), secondCluster.end()]);
   rmSync(home, { recursive: true, force: true });
 });
 
 test("deleted file comes back the next day, and a new cluster continues from an export", async () => {
   setClock("+0");
-  mkdirSync(inHome("my-notes"));
-  writeFileSync(inHome("my-notes/todo.txt"), "milk");
-  writeFileSync(inHome("my-notes/diary.txt"), "Monday");
-  const studio = await first.start("studio");
+  mkdirSync(resolvePath("my-notes"));
+  writeFileSync(resolvePath("my-notes/todo.txt"), "milk");
+  writeFileSync(resolvePath("my-notes/diary.txt"), "Monday");
+  const studio = await firstCluster.start("studio");
   const { page, faults } = await open(browser, studio.panel);
   page.setDefaultTimeout(TIMEOUT_MS);
 
@@ -58,14 +58,18 @@ test("deleted file comes back the next day, and a new cluster continues from an 
   await form.getByLabel("Name", { exact: true }).fill("notes");
   await form
     .getByLabel("Command")
-    .fill(`sh -c 'ln -sfn "$COVEY_DATA" ${inHome("live")}; exec sleep 900'`);
+    .fill(
+      `sh -c 'ln -sfn "$COVEY_DATA" ${resolvePath("live")}; exec sleep 900'`,
+    );
   await form.getByLabel("Keep the files").check();
-  await form.getByLabel("Begin with the files of").fill(inHome("my-notes"));
+  await form
+    .getByLabel("Begin with the files of")
+    .fill(resolvePath("my-notes"));
   await form.getByRole("button", { name: "Start notes" }).click();
-  await has("todo.txt", "milk");
+  await waitForFile("todo.txt", "milk");
 
-  rmSync(inHome("live/todo.txt"));
-  writeFileSync(inHome("live/diary.txt"), "Monday, Tuesday");
+  rmSync(resolvePath("live/todo.txt"));
+  writeFileSync(resolvePath("live/diary.txt"), "Monday, Tuesday");
   await go(page, "#/agents/notes?tab=data");
   await page.locator("[data-status=earlier]").first().waitFor();
   setClock("+24h");
@@ -75,49 +79,55 @@ test("deleted file comes back the next day, and a new cluster continues from an 
     .getByRole("button", { name: "Restore…" })
     .click();
   await page.getByRole("button", { name: "Restore this path" }).click();
-  await has("todo.txt", "milk");
-  await has("diary.txt", "Monday, Tuesday");
+  await waitForFile("todo.txt", "milk");
+  await waitForFile("diary.txt", "Monday, Tuesday");
 
   await page.getByRole("cell", { name: "Newest restored" }).waitFor();
   await page.getByLabel("Open the snapshot").last().click();
   await page.getByRole("button", { name: "Download all…" }).click();
   await submit(page, "Download", "old-notes");
-  assert.equal(readFileSync(inHome("old-notes/diary.txt"), "utf8"), "Monday");
+  assert.equal(
+    readFileSync(resolvePath("old-notes/diary.txt"), "utf8"),
+    "Monday",
+  );
   await page.getByRole("button", { name: "Export…" }).click();
   await submit(page, "Export", "backup");
   await page.getByRole("button", { name: "Put a folder…" }).click();
   await submit(page, "Replace the files", "old-notes");
-  await has("diary.txt", "Monday");
+  await waitForFile("diary.txt", "Monday");
   assert.deepEqual(faults, []);
 
   await page.close();
-  await first.end();
-  const attic = await second.start("attic");
-  const next = await open(browser, attic.panel);
-  next.page.setDefaultTimeout(TIMEOUT_MS);
-  await go(next.page, "#/agents");
-  await next.page.getByRole("button", { name: "Import an export…" }).click();
-  await submit(next.page, "Import", "backup");
-  await has("todo.txt", "milk");
-  await has("diary.txt", "Monday, Tuesday");
-  assert.deepEqual(next.faults, []);
+  await firstCluster.end();
+  const attic = await secondCluster.start("attic");
+  const atticWindow = await open(browser, attic.panel);
+  atticWindow.page.setDefaultTimeout(TIMEOUT_MS);
+  await go(atticWindow.page, "#/agents");
+  await atticWindow.page
+    .getByRole("button", { name: "Import an export…" })
+    .click();
+  await submit(atticWindow.page, "Import", "backup");
+  await waitForFile("todo.txt", "milk");
+  await waitForFile("diary.txt", "Monday, Tuesday");
+  assert.deepEqual(atticWindow.faults, []);
 });
 
 /** Waits until the folder of the running program has a file with this text. */
-function has(file, text) {
-  const read = () => readFileSync(inHome(`live/${file}`), "utf8") === text;
-  return until(`${file} reads ${text}`, read, TIMEOUT_MS);
+function waitForFile(file, text) {
+  const hasText = () =>
+    readFileSync(resolvePath(`live/${file}`), "utf8") === text;
+  return until(`${file} reads ${text}`, hasText, TIMEOUT_MS);
 }
 
 /** Enters a folder in the open dialog, and waits until the action is done. */
 async function submit(page, action, folder) {
   const dialog = page.getByRole("dialog");
-  await dialog.getByLabel("Folder on").fill(inHome(folder));
+  await dialog.getByLabel("Folder on").fill(resolvePath(folder));
   await dialog.getByRole("button", { name: action, exact: true }).click();
   await dialog.waitFor({ state: "detached" });
 }
 
 function setClock(offset) {
-  writeFileSync(inHome("clock.new"), offset);
-  renameSync(inHome("clock.new"), inHome("clock"));
+  writeFileSync(resolvePath("clock.new"), offset);
+  renameSync(resolvePath("clock.new"), resolvePath("clock"));
 }

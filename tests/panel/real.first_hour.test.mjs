@@ -1,5 +1,5 @@
-// The first hour with two computers, in clicks: pair, start the web service of the README, open its
-// page, lose the computer it runs on.
+// Counts the clicks of the first hour with two computers. The user pairs them, starts the web
+// service of the README, opens its page, and loses the computer that runs it.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -9,11 +9,11 @@ import { launch, open } from "./support/browser.mjs";
 import { Cluster } from "./support/cluster.mjs";
 
 const README = new URL("../../README.md", import.meta.url);
-/** Timeout, with room for a busy machine. */
+/** This timeout leaves room for a busy machine. */
 const TIMEOUT_MS = 30_000;
 /** Maximum time until the other computer serves the page. */
-const ANSWER_MS = 5_000;
-const MOST_CLICKS = 5;
+const FAILOVER_TIMEOUT_MS = 5_000;
+const MAX_CLICKS = 5;
 
 test("five clicks lead to a web service that survives the loss of its computer", async (t) => {
   const cluster = new Cluster();
@@ -32,38 +32,38 @@ test("five clicks lead to a web service that survives the loss of its computer",
     clicks += 1;
     await target.click();
   };
-  const button = (name) => page.getByRole("button", { name }).first();
+  const findButton = (name) => page.getByRole("button", { name }).first();
   const [, program] = /```python\n([^]*?)```/.exec(
     readFileSync(README, "utf8"),
   );
 
-  await click(button("Ask to join studio"));
+  await click(findButton("Ask to join studio"));
   await click(host.getByRole("button", { name: "Accept kitchen" }));
   await page.getByRole("row", { name: /studio/ }).waitFor();
-  await click(button("Web service"));
+  await click(findButton("Web service"));
   await page.getByLabel("Files", { exact: true }).setInputFiles({
     name: "hello.py",
     mimeType: "text/x-python",
     buffer: Buffer.from(program),
   });
-  await click(button("Start hello"));
-  const runs = (where) =>
+  await click(findButton("Start hello"));
+  const waitUntilRunning = (nodeName) =>
     page
-      .locator("main .state", { hasText: new RegExp(`Running.*${where}`) })
+      .locator("main .state", { hasText: new RegExp(`Running.*${nodeName}`) })
       .waitFor();
-  await runs("");
+  await waitUntilRunning("");
   // The service may run there already. Losing the founder is the worst case.
   await studio.call("agent.move", { name: "hello", to: studio.id });
-  await runs("studio");
-  const opened = page.context().waitForEvent("page");
+  await waitUntilRunning("studio");
+  const newTab = page.context().waitForEvent("page");
   await click(page.getByRole("button", { name: "Open", exact: true }));
-  const tab = await opened;
+  const tab = await newTab;
   await tab.getByText("Hello from").waitFor();
 
   await studio.kill();
 
-  const answer = await tab.reload({ timeout: ANSWER_MS });
-  assert.equal(answer.status(), 200);
+  const response = await tab.reload({ timeout: FAILOVER_TIMEOUT_MS });
+  assert.equal(response.status(), 200);
   await tab.getByText("Hello from").waitFor();
-  assert.ok(clicks <= MOST_CLICKS, `${clicks} clicks`);
+  assert.ok(clicks <= MAX_CLICKS, `${clicks} clicks`);
 });

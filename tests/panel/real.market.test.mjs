@@ -1,19 +1,24 @@
-// A market on a real cluster of three, from the panel alone: credits, one auction of each kind to its
-// settlement by bids from panels and from agents, and one ledger on all nodes.
+// Tests a market of three real nodes through the panel. Users and agents bid in one auction of each
+// kind, and all nodes end with the same ledger.
 
 import assert from "node:assert/strict";
 
-import { go, seriousFaults } from "./support/harness.mjs";
-import { cellsOf, TIMEOUT_MS, startAgents, story } from "./support/three.mjs";
+import { go, findSeriousFaults } from "./support/harness.mjs";
+import {
+  readCells,
+  TIMEOUT_MS,
+  startAgents,
+  setUpStory,
+} from "./support/three.mjs";
 import { until } from "./support/webdriver.mjs";
 
-const { three, step, screenshot } = story("market");
-const LONG = { "Duration (s)": 600 };
+const { three, step, takeScreenshot } = setUpStory("market");
+const LONG_DURATION = { "Duration (s)": 600 };
 
 const sheetOf = ({ page }) => page.getByRole("complementary");
 
 /** Opens an auction in one window, and selects it in all windows. */
-async function openAuction({ page }, lot, kind, options, more = () => {}) {
+async function openAuction({ page }, lot, kind, options, fillMore = () => {}) {
   await go(page, "#/auctions");
   await page.getByRole("button", { name: "Start an auction" }).click();
   const dialog = page.getByRole("dialog", { name: "Start an auction" });
@@ -21,7 +26,7 @@ async function openAuction({ page }, lot, kind, options, more = () => {}) {
   await dialog.getByLabel("Type").selectOption(kind);
   for (const [label, value] of Object.entries(options))
     await dialog.getByLabel(label, { exact: true }).fill(String(value));
-  await more(dialog);
+  await fillMore(dialog);
   await dialog.getByRole("button", { name: "Start auction" }).click();
   await dialog.waitFor({ state: "detached" });
   for (const window of three.windows) {
@@ -39,7 +44,7 @@ async function bid(window, label, amount, button) {
 }
 
 /** Closes the auction that is selected in the seller's window. */
-async function close({ page }) {
+async function closeAuction({ page }) {
   await page.getByRole("button", { name: "Close now…" }).click();
   await page.getByRole("button", { name: /^Close auction \d+$/ }).click();
 }
@@ -50,27 +55,27 @@ async function assertOutcome(outcome, flows) {
     const sheet = sheetOf(window);
     await sheet.getByText(outcome, { exact: true }).waitFor();
     const table = sheet.getByRole("table", { name: "Payments" });
-    const [payment, ...rest] = await cellsOf(table);
-    assert.deepEqual([payment, ...inOrder(rest)], flows, window.name);
+    const [payment, ...refunds] = await readCells(table);
+    assert.deepEqual([payment, ...sortRefunds(refunds)], flows, window.name);
   }
 }
 
 /** Sorts refunds, whose order is unspecified. */
-const inOrder = (flows) =>
-  flows.toSorted(([, one], [, other]) => one.localeCompare(other));
+const sortRefunds = (flows) =>
+  flows.toSorted(([, a], [, b]) => a.localeCompare(b));
 
 /** Waits until all windows show this number of unrevealed bids. */
-async function sealed(bids) {
+async function waitForSealedBids(bids) {
   for (const window of three.windows)
     await sheetOf(window).getByText(`${bids}, 0 revealed.`).waitFor();
 }
 
 step("bidders of two runtimes run", async ([studio, kitchen]) => {
   await startAgents(studio.page, {
-    ...{ template: "Bidder", name: "one", can: "render" },
+    ...{ template: "Bidder", name: "one", capabilities: "render" },
   });
   await startAgents(kitchen.page, {
-    ...{ template: "Program", name: "two", can: "render" },
+    ...{ template: "Program", name: "two", capabilities: "render" },
     ...{ command: "python3 agent.py --budget 200" },
     ...{ example: "bidder/agent.py" },
   });
@@ -80,9 +85,9 @@ step("credits are issued to accounts by name", async ([studio]) => {
   const { page } = studio;
   await go(page, "#/auctions?view=ledger");
   await page.getByText("No credits yet").waitFor();
-  await screenshot(page, "ledger-none");
-  const to = page.getByLabel("Account", { exact: true });
-  await to.fill("cellar");
+  await takeScreenshot(page, "ledger-none");
+  const accountField = page.getByLabel("Account", { exact: true });
+  await accountField.fill("cellar");
   await page.getByText("Name not found, or not unique.").waitFor();
   for (const [name, credits] of [
     ["kitchen", 500],
@@ -90,7 +95,7 @@ step("credits are issued to accounts by name", async ([studio]) => {
     ["one", 300],
     ["two", 200],
   ]) {
-    await to.fill(name);
+    await accountField.fill(name);
     await page.getByLabel("Amount", { exact: true }).fill(String(credits));
     await page.getByRole("button", { name: "Issue", exact: true }).click();
     await page.getByText(`${credits} credits issued to ${name}`).waitFor();
@@ -100,12 +105,12 @@ step("credits are issued to accounts by name", async ([studio]) => {
 step("highest open bid wins an English auction", async (windows) => {
   const [studio, kitchen, attic] = windows;
   await openAuction(studio, "an hour of a GPU", "english", {
-    ...{ ...LONG, "Increment (credits)": 5, "Reserve (credits)": 50 },
+    ...{ ...LONG_DURATION, "Increment (credits)": 5, "Reserve (credits)": 50 },
   });
-  await screenshot(kitchen.page, "english-new");
+  await takeScreenshot(kitchen.page, "english-new");
   await bid(kitchen, "Your bid", 50, "Bid");
   await sheetOf(attic).getByText("kitchen bid 50.").waitFor();
-  // More than the bidder has cannot be sent.
+  // A bid above the balance cannot be sent.
   await sheetOf(attic).getByLabel("Your bid").fill("401");
   await sheetOf(attic)
     .locator('[title="You have 400 credits."][aria-disabled="true"]')
@@ -115,50 +120,50 @@ step("highest open bid wins an English auction", async (windows) => {
   await bid(kitchen, "Your bid", 70, "Bid");
   for (const window of windows)
     await sheetOf(window).getByText("kitchen bid 70.").waitFor();
-  await screenshot(attic.page, "english");
-  await screenshot(studio.page, "english-seller");
-  await close(studio);
+  await takeScreenshot(attic.page, "english");
+  await takeScreenshot(studio.page, "english-seller");
+  await closeAuction(studio);
   await assertOutcome("kitchen won with a bid of 70 and pays 70 to studio.", [
     ["Payment", "kitchen", "studio", "70"],
   ]);
-  await screenshot(studio.page, "english-over");
+  await takeScreenshot(studio.page, "english-over");
 });
 
 step(
   "first buyer in a Dutch auction pays the current price",
   async ([, kitchen, attic]) => {
     await openAuction(kitchen, "a rack", "dutch", {
-      ...{ ...LONG, "Start (credits)": 100, "Floor (credits)": 60 },
+      ...{ ...LONG_DURATION, "Start (credits)": 100, "Floor (credits)": 60 },
       ...{ "Step (credits)": 10, "Interval (ms)": 1000 },
     });
-    await screenshot(attic.page, "dutch");
+    await takeScreenshot(attic.page, "dutch");
     await sheetOf(attic).getByText("floor price reached").waitFor();
     await bid(attic, "Maximum price", 65, "Buy");
     await assertOutcome("attic won with a bid of 60 and pays 60 to kitchen.", [
       ["Payment", "attic", "kitchen", "60"],
     ]);
-    await screenshot(attic.page, "dutch-over");
+    await takeScreenshot(attic.page, "dutch-over");
   },
 );
 
 step(
-  "highest sealed bid pays itself in a first price auction",
+  "highest sealed bid sets the price in a first price auction",
   async (windows) => {
     const [studio, kitchen, attic] = windows;
     await openAuction(studio, "a domain", "first_price", {
-      ...{ ...LONG, "Reserve (credits)": 20 },
+      ...{ ...LONG_DURATION, "Reserve (credits)": 20 },
     });
     await bid(kitchen, "Your bid", 80, "Send sealed bid");
-    await sealed("1 bid");
+    await waitForSealedBids("1 bid");
     await bid(attic, "Your bid", 90, "Send sealed bid");
-    await sealed("2 bids");
-    await screenshot(studio.page, "first-price-sealed");
-    await close(studio);
+    await waitForSealedBids("2 bids");
+    await takeScreenshot(studio.page, "first-price-sealed");
+    await closeAuction(studio);
     await assertOutcome("attic won with a bid of 90 and pays 90 to studio.", [
       ["Payment", "attic", "studio", "90"],
       ["Refund", "kitchen", "kitchen", "49"],
     ]);
-    await screenshot(studio.page, "first-price-over");
+    await takeScreenshot(studio.page, "first-price-over");
   },
 );
 
@@ -181,27 +186,27 @@ step(
       await page.getByRole("button", { name: "Send" }).click();
       await page.getByText(/^value answered by \w+ in/).waitFor();
     }
-    const options = { ...LONG, "Reserve (credits)": 20 };
+    const options = { ...LONG_DURATION, "Reserve (credits)": 20 };
     await openAuction(studio, lot, "vickrey", options, async (dialog) => {
       await dialog.getByLabel("Capability").fill("render");
       await dialog.getByLabel("Invite these agents to bid").check();
-      await screenshot(studio.page, "create");
+      await takeScreenshot(studio.page, "create");
     });
-    await sealed("2 bids");
-    await screenshot(attic.page, "vickrey-sealed");
-    await close(studio);
+    await waitForSealedBids("2 bids");
+    await takeScreenshot(attic.page, "vickrey-sealed");
+    await closeAuction(studio);
     await assertOutcome("one won with a bid of 70 and pays 55 to studio.", [
       ["Payment", "one", "studio", "55"],
       ["Refund", "one", "one", "15"],
       ["Refund", "two", "two", "20"],
     ]);
-    await screenshot(attic.page, "vickrey-over");
-    assert.deepEqual(await seriousFaults(attic.page), []);
+    await takeScreenshot(attic.page, "vickrey-over");
+    assert.deepEqual(await findSeriousFaults(attic.page), []);
   },
 );
 
-step("all windows have one ledger, and it is right", async (windows) => {
-  const expected = {
+step("all windows show the same correct ledger", async (windows) => {
+  const expectedBalances = {
     "Issued credits": "-1,400 0",
     ...{ Escrow: "0 0", studio: "215 0", kitchen: "490 0", attic: "250 0" },
     ...{ one: "245 0", two: "200 0" },
@@ -210,26 +215,29 @@ step("all windows have one ledger, and it is right", async (windows) => {
     await go(page, "#/auctions?view=ledger");
     const accounts = page.getByRole("grid", { name: "Accounts" });
     await accounts.waitFor();
-    const rows = await cellsOf(accounts);
+    const rows = await readCells(accounts);
     assert.deepEqual(
       Object.fromEntries(
-        rows.map(([who, , balance, held]) => [who, `${balance} ${held}`]),
+        rows.map(([account, , balance, held]) => [
+          account,
+          `${balance} ${held}`,
+        ]),
       ),
-      expected,
+      expectedBalances,
       name,
     );
   }
   const [{ page }] = windows;
-  await screenshot(page, "ledger");
+  await takeScreenshot(page, "ledger");
   await page.getByRole("row", { name: /^kitchen/ }).click();
   const statement = page.getByRole("table", { name: "Statement" });
   await until(
     "statement explains the balance",
-    async () => (await cellsOf(statement)).at(0)?.at(-1) === "490",
+    async () => (await readCells(statement)).at(0)?.at(-1) === "490",
     TIMEOUT_MS,
   );
-  await screenshot(page, "statement");
-  assert.deepEqual(await seriousFaults(page), []);
-  // One bid was more than its bidder has, and was refused.
+  await takeScreenshot(page, "statement");
+  assert.deepEqual(await findSeriousFaults(page), []);
+  // One bid exceeded the balance of its bidder, and was rejected.
   three.assertNoFaults(/status of 409/);
 });

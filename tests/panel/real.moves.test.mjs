@@ -1,5 +1,5 @@
-// Rebalance on real nodes: one window starts a plan, and the window of another node follows and
-// ends it.
+// Tests a rebalance on real nodes. One window starts a plan, and the window of another node follows
+// and ends it.
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
@@ -36,49 +36,57 @@ test("agents of a full node move to one that joined, as planned in the panel", a
   const kitchen = await cluster.start("kitchen");
   const { link } = await studio.call("invite.create", { role: "admin" });
   await kitchen.call("cluster.join", { link });
-  const held = async (node) => {
+  const countAgents = async (node) => {
     const nodes = await studio.call("node.list");
     return nodes.find(({ id }) => id === node.id)?.agents;
   };
   await until(
-    "kitchen is there and has nothing",
-    async () => (await held(kitchen)) === 0 && (await held(studio)) === AGENTS,
+    "kitchen has joined, and runs no agent",
+    async () =>
+      (await countAgents(kitchen)) === 0 &&
+      (await countAgents(studio)) === AGENTS,
     TIMEOUT_MS,
   );
 
-  const first = await open(browser, studio.panel);
-  const second = await open(browser, kitchen.panel);
+  const studioWindow = await open(browser, studio.panel);
+  const kitchenWindow = await open(browser, kitchen.panel);
   const paneOf = ({ page }) =>
     page.getByRole("complementary", { name: "Cluster Rebalance" });
-  for (const { page } of [first, second])
+  for (const { page } of [studioWindow, kitchenWindow])
     await go(page, "#/computers?show=rebalance");
-  const pane = paneOf(first);
+  const pane = paneOf(studioWindow);
   await pane.getByText("4 agents would move").waitFor();
   await pane.getByText(/studio has 8 agents, kitchen has 0/).waitFor();
   await pane.getByLabel("Rate").selectOption({ label: "1 per minute" });
   await pane.getByRole("button", { name: "Start…" }).click();
-  await first.page.getByRole("button", { name: "Move 4 agents" }).click();
+  await studioWindow.page
+    .getByRole("button", { name: "Move 4 agents" })
+    .click();
 
-  await paneOf(second).getByText("1 of 4 moved").waitFor();
+  await paneOf(kitchenWindow).getByText("1 of 4 moved").waitFor();
   await pane.getByText("1 of 4 moved").waitFor();
-  await paneOf(second).getByRole("button", { name: "Pause" }).click();
+  await paneOf(kitchenWindow).getByRole("button", { name: "Pause" }).click();
   await pane.getByText("Paused", { exact: true }).waitFor();
   await pane.getByRole("button", { name: "Resume" }).click();
-  await paneOf(second).getByText("Running", { exact: true }).waitFor();
-  await paneOf(second).getByRole("button", { name: "End…" }).click();
-  await second.page.getByRole("button", { name: "End rebalance" }).click();
+  await paneOf(kitchenWindow).getByText("Running", { exact: true }).waitFor();
+  await paneOf(kitchenWindow).getByRole("button", { name: "End…" }).click();
+  await kitchenWindow.page
+    .getByRole("button", { name: "End rebalance" })
+    .click();
   await pane.getByText("Ended early").waitFor();
   await pane.getByText("3 not started", { exact: true }).waitFor();
 
   await pane.getByText("3 agents would move").waitFor();
   await pane.getByLabel("Rate").selectOption({ label: "2 per second" });
   await pane.getByRole("button", { name: "Start…" }).click();
-  await first.page.getByRole("button", { name: "Move 3 agents" }).click();
-  for (const window of [first, second]) {
+  await studioWindow.page
+    .getByRole("button", { name: "Move 3 agents" })
+    .click();
+  for (const window of [studioWindow, kitchenWindow]) {
     await paneOf(window).getByText("Finished").waitFor();
     await paneOf(window).getByText("3 of 3 moved").waitFor();
     await paneOf(window).getByText("Already balanced").waitFor();
     assert.deepEqual(window.faults, []);
   }
-  assert.equal(await held(kitchen), AGENTS / 2);
+  assert.equal(await countAgents(kitchen), AGENTS / 2);
 });

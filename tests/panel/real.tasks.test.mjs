@@ -1,48 +1,48 @@
-// Tasks on a real cluster of three, from the panel alone: a hundred of them spread over workers.
+// Submits a hundred tasks through the panel, which spread over the workers of three real nodes.
 
 import assert from "node:assert/strict";
 
-import { go, seriousFaults } from "./support/harness.mjs";
+import { go, findSeriousFaults } from "./support/harness.mjs";
 import {
-  cellsOf,
+  readCells,
   namesOf,
   TIMEOUT_MS,
   startAgents,
-  story,
+  setUpStory,
 } from "./support/three.mjs";
 import { until } from "./support/webdriver.mjs";
 
 const TASKS = 100;
 const WORKERS = namesOf("worker", 6);
-const { three, step, screenshot } = story("tasks");
+const { three, step, takeScreenshot } = setUpStory("tasks");
 
 const spreadOf = ({ page }) =>
   page.getByRole("region", { name: "Task distribution" });
 
 /** Returns the number of tasks of each node, as a window shows it. */
-async function byNode(window) {
+async function readTasksByNode(window) {
   const spread = spreadOf(window);
   const names = await spread.getByRole("term").allInnerTexts();
   const counts = await spread.getByRole("definition").allInnerTexts();
   return Object.fromEntries(
-    names.map((name, at) => [name, Number(counts[at])]),
+    names.map((name, index) => [name, Number(counts[index])]),
   );
 }
 
 /** Returns the assigned and finished tasks of each agent, as a window shows them. */
-async function byAgent(window) {
-  const rows = await cellsOf(spreadOf(window).getByRole("table"));
+async function readTasksByAgent(window) {
+  const rows = await readCells(spreadOf(window).getByRole("table"));
   return rows.map(([agent, node, given, , , done]) => ({
     ...{ agent, node, given: Number(given), done: Number(done) },
   }));
 }
 
-const sum = (numbers) => numbers.reduce((all, one) => all + one, 0);
+const sum = (numbers) => numbers.reduce((total, number) => total + number, 0);
 
 step("workers in Python run on three nodes", async ([{ page }]) => {
   await startAgents(page, {
     ...{ template: "Program", name: "worker", copies: WORKERS.length },
-    ...{ command: "python3 agent.py effects 0.3", can: "work" },
+    ...{ command: "python3 agent.py effects 0.3", capabilities: "work" },
     ...{ example: "worker/agent.py" },
   });
 });
@@ -50,7 +50,7 @@ step("workers in Python run on three nodes", async ([{ page }]) => {
 step("a hundred tasks spread over all nodes, and end", async (windows) => {
   const [{ page }] = windows;
   for (const window of windows) await go(window.page, "#/load?tab=tasks");
-  await screenshot(page, "none");
+  await takeScreenshot(page, "none");
   await page.getByLabel("Capabilities").fill("work");
   await page.getByLabel("Parameters").fill('{"page": {n}}');
   await page.getByLabel("Number of tasks").fill(String(TASKS));
@@ -59,34 +59,39 @@ step("a hundred tasks spread over all nodes, and end", async (windows) => {
 
   await page.getByText(/^work: \d+ running, \d+ queued\./).waitFor();
   await page.locator('tr[data-state="running"]').first().waitFor();
-  await screenshot(page, "running", page.getByText("By node", { exact: true }));
+  await takeScreenshot(
+    page,
+    "running",
+    page.getByText("By node", { exact: true }),
+  );
   await page
     .locator('tr[data-state="done"]')
     .nth(TASKS - 1)
     .waitFor();
   await page.getByText("All tasks have ended").waitFor();
-  await screenshot(page, "done", spreadOf({ page }));
-  assert.deepEqual(await seriousFaults(page), []);
+  await takeScreenshot(page, "done", spreadOf({ page }));
+  assert.deepEqual(await findSeriousFaults(page), []);
 });
 
 step(
-  "each window shows the same spread, and each node did some",
+  "each window shows the same spread, and each node ran tasks",
   async (windows) => {
-    const shown = [];
+    const spreads = [];
     for (const window of windows) {
       await until(
         `${window.name} shows all tasks as done`,
         async () =>
-          sum((await byAgent(window)).map(({ done }) => done)) === TASKS,
+          sum((await readTasksByAgent(window)).map(({ done }) => done)) ===
+          TASKS,
         TIMEOUT_MS,
       );
-      shown.push({
-        nodes: await byNode(window),
-        agents: await byAgent(window),
+      spreads.push({
+        nodes: await readTasksByNode(window),
+        agents: await readTasksByAgent(window),
       });
     }
-    const [{ nodes, agents }] = shown;
-    for (const other of shown) assert.deepEqual(other, shown[0]);
+    const [{ nodes, agents }] = spreads;
+    for (const spread of spreads) assert.deepEqual(spread, spreads[0]);
     assert.deepEqual(Object.keys(nodes).toSorted(), [
       "attic",
       "kitchen",
@@ -98,18 +103,20 @@ step(
       WORKERS,
     );
     for (const [node, tasks] of Object.entries(nodes)) {
-      const own = agents.filter((agent) => agent.node === node);
-      assert.equal(sum(own.map(({ given }) => given)), tasks, node);
+      const nodeAgents = agents.filter((agent) => agent.node === node);
+      assert.equal(sum(nodeAgents.map(({ given }) => given)), tasks, node);
     }
   },
 );
 
 step("each task was done with its own number", async ([, { page }]) => {
-  const rows = await cellsOf(page.getByRole("table", { name: "Recent tasks" }));
+  const rows = await readCells(
+    page.getByRole("table", { name: "Recent tasks" }),
+  );
   const answers = rows.map((cells) => JSON.parse(cells[7]));
   assert.deepEqual(
     answers.map(({ did }) => did.page).toSorted((a, b) => a - b),
-    Array.from({ length: TASKS }, (_, at) => at + 1),
+    Array.from({ length: TASKS }, (_, index) => index + 1),
   );
   assert.ok(answers.every(({ agent }) => WORKERS.includes(agent)));
   three.assertNoFaults();

@@ -1,6 +1,6 @@
-// The main path on three real nodes: join, start, call, crash, and loss of a node. The panel must
-// paint each event, in its lists and on its map, once its node knows of it. The delays are printed
-// here, and bounded by `cargo xtask bench panel`.
+// Tests the main path on three real nodes: join, start, call, crash, and loss of a node. The panel
+// must paint each event, in its lists and on its map, once its node knows of it. This test prints
+// the delays, and `cargo xtask bench panel` bounds them.
 
 import assert from "node:assert/strict";
 import { mkdirSync, statSync } from "node:fs";
@@ -8,37 +8,37 @@ import { after, before, describe, test } from "node:test";
 
 import { launch, open } from "./support/browser.mjs";
 import { Cluster } from "./support/cluster.mjs";
-import { go, seriousFaults } from "./support/harness.mjs";
-import { listPaints, mapPaints } from "./support/paint.mjs";
+import { go, findSeriousFaults } from "./support/harness.mjs";
+import { waitForListPaint, watchMapPaint } from "./support/paint.mjs";
 import { PROGRAM } from "./support/program.mjs";
 import { until } from "./support/webdriver.mjs";
 
-/** Starts, crashes and calls that are timed, and losses of a node. */
+/** The test times this many starts, crashes and calls, and this many losses of a node. */
 const SAMPLES = 10;
 const LOSSES = 3;
-/** Minimum numbers of pixels in the exact colour of a dot, the rim of a node, and a node. */
-const DOT = 8;
-const RIM = 40;
-const NODE = 400;
+/** A dot, the rim of a node, and a node have at least this many pixels of their exact colour. */
+const DOT_PIXELS = 8;
+const RIM_PIXELS = 40;
+const NODE_PIXELS = 400;
 /** Two readings of one machine's clock differ by this at most. */
-const CLOCK_MS = 5;
-/** Timeout, with room for a busy machine. */
+const CLOCK_TOLERANCE_MS = 5;
+/** This timeout leaves room for a busy machine. */
 const TIMEOUT_MS = 30_000;
 const OUT = new URL("out/", import.meta.url).pathname;
 const SCREENSHOT = new URL("../../docs/panel.png", import.meta.url).pathname;
 const SCREENSHOT_MAX_SIZE = 200_000;
 
-/** Event, row and dot that show the start of an agent. */
-const START = (name) => ({
-  fits: ({ fact }) => fact.kind === "agent_started" && fact.name === name,
+/** Returns the event, the row and the dot that show the start of an agent. */
+const describeStart = (name) => ({
+  matches: ({ fact }) => fact.kind === "agent_started" && fact.name === name,
   row: {
     selector: "[role=row]",
     pattern: new RegExp(`${name}\\b.*Running`),
   },
-  dots: { colors: ["status-ok"], by: DOT },
+  dots: { colors: ["status-ok"], by: DOT_PIXELS },
 });
 
-function specOf(name, runtime, restart = {}) {
+function makeSpec(name, runtime, restart = {}) {
   return {
     name,
     runtime,
@@ -57,16 +57,16 @@ function specOf(name, runtime, restart = {}) {
 
 /** Returns the value at or below which `share` of the values lie. */
 function percentile(values, share) {
-  const sorted = values.toSorted((a, b) => a - b);
-  return sorted[Math.ceil(share * sorted.length) - 1];
+  const sortedValues = values.toSorted((a, b) => a - b);
+  return sortedValues[Math.ceil(share * sortedValues.length) - 1];
 }
 
 describe("three real nodes", { concurrency: false }, () => {
   const cluster = new Cluster();
-  let failed = false;
-  let browser, studio, kitchen, attic, page, faults, map, events;
-  const figures = new Map();
-  const counted = new Set();
+  let hasFailed = false;
+  let browser, studio, kitchen, attic, page, faults, map, waitForEvent;
+  const delays = new Map();
+  const seenStamps = new Set();
 
   before(async () => {
     browser = await launch();
@@ -77,7 +77,7 @@ describe("three real nodes", { concurrency: false }, () => {
     // Ripples and pulses have the colours of dots.
     map = await open(browser, studio.panel, { reducedMotion: "reduce" });
     await go(map.page, "#/computers?view=map");
-    events = await studio.watchEvents();
+    waitForEvent = await studio.watchEvents();
   });
 
   after(async () => {
@@ -91,14 +91,14 @@ describe("three real nodes", { concurrency: false }, () => {
    */
   function step(name, act) {
     test(name, { timeout: 4 * TIMEOUT_MS }, async (t) => {
-      if (failed) {
+      if (hasFailed) {
         t.skip("an earlier step failed");
         return;
       }
       try {
         await act(t);
       } catch (error) {
-        failed = true;
+        hasFailed = true;
         t.diagnostic(cluster.logs());
         mkdirSync(OUT, { recursive: true });
         await page?.screenshot({ path: `${OUT}real-failure.png` });
@@ -108,65 +108,67 @@ describe("three real nodes", { concurrency: false }, () => {
   }
 
   /** Records the delay from an event to its paint. */
-  function note(what, took) {
-    const all = figures.get(what) ?? [];
-    figures.set(what, [...all, took]);
+  function recordDelay(label, delayMs) {
+    const samples = delays.get(label) ?? [];
+    delays.set(label, [...samples, delayMs]);
   }
 
   /**
-   * Runs `act`, waits for the event that `fits`, and then until the list and the map have painted
+   * Runs `act`, waits for the event that `matches`, and then until list and map have painted
    * it. Nothing may be painted before the node knows of the event. A node knows its own events from
    * their stamp, and other events from when it pushes them. A repeated event is recorded late, and
    * carries the time of its occurrence.
    */
-  async function painted(what, { fits, act, row, dots }) {
-    const list = listPaints(page, row.selector, row.pattern);
-    const chart = await mapPaints(map.page, dots.colors, dots.by);
+  async function timePaint(label, { matches, act, row, dots }) {
+    const list = waitForListPaint(page, row.selector, row.pattern);
+    const chart = await watchMapPaint(map.page, dots.colors, dots.by);
     await act();
-    const fresh = (event) =>
-      fits(event) && !counted.has(JSON.stringify(event.stamp));
-    const { event, pushedAt } = await events(what, fresh);
-    counted.add(JSON.stringify(event.stamp));
-    const own = event.origin === studio.id;
-    const known = own ? (event.fact.since ?? event.stamp.wall) : pushedAt;
-    for (const [where, at] of [
+    const isNewMatch = (event) =>
+      matches(event) && !seenStamps.has(JSON.stringify(event.stamp));
+    const { event, pushedAt } = await waitForEvent(label, isNewMatch);
+    seenStamps.add(JSON.stringify(event.stamp));
+    const isOwnEvent = event.origin === studio.id;
+    const knownAt = isOwnEvent
+      ? (event.fact.since ?? event.stamp.wall)
+      : pushedAt;
+    for (const [view, paintedAt] of [
       ["list", await list],
       ["map", await chart.painted],
     ]) {
-      note(`${what}, ${where}`, at - known);
+      recordDelay(`${label}, ${view}`, paintedAt - knownAt);
       assert.ok(
-        !own || at > known - CLOCK_MS,
-        `${what} was guessed (${where})`,
+        !isOwnEvent || paintedAt > knownAt - CLOCK_TOLERANCE_MS,
+        `${label} was guessed (${view})`,
       );
     }
   }
 
-  /** The six digits and four words of the card on a page. */
-  async function code(of) {
-    const digits = await of.locator(".code .digits").innerText();
+  /** Returns the six digits and four words of the pairing code on a page. */
+  async function readCode(codePage) {
+    const digits = await codePage.locator(".code .digits").innerText();
     return {
       digits: digits.replaceAll(/\D/g, ""),
-      words: await of.locator(".code .words").innerText(),
+      words: await codePage.locator(".code .words").innerText(),
     };
   }
 
   /** Presses Accept and waits until the list and the map have the computer. */
   async function accept(node) {
-    // One more admin, so that the cluster can grow when this one is lost.
+    // A second admin lets the cluster grow after the loss of the first.
     const card = page.getByRole("region", {
       name: `${node.name} wants to join`,
     });
     await card.getByLabel("Role").selectOption("admin");
-    await painted("join", {
+    await timePaint("join", {
       act: () =>
         page.getByRole("button", { name: `Accept ${node.name}` }).click(),
-      fits: ({ fact }) =>
+      matches: ({ fact }) =>
         fact.kind === "member_admitted" && fact.node === node.id,
       row: {
         selector: "table[aria-label=Computers] tr",
         pattern: new RegExp(node.name),
       },
-      dots: { colors: ["map-node", "map-fill"], by: NODE },
+      dots: { colors: ["map-node", "map-fill"], by: NODE_PIXELS },
     });
     await card.waitFor({ state: "detached" });
   }
@@ -178,9 +180,9 @@ describe("three real nodes", { concurrency: false }, () => {
     await page.getByText(template, { exact: true }).click();
     await page.getByLabel("Name").fill(name);
     await fill();
-    await painted("start from the dialog", {
+    await timePaint("start from the dialog", {
       act: () => page.getByRole("button", { name: `Start ${name}` }).click(),
-      ...START(name),
+      ...describeStart(name),
       // The page of the agent opens.
       row: {
         selector: "header.agent",
@@ -190,7 +192,7 @@ describe("three real nodes", { concurrency: false }, () => {
   }
 
   /** Returns the name of the node on the agent's page. */
-  function placeOf() {
+  function readHostName() {
     return page.locator("main .state a").innerText();
   }
 
@@ -202,11 +204,11 @@ describe("three real nodes", { concurrency: false }, () => {
   }
 
   /** Kills a node, and waits until the page Computers shows the loss. */
-  function lose(node) {
-    return painted("loss", {
+  function killNode(node) {
+    return timePaint("loss", {
       act: () => node.kill(),
-      // Each node judges for itself, and its panel shows its own judgement.
-      fits: ({ fact, origin }) =>
+      // Each node detects the failure separately, and its panel shows the local result.
+      matches: ({ fact, origin }) =>
         fact.kind === "member_down" &&
         fact.node === node.id &&
         origin === studio.id,
@@ -214,7 +216,7 @@ describe("three real nodes", { concurrency: false }, () => {
         selector: "[role=row]",
         pattern: new RegExp(`${node.name}.*Unreachable`),
       },
-      dots: { colors: ["status-bad"], by: RIM },
+      dots: { colors: ["status-bad"], by: RIM_PIXELS },
     });
   }
 
@@ -222,8 +224,8 @@ describe("three real nodes", { concurrency: false }, () => {
    * Restarts a lost node, and waits until list and map show it, so that the next loss is
    * distinguishable.
    */
-  async function comeBack(node) {
-    const chart = await mapPaints(map.page, ["status-bad"], -RIM);
+  async function restartNode(node) {
+    const chart = await watchMapPaint(map.page, ["status-bad"], -RIM_PIXELS);
     await node.start();
     await go(page, "#/computers");
     await page
@@ -232,8 +234,8 @@ describe("three real nodes", { concurrency: false }, () => {
     await chart.painted;
   }
 
-  /** Each page, and an agent and a node on theirs. */
-  function pages() {
+  /** Returns the address of each page, and those of an agent and a node. */
+  function listPages() {
     return [
       "#/",
       "#/agents",
@@ -253,24 +255,24 @@ describe("three real nodes", { concurrency: false }, () => {
   });
 
   step(
-    "command line asks, both sides show one code, and a click lets it in",
+    "command line asks, both sides show one code, and a click admits the node",
     async () => {
-      const asked = kitchen.covey("node", "ask", "studio");
+      const commandOutput = kitchen.covey("node", "ask", "studio");
       await page.getByText("kitchen wants to join").waitFor();
-      const shown = await code(page);
+      const shownCode = await readCode(page);
       const { own_request: request } = await kitchen.call("pairing.get");
-      assert.equal(shown.digits, request.digits.replaceAll(/\D/g, ""));
+      assert.equal(shownCode.digits, request.digits.replaceAll(/\D/g, ""));
       for (const word of request.words)
-        assert.ok(shown.words.includes(word), word);
+        assert.ok(shownCode.words.includes(word), word);
       await accept(kitchen);
-      const output = await asked;
+      const output = await commandOutput;
       for (const word of request.words)
         assert.ok(output.includes(word), output);
     },
   );
 
   step(
-    "panel asks, both screens show one code, and a click lets it in",
+    "panel asks, both screens show one code, and a click admits the node",
     async () => {
       const other = await open(browser, attic.panel);
       await other.page
@@ -278,7 +280,7 @@ describe("three real nodes", { concurrency: false }, () => {
         .click();
       await page.getByText("attic wants to join").waitFor();
       await other.page.locator(".code").waitFor();
-      assert.deepEqual(await code(page), await code(other.page));
+      assert.deepEqual(await readCode(page), await readCode(other.page));
       await accept(attic);
       await other.page.getByRole("row", { name: /kitchen/ }).waitFor();
       assert.deepEqual(other.faults, []);
@@ -295,42 +297,44 @@ describe("three real nodes", { concurrency: false }, () => {
   step("built-in agent starts, is found, and answers", async () => {
     await startAgent("Echo", "echo");
     const [{ node }] = await attic.call("agent.list");
-    const place = [studio, kitchen, attic].find(({ id }) => id === node).name;
-    assert.equal(await placeOf(), place);
+    const hostName = [studio, kitchen, attic].find(
+      ({ id }) => id === node,
+    ).name;
+    assert.equal(await readHostName(), hostName);
     await send("echo", { word: "hello" });
-    await page.getByText(`answered by ${place} in`).waitFor();
+    await page.getByText(`answered by ${hostName} in`).waitFor();
     await page.locator("main pre", { hasText: '"hello"' }).waitFor();
   });
 
   step(
-    "program from the dialog runs where its labels say, and answers",
+    "program from the dialog runs on a node with its labels, and answers",
     async () => {
       await startAgent("Python", "greeter", async () => {
         await page.getByLabel("agent.py").fill(PROGRAM);
         await page.getByText("Placement", { exact: true }).click();
         await page.getByLabel("Required labels").fill("floor=upper");
       });
-      const place = await placeOf();
-      assert.ok(place === "kitchen" || place === "attic", place);
+      const hostName = await readHostName();
+      assert.ok(hostName === "kitchen" || hostName === "attic", hostName);
       for (let i = 1; i <= SAMPLES; i += 1) {
-        const shown = listPaints(
+        const paint = waitForListPaint(
           page,
           "main pre",
           new RegExp(`Hello, Ada ${i}\\b`),
         );
         await send("greet", { name: `Ada ${i}` });
-        const at = await shown;
-        const answered = await page.evaluate(
+        const paintedAt = await paint;
+        const answeredAt = await page.evaluate(
           () =>
             performance.timeOrigin +
             performance
               .getEntriesByType("resource")
               .findLast(({ name }) => name.endsWith("/agent.call")).responseEnd,
         );
-        note("call, console", at - answered);
-        assert.ok(at > answered, "the answer was guessed");
+        recordDelay("call, console", paintedAt - answeredAt);
+        assert.ok(paintedAt > answeredAt, "the answer was guessed");
       }
-      await page.getByText(`answered by ${place} in`).waitFor();
+      await page.getByText(`answered by ${hostName} in`).waitFor();
     },
   );
 
@@ -357,26 +361,26 @@ describe("three real nodes", { concurrency: false }, () => {
         const contents = Buffer.from(PROGRAM).toString("base64");
         const files = [{ path: "agent.py", contents }];
         const command = ["python3", "agent.py"];
-        const spec = specOf(
+        const spec = makeSpec(
           name,
           { kind: "program", stdio: "json_rpc", command, files },
           // The agent stays down long enough to be painted.
           { backoff_ms: 2_000 },
         );
-        await painted("start", {
+        await timePaint("start", {
           act: () => studio.call("agent.start", { spec, pin: studio.id }),
-          ...START(name),
+          ...describeStart(name),
         });
-        await painted("crash", {
+        await timePaint("crash", {
           act: () =>
             assert.rejects(studio.call("agent.call", { name, method: "fall" })),
-          fits: ({ fact }) =>
+          matches: ({ fact }) =>
             fact.kind === "agent_exited" && fact.name === name,
           row: {
             selector: "[role=row]",
             pattern: new RegExp(`${name}\\b.*Restarting`),
           },
-          dots: { colors: ["status-ok"], by: -DOT },
+          dots: { colors: ["status-ok"], by: -DOT_PIXELS },
         });
         await studio.call("agent.remove", { name });
         await page
@@ -389,13 +393,17 @@ describe("three real nodes", { concurrency: false }, () => {
   step("axe finds nothing serious on any page with live data", async () => {
     for (const theme of ["light", "dark"]) {
       await page.emulateMedia({ colorScheme: theme });
-      for (const hash of pages()) {
+      for (const hash of listPages()) {
         await go(page, hash);
         await page
           .locator(hash.includes("/agents/") ? "main .state" : "main h1")
           .first()
           .waitFor({ state: "attached" });
-        assert.deepEqual(await seriousFaults(page), [], `${hash} in ${theme}`);
+        assert.deepEqual(
+          await findSeriousFaults(page),
+          [],
+          `${hash} in ${theme}`,
+        );
       }
     }
     await page.emulateMedia({ colorScheme: "light" });
@@ -403,40 +411,40 @@ describe("three real nodes", { concurrency: false }, () => {
 
   step("node is killed, and its agent answers from another", async () => {
     await go(page, "#/agents/greeter");
-    const first = await placeOf();
-    const [lost, other] =
-      first === "kitchen" ? [kitchen, attic] : [attic, kitchen];
+    const firstHost = await readHostName();
+    const [lostNode, other] =
+      firstHost === "kitchen" ? [kitchen, attic] : [attic, kitchen];
     await go(page, "#/computers");
-    await lose(lost);
+    await killNode(lostNode);
     await go(page, "#/agents/greeter");
-    const moved = page.locator("main .state", {
+    const movedState = page.locator("main .state", {
       hasText: new RegExp(`Running.*${other.name}`),
     });
-    await moved.waitFor({ timeout: TIMEOUT_MS });
+    await movedState.waitFor({ timeout: TIMEOUT_MS });
     await send("greet", { name: "Grace" });
     await page.locator("main pre", { hasText: "Hello, Grace" }).waitFor();
     await page.getByText(`answered by ${other.name} in`).waitFor();
     await go(page, "#/");
-    assert.deepEqual(await seriousFaults(page), []);
+    assert.deepEqual(await findSeriousFaults(page), []);
 
-    await comeBack(lost);
+    await restartNode(lostNode);
     for (let i = 1; i < LOSSES; i += 1) {
-      await lose(lost);
-      await comeBack(lost);
+      await killNode(lostNode);
+      await restartNode(lostNode);
     }
   });
 
-  step("all that happened was painted in both places", (t) => {
-    for (const [what, times] of figures) {
-      const [mid, high, most] = [0.5, 0.95, 1].map((share) =>
+  step("each event was painted in the list and on the map", (t) => {
+    for (const [label, times] of delays) {
+      const [median, p95, max] = [0.5, 0.95, 1].map((share) =>
         percentile(times, share).toFixed(0),
       );
       t.diagnostic(
-        `${what}: painted after p50 ${mid} ms, p95 ${high} ms, at most ${most} ms, n=${times.length}`,
+        `${label}: painted after p50 ${median} ms, p95 ${p95} ms, at most ${max} ms, n=${times.length}`,
       );
     }
     const counts = Object.fromEntries(
-      [...figures].map(([what, times]) => [what, times.length]),
+      [...delays].map(([label, times]) => [label, times.length]),
     );
     assert.deepEqual(counts, {
       "join, list": 2,
@@ -468,7 +476,7 @@ describe("three real nodes", { concurrency: false }, () => {
       ["ticker", "clock"],
       ["echo", "parrot"],
     ]) {
-      const spec = specOf(name, { kind: "builtin", agent: builtin });
+      const spec = makeSpec(name, { kind: "builtin", agent: builtin });
       await studio.call("agent.start", { spec });
     }
     await go(page, "#/");
@@ -477,7 +485,7 @@ describe("three real nodes", { concurrency: false }, () => {
       .getByRole("row", { name: /parrot/ })
       .waitFor();
     // Nodes are in sync, agents run, and the last notice is gone.
-    const settled = async () => {
+    const isSettled = async () => {
       const others = (await studio.call("node.list")).filter(
         (node) => !node.this,
       );
@@ -487,7 +495,7 @@ describe("three real nodes", { concurrency: false }, () => {
         agents.every(({ phase }) => phase === "running")
       );
     };
-    await until("the cluster is at rest", settled, TIMEOUT_MS);
+    await until("the cluster is at rest", isSettled, TIMEOUT_MS);
     await page
       .getByRole("list", { name: "Notices" })
       .getByRole("listitem")

@@ -1,21 +1,25 @@
-// Rebalance on a recorded node: preview, progress in every window, failures and roles.
+// Tests the rebalance on a recorded node: preview, progress in every window, failures and roles.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { emit, nodeId } from "./replay/generate.mjs";
 import { open } from "./support/browser.mjs";
-import { panel, seriousFaults, settled } from "./support/harness.mjs";
+import {
+  setUpPanel,
+  findSeriousFaults,
+  waitUntilSettled,
+} from "./support/harness.mjs";
 
-const { replay } = panel();
+const { replay } = setUpPanel();
 const PANE = "#/computers?show=rebalance";
 
 const paneOf = (page) =>
   page.getByRole("complementary", { name: "Cluster Rebalance" });
-const previewOf = (node) => node.recorded("rebalance.preview");
+const previewOf = (node) => node.replyTo("rebalance.preview");
 
 /** Returns a plan of the recorded moves, of which the first are `done` and the next `failed`. */
-function planOf(
+function makePlan(
   node,
   { phase = "running", interval_ms = 500, done = 0, failed = 0 },
 ) {
@@ -30,7 +34,7 @@ function planOf(
 
 /** Sets the plan of the node, and emits the event that makes pages read it. */
 function setPlan(node, options = {}) {
-  const plan = planOf(node, options);
+  const plan = makePlan(node, options);
   node.stub("rebalance.get", plan);
   emit(node, {
     kind: "rebalance_set",
@@ -66,18 +70,20 @@ test("preview lists each move with its reason, and the effect on each node", asy
     await go(PANE);
     const pane = paneOf(page);
     await pane.getByText("6 agents would move").waitFor();
-    const first = pane
+    const firstMove = pane
       .getByRole("list", { name: "Preview" })
       .getByRole("listitem")
       .first();
-    await first
+    await firstMove
       .getByRole("link", { name: previewOf(node).moves[0].name })
       .waitFor();
-    await first.getByText(/amber-otter.*to.*(brisk-heron|calm-lynx)/).waitFor();
-    await first.getByText(/amber-otter has 9 agents, .* has 0/).waitFor();
+    await firstMove
+      .getByText(/amber-otter.*to.*(brisk-heron|calm-lynx)/)
+      .waitFor();
+    await firstMove.getByText(/amber-otter has 9 agents, .* has 0/).waitFor();
     await pane.getByRole("row", { name: "amber-otter 9 3" }).waitFor();
     await pane.getByRole("row", { name: "calm-lynx 0 3" }).waitFor();
-    assert.deepEqual(await seriousFaults(page), []);
+    assert.deepEqual(await findSeriousFaults(page), []);
   });
 });
 
@@ -105,12 +111,12 @@ test("preview without moves shows the reason: balanced, pinned, or alone", async
     assert.equal(await pane.getByRole("button", { name: "Start…" }).count(), 0);
   });
   await replay("uneven", {}, async ({ page, node, go }) => {
-    const pinned = {
+    const pinnedAgents = {
       node: nodeId(0),
       agents: 9,
       reason: "pinned to this node",
     };
-    Object.assign(previewOf(node), { moves: [], immovable: [pinned] });
+    Object.assign(previewOf(node), { moves: [], immovable: [pinnedAgents] });
     await go(PANE);
     const pane = paneOf(page);
     await pane.getByText("No agent can move").waitFor();
@@ -132,12 +138,12 @@ test("moves start at the chosen rate, and their progress is shown", async () => 
     await pane.getByLabel("Rate").selectOption({ label: "1 per minute" });
     await pane.getByText("Takes at least 5 min.").waitFor();
     await pane.getByRole("button", { name: "Start…" }).click();
-    const sure = page.getByRole("dialog", { name: "Move 6 agents" });
-    await sure.getByText("6 agents move, 1 per minute.").waitFor();
-    await sure.getByRole("button", { name: "Move 6 agents" }).click();
+    const confirmation = page.getByRole("dialog", { name: "Move 6 agents" });
+    await confirmation.getByText("6 agents move, 1 per minute.").waitFor();
+    await confirmation.getByRole("button", { name: "Move 6 agents" }).click();
 
     await pane.getByText("0 of 6 moved").waitFor();
-    assert.deepEqual(node.sent("rebalance.start"), [
+    assert.deepEqual(node.requestsOf("rebalance.start"), [
       { moves: previewOf(node).moves, interval_ms: 60_000 },
     ]);
     await pane.getByText(/Next in 0:\d\d, last in \d:\d\d\./).waitFor();
@@ -147,7 +153,7 @@ test("moves start at the chosen rate, and their progress is shown", async () => 
     await pane.getByText("3 of 6 moved").waitFor();
     const list = pane.getByRole("list", { name: "Planned moves" });
     assert.equal(await list.getByText("Moved", { exact: true }).count(), 3);
-    assert.deepEqual(await seriousFaults(page), []);
+    assert.deepEqual(await findSeriousFaults(page), []);
   });
 });
 
@@ -164,14 +170,14 @@ test("ended plan shows what has moved, failed and not started", async () => {
     await pane.getByText("1 failed").waitFor();
     await pane.getByText("it gave no state within 10 s").waitFor();
     await pane.getByRole("button", { name: "End…" }).click();
-    const sure = page.getByRole("dialog", { name: "End rebalance" });
-    await sure.getByText("2 agents stay where they are").waitFor();
-    await sure.getByRole("button", { name: "End rebalance" }).click();
+    const confirmation = page.getByRole("dialog", { name: "End rebalance" });
+    await confirmation.getByText("2 agents stay where they are").waitFor();
+    await confirmation.getByRole("button", { name: "End rebalance" }).click();
 
-    const last = pane.getByRole("region", { name: "Last rebalance" });
-    await last.getByText("Ended early").waitFor();
-    await last.getByText("1 failed, 2 not started").waitFor();
-    assert.deepEqual(node.sent("rebalance.steer"), [{ step: "abort" }]);
+    const lastPlan = pane.getByRole("region", { name: "Last rebalance" });
+    await lastPlan.getByText("Ended early").waitFor();
+    await lastPlan.getByText("1 failed, 2 not started").waitFor();
+    assert.deepEqual(node.requestsOf("rebalance.steer"), [{ step: "abort" }]);
     // A new preview is offered.
     await pane.getByText(/\d agents would move/).waitFor();
   });
@@ -184,18 +190,20 @@ test("finished plan is shown as the last rebalance", async () => {
     const pane = paneOf(page);
     await pane.getByText("0 of 6 moved").waitFor();
     setPlan(node, { done: 6 });
-    const last = pane.getByRole("region", { name: "Last rebalance" });
-    await last.getByText("Finished").waitFor();
-    await last.getByText("6 of 6 moved").waitFor();
-    assert.deepEqual(await seriousFaults(page), []);
+    const lastPlan = pane.getByRole("region", { name: "Last rebalance" });
+    await lastPlan.getByText("Finished").waitFor();
+    await lastPlan.getByText("6 of 6 moved").waitFor();
+    assert.deepEqual(await findSeriousFaults(page), []);
   });
 });
 
 test("another window shows the moves on every page, and can pause them", async () => {
   await replay("uneven", {}, async ({ page, node, server }) => {
-    const second = await open(page.context().browser(), server.url);
+    const secondWindow = await open(page.context().browser(), server.url);
     try {
-      const strip = second.page.getByRole("region", { name: "Planned moves" });
+      const strip = secondWindow.page.getByRole("region", {
+        name: "Planned moves",
+      });
       assert.equal(await strip.count(), 0);
       node.stub("rebalance.steer", ({ step }) =>
         setPlan(node, {
@@ -209,21 +217,23 @@ test("another window shows the moves on every page, and can pause them", async (
       await strip.getByText("2 of 6 moved").waitFor();
       await page.getByText("2 of 6 moved").waitFor();
 
-      await second.page.keyboard.press("Control+k");
-      await second.page.keyboard.type("pause rebalance");
-      await second.page.keyboard.press("Enter");
+      await secondWindow.page.keyboard.press("Control+k");
+      await secondWindow.page.keyboard.type("pause rebalance");
+      await secondWindow.page.keyboard.press("Enter");
       await strip.getByText("Rebalance paused").waitFor();
       await page.getByText("Rebalance paused").waitFor();
       await strip.getByRole("link", { name: "Show moves" }).click();
-      await paneOf(second.page).getByRole("button", { name: "Resume" }).click();
+      await paneOf(secondWindow.page)
+        .getByRole("button", { name: "Resume" })
+        .click();
       await page.getByText("Rebalance running").waitFor();
       setPlan(node, { done: 6 });
       await page
         .getByRole("region", { name: "Planned moves" })
         .waitFor({ state: "detached" });
-      assert.deepEqual(second.faults, []);
+      assert.deepEqual(secondWindow.faults, []);
     } finally {
-      await second.close();
+      await secondWindow.close();
     }
   });
 });
@@ -233,22 +243,22 @@ test("observer sees preview and progress, and why it cannot change them", async 
     node.patch("status", "status", { role: "observer" });
     await go(PANE);
     const pane = paneOf(page);
-    const why = /Requires the role Operator/;
-    const start = pane.getByRole("button", { name: "Start…" });
-    await start.waitFor();
-    assert.equal(await start.getAttribute("aria-disabled"), "true");
-    await pane.getByText(why).waitFor();
+    const reason = /Requires the role Operator/;
+    const startButton = pane.getByRole("button", { name: "Start…" });
+    await startButton.waitFor();
+    assert.equal(await startButton.getAttribute("aria-disabled"), "true");
+    await pane.getByText(reason).waitFor();
 
     setPlan(node);
     await pane.getByText(/0 of \d+ moved/).waitFor();
-    await pane.getByText(why).waitFor();
-    const pause = pane.getByRole("button", { name: "Pause" });
-    assert.equal(await pause.getAttribute("aria-disabled"), "true");
-    await pause.click({ force: true });
-    assert.deepEqual(node.sent("rebalance.steer"), []);
+    await pane.getByText(reason).waitFor();
+    const pauseButton = pane.getByRole("button", { name: "Pause" });
+    assert.equal(await pauseButton.getAttribute("aria-disabled"), "true");
+    await pauseButton.click({ force: true });
+    assert.deepEqual(node.requestsOf("rebalance.steer"), []);
     await page.keyboard.press("Control+k");
     await page.keyboard.type("pause rebalance");
-    await page.getByRole("dialog").getByText(why).waitFor();
+    await page.getByRole("dialog").getByText(reason).waitFor();
   });
 });
 
@@ -259,7 +269,7 @@ test("failed preview shows the error, and can be retried", async () => {
     await go(PANE);
     const pane = paneOf(page);
     await pane.getByRole("alert").getByText("Nothing was done.").waitFor();
-    await settled(page);
+    await waitUntilSettled(page);
     node.stub("rebalance.preview", previewOf(node));
     await pane.getByRole("button", { name: "Try again" }).click();
     await pane.getByText("6 agents would move").waitFor();
@@ -268,10 +278,10 @@ test("failed preview shows the error, and can be retried", async () => {
 
 test("plan that arrives after its event is still shown", async () => {
   await replay("uneven", {}, async ({ page, node }) => {
-    const read = page.waitForResponse(/rebalance\.get$/);
+    const response = page.waitForResponse(/rebalance\.get$/);
     emit(node, { kind: "rebalance_set", phase: "running", moves: 6 });
-    assert.equal(await (await read).json(), null);
-    node.stub("rebalance.get", planOf(node, {}));
+    assert.equal(await (await response).json(), null);
+    node.stub("rebalance.get", makePlan(node, {}));
     await page
       .getByRole("region", { name: "Planned moves" })
       .getByText("0 of 6 moved")

@@ -45,10 +45,10 @@ test("recordings have the fields of a real node, or need `npm run record`", asyn
   }
 
   const optionalFields = readOptionalFields();
-  const differences = [...realFields].flatMap(([path, real]) => {
-    const recorded = recordedFields.get(path) ?? real;
-    return [...new Set([...real, ...recorded])]
-      .filter((field) => real.has(field) !== recorded.has(field))
+  const differences = [...realFields].flatMap(([path, realNames]) => {
+    const recordedNames = recordedFields.get(path) ?? realNames;
+    return [...new Set([...realNames, ...recordedNames])]
+      .filter((field) => realNames.has(field) !== recordedNames.has(field))
       .filter((field) => !optionalFields.has(field))
       .map((field) => `${path}.${field}`);
   });

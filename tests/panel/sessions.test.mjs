@@ -1,13 +1,13 @@
-// Sessions and questions to people, on a real node and on a recorded node.
+// Tests sessions and questions to people, on a real node and on a recorded node.
 
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { test } from "node:test";
 
-import { panel } from "./support/harness.mjs";
-import { LONG_MS, startAgents } from "./support/seed.mjs";
+import { setUpPanel } from "./support/harness.mjs";
+import { LONG_DURATION_MS, startAgents } from "./support/seed.mjs";
 
-const { real, replay } = panel({
+const { real, replay } = setUpPanel({
   nodes: 1,
   seed: (node) =>
     startAgents(node, ["echo-0", "counter-1", "clerk-1", "scout"]),
@@ -15,12 +15,12 @@ const { real, replay } = panel({
 
 test("session shows its result, tally and journal, and is exported and replayed", async () => {
   await replay("three", {}, async ({ page, node, go }) => {
-    const sessions = node.recorded("session.list");
+    const sessions = node.replyTo("session.list");
     sessions.find(({ state }) => state === "running").remaining_ms = 41_000;
     await go("#/sessions");
-    const running = page.getByRole("row", { name: /which index to build/ });
-    await running.getByText("Voting", { exact: true }).waitFor();
-    await running.getByText("41 s left", { exact: true }).waitFor();
+    const runningRow = page.getByRole("row", { name: /which index to build/ });
+    await runningRow.getByText("Voting", { exact: true }).waitFor();
+    await runningRow.getByText("41 s left", { exact: true }).waitFor();
     await page.getByRole("row", { name: /deploy 2.4/ }).click();
     const sheet = page.getByRole("complementary");
     const { summary } = sessions.find(
@@ -35,12 +35,12 @@ test("session shows its result, tally and journal, and is exported and replayed"
 
     const download = page.waitForEvent("download");
     await sheet.getByRole("button", { name: "Export JSON" }).click();
-    const saved = await readFile(await (await download).path(), "utf8");
-    assert.equal(JSON.parse(saved).row.subject, "deploy 2.4");
+    const fileText = await readFile(await (await download).path(), "utf8");
+    assert.equal(JSON.parse(fileText).row.subject, "deploy 2.4");
 
     await sheet.getByRole("slider").fill("1");
     await sheet.getByText(/^After .*: Response from clerk-/).waitFor();
-    const buffer = Buffer.from(saved);
+    const buffer = Buffer.from(fileText);
     const file = { name: "vote.json", mimeType: "application/json", buffer };
     await page.locator("input[type=file]").setInputFiles(file);
     await sheet.getByText("Exported session").waitFor();
@@ -52,8 +52,8 @@ test("response is rated, and participants are ranked by their records", async ()
     const { session } = await node.call("session.start", {
       protocol: "vote",
       participants: ["clerk-1"],
-      answer_timeout_ms: LONG_MS / 2,
-      timeout_ms: LONG_MS,
+      answer_timeout_ms: LONG_DURATION_MS / 2,
+      timeout_ms: LONG_DURATION_MS,
     });
     await go(`#/sessions/${session}`);
     await page.getByRole("button", { name: "Rate…" }).click();
@@ -72,7 +72,10 @@ test("session is started with the options of its protocol, cancelled, and repeat
   await real({}, async ({ page, node, go }) => {
     // The session must outlast the test, however slow the machine is.
     await page.route("**/session.start", (route) => {
-      const timeouts = { answer_timeout_ms: LONG_MS / 2, timeout_ms: LONG_MS };
+      const timeouts = {
+        answer_timeout_ms: LONG_DURATION_MS / 2,
+        timeout_ms: LONG_DURATION_MS,
+      };
       const postData = { ...route.request().postDataJSON(), ...timeouts };
       return route.continue({ postData });
     });
@@ -81,15 +84,18 @@ test("session is started with the options of its protocol, cancelled, and repeat
     const dialog = page.getByRole("dialog", { name: "Start a session" });
     await dialog.getByLabel("Subject").fill("paint it blue");
     await dialog.getByLabel("Rule").selectOption("unanimous");
-    const start = dialog.getByRole("button", { name: "Start session" });
-    assert.equal(await start.getAttribute("title"), "Choose participants.");
+    const startButton = dialog.getByRole("button", { name: "Start session" });
+    assert.equal(
+      await startButton.getAttribute("title"),
+      "Choose participants.",
+    );
     await dialog.getByRole("checkbox", { name: "scout" }).check();
     assert.equal(
       await dialog
         .getByRole("checkbox", { name: /echo|ticker|counter/ })
         .count(),
       0,
-      "they answer no question of a session",
+      "these agents cannot take part in a session",
     );
     await dialog.getByLabel("Find participants").fill("scout");
     await dialog.getByRole("button", { name: "Select 1" }).waitFor();
@@ -97,17 +103,17 @@ test("session is started with the options of its protocol, cancelled, and repeat
     await dialog
       .getByText("covey session start vote --with scout --about")
       .waitFor();
-    await start.click();
+    await startButton.click();
 
     await page
       .getByText(/^Session \d+ started/)
       .first()
       .waitFor();
     const [{ id: session }] = await node.call("session.list");
-    const read = () => node.call("session.get", { session });
-    const started = await read();
-    assert.equal(started.row.subject, "paint it blue");
-    assert.equal(started.options.rule, "unanimous");
+    const readSession = () => node.call("session.get", { session });
+    const view = await readSession();
+    assert.equal(view.row.subject, "paint it blue");
+    assert.equal(view.options.rule, "unanimous");
     await page.getByRole("button", { name: "Cancel…" }).click();
     await page
       .getByRole("button", { name: `Cancel session ${session}` })
@@ -116,7 +122,7 @@ test("session is started with the options of its protocol, cancelled, and repeat
       .getByText(/^Session \d+ cancelled/)
       .first()
       .waitFor();
-    assert.equal((await read()).row.state, "cancelled");
+    assert.equal((await readSession()).row.state, "cancelled");
 
     await page.getByRole("button", { name: "Start again…" }).click();
     const subject = dialog.getByLabel("Subject");
@@ -152,11 +158,14 @@ test("questions to people stay on Home until they are answered", async () => {
       await route.fulfill({ json });
     });
     const answers = Promise.all([
-      node.call("person.ask", { question: "Deploy 2.4?", timeout_ms: LONG_MS }),
+      node.call("person.ask", {
+        question: "Deploy 2.4?",
+        timeout_ms: LONG_DURATION_MS,
+      }),
       node.call("person.ask", {
         question: "Which port?",
         schema,
-        timeout_ms: LONG_MS,
+        timeout_ms: LONG_DURATION_MS,
       }),
     ]);
     await go("#/");

@@ -1,12 +1,12 @@
-// The link to the node, live events, the doctor, guards and leases, on recorded nodes.
+// Tests the link to the node, live events, the doctor, guards and leases on recorded nodes.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { emit, nodeId } from "./replay/generate.mjs";
-import { panel } from "./support/harness.mjs";
+import { setUpPanel } from "./support/harness.mjs";
 
-const { replay } = panel();
+const { replay } = setUpPanel();
 
 test("phone shows the column of marks on request", async () => {
   await replay("three", { size: "phone" }, async ({ page, go }) => {
@@ -96,30 +96,30 @@ test("another tab needs no token, and another browser is refused with advice", a
   await replay("three", {}, async ({ page, server, go }) => {
     await go("#/agents");
     await page.getByRole("button", { name: "Page menu" }).click();
-    const opened = page.context().waitForEvent("page");
+    const newTab = page.context().waitForEvent("page");
     await page.getByRole("button", { name: "Open in a new window" }).click();
-    const other = await opened;
-    await other.getByText("Connected to amber-otter").waitFor();
+    const otherTab = await newTab;
+    await otherTab.getByText("Connected to amber-otter").waitFor();
 
     const context = await page.context().browser().newContext();
-    const bare = await context.newPage();
-    await bare.goto(server.origin);
-    await bare.getByText("Access token missing or invalid.").waitFor();
+    const barePage = await context.newPage();
+    await barePage.goto(server.origin);
+    await barePage.getByText("Access token missing or invalid.").waitFor();
     await context.close();
   });
 });
 
 test("open breaker names the node that opened it, and is reset", async () => {
   await replay("trouble", {}, async ({ page, node, go }) => {
-    const [gate] = node.recorded("guard.get").gates;
-    node.recorded("guard.get").rates[0].remaining = 87;
+    const [gate] = node.replyTo("guard.get").gates;
+    node.replyTo("guard.get").rates[0].remaining = 87;
     node.stub("guard.reset", () => {
       gate.breaker = { phase: "closed" };
       return { closed: [gate.name] };
     });
     await go("#/settings?tab=developer");
-    const open = page.locator('[data-breaker="open"]');
-    await open.getByText("Calls from brisk-heron failed").waitFor();
+    const openBreaker = page.locator('[data-breaker="open"]');
+    await openBreaker.getByText("Calls from brisk-heron failed").waitFor();
     await page
       .locator('[data-rate="agent.call:*"]')
       .getByText("87 of 100")
@@ -129,21 +129,21 @@ test("open breaker names the node that opened it, and is reset", async () => {
       .getByRole("button", { name: `Reset the breaker of ${gate.name}` })
       .click();
 
-    await open.waitFor({ state: "detached" });
+    await openBreaker.waitFor({ state: "detached" });
     await page.getByText(`Breaker of ${gate.name} reset`).waitFor();
   });
 });
 
 test("rate limit is reset for one caller", async () => {
   await replay("three", {}, async ({ page, node, go }) => {
-    node.recorded("guard.get").rates[0].full_ms = 1_300;
+    node.replyTo("guard.get").rates[0].full_ms = 1_300;
     node.stub("rate.reset");
     await go("#/settings?tab=developer");
     await page
       .getByRole("button", { name: "Reset the rate limit of agent.call:*" })
       .click();
     await page.getByText("Rate limit of agent.call:* reset").waitFor();
-    assert.deepEqual(node.sent("rate.reset"), [
+    assert.deepEqual(node.requestsOf("rate.reset"), [
       { operation: "agent.call:*", actor: "operator" },
     ]);
   });
@@ -151,9 +151,12 @@ test("rate limit is reset for one caller", async () => {
 
 test("doctor lists the worst check first with its fix, and checks again on request", async () => {
   await replay("trouble", {}, async ({ page, node, go }) => {
-    const report = node.recorded("doctor.run");
-    const healthy = report.checks.map((check) => ({ ...check, verdict: "ok" }));
-    const blocked = {
+    const report = node.replyTo("doctor.run");
+    const passedChecks = report.checks.map((check) => ({
+      ...check,
+      verdict: "ok",
+    }));
+    const failedCheck = {
       kind: "multicast",
       verdict: "fail",
       title: "Multicast is blocked on this machine",
@@ -163,26 +166,29 @@ test("doctor lists the worst check first with its fix, and checks again on reque
     const dns = { ...report.sources[0], kind: "dns", state: "failing" };
     node.stub("doctor.run", {
       verdict: "fail",
-      checks: [...healthy.filter(({ kind }) => kind !== "multicast"), blocked],
+      checks: [
+        ...passedChecks.filter(({ kind }) => kind !== "multicast"),
+        failedCheck,
+      ],
       sources: [dns],
     });
     await go("#/computers");
-    const first = page.locator("[data-check]").first();
-    await first
+    const firstCheck = page.locator("[data-check]").first();
+    await firstCheck
       .getByText("Multicast is blocked on this machine")
       .waitFor({ state: "visible" });
-    await first.getByText("sudo ufw allow 5353/udp").waitFor();
-    await first
+    await firstCheck.getByText("sudo ufw allow 5353/udp").waitFor();
+    await firstCheck
       .getByRole("button", { name: "Copy sudo ufw allow 5353/udp" })
       .waitFor();
     await page.locator('[data-source="dns"]', { hasText: "Failing" }).waitFor();
-    assert.equal(node.sent("doctor.run").length, 1);
+    assert.equal(node.requestsOf("doctor.run").length, 1);
 
-    node.stub("doctor.run", { ...report, verdict: "ok", checks: healthy });
+    node.stub("doctor.run", { ...report, verdict: "ok", checks: passedChecks });
     await page.getByRole("button", { name: "Check now" }).click();
     await page.getByText("No network problems").waitFor();
     assert.equal(await page.locator('[data-verdict="fail"]').count(), 0);
-    assert.equal(node.sent("doctor.run").length, 2);
+    assert.equal(node.requestsOf("doctor.run").length, 2);
   });
 });
 

@@ -1,12 +1,12 @@
-// Tasks, strategies, jobs, schedules and workflows on a real node.
+// Tests tasks, strategies, jobs, schedules and workflows on a real node.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { panel } from "./support/harness.mjs";
+import { setUpPanel } from "./support/harness.mjs";
 import { startAgents } from "./support/seed.mjs";
 
-const { real } = panel({
+const { real } = setUpPanel({
   nodes: 1,
   seed: (node) => startAgents(node, ["planner-3"]),
 });
@@ -78,15 +78,19 @@ test("task without a suitable agent shows the reason, and is cancelled", async (
 
 test("job shows its exit code and its output, and is cancelled", async () => {
   await real({}, async ({ page, node, go }) => {
-    const failed = await runJob(node, "echo $((6 * 7)) apples; exit 2");
-    const running = await runJob(node, "exec sleep 900");
+    const failedJob = await runJob(node, "echo $((6 * 7)) apples; exit 2");
+    const runningJob = await runJob(node, "exec sleep 900");
     await go("#/load?tab=tasks");
 
-    const ended = page.getByRole("row", { name: /sh -c 'echo .*' Failed/ });
-    await ended.getByRole("cell", { name: "2", exact: true }).waitFor();
-    await page.getByRole("button", { name: `Output of job ${failed}` }).click();
+    const failedRow = page.getByRole("row", { name: /sh -c 'echo .*' Failed/ });
+    await failedRow.getByRole("cell", { name: "2", exact: true }).waitFor();
+    await page
+      .getByRole("button", { name: `Output of job ${failedJob}` })
+      .click();
     await page.getByText("42 apples").waitFor();
-    await page.getByRole("button", { name: `Cancel job ${running}` }).click();
+    await page
+      .getByRole("button", { name: `Cancel job ${runningJob}` })
+      .click();
     await page
       .locator('tr[data-state="cancelled"]', { hasText: "sleep" })
       .waitFor();

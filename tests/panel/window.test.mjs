@@ -1,4 +1,4 @@
-// The real window: WebKit, the tray and the node behind it, on a virtual display.
+// Tests the real window on a virtual display, with WebKit, the tray and the node.
 //
 // Run by `cargo xtask test`, or with a display and a session bus:
 //   COVEY_DESKTOP=target/debug/covey-desktop xvfb-run dbus-run-session -- node --test window.test.mjs
@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, test } from "node:test";
 
-import { Desktop, start } from "./support/desktop.mjs";
+import { Desktop, runApp } from "./support/desktop.mjs";
 import { until } from "./support/webdriver.mjs";
 
 describe("the window", () => {
@@ -53,43 +53,43 @@ describe("the window", () => {
 
   test("comes back when its page dies, and the agents never stop", async () => {
     const app = await desktop.open();
-    await until("the panel is there", async () =>
+    await until("the panel is shown", async () =>
       (await app.text()).includes("Home"),
     );
     await desktop.call("agent.start", {
       spec: { name: "counter", runtime: { kind: "builtin", agent: "counter" } },
     });
-    const counted = () =>
+    const increment = () =>
       desktop.call("agent.call", {
         name: "counter",
         method: "add",
         params: { by: 1 },
       });
-    await until("the agent answers", counted);
-    const [before] = desktop.pages();
+    await until("the agent answers", increment);
+    const [firstPid] = desktop.pages();
 
-    process.kill(before, "SIGKILL");
+    process.kill(firstPid, "SIGKILL");
 
-    const { value } = await counted();
+    const { value } = await increment();
     await until("another page", () =>
-      desktop.pages().some((pid) => pid !== before),
+      desktop.pages().some((pid) => pid !== firstPid),
     );
-    assert.equal((await counted()).value, value + 1);
+    assert.equal((await increment()).value, value + 1);
   });
 
   test("closed on a desktop without a tray, asks before it quits", async () => {
     const app = await desktop.open();
-    await until("the panel is there", async () =>
+    await until("the panel is shown", async () =>
       (await app.text()).includes("Home"),
     );
 
     desktop.close();
 
-    await app.toWindow("Quit");
+    await app.switchToWindow("Quit");
     assert.match(await app.text(), /no tray for Covey/);
     await desktop.call("status.get");
     await app.clickAway("Quit Covey");
-    await until("the node says goodbye", () => desktop.isGone());
+    await until("the node leaves gracefully", () => desktop.isGone());
   });
 
   test("closed on a desktop with a tray, hides, explains itself once, and comes back", async () => {
@@ -97,7 +97,7 @@ describe("the window", () => {
     const window = { width: 1120, height: 700, maximized: false };
     desktop.writePreferences({ window });
     const app = await desktop.open();
-    await until("the panel is there", async () =>
+    await until("the panel is shown", async () =>
       (await app.text()).includes("Home"),
     );
     assert.equal(desktop.windows(), 1);
@@ -106,15 +106,15 @@ describe("the window", () => {
     desktop.close();
 
     await until("the window hides", () => desktop.windows() === 0);
-    await app.toWindow("tray");
+    await app.switchToWindow("tray");
     await app.clickAway("Understood");
     await desktop.call("status.get");
 
-    const second = await desktop.startAgain("covey://agent/nobody");
+    const secondRun = await desktop.startAgain("covey://agent/nobody");
 
-    assert.equal(second.code, 0);
+    assert.equal(secondRun.code, 0);
     await until("the window comes back", () => desktop.windows() === 1);
-    await app.toWindow("nobody");
+    await app.switchToWindow("nobody");
     await until("the link leads to its page", async () =>
       (await app.text()).includes("Agent not found"),
     );
@@ -123,24 +123,24 @@ describe("the window", () => {
     await desktop.call("status.get");
   });
 
-  test("says so when another Covey uses the data folder", async () => {
+  test("reports that another Covey uses the data folder", async () => {
     await desktop.open();
 
-    const other = await desktop.openAnother({
+    const otherApp = await desktop.openAnother({
       DBUS_SESSION_BUS_ADDRESS: "unix:path=/nonexistent",
     });
 
-    await other.toWindow("running already");
-    assert.match(await other.text(), /Another Covey uses this data folder/);
+    await otherApp.switchToWindow("running already");
+    assert.match(await otherApp.text(), /Another Covey uses this data folder/);
     await desktop.call("status.get");
   });
 
-  test("says so when the settings cannot be used", async () => {
+  test("reports settings that cannot be used", async () => {
     desktop.writeSettings('nmae = "wren"\n');
 
     const app = await desktop.openAnother({});
 
-    await app.toWindow("settings cannot be used");
+    await app.switchToWindow("settings cannot be used");
     assert.match(await app.text(), /nmae/);
   });
 });
@@ -153,13 +153,13 @@ describe("without a display", () => {
   afterEach(() => desktop.end());
 
   test("the app names the headless node, and fails", async () => {
-    const ended = await start(["--profile", "none"], {
+    const result = await runApp(["--profile", "none"], {
       DISPLAY: "",
       WAYLAND_DISPLAY: "",
     });
 
-    assert.equal(ended.code, 1);
-    assert.match(ended.stderr, /covey node/);
+    assert.equal(result.code, 1);
+    assert.match(result.stderr, /covey node/);
   });
 
   test("--headless runs the node and prints the address of its panel", async () => {

@@ -21,12 +21,12 @@ export const nodeId = (index) =>
 
 /** Adds healthy nodes until the cluster has `count`. */
 export function growNodes(node, count) {
-  const recorded = node.rows("nodes");
+  const recordedNodes = node.rows("nodes");
   const generate = (index) => {
     const round = Math.floor(index / NAMES.length);
     const name = NAMES[index % NAMES.length];
     return {
-      ...recorded[1],
+      ...recordedNodes[1],
       id: nodeId(index),
       name: round === 0 ? name : `${name}-${round + 1}`,
       cpus: [8, 10, 4][index % 3],
@@ -35,11 +35,11 @@ export function growNodes(node, count) {
     };
   };
   const nodes = Array.from({ length: count }, (_, index) => ({
-    ...(recorded[index] ?? generate(index)),
+    ...(recordedNodes[index] ?? generate(index)),
     since: Date.now() - HOUR_MS,
     started: Date.now() - HOUR_MS,
   }));
-  const alive = nodes.filter(({ state }) => state === "alive").length;
+  const aliveCount = nodes.filter(({ state }) => state === "alive").length;
   const [traffic] = node.rows("traffic");
   node.setRows("nodes", nodes);
   node.setRows(
@@ -48,18 +48,18 @@ export function growNodes(node, count) {
   );
   node.patch("status", "status", {
     nodes_known: count,
-    nodes_alive: alive,
-    converged: alive,
+    nodes_alive: aliveCount,
+    converged: aliveCount,
   });
-  const newNodes = nodes.slice(recorded.length);
-  const { members } = node.recorded("coordination.get").group;
-  const { rows: heatRows } = node.recorded("metrics.heat");
+  const newNodes = nodes.slice(recordedNodes.length);
+  const { members } = node.replyTo("coordination.get").group;
+  const { rows: heatRows } = node.replyTo("metrics.heat");
   for (const { id, name } of newNodes) {
     members.push({ node: id, role: "learner", reachable: true, lag: 0 });
     heatRows.push({ ...heatRows[0], node: id, name });
   }
   // Each node has a link to every other node.
-  const reports = node.recorded("node.links");
+  const reports = node.replyTo("node.links");
   const link = reports[0].links.find(({ state }) => state === "alive");
   reports.push(...newNodes.map(({ id }) => ({ node: id, links: [] })));
   for (const report of reports) {
@@ -73,7 +73,7 @@ export function growNodes(node, count) {
 
 /** Fills the heat map with a quarter of an hour of load. A recording has only some seconds. */
 export function generateHeat(node) {
-  node.recorded("metrics.heat").rows.forEach((row, index) => {
+  node.replyTo("metrics.heat").rows.forEach((row, index) => {
     if (!row.answered) return;
     row.values = row.values.map((_, step) =>
       Math.round(45 + 40 * Math.sin(index + step / 20)),
@@ -101,12 +101,12 @@ export function generateAgents(node, count) {
 
 /** Replaces the agents, and updates their counts in the status and in the nodes. */
 export function setAgents(node, agents) {
-  const counted = (row) => ({
+  const withAgentCount = (row) => ({
     ...row,
     agents: agents.filter((agent) => agent.node === row.id).length,
   });
   node.setRows("agents", agents);
-  node.setRows("nodes", node.rows("nodes").map(counted));
+  node.setRows("nodes", node.rows("nodes").map(withAgentCount));
   node.patch("status", "status", {
     agents_known: agents.length,
     agents_running: agents.filter(({ phase }) => phase === "running").length,

@@ -1,4 +1,4 @@
-// `npm run replay -- [SCENE] [PORT]`: serves the panel of the last build with a recorded scene.
+// `npm run replay -- [SCENE] [PORT]` serves the panel of the last build with a recorded scene.
 
 import { tick } from "./generate.mjs";
 import { SCENES } from "./scenes.mjs";

@@ -1,13 +1,13 @@
-// A node that replays a recording. It has no behaviour: a test states each change and each fault.
+// Replays a recording as a node. It has no behaviour, so a test states each change and each fault.
 
 import { isDeepStrictEqual } from "node:util";
 
 import { readRecording } from "./recording.mjs";
 
 export class ReplayNode {
-  /** Functions that are called after each change of a topic. */
+  /** These functions are called after each change of a topic. */
   listeners = new Set();
-  /** Commands that had neither a recorded reply nor a stub. */
+  /** These commands had neither a recorded reply nor a stub. */
   unanswered = new Set();
   #topics;
   #replies;
@@ -39,15 +39,15 @@ export class ReplayNode {
 
   /** Changes fields of one row. */
   patch(topic, id, fields) {
-    const patched = (row) => (row.id === id ? { ...row, ...fields } : row);
-    this.setRows(topic, this.rows(topic).map(patched));
+    const applyPatch = (row) => (row.id === id ? { ...row, ...fields } : row);
+    this.setRows(topic, this.rows(topic).map(applyPatch));
   }
 
   /**
    * Returns the recorded reply whose arguments agree best with `args`. Changes to the result apply
    * to later requests.
    */
-  recorded(command, args = {}) {
+  replyTo(command, args = {}) {
     const score = (entry) =>
       Object.entries(entry.args).filter(([name, value]) =>
         isDeepStrictEqual(args[name], value),
@@ -63,16 +63,16 @@ export class ReplayNode {
     }));
   }
 
-  /** Rejects `command` with `error`, unless its arguments pass `unless`. */
-  reject(command, error, unless = () => false) {
+  /** Rejects `command` with `error`, unless its arguments pass `isAllowed`. */
+  reject(command, error, isAllowed = () => false) {
     const texts = { what: "Nothing was done.", why: "", next: "" };
     this.#stubs.set(command, (args) =>
-      unless(args) ? { reply: null } : { error: { ...texts, ...error } },
+      isAllowed(args) ? { reply: null } : { error: { ...texts, ...error } },
     );
   }
 
   /** Returns the arguments of each request of `command` so far. */
-  sent(command) {
+  requestsOf(command) {
     return this.#calls
       .filter((call) => call.command === command)
       .map(({ args }) => args);
@@ -85,7 +85,7 @@ export class ReplayNode {
     const reply =
       command === "event.query"
         ? queryEvents(this.rows("events"), args)
-        : this.recorded(command, args);
+        : this.replyTo(command, args);
     if (reply !== undefined) return { reply };
     this.unanswered.add(command);
     const what = `No reply to ${command} was recorded.`;
@@ -98,12 +98,12 @@ export function queryEvents(events, query) {
   const { kinds, name, text = "", since = 0, until = Infinity } = query;
   const { limit = 100, before } = query;
   const end = events.findIndex(({ id }) => id === before);
-  const found = events
+  const matches = events
     .slice(0, end < 0 ? undefined : end)
     .filter(({ fact }) => kinds?.includes(fact.kind) ?? true)
     .filter(({ fact }) => name === undefined || fact.name === name)
     .filter(({ stamp }) => stamp.wall >= since && stamp.wall < until)
     .filter((event) => JSON.stringify(event).includes(text));
-  const page = found.slice(-limit).toReversed();
-  return { events: page, next: found.length > limit ? page.at(-1).id : null };
+  const page = matches.slice(-limit).toReversed();
+  return { events: page, next: matches.length > limit ? page.at(-1).id : null };
 }

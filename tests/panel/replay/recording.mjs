@@ -84,7 +84,7 @@ function serialize({ at, base, topics, replies }) {
   return `${head},"topics":{${rows.join()}},\n"replies":[${toLines(replies)}]}\n`;
 }
 
-/** Replaces the ids of nodes, and the paths, name and addresses of this machine, by fixed values. */
+/** Replaces the ids of nodes, and the paths, name and addresses of this machine. */
 function anonymize(text, { nodes, home }) {
   return nodes
     .reduce((text, { id }, index) => text.replaceAll(id, nodeId(index)), text)

@@ -2,11 +2,11 @@
 // it, and returns the contents of the recording that has its name.
 
 import {
-  agentOf,
+  findAgent,
   commitBid,
   issueCredits,
   join,
-  LONG_MS,
+  LONG_DURATION_MS,
   moveAgent,
   NAMES,
   openAuction,
@@ -18,8 +18,23 @@ import {
 } from "../support/seed.mjs";
 
 export const SCENARIOS = [
-  { steps: { alone, nearby, asking, request } },
-  { steps: { uneven, three, failing, trouble, minority } },
+  {
+    steps: {
+      alone: prepareAlone,
+      nearby: prepareNearby,
+      asking: prepareAsking,
+      request: prepareRequest,
+    },
+  },
+  {
+    steps: {
+      uneven: prepareUneven,
+      three: prepareThree,
+      failing: prepareFailing,
+      trouble: prepareTrouble,
+      minority: prepareMinority,
+    },
+  },
 ];
 
 const TOPICS = [
@@ -45,7 +60,7 @@ const SERIES = { span_s: 900, step_s: 30 };
 /** Time that the ended vote waits for an agent that never answers. The others must meet it. */
 const ANSWER_TIMEOUT_MS = 5_000;
 
-async function alone(cluster) {
+async function prepareAlone(cluster) {
   const node = await cluster.start(NAMES[0]);
   await waitForLeader(node);
   await waitForSamples(node, [{ node: node.id }]);
@@ -62,14 +77,14 @@ async function alone(cluster) {
   };
 }
 
-async function nearby(cluster) {
+async function prepareNearby(cluster) {
   await Promise.all(NAMES.slice(1).map((name) => cluster.start(name)));
   for (const node of cluster.nodes)
     await waitForPairing(node, ({ nearby }) => nearby.length === 2);
   return { base: "alone", topics: ["pairing"] };
 }
 
-async function asking({ nodes: [node, second] }) {
+async function prepareAsking({ nodes: [node, second] }) {
   await node.call("pairing.request", { node: second.id });
   await waitForPairing(
     node,
@@ -78,14 +93,14 @@ async function asking({ nodes: [node, second] }) {
   return { base: "alone", topics: ["pairing"] };
 }
 
-async function request({ nodes: [node, , third] }) {
+async function prepareRequest({ nodes: [node, , third] }) {
   await node.call("pairing.withdraw");
   await third.call("pairing.request", { node: node.id });
   await waitForPairing(node, ({ requests }) => requests.length > 0);
   return { base: "alone", topics: ["pairing"] };
 }
 
-async function uneven(cluster) {
+async function prepareUneven(cluster) {
   const [node, ...others] = await Promise.all(
     NAMES.map((name) => cluster.start(name)),
   );
@@ -99,7 +114,7 @@ async function uneven(cluster) {
   return { base: "three", topics: TOPICS, reads: ["rebalance.preview"] };
 }
 
-async function three({ nodes }) {
+async function prepareThree({ nodes }) {
   const [node, other] = nodes;
   await Promise.all(
     AGENTS.map(async (name, index) => {
@@ -145,14 +160,14 @@ async function three({ nodes }) {
   };
 }
 
-async function failing({ nodes: [node] }) {
+async function prepareFailing({ nodes: [node] }) {
   const name = "planner-3";
   const spec = await node.call("agent.spec", { name });
   // A transient agent that exceeds its restart limit is not started again.
   spec.restart = { ...spec.restart, policy: "transient", max_restarts: 0 };
   await node.call("agent.start", { spec, pin: node.id, replace: true });
   await waitUntil(`${name} has failed`, async () => {
-    const { phase } = await agentOf(node, name);
+    const { phase } = await findAgent(node, name);
     if (phase === "running")
       await node.call("agent.call", { name, method: "fall" });
     return phase === "failed";
@@ -165,7 +180,7 @@ async function failing({ nodes: [node] }) {
   };
 }
 
-async function trouble({ nodes: [node, , third] }) {
+async function prepareTrouble({ nodes: [node, , third] }) {
   const runtime = { kind: "builtin", agent: "echo" };
   const placement = { capabilities: ["gpu"] };
   await node.call("agent.start", {
@@ -200,7 +215,7 @@ async function trouble({ nodes: [node, , third] }) {
   };
 }
 
-async function minority({ nodes: [node, second] }) {
+async function prepareMinority({ nodes: [node, second] }) {
   await second.kill();
   await waitForProblem(node, "no_quorum");
   return {
@@ -278,19 +293,22 @@ async function seedSettingsAndCalls(node, other) {
 /** Opens an auction of each kind of bidding, and ends another. Returns the reads to record. */
 async function seedMarket(node, other) {
   await issueCredits(node, other);
-  const english = await openAuction(other, "english", "an hour of a GPU");
-  await node.call("auction.bid", { auction: english, amount: 70 });
-  const dutch = await openAuction(other, "dutch", "a rack");
-  const sealed = await openAuction(node, "first_price", "a domain");
-  await commitBid(other, sealed);
-  const sold = await openAuction(node, "english", "a batch job");
-  await other.call("auction.bid", { auction: sold, amount: 90 });
-  await node.call("auction.close", { auction: sold });
+  const englishAuction = await openAuction(
+    other,
+    "english",
+    "an hour of a GPU",
+  );
+  await node.call("auction.bid", { auction: englishAuction, amount: 70 });
+  const dutchAuction = await openAuction(other, "dutch", "a rack");
+  const sealedAuction = await openAuction(node, "first_price", "a domain");
+  await commitBid(other, sealedAuction);
+  const soldAuction = await openAuction(node, "english", "a batch job");
+  await other.call("auction.bid", { auction: soldAuction, amount: 90 });
+  await node.call("auction.close", { auction: soldAuction });
   return [
-    ...[english, dutch, sealed, sold].map((auction) => [
-      "auction.get",
-      { auction },
-    ]),
+    ...[englishAuction, dutchAuction, sealedAuction, soldAuction].map(
+      (auction) => ["auction.get", { auction }],
+    ),
     ["ledger.statement", { account: `owner/${node.id}` }],
   ];
 }
@@ -302,7 +320,11 @@ async function seedSessions(node) {
     const { end } = await node.call("session.get", { session: endedVote });
     return end !== null;
   });
-  const openVote = await startVote(node, "which index to build", LONG_MS / 2);
+  const openVote = await startVote(
+    node,
+    "which index to build",
+    LONG_DURATION_MS / 2,
+  );
   return [endedVote, openVote].map((session) => ["session.get", { session }]);
 }
 

@@ -1,4 +1,5 @@
-// Situations that the panel must show well: recordings, some of them enlarged or given a fault.
+// Defines the situations that the panel must show well. Each is a recording, which may be enlarged
+// or given a fault.
 
 import {
   emit,
@@ -13,27 +14,27 @@ import { ReplayNode } from "./node.mjs";
 const MINUTE_MS = 60_000;
 
 export const SCENES = {
-  /** One new node. */
+  /** The node is new and alone. */
   alone: () => new ReplayNode("alone"),
-  /** One node that has discovered two others. */
+  /** The node has discovered two others. */
   nearby: () => new ReplayNode("nearby"),
-  /** One node that asks another to join. */
+  /** The node has sent a join request. */
   asking: () => new ReplayNode("asking"),
-  /** One node that another asks to join. */
+  /** The node has received a join request. */
   request: () => new ReplayNode("request"),
-  /** Three nodes, of which the first has all agents. */
+  /** The first of three nodes runs all agents. */
   uneven: () => new ReplayNode("uneven"),
-  /** Three healthy nodes with agents, sessions, auctions, tasks and locks. */
+  /** Three healthy nodes have agents, sessions, auctions and locks. */
   three() {
     const node = new ReplayNode("three");
     generateHeat(node);
     return node;
   },
 
-  /** Three nodes, of which two are down. */
+  /** Two of three nodes are down. */
   minority: () => new ReplayNode("minority"),
 
-  /** A join request, a failed agent, and an agent with an address. */
+  /** A computer asks to join, one agent has failed, and one has an address. */
   home() {
     const node = new ReplayNode("failing");
     generateHeat(node);
@@ -45,18 +46,18 @@ export const SCENES = {
     return node;
   },
 
-  /** Six nodes and 40 agents: one node is down, one is suspect, and agents fail. */
+  /** Six nodes run 40 agents. One node is down, one is suspect, and agents fail. */
   trouble() {
     const node = new ReplayNode("trouble");
-    const recorded = node.rows("agents");
+    const recordedAgents = node.rows("agents");
     growNodes(node, 6);
     generateHeat(node);
-    generateAgents(node, 40 - recorded.length);
-    const more = node
+    generateAgents(node, 40 - recordedAgents.length);
+    const generatedAgents = node
       .rows("agents")
       .map((agent) => ({ ...agent, id: `${agent.id}b` }))
       .map((agent, index) => ({ ...agent, node: nodeId(3 + (index % 3)) }));
-    setAgents(node, [...recorded, ...more]);
+    setAgents(node, [...recordedAgents, ...generatedAgents]);
     node.patch("nodes", nodeId(3), {
       state: "suspect",
       seen_by: [{ node: nodeId(4), state: "alive" }],
@@ -71,7 +72,7 @@ export const SCENES = {
       last_exit: { reason: { kind: "killed", signal: 9 }, tail: [] },
     });
     addProblems(node);
-    const [gate] = node.recorded("guard.get").gates;
+    const [gate] = node.replyTo("guard.get").gates;
     gate.breaker = {
       phase: "open",
       by: nodeId(1),
@@ -79,7 +80,7 @@ export const SCENES = {
       retry_ms: 6_000,
     };
     const alert = node.rows("alerts").find(({ rule }) => rule === "node_lost");
-    const cleared = {
+    const clearedAlert = {
       ...alert,
       id: "cleared",
       subject: { node: nodeId(4) },
@@ -87,7 +88,7 @@ export const SCENES = {
       raised: Date.now() - 90 * MINUTE_MS,
       cleared: Date.now() - 85 * MINUTE_MS,
     };
-    const muted = {
+    const mutedAlert = {
       ...alert,
       id: "muted",
       rule: "mailbox",
@@ -103,8 +104,8 @@ export const SCENES = {
       sentence: [{ agent: "planner-3" }, " keeps crashing"],
     };
     // A real node raises further alerts after a while, so only the first is certain.
-    node.setRows("alerts", [alert, restartAlert, muted, cleared]);
-    node.recorded("setting.list").pending.push({
+    node.setRows("alerts", [alert, restartAlert, mutedAlert, clearedAlert]);
+    node.replyTo("setting.list").pending.push({
       id: "pending",
       change: "invites.max_age=2h",
       requested: Date.now() - MINUTE_MS,
@@ -113,7 +114,7 @@ export const SCENES = {
     return node;
   },
 
-  /** A day of history: a node was lost, one is drained, views differ, and names were claimed twice. */
+  /** Within a day, a node was lost, one was drained, and names were claimed twice. */
   moves() {
     const node = new ReplayNode("trouble");
     const renderer = node.row("agents", "renderer");
@@ -129,11 +130,11 @@ export const SCENES = {
     return node;
   },
 
-  load: () => large(50, 1_000),
-  many: () => large(12, 10_000),
+  load: () => makeLargeCluster(50, 1_000),
+  many: () => makeLargeCluster(12, 10_000),
 };
 
-function large(nodes, agents) {
+function makeLargeCluster(nodes, agents) {
   const node = SCENES.three();
   growNodes(node, nodes);
   generateHeat(node);
@@ -142,7 +143,7 @@ function large(nodes, agents) {
 }
 
 /** Adds an event that `origin` recorded `minutes` ago. */
-function past(node, minutes, origin, fact, sentence) {
+function emitPast(node, minutes, origin, fact, sentence) {
   emit(node, fact, { origin, agoMs: minutes * MINUTE_MS, sentence });
 }
 
@@ -184,52 +185,61 @@ function addProblems(node) {
 }
 
 function addStarts(node) {
-  const started = (minutes, origin, name) =>
-    past(node, minutes, origin, { kind: "agent_started", name });
-  const exited = (minutes, origin, name, code, next) => {
+  const emitStart = (minutes, origin, name) =>
+    emitPast(node, minutes, origin, { kind: "agent_started", name });
+  const emitExit = (minutes, origin, name, code, next) => {
     const reason = { kind: "exited", code };
-    past(node, minutes, origin, { kind: "agent_exited", name, reason, next });
+    emitPast(node, minutes, origin, {
+      kind: "agent_exited",
+      name,
+      reason,
+      next,
+    });
   };
   for (const { id: name, node: origin } of node.rows("agents")) {
     node.patch("agents", name, { since: Date.now() - 40 * MINUTE_MS });
-    past(node, 13.5, origin, {
+    emitPast(node, 13.5, origin, {
       kind: "agent_placed",
       name,
       reason: "unplaced",
     });
-    started(13.4, origin, name);
+    emitStart(13.4, origin, name);
   }
   for (const [minutes, duration] of [
     [45, 6],
     [26 * 60, 50],
   ]) {
-    started(minutes, nodeId(0), "importer");
-    exited(minutes - duration, nodeId(0), "importer", 0, "finished");
+    emitStart(minutes, nodeId(0), "importer");
+    emitExit(minutes - duration, nodeId(0), "importer", 0, "finished");
   }
   for (const minutes of [11, 9.5]) {
-    exited(minutes, nodeId(3), "planner-3", 1, "starting");
-    started(minutes - 0.1, nodeId(3), "planner-3");
+    emitExit(minutes, nodeId(3), "planner-3", 1, "starting");
+    emitStart(minutes - 0.1, nodeId(3), "planner-3");
   }
 }
 
 /** The third node was lost eight minutes ago, and its agents failed over. */
 function addLoss(node) {
-  const lost = nodeId(2);
-  past(node, 8, nodeId(0), {
+  const lostId = nodeId(2);
+  emitPast(node, 8, nodeId(0), {
     kind: "member_down",
-    node: lost,
+    node: lostId,
     cause: "silent",
   });
   agentsOn(node, 2).forEach(({ id: name }, index) => {
     const to = nodeId([0, 1, 3][index % 3]);
-    past(node, 7.9, to, { kind: "agent_placed", name, reason: "node_down" });
-    past(node, 7.8, to, { kind: "agent_started", name });
+    emitPast(node, 7.9, to, {
+      kind: "agent_placed",
+      name,
+      reason: "node_down",
+    });
+    emitPast(node, 7.8, to, { kind: "agent_started", name });
     node.patch("agents", name, {
       node: to,
       since: Date.now() - 7.8 * MINUTE_MS,
     });
   });
-  node.patch("nodes", lost, {
+  node.patch("nodes", lostId, {
     since: Date.now() - 8 * MINUTE_MS,
     seen_by: [{ node: nodeId(4), state: "suspect" }],
   });
@@ -237,7 +247,7 @@ function addLoss(node) {
   node.patch("nodes", nodeId(3), {
     link: { ...link, converged: false, silence_ms: 1_340 },
   });
-  node.recorded("event.statistics").lags = [1, 2, 3, 4].map((index) => ({
+  node.replyTo("event.statistics").lags = [1, 2, 3, 4].map((index) => ({
     node: nodeId(index),
     events: index === 2 ? 7 : 0,
   }));
@@ -245,40 +255,48 @@ function addLoss(node) {
 
 /** The second node is cordoned. The fifth is drained, and one of its hand-offs failed. */
 function addDrain(node) {
-  const [first, second, fifth] = [0, 1, 4].map(nodeId);
+  const [firstId, secondId, fifthId] = [0, 1, 4].map(nodeId);
   const cordon = { cordoned: true, leaving: false, drain: null };
-  past(node, 4, first, { kind: "node_cordoned", node: second, cordoned: true });
-  node.patch("nodes", second, { scheduling: cordon });
+  emitPast(node, 4, firstId, {
+    kind: "node_cordoned",
+    node: secondId,
+    cordoned: true,
+  });
+  node.patch("nodes", secondId, { scheduling: cordon });
 
   const deadline = Date.now() + 7 * MINUTE_MS;
-  past(node, 3, first, {
+  emitPast(node, 3, firstId, {
     kind: "drain_requested",
-    node: fifth,
+    node: fifthId,
     until: deadline,
   });
-  const [one, two, stuck] = agentsOn(node, 4).map(({ id }) => id);
+  const [firstAgent, secondAgent, stuckAgent] = agentsOn(node, 4).map(
+    ({ id }) => id,
+  );
   for (const [name, to, minutes] of [
-    [one, first, 2.8],
-    [two, nodeId(3), 1.8],
+    [firstAgent, firstId, 2.8],
+    [secondAgent, nodeId(3), 1.8],
   ]) {
-    past(node, minutes, fifth, { kind: "agent_handed_over", name, to });
-    past(node, minutes - 0.05, to, { kind: "agent_started", name });
+    emitPast(node, minutes, fifthId, { kind: "agent_handed_over", name, to });
+    emitPast(node, minutes - 0.05, to, { kind: "agent_started", name });
     const since = Date.now() - (minutes - 0.05) * MINUTE_MS;
     node.patch("agents", name, { node: to, since });
   }
-  node.patch("agents", stuck, { phase: "migrating", moving_to: first });
-  const failed = [{ name: stuck, reason: "it gave no state within 10 s" }];
-  node.patch("nodes", fifth, {
+  node.patch("agents", stuckAgent, { phase: "migrating", moving_to: firstId });
+  const failures = [
+    { name: stuckAgent, reason: "it gave no state within 10 s" },
+  ];
+  node.patch("nodes", fifthId, {
     scheduling: {
       ...cordon,
-      drain: { deadline, remaining: 1, moved: 2, failed },
+      drain: { deadline, remaining: 1, moved: 2, failed: failures },
     },
   });
 }
 
 /** An agent and a name were each claimed by two nodes. */
 function addClaims(node) {
-  past(
+  emitPast(
     node,
     1,
     nodeId(1),
@@ -300,5 +318,5 @@ function addClaims(node) {
     lost: { port: "9101", zone: "attic" },
     won: { port: "9100", tags: ["colour", "a3"], zone: "attic" },
   };
-  past(node, 0.5, nodeId(3), claim, ["studio/printer: claimed first"]);
+  emitPast(node, 0.5, nodeId(3), claim, ["studio/printer: claimed first"]);
 }

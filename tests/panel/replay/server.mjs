@@ -11,7 +11,7 @@ import { WebSocketServer } from "ws";
 import { LONGEST_TURN_MS, Throttle } from "./throttle.mjs";
 
 const DIST = join(dirname(fileURLToPath(import.meta.url)), "../../../ui/dist");
-const TYPES = {
+const CONTENT_TYPES = {
   ".html": "text/html; charset=utf-8",
   ".js": "text/javascript",
   ".css": "text/css",
@@ -24,25 +24,25 @@ export async function serve(node, { port = 0, token = "test-token" } = {}) {
   const server = createServer((request, response) => {
     const url = new URL(request.url, "http://localhost");
     if (url.pathname.startsWith("/api/command/"))
-      void command(request, response, url.pathname.slice(13));
+      void serveCommand(request, response, url.pathname.slice(13));
     else if (url.pathname.startsWith("/api/proof/"))
-      response.end(proof(url.pathname.slice(11)));
-    else file(response, url.pathname);
+      response.end(computeProof(url.pathname.slice(11)));
+    else serveFile(response, url.pathname);
   });
 
-  function proof(nonce) {
+  function computeProof(nonce) {
     const { port } = server.address();
     const mac = createHmac("sha256", token).update(`${nonce} ${port}`);
     return `${port} ${mac.digest("hex")}`;
   }
 
-  async function command(request, response, name) {
-    const answer = (status, body) => {
+  async function serveCommand(request, response, name) {
+    const respond = (status, body) => {
       response.writeHead(status, { "content-type": "application/json" });
       response.end(JSON.stringify(body));
     };
     if (request.headers.authorization !== `Bearer ${token}`) {
-      return answer(401, {
+      return respond(401, {
         error: {
           code: "unauthorized",
           what: "The request was rejected.",
@@ -54,12 +54,12 @@ export async function serve(node, { port = 0, token = "test-token" } = {}) {
     let text = "";
     for await (const chunk of request) text += chunk;
     const { reply, error } = node.call(name, JSON.parse(text || "{}"));
-    return error ? answer(409, { error }) : answer(200, reply);
+    return error ? respond(409, { error }) : respond(200, reply);
   }
 
   const sockets = new WebSocketServer({
     noServer: true,
-    handleProtocols: (offered) => (offered.has("covey") ? "covey" : false),
+    handleProtocols: (protocols) => (protocols.has("covey") ? "covey" : false),
   });
   let isDown = false;
   server.on("upgrade", (request, socket, head) => {
@@ -67,75 +67,83 @@ export async function serve(node, { port = 0, token = "test-token" } = {}) {
       socket.destroy();
       return;
     }
-    const offered = (request.headers["sec-websocket-protocol"] ?? "").split(
+    const protocols = (request.headers["sec-websocket-protocol"] ?? "").split(
       /,\s*/,
     );
-    if (!offered.includes(token)) {
+    if (!protocols.includes(token)) {
       socket.end("HTTP/1.1 401 Unauthorized\r\n\r\n");
       return;
     }
-    sockets.handleUpgrade(request, socket, head, (ws) => attend(ws));
+    sockets.handleUpgrade(request, socket, head, (ws) => serveSocket(ws));
   });
 
-  function attend(ws) {
+  function serveSocket(ws) {
     const readers = new Map();
     const send = (frames) => {
       if (frames.length > 0) ws.send(JSON.stringify(frames));
     };
     /** Returns the frame with the changes that a reader lacks, if there are any. */
-    const framesFor = (reader) => {
-      const now = node.rows(reader.topic);
-      const late = reader.throttle.late(now, reader.known, fieldsOf);
-      if (late.size > 0) next ??= setTimeout(flush, LONGEST_TURN_MS);
-      const current = now
-        .filter(({ id }) => !late.has(id))
-        .map((row) => [row, reader.known.get(row.id)]);
-      const rows = current.flatMap(([row, known]) => changed(row, known));
-      const ids = new Set(now.map((row) => row.id));
-      const grows = reader.topic === "events" || reader.topic === "logs";
+    const makeFrames = (reader) => {
+      const topicRows = node.rows(reader.topic);
+      const delayedIds = reader.throttle.findDelayed(
+        topicRows,
+        reader.knownRows,
+        fieldsOf,
+      );
+      if (delayedIds.size > 0) turnTimer ??= setTimeout(flush, LONGEST_TURN_MS);
+      const dueRows = topicRows
+        .filter(({ id }) => !delayedIds.has(id))
+        .map((row) => [row, reader.knownRows.get(row.id)]);
+      const rows = dueRows.flatMap(([row, knownFields]) =>
+        diffRow(row, knownFields),
+      );
+      const ids = new Set(topicRows.map((row) => row.id));
+      const isAppendOnly = reader.topic === "events" || reader.topic === "logs";
       // A row that lost a field is removed and sent again in full.
-      const shrunk = new Set(
-        current
-          .filter(([row, known]) => lostField(row, known))
+      const shrunkIds = new Set(
+        dueRows
+          .filter(([row, knownFields]) => hasLostField(row, knownFields))
           .map(([{ id }]) => id),
       );
-      const removed = grows
+      const removedIds = isAppendOnly
         ? []
-        : [...reader.known.keys()].filter(
-            (id) => !ids.has(id) || shrunk.has(id),
+        : [...reader.knownRows.keys()].filter(
+            (id) => !ids.has(id) || shrunkIds.has(id),
           );
-      if (reader.seq > 0 && rows.length === 0 && removed.length === 0)
+      if (reader.seq > 0 && rows.length === 0 && removedIds.length === 0)
         return [];
-      reader.known = new Map(
-        now.map((row) => [
+      reader.knownRows = new Map(
+        topicRows.map((row) => [
           row.id,
-          late.has(row.id) ? reader.known.get(row.id) : fieldsOf(row),
+          delayedIds.has(row.id) ? reader.knownRows.get(row.id) : fieldsOf(row),
         ]),
       );
       reader.seq += 1;
       const kind = reader.seq === 1 ? "snapshot" : "patch";
       const { id, topic, seq } = reader;
-      return [{ kind, id, topic, seq, at: Date.now(), rows, removed }];
+      return [
+        { kind, id, topic, seq, at: Date.now(), rows, removed: removedIds },
+      ];
     };
-    let due;
+    let frameTimer;
     /** Timer that sends delayed rows if no other change comes first. */
-    let next;
+    let turnTimer;
     const flush = () => {
-      due ??= setTimeout(() => {
-        due = undefined;
-        clearTimeout(next);
-        next = undefined;
-        send([...readers.values()].flatMap(framesFor));
+      frameTimer ??= setTimeout(() => {
+        frameTimer = undefined;
+        clearTimeout(turnTimer);
+        turnTimer = undefined;
+        send([...readers.values()].flatMap(makeFrames));
       }, FRAME_MS);
     };
     node.listeners.add(flush);
     // The panel treats a silent link as lost.
-    const alive = setInterval(() => ws.send("[]"), 1_000);
+    const heartbeat = setInterval(() => ws.send("[]"), 1_000);
     ws.on("close", () => {
       node.listeners.delete(flush);
-      clearInterval(alive);
-      clearTimeout(due);
-      clearTimeout(next);
+      clearInterval(heartbeat);
+      clearTimeout(frameTimer);
+      clearTimeout(turnTimer);
     });
     ws.on("message", (data) => {
       const message = JSON.parse(String(data));
@@ -145,36 +153,37 @@ export async function serve(node, { port = 0, token = "test-token" } = {}) {
           id,
           topic,
           seq: 0,
-          known: new Map(),
+          knownRows: new Map(),
           throttle: new Throttle(),
         };
         readers.set(id, reader);
-        send(framesFor(reader));
+        send(makeFrames(reader));
       } else if (message.see) {
-        readers.get(message.see.id)?.throttle.see(message.see.rows);
+        readers.get(message.see.id)?.throttle.setVisible(message.see.rows);
         flush();
       } else readers.delete(message.unsubscribe);
     });
   }
 
-  function file(response, path) {
-    const wanted = join(DIST, normalize(path === "/" ? "/index.html" : path));
+  function serveFile(response, path) {
+    const filePath = join(DIST, normalize(path === "/" ? "/index.html" : path));
     if (
-      !wanted.startsWith(DIST) ||
-      !existsSync(wanted) ||
-      !statSync(wanted).isFile()
+      !filePath.startsWith(DIST) ||
+      !existsSync(filePath) ||
+      !statSync(filePath).isFile()
     ) {
       response.writeHead(404).end();
       return;
     }
     response.writeHead(200, {
-      "content-type": TYPES[extname(wanted)] ?? "application/octet-stream",
+      "content-type":
+        CONTENT_TYPES[extname(filePath)] ?? "application/octet-stream",
       "content-security-policy": "default-src 'self'",
     });
-    createReadStream(wanted).pipe(response);
+    createReadStream(filePath).pipe(response);
   }
 
-  await new Promise((done) => server.listen(port, "127.0.0.1", done));
+  await new Promise((resolve) => server.listen(port, "127.0.0.1", resolve));
   const origin = `http://127.0.0.1:${server.address().port}`;
   return {
     origin,
@@ -191,7 +200,7 @@ export async function serve(node, { port = 0, token = "test-token" } = {}) {
     async close() {
       for (const ws of sockets.clients) ws.terminate();
       server.closeAllConnections();
-      await new Promise((done) => server.close(done));
+      await new Promise((resolve) => server.close(resolve));
     },
   };
 }
@@ -205,15 +214,17 @@ function fieldsOf(row) {
   );
 }
 
-function lostField(row, known) {
-  return [...(known?.keys() ?? [])].some((field) => row[field] === undefined);
+function hasLostField(row, knownFields) {
+  return [...(knownFields?.keys() ?? [])].some(
+    (field) => row[field] === undefined,
+  );
 }
 
 /** Returns the patch for a row: the whole row, its `id` with the changed fields, or nothing. */
-function changed(row, known) {
-  if (known === undefined || lostField(row, known)) return [row];
+function diffRow(row, knownFields) {
+  if (knownFields === undefined || hasLostField(row, knownFields)) return [row];
   const changes = [...fieldsOf(row)].filter(
-    ([field, text]) => known.get(field) !== text,
+    ([field, text]) => knownFields.get(field) !== text,
   );
   if (changes.length === 0) return [];
   return [

@@ -9,29 +9,31 @@ const TURN_MS = 800;
 export const LONGEST_TURN_MS = 1_250;
 
 export class Throttle {
-  /** Ids of the visible rows; null: all. */
+  /** Holds the ids of the visible rows, or `null` if all rows are visible. */
   rows = null;
   turn = 0;
-  turned = 0;
+  lastTurnAt = 0;
 
-  see(rows) {
+  setVisible(rows) {
     this.rows = rows && new Set(rows);
   }
 
   /** Returns the ids of the changed rows that are delayed. */
-  late(rows, known, fieldsOf) {
+  findDelayed(rows, knownFields, fieldsOf) {
     if (this.rows === null) return new Set();
-    const part = this.part();
-    const waits = ({ id }) => !this.rows.has(id) && partOf(id) !== part;
-    const few = rows.filter(
-      (row) => waits(row) && numbersDiffer(known.get(row.id), fieldsOf(row)),
+    const part = this.takeTurn();
+    const isDeferred = ({ id }) => !this.rows.has(id) && partOf(id) !== part;
+    const delayedRows = rows.filter(
+      (row) =>
+        isDeferred(row) &&
+        numbersDiffer(knownFields.get(row.id), fieldsOf(row)),
     );
-    return new Set(few.map(({ id }) => id));
+    return new Set(delayedRows.map(({ id }) => id));
   }
 
-  part() {
-    if (Date.now() - this.turned < TURN_MS) return undefined;
-    this.turned = Date.now();
+  takeTurn() {
+    if (Date.now() - this.lastTurnAt < TURN_MS) return undefined;
+    this.lastTurnAt = Date.now();
     this.turn += 1;
     return this.turn % PARTS;
   }
@@ -39,22 +41,28 @@ export class Throttle {
 
 /** Spreads rows evenly, whatever their ids have in common (FNV-1a: RFC 9923). */
 function partOf(id) {
-  const mix = (hash, each) =>
-    Math.imul(hash ^ each.charCodeAt(0), 0x01000193) >>> 0;
+  const mix = (hash, character) =>
+    Math.imul(hash ^ character.charCodeAt(0), 0x01000193) >>> 0;
   return ([...id].reduce(mix, 0x811c9dc5) >>> 16) % PARTS;
 }
 
 /** Returns `true` if the fields differ, and only in numbers. */
-function numbersDiffer(old, now) {
-  if (old === undefined || old.size !== now.size) return false;
-  const changes = [...now].filter(([field, text]) => old.get(field) !== text);
+function numbersDiffer(oldFields, newFields) {
+  if (oldFields === undefined || oldFields.size !== newFields.size)
+    return false;
+  const changes = [...newFields].filter(
+    ([field, text]) => oldFields.get(field) !== text,
+  );
   return (
     changes.length > 0 &&
-    changes.every(([field, text]) => bare(text) === bare(old.get(field) ?? ""))
+    changes.every(
+      ([field, text]) =>
+        stripNumbers(text) === stripNumbers(oldFields.get(field) ?? ""),
+    )
   );
 }
 
-/** JSON without its numbers. */
-function bare(text) {
+/** Replaces each number in a JSON text by zero. */
+function stripNumbers(text) {
   return text.replaceAll(/(?<=^|[:[,])-?\d[\d.e+-]*/g, "0");
 }

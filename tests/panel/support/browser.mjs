@@ -1,4 +1,4 @@
-// The browser under test, and the checks that apply to every page.
+// Starts the browser under test, and collects the faults of each page.
 
 import { chromium } from "playwright-core";
 
@@ -54,13 +54,13 @@ function listen(page) {
 export async function open(
   browser,
   url,
-  { size = "desk", theme = "light", ...more } = {},
+  { size = "desk", theme = "light", ...contextOptions } = {},
 ) {
   const context = await browser.newContext({
     viewport: SIZES[size],
     colorScheme: theme,
     bypassCSP: false,
-    ...more,
+    ...contextOptions,
   });
   const page = await context.newPage();
   const faults = [];

@@ -1,4 +1,4 @@
-// Web service with a WebSocket, whose page shows the echo.
+// Runs a web service with a WebSocket, whose page shows the echo.
 
 import { createServer } from "node:http";
 
@@ -10,9 +10,9 @@ const PAGE = `<!doctype html><title>Chat</title><p></p><script>
   socket.onmessage = ({ data }) => (document.querySelector("p").textContent = data);
 </script>`;
 
-const server = createServer((_, answer) => {
-  answer.setHeader("content-type", "text/html");
-  answer.end(PAGE);
+const server = createServer((_, response) => {
+  response.setHeader("content-type", "text/html");
+  response.end(PAGE);
 });
 new WebSocketServer({ server }).on("connection", (socket) =>
   socket.on("message", (text) => socket.send(`${text} by WebSocket`)),

@@ -1,4 +1,4 @@
-// A real cluster: `covey node` processes on loopback that find each other on this machine.
+// Runs a real cluster of `covey node` processes, which discover each other on loopback.
 
 import { spawn } from "node:child_process";
 import { on, once } from "node:events";
@@ -21,36 +21,36 @@ const ROOT = new URL("../../../", import.meta.url).pathname;
 const TARGET = resolve(ROOT, process.env.CARGO_TARGET_DIR ?? "target");
 const BINARY = process.env.COVEY_BIN ?? join(TARGET, "debug/covey");
 
-/** Timeout for the start or discovery of a node, with room for a busy machine. */
-const START_MS = 30_000;
-/** Lines of its log that a failed test shows. */
+/** This timeout for the start or discovery of a node leaves room for a busy machine. */
+const START_TIMEOUT_MS = 30_000;
+/** A failed test shows this many lines of each log. */
 const LOG_LINES = 40;
 
 /**
  * Returns fractional milliseconds since 1970, comparable with the clock of a page on this machine.
  */
-export function clock() {
+export function readClock() {
   return performance.timeOrigin + performance.now();
 }
 
-/** Nodes that share a runtime folder, so that they discover only each other. */
+/** Runs nodes that share a runtime folder, so that they discover only each other. */
 export class Cluster {
   #home = mkdtempSync(join(tmpdir(), "covey-panel-"));
   #nodes = [];
   #env;
 
-  /** `env` is added to the environment of each node. */
+  /** Adds `env` to the environment of each node. */
   constructor(env = {}) {
     this.#env = env;
     mkdirSync(this.runtime, { mode: 0o700 });
   }
 
-  /** Folder that holds the data folders of the nodes. */
+  /** Returns the folder that holds the data folders of the nodes. */
   get home() {
     return this.#home;
   }
 
-  /** Nodes in the order of their first start. */
+  /** Returns the nodes in the order of their first start. */
   get nodes() {
     return this.#nodes;
   }
@@ -60,9 +60,9 @@ export class Cluster {
   }
 
   /** Starts a node with additional arguments. */
-  async start(name, ...more) {
+  async start(name, ...extraArgs) {
     const env = { ...this.#env, XDG_RUNTIME_DIR: this.runtime };
-    const node = new RealNode(name, join(this.#home, name), env, more);
+    const node = new RealNode(name, join(this.#home, name), env, extraArgs);
     this.#nodes.push(node);
     await node.start();
     return node;
@@ -82,18 +82,18 @@ export class Cluster {
   }
 }
 
-/** A node as a process with a folder of its own. */
+/** Runs a node as a process with a separate data folder. */
 class RealNode {
   #env;
-  #more;
+  #extraArgs;
   #child;
   #sockets = [];
 
-  constructor(name, folder, env, more) {
+  constructor(name, folder, env, extraArgs) {
     this.name = name;
     this.folder = folder;
     this.#env = env;
-    this.#more = more;
+    this.#extraArgs = extraArgs;
     mkdirSync(folder, { mode: 0o700 });
   }
 
@@ -120,26 +120,26 @@ class RealNode {
     ];
     const stdio = ["ignore", log, log];
     this.#child = this.#run(
-      ["node", "--name", this.name, ...args, ...ports, ...this.#more],
+      ["node", "--name", this.name, ...args, ...ports, ...this.#extraArgs],
       stdio,
     );
     closeSync(log);
     const { pid } = this.#child;
-    const opened = async () => {
+    const isOpen = async () => {
       // A process that was killed leaves its address behind.
       if (this.#endpoint().pid !== pid) return false;
       const { id } = (await this.call("node.list")).find((node) => node.this);
       this.id = id;
       return true;
     };
-    await until(`${this.name} opens its endpoint`, opened, START_MS);
+    await until(`${this.name} opens its endpoint`, isOpen, START_TIMEOUT_MS);
   }
 
   #endpoint() {
     return JSON.parse(readFileSync(join(this.folder, "control.json"), "utf8"));
   }
 
-  /** The address of its panel, with the token. */
+  /** Returns the address of the panel, with the token. */
   get panel() {
     const { url, token } = this.#endpoint();
     return `${url}/#token=${token}`;
@@ -163,44 +163,48 @@ class RealNode {
       },
       body: JSON.stringify(args),
     });
-    const answer = await response.json();
-    if (!response.ok) throw new Error(`${command}: ${JSON.stringify(answer)}`);
-    return answer;
+    const reply = await response.json();
+    if (!response.ok) throw new Error(`${command}: ${JSON.stringify(reply)}`);
+    return reply;
   }
 
   /** Runs the command line against this node, and returns its output. */
   async covey(...args) {
     const child = this.#run(args, ["ignore", "pipe", "pipe"]);
-    let [out, errors] = ["", ""];
-    child.stdout.on("data", (text) => (out += text));
+    let [output, errors] = ["", ""];
+    child.stdout.on("data", (text) => (output += text));
     child.stderr.on("data", (text) => (errors += text));
     const [code] = await once(child, "close");
     if (code !== 0)
       throw new Error(`covey ${args.join(" ")}: ${code}: ${errors}`);
-    return out;
+    return output;
   }
 
   /**
-   * Subscribes to the events. The returned function waits for the first new event that `fits`, and
-   * returns it with the time of its push.
+   * Subscribes to the events. The returned function waits for the first new event that `matches`,
+   * and returns it with the time of its push.
    */
   async watchEvents() {
     const socket = this.#connect();
-    const received = [];
+    const pushes = [];
     socket.on("message", (data) => {
-      const pushedAt = clock();
+      const pushedAt = readClock();
       // The snapshot holds only earlier events.
       for (const { kind, rows } of JSON.parse(String(data)))
         if (kind === "patch")
-          received.push(...rows.map((event) => ({ event, pushedAt })));
+          pushes.push(...rows.map((event) => ({ event, pushedAt })));
     });
     await once(socket, "open");
     socket.send(
       JSON.stringify({ subscribe: { id: 1, topic: "events", params: {} } }),
     );
     await once(socket, "message");
-    return (what, fits) =>
-      until(what, () => received.find(({ event }) => fits(event)), START_MS);
+    return (description, matches) =>
+      until(
+        description,
+        () => pushes.find(({ event }) => matches(event)),
+        START_TIMEOUT_MS,
+      );
   }
 
   /** Returns the rows of a topic's snapshot. */

@@ -1,4 +1,4 @@
-// Desktop session for one test: a private home, the app, and the services around it.
+// Provides a desktop session for one test: a private home, the app, and the services around it.
 
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -22,15 +22,15 @@ import { App, until } from "./webdriver.mjs";
 const BINARY = resolve(
   process.env.COVEY_DESKTOP ?? "target/debug/covey-desktop",
 );
-const beside = (name) => fileURLToPath(new URL(name, import.meta.url));
-/** Python of the system, which sees the system's packages. */
+const resolveSibling = (name) => fileURLToPath(new URL(name, import.meta.url));
+/** Only the Python of the system sees the packages of the system. */
 const PYTHON = "/usr/bin/python3";
 
 /** Settings that keep the node on loopback, without discovery. */
 const SETTINGS = `name = "wren"\nmdns = false\nsame_machine = false\nlisten = ["127.0.0.1"]\n`;
 
 /** Runs the app to its end. */
-export async function start(args, env) {
+export async function runApp(args, env) {
   const child = spawn(BINARY, args, {
     env: { ...process.env, ...env },
     stdio: ["ignore", "ignore", "pipe"],
@@ -98,7 +98,7 @@ export class Desktop {
   async open(env = {}) {
     const app = await this.openAnother(env);
     await until("the node answers", () => this.call("status.get"));
-    await app.toWindow("");
+    await app.switchToWindow("");
     return app;
   }
 
@@ -120,7 +120,7 @@ export class Desktop {
 
   /** Starts the app a second time and waits for the end of that process. */
   startAgain(...args) {
-    return start([...this.#args, ...args], this.#env);
+    return runApp([...this.#args, ...args], this.#env);
   }
 
   /** Starts the app without a window, and returns the address that it prints. */
@@ -137,7 +137,7 @@ export class Desktop {
 
   /** Starts a tray for applications' icons. */
   async showTray() {
-    const tray = spawn(PYTHON, [beside("tray_host.py")], {
+    const tray = spawn(PYTHON, [resolveSibling("tray_host.py")], {
       stdio: ["ignore", "pipe", "inherit"],
     });
     this.#children.push(tray);
@@ -162,17 +162,17 @@ export class Desktop {
       },
       body: JSON.stringify(args),
     });
-    const answer = await response.json();
-    if (!response.ok) throw new Error(`${command}: ${JSON.stringify(answer)}`);
-    return answer;
+    const reply = await response.json();
+    if (!response.ok) throw new Error(`${command}: ${JSON.stringify(reply)}`);
+    return reply;
   }
 
   /** Reads the page of an agent at its address, as a browser does. */
   async visit(agent) {
     const { hostname: host, port } = new URL(this.#endpoint().url);
     const headers = { host: `${agent}.localhost:${port}` };
-    const [answer] = await once(get({ host, port, headers }), "response");
-    return text(answer);
+    const [response] = await once(get({ host, port, headers }), "response");
+    return text(response);
   }
 
   /** Returns `true` once the node has removed its endpoint file. */
@@ -185,31 +185,33 @@ export class Desktop {
     }
   }
 
-  /** The processes that show the app's pages. */
+  /** Returns the processes that render the pages of the app. */
   pages() {
     const { pid } = this.#endpoint();
-    return children(pid).filter((child) =>
-      read(child, "cmdline").includes("WebKitWebProcess"),
+    return listDescendants(pid).filter((child) =>
+      readProcessFile(child, "cmdline").includes("WebKitWebProcess"),
     );
   }
 
-  /** The processes that were started with the home of this desktop. */
+  /** Returns the processes that were started with the home of this desktop. */
   #processes() {
     const home = `XDG_DATA_HOME=${this.#env.XDG_DATA_HOME}`;
     return readdirSync("/proc")
       .filter((name) => /^\d+$/.test(name))
-      .filter((pid) => read(pid, "environ").split("\0").includes(home))
+      .filter((pid) =>
+        readProcessFile(pid, "environ").split("\0").includes(home),
+      )
       .map(Number);
   }
 
   /** Returns the proportional set size of the app and its page processes, in MiB. */
   proportionalMib() {
     const { pid } = this.#endpoint();
-    const kib = [pid, ...children(pid)].map((each) => {
-      const rollup = readFileSync(`/proc/${each}/smaps_rollup`, "utf8");
+    const kib = [pid, ...listDescendants(pid)].map((processId) => {
+      const rollup = readFileSync(`/proc/${processId}/smaps_rollup`, "utf8");
       return Number(/^Pss:\s+(\d+) kB$/m.exec(rollup)[1]);
     });
-    return kib.reduce((sum, each) => sum + each) / 1024;
+    return kib.reduce((sum, size) => sum + size) / 1024;
   }
 
   /** Counts the panel windows on screen. */
@@ -222,11 +224,15 @@ export class Desktop {
     this.#x11("close");
   }
 
-  #x11(what) {
+  #x11(action) {
     const name = `Covey: ${this.#profile}`;
-    return execFileSync(PYTHON, [beside("x11_window.py"), what, name], {
-      encoding: "utf8",
-    });
+    return execFileSync(
+      PYTHON,
+      [resolveSibling("x11_window.py"), action, name],
+      {
+        encoding: "utf8",
+      },
+    );
   }
 
   async end() {
@@ -241,32 +247,32 @@ export class Desktop {
     }
     // The driver does not always end the app that it started.
     await until("its processes have ended", () => {
-      const left = this.#processes();
-      for (const pid of left) kill(pid);
-      return left.length === 0;
+      const remainingPids = this.#processes();
+      for (const pid of remainingPids) kill(pid);
+      return remainingPids.length === 0;
     });
     rmSync(this.#home, { recursive: true, force: true });
   }
 }
 
 /** Returns the descendants of the process `pid`. */
-function children(pid) {
+function listDescendants(pid) {
   const parents = readdirSync("/proc")
     .filter((name) => /^\d+$/.test(name))
     .map((name) => [Number(name), parentOf(name)]);
-  const direct = parents
+  const childPids = parents
     .filter(([, parent]) => parent === pid)
     .map(([child]) => child);
-  return direct.flatMap((child) => [child, ...children(child)]);
+  return childPids.flatMap((child) => [child, ...listDescendants(child)]);
 }
 
 function parentOf(pid) {
   // The name is in parentheses and may hold spaces; the state and the parent follow.
-  return Number(/\) \S (\d+)/.exec(read(pid, "stat"))?.[1]);
+  return Number(/\) \S (\d+)/.exec(readProcessFile(pid, "stat"))?.[1]);
 }
 
-/** Reads a file of a process in /proc; empty if the process has ended. */
-function read(pid, file) {
+/** Reads a file of a process in /proc. Returns an empty text if the process has ended. */
+function readProcessFile(pid, file) {
   try {
     return readFileSync(`/proc/${pid}/${file}`, "utf8");
   } catch {

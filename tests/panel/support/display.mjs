@@ -1,4 +1,4 @@
-// Virtual display whose frame buffer is a file, so that reading it does not disturb the display.
+// Runs a virtual display whose frame buffer is a file, so that reading does not disturb it.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -14,13 +14,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 
-/** As large as the app's window, which fills it. */
+/** The screen is as large as the window of the app. */
 const SCREEN = "1280x800x24";
 /** Distance between the pixel rows that are read. Text is higher than that. */
-const ROWS_APART = 6;
-/** More colours than an empty window has, and fewer than a line of smooth text. */
-const COLOURS = 16;
-const LOOK_INTERVAL_MS = 2;
+const ROW_STEP = 6;
+/** An empty window has fewer colours than this, and a line of smooth text has more. */
+const MIN_COLOURS = 16;
+const POLL_INTERVAL_MS = 2;
 /** Indexes of header fields in an XWD file, which are big-endian numbers of 32 bits. */
 const XWD = { header: 0, height: 5, bytesPerLine: 12, colours: 19 };
 const XWD_COLOUR_BYTES = 12;
@@ -51,27 +51,28 @@ export class Display {
    * Waits until a window shows more than its background. Returns that time on the clock of
    * `performance.now`.
    */
-  async painted(limitMs) {
+  async waitForPaint(timeoutMs) {
     const header = readFileSync(this.#screenshot).subarray(0, 100);
-    const field = (place) => header.readUInt32BE(4 * place);
-    const start = field(XWD.header) + field(XWD.colours) * XWD_COLOUR_BYTES;
-    const row = new Uint32Array(field(XWD.bytesPerLine) / 4);
-    const end = performance.now() + limitMs;
+    const readField = (index) => header.readUInt32BE(4 * index);
+    const start =
+      readField(XWD.header) + readField(XWD.colours) * XWD_COLOUR_BYTES;
+    const row = new Uint32Array(readField(XWD.bytesPerLine) / 4);
+    const deadline = performance.now() + timeoutMs;
     const file = openSync(this.#screenshot);
     try {
-      while (performance.now() < end) {
+      while (performance.now() < deadline) {
         const colours = new Set();
-        for (let y = 0; y < field(XWD.height); y += ROWS_APART) {
+        for (let y = 0; y < readField(XWD.height); y += ROW_STEP) {
           readSync(file, row, 0, row.byteLength, start + y * row.byteLength);
           for (const pixel of row) colours.add(pixel);
         }
-        if (colours.size > COLOURS) return performance.now();
-        await pause(LOOK_INTERVAL_MS);
+        if (colours.size > MIN_COLOURS) return performance.now();
+        await pause(POLL_INTERVAL_MS);
       }
     } finally {
       closeSync(file);
     }
-    throw new Error(`nothing was painted within ${limitMs} ms`);
+    throw new Error(`nothing was painted within ${timeoutMs} ms`);
   }
 
   async close() {

@@ -1,4 +1,4 @@
-// One browser for a test file, with a panel on a real node or on a replayed node for each test.
+// Gives a test file one browser, and each test a panel on a real node or on a replayed node.
 
 import assert from "node:assert/strict";
 import { createRequire } from "node:module";
@@ -19,7 +19,7 @@ const AXE = createRequire(import.meta.url).resolve("axe-core/axe.min.js");
  *
  * The tests of a file share a cluster of `nodes` real nodes, which `seed` prepares.
  */
-export function panel({ nodes: count = 0, seed } = {}) {
+export function setUpPanel({ nodes: count = 0, seed } = {}) {
   let browser;
   let cluster;
   let nodes;
@@ -61,7 +61,7 @@ export function panel({ nodes: count = 0, seed } = {}) {
     });
   }
 
-  /** Runs `act` on a node that replays `scene`. Each command must have a recorded reply or a stub. */
+  /** Runs `act` on a node that replays `scene`. Each command needs a recorded reply or a stub. */
   async function replay(scene, options, act) {
     const node = SCENES[scene]();
     const server = await serve(node);
@@ -78,58 +78,58 @@ export function panel({ nodes: count = 0, seed } = {}) {
   return { real, replay };
 }
 
-/** Goes to a page of the panel and waits until it is drawn. The page takes `do` out of its address. */
+/** Opens a page, and waits until it is painted. The page removes `do` from its address. */
 export async function go(page, hash) {
   await page.evaluate((hash) => {
     location.hash = hash;
   }, hash);
-  const [place] = hash.split("?");
+  const [path] = hash.split("?");
   await page.waitForFunction(
-    (place) => location.hash.split("?")[0] === place,
-    place,
+    (path) => location.hash.split("?")[0] === path,
+    path,
   );
-  await painted(page);
+  await waitForPaint(page);
 }
 
 /** Waits until the current document is painted. */
-function painted(page) {
+function waitForPaint(page) {
   return page.evaluate(
     () =>
-      new Promise((done) =>
-        requestAnimationFrame(() => requestAnimationFrame(done)),
+      new Promise((resolve) =>
+        requestAnimationFrame(() => requestAnimationFrame(resolve)),
       ),
   );
 }
 
 /** Waits until all subscriptions are answered, animations have ended, and the page is painted. */
-export async function settled(page) {
+export async function waitUntilSettled(page) {
   await until(
     "every subscription is answered",
     () => feedOf(page).unanswered.size === 0,
   );
   await page.evaluate(async () => {
     await document.fonts.ready;
-    const ends = document
+    const animations = document
       .getAnimations()
       .filter(({ effect }) => effect.getComputedTiming().endTime !== Infinity);
-    await Promise.allSettled(ends.map(({ finished }) => finished));
+    await Promise.allSettled(animations.map(({ finished }) => finished));
   });
-  await painted(page);
+  await waitForPaint(page);
 }
 
 /** Runs `act`, which changes agents, and waits until the page has painted the change. */
-export async function shown(page, act) {
-  const patches = () => feedOf(page).patches.get("agents") ?? 0;
-  const before = patches();
+export async function applyAndPaint(page, act) {
+  const countPatches = () => feedOf(page).patches.get("agents") ?? 0;
+  const initialCount = countPatches();
   act();
-  await until("the page gets a patch", () => patches() > before);
-  await painted(page);
+  await until("the page gets a patch", () => countPatches() > initialCount);
+  await waitForPaint(page);
 }
 
 /** Returns the serious and critical findings of axe on the current page. */
-export async function seriousFaults(page) {
-  // The policy of the page forbids a script in the document; one from the protocol may run.
-  await page.evaluate(await axeSource());
+export async function findSeriousFaults(page) {
+  // The content security policy forbids a script element, but not an evaluated script.
+  await page.evaluate(await readAxeSource());
   const { violations } = await page.evaluate(() =>
     globalThis.axe.run(document, { resultTypes: ["violations"] }),
   );
@@ -145,7 +145,7 @@ export async function seriousFaults(page) {
 }
 
 let source;
-async function axeSource() {
+async function readAxeSource() {
   const { readFile } = await import("node:fs/promises");
   source ??= await readFile(AXE, "utf8");
   return source;

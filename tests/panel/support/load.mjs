@@ -1,7 +1,7 @@
 // Measures the cost of the panel while a generated cluster changes each second.
 
 import { tick } from "../replay/generate.mjs";
-import { shown } from "./harness.mjs";
+import { applyAndPaint } from "./harness.mjs";
 
 /** Main-thread time from which a user notices a task as a hitch, in milliseconds. */
 const LONGEST_TASK_MS = 50;
@@ -13,21 +13,21 @@ const LARGEST_PARTS = 5;
  * tasks, in milliseconds, and the growth of the heap in MiB. Times are thread times, so other load
  * on the machine does not count.
  */
-export async function underLoad(page, node, seconds) {
+export async function measureUnderLoad(page, node, seconds) {
   const client = await page.context().newCDPSession(page);
   await client.send("Performance.enable", { timeDomain: "threadTicks" });
-  const metric = async (name) =>
+  const readMetric = async (name) =>
     (await client.send("Performance.getMetrics")).metrics.find(
-      (each) => each.name === name,
+      (metric) => metric.name === name,
     ).value;
-  const heap = async () => {
+  const measureHeap = async () => {
     await client.send("HeapProfiler.collectGarbage");
-    return (await metric("JSHeapUsedSize")) / 2 ** 20;
+    return (await readMetric("JSHeapUsedSize")) / 2 ** 20;
   };
   for (let i = 0; i < 3; i += 1) {
-    await shown(page, () => tick(node));
+    await applyAndPaint(page, () => tick(node));
   }
-  const before = await heap();
+  const initialHeap = await measureHeap();
   const browser = page.context().browser();
   await browser.startTracing(page, {
     categories: [
@@ -38,23 +38,23 @@ export async function underLoad(page, node, seconds) {
   });
   const script = [];
   for (let second = 0; second < seconds; second += 1) {
-    const start = await metric("ScriptDuration");
+    const start = await readMetric("ScriptDuration");
     tick(node);
     // The measurement covers one whole second.
     await page.waitForTimeout(1_000);
-    script.push(((await metric("ScriptDuration")) - start) * 1_000);
+    script.push(((await readMetric("ScriptDuration")) - start) * 1_000);
   }
-  const tasks = longTasks(
+  const tasks = findLongTasks(
     JSON.parse(String(await browser.stopTracing())).traceEvents,
   );
-  return { script, tasks, growth: (await heap()) - before };
+  return { script, tasks, growth: (await measureHeap()) - initialHeap };
 }
 
 /**
  * Returns the long tasks of the main thread, with thread time, wall time and their largest parts.
  */
-function longTasks(events) {
-  const main = new Set(
+function findLongTasks(events) {
+  const mainThreads = new Set(
     events
       .filter(
         ({ name, args }) =>
@@ -62,30 +62,30 @@ function longTasks(events) {
       )
       .map(({ pid, tid }) => `${pid} ${tid}`),
   );
-  const timed = events.filter(
-    ({ ph, pid, tid }) => ph === "X" && main.has(`${pid} ${tid}`),
+  const spans = events.filter(
+    ({ ph, pid, tid }) => ph === "X" && mainThreads.has(`${pid} ${tid}`),
   );
-  const tasks = timed.filter(({ name }) => name === "RunTask");
+  const tasks = spans.filter(({ name }) => name === "RunTask");
   if (tasks.length === 0) throw new Error("the trace has no task of the page");
   return tasks
-    .map((task) => ({ task, ms: thread(task) }))
+    .map((task) => ({ task, ms: threadTimeMs(task) }))
     .filter(({ ms }) => ms > LONGEST_TASK_MS)
     .map(({ task, ms }) => ({
       ms,
       wall: Math.round(task.dur / 1_000),
-      of: timed
-        .filter((part) => part !== task && within(part, task))
-        .toSorted((a, b) => thread(b) - thread(a))
+      of: spans
+        .filter((part) => part !== task && isWithin(part, task))
+        .toSorted((a, b) => threadTimeMs(b) - threadTimeMs(a))
         .slice(0, LARGEST_PARTS)
-        .map((part) => `${part.name} ${thread(part)} ms`),
+        .map((part) => `${part.name} ${threadTimeMs(part)} ms`),
     }));
 }
 
-function thread({ tdur = 0 }) {
+function threadTimeMs({ tdur = 0 }) {
   return Math.round(tdur / 1_000);
 }
 
-function within(part, { pid, tid, ts, dur }) {
+function isWithin(part, { pid, tid, ts, dur }) {
   return (
     part.pid === pid &&
     part.tid === tid &&
@@ -97,18 +97,18 @@ function within(part, { pid, tid, ts, dur }) {
 /** Starts counting the DOM writes to the table and the title. */
 export async function watchWrites(page) {
   await page.evaluate(() => {
-    const written = { texts: 0, others: [] };
-    globalThis.written = written;
-    const count = (mutations) => {
+    const writes = { texts: 0, others: [] };
+    globalThis.writes = writes;
+    const countWrites = (mutations) => {
       for (const { type, target, attributeName } of mutations) {
-        if (type === "characterData") written.texts += 1;
+        if (type === "characterData") writes.texts += 1;
         else {
-          const what = attributeName ?? "children";
-          written.others.push(`${what} of ${target.nodeName}`);
+          const change = attributeName ?? "children";
+          writes.others.push(`${change} of ${target.nodeName}`);
         }
       }
     };
-    const observer = new MutationObserver(count);
+    const observer = new MutationObserver(countWrites);
     for (const part of ['[role="grid"]', "title"]) {
       observer.observe(document.querySelector(part), {
         subtree: true,
@@ -121,23 +121,23 @@ export async function watchWrites(page) {
 }
 
 /** Returns the number of text writes since {@link watchWrites}, and all other writes. */
-export function writes(page) {
-  return page.evaluate(() => globalThis.written);
+export function readWrites(page) {
+  return page.evaluate(() => globalThis.writes);
 }
 
 /** Measures the frame rate over three seconds. */
-export async function framesPerSecond(page) {
+export async function measureFrameRate(page) {
   return page.evaluate(
     () =>
-      new Promise((done) => {
+      new Promise((resolve) => {
         let count = 0;
         const start = performance.now();
-        const next = (at) => {
+        const onFrame = (time) => {
           count += 1;
-          if (at < start + 3_000) requestAnimationFrame(next);
-          else done((1_000 * count) / (at - start));
+          if (time < start + 3_000) requestAnimationFrame(onFrame);
+          else resolve((1_000 * count) / (time - start));
         };
-        requestAnimationFrame(next);
+        requestAnimationFrame(onFrame);
       }),
   );
 }

@@ -4,7 +4,7 @@
  * Runs in the page: waits until `fits`, and then for two frames. Callbacks of the first frame run
  * before its paint, those of the second after it.
  */
-const PAINTED = `async (fits) => {
+const WAIT_FOR_PAINT = `async (fits) => {
   const frame = () => new Promise(requestAnimationFrame);
   while (!fits()) await frame();
   await frame();
@@ -13,8 +13,8 @@ const PAINTED = `async (fits) => {
 }`;
 
 /** Returns the time at which an element whose label and text match `pattern` is painted. */
-export function listPaints(page, selector, pattern) {
-  return page.evaluate(`(${PAINTED})(() => {
+export function waitForListPaint(page, selector, pattern) {
+  return page.evaluate(`(${WAIT_FOR_PAINT})(() => {
     const words = (of) => (of.getAttribute("aria-label") ?? "") + " " + of.textContent;
     const all = [...document.querySelectorAll(${JSON.stringify(selector)})];
     return all.some((of) => ${pattern}.test(words(of)));
@@ -26,7 +26,7 @@ export function listPaints(page, selector, pattern) {
  * changed by `by`. Motion must be reduced, or a ripple counts as a dot. Only pixels of the exact
  * colour count.
  */
-export async function mapPaints(page, colors, by) {
+export async function watchMapPaint(page, colors, by) {
   const counter = `(() => {
     const copy = document.createElement("canvas").getContext("2d", { willReadFrequently: true });
     const probe = document.body.appendChild(document.createElement("span"));
@@ -53,9 +53,9 @@ export async function mapPaints(page, colors, by) {
     };
   })()`;
   const bound = by + (await page.evaluate(`${counter}()`));
-  const fits = by > 0 ? `count() >= ${bound}` : `count() <= ${bound}`;
+  const condition = by > 0 ? `count() >= ${bound}` : `count() <= ${bound}`;
   const painted = page.evaluate(
-    `(() => { const count = ${counter}; return (${PAINTED})(() => ${fits}); })()`,
+    `(() => { const count = ${counter}; return (${WAIT_FOR_PAINT})(() => ${condition}); })()`,
   );
   return { painted };
 }

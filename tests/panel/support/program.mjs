@@ -1,4 +1,4 @@
-// A program to run as an agent.
+// Provides a Python program that tests run as an agent.
 
 /** Greets, and crashes on the method `fall`. */
 export const PROGRAM = `import json, os, sys

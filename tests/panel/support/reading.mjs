@@ -8,26 +8,26 @@ import { launch, open } from "./browser.mjs";
 const browser = await launch();
 const { page } = await open(browser, process.argv[2]);
 for await (const _ of createInterface({ input: process.stdin }))
-  console.log(JSON.stringify(await page.evaluate(read)));
+  console.log(JSON.stringify(await page.evaluate(readPage)));
 await browser.close();
 
-/** In the page: its statements about the cluster. */
-function read() {
-  const text = (of) => of.innerText.replace(/\s+/g, " ").trim();
-  const texts = (selector) =>
-    [...document.querySelectorAll(selector)].map(text);
+/** Runs in the page, and returns its statements about the cluster. */
+function readPage() {
+  const readText = (element) => element.innerText.replace(/\s+/g, " ").trim();
+  const readTexts = (selector) =>
+    [...document.querySelectorAll(selector)].map(readText);
   const nodes = document.querySelectorAll(
     'main table[aria-label="Computers"] tbody tr',
   );
   return {
-    link: texts("header .live").join(),
-    bar: texts("footer .item").join(", "),
-    headline: texts("main .headline > span:last-child").join(),
-    problems: texts("main .what"),
+    link: readTexts("header .live").join(),
+    bar: readTexts("footer .item").join(", "),
+    headline: readTexts("main .headline > span:last-child").join(),
+    problems: readTexts("main .what"),
     nodes: Object.fromEntries(
       [...nodes].map((node) => [
-        text(node.querySelector("a")),
-        text(node.querySelector(".status")),
+        readText(node.querySelector("a")),
+        readText(node.querySelector(".status")),
       ]),
     ),
   };

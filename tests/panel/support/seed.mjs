@@ -6,38 +6,44 @@ import { PROGRAM } from "./program.mjs";
 import { until } from "./webdriver.mjs";
 
 export const NAMES = ["amber-otter", "brisk-heron", "calm-lynx"];
-/** Timeout, with room for a busy machine. */
+/** This timeout leaves room for a busy machine. */
 export const TIMEOUT_MS = 60_000;
-/** Duration of leases, auctions and sessions that must outlast a test file. */
-export const LONG_MS = 3_000_000;
+/** Leases, auctions and sessions of this duration outlast a test file. */
+export const LONG_DURATION_MS = 3_000_000;
 
 /** Completes its start, and answers nothing else. */
-const SILENT = `import json, sys
+const SILENT_PROGRAM = `import json, sys
 print(json.dumps({"jsonrpc": "2.0", "id": json.loads(input())["id"], "result": {}}), flush=True)
 for line in sys.stdin:
     if json.loads(line).get("method") == "shutdown":
         break
 `;
-const DICE = new URL("../../../examples/agents/mcp/server.py", import.meta.url);
+const DICE_SERVER = new URL(
+  "../../../examples/agents/mcp/server.py",
+  import.meta.url,
+);
 
-const builtin = (agent) => ({ kind: "builtin", agent });
+const builtinRuntime = (agent) => ({ kind: "builtin", agent });
 
-export function python(source, stdio = "json_rpc") {
+export function pythonRuntime(source, stdio = "json_rpc") {
   const contents = Buffer.from(source).toString("base64");
   const files = [{ path: "agent.py", contents }];
   return { kind: "program", command: ["python3", "agent.py"], files, stdio };
 }
 
 const SPECS = {
-  "echo-0": { runtime: builtin("echo") },
-  "counter-1": { runtime: builtin("counter"), handoff: { state: true } },
-  "planner-3": { runtime: python(PROGRAM), capabilities: ["plan"] },
-  "echo-4": { runtime: builtin("echo") },
-  "planner-7": { runtime: python(PROGRAM), capabilities: ["plan"] },
-  "clerk-1": { runtime: builtin("delegate") },
-  "clerk-2": { runtime: builtin("delegate") },
-  scout: { runtime: python(SILENT), limits: { handle_ms: LONG_MS } },
-  dice: { runtime: python(readFileSync(DICE), "mcp") },
+  "echo-0": { runtime: builtinRuntime("echo") },
+  "counter-1": { runtime: builtinRuntime("counter"), handoff: { state: true } },
+  "planner-3": { runtime: pythonRuntime(PROGRAM), capabilities: ["plan"] },
+  "echo-4": { runtime: builtinRuntime("echo") },
+  "planner-7": { runtime: pythonRuntime(PROGRAM), capabilities: ["plan"] },
+  "clerk-1": { runtime: builtinRuntime("delegate") },
+  "clerk-2": { runtime: builtinRuntime("delegate") },
+  scout: {
+    runtime: pythonRuntime(SILENT_PROGRAM),
+    limits: { handle_ms: LONG_DURATION_MS },
+  },
+  dice: { runtime: pythonRuntime(readFileSync(DICE_SERVER), "mcp") },
   site: {
     runtime: {
       kind: "program",
@@ -55,8 +61,9 @@ const SPECS = {
   },
 };
 
-/** Waits until `ask` returns a truthy value, and returns that value. */
-export const waitUntil = (what, ask) => until(what, ask, 2 * TIMEOUT_MS);
+/** Waits until `check` returns a truthy value, and returns that value. */
+export const waitUntil = (description, check) =>
+  until(description, check, 2 * TIMEOUT_MS);
 
 /** Waits until the Raft group of `node` accepts proposals. */
 export function waitForLeader(node) {
@@ -77,7 +84,7 @@ export async function join(node, other, role = "operator") {
 }
 
 /** Returns the row of an agent, as `node` sees it. */
-export async function agentOf(node, name) {
+export async function findAgent(node, name) {
   return (await node.call("agent.list")).find(({ id }) => id === name);
 }
 
@@ -88,7 +95,7 @@ export async function startAgents(node, names, pin) {
   for (const name of names) {
     await waitUntil(
       `${name} runs`,
-      async () => (await agentOf(node, name)).phase === "running",
+      async () => (await findAgent(node, name)).phase === "running",
     );
   }
 }
@@ -97,7 +104,7 @@ export async function startAgents(node, names, pin) {
 export async function moveAgent(node, name, host) {
   await node.call("agent.move", { name, to: host.id });
   await waitUntil(`${name} runs on ${host.name}`, async () => {
-    const agent = await agentOf(node, name);
+    const agent = await findAgent(node, name);
     return agent.node === host.id && agent.phase === "running";
   });
 }
@@ -107,27 +114,27 @@ export async function moveAgent(node, name, host) {
  * decision.
  */
 export async function seedCoordination(node, holder = node) {
-  const lease = (kind, name, session, more) => ({
+  const makeLease = (kind, name, session, options) => ({
     lock: { kind, name },
     session,
-    lease_ms: LONG_MS,
-    ...more,
+    lease_ms: LONG_DURATION_MS,
+    ...options,
   });
   await holder.call(
     "lease.acquire",
-    lease("lock", "nightly-backup", "operator"),
+    makeLease("lock", "nightly-backup", "operator"),
   );
-  await node.call("lease.acquire", lease("election", "scheduler", "main"));
+  await node.call("lease.acquire", makeLease("election", "scheduler", "main"));
   await node.call(
     "lease.acquire",
-    lease("semaphore", "downloads", "fetch", { permits: 3 }),
+    makeLease("semaphore", "downloads", "fetch", { permits: 3 }),
   );
   // These two requests wait until a test ends them, or until the node stops.
-  const wait_ms = LONG_MS;
+  const wait_ms = LONG_DURATION_MS;
   void Promise.allSettled([
     node.call(
       "lease.acquire",
-      lease("lock", "nightly-backup", "waiter", { wait_ms }),
+      makeLease("lock", "nightly-backup", "waiter", { wait_ms }),
     ),
     node.call("barrier.wait", { barrier: "phase-two", parties: 3, wait_ms }),
   ]);
@@ -166,14 +173,14 @@ export async function issueCredits(node, other) {
 
 const AUCTION_OPTIONS = {
   english: { reserve: 40, increment: 5 },
-  dutch: { start: 100, floor: 50, step: 5, interval: LONG_MS / 2 },
+  dutch: { start: 100, floor: 50, step: 5, interval: LONG_DURATION_MS / 2 },
   first_price: { reserve: 10 },
 };
 
 /** Opens an auction of the user of `seller`, and returns its number. */
 export async function openAuction(seller, kind, lot) {
   const options = AUCTION_OPTIONS[kind];
-  const terms = { kind, lot, duration_ms: LONG_MS, options };
+  const terms = { kind, lot, duration_ms: LONG_DURATION_MS, options };
   return (await seller.call("auction.create", terms)).auction;
 }
 
@@ -191,7 +198,7 @@ export async function startVote(node, subject, answer_timeout_ms) {
     options: { early: "no" },
     participants: ["clerk-1", "clerk-2", "scout"],
     answer_timeout_ms,
-    timeout_ms: LONG_MS,
+    timeout_ms: LONG_DURATION_MS,
   });
   return session;
 }

@@ -1,12 +1,12 @@
-// Opens services on one computer, each by the address that the panel shows there; with the argument
-// `start`, starts them first, by the form: node services.mjs PANEL SERVICES [start]
+// `node services.mjs PANEL SERVICES [start]` opens each service by the address that the panel
+// shows. With `start`, it first starts the services through the form.
 
 import assert from "node:assert/strict";
 
 import { launch, open } from "./browser.mjs";
 import { go } from "./harness.mjs";
 
-/** For a container on a busy machine. */
+/** This timeout leaves room for a container on a busy machine. */
 const TIMEOUT_MS = 90_000;
 
 const [panel, services, role] = process.argv.slice(2);
@@ -14,14 +14,15 @@ const browser = await launch();
 try {
   const { page } = await open(browser, panel);
   page.context().setDefaultTimeout(TIMEOUT_MS);
-  const all = JSON.parse(services);
-  if (role === "start") for (const service of all) await start(page, service);
-  for (const service of all) await visit(page, service);
+  const serviceList = JSON.parse(services);
+  if (role === "start")
+    for (const service of serviceList) await start(page, service);
+  for (const service of serviceList) await visit(page, service);
 } finally {
   await browser.close();
 }
 
-/** Fills in the form; `fields` are texts by their labels. */
+/** Fills in the form. `fields` maps labels to texts. */
 async function start(page, { name, template, protocol, fields }) {
   await go(page, "#/agents");
   await page.getByRole("button", { name: "Start an agent" }).first().click();
@@ -36,18 +37,18 @@ async function start(page, { name, template, protocol, fields }) {
 }
 
 /** Opens a web service. For other services, the panel shows only the address. */
-async function visit(page, { name, address, shows }) {
+async function visit(page, { name, address, shows: expectedText }) {
   await go(page, `#/agents/${name}`);
   await page.locator("main .state", { hasText: "Running" }).waitFor();
   if (address !== undefined) {
     await page.locator("main .address", { hasText: address }).waitFor();
     return;
   }
-  const opened = page.context().waitForEvent("page");
+  const newTab = page.context().waitForEvent("page");
   await page.getByRole("button", { name: "Open", exact: true }).click();
-  const tab = await opened;
-  await tab.getByText(shows).first().waitFor();
-  assert.deepEqual(await tab.evaluate(stolen, new URL(panel).origin), {
+  const tab = await newTab;
+  await tab.getByText(expectedText).first().waitFor();
+  assert.deepEqual(await tab.evaluate(probePanel, new URL(panel).origin), {
     opener: null,
     cookie: "",
     stored: 0,
@@ -57,14 +58,14 @@ async function visit(page, { name, address, shows }) {
 }
 
 /** Runs in the page of a service: returns all that it can read of the panel. */
-async function stolen(origin) {
-  const asked = fetch(`${origin}/api/command/status.get`, { method: "POST" });
+async function probePanel(origin) {
+  const request = fetch(`${origin}/api/command/status.get`, { method: "POST" });
   return {
     opener: window.opener,
     cookie: document.cookie,
     stored: localStorage.length + sessionStorage.length,
-    answer: await asked.then(
-      (answer) => answer.text(),
+    answer: await request.then(
+      (response) => response.text(),
       () => null,
     ),
   };

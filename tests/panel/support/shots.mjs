@@ -1,11 +1,11 @@
-// `npm run shots -- [FILTER]`: takes screenshots of every page in every scene, for review.
+// `npm run shots -- [FILTER]` takes screenshots of every page in every scene, for review.
 
 import { mkdirSync } from "node:fs";
 
 import { SCENES } from "../replay/scenes.mjs";
 import { serve } from "../replay/server.mjs";
 import { launch, open, SIZES } from "./browser.mjs";
-import { go, settled } from "./harness.mjs";
+import { go, waitUntilSettled } from "./harness.mjs";
 import { VIEWS } from "./views.mjs";
 
 const OUT = new URL("../out/", import.meta.url).pathname;
@@ -19,15 +19,17 @@ for (const [scene, hashes] of Object.entries(VIEWS)) {
     for (const theme of ["light", "dark"]) {
       const nameOf = (hash) =>
         `${scene}-${hash}-${size}-${theme}`.replaceAll(/\W+/g, "-");
-      const wanted = hashes.filter((hash) => nameOf(hash).includes(filter));
-      if (wanted.length === 0) continue;
+      const selectedHashes = hashes.filter((hash) =>
+        nameOf(hash).includes(filter),
+      );
+      if (selectedHashes.length === 0) continue;
       const { page, faults, close } = await open(browser, server.url, {
         size,
         theme,
       });
-      for (const hash of wanted) {
+      for (const hash of selectedHashes) {
         await go(page, hash);
-        await settled(page);
+        await waitUntilSettled(page);
         await page.screenshot({ path: `${OUT}${nameOf(hash)}.png` });
       }
       for (const fault of faults)

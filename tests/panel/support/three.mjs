@@ -1,4 +1,4 @@
-// Three real nodes that are one cluster, and a window on the panel of each.
+// Runs a cluster of three real nodes, with a window on the panel of each.
 
 import assert from "node:assert/strict";
 import { mkdirSync } from "node:fs";
@@ -6,16 +6,16 @@ import { after, before, test } from "node:test";
 
 import { launch, open, SIZES } from "./browser.mjs";
 import { Cluster } from "./cluster.mjs";
-import { go, settled } from "./harness.mjs";
+import { go, waitUntilSettled } from "./harness.mjs";
 import { until } from "./webdriver.mjs";
 
 const NAMES = ["studio", "kitchen", "attic"];
 const OUT = new URL("../out/", import.meta.url).pathname;
 const EXAMPLES = new URL("../../../examples/agents/", import.meta.url).pathname;
-/** Timeout, with room for a busy machine. */
+/** This timeout leaves room for a busy machine. */
 export const TIMEOUT_MS = 60_000;
 /** Size and theme of each screenshot. */
-const LOOKS = [
+const SCREENSHOT_STYLES = [
   ["desk", "light"],
   ["desk", "dark"],
   ["phone", "light"],
@@ -39,7 +39,7 @@ class Three {
     for (const node of nodes) {
       await until(
         `${node.name} sees all nodes, and has a Raft leader`,
-        () => joined(node),
+        () => hasJoined(node),
         TIMEOUT_MS,
       );
       const window = await open(this.#browser, node.panel);
@@ -49,7 +49,7 @@ class Three {
   }
 
   /** Saves a screenshot of each window, and returns the end of each node's log. */
-  async failed(story) {
+  async reportFailure(story) {
     mkdirSync(OUT, { recursive: true });
     for (const { page, name } of this.windows)
       await page.screenshot({ path: `${OUT}${story}-failed-${name}.png` });
@@ -70,7 +70,7 @@ class Three {
   }
 }
 
-async function joined(node) {
+async function hasJoined(node) {
   const nodes = await node.call("node.list");
   if (nodes.filter(({ state }) => state === "alive").length < NAMES.length)
     return false;
@@ -82,23 +82,23 @@ async function joined(node) {
  * Returns a cluster for the tests of a file, which are consecutive steps. After a failure, the logs
  * of the nodes are printed and later steps are skipped.
  */
-export function story(name) {
+export function setUpStory(name) {
   const three = new Three();
-  let failed = false;
+  let hasFailed = false;
   before(() => three.start());
   after(() => three.end());
 
   function step(title, act) {
     test(title, { timeout: 4 * TIMEOUT_MS }, async (t) => {
-      if (failed) {
+      if (hasFailed) {
         t.skip("an earlier step failed");
         return;
       }
       try {
         await act(three.windows);
       } catch (error) {
-        failed = true;
-        t.diagnostic(await three.failed(name));
+        hasFailed = true;
+        t.diagnostic(await three.reportFailure(name));
         throw error;
       }
     });
@@ -106,7 +106,8 @@ export function story(name) {
   return {
     three,
     step,
-    screenshot: (page, of, part) => screenshot(page, `${name}-${of}`, part),
+    takeScreenshot: (page, subject, part) =>
+      takeScreenshot(page, `${name}-${subject}`, part),
   };
 }
 
@@ -119,7 +120,7 @@ export function namesOf(name, copies) {
 /** Starts an agent, or replicas on different nodes, from the dialog of `page`. */
 export async function startAgents(
   page,
-  { template, name, copies = 1, can = "", command, example },
+  { template, name, copies = 1, capabilities = "", command, example },
 ) {
   await go(page, "#/agents");
   await page.getByRole("button", { name: "Start an agent" }).first().click();
@@ -139,7 +140,7 @@ export async function startAgents(
   await dialog.getByLabel("Copies", { exact: true }).fill(String(copies));
   await dialog.getByLabel("Placement strategy").selectOption("spread");
   await dialog.getByText("More options").click();
-  await dialog.getByLabel("Capabilities", { exact: true }).fill(can);
+  await dialog.getByLabel("Capabilities", { exact: true }).fill(capabilities);
   await dialog.getByRole("button", { name: `Start ${name}` }).click();
   await dialog.waitFor({ state: "detached" });
   await go(page, copies === 1 ? "#/agents" : `#/agents/${name}`);
@@ -149,8 +150,8 @@ export async function startAgents(
       .waitFor();
 }
 
-/** The cells of the rows of a table or grid, without those of its head. */
-export async function cellsOf(table) {
+/** Returns the texts of the cells of a table or grid by row, without its head. */
+export async function readCells(table) {
   const body = "tbody tr, [role=rowgroup] [role=row]";
   const rows = await table.locator(body).all();
   const cells = "th, td, [role=gridcell]";
@@ -158,21 +159,21 @@ export async function cellsOf(table) {
 }
 
 /** Takes screenshots of `page`, scrolled to `part`: on a desktop in both themes, and on a phone. */
-async function screenshot(page, name, part) {
+async function takeScreenshot(page, name, part) {
   mkdirSync(OUT, { recursive: true });
-  await dismiss(page);
-  for (const [size, theme] of LOOKS) {
+  await dismissNotices(page);
+  for (const [size, theme] of SCREENSHOT_STYLES) {
     await page.setViewportSize(SIZES[size]);
     await page.emulateMedia({ colorScheme: theme });
-    await settled(page);
+    await waitUntilSettled(page);
     await part?.evaluate((element) => element.scrollIntoView());
     await page.screenshot({ path: `${OUT}${name}-${size}-${theme}.png` });
   }
   await page.setViewportSize(SIZES.desk);
 }
 
-/** Closes the notices, which lie over the page for a while. */
-async function dismiss(page) {
+/** Closes the notices, which cover a part of the page. */
+async function dismissNotices(page) {
   await page.evaluate(() => {
     for (const button of document.querySelectorAll(
       '[aria-label="Notices"] button',

@@ -1,14 +1,14 @@
-// Addresses of the pages that are checked in each scene.
+// Lists the addresses of the pages that are checked in each scene.
 
 import { SCENES } from "../replay/scenes.mjs";
 
 const three = SCENES.three();
-/** Pages of the recorded sessions and auctions; those that are running come first. */
+/** These are the pages of the recorded sessions and auctions. Running ones come first. */
 export const SESSIONS = three
-  .recorded("session.list")
+  .replyTo("session.list")
   .map(({ id }) => `#/sessions/${id}`);
 export const AUCTIONS = three
-  .recorded("auction.list")
+  .replyTo("auction.list")
   .map(({ auction }) => `#/auctions/${auction}`);
 
 export const VIEWS = {

@@ -1,4 +1,4 @@
-// A small WebDriver client for the real window: WebKitWebDriver starts the app and drives its pages.
+// Implements a WebDriver client for the real window. WebKitWebDriver starts and drives the app.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -9,7 +9,7 @@ import { setTimeout as pause } from "node:timers/promises";
 const ELEMENT = "element-6066-11e4-a52e-4f735466cecf";
 
 /** Returns a port that is free at the moment. */
-async function freePort() {
+async function findFreePort() {
   const server = createServer().listen(0, "127.0.0.1");
   await once(server, "listening");
   const { port } = server.address();
@@ -18,24 +18,26 @@ async function freePort() {
   return port;
 }
 
-/** Polls until `ask` returns a truthy value, for at most `limitMs`. */
-export async function until(what, ask, limitMs = 10_000) {
-  const end = Date.now() + limitMs;
-  let last;
+/** Polls until `check` returns a truthy value, for at most `timeoutMs`. */
+export async function until(description, check, timeoutMs = 10_000) {
+  const deadline = Date.now() + timeoutMs;
+  let lastError;
   for (;;) {
     try {
-      const answer = await ask();
-      if (answer) return answer;
+      const result = await check();
+      if (result) return result;
     } catch (error) {
-      last = error;
+      lastError = error;
     }
-    if (Date.now() > end)
-      throw new Error(`${what}: not within ${limitMs} ms`, { cause: last });
+    if (Date.now() > deadline)
+      throw new Error(`${description}: not within ${timeoutMs} ms`, {
+        cause: lastError,
+      });
     await pause(50);
   }
 }
 
-/** The app under test, started with arguments and changes of the environment. */
+/** Drives the app under test, which starts with the given arguments and environment. */
 export class App {
   #driver;
   #base;
@@ -43,7 +45,7 @@ export class App {
 
   static async open(binary, args, env) {
     const app = new App();
-    const port = await freePort();
+    const port = await findFreePort();
     app.#driver = spawn("WebKitWebDriver", [`--port=${port}`], {
       env: {
         ...process.env,
@@ -54,16 +56,16 @@ export class App {
       stdio: ["ignore", "ignore", "inherit"],
     });
     app.#base = `http://127.0.0.1:${port}`;
-    await until("the driver listens", () => app.#ask("GET", "/status"));
+    await until("the driver listens", () => app.#request("GET", "/status"));
     const options = { "webkitgtk:browserOptions": { binary, args } };
-    const made = await app.#ask("POST", "/session", {
+    const session = await app.#request("POST", "/session", {
       capabilities: { alwaysMatch: options },
     });
-    app.#session = `/session/${made.sessionId}`;
+    app.#session = `/session/${session.sessionId}`;
     return app;
   }
 
-  async #ask(method, path, body) {
+  async #request(method, path, body) {
     const response = await fetch(this.#base + path, {
       method,
       body: body === undefined ? undefined : JSON.stringify(body),
@@ -74,31 +76,42 @@ export class App {
     return value;
   }
 
-  #in(method, path, body) {
-    return this.#ask(method, this.#session + path, body);
+  #requestInSession(method, path, body) {
+    return this.#request(method, this.#session + path, body);
   }
 
   /** Runs a script in the page, and awaits its result. */
   async run(script, ...args) {
-    const wrapped = `const done = arguments[arguments.length - 1];
+    const asyncScript = `const done = arguments[arguments.length - 1];
       const given = Array.prototype.slice.call(arguments, 0, -1);
       (async function () { ${script} }).apply(null, given)
         .then((value) => done({ value }), (error) => done({ error: String(error) }));`;
-    const { value, error } = await this.#in("POST", "/execute/async", {
-      script: wrapped,
-      args,
-    });
+    const { value, error } = await this.#requestInSession(
+      "POST",
+      "/execute/async",
+      {
+        script: asyncScript,
+        args,
+      },
+    );
     if (error !== undefined) throw new Error(error);
     return value;
   }
 
-  /** Waits for the button, or another element, whose text or title is exactly this, and clicks it. */
+  /** Waits for the element `tag` whose text or title is `text`, and clicks it. */
   async clickButton(text, tag = "button") {
     const path = `//${tag}[normalize-space()="${text}" or @title="${text}"]`;
-    const found = await until(`a ${tag} that says ${text}`, () =>
-      this.#in("POST", "/element", { using: "xpath", value: path }),
+    const element = await until(`a ${tag} with the text ${text}`, () =>
+      this.#requestInSession("POST", "/element", {
+        using: "xpath",
+        value: path,
+      }),
     );
-    await this.#in("POST", `/element/${found[ELEMENT]}/click`, {});
+    await this.#requestInSession(
+      "POST",
+      `/element/${element[ELEMENT]}/click`,
+      {},
+    );
   }
 
   /** Clicks a link that closes its window, which leaves the driver without a window. */
@@ -110,30 +123,34 @@ export class App {
     }
   }
 
-  /** All the text of the page. */
+  /** Returns the text of the page. */
   text() {
     return this.run("return document.body.innerText");
   }
 
-  /** Drives another window of the app: the first whose title has `part` in it. */
-  async toWindow(part) {
+  /** Switches to the first window of the app whose title contains `part`. */
+  async switchToWindow(part) {
     await until(`a window titled ${part}`, async () => {
-      for (const handle of await this.#in("GET", "/window/handles")) {
-        await this.#in("POST", "/window", { handle });
-        if ((await this.#in("GET", "/title")).includes(part)) return true;
+      for (const handle of await this.#requestInSession(
+        "GET",
+        "/window/handles",
+      )) {
+        await this.#requestInSession("POST", "/window", { handle });
+        if ((await this.#requestInSession("GET", "/title")).includes(part))
+          return true;
       }
       return false;
     });
   }
 
   screenshot() {
-    return this.#in("GET", "/screenshot");
+    return this.#requestInSession("GET", "/screenshot");
   }
 
   /** Ends the app and its driver. */
   async end() {
     try {
-      if (this.#session) await this.#in("DELETE", "");
+      if (this.#session) await this.#requestInSession("DELETE", "");
     } catch {
       // The app may have ended by itself, as some tests expect.
     }
