@@ -59,14 +59,14 @@ fn gossip_with_snapshots(name: &Name, out: &mut Outbox) -> GossipState {
         phase: AgentPhase::Starting,
         since: NOW.wall,
         restarts: 0,
-        ends: Vec::new(),
-        fell: Epoch(0),
+        exit_times: Vec::new(),
+        crash_epoch: Epoch(0),
         last_exit: None,
     };
     let record = NodeRecord::Agent(Arc::new(status));
     gossip.write_record(NOW, NodeRecordKey::Agent(name.clone()), Some(record), out);
     for holder in HOLDERS {
-        let key = NodeRecordKey::Kept(name.clone());
+        let key = NodeRecordKey::Snapshot(name.clone());
         let version = SnapshotVersion { generation: 1, epoch: Epoch(1), seq: 1 };
         let delta = ShardDelta {
             origin: holder,
@@ -75,7 +75,7 @@ fn gossip_with_snapshots(name: &Name, out: &mut Outbox) -> GossipState {
             from: 0,
             to: 1,
             whole: false,
-            changes: vec![(1, key, Some(NodeRecord::Kept(version)))],
+            changes: vec![(1, key, Some(NodeRecord::Snapshot(version)))],
         };
         gossip.on_delta(NOW, holder, GossipDelta::Shard(delta), &|_| true, out);
     }
@@ -86,11 +86,11 @@ fn roster() -> Roster {
     let key = SigningKey::from_bytes(&[7; 32]);
     let mut shared = SharedValues::default();
     for holder in HOLDERS {
-        let value = SharedValue::Member(Arc::new(Certificate::found(&key, holder, Wall(1))));
+        let value = SharedValue::Member(Arc::new(Certificate::for_founder(&key, holder, Wall(1))));
         let stamp = Stamp { wall: Wall(2), counter: 0, node: ME };
         shared.merge(SharedKey::Member(holder), stamp, value);
     }
-    Roster::new(&Certificate::found(&key, ME, Wall(1)), &shared, NOW.wall)
+    Roster::new(&Certificate::for_founder(&key, ME, Wall(1)), &shared, NOW.wall)
 }
 
 fn live_holders(roster: &Roster, out: &mut Outbox) -> Membership {

@@ -232,7 +232,7 @@ impl Sessions {
 /// Returns `true` if `agent` failed in any round of `session`.
 fn has_failed(session: &Session, agent: &Name) -> bool {
     session.journal.iter().any(|entry| {
-        matches!(&entry.what, super::JournalEvent::Failed { agent: failed, .. } if failed == agent)
+        matches!(&entry.event, super::JournalEvent::Failed { agent: failed, .. } if failed == agent)
     })
 }
 

@@ -199,7 +199,7 @@ impl Ledger {
         if self.accounts.len() < Self::MAX_ACCOUNTS || self.accounts.contains_key(account) {
             return Ok(());
         }
-        let is_used = |balance: &AccountBalance| balance.balance != 0 || balance.kept > 0;
+        let is_used = |balance: &AccountBalance| balance.balance != 0 || balance.posting_count > 0;
         if self.accounts.values().filter(|balance| is_used(balance)).count() >= Self::MAX_ACCOUNTS {
             return Err(LedgerError::Full { capacity: Self::MAX_ACCOUNTS });
         }
