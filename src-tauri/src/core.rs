@@ -71,7 +71,7 @@ impl Core {
         let (ready_sender, ready_receiver) = mpsc::sync_channel(1);
         let run = move || {
             let end = runtime.block_on(async {
-                let (endpoints, resources) = match open(options).await {
+                let (endpoints, resources) = match Box::pin(open(options)).await {
                     Ok(parts) => parts,
                     Err(failure) => {
                         // The send cannot fail, because the caller still waits on `ready_receiver`.

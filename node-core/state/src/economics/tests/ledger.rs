@@ -244,7 +244,7 @@ impl Log {
 
     fn capture(
         &mut self,
-        by: covey_types::NodeId,
+        by: NodeId,
         hold: u64,
         amount: Option<u64>,
     ) -> Result<LedgerResponse, LedgerError> {
