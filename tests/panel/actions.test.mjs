@@ -305,7 +305,7 @@ test("events of a correlation are one click away, and can be exported", async ()
     const types = fileText
       .trim()
       .split("\n")
-      .map((line) => JSON.parse(line).fact.type);
+      .map((line) => JSON.parse(line).payload.type);
     assert.deepEqual(types, ["shop.order.placed", "shop.order.paid"]);
   });
 });
@@ -349,7 +349,7 @@ test("setting is rejected with its bounds, changed, overridden, and rolled back"
     await page.getByRole("button", { name: "Roll back…" }).first().click();
     await page.getByRole("button", { name: "Roll back", exact: true }).click();
     await row.getByText("90s", { exact: true }).waitFor();
-    assert.deepEqual((await node.call("setting.history")).at(-1).how, {
+    assert.deepEqual((await node.call("setting.history")).at(-1).kind, {
       rolled_back: { to: firstVersion },
     });
   });

@@ -151,8 +151,8 @@ class Panel {
       `${kind} of ${subject}`,
       (event) =>
         event.origin === this.#node.id &&
-        event.fact.kind === kind &&
-        (event.fact.name ?? event.fact.node) === subject &&
+        event.payload.kind === kind &&
+        (event.payload.name ?? event.payload.node) === subject &&
         !this.#seenEvents.has(event),
     );
     this.#seenEvents.add(event);

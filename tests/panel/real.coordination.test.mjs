@@ -65,7 +65,7 @@ test("token of a lock that the panel revoked is rejected", async () => {
   );
   const { events } = await readTrace();
   assert.deepEqual(
-    events.map(({ fact }) => [fact.kind, fact.token, fact.how]),
+    events.map(({ payload }) => [payload.kind, payload.token, payload.reason]),
     [
       ["lease_granted", firstLease.token, undefined],
       ["lease_ended", firstLease.token, "revoked"],

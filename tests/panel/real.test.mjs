@@ -30,7 +30,7 @@ const SCREENSHOT_MAX_SIZE = 200_000;
 
 /** Returns the event, the row and the dot that show the start of an agent. */
 const describeStart = (name) => ({
-  matches: ({ fact }) => fact.kind === "agent_started" && fact.name === name,
+  matches: ({ payload }) => payload.kind === "agent_started" && payload.name === name,
   row: {
     selector: "[role=row]",
     pattern: new RegExp(`${name}\\b.*Running`),
@@ -129,7 +129,7 @@ describe("three real nodes", { concurrency: false }, () => {
     seenStamps.add(JSON.stringify(event.stamp));
     const isOwnEvent = event.origin === studio.id;
     const knownAt = isOwnEvent
-      ? (event.fact.since ?? event.stamp.wall)
+      ? (event.payload.since ?? event.stamp.wall)
       : pushedAt;
     for (const [view, paintedAt] of [
       ["list", await list],
@@ -162,8 +162,8 @@ describe("three real nodes", { concurrency: false }, () => {
     await timePaint("join", {
       act: () =>
         page.getByRole("button", { name: `Accept ${node.name}` }).click(),
-      matches: ({ fact }) =>
-        fact.kind === "member_admitted" && fact.node === node.id,
+      matches: ({ payload }) =>
+        payload.kind === "member_admitted" && payload.node === node.id,
       row: {
         selector: "table[aria-label=Computers] tr",
         pattern: new RegExp(node.name),
@@ -208,9 +208,9 @@ describe("three real nodes", { concurrency: false }, () => {
     return timePaint("loss", {
       act: () => node.kill(),
       // Each node detects the failure separately, and its panel shows the local result.
-      matches: ({ fact, origin }) =>
-        fact.kind === "member_down" &&
-        fact.node === node.id &&
+      matches: ({ payload, origin }) =>
+        payload.kind === "member_down" &&
+        payload.node === node.id &&
         origin === studio.id,
       row: {
         selector: "[role=row]",
@@ -374,8 +374,8 @@ describe("three real nodes", { concurrency: false }, () => {
         await timePaint("crash", {
           act: () =>
             assert.rejects(studio.call("agent.call", { name, method: "fall" })),
-          matches: ({ fact }) =>
-            fact.kind === "agent_exited" && fact.name === name,
+          matches: ({ payload }) =>
+            payload.kind === "agent_exited" && payload.name === name,
           row: {
             selector: "[role=row]",
             pattern: new RegExp(`${name}\\b.*Restarting`),

@@ -117,15 +117,15 @@ export function setAgents(node, agents) {
  * Adds an event that happened `agoMs` ago. Its sentence is a placeholder unless the test gives one:
  * only a real node words events.
  */
-export function emit(node, fact, options = {}) {
+export function emit(node, payload, options = {}) {
   const { origin = nodeId(0), agoMs = 0 } = options;
-  const subject = fact.name === undefined ? [] : [" ", { agent: fact.name }];
-  const { sentence = [fact.kind.replaceAll("_", " "), ...subject] } = options;
+  const subject = payload.name === undefined ? [] : [" ", { agent: payload.name }];
+  const { sentence = [payload.kind.replaceAll("_", " "), ...subject] } = options;
   const events = node.rows("events");
   const seq = Math.max(0, ...events.map((event) => event.seq)) + 1;
   const stamp = { wall: Date.now() - agoMs, counter: seq, node: origin };
   const id = `${origin}/${seq}`;
-  const event = { id, origin, seq, stamp, actor: null, fact, sentence };
+  const event = { id, origin, seq, stamp, actor: null, payload, sentence };
   node.setRows(
     "events",
     [...events, event].sort((a, b) => a.stamp.wall - b.stamp.wall),

@@ -100,8 +100,8 @@ export function queryEvents(events, query) {
   const end = events.findIndex(({ id }) => id === before);
   const matches = events
     .slice(0, end < 0 ? undefined : end)
-    .filter(({ fact }) => kinds?.includes(fact.kind) ?? true)
-    .filter(({ fact }) => name === undefined || fact.name === name)
+    .filter(({ payload }) => kinds?.includes(payload.kind) ?? true)
+    .filter(({ payload }) => name === undefined || payload.name === name)
     .filter(({ stamp }) => stamp.wall >= since && stamp.wall < until)
     .filter((event) => JSON.stringify(event).includes(text));
   const page = matches.slice(-limit).toReversed();

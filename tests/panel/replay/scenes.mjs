@@ -143,8 +143,8 @@ function makeLargeCluster(nodes, agents) {
 }
 
 /** Adds an event that `origin` recorded `minutes` ago. */
-function emitPast(node, minutes, origin, fact, sentence) {
-  emit(node, fact, { origin, agoMs: minutes * MINUTE_MS, sentence });
+function emitPast(node, minutes, origin, payload, sentence) {
+  emit(node, payload, { origin, agoMs: minutes * MINUTE_MS, sentence });
 }
 
 const agentsOn = (node, index) =>

@@ -49,7 +49,7 @@ const SPECS = {
       kind: "program",
       command: ["sh", "-c", 'exec python3 -m http.server -b 127.0.0.1 "$PORT"'],
     },
-    ports: [{ name: "web", speaks: "http" }],
+    ports: [{ name: "web", protocol: "http" }],
     limits: { start_ms: TIMEOUT_MS },
   },
   notes: {
