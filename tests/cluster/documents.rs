@@ -8,7 +8,8 @@ use serde_json::{Value, json};
 /// Substitutions in the documented commands: documented text, replacement, and reason.
 const SUBSTITUTIONS: &[(&str, &str, &str)] = &[
     ("cargo xtask", ": cargo xtask", "it builds and tests Covey itself"),
-    ("covey node  ", ": covey node  ", "both nodes run by it already"),
+    // The two spaces match `covey node` before an aligned comment, but none of its subcommands.
+    ("covey node  ", ": covey node  ", "the test has started both nodes already"),
     (
         "--folder /srv/db -- postgres -D . -p 5432 -k ''",
         "-- python3 -m http.server 5432 --bind 127.0.0.1",
@@ -25,16 +26,24 @@ const SUBSTITUTIONS: &[(&str, &str, &str)] = &[
     ("192.168.1.7", "$KITCHEN", "the address of the other computer"),
     ("accept 407915", "accept attic", "the node that asked"),
     ("covey barrier wait", "thrice covey barrier wait", "it returns when three wait"),
-    ("covey election observe", "heard 'covey node ls' covey election observe", REASON_ENDLESS),
-    ("covey event tail", "heard 'covey event append test.told' covey event tail", REASON_ENDLESS),
+    (
+        "covey election observe",
+        "until_output 'covey node ls' covey election observe",
+        REASON_ENDLESS,
+    ),
+    (
+        "covey event tail",
+        "until_output 'covey event append test.told' covey event tail",
+        REASON_ENDLESS,
+    ),
     (
         "covey variable watch",
-        "heard 'covey variable set level $((RANDOM % 8 + 1))' covey variable watch",
+        "until_output 'covey variable set level $((RANDOM % 8 + 1))' covey variable watch",
         REASON_ENDLESS,
     ),
     (
         "covey setting watch",
-        "heard 'covey setting set logs.lines=$((RANDOM % 900 + 100))' covey setting watch",
+        "until_output 'covey setting set logs.lines=$((RANDOM % 900 + 100))' covey setting watch",
         REASON_ENDLESS,
     ),
     ("covey session start", "ended covey session start", REASON_LOAD),
@@ -75,7 +84,7 @@ const SECOND_NODE_PREFIXES: &[(&str, &str)] = &[
 const SHELL_PRELUDE: &str = r#"
 set -eu -o pipefail
 exec 2>&1
-heard() { # runs what follows until it prints something, which the first argument brings about
+until_output() { # TRIGGER COMMAND...: starts COMMAND, and repeats TRIGGER until COMMAND prints
     "${@:2}" > heard & local pid=$!
     until [ -s heard ]; do eval "$1"; kill -0 $pid; done
     kill $pid

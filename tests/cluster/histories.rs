@@ -127,8 +127,13 @@ struct RoundState {
 impl RoundState {
     fn new(round: u32, cluster: &Cluster) -> Self {
         let callers = cluster.nodes.iter().map(|node| Mutex::new(node.caller())).collect();
-        let (history, stopped) = Default::default();
-        Self { round, started_at: Instant::now(), history, callers, stopped }
+        Self {
+            round,
+            started_at: Instant::now(),
+            history: Mutex::default(),
+            callers,
+            stopped: AtomicBool::new(false),
+        }
     }
 
     fn disconnect(&self, node: usize) {
@@ -219,8 +224,7 @@ impl Client {
 
     fn new(shared: Arc<RoundState>, node: usize, number: usize) -> Self {
         let rng = SimRng::new(shared.round.into(), number.try_into().unwrap());
-        let (writes, token, version) = Default::default();
-        Self { shared, node, number, rng, writes, token, version }
+        Self { shared, node, number, rng, writes: 0, token: None, version: 0 }
     }
 
     fn run(mut self) {

@@ -133,11 +133,12 @@ async fn resume(client: &Client, out: &Out, name: &Name, wait: Option<Duration>)
     }
     let deadline = Instant::now() + wait;
     for agent in &agents {
-        // An instance that is running already satisfies the wait. Any other instance is ignored,
-        // because its exit is not the result of this start.
-        let previous = Some(agent).filter(|agent| agent.phase != Some(AgentPhase::Running));
+        // A running instance satisfies the wait. The wait ignores any other instance from before
+        // this start, because its exit is not the result of this start.
+        let is_already_running = agent.phase == Some(AgentPhase::Running);
+        let instance_to_ignore = if is_already_running { None } else { Some(agent) };
         let remaining = deadline.saturating_duration_since(Instant::now());
-        wait_for(client, out, &agent.id, previous, remaining, is_running).await?;
+        wait_for(client, out, &agent.id, instance_to_ignore, remaining, is_running).await?;
     }
     out.done(&format!("{name} runs"));
     Ok(())

@@ -38,17 +38,19 @@ pub(super) async fn confirm(client: &Client, out: &Out, name: &Name) -> CliResul
     }
     let nodes = client.request(&ListNodes {}).await?;
     let is_up = |node: &NodeView| node.state == NodeState::Alive;
-    let reaches_home =
-        nodes.iter().all(is_up) || nodes.iter().any(|node| is_up(node) && !node.away);
+    let sees_every_member = nodes.iter().all(is_up);
+    let sees_a_member_at_home = nodes.iter().any(|node| is_up(node) && !node.away);
+    let is_cut_off = !sees_every_member && !sees_a_member_at_home;
     let is_on_no_node = client.request(&ListAgents {}).await?.iter().any(|agent| {
         agent.node.is_none() && (agent.id == *name || agent.replica_of.as_ref() == Some(name))
     });
+    let may_run_at_home = is_cut_off && is_on_no_node;
     let question = format!(
         "This computer is away and cannot see {name}, which may run at home. The change takes \
          effect there when this computer is back. Continue?"
     );
-    if reaches_home || !is_on_no_node || out.confirm(&question) {
-        return Ok(());
+    if may_run_at_home && !out.confirm(&question) {
+        return Err(CliError::Failed(format!("{name} is unchanged")));
     }
-    Err(CliError::Failed(format!("{name} is unchanged")))
+    Ok(())
 }

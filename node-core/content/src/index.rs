@@ -74,8 +74,8 @@ struct KeptPage {
 }
 
 impl Index {
-    /// First use number after a start. It exceeds the number of objects, which get the lower
-    /// numbers in the order of their file times.
+    /// Initial value of the use counter. Lower values are for the objects found at startup, which
+    /// get them in the order of their file times.
     pub(crate) const FIRST_USE: u64 = 1 << 32;
 
     /// Reads the names and sizes of all objects.
@@ -120,7 +120,7 @@ impl Index {
     }
 
     /// Returns `true` if a kept tree lacks this object.
-    pub(crate) fn lacks(&self, id: &ObjectId) -> bool {
+    pub(crate) fn is_needed_but_missing(&self, id: &ObjectId) -> bool {
         self.absent.contains_key(id)
     }
 
@@ -290,8 +290,10 @@ impl Index {
         }
     }
 
-    /// Returns the children of a kept page that a search for missing objects must still visit: none
-    /// if no kept tree lacks an object, otherwise all. Returns `None` if the page is not kept.
+    /// Returns the children of a kept page, for a search for missing objects. The list is empty if
+    /// all kept trees are complete, because there is nothing to search for.
+    ///
+    /// Returns `None` if the page is not kept, or could not be read yet.
     pub(crate) fn unchecked_references(&self, id: &ObjectId) -> Option<Vec<Reference>> {
         let children = self.pages.get(id)?.children.as_ref()?;
         Some(if self.absent.is_empty() { Vec::new() } else { children.to_vec() })
@@ -304,8 +306,9 @@ impl Index {
         }
         let mut parents = BTreeMap::<ObjectId, Vec<ObjectId>>::new();
         for (id, page) in &self.pages {
-            let is_relevant =
-                |child: &&Reference| child.kind == ReferenceKind::Inner || self.lacks(&child.id);
+            let is_relevant = |child: &&Reference| {
+                child.kind == ReferenceKind::Inner || self.is_needed_but_missing(&child.id)
+            };
             for child in page.children.iter().flatten().filter(is_relevant) {
                 parents.entry(child.id).or_default().push(*id);
             }

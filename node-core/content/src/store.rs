@@ -174,7 +174,7 @@ impl ContentStore {
         }
         let size = bytes.len() as u64;
         let mut index = self.index()?;
-        let is_repair = index.lacks(&id);
+        let is_repair = index.is_needed_but_missing(&id);
         if !(is_repair && self.has_room_for_repair(size)) {
             self.make_room(&mut index, size)?;
         }

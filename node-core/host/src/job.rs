@@ -143,8 +143,12 @@ impl JobSpool {
     /// Creates an empty output; `path` is the file for it.
     #[must_use]
     pub fn new(path: PathBuf) -> Self {
-        let (file, tail_frames, size) = Default::default();
-        Self(Arc::new(SpoolInner { path, file, tail_frames, size }))
+        Self(Arc::new(SpoolInner {
+            path,
+            file: Mutex::default(),
+            tail_frames: Mutex::default(),
+            size: watch::Sender::default(),
+        }))
     }
 
     /// Appends output of the program.

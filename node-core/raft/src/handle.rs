@@ -49,7 +49,8 @@ impl ConsensusHandle {
     pub fn start(folder: PathBuf, me: NodeId, transport: Arc<dyn RaftTransport>) -> Self {
         let current = Arc::default();
         let (context, changes) = watch::channel(None);
-        let (opened, thresholds) = <(watch::Sender<()>, watch::Sender<_>)>::default();
+        let opened = watch::Sender::new(());
+        let thresholds = watch::Sender::new(VoterThresholds::default());
         let (fault_sender, fault) = watch::channel(None);
         let (quarantine_requests, queue) = mpsc::channel(QUARANTINE_CAPACITY);
         let follower = GroupFollower {
@@ -82,20 +83,18 @@ impl ConsensusHandle {
     #[cfg(test)]
     pub(super) fn from_group(group: Arc<RaftGroup>) -> Self {
         let current = Arc::new(ArcSwapOption::from(Some(group)));
-        let (context, opened, thresholds) = Default::default();
         let (quarantine_requests, _) = mpsc::channel(1);
         let fault = watch::channel(None).1;
-        let (folder, task, tasks) = Default::default();
         Self {
             current,
-            opened,
-            context,
-            folder,
-            thresholds,
+            opened: watch::Sender::default(),
+            context: watch::Sender::default(),
+            folder: PathBuf::new(),
+            thresholds: watch::Sender::default(),
             fault,
             quarantine_requests,
-            task,
-            tasks,
+            task: Arc::default(),
+            tasks: TaskSet::default(),
         }
     }
 
@@ -124,7 +123,7 @@ impl ConsensusHandle {
         self.context.subscribe()
     }
 
-    /// Open group; `None` while it opens, or if its store is unusable.
+    /// Returns the group if it is open; `None` while it opens, or if its store is unusable.
     #[must_use]
     pub fn group(&self) -> Option<Arc<RaftGroup>> {
         self.current.load_full()
@@ -137,7 +136,7 @@ impl ConsensusHandle {
     ///
     /// [`ProposeError::NoLeader`] if its store cannot be used, if the node stops, or after
     /// five seconds.
-    pub async fn open_group(&self) -> Result<Arc<RaftGroup>, ProposeError> {
+    pub async fn wait_for_group(&self) -> Result<Arc<RaftGroup>, ProposeError> {
         let mut opened = self.subscribe();
         let mut fault = self.fault();
         let group = async {

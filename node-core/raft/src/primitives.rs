@@ -116,7 +116,7 @@ impl Primitives {
         limit: Duration,
     ) -> Result<CoordinationResponse, ProposeError> {
         command.check_for_user()?;
-        let group = self.open_group().await?;
+        let group = self.wait_for_group().await?;
         let limit = limit.max(PROPOSE_TIMEOUT);
         let response = group
             .propose_as(&group.number(), self.agent.as_ref(), command.into(), key, limit)
@@ -212,7 +212,7 @@ impl Primitives {
         freshness: Freshness,
         reader: impl FnOnce(&ClusterState) -> T,
     ) -> Result<(T, u64), ProposeError> {
-        let group = self.open_group().await?;
+        let group = self.wait_for_group().await?;
         match freshness {
             Freshness::Linearizable => group.read_linearizable(PROPOSE_TIMEOUT, reader).await,
             Freshness::Stale => Ok(group.read_local(reader)),
@@ -229,9 +229,9 @@ impl Primitives {
     ///
     /// # Errors
     ///
-    /// [`ProposeError::NoLeader`]; see [`ConsensusHandle::open_group`].
-    pub async fn open_group(&self) -> Result<Arc<RaftGroup>, ProposeError> {
-        self.consensus.open_group().await
+    /// [`ProposeError::NoLeader`]; see [`ConsensusHandle::wait_for_group`].
+    pub async fn wait_for_group(&self) -> Result<Arc<RaftGroup>, ProposeError> {
+        self.consensus.wait_for_group().await
     }
 
     /// Returns the open Raft group.

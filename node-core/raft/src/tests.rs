@@ -573,16 +573,15 @@ impl RaftTransport for Port {
 impl Site {
     fn new() -> Self {
         let folder = tempfile::tempdir().unwrap();
-        let (switch, groups, memberships, members, portable) = Default::default();
         let thresholds =
             VoterThresholds { probation: Duration::from_secs(1), absence: Duration::from_secs(3) };
         Self {
             folder,
-            switch,
-            groups,
-            memberships,
-            members,
-            portable,
+            switch: Arc::default(),
+            groups: BTreeMap::new(),
+            memberships: BTreeMap::new(),
+            members: BTreeSet::new(),
+            portable: BTreeSet::new(),
             role: Role::Admin,
             thresholds,
         }

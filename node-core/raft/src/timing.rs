@@ -64,11 +64,10 @@ impl Timing {
     const MAX_FAST_DELAY: Duration = Duration::from_millis(375);
 
     pub(super) fn new() -> Self {
-        let (round_trips, pauses, leaders) = Default::default();
         Self(Mutex::new(Measurements {
-            round_trips,
-            pauses,
-            leaders,
+            round_trips: BTreeMap::new(),
+            pauses: Peak::default(),
+            leaders: BTreeMap::new(),
             silent_since: Instant::now(),
         }))
     }

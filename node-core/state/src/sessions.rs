@@ -11,8 +11,9 @@
 //!   is final.
 //! - **K2 One answer.** In each round, only the first answer of a participant in the log counts.
 //!   Repeated submissions, by any node, neither lose nor duplicate an answer.
-//! - **K3 Own answers.** An answer counts only for its author: answers of non-participants, of lower
-//!   epochs, and from other nodes than that of the known agent instance are rejected.
+//! - **K3 Own answers.** An answer counts only for its author. It is rejected if the author is not a
+//!   participant, if its epoch is lower than that of the known agent instance, or if it comes from
+//!   a node other than the one on which that instance runs.
 //! - **K4 Early only if safe.** A session ends before all answers have arrived only if no missing
 //!   answer can change the result.
 //! - **K5 Bounded.** Running sessions, their answers and the kept history are limited; a request

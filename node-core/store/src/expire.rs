@@ -10,8 +10,8 @@ use super::{
 
 /// Number of events removed in one commit. Appends wait for that commit, about 20 ms.
 const CHUNK_SIZE: i64 = 2_000;
-/// A removal frees 1/32 of the size limit more than necessary, and leaves up to that much as free
-/// pages in the file.
+/// The slack is 1/32 of the size limit. A removal goes that far below the limit, and leaves up to
+/// that much as free pages in the file.
 ///
 /// Without this slack the file would shrink and grow with every page, and each page would be
 /// written twice.

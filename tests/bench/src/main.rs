@@ -44,8 +44,8 @@ struct Arguments {
     /// Print one JSON object per line: area, name, value, unit, n, min, max
     #[arg(long)]
     json: bool,
-    /// Measure programs of other projects in turns with the nodes; the folder is the virtual environment
-    /// of `LiteLLM`
+    /// Also measure comparable tools (nginx, restic, GNU parallel, `LiteLLM`), alternating with
+    /// Covey. FOLDER is the Python virtual environment in which `LiteLLM` is installed
     #[arg(long, value_name = "FOLDER")]
     peers: Option<PathBuf>,
     /// Loopback is used by this run only

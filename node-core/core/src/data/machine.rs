@@ -195,7 +195,13 @@ impl DataService {
             let candidates = &candidates[..];
             let holder = lineage.holder().map(|holder| holder.node);
             let is_informed = holder.is_some_and(|node| self.synced.contains(&node));
-            unsynced.extend(holder.filter(|node| is_sweeping && !is_informed && *node != me));
+            if is_sweeping
+                && !is_informed
+                && let Some(node) = holder
+                && node != me
+            {
+                unsynced.insert(node);
+            }
             let evaluation =
                 Evaluation { me, name, desired, lineage, is_informed, candidates, view };
             evaluation.update_local(local);
@@ -239,9 +245,9 @@ impl DataService {
                 sources.contains(&node) && known_holder == local.holder.as_ref()
             };
             let is_holder = local.holder.as_ref().is_some_and(|holder| holder.node == self.me);
-            !is_holder && sources != [self.me]
-                || other_keepers.peek().is_none()
-                || other_keepers.any(is_up_to_date)
+            let depends_on_me = is_holder || sources == [self.me];
+            let has_other_keepers = other_keepers.peek().is_some();
+            if depends_on_me && has_other_keepers { other_keepers.any(is_up_to_date) } else { true }
         })
     }
 
@@ -266,11 +272,11 @@ impl DataService {
             since.is_some_and(|start| view.now.at.since(start) >= time)
         };
         let is_running = lineage.holder().is_some_and(|holder| holder.state == HolderState::Open);
-        status.risk.take_if(|risk| {
-            let is_copying =
-                !is_running && local.risk_from.is_none_or(|risk_from| view.now.at < risk_from);
-            matches!(risk, DataRisk::NoSecondCopy { .. }) && is_copying
-        });
+        let is_in_copy_grace =
+            !is_running && local.risk_from.is_none_or(|risk_from| view.now.at < risk_from);
+        if is_in_copy_grace && matches!(status.risk, Some(DataRisk::NoSecondCopy { .. })) {
+            status.risk = None;
+        }
         let desired = desired_state(view.gossip, name).filter(|desired| desired.intent.run);
         let folder = desired.as_ref().and_then(|desired| desired.spec.data.as_ref());
         if let (DataGate::Awaits(holder), Some(folder)) = (lineage.gate(), folder) {
@@ -315,8 +321,9 @@ impl Evaluation<'_> {
         local.waiting_since = is_waiting.then(|| local.waiting_since.unwrap_or(now));
         let is_uncopied = lineage.present().any(|(node, _)| is_only_on(lineage, node));
         let is_running = lineage.holder().is_some_and(|holder| holder.state == HolderState::Open);
-        // A risk that was reported while the agent ran does not end with its stop.
         let due = if is_running { now } else { now + DataService::COPY_GRACE };
+        // The earlier time is kept, so that stopping the agent does not hide a risk that is already
+        // reported behind a new grace time.
         local.risk_from =
             is_uncopied.then(|| local.risk_from.map_or(due, |risk_from| risk_from.min(due)));
     }
@@ -362,40 +369,43 @@ impl Evaluation<'_> {
     ) {
         let now = self.view.now;
         let catalog = Arc::clone(&local.catalog);
-        let is_unused =
-            self.phase().is_none_or(|phase| !phase.is_active() && phase != AgentPhase::Arriving);
+        let is_in_use =
+            self.phase().is_some_and(|phase| phase.is_active() || phase == AgentPhase::Arriving);
         let mut operations = Vec::new();
         if let Some(holder) =
             local.holder.as_ref().filter(|holder| Some(*holder) != catalog.holder.as_ref())
         {
             operations.push(DataOperation::RecordHolder(holder.clone()));
         }
-        if let Some(folder) = catalog.folder.as_ref().filter(|folder| is_unused && folder.is_open())
+        if let Some(folder) =
+            catalog.folder.as_ref().filter(|folder| !is_in_use && folder.is_open())
         {
             operations.push(DataOperation::Close(folder.holder.clone()));
         }
-        let is_keeper = self.fetch(local, out);
+        let keeps_head = self.fetch_as_keeper(local, out);
         if supervision.is_settled() {
-            let spare = spare_folder(self.me, &catalog, &self.lineage).filter(|_| is_unused);
+            let spare = spare_folder(self.me, &catalog, &self.lineage).filter(|_| !is_in_use);
             operations.extend(spare.cloned().map(DataOperation::Retire));
             let obsolete_ids = obsolete_snapshots(
                 self.me,
                 &catalog,
                 &self.lineage,
-                (!is_keeper).then_some(now.wall),
+                (!keeps_head).then_some(now.wall),
             );
             let is_empty = catalog.snapshots.is_empty() && catalog.folder.is_none();
             if !obsolete_ids.is_empty() {
                 operations.push(DataOperation::Forget(obsolete_ids));
-            } else if is_empty && self.desired.is_none() && local.holder.take().is_some() {
-                // Nothing is left of a removed agent, so the host may forget its holder too.
-                operations = vec![DataOperation::Forget(obsolete_ids)];
+            } else if is_empty && self.desired.is_none() && local.holder.is_some() {
+                // Nothing is left of a removed agent. An empty `Forget` lets the host forget the
+                // holder too, and replaces any request to record that holder.
+                local.holder = None;
+                operations = vec![DataOperation::Forget(Vec::new())];
             }
-            // A retired folder and the files of a failed move also remain as standby files, which
-            // must be cleaned up later.
-            local.is_standby |= catalog.folder.is_some() || !is_unused;
+            // A folder leaves standby files behind when it is retired, and so does an instance
+            // whose move fails. The flag is set in advance, so that `EndStandby` cleans them up.
+            local.is_standby |= catalog.folder.is_some() || is_in_use;
             let has_folder = catalog.folder.is_some() || local.is_fetching();
-            if local.is_standby && !is_keeper && is_unused && !has_folder {
+            if local.is_standby && !keeps_head && !is_in_use && !has_folder {
                 local.is_standby = false;
                 let name = self.name.clone();
                 let operation = DataOperation::EndStandby;
@@ -416,30 +426,32 @@ impl Evaluation<'_> {
         }
     }
 
-    /// Fetches the next snapshot that this node should store and lacks. Returns `true` if this node
-    /// should store the head.
-    fn fetch(&self, local: &mut LocalData, out: &mut Outbox) -> bool {
+    /// Fetches the next missing snapshot of which this node is a keeper: the head or a conflict.
+    ///
+    /// Returns `true` if this node is a keeper of the head, whether or not it fetches anything.
+    fn fetch_as_keeper(&self, local: &mut LocalData, out: &mut Outbox) -> bool {
         let Some(desired) = &self.desired else { return false };
         let lineage = &self.lineage;
         let head = self.lineage.head();
-        let mut is_keeper = false;
+        let mut keeps_head = false;
         for tip in head.into_iter().chain(lineage.conflicts()) {
             if !keepers(tip, desired, lineage, self.candidates, self.view).contains(&self.me) {
                 continue;
             }
-            let is_standby = Some(tip) == head;
-            is_keeper |= is_standby;
+            let is_head = Some(tip) == head;
+            keeps_head |= is_head;
             let is_stored =
                 local.catalog.tips().any(|own_tip| own_tip.version.descends_from(&tip.version));
             if !is_stored && local.begin_fetch(self.view.now.at) {
-                local.is_standby |= is_standby;
+                // Only the head is also kept as standby files.
+                local.is_standby |= is_head;
                 let snapshot = tip.clone();
                 let sources = lineage.sources(&tip.version);
-                let operation = DataOperation::Fetch { snapshot, sources, is_standby };
+                let operation = DataOperation::Fetch { snapshot, sources, is_standby: is_head };
                 out.effect(Effect::Data { name: self.name.clone(), operation });
             }
         }
-        is_keeper
+        keeps_head
     }
 
     fn phase(&self) -> Option<AgentPhase> {

@@ -44,8 +44,13 @@ impl NameGrants {
     pub(super) const LEASE: Duration = RENEWAL_TIMEOUT.saturating_add(Self::MARGIN);
 
     pub(super) fn new(me: NodeId) -> Self {
-        let (names, index, lease, releasing) = Default::default();
-        Self { me, names, index, lease, releasing }
+        Self {
+            me,
+            names: BTreeMap::new(),
+            index: 0,
+            lease: NodeLease::default(),
+            releasing: BTreeMap::new(),
+        }
     }
 
     /// Returns the grant of a name if it is valid on this node.

@@ -64,9 +64,19 @@ impl ConnectedMembers {
         sink: Arc<dyn FrameSink>,
     ) -> (Self, mpsc::Receiver<BrokenStream>) {
         let (broken_streams, receiver) = mpsc::channel(BROKEN_QUEUE_CAPACITY);
-        let (members, owners) = Default::default();
         let tasks = TaskSet::default();
-        (Self { members, owners, table, events, sink, broken_streams, tasks }, receiver)
+        (
+            Self {
+                members: BTreeMap::new(),
+                owners: BTreeMap::new(),
+                table,
+                events,
+                sink,
+                broken_streams,
+                tasks,
+            },
+            receiver,
+        )
     }
 
     pub(super) fn add_connection(

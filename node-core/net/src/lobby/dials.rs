@@ -78,10 +78,17 @@ impl DialAttempts {
     /// Creates the dial attempts for `targets`, and the queue of resolved addresses.
     pub(super) fn new(targets: Targets) -> (Self, mpsc::Receiver<Resolved>) {
         let (resolved, receiver) = mpsc::channel(MAX_DIALS);
-        let (attempts, connections) = Default::default();
         let tasks = TaskSet::default();
         (
-            Self { targets, hello: None, attempts, connections, next_id: 1, resolved, tasks },
+            Self {
+                targets,
+                hello: None,
+                attempts: BTreeMap::new(),
+                connections: BTreeMap::new(),
+                next_id: 1,
+                resolved,
+                tasks,
+            },
             receiver,
         )
     }

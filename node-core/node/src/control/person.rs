@@ -75,7 +75,7 @@ pub(super) async fn ask(caller: &Caller, request: AskPerson) -> ApiResult<Questi
     let key = key(request.key.clone())?;
     let command = QuestionCommand::Ask(Box::new(plan(caller, request).await?));
     let primitives = &caller.primitives.consensus;
-    let group = primitives.open_group().await?;
+    let group = primitives.wait_for_group().await?;
     let response = group.propose(command, key, PROPOSE_TIMEOUT).await?;
     let ApplyResponse::Questions(QuestionResponse::Asked { question }) = response else {
         return Err(ProposeError::Unknown.into());
@@ -85,7 +85,7 @@ pub(super) async fn ask(caller: &Caller, request: AskPerson) -> ApiResult<Questi
 
 pub(super) async fn answer(control: &Control, request: AnswerQuestion) -> ApiResult<()> {
     let AnswerQuestion { question, answer } = request;
-    let group = control.node.primitives().open_group().await?;
+    let group = control.node.primitives().wait_for_group().await?;
     let find = |state: &ClusterState| {
         state.questions().get(question).map(|question| question.plan.clone())
     };
@@ -110,7 +110,7 @@ pub(super) async fn questions(
     control: &Control,
     request: ListQuestions,
 ) -> ApiResult<Vec<QuestionView>> {
-    let group = control.node.primitives().open_group().await?;
+    let group = control.node.primitives().wait_for_group().await?;
     let views = |state: &ClusterState| {
         let questions = state.questions();
         let questions = questions.iter_open().chain(questions.iter_ended());
@@ -128,7 +128,7 @@ async fn wait_for_end(
     id: u64,
 ) -> ApiResult<QuestionView> {
     loop {
-        let group = primitives.open_group().await?;
+        let group = primitives.wait_for_group().await?;
         // In another cluster, the number belongs to another question.
         if group.cluster() != cluster {
             return Err(ErrorCode::NoAnswer.into());

@@ -116,7 +116,7 @@ pub(super) async fn add(control: &Control, request: AddSchedule) -> ApiResult<Sc
 }
 
 pub(super) async fn list(control: &Control, _: ListSchedules) -> ApiResult<Vec<ScheduleView>> {
-    let group = control.node.primitives().open_group().await?;
+    let group = control.node.primitives().wait_for_group().await?;
     let now = clock::wall();
     let views = |state: &ClusterState| {
         state.schedules().iter().map(|(name, schedule)| view(name, schedule, now)).collect()
@@ -138,7 +138,7 @@ pub(super) async fn run(control: &Control, request: RunSchedule) -> ApiResult<Sc
 
 /// Proposes a change, and waits until this node has applied it.
 async fn propose(control: &Control, command: ScheduleCommand) -> ApiResult<ScheduleResponse> {
-    let group = control.node.primitives().open_group().await?;
+    let group = control.node.primitives().wait_for_group().await?;
     let ApplyResponse::Schedules(response) = group.propose(command, None, PROPOSE_TIMEOUT).await?
     else {
         return Err(ProposeError::Unknown.into());

@@ -273,7 +273,7 @@ async fn propose_name_command(
     let deadline = Instant::now() + PROPOSE_TIMEOUT;
     let mut number = None;
     loop {
-        let group = consensus.open_group().await.or(Err(NameCommandError::NoLeader))?;
+        let group = consensus.wait_for_group().await.or(Err(NameCommandError::NoLeader))?;
         let number = number.get_or_insert_with(|| group.number());
         let remaining = deadline.saturating_duration_since(Instant::now());
         let result = group.propose_as(number, None, command.clone().into(), None, remaining).await;

@@ -19,7 +19,7 @@ impl NodeHandle {
     /// See [`ProposeError`].
     pub async fn reset_rate(&self, reset: RateReset) -> Result<(), ProposeError> {
         let RateReset { operation, actor } = reset.clone();
-        let group = self.primitives().open_group().await?;
+        let group = self.primitives().wait_for_group().await?;
         let response = group.propose(reset, None, PROPOSE_TIMEOUT).await?;
         let ApplyResponse::RateReset(number) = response else { return Err(ProposeError::Unknown) };
         let local_reset = self.parts.rpc.guard().wait_for_reset(number);

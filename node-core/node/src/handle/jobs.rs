@@ -55,7 +55,7 @@ impl TaskClient {
 
     /// Subscribes to changes of tasks; the channel holds the number of the last change.
     pub(crate) async fn changes(&self) -> Result<watch::Receiver<u64>, ProposeError> {
-        Ok(self.consensus.open_group().await?.follow(StatePart::Tasks))
+        Ok(self.consensus.wait_for_group().await?.follow(StatePart::Tasks))
     }
 
     /// Returns for each of `jobs` the number of an equal one that has succeeded under `name`.

@@ -184,7 +184,7 @@ impl NodeHandle {
         let applies_here = |target: SettingTarget| {
             target == SettingTarget::Cluster || target == SettingTarget::Node(self.id())
         };
-        let group = self.primitives().open_group().await?;
+        let group = self.primitives().wait_for_group().await?;
         let read_settings = |state: &ClusterState| state.settings().clone();
         let (current, _) = group.read_linearizable(PROPOSE_TIMEOUT, read_settings).await?;
         let mut missing_changes = Vec::new();

@@ -58,7 +58,7 @@ impl SessionClient {
         key: Option<IdempotencyKey>,
     ) -> Result<SessionResponse, ProposeError> {
         let response =
-            self.consensus.open_group().await?.propose(command, key, PROPOSE_TIMEOUT).await?;
+            self.consensus.wait_for_group().await?.propose(command, key, PROPOSE_TIMEOUT).await?;
         if let ApplyResponse::Sessions(session_response) = response {
             Ok(session_response)
         } else {
@@ -80,7 +80,7 @@ impl SessionClient {
         id: u64,
         wait: Duration,
     ) -> Result<Option<SessionView>, ProposeError> {
-        let group = self.consensus.open_group().await?;
+        let group = self.consensus.wait_for_group().await?;
         let started_at = Instant::now();
         let is_over = |sessions: &Sessions| sessions.get(id).map(|session| session.end.is_some());
         let mut revision = group.revision();

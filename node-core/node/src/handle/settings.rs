@@ -78,7 +78,7 @@ impl NodeHandle {
                 pending: self.settings.queue(command, key).await?,
             });
         }
-        let result = match self.primitives().open_group().await {
+        let result = match self.primitives().wait_for_group().await {
             Ok(group) => group.propose(command.clone(), key.clone(), PROPOSE_TIMEOUT).await,
             Err(error) => Err(error),
         };

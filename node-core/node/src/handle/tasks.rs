@@ -134,7 +134,7 @@ impl TaskClient {
     pub async fn wait(&self, ids: Vec<u64>, wait: Duration) -> Result<TasksWaited, ProposeError> {
         let deadline = Instant::now() + wait;
         self.wait_until_known(&ids).await?;
-        let group = self.consensus.open_group().await?;
+        let group = self.consensus.wait_for_group().await?;
         let mut revision = group.revision();
         loop {
             // Marked before the check, so that no change between check and wait is missed.
@@ -193,7 +193,7 @@ impl TaskClient {
     }
 
     async fn propose(&self, command: TaskCommand) -> Result<TaskResponse, ProposeError> {
-        let group = self.consensus.open_group().await?;
+        let group = self.consensus.wait_for_group().await?;
         let response = group.propose(command, None, PROPOSE_TIMEOUT).await?;
         // Any other response belongs to a different proposal; impossible without a shared key.
         if let ApplyResponse::Tasks(task_response) = response {
@@ -205,7 +205,7 @@ impl TaskClient {
 
     /// Waits until the local state knows the tasks `ids`, if any node has accepted them.
     pub(super) async fn wait_until_known(&self, ids: &[u64]) -> Result<(), ProposeError> {
-        let group = self.consensus.open_group().await?;
+        let group = self.consensus.wait_for_group().await?;
         group.follow_tasks(ids).await
     }
 

@@ -24,7 +24,7 @@ impl TaskClient {
         command: WorkflowCommand,
         key: Option<IdempotencyKey>,
     ) -> Result<(), ProposeError> {
-        let group = self.consensus.open_group().await?;
+        let group = self.consensus.wait_for_group().await?;
         let ApplyResponse::Workflows = group.propose(command, key, PROPOSE_TIMEOUT).await? else {
             return Err(ProposeError::Unknown);
         };
@@ -65,7 +65,7 @@ impl TaskClient {
         name: &Name,
         wait: Duration,
     ) -> Result<Option<WorkflowView>, ProposeError> {
-        let group = self.consensus.open_group().await?;
+        let group = self.consensus.wait_for_group().await?;
         let deadline = Instant::now() + wait;
         let mut changes = group.follow(StatePart::Tasks);
         loop {

@@ -228,7 +228,7 @@ impl Primitives {
         since: u64,
         probe: impl Fn(&Coordination) -> Option<T>,
     ) -> Result<Option<(T, u64)>, ProposeError> {
-        let group = self.open_group().await?;
+        let group = self.wait_for_group().await?;
         let mut revision = group.revision();
         let check = || {
             let (value, read_revision) = group.read_local(|state| probe(state.coordination()));

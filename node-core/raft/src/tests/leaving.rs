@@ -19,7 +19,7 @@ async fn leaving_leader_transfers_leadership_first() {
     assert_eq!(site.add(follower, 1).await, Ok(CoordinationResponse::Counted { value: 6 }));
 }
 
-/// The voter of two nodes leaves. The other continues alone, with all entries.
+/// In a group of two, the only voter leaves. The other node continues alone, with all entries.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn voter_of_a_two_node_group_may_leave() {
     let mut site = Site::new();

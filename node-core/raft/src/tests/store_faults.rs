@@ -167,11 +167,11 @@ async fn requests_wait_while_the_group_is_being_opened() {
     let node = start(&folder);
     let open = async { update_membership(&node, CLUSTER, 1, true) };
 
-    let (group, ()) = tokio::join!(node.open_group(), open);
+    let (group, ()) = tokio::join!(node.wait_for_group(), open);
 
     assert_eq!(group.unwrap().group_id(), CLUSTER);
     node.close().await;
-    assert_eq!(node.open_group().await.unwrap_err(), ProposeError::NoLeader);
+    assert_eq!(node.wait_for_group().await.unwrap_err(), ProposeError::NoLeader);
 }
 
 /// Transport that reaches no other node.
@@ -213,7 +213,7 @@ async fn wait_until_open(node: &ConsensusHandle) {
 async fn add(node: &ConsensusHandle) -> i64 {
     let command = CoordinationCommand::Add { counter: name("hits"), by: 1 };
     let response =
-        node.open_group().await.unwrap().propose(command, None, super::TEST_TIMEOUT).await;
+        node.wait_for_group().await.unwrap().propose(command, None, super::TEST_TIMEOUT).await;
     assert_eq!(
         response,
         Ok(ApplyResponse::Coordination(CoordinationResponse::Counted { value: 1 }))

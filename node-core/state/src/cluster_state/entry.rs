@@ -177,8 +177,7 @@ impl ProposalEntry {
     /// Creates a proposal of a user at `actor`, or of the node itself, without repetitions.
     #[must_use]
     pub fn new(actor: NodeId, at: Wall, proposal: impl Into<Proposal>) -> Self {
-        let (agent, id, key, clock) = Default::default();
-        Self { actor, agent, at, id, key, clock, proposal: proposal.into() }
+        Self { actor, agent: None, at, id: None, key: None, clock: 0, proposal: proposal.into() }
     }
 
     /// Sets the Raft clock; called when the leader accepts the proposal.

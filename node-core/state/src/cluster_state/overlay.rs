@@ -57,9 +57,16 @@ impl Overlay {
         let skipped = state.tasks.skip_ids();
         let inherited = open_tasks(&state.tasks);
         let schedules = state.schedules.clone();
-        let (withheld, edited) = Default::default();
-        let mut overlay =
-            Self { node, state, base, skipped, inherited, withheld, schedules, edited };
+        let mut overlay = Self {
+            node,
+            state,
+            base,
+            skipped,
+            inherited,
+            withheld: BTreeSet::new(),
+            schedules,
+            edited: BTreeSet::new(),
+        };
         overlay.withhold_open_tasks();
         overlay
     }

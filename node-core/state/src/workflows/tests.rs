@@ -243,8 +243,14 @@ fn start(steps: Vec<(&str, StepPlan)>) -> WorkflowCommand {
 
 /// Returns a step that runs a program with one argument.
 fn step(command: &str) -> StepPlan {
-    let (needs, condition, each, undo) = Default::default();
-    StepPlan { task: job(command), undo, needs, condition, each, retries: 0 }
+    StepPlan {
+        task: job(command),
+        undo: None,
+        needs: [].into(),
+        condition: None,
+        each: None,
+        retries: 0,
+    }
 }
 
 fn job(command: &str) -> NewTask {

@@ -1,6 +1,6 @@
 //! Application events: append rate, and search time.
 //!
-//! Appends run on three nodes: one inside the benchmark, which reports all events, and two workers,
+//! Appends run on three nodes: one inside the benchmark, which appends all events, and two workers,
 //! which replicate them. Searches run on a single node with a million events.
 
 use std::time::Instant;
@@ -14,7 +14,7 @@ use tokio::task::JoinSet;
 use super::{RUNS, registry::await_convergence};
 use crate::{
     error::BenchError,
-    figure::Report as Figures,
+    figure::Report,
     machine::{float, ms},
     site::{Discovery, Site},
     worker::{Worker, embed},
@@ -40,9 +40,9 @@ const PAGE_SIZE: u32 = 100;
 const FILL_CALLERS: usize = 4;
 const FILL_BATCHES_PER_CALLER: usize = 10;
 
-pub(super) async fn measure(report: &mut Figures) -> Result<(), BenchError> {
+pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
     let site = Site::new()?;
-    let node = embed(site.data("tells", Discovery::Keyed)?).await?;
+    let node = embed(site.data("writer", Discovery::Keyed)?).await?;
     let workers = [
         Worker::start(&site.data("copies", Discovery::Keyed)?).await?,
         Worker::start(&site.data("copies_too", Discovery::Keyed)?).await?,
@@ -50,19 +50,25 @@ pub(super) async fn measure(report: &mut Figures) -> Result<(), BenchError> {
     await_convergence(&node, 3).await?;
     let mut rates = Vec::new();
     for run in 0..=RUNS {
-        let rate = report_events(&node, build_batches(0, CALLERS, EVENTS_PER_CALLER, 1)?).await?;
-        rates.extend((run > 0).then_some(rate));
+        let rate = append_events(&node, build_batches(0, CALLERS, EVENTS_PER_CALLER, 1)?).await?;
+        let is_warm_up = run == 0;
+        if !is_warm_up {
+            rates.push(rate);
+        }
         await_convergence(&node, 3).await?;
     }
     report.median("append_1", "1/s", &rates);
     rates.clear();
     for run in 0..=RUNS {
-        let rate = report_events(
+        let rate = append_events(
             &node,
             build_batches(0, BATCH_CALLERS, BATCHES_PER_CALLER, EVENTS_PER_BATCH)?,
         )
         .await?;
-        rates.extend((run > 0).then_some(rate));
+        let is_warm_up = run == 0;
+        if !is_warm_up {
+            rates.push(rate);
+        }
         // Waits until the events of this run are replicated, so that they do not load the next run.
         await_convergence(&node, 3).await?;
     }
@@ -72,8 +78,8 @@ pub(super) async fn measure(report: &mut Figures) -> Result<(), BenchError> {
     search(report).await
 }
 
-/// Reports the batches of each caller in sequence, and returns events per second.
-async fn report_events(
+/// Appends the batches of each caller in sequence, and returns events per second.
+async fn append_events(
     node: &NodeHandle,
     batches_by_caller: Vec<Vec<Vec<AppEvent>>>,
 ) -> Result<f64, BenchError> {
@@ -83,8 +89,8 @@ async fn report_events(
     for batches in batches_by_caller {
         let node = node.clone();
         callers.spawn(async move {
-            for reports in batches {
-                let command = Command::Report { reports, class: EventClass::Local };
+            for batch in batches {
+                let command = Command::Report { reports: batch, class: EventClass::Local };
                 node.command(node.id(), command).await?;
             }
             Ok::<(), BenchError>(())
@@ -110,12 +116,12 @@ fn build_batches(
 }
 
 /// Measures a search for the newest hundred events of one type in a million.
-async fn search(report: &mut Figures) -> Result<(), BenchError> {
+async fn search(report: &mut Report) -> Result<(), BenchError> {
     let site = Site::new()?;
     let node = embed(site.data("searched", Discovery::Disabled)?).await?;
     let size = AppEvent::MAX_BATCH;
     for first in (0..STORED_EVENTS).step_by(FILL_CALLERS * FILL_BATCHES_PER_CALLER * size) {
-        report_events(&node, build_batches(first, FILL_CALLERS, FILL_BATCHES_PER_CALLER, size)?)
+        append_events(&node, build_batches(first, FILL_CALLERS, FILL_BATCHES_PER_CALLER, size)?)
             .await?;
     }
     let mut times = Vec::new();
@@ -130,7 +136,9 @@ async fn search(report: &mut Figures) -> Result<(), BenchError> {
         if page.events.len() != PAGE_SIZE as usize {
             return Err(refused_error(&format!("{} of {PAGE_SIZE} are found", page.events.len())));
         }
-        times.extend((search >= WARM_UP_SEARCHES).then_some(duration_ms));
+        if search >= WARM_UP_SEARCHES {
+            times.push(duration_ms);
+        }
     }
     report.quantile("query_type_1m_p99", "ms", &times, 99);
     node.kill().await;

@@ -54,7 +54,7 @@ fn node_listens_for_an_agent_until_the_agent_starts_there() {
 /// A program may bind its port at all addresses, which fails if the node listens on that port at
 /// any of them.
 #[test]
-fn node_listens_for_containers_except_while_a_program_of_its_own_starts() {
+fn container_listener_is_closed_while_a_local_program_starts() {
     let mut node = TestNode::start();
     let db_listener = BTreeMap::from([(5_432, Name::new("db").unwrap())]);
     node.command(start(server("db", Some(5_432)), false));

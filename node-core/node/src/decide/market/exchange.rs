@@ -91,7 +91,7 @@ impl Market {
         command: impl Into<EconomicsCommand>,
         key: Option<IdempotencyKey>,
     ) -> Result<EconomicsResponse, ProposeError> {
-        let group = self.primitives.open_group().await?;
+        let group = self.primitives.wait_for_group().await?;
         let timeout = PROPOSE_TIMEOUT;
         let response = group.propose(command.into(), key, timeout).await?;
         if let ApplyResponse::Economics(economics_response) = response {
@@ -120,7 +120,7 @@ impl Market {
         freshness: Freshness,
         read: impl FnOnce(&ClusterState, u64) -> T,
     ) -> Result<T, ProposeError> {
-        let clock = self.primitives.open_group().await?.raft_clock();
+        let clock = self.primitives.wait_for_group().await?.raft_clock();
         let read = |state: &ClusterState| read(state, clock.max(state.clock()));
         Ok(self.primitives.read_all(freshness, read).await?.0)
     }

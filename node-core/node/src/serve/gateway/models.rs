@@ -53,9 +53,9 @@ const RETRY_PAUSE: Duration = Duration::from_millis(250);
 /// Maximum number of servers that may be lost during one request. A request that crashes its server
 /// must not crash all of them.
 const MAX_LOST_SERVERS: u32 = 3;
-/// Timeout for the rest of a response from a server without a route. A server that moves has a
-/// second to finish its responses. A timeout is needed because a node that lost its power or its
-/// cable closes no connection.
+/// Time that a response may continue after its server has lost its route. It is longer than the one
+/// second that a moving server gets to finish its responses. A timeout is needed because a node
+/// that lost its power or its cable closes no connection.
 const ROUTE_LOSS_TIMEOUT: Duration = Duration::from_secs(2);
 /// Maximum length of a request in bytes, enough for some images. The request stays in memory until
 /// its response begins.
@@ -218,8 +218,8 @@ impl Gateway {
             }
             let have_all_failed = !failed_agents.is_empty()
                 && agents.iter().all(|agent| failed_agents.contains(agent));
-            // A server that sends `Retry-After`, such as a hosted API, counts every earlier attempt
-            // against its rate limit, so the request is not retried.
+            // A retry before the time in `Retry-After` would count against the rate limit of a
+            // server such as a hosted API, so the request is not retried.
             let has_retry_after =
                 |reply: &ServerResponse| reply.response.headers().contains_key(header::RETRY_AFTER);
             let is_final = have_all_failed || last_refusal.as_ref().is_some_and(has_retry_after);
@@ -248,8 +248,10 @@ impl Gateway {
         let mut agents = self.models.hosts(query);
         *is_waking |= self.wake.wake_any(self.models.silent_servers(query)).await;
         if agents.is_empty() {
-            let unknown_model = || ModelError::UnknownModel { model: query.model.clone() };
-            return is_waking.then_some(agents).ok_or_else(unknown_model);
+            if *is_waking {
+                return Ok(Vec::new());
+            }
+            return Err(ModelError::UnknownModel { model: query.model.clone() });
         }
         agents.retain(|agent| !self.models.is_used_up(agent));
         if agents.is_empty() {

@@ -295,8 +295,7 @@ impl JobExecution {
         let [stdout, stderr] = &files;
         // Closes the two files.
         drop(spool.separate(File::create(stdout).await?, File::create(stderr).await?).await?);
-        let (stdout, stderr) = Default::default();
-        Ok((stdout, stderr, Some(self.store(output).await?)))
+        Ok((JobOutput::default(), JobOutput::default(), Some(self.store(output).await?)))
     }
 
     /// Stores the files of the working folder that match `patterns`; `None` if there are none.

@@ -156,7 +156,7 @@ impl Jobs {
         sink: &mpsc::Sender<OutputFrame>,
     ) -> Result<(), JobOutputError> {
         let should_follow = part == OutputPart::Whole;
-        let group = self.consensus.open_group().await?;
+        let group = self.consensus.wait_for_group().await?;
         group.follow_tasks(&[job]).await?;
         let mut changes = group.follow(StatePart::Tasks);
         let mut position = OutputPosition::default();

@@ -71,8 +71,16 @@ impl JobRunner {
     ) -> Self {
         let (results, receiver) = mpsc::channel(RESULT_CAPACITY);
         let proposer = Task::spawn(propose_results(consensus, receiver, REPORT_INTERVAL));
-        let (jobs, running) = Default::default();
-        Self { name, execution, stewardship, jobs, running, interrupted, results, proposer }
+        Self {
+            name,
+            execution,
+            stewardship,
+            jobs: BTreeMap::new(),
+            running: JoinSet::new(),
+            interrupted,
+            results,
+            proposer,
+        }
     }
 
     /// Runs until the node stops.

@@ -52,8 +52,14 @@ impl SimDisk {
         rules: Shared<Rules>,
         planted: Option<Planted>,
     ) -> Self {
-        let (entries, metadata, in_flight, extra_latency, refuses) = Default::default();
-        let state = DiskState { entries, metadata, in_flight, rng, extra_latency, refuses };
+        let state = DiskState {
+            entries: BTreeMap::new(),
+            metadata: BTreeMap::new(),
+            in_flight: Vec::new(),
+            rng,
+            extra_latency: Duration::ZERO,
+            refuses: false,
+        };
         Self { state: Arc::new(Mutex::new(state)), machine, clock, rules, planted }
     }
 

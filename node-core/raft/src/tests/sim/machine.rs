@@ -79,8 +79,17 @@ impl Machine {
         let rules = site.rules.clone();
         let disk_rng = SimRng::new(site.seed, stream + 1);
         let disk = SimDisk::new(number, disk_rng, clock.clone(), rules, site.planted);
-        let (boots, running, frozen, waking_until) = Default::default();
-        Self { number, raft_id, disk, clock, site, boots, running, frozen, waking_until }
+        Self {
+            number,
+            raft_id,
+            disk,
+            clock,
+            site,
+            boots: 0,
+            running: None,
+            frozen: None,
+            waking_until: 0,
+        }
     }
 
     /// Switches the machine's clients to locks, elections and semaphores only.

@@ -54,8 +54,15 @@ impl Network {
     const DUPLICATED_PERMILLE: u32 = 20;
 
     pub(super) fn new(rng: SimRng) -> Self {
-        let (in_flight, sent_count, cut, off) = Default::default();
-        Self { rng, in_flight, sent_count, cut, off, loss: 0, delay: 0 }
+        Self {
+            rng,
+            in_flight: BTreeMap::new(),
+            sent_count: 0,
+            cut: BTreeSet::new(),
+            off: BTreeSet::new(),
+            loss: 0,
+            delay: 0,
+        }
     }
 
     /// Sends a message. Returns `true` if the receiver is connected.

@@ -168,18 +168,17 @@ impl World {
         };
         let machines = (0..count).map(|number| Machine::new(number, site.clone())).collect();
         let detector = Detector::new(SimRng::new(seed, 3));
-        let (now, power, refusing, disks, has_clock_skew) = Default::default();
         let wait_timeout = Self::RECOVERY_TIMEOUT;
         Self {
-            now,
+            now: 0,
             machines,
             site,
             detector,
             faults,
-            power,
-            refusing,
-            disks,
-            has_clock_skew,
+            power: BTreeMap::new(),
+            refusing: BTreeMap::new(),
+            disks: Disks::default(),
+            has_clock_skew: false,
             verbose,
             wait_timeout,
         }

@@ -62,7 +62,8 @@ fn higher_layer_wins_and_names_its_author() {
 fn override_for_another_node_is_shown_and_not_applied() {
     let mut log = Log::default();
     log.apply(changes(vec![change(SettingTarget::Node(B), "logs.lines", Some("50"))])).unwrap();
-    let (file, runtime) = Default::default();
+    let file = BTreeMap::new();
+    let runtime = BTreeMap::new();
     let sources = SettingSources { me: A, file: &file, cluster: &log.settings, runtime: &runtime };
 
     let view = SettingView::new(setting("logs.lines").unwrap(), sources);
@@ -86,7 +87,8 @@ fn local_layers_do_not_override_cluster_wide_settings() {
 fn key_of_a_newer_node_is_shown_and_has_no_effect() {
     let mut log = Log::default();
     log.apply(changes(vec![change(SettingTarget::Cluster, "market.fee", Some("3"))])).unwrap();
-    let (file, runtime) = Default::default();
+    let file = BTreeMap::new();
+    let runtime = BTreeMap::new();
     let sources = SettingSources { me: A, file: &file, cluster: &log.settings, runtime: &runtime };
 
     assert_eq!(sources.values(), crate::settings::Values::default());
