@@ -204,7 +204,8 @@ mailbox: number,
  */
 concurrency: number, 
 /**
- * Tokens that the models of a server process in a day (UTC), questions included; `None`: no limit.
+ * Maximum number of tokens that the models of a server process in a day (UTC), prompts
+ * included; `None`: no limit.
  */
 tokens_per_day?: number | null, 
 /**
@@ -415,7 +416,7 @@ raised: number,
  */
 cleared: number | null, 
 /**
- * Number of times raised until then, if the events stand for several alerts.
+ * Number of times that the alert was raised, if repeated events were merged into this episode.
  */
 times: number, 
 /**
@@ -515,7 +516,7 @@ export type AlertSeverity = "warning" | "critical";
 export type AlertState = "active" | "acknowledged" | "cleared";
 
 /**
- * Outcome for a destination.
+ * Outcome of the test notification for one destination.
  */
 export type AlertTargetOutcome = { target: string, 
 /**
@@ -524,7 +525,8 @@ export type AlertTargetOutcome = { target: string,
 error: string | null, };
 
 /**
- * Rule of a schedule for the computer without a majority, in a cluster of two whose other computer is lost.
+ * Behaviour of a schedule in a cluster of two computers, on the one that remains without a
+ * majority after the other is lost.
  */
 export type AloneRule = "run" | "wait";
 
@@ -564,8 +566,8 @@ export type AnswerQuestion = { question: number,
 answer: unknown, };
 
 /**
- * Error of a command, the same at every endpoint: a cause for programs, three sentences for
- * people.
+ * Error of a command, the same at every endpoint. It has a cause for programs, and three sentences
+ * for people.
  */
 export type ApiError = { 
 /**
@@ -692,7 +694,7 @@ class?: EventClass, };
  */
 export type Archive = { 
 /**
- * Time of the leave by the node's clock; identifies the archive.
+ * Time at which the node left the cluster, by its own clock. Also the id of the archive.
  */
 left: number, 
 /**
@@ -709,11 +711,11 @@ group: ArchivedGroup | null, };
  */
 export type ArchiveRow = { 
 /**
- * Id of the archive: time of the leave in milliseconds since 1970.
+ * Id of the archive: the time at which the node left the cluster, in milliseconds since 1970.
  */
 id: number, cluster_name: string, 
 /**
- * Number of other members of the left cluster.
+ * Number of other members of the cluster that the node left.
  */
 others: number, path: string, };
 
@@ -862,7 +864,7 @@ reveal_ms: number,
 rows: Array<BidRow>, };
 
 /**
- * Error of an auction command, equal on every node; nothing changed.
+ * Error of an auction command. Every node computes the same error, and the state is unchanged.
  */
 export type AuctionError = { "ledger": LedgerError } | { "unknown_auction": { auction: number, } } | { "unknown_kind": { kind: string, } } | { "unknown_option": { kind: string, option: string, } } | { "option_out_of_range": { option: string, 
 /**
@@ -915,7 +917,7 @@ capacity: number, } };
  */
 export type AuctionKindView = { name: string, description: string, 
 /**
- * Winner and price.
+ * Sentence that states who wins, and at which price.
  */
 rule: string, options: Array<AuctionOptionView>, 
 /**
@@ -1029,7 +1031,7 @@ remaining_ms: number | null,
  */
 min_bid: Credits | null, 
 /**
- * Leading bidder, where visible.
+ * Leading bidder, if this kind of auction discloses one.
  */
 leader: Account | null, bids: number, 
 /**
@@ -1045,7 +1047,7 @@ solicits: boolean,
  */
 solicitations: Array<AuctionTally>, 
 /**
- * Winner and price, in a sentence.
+ * Sentence that states who wins, and at which price.
  */
 rule: string, 
 /**
@@ -1151,7 +1153,7 @@ index: number,
 /**
  * Size of the batch.
  */
-of: number, };
+size: number, };
 
 /**
  * Places an open bid.
@@ -1216,7 +1218,7 @@ generation: number, };
  */
 export type BreakerPhase = { "phase": "closed" } | { "phase": "open", 
 /**
- * Node with the failed calls.
+ * Node whose failed calls opened the breaker.
  */
 by: string, 
 /**
@@ -1228,7 +1230,7 @@ elapsed_ms: number,
  */
 retry_ms: number, } | { "phase": "half_open", 
 /**
- * Node with the failed calls.
+ * Node whose failed calls opened the breaker.
  */
 by: string, 
 /**
@@ -1420,7 +1422,7 @@ key?: string, };
 /**
  * Kind of a change.
  */
-export type ChangeKind = { "kind": "registered", owner: HeldView, } | { "kind": "updated", owner: HeldView, } | { "kind": "removed", owner: HeldView, } | { "kind": "conflict", winner: HeldView, loser: HeldView, reason: Precedence, } | { "kind": "joined", member: MemberView, } | { "kind": "left", member: MemberView, } | { "kind": "gap", missed: number, };
+export type ChangeKind = { "kind": "registered", owner: ClaimView, } | { "kind": "updated", owner: ClaimView, } | { "kind": "removed", owner: ClaimView, } | { "kind": "conflict", winner: ClaimView, loser: ClaimView, reason: Precedence, } | { "kind": "joined", member: MemberView, } | { "kind": "left", member: MemberView, } | { "kind": "gap", missed: number, };
 
 /**
  * Changes settings for all nodes or for one node, all or none.
@@ -1500,6 +1502,23 @@ evidence: Array<string>,
  * Suggested action, if any.
  */
 fix: string | null, };
+
+/**
+ * Claim in a change.
+ */
+export type ClaimView = { 
+/**
+ * Node that made the claim.
+ */
+node: string, 
+/**
+ * Epoch of the agent of this name; "0" for a name without an agent.
+ */
+epoch: string, 
+/**
+ * Revision of the metadata.
+ */
+revision: number, metadata: { [key in string]: string | string[] }, };
 
 /**
  * Removes every name and agent of a namespace, on every node.
@@ -1589,8 +1608,8 @@ export type Container = {
  */
 image: string, 
 /**
- * Arguments in place of those that the image states. `${PORT}` stands for the number of the
- * agent's first port in the container, `${PORT_WEB}` for that of its port `web`.
+ * Arguments that replace the default arguments of the image. `${PORT}` stands for the number
+ * of the agent's first port in the container, `${PORT_WEB}` for that of its port `web`.
  */
 command: Array<string>, 
 /**
@@ -1608,13 +1627,13 @@ volumes: Array<string>,
  */
 stdio: Stdio, 
 /**
- * Program in place of the entry point that the image states, with its first arguments; the
- * image's own arguments are left out, too. Empty: the entry point of the image.
+ * Program and first arguments that replace the entry point of the image; the default arguments
+ * of the image are then dropped, too. If empty, the image's entry point is used.
  */
 entrypoint: Array<string>, 
 /**
- * Host names that lead the container to the TCP ports of all agents, such as `db` for
- * `db:5432`; the names of the agents in `depends_on` do so, too.
+ * Host names under which the container reaches the TCP ports of all agents, such as `db` for
+ * `db:5432`. The names of the agents in `depends_on` work in the same way.
  */
 hosts?: Array<string>, 
 /**
@@ -1751,12 +1770,12 @@ terms?: Array<NameTerm>, };
  */
 export type Counted = { 
 /**
- * Value in decimal digits, as JavaScript numbers are too small.
+ * Value in decimal digits, because JavaScript numbers cannot represent every value.
  */
 value: string, };
 
 /**
- * Counter, as read.
+ * Result of reading a counter.
  */
 export type CounterRead = { found: CounterView, 
 /**
@@ -1853,17 +1872,17 @@ copy_every_s: number,
  */
 exclude: Array<string>, 
 /**
- * Time from the last message of the agent's node until another node takes over, in seconds.
+ * Delay from the last message of the agent's node until another node takes over, in seconds.
  */
 takeover_after_s: number, 
 /**
- * Maximum age of the changes that a takeover may lose, in seconds; at least three intervals
- * count. Older changes on one computer alone are a problem.
+ * Maximum age of the changes that a takeover may lose, in seconds; raised to three snapshot
+ * intervals if lower. Older changes that exist on only one computer are reported as a problem.
  */
 max_loss_s: number, 
 /**
- * `true` if the agent continues from any snapshot, without a person, a minute after its node is
- * missed.
+ * `true` if the agent continues from any snapshot a minute after its node goes missing,
+ * without waiting for a person's decision.
  */
 unattended: boolean, };
 
@@ -1876,7 +1895,7 @@ export type DataHistory = { name: string,
  */
 has_agent: boolean, 
 /**
- * Snapshots: the newest, and then the others from the latest on.
+ * Snapshots: first the newest, then the others by descending time.
  */
 snapshots: Array<SnapshotView>, 
 /**
@@ -1884,7 +1903,7 @@ snapshots: Array<SnapshotView>,
  */
 silent: Array<string>, 
 /**
- * Wait of the agent for a computer or a person.
+ * Set while the agent waits for an absent computer or for a person's decision.
  */
 wait: DataWaitView | null, 
 /**
@@ -1927,7 +1946,7 @@ holder: string,
 offer: SnapshotOffer | null, };
 
 /**
- * Answer to a question, as read.
+ * Result of reading the answer to a question.
  */
 export type DecisionRead = { 
 /**
@@ -2117,7 +2136,7 @@ moved: number,
 failed: Array<MigrationFailure>, };
 
 /**
- * Error of a command, equal on every node; nothing changed.
+ * Error of a command. Every node computes the same error, and the state is unchanged.
  */
 export type EconomicsError = { "ledger": LedgerError } | { "auction": AuctionError };
 
@@ -2151,7 +2170,7 @@ to: number, };
 /**
  * Content of an event.
  */
-export type EventKind = { "kind": "node_started", version: string, } | { "kind": "node_renamed", old: string, new: string, } | { "kind": "programs_allowed", cluster: boolean, } | { "kind": "labels_set", labels: Array<string>, } | { "kind": "member_admitted", node: string, name: string, role: Role, } | { "kind": "member_revoked", node: string, } | { "kind": "role_changed", node: string, role: Role, } | { "kind": "member_up", node: string, } | { "kind": "member_suspected", node: string, } | { "kind": "member_down", node: string, cause: DownCause, } | { "kind": "member_left", node: string, } | { "kind": "member_sleeping", node: string, } | { "kind": "join_requested", node: string, name: string, code: string, } | { "kind": "join_refused", node: string, } | { "kind": "invite_created", role: Role, } | { "kind": "agent_start_requested", name: string, } | { "kind": "agent_stop_requested", name: string, } | { "kind": "agent_restart_requested", name: string, } | { "kind": "agent_move_requested", name: string, to: string, } | { "kind": "agent_removed", name: string, } | { "kind": "agent_placed", name: string, reason: PlacedFor, } | { "kind": "agent_started", name: string, } | { "kind": "agent_exited", name: string, reason: ExitReason, next: AgentPhase, } | { "kind": "agent_handed_over", name: string, to: string, } | { "kind": "hand_over_failed", name: string, to: string, reason: string, } | { "kind": "state_restored", name: string, keeper: string, } | { "kind": "state_lost", name: string, keeper: string, } | { "kind": "node_cordoned", node: string, cordoned: boolean, } | { "kind": "drain_requested", node: string, until: number, } | { "kind": "drained", moved: number, } | { "kind": "rebalance_set", phase: PlanPhase, moves: number, } | { "kind": "claim_lost", name: string, winner: string, reason: Precedence, lost: { [key in string]: string | string[] }, won: { [key in string]: string | string[] }, } | { "kind": "namespace_set", namespace: string, backend: NameBackend, } | { "kind": "namespace_cleaned", namespace: string, } | { "kind": "clock_ahead", node: string, } | { "kind": "reported" } & AppEvent | { "kind": "setting_changed", key: string, layer: SettingLayer, node: string | null, old: string | null, new: string | null, version: number | null, } | { "kind": "settings_queued", change: string, } | { "kind": "settings_dropped", change: string, reason: string, } | { "kind": "store_quarantined", path: string, } | { "kind": "group_recovered", revision: number, } | { "kind": "lease_granted", lock: LockKey, holder: LeaseHolder, token: number, } | { "kind": "lease_ended", lock: LockKey, holder: LeaseHolder, token: number, how: ReleaseReason, } | { "kind": "barrier_ended", barrier: string, generation: number, parties: number, outcome: BarrierOutcome, } | { "kind": "counter_created", counter: string, } | { "kind": "counter_removed", counter: string, value: string, } | { "kind": "variable_changed", variable: string, old: Excerpt | null, new: Excerpt | null, old_version: number, version: number, } | { "kind": "question_settled", question: string, answer: Excerpt, } | { "kind": "question_reopened", question: string, answer: Excerpt, } | { "kind": "changes_omitted", name: string | null, count: number | null, } | { "kind": "events_lost", from: number, to: number, } | { "kind": "cluster_entered", from: string, agents: number, } | { "kind": "breaker_changed", name: string, to: BreakerTransition, } | { "kind": "rate_reset", operation: string, actor: string | null, } | { "kind": "counter_changed", counter: string, by: number, value: string, } | { "kind": "variable_written", variable: string, scope: ReplicationScope, old: Excerpt | null, new: Excerpt | null, removed: boolean, } | { "kind": "events_omitted", name: string | null, count: number | null, } | { "kind": "agent_conflicted", name: string, } | { "kind": "credits_issued", to: Account, amount: Credits, } | { "kind": "auction_opened", auction: number, auction_kind: string, lot: Excerpt, seller: Account, } | { "kind": "auction_closed", auction: number, auction_kind: string, lot: Excerpt, seller: Account, winner: Account | null, price: Credits | null, } | { "kind": "auction_cancelled", auction: number, auction_kind: string, lot: Excerpt, reason: Excerpt, } | { "kind": "session_started", session: number, protocol: string, participants: number, subject: Excerpt, } | { "kind": "session_ended", session: number, protocol: string, outcome: SessionOutcome, summary: Excerpt, } | { "kind": "alert_raised", rule: AlertRule, subject: Subject, severity: AlertSeverity, value: number | null, episode: number, } | { "kind": "alert_cleared", rule: AlertRule, subject: Subject, raised: number, episode: number, } | { "kind": "alert_muted", rule: AlertRule, subject: Subject, until: number | null, } | { "kind": "alert_unmuted", rule: AlertRule, subject: Subject, } | { "kind": "alert_acknowledged", rule: AlertRule, subject: Subject, } | { "kind": "secret_set", name: string, } | { "kind": "secret_removed", name: string, } | { "kind": "schedule_failed", schedule: string, planned: number, task: number | null, reason: Excerpt, } | { "kind": "schedule_missed", schedule: string, planned: number, count: number, } | { "kind": "data_restored", name: string, node: string, age_ms: number, } | { "kind": "data_conflicted", name: string, snapshot: string, } | { "kind": "placement_frozen", frozen: boolean, } | { "kind": "person_asked", question: number, text: Excerpt, agent: string | null, } | { "kind": "person_answered", question: number, answer: Excerpt | null, in_time: boolean, } | { "kind": "workflow_done", workflow: string, } | { "kind": "workflow_failed", workflow: string, reason: Excerpt, } | { "kind": "data_discarded", name: string, snapshot: string, } | { "kind": "data_loss_accepted", name: string, node: string, };
+export type EventKind = { "kind": "node_started", version: string, } | { "kind": "node_renamed", old: string, new: string, } | { "kind": "programs_allowed", cluster: boolean, } | { "kind": "labels_set", labels: Array<string>, } | { "kind": "member_admitted", node: string, name: string, role: Role, } | { "kind": "member_revoked", node: string, } | { "kind": "role_changed", node: string, role: Role, } | { "kind": "member_up", node: string, } | { "kind": "member_suspected", node: string, } | { "kind": "member_down", node: string, cause: DownCause, } | { "kind": "member_left", node: string, } | { "kind": "member_sleeping", node: string, } | { "kind": "join_requested", node: string, name: string, code: string, } | { "kind": "join_refused", node: string, } | { "kind": "invite_created", role: Role, } | { "kind": "agent_start_requested", name: string, } | { "kind": "agent_stop_requested", name: string, } | { "kind": "agent_restart_requested", name: string, } | { "kind": "agent_move_requested", name: string, to: string, } | { "kind": "agent_removed", name: string, } | { "kind": "agent_placed", name: string, reason: PlacementReason, } | { "kind": "agent_started", name: string, } | { "kind": "agent_exited", name: string, reason: ExitReason, next: AgentPhase, } | { "kind": "agent_handed_over", name: string, to: string, } | { "kind": "hand_over_failed", name: string, to: string, reason: string, } | { "kind": "state_restored", name: string, snapshot_node: string, } | { "kind": "state_lost", name: string, snapshot_node: string, } | { "kind": "node_cordoned", node: string, cordoned: boolean, } | { "kind": "drain_requested", node: string, until: number, } | { "kind": "drained", moved: number, } | { "kind": "rebalance_set", phase: PlanPhase, moves: number, } | { "kind": "claim_lost", name: string, winner: string, reason: Precedence, lost: { [key in string]: string | string[] }, won: { [key in string]: string | string[] }, } | { "kind": "namespace_set", namespace: string, backend: NameBackend, } | { "kind": "namespace_cleaned", namespace: string, } | { "kind": "clock_ahead", node: string, } | { "kind": "reported" } & AppEvent | { "kind": "setting_changed", key: string, layer: SettingLayer, node: string | null, old: string | null, new: string | null, version: number | null, } | { "kind": "settings_queued", change: string, } | { "kind": "settings_dropped", change: string, reason: string, } | { "kind": "store_quarantined", path: string, } | { "kind": "group_recovered", revision: number, } | { "kind": "lease_granted", lock: LockKey, holder: LeaseHolder, token: number, } | { "kind": "lease_ended", lock: LockKey, holder: LeaseHolder, token: number, reason: ReleaseReason, } | { "kind": "barrier_ended", barrier: string, generation: number, parties: number, outcome: BarrierOutcome, } | { "kind": "counter_created", counter: string, } | { "kind": "counter_removed", counter: string, value: string, } | { "kind": "variable_changed", variable: string, old: Excerpt | null, new: Excerpt | null, old_version: number, version: number, } | { "kind": "question_settled", question: string, answer: Excerpt, } | { "kind": "question_reopened", question: string, answer: Excerpt, } | { "kind": "changes_omitted", name: string | null, count: number | null, } | { "kind": "events_lost", from: number, to: number, } | { "kind": "cluster_entered", from: string, agents: number, } | { "kind": "breaker_changed", name: string, to: BreakerTransition, } | { "kind": "rate_reset", operation: string, actor: string | null, } | { "kind": "counter_changed", counter: string, by: number, value: string, } | { "kind": "variable_written", variable: string, scope: ReplicationScope, old: Excerpt | null, new: Excerpt | null, removed: boolean, } | { "kind": "events_omitted", name: string | null, count: number | null, } | { "kind": "agent_conflicted", name: string, } | { "kind": "credits_issued", to: Account, amount: Credits, } | { "kind": "auction_opened", auction: number, auction_kind: string, lot: Excerpt, seller: Account, } | { "kind": "auction_closed", auction: number, auction_kind: string, lot: Excerpt, seller: Account, winner: Account | null, price: Credits | null, } | { "kind": "auction_cancelled", auction: number, auction_kind: string, lot: Excerpt, reason: Excerpt, } | { "kind": "session_started", session: number, protocol: string, participants: number, subject: Excerpt, } | { "kind": "session_ended", session: number, protocol: string, outcome: SessionOutcome, summary: Excerpt, } | { "kind": "alert_raised", rule: AlertRule, subject: Subject, severity: AlertSeverity, value: number | null, episode: number, } | { "kind": "alert_cleared", rule: AlertRule, subject: Subject, raised: number, episode: number, } | { "kind": "alert_muted", rule: AlertRule, subject: Subject, until: number | null, } | { "kind": "alert_unmuted", rule: AlertRule, subject: Subject, } | { "kind": "alert_acknowledged", rule: AlertRule, subject: Subject, } | { "kind": "secret_set", name: string, } | { "kind": "secret_removed", name: string, } | { "kind": "schedule_failed", schedule: string, planned: number, task: number | null, reason: Excerpt, } | { "kind": "schedule_missed", schedule: string, planned: number, count: number, } | { "kind": "data_restored", name: string, node: string, age_ms: number, } | { "kind": "data_conflicted", name: string, snapshot: string, } | { "kind": "placement_frozen", frozen: boolean, } | { "kind": "person_asked", question: number, text: Excerpt, agent: string | null, } | { "kind": "person_answered", question: number, answer: Excerpt | null, in_time: boolean, } | { "kind": "workflow_done", workflow: string, } | { "kind": "workflow_failed", workflow: string, reason: Excerpt, } | { "kind": "data_discarded", name: string, snapshot: string, } | { "kind": "data_loss_accepted", name: string, node: string, };
 
 /**
  * Replication lag of a member.
@@ -2266,7 +2285,7 @@ stamp: { wall: number; counter: number; node: string },
 /**
  * Node of the user who caused the event, if a user did.
  */
-actor: string | null, fact: EventKind & Partial<Repeats>, };
+actor: string | null, payload: EventKind & Partial<Repeats>, };
 
 /**
  * Statistics of the events stored on this node.
@@ -2337,7 +2356,7 @@ stamp: { wall: number; counter: number; node: string },
 /**
  * Node of the user who caused the event, if a user did.
  */
-actor: string | null, fact: EventKind & Partial<Repeats>, };
+actor: string | null, payload: EventKind & Partial<Repeats>, };
 
 /**
  * Acknowledgement of appended events.
@@ -2961,7 +2980,7 @@ operation: string,
  */
 retry_ms: number, shortage: RateShortage, } | { "guard": "breaker", name: string, 
 /**
- * Node with the failed calls.
+ * Node whose failed calls opened the breaker.
  */
 by: string, 
 /**
@@ -3011,11 +3030,11 @@ concurrency: number,
  */
 queue: number, 
 /**
- * Agents with running, queued, failed or refused calls, by name; the first thousand.
+ * Agents with running, queued, failed or refused calls, sorted by name; at most 1,000.
  */
 gates: Array<GateView>, 
 /**
- * Rate limits by recent caller; the first thousand.
+ * Rate limits for each recent caller; at most 1,000.
  */
 rates: Array<RateView>, };
 
@@ -3037,8 +3056,9 @@ checkpoint_ms: number, };
 /**
  * Health check of a port: a connection, or a request to a path.
  *
- * An agent is restarted after [`failures`](Self::failures) failed checks in a row. It runs once each
- * of its ports has passed its check; one that accepts messages, once it has answered `initialize`.
+ * An agent is restarted after [`failures`](Self::failures) failed checks in a row. An agent counts
+ * as running once each of its ports has passed its check. An agent that accepts messages counts as
+ * running once it has answered `initialize`.
  */
 export type HealthCheck = { 
 /**
@@ -3090,23 +3110,6 @@ step_s: number, steps: number,
 rows: Array<HeatRow>, };
 
 /**
- * Claim in a change.
- */
-export type HeldView = { 
-/**
- * Node that made the claim.
- */
-node: string, 
-/**
- * Epoch of the agent of this name; "0" for a name without an agent.
- */
-epoch: string, 
-/**
- * Revision of the metadata.
- */
-revision: number, metadata: { [key in string]: string | string[] }, };
-
-/**
  * Holds credits of the requesting party in escrow for another account, which may capture them
  * until the hold expires.
  */
@@ -3156,7 +3159,7 @@ export type ImportedData = { name: string,
  */
 taken: number, 
 /**
- * Secrets that the agent needs, and that this cluster lacks: an export has none.
+ * Secrets that the agent needs and that this cluster lacks. Exports never contain secrets.
  */
 missing_secrets: Array<string>, };
 
@@ -3248,7 +3251,7 @@ amount: Credits,
 key?: string, };
 
 /**
- * End of a program.
+ * Way in which the program of a job ended.
  */
 export type JobExit = { "code": number } | { "signal": number } | { "timeout": number };
 
@@ -3291,7 +3294,7 @@ stdout?: JobOutput,
  */
 stderr?: JobOutput, 
 /**
- * Output of more than [`JobResult::MAX_INLINE`] bytes: the files `stdout` and `stderr`.
+ * Stored files `stdout` and `stderr`, if the output exceeds [`JobResult::MAX_INLINE`] bytes.
  */
 out?: string, 
 /**
@@ -3325,7 +3328,8 @@ send: string | null,
  */
 fetch: Array<string>, 
 /**
- * Standard input: a file named `stdin`; `None`: empty.
+ * Stored tree with a file named `stdin`, which becomes the standard input; `None` for empty
+ * input.
  */
 stdin: string | null, 
 /**
@@ -3337,12 +3341,12 @@ node: string | null,
  */
 needs: { [key in string]: string }, 
 /**
- * Files of earlier jobs, for the working folder as well.
+ * Files of earlier jobs, which are also written to the working folder.
  */
 inputs: Array<string>, 
 /**
- * Arguments after `command` that are too long for a task, or no UTF-8: a file named
- * `arguments`, in which each ends with a null byte.
+ * Further arguments after `command` that are too long for a task or not UTF-8. They are stored
+ * in a file named `arguments`, each terminated by a null byte.
  */
 arguments?: string | null, 
 /**
@@ -3501,7 +3505,8 @@ node: string,
  */
 session: string, 
 /**
- * `true` for an agent: a session of the same name is another holder.
+ * `true` if the holder is an agent. An agent and a session of the same name are different
+ * holders.
  */
 agent: boolean, };
 
@@ -3562,7 +3567,7 @@ held: Credits,
 faults: Array<LedgerFault>, };
 
 /**
- * Error of a ledger command, equal on every node; nothing changed.
+ * Error of a ledger command. Every node computes the same error, and the state is unchanged.
  */
 export type LedgerError = "zero_amount" | { "insufficient": { account: Account, balance: Credits, amount: Credits, } } | { "issue_full": { 
 /**
@@ -3624,7 +3629,7 @@ number: number, } };
  */
 export type LeftOutPaths = { 
 /**
- * First paths; a range of paths whose names are lost counts as one.
+ * First paths. A range of paths whose names are lost counts as one path.
  */
 paths: Array<string>, 
 /**
@@ -3877,11 +3882,11 @@ export type ListTraces = Record<symbol, never>;
 export type ListWorkflows = Record<symbol, never>;
 
 /**
- * Number of items and their first names.
+ * Count of items, with the names of the first few.
  */
 export type Listed = { count: number, 
 /**
- * At most [`Listed::NAMES`] names.
+ * At most [`Listed::MAX_NAMES`] names.
  */
 names: Array<string>, };
 
@@ -4085,7 +4090,7 @@ p95_us: number | null, };
 export type Metric = { "own": string } | "cpu" | "memory" | "memory_share" | "disk_free" | "disk_share" | "disk_read" | "disk_write" | "network_in" | "network_out" | "process_cpu" | "process_memory" | "agents" | "messages" | "errors" | "clock_offset" | "latency_p50" | "latency_p95" | "latency_p99" | "agent_cpu" | "agent_memory" | "agent_mailbox" | "agent_messages" | "agent_errors" | "agent_restarts" | "agent_latency_p50" | "agent_latency_p95" | "agent_latency_p99";
 
 /**
- * Metric.
+ * Description of a metric.
  */
 export type MetricRow = { metric: Metric, subject_kind: MetricSubject, unit: MetricUnit, 
 /**
@@ -4183,11 +4188,11 @@ export type MissedRule = "run" | "skip";
  */
 export type ModelCatalog = { 
 /**
- * Models, each as often as servers have it.
+ * Models, with one row for each server that has the model.
  */
 models: Array<ModelRow>, 
 /**
- * Requests since the start of their nodes.
+ * Usage of the models, counted since the start of each node.
  */
 uses: Array<ModelUse>, 
 /**
@@ -4209,7 +4214,7 @@ software: string, port: number, models: Array<string>, spec: AgentSpec, };
  */
 export type ModelRow = { model: string, 
 /**
- * Agent of the server, or the replica.
+ * Agent, or replica, that shares the server.
  */
 agent: string, 
 /**
@@ -4225,7 +4230,7 @@ in_flight: number,
  */
 tokens_per_s: number | null, 
 /**
- * `true` if the server has used up its tokens of today.
+ * `true` if the server has used up its token budget for today.
  */
 is_used_up: boolean, };
 
@@ -4932,11 +4937,6 @@ requested: number,
 expires: number, };
 
 /**
- * Reason to start an agent on a node.
- */
-export type PlacedFor = "unplaced" | "node_down" | "restart" | "requested" | "relation";
-
-/**
  * Constraints on the node of an agent, and the strategy that selects a permitted node.
  */
 export type Placement = { 
@@ -4986,6 +4986,11 @@ spread_by: string | null,
  * are moved.
  */
 redistribute: boolean, };
+
+/**
+ * Reason to start an agent on a node.
+ */
+export type PlacementReason = "unplaced" | "node_down" | "restart" | "requested" | "relation";
 
 /**
  * Strategy that selects a node among those permitted. All but the first two depend on existing
@@ -5054,7 +5059,7 @@ export type Port = {
 /**
  * Name, unique among the ports of the agent: lower-case letters, digits and hyphens.
  */
-name: string, speaks: PortProtocol, 
+name: string, protocol: PortProtocol, 
 /**
  * Port number, which the program gets as `PORT` and `PORT_NAME`; `None`: a free port. A TCP
  * port keeps its first number permanently.
@@ -5212,7 +5217,7 @@ rule: AlertRule | null,
 alerted: number | null, };
 
 /**
- * Program, and what its standard streams carry.
+ * Program that runs as an agent: its command, environment, files and use of the standard streams.
  */
 export type Program = { 
 /**
@@ -5236,13 +5241,14 @@ files: Array<SpecFile>, stdio: Stdio,
  */
 folder?: string, 
 /**
- * Stored files, instead of `files`, which are written to the working folder before the start.
+ * Tree in the content store that is written to the working folder before the start; an
+ * alternative to `files`.
  */
 tree?: string, };
 
 /**
- * Remote users' programs that a node runs; set by the owner of the node and respected by every
- * node.
+ * Policy on whose programs a node runs. The owner of the node sets the policy, and every node
+ * respects it.
  */
 export type ProgramPolicy = "own" | "cluster";
 
@@ -5352,13 +5358,13 @@ folder: string, };
 export type QuarantineGroup = Record<symbol, never>;
 
 /**
- * Error of a command, the same on every node; nothing changed.
+ * Error of a command. Every node computes the same error, and the state is unchanged.
  */
 export type QuestionError = { "unknown": { question: number, } } | { "answered": { question: number, 
 /**
  * Node of that person.
  */
-by: string, } } | { "late": { question: number, } } | { "not_addressed": { question: number, } } | { "misfit": { question: number, } } | { "early": { question: number, } } | { "invalid": { reason: string, } } | { "full": { 
+by: string, } } | { "late": { question: number, } } | { "not_addressed": { question: number, } } | { "wrong_form": { question: number, } } | { "early": { question: number, } } | { "invalid": { reason: string, } } | { "full": { 
 /**
  * Maximum number of open questions.
  */
@@ -5817,7 +5823,8 @@ lock: LockKey, token: number, };
 export type ReopenDecision = { question: string, };
 
 /**
- * Number of occurrences behind one event: they differ only in agent and measurements.
+ * Repeat count of an event that stands for several occurrences, which differ only in their agent
+ * and measurements.
  */
 export type Repeats = { 
 /**
@@ -6133,7 +6140,7 @@ export type RunSchedule = { name: string, };
 export type RunState = "waiting" | "running" | "done" | "failed" | "missed" | "skipped";
 
 /**
- * State of a run: amounts and a threshold.
+ * Progress of a run for display: labelled amounts, and a threshold.
  */
 export type RunTally = { 
 /**
@@ -6158,7 +6165,7 @@ export type Runtime = { "kind": "builtin", agent: Builtin, } | { "kind": "progra
  */
 port: number, 
 /**
- * Address of an API for language models, which the secret of the agent opens.
+ * URL of an API for language models; the secret of the agent is the API key.
  */
 url?: string, };
 
@@ -6200,11 +6207,11 @@ capacity: number, } };
 export type ScheduleStarted = { task: number, };
 
 /**
- * Schedule.
+ * Schedule with its next planned time and its latest runs.
  */
 export type ScheduleView = { name: string, cron: string, zone: string, missed: MissedRule, overlap: OverlapRule, alone: AloneRule, 
 /**
- * Time after which a run is ended, in milliseconds; `None`: 30 days.
+ * Time after which a run is aborted, in milliseconds; `None` means 30 days.
  */
 timeout_ms: number | null, 
 /**
@@ -6338,7 +6345,7 @@ result: string, } | { "kind": "no_quorum", have: number, need: number, } | { "ki
 messages: number, } | { "kind": "expired" } | { "kind": "cancelled", by: string, reason: string, };
 
 /**
- * Error of a session command, the same on every node; nothing changed.
+ * Error of a session command. Every node computes the same error, and the state is unchanged.
  */
 export type SessionError = { "unknown_protocol": { protocol: string, } } | { "unknown_session": { session: number, } } | { "ended": { session: number, } } | { "too_many_sessions": { running: number, 
 /**
@@ -6730,12 +6737,17 @@ layers: Array<SettingLayerView>,
 nodes: Array<SettingLayerView>, };
 
 /**
+ * Type of the change that created a version.
+ */
+export type SettingsChangeKind = "changed" | { "rolled_back": { to: number, } } | "reset";
+
+/**
  * Outcome of a change of settings.
  */
 export type SettingsChanged = { "outcome": "committed", version: number, changed: number, } | { "outcome": "queued", pending: PendingChange, };
 
 /**
- * Error of a settings command, the same on every node; nothing changed.
+ * Error of a settings command. Every node computes the same error, and the state is unchanged.
  */
 export type SettingsError = { "unknown": { key: string, } } | { "invalid": { key: string, value: string, problem: SettingProblem, } } | { "cluster_only": { key: string, } } | { "duplicate": { key: string, } } | "no_changes" | { "version_conflict": { 
 /**
@@ -6748,11 +6760,6 @@ version: number, } } | { "unknown_version": { version: number, } } | { "full": {
 capacity: number, } };
 
 /**
- * Type of the change that created a version.
- */
-export type SettingsHow = "changed" | { "rolled_back": { to: number, } } | "reset";
-
-/**
  * Version of the settings.
  */
 export type SettingsVersionView = { version: number, 
@@ -6763,7 +6770,7 @@ by: string,
 /**
  * Time of the change.
  */
-at: number, how: SettingsHow, edits: Array<SettingEdit>, };
+at: number, kind: SettingsChangeKind, edits: Array<SettingEdit>, };
 
 /**
  * Settings, as known to this node.
@@ -6816,7 +6823,7 @@ node: string, taken: number, };
 /**
  * Relation of a snapshot to the data with which the agent continues.
  */
-export type SnapshotStanding = "newest" | "earlier" | "conflict" | "last_seconds" | "removed" | "aside";
+export type SnapshotStanding = "newest" | "earlier" | "conflict" | "last_seconds" | "removed" | "superseded";
 
 /**
  * Snapshot of a data folder: all files as of one instant.
@@ -6839,7 +6846,7 @@ size: number,
  */
 files: number, 
 /**
- * Occasion, as a phrase; empty for a change while the program ran.
+ * Reason for the snapshot, as a phrase; empty for a change while the program ran.
  */
 cause: string, 
 /**
@@ -7067,7 +7074,7 @@ proposal: number,
  */
 by: string, reason: PostingReason, auction: number | null, task: number | null, 
 /**
- * Counterparty.
+ * Other account of the posting.
  */
 counterparty: Account, 
 /**
@@ -7154,7 +7161,7 @@ export type StepState = "waiting" | "running" | "done" | "failed" | "skipped" | 
  */
 export type StepView = { name: string, state: StepState, 
 /**
- * Distance from the first steps.
+ * Length of the longest chain of dependencies before the step.
  */
 layer: number, 
 /**
@@ -7210,8 +7217,8 @@ export type StopNode = {
 force?: boolean, };
 
 /**
- * Selection strategy. The log encodes the position in this list, so a new strategy goes
- * last.
+ * Selection strategy. The Raft log encodes a strategy by its position in this list, so a
+ * new strategy goes last.
  */
 export type StrategyKind = "round_robin" | "least_loaded" | "power_of_two" | "capability" | "performance" | "auction";
 
@@ -7362,7 +7369,8 @@ open: number, };
 export type TaskPhase = "queued" | "running" | "done" | "failed" | "expired" | "cancelled";
 
 /**
- * Priority of a waiting task. Later variants are more urgent; the log encodes their position.
+ * Priority of a waiting task. Later variants are more urgent. The Raft log encodes variants by
+ * their position.
  */
 export type TaskPriority = "low" | "normal" | "high";
 
@@ -7696,7 +7704,7 @@ writes: Array<WrittenView>,
 complete: boolean, };
 
 /**
- * Variable, as read.
+ * Result of reading a variable.
  */
 export type VariableRead = { 
 /**
@@ -7730,7 +7738,7 @@ by: string,
  */
 strategy: MergeStrategy | null, 
 /**
- * Number of concurrent writes behind the value; more than 1 is a conflict.
+ * Number of concurrent writes from which the value was merged; more than 1 is a conflict.
  */
 writes: number, };
 
@@ -7744,7 +7752,7 @@ export type VariableSet = { version: number, };
  */
 export type VariableTerms = { rule: ValueRule, 
 /**
- * Nodes whose users may write the variable; empty: all.
+ * Nodes whose users may write the variable. An empty set admits all nodes.
  */
 writers: Array<string>, };
 
@@ -7773,7 +7781,7 @@ terms: VariableTerms,
  */
 strategy: MergeStrategy | null, 
 /**
- * Concurrent writes behind the value, newest last; empty without a conflict.
+ * Concurrent writes from which the value was merged, newest last; empty without a conflict.
  */
 conflict: Array<ConflictView>, 
 /**
@@ -7913,7 +7921,7 @@ export type Witness = "link" | "router" | "none";
  */
 export type WorkflowError = { "running": { name: string, } } | { "unknown": { name: string, } } | { "ended": { name: string, } } | { "invalid": { 
 /**
- * Such as `step build`; `steps` for all together.
+ * Location of the error, such as `step build`, or `steps` for the plan as a whole.
  */
 place: string, reason: string, } } | { "full": { 
 /**
