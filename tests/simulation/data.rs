@@ -288,6 +288,37 @@ fn agent_whose_snapshots_fail_stays_with_its_data_for_every_seed() {
     });
 }
 
+/// The drained node keeps its last snapshot, which is dated two hours after all later ones.
+#[test]
+fn snapshot_of_a_clock_that_was_ahead_rolls_nothing_back_for_every_seed() {
+    const LEAD_MS: i64 = 2 * 3_600_000;
+    each_seed("data::snapshot_of_a_clock", 0..20, |seed| {
+        let (mut world, agent) = cluster_with_written_agent(seed, PartitionClass::default());
+        let first_holder = machine_of(&world, &agent);
+        let node = world.id(first_holder);
+        world.jump_clock(first_holder, LEAD_MS);
+        world.run_for(Duration::from_secs(25));
+        assert!(world.crash_agent(first_holder, &agent), "seed {seed}");
+        world.run_for(Duration::from_secs(10));
+        assert!(world.call(0, &agent).is_some(), "seed {seed}");
+        world.run_for(Duration::from_secs(5));
+        world.jump_clock(first_holder, -LEAD_MS);
+        world.run_for(Duration::from_secs(70));
+        drop(world.ask(0, Command::Drain { node, deadline: Duration::from_secs(5) }));
+        world.run_for(Duration::from_secs(15));
+        assert!(world.call(0, &agent).is_some(), "seed {seed}");
+
+        drop(world.ask(0, Command::RestartAgent { name: agent.clone() }));
+        world.run_for(Duration::from_secs(15));
+        let after_restart = world.count(&agent);
+        world.power_off(machine_of(&world, &agent));
+        world.run_for(Duration::from_secs(45));
+
+        let actual = [after_restart, world.count(&agent)];
+        expect("keeps the later writes", actual, [Some(WRITE_COUNT + 2); 2])
+    });
+}
+
 #[test]
 fn data_of_a_stopped_agent_leaves_drained_nodes_for_every_seed() {
     each_seed("data::data_of_a_stopped", 0..50, |seed| {
