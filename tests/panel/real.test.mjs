@@ -30,7 +30,8 @@ const SCREENSHOT_MAX_SIZE = 200_000;
 
 /** Returns the event, the row and the dot that show the start of an agent. */
 const describeStart = (name) => ({
-  matches: ({ payload }) => payload.kind === "agent_started" && payload.name === name,
+  matches: ({ payload }) =>
+    payload.kind === "agent_started" && payload.name === name,
   row: {
     selector: "[role=row]",
     pattern: new RegExp(`${name}\\b.*Running`),

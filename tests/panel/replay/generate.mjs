@@ -119,8 +119,10 @@ export function setAgents(node, agents) {
  */
 export function emit(node, payload, options = {}) {
   const { origin = nodeId(0), agoMs = 0 } = options;
-  const subject = payload.name === undefined ? [] : [" ", { agent: payload.name }];
-  const { sentence = [payload.kind.replaceAll("_", " "), ...subject] } = options;
+  const subject =
+    payload.name === undefined ? [] : [" ", { agent: payload.name }];
+  const { sentence = [payload.kind.replaceAll("_", " "), ...subject] } =
+    options;
   const events = node.rows("events");
   const seq = Math.max(0, ...events.map((event) => event.seq)) + 1;
   const stamp = { wall: Date.now() - agoMs, counter: seq, node: origin };

@@ -45,6 +45,6 @@ export function resultOf<E extends EventRecord>(action: E, events: readonly E[])
   return nextEvent && kinds.includes(nextEvent.payload.kind) ? nextEvent : undefined;
 }
 
-function subjectOf({ origin, payload }: EventRecord, field: ResultRule["by"]): unknown {
+function subjectOf({ origin, payload }: EventRecord, field: ResultRule["subjectField"]): unknown {
   return payload.kind === "drained" ? origin : (payload as Record<string, unknown>)[field];
 }
