@@ -21,7 +21,7 @@ fn steward_without_a_successor_leaves_auctions_open() {
 fn local_clock_instead_of_entry_time_makes_nodes_diverge() {
     let reason = first_violation(Planted::OwnClock);
 
-    assert!(reason.is_some_and(|text| text.contains("alike")));
+    assert!(reason.is_some_and(|text| text.contains("same state")));
 }
 
 fn first_violation(planted: Planted) -> Option<String> {
