@@ -25,7 +25,7 @@ const BACKOFF: Duration = Duration::from_millis(100);
 
 /// Time after an acknowledgement in which a member gets the commit index as a one-way message.
 ///
-/// openraft is told that such a message succeeded, so the leader's last contact may be older than
+/// Such a message counts as a success for openraft, so the leader's last contact may be older than
 /// it seems by this time. The check against `RaftGroup::ACK_TIMEOUT` subtracts this time.
 pub(super) const RECENT_ACK_WINDOW: Duration = Duration::from_millis(100);
 

@@ -66,7 +66,7 @@ function nameOf(element: Element): string {
     element.closest("section")?.querySelector("h2")?.textContent ??
     element.closest("[aria-label]")?.getAttribute("aria-label") ??
     "";
-  // The label of a chart goes on to describe the data, so cut it at the first punctuation mark.
+  // The label of a chart also describes the data, so cut it at the first punctuation mark.
   return name.replace(/[.:,].*/s, "");
 }
 
