@@ -27,8 +27,9 @@ test("events that arrive during a pause are counted, and are filtered by severit
   await replay("trouble", {}, async ({ page, node, go }) => {
     await go("#/activity");
     await page.getByRole("button", { name: "Pause" }).click();
+    // Starts would be folded with the recorded starts of the last seconds; stops never are.
     for (let i = 0; i < 3; i += 1)
-      emit(node, { kind: "agent_start_requested", name: `late-${i}` });
+      emit(node, { kind: "agent_stop_requested", name: `late-${i}` });
     await page.getByRole("button", { name: "Resume · +3" }).click();
     await page.getByText("late-2").first().waitFor();
 
@@ -56,7 +57,7 @@ test("lost link greys the page, and the panel reconnects by itself", async () =>
       .filter({ hasText: "No connection to amber-otter" })
       .filter({ hasNotText: /In sync|problems/ })
       .waitFor();
-    emit(node, { kind: "agent_start_requested", name: "came-later" });
+    emit(node, { kind: "agent_stop_requested", name: "came-later" });
     server.restart();
     await page
       .getByRole("alert")
