@@ -2,7 +2,7 @@
 
 use std::{fs, path::Path, time::Duration};
 
-use covey_cluster::{Cluster, Node, builtin, eventually};
+use covey_cluster::{Cluster, Node, eventually, test_program};
 use serde_json::{Value, json};
 
 const TIMEOUT: Duration = Duration::from_secs(90);
@@ -28,7 +28,7 @@ fn clock_that_was_an_hour_ahead_has_no_lasting_effect() {
     let a = &cluster.nodes[0];
     let b = &cluster.nodes[1];
     a.cli_ok(&["schedule", "add", "tick", "*/5 * * * * *", "--", "true"]);
-    cluster.run(&builtin("echo", "echo"), Some(b));
+    cluster.run(&test_program("echo", &[]), Some(b));
 
     for node in [a, b] {
         set_clock_offset(&clock_file(node), "+1h");
