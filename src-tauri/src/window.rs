@@ -166,7 +166,7 @@ fn build(
         .on_new_window(move |url, _| {
             if is_panel(&url) {
                 open_extra_window(&opener, format!("#{}", url.fragment().unwrap_or_default()));
-            } else if is_agent(&url)
+            } else if is_web_page(&url)
                 && let Err(error) = desktop::open(url.as_str())
             {
                 tracing::warn!(%error, "no browser could be opened");
@@ -195,9 +195,10 @@ fn is_panel(url: &Url) -> bool {
     url.scheme() == "tauri" || url.host_str() == Some("tauri.localhost")
 }
 
-/// Returns `true` for the address of an agent with a port, which opens in the browser.
-fn is_agent(url: &Url) -> bool {
-    url.scheme() == "http" && url.host_str().is_some_and(|host| host.ends_with(".localhost"))
+/// Returns `true` for an address that opens in the browser, such as an agent's or a link in a chat.
+/// Any further scheme could start a program or open a file.
+fn is_web_page(url: &Url) -> bool {
+    matches!(url.scheme(), "http" | "https")
 }
 
 /// Reloads a page that crashed, and sets a valid language for pages.
@@ -243,11 +244,12 @@ mod tests {
     }
 
     #[test]
-    fn only_addresses_of_agents_open_in_the_browser() {
-        let is_allowed = |text: &str| is_agent(&text.parse().unwrap());
+    fn only_web_pages_open_in_the_browser() {
+        let is_allowed = |text: &str| is_web_page(&text.parse().unwrap());
 
         assert!(is_allowed("http://photos.localhost:4702/"));
-        assert!(!is_allowed("https://example.org/"));
+        assert!(is_allowed("https://example.org/"));
+        assert!(!is_allowed("covey://join/Bw"));
         assert!(!is_allowed("file:///etc/passwd"));
     }
 }
