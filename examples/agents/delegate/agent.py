@@ -37,8 +37,9 @@ given = {}
 
 def vote(params):
     """session.vote: votes for the configured option if it is offered, and otherwise abstains."""
-    if rules.stance in params["body"]["options"]:
-        return {"option": rules.stance, "reason": "as it was told to"}
+    for option in (rules.stance, {"approve": "yes", "reject": "no"}.get(rules.stance)):
+        if option in params["body"]["options"]:
+            return {"option": option, "reason": "as it was told to"}
     return {"abstain": True, "reason": f"{rules.stance} is no option"}
 
 

@@ -3,31 +3,43 @@
   import Plus from "@lucide/svelte/icons/plus";
 
   import Button from "$design/Button.svelte";
+  import Dossier from "$design/Dossier.svelte";
   import Empty from "$design/Empty.svelte";
   import FilterBar from "$design/FilterBar.svelte";
   import Inspector from "$design/Inspector.svelte";
   import Segments from "$design/Segments.svelte";
   import Split from "$design/Split.svelte";
-  import StatusMark from "$design/StatusMark.svelte";
   import AccountsTable from "$features/market/AccountsTable.svelte";
   import Auctions from "$features/market/Auctions.svelte";
-  import AuctionSheet from "$features/market/AuctionSheet.svelte";
+  import AuctionPage from "$features/market/AuctionPage.svelte";
   import CostsTable from "$features/market/CostsTable.svelte";
   import CreateAuction from "$features/market/CreateAuction.svelte";
   import PayForm from "$features/market/PayForm.svelte";
   import StatementSheet from "$features/market/StatementSheet.svelte";
-  import { formatAccount, anyCanBid, biddersOf, PHASES, describePurpose } from "$lib/format/market";
+  import { kindLabel } from "$lib/format/auction";
+  import { formatAccount, biddersOf, describePurpose } from "$lib/format/market";
   import { count } from "$lib/format/number";
   import { adminReason, workerReason } from "$lib/state/actions";
   import { cluster } from "$lib/state/cluster.svelte";
   import { market } from "$lib/state/market.svelte";
-  import { follow, inspect, route, setQuery, takeIntent } from "$lib/state/route.svelte";
+  import {
+    follow,
+    go,
+    inspect,
+    pageHref,
+    route,
+    setQuery,
+    takeIntent,
+  } from "$lib/state/route.svelte";
 
   const VIEWS = [
     { value: "auctions", label: "Auctions", hint: "Open and past auctions" },
     { value: "ledger", label: "Ledger", hint: "Balances of all accounts" },
     { value: "costs", label: "Costs", hint: "Payments by account and purpose" },
   ] as const;
+  const TITLES = { auctions: "Auctions", ledger: "Accounts", costs: "Costs" };
+  /** Accounts that only mirror the issued and the held credits of the holders. */
+  const BOOKKEEPING_ACCOUNTS = ["issue", "escrow"];
   const HOUR_S = 3_600;
   const SPANS = [
     { value: "1h", label: "1 h", seconds: HOUR_S },
@@ -60,16 +72,16 @@
   const text = $derived((route().query["q"] ?? "").toLowerCase());
   const auctions = $derived(
     (market.auctions ?? []).filter(
-      ({ auction, lot, kind, seller }) =>
+      ({ lot, kind, seller }) =>
         text === "" ||
-        `${auction} ${lot} ${kind} ${formatAccount(seller, nodeName)}`.toLowerCase().includes(text),
+        `${lot} ${kindLabel(kind)} ${formatAccount(seller, nodeName)}`.toLowerCase().includes(text),
     ),
   );
   const accounts = $derived(
     market.accounts.filter(
       ({ account }) =>
-        text === "" ||
-        `${account} ${formatAccount(account, nodeName)}`.toLowerCase().includes(text),
+        !BOOKKEEPING_ACCOUNTS.includes(account) &&
+        formatAccount(account, nodeName).toLowerCase().includes(text),
     ),
   );
   const costs = $derived(
@@ -84,6 +96,8 @@
     ledger: accounts.length,
     costs: costs.length,
   });
+  const lotOf = (number: number) =>
+    market.auctions?.find(({ auction }) => auction === number)?.lot ?? "an earlier auction";
   const selectAccount = (account: string, isFollowing: boolean) =>
     isFollowing ? follow(account) : inspect(account);
   const selectedAuction = $derived(
@@ -97,140 +111,133 @@
   const statement = $derived(market.statement?.account === account ? market.statement : undefined);
 </script>
 
-<Split inspecting={(selectedAuction ?? statement ?? loadFault) !== undefined}>
-  {#snippet main()}
-    <FilterBar
-      title="Auctions"
-      note={count(counts[view])}
-      text={route().query["q"] ?? ""}
-      placeholder={view === "auctions" ? "Lot, type or seller" : "Account"}
-      ontext={(q) => setQuery({ q })}
-      onclear={text === "" ? undefined : () => setQuery({ q: null })}
-    >
-      <Segments
-        label="View"
-        options={VIEWS}
-        value={view}
-        onchange={(view) => {
-          inspect(null);
-          setQuery({ view: view === "auctions" ? null : view });
-        }}
-      />
-      {#if view === "costs"}
+{#if selectedAuction}
+  {#if loadFault}<p class="note" role="alert">This page is not current. {loadFault}</p>{/if}
+  {#key selectedAuction.auction}
+    <AuctionPage
+      auction={selectedAuction}
+      me={ownId}
+      bidders={biddersOf(ownId, cluster.agents, market.accounts)}
+      {nodeName}
+    />
+  {/key}
+{:else if auctionId !== null}
+  <Dossier
+    title="Auction"
+    lead={loadFault ?? "Loading…"}
+    parent={{ label: "Auctions", href: pageHref("auctions") }}
+  />
+{:else}
+  <Split inspecting={statement !== undefined}>
+    {#snippet main()}
+      <FilterBar
+        title={TITLES[view]}
+        note={count(counts[view])}
+        text={route().query["q"] ?? ""}
+        placeholder={view === "auctions" ? "Item, kind or seller" : "Account"}
+        ontext={(q) => setQuery({ q })}
+        onclear={text === "" ? undefined : () => setQuery({ q: null })}
+      >
         <Segments
-          label="Time range"
-          options={SPANS}
-          value={span.value}
-          onchange={(span) => setQuery({ span })}
+          label="View"
+          options={VIEWS}
+          value={view}
+          onchange={(view) => {
+            inspect(null);
+            setQuery({ view: view === "auctions" ? null : view });
+          }}
         />
-      {/if}
-      {#snippet tools()}
-        <Button
-          look="primary"
-          reason={workerReason()}
-          aria-haspopup="dialog"
-          onclick={() => (creating = true)}
-        >
-          <Plus aria-hidden="true" />Start an auction
-        </Button>
-      {/snippet}
-    </FilterBar>
-    {#if market.fault !== null && market.auctions === undefined}
-      <p class="quiet note" role="status">{market.fault}</p>
-    {:else if market.auctions === undefined}
-      <p class="quiet note" role="status">Loading…</p>
-    {:else if view === "ledger"}
-      <PayForm
-        nodes={cluster.nodes}
-        agents={cluster.agents}
-        {nodeName}
-        me={ownId}
-        mayIssue={adminReason() === null}
-        mayPay={workerReason() === null}
-        onpay={(command, to, amount, recipientName) =>
-          market.pay(command, to, amount, recipientName)}
-      />
-      {#if market.accounts.length > 0}
-        <AccountsTable
-          {accounts}
-          costs={market.costs}
-          selected={account}
+        {#if view === "costs"}
+          <Segments
+            label="Time range"
+            options={SPANS}
+            value={span.value}
+            onchange={(span) => setQuery({ span })}
+          />
+        {/if}
+        {#snippet tools()}
+          <Button
+            look="primary"
+            reason={workerReason()}
+            aria-haspopup="dialog"
+            onclick={() => (creating = true)}
+          >
+            <Plus aria-hidden="true" />Start an auction
+          </Button>
+        {/snippet}
+      </FilterBar>
+      {#if market.fault !== null && market.auctions === undefined}
+        <p class="quiet note" role="status">{market.fault}</p>
+      {:else if market.auctions === undefined}
+        <p class="quiet note" role="status">Loading…</p>
+      {:else if view === "ledger"}
+        <PayForm
+          nodes={cluster.nodes}
+          agents={cluster.agents}
           {nodeName}
-          onselect={selectAccount}
-        />
-      {:else}
-        <Empty
-          title="No credits yet"
-          text="Credits pay for auctions and tasks. To issue some, an admin enters an account and an amount above."
-        />
-      {/if}
-    {:else if view === "costs"}
-      <CostsTable {costs} {nodeName} onselect={selectAccount} />
-    {:else if auctions.length === 0}
-      <Empty
-        title={text === "" ? "No auctions yet" : "No matching auctions"}
-        text="Sell anything by open bids, a falling price or sealed bids. Credits are held with each bid and paid when the auction ends."
-      >
-        <code>covey auction create english 'an hour of a GPU' --for 60s</code>
-      </Empty>
-    {:else}
-      <Auctions
-        {auctions}
-        chosen={auctionId}
-        {nodeName}
-        onchoose={(auction) => {
-          inspect(String(auction));
-        }}
-      />
-    {/if}
-  {/snippet}
-  {#snippet inspector()}
-    {#if selectedAuction}
-      <Inspector
-        title={selectedAuction.lot}
-        kind="Auction {selectedAuction.auction}"
-        onclose={() => {
-          inspect(null);
-        }}
-      >
-        {#snippet head()}<StatusMark {...PHASES[selectedAuction.phase]} />{/snippet}
-        <AuctionSheet
-          auction={selectedAuction}
           me={ownId}
-          accounts={market.accounts}
-          bidders={biddersOf(ownId, cluster.agents, market.accounts)}
-          {nodeName}
-          reason={workerReason()}
-          onoffer={(amount, agent) => market.offer(selectedAuction, amount, { ownId, agent })}
-          onclose={() => market.close(selectedAuction)}
-          oncancel={() => market.cancel(selectedAuction)}
+          mayIssue={adminReason() === null}
+          mayPay={workerReason() === null}
+          onpay={(command, to, amount, recipientName) =>
+            market.pay(command, to, amount, recipientName)}
         />
-      </Inspector>
-    {:else if statement}
-      <Inspector
-        title={formatAccount(statement.account, nodeName)}
-        kind="Account"
-        onclose={() => {
-          inspect(null);
-        }}
-      >
-        <StatementSheet {statement} {nodeName} />
-      </Inspector>
-    {:else}
-      <Inspector title="Not available" kind="Auction {id}" onclose={() => inspect(null)}>
-        <p class="quiet" role="status">{loadFault}</p>
-      </Inspector>
-    {/if}
-  {/snippet}
-</Split>
+        {#if market.accounts.length > 0}
+          <AccountsTable
+            {accounts}
+            costs={market.costs}
+            selected={account}
+            {nodeName}
+            onselect={selectAccount}
+          />
+        {:else}
+          <Empty
+            title="No credits yet"
+            text="Credits pay for auctions and tasks. To issue some, an admin enters an account and an amount above."
+          />
+        {/if}
+      {:else if view === "costs"}
+        <CostsTable {costs} {nodeName} onselect={selectAccount} />
+      {:else if auctions.length === 0}
+        <Empty
+          title={text === "" ? "No auctions yet" : "No matching auctions"}
+          text="Sell anything by open bids, a falling price or sealed bids. Credits are held with each bid and paid when the auction ends."
+        >
+          <Button reason={workerReason()} aria-haspopup="dialog" onclick={() => (creating = true)}
+            >Sell something</Button
+          >
+        </Empty>
+      {:else}
+        <Auctions
+          {auctions}
+          {nodeName}
+          onchoose={(auction) => {
+            inspect(String(auction));
+          }}
+        />
+      {/if}
+    {/snippet}
+    {#snippet inspector()}
+      {#if statement}
+        <Inspector
+          title={formatAccount(statement.account, nodeName)}
+          kind="Account"
+          onclose={() => {
+            inspect(null);
+          }}
+        >
+          <StatementSheet {statement} {nodeName} {lotOf} />
+        </Inspector>
+      {/if}
+    {/snippet}
+  </Split>
+{/if}
 
 {#if creating}
   <CreateAuction
     kinds={market.kinds}
-    biddable={anyCanBid(`owner/${ownId}`, market.accounts)}
     oncreate={async (terms) => {
       const result = await market.create(terms);
-      if (result.ok) inspect(String(result.value.auction));
+      if (result.ok) go({ page: "auctions", id: String(result.value.auction) });
       return result;
     }}
     onclose={() => (creating = false)}

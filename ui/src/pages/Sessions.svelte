@@ -1,16 +1,14 @@
-<!-- @component Sessions of agents, with the details of one session. -->
+<!-- @component Sessions of agents, or the page of one session. -->
 <script lang="ts">
   import Plus from "@lucide/svelte/icons/plus";
 
   import Button from "$design/Button.svelte";
+  import Dossier from "$design/Dossier.svelte";
   import Empty from "$design/Empty.svelte";
   import FilterBar from "$design/FilterBar.svelte";
-  import Inspector from "$design/Inspector.svelte";
   import Segments from "$design/Segments.svelte";
-  import Split from "$design/Split.svelte";
-  import StatusMark from "$design/StatusMark.svelte";
   import Records from "$features/sessions/Records.svelte";
-  import SessionSheet from "$features/sessions/SessionSheet.svelte";
+  import SessionPage from "$features/sessions/SessionPage.svelte";
   import SessionsTable from "$features/sessions/SessionsTable.svelte";
   import StartSession from "$features/sessions/StartSession.svelte";
   import { count } from "$lib/format/number";
@@ -18,16 +16,15 @@
     canTakePart,
     formatDoc,
     presetOf,
+    protocolLabel,
     readSession,
     type SessionPreset,
-    sessionTitle,
-    stateMark,
+    STATES,
   } from "$lib/format/session";
-  import { withSpaces } from "$lib/format/text";
   import { operatorReason, workerReason } from "$lib/state/actions";
   import { cluster } from "$lib/state/cluster.svelte";
   import { notify } from "$lib/state/notices.svelte";
-  import { follow, inspect, route, setQuery, takeIntent } from "$lib/state/route.svelte";
+  import { inspect, pageHref, route, setQuery, takeIntent } from "$lib/state/route.svelte";
   import { sessions } from "$lib/state/sessions.svelte";
 
   /** Id in the route that stands for a session imported from a file. */
@@ -54,10 +51,12 @@
   const text = $derived((route().query["q"] ?? "").toLowerCase());
   const rows = $derived(
     (sessions.rows ?? []).filter(
-      ({ id, subject, protocol, state, tags }) =>
+      ({ subject, protocol, state, tags }) =>
         (view !== "running" || state === "running") &&
         (text === "" ||
-          `${id} ${subject} ${protocol} ${state} ${tags.join(" ")}`.toLowerCase().includes(text)),
+          `${subject} ${protocolLabel(protocol)} ${STATES[state].label} ${tags.join(" ")}`
+            .toLowerCase()
+            .includes(text)),
     ),
   );
   const records = $derived(sessions.records?.filter(({ agent }) => agent.includes(text)));
@@ -86,17 +85,52 @@
     else inspect(FILE_ROUTE_ID);
   }
 
-  const selectSession = (session: string, isFollowing: boolean) =>
-    isFollowing ? follow(session) : inspect(session);
+  let isStartingSamples = $state(false);
+  const samplesReason = $derived(isStartingSamples ? "In progress." : operatorReason());
+
+  async function startSamples(): Promise<string[]> {
+    isStartingSamples = true;
+    const names = await sessions.startSamples();
+    isStartingSamples = false;
+    return names;
+  }
+
+  async function trySamples() {
+    const participants = await startSamples();
+    if (participants.length > 0) formPreset = { protocol: "vote", participants };
+  }
 </script>
 
-<Split inspecting={(selectedSession ?? loadFault) !== undefined}>
-  {#snippet main()}
+{#if selectedSession}
+  {#if loadFault}<p class="note" role="alert">This page is not current. {loadFault}</p>{/if}
+  {#key id}
+    <SessionPage
+      session={selectedSession}
+      {nodeName}
+      exported={id === FILE_ROUTE_ID}
+      permitted={id !== FILE_ROUTE_ID && operatorReason() === null}
+      oncancel={() => sessions.cancel(selectedSession.row.id)}
+      onrate={(...rating) => sessions.assess(selectedSession.row.id, ...rating)}
+      onrepeat={workerReason() === null
+        ? () => (formPreset = presetOf(selectedSession))
+        : undefined}
+    />
+  {/key}
+{:else if id !== null}
+  <Dossier
+    title="Session"
+    lead={id === FILE_ROUTE_ID
+      ? "The exported session is no longer open."
+      : (loadFault ?? "Loading…")}
+    parent={{ label: "Sessions", href: pageHref("sessions") }}
+  />
+{:else}
+  <div class="list">
     <FilterBar
-      title="Sessions"
+      title={view === "participants" ? "Participants" : "Sessions"}
       note={count(view === "participants" ? (records?.length ?? 0) : rows.length)}
       text={route().query["q"] ?? ""}
-      placeholder={view === "participants" ? "Agent" : "Subject, protocol, state or tag"}
+      placeholder={view === "participants" ? "Agent" : "Subject, kind, state or tag"}
       ontext={(q) => setQuery({ q })}
       onclear={text === "" ? undefined : () => setQuery({ q: null })}
     >
@@ -131,62 +165,42 @@
     {#if sessions.rows === undefined || (view === "participants" && records === undefined)}
       <p class="quiet note" role="status">{sessions.fault ?? "Loading…"}</p>
     {:else if view === "participants" && records}
-      <Records {records} onselect={selectSession} />
-    {:else if rows.length === 0}
+      <Records {records} onselect={inspect} />
+    {:else if sessions.rows.length === 0}
       <Empty
-        title={text === "" && view === "all" ? "No sessions yet" : "No matching sessions"}
-        text="In a session, agents reach a common result by a protocol. Every response is recorded, and the session survives the loss of a node."
+        title="No sessions yet"
+        text="In a session, agents vote, review a text or share resources, and you read who said what."
       >
         <div class="ways">
-          <dl>
+          {#if agents.length === 0}
+            <Button look="primary" reason={samplesReason} onclick={trySamples}>
+              Try a vote with sample agents
+            </Button>
+            <p class="quiet">
+              Starts three small agents, which vote yes while their computer is less than half busy.
+            </p>
+          {/if}
+          <ul>
             {#each sessions.protocols as { name, description } (name)}
-              <dt>
-                {withSpaces(name)}
+              <li>
                 <Button
-                  small
                   reason={workerReason()}
-                  aria-label="Start a session by {withSpaces(name)}"
-                  onclick={() => (formPreset = { protocol: name })}>Start</Button
+                  aria-haspopup="dialog"
+                  onclick={() => (formPreset = { protocol: name })}>{protocolLabel(name)}</Button
                 >
-              </dt>
-              <dd>{formatDoc(description)}</dd>
+                <p class="quiet">{formatDoc(description)}</p>
+              </li>
             {/each}
-          </dl>
-          <code>covey session start vote --with a,b,c --wait 10s</code>
+          </ul>
         </div>
       </Empty>
+    {:else if rows.length === 0}
+      <Empty title="No matching sessions" text="Change the filter, or show all sessions." />
     {:else}
-      <SessionsTable {rows} selected={id} onselect={selectSession} />
+      <SessionsTable {rows} onselect={inspect} />
     {/if}
-  {/snippet}
-  {#snippet inspector()}
-    {#if selectedSession}
-      <Inspector
-        title={sessionTitle(selectedSession.row)}
-        kind={id === FILE_ROUTE_ID ? "Exported session" : `Session ${selectedSession.row.id}`}
-        onclose={() => inspect(null)}
-      >
-        {#snippet head()}<StatusMark {...stateMark(selectedSession.row)} />{/snippet}
-        {#key selectedSession.row.id}
-          <SessionSheet
-            session={selectedSession}
-            {nodeName}
-            permitted={id !== FILE_ROUTE_ID && operatorReason() === null}
-            oncancel={() => sessions.cancel(selectedSession.row.id)}
-            onrate={(...rating) => sessions.assess(selectedSession.row.id, ...rating)}
-            onrepeat={workerReason() === null
-              ? () => (formPreset = presetOf(selectedSession))
-              : undefined}
-          />
-        {/key}
-      </Inspector>
-    {:else}
-      <Inspector title="Not available" kind="Session {id}" onclose={() => inspect(null)}>
-        <p class="quiet" role="status">{loadFault}</p>
-      </Inspector>
-    {/if}
-  {/snippet}
-</Split>
+  </div>
+{/if}
 
 {#if formPreset !== null}
   <StartSession
@@ -198,6 +212,8 @@
       if (result.ok) inspect(String(result.value.session));
       return result;
     }}
+    onsamples={startSamples}
+    {samplesReason}
     onclose={() => (formPreset = null)}
   />
 {/if}
@@ -213,22 +229,34 @@
     gap: var(--space-4);
   }
 
-  dl {
+  .list {
+    display: flex;
+    flex-direction: column;
+    height: 100%;
+    overflow: hidden auto;
+    background: var(--color-surface);
+  }
+
+  .list > :global(.empty) {
+    flex: 1 0 auto;
+    min-height: 0;
+  }
+
+  ul {
     display: grid;
-    gap: var(--space-1);
-    max-width: var(--size-measure);
+    grid-template-columns: repeat(auto-fit, minmax(var(--size-card), 1fr));
+    gap: var(--space-3);
+    width: min(var(--size-dialog-wide), 80vw);
     text-align: left;
   }
 
-  dt {
-    display: flex;
-    align-items: center;
-    gap: var(--space-3);
-    color: var(--color-text);
-  }
-
-  dd {
-    margin: 0 0 var(--space-2);
-    color: var(--color-text-quiet);
+  li {
+    display: grid;
+    align-content: start;
+    justify-items: start;
+    gap: var(--space-2);
+    padding: var(--space-3);
+    border: var(--border-thin) solid var(--color-line);
+    border-radius: var(--radius-card);
   }
 </style>

@@ -40,14 +40,6 @@
       look: "strong",
     },
     {
-      key: "id",
-      title: "ID",
-      width: "minmax(110px, 1fr)",
-      from: 640,
-      text: ({ account }) => account,
-      look: "quiet",
-    },
-    {
       key: "balance",
       title: "Balance",
       width: "84px",

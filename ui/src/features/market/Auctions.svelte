@@ -3,27 +3,25 @@
   import RowName from "$design/RowName.svelte";
   import StatusMark from "$design/StatusMark.svelte";
   import Table from "$design/Table.svelte";
+  import { kindLabel } from "$lib/format/auction";
   import { formatAccount, describeAuction, PHASES } from "$lib/format/market";
   import { count } from "$lib/format/number";
-  import { toTitle } from "$lib/format/text";
   import type { AuctionView } from "$lib/ipc/bindings";
 
   type Props = {
     auctions: readonly AuctionView[];
-    chosen: number | null;
     nodeName: (id: string) => string;
     onchoose: (auction: number) => void;
   };
-  const { auctions, chosen, nodeName, onchoose }: Props = $props();
+  const { auctions, nodeName, onchoose }: Props = $props();
 </script>
 
 <div class="scroll">
   <Table label="Auctions">
     <thead>
       <tr>
-        <th scope="col" class="slim">No.</th>
-        <th scope="col" class="wide">Lot</th>
-        <th scope="col" class="spare">Type</th>
+        <th scope="col" class="wide">For sale</th>
+        <th scope="col" class="spare">Kind</th>
         <th scope="col" class="roomy">Seller</th>
         <th scope="col" class="phase">State</th>
         <th scope="col" class="number slim roomy">Bids</th>
@@ -34,8 +32,7 @@
     </thead>
     <tbody>
       {#each auctions as auction (auction.auction)}
-        <tr aria-selected={auction.auction === chosen} data-phase={auction.phase}>
-          <td>{auction.auction}</td>
+        <tr data-phase={auction.phase}>
           <th scope="row">
             <RowName
               name={auction.lot}
@@ -44,7 +41,7 @@
               }}
             />
           </th>
-          <td class="spare">{toTitle(auction.kind)}</td>
+          <td class="spare">{kindLabel(auction.kind)}</td>
           <td class="roomy">{formatAccount(auction.seller, nodeName)}</td>
           <td><StatusMark {...PHASES[auction.phase]} /></td>
           <td class="number roomy">{count(auction.bids)}</td>
@@ -74,7 +71,7 @@
     width: 13%;
   }
 
-  /* An open inspector leaves room for fewer columns. */
+  /* A narrow window leaves room for fewer columns. */
   @container (width < 600px) {
     .phase {
       width: 20%;

@@ -5,15 +5,20 @@
   import SelectField from "$design/SelectField.svelte";
   import { type Bidder, formatCredits } from "$lib/format/market";
   import type { AuctionView } from "$lib/ipc/bindings";
+  import { adminReason, workerReason } from "$lib/state/actions";
+  import { market } from "$lib/state/market.svelte";
 
   type Props = {
     auction: AuctionView;
-    /** Parties that may bid here; the user of this node is the first. */
+    /** Parties that may bid here. */
     bidders: readonly Bidder[];
-    reason: string | null;
-    onoffer: (amount: number, agent: string | null) => Promise<string | null>;
+    /** Id of this node. */
+    me: string;
   };
-  const { auction, bidders, reason, onoffer }: Props = $props();
+  const { auction, bidders, me }: Props = $props();
+
+  /** Number of credits that one click issues, unless the bid needs more. */
+  const GRANT = 100;
 
   const BID_TEXTS = {
     ascending: {
@@ -47,17 +52,19 @@
   const balanceText = $derived(
     bidder?.agent
       ? `${bidder.agent} has ${formatCredits(credits)}.`
-      : `You have ${formatCredits(credits)}.${credits === 0 ? " Ask an admin for some." : ""}`,
+      : `You have ${formatCredits(credits)}.`,
   );
   const names = $derived(
     Object.fromEntries(bidders.map(({ agent }) => [agent ?? "", { label: agent ?? "Yourself" }])),
   );
   const minBid = $derived(auction.bidding?.kind === "ascending" ? (auction.min_bid ?? 1) : 1);
+  const needed = $derived(isAmountValid ? amount : (auction.min_bid ?? 1));
+  const grant = $derived(Math.max(GRANT, needed - credits));
 
   async function offer(): Promise<void> {
     if (busy || !isAmountValid) return;
     busy = true;
-    fault = await onoffer(amount, bidder?.agent ?? null);
+    fault = await market.offer(auction, amount, { ownId: me, agent: bidder?.agent ?? null });
     busy = false;
     if (fault === null) text = "";
   }
@@ -69,8 +76,12 @@
     void offer();
   }}
 >
-  {#if bidders.length > 1}
-    <SelectField label="Bid as" options={names} bind:value={chosenAgent} />
+  {#if bidders.some(({ agent }) => agent !== null)}
+    <SelectField
+      label="Bid as"
+      options={names}
+      bind:value={() => bidder?.agent ?? "", (agent) => (chosenAgent = agent)}
+    />
   {/if}
   <Field label={texts.label} hint="{texts.hint} {balanceText}" {fault}>
     {#snippet children({ id, describedby, invalid })}
@@ -87,7 +98,7 @@
         <Button
           type="submit"
           look="primary"
-          reason={reason ??
+          reason={workerReason() ??
             (!isAmountValid
               ? "Enter an amount."
               : amount < minBid
@@ -99,6 +110,14 @@
       </span>
     {/snippet}
   </Field>
+  {#if bidder && credits < needed}
+    <Button
+      reason={adminReason() === null ? null : "Only an admin can issue credits."}
+      onclick={() => market.pay("ledger.issue", bidder.account, grant, bidder.agent ?? "you")}
+    >
+      Get {formatCredits(grant)}
+    </Button>
+  {/if}
 </form>
 
 <style>
@@ -109,11 +128,12 @@
 
   .line {
     display: flex;
+    flex-wrap: wrap;
     gap: var(--space-2);
   }
 
   input {
-    width: var(--size-field-small);
+    flex: 1 1 0;
     font-variant-numeric: tabular-nums;
   }
 </style>

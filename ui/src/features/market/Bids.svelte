@@ -1,4 +1,4 @@
-<!-- @component Bids as a table, beside each chart. -->
+<!-- @component Bids as a table, newest first. -->
 <script lang="ts">
   import StatusMark from "$design/StatusMark.svelte";
   import Table from "$design/Table.svelte";
@@ -12,28 +12,26 @@
 </script>
 
 {#if rows.length === 0}
-  <p class="quiet">No bids yet.</p>
+  <p class="quiet">No bids.</p>
 {:else}
-  <Table dense label="Bids">
+  <Table label="Bids">
     <thead>
       <tr>
-        <th scope="col" class="slim">No.</th>
         <th scope="col" class="wide">Bidder</th>
         <th scope="col" class="number">Credits</th>
-        <th scope="col" class="number">After</th>
+        <th scope="col" class="number spare">After</th>
         <th scope="col" class="state">State</th>
       </tr>
     </thead>
     <tbody>
-      {#each rows as row (row.position)}
+      {#each rows.toSorted((a, b) => b.position - a.position) as row (row.position)}
         <tr data-state={row.state}>
-          <td>{row.position}</td>
           <th scope="row" title={formatAccount(row.bidder, nodeName)}
             >{formatAccount(row.bidder, nodeName)}</th
           >
           <td class="number">{row.amount === null ? "sealed" : count(row.amount)}</td>
-          <td class="number">{period(row.after_ms)}</td>
-          <td><StatusMark {...BID_STATES[row.state]} /></td>
+          <td class="number spare">{period(row.after_ms)}</td>
+          <td class="state"><StatusMark {...BID_STATES[row.state]} /></td>
         </tr>
       {/each}
     </tbody>
@@ -41,19 +39,13 @@
 {/if}
 
 <style>
-  p {
-    font-size: var(--text-small);
-  }
-
-  .slim {
-    width: 9%;
-  }
-
   .wide {
-    width: 24%;
+    width: 32%;
   }
 
-  .state {
-    width: 33%;
+  thead tr .state,
+  tbody tr .state {
+    width: 36%;
+    padding-left: var(--space-4);
   }
 </style>

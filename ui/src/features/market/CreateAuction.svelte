@@ -3,31 +3,28 @@
   import Button from "$design/Button.svelte";
   import Columns from "$design/Columns.svelte";
   import CommandLine from "$design/CommandLine.svelte";
+  import Folded from "$design/Folded.svelte";
   import Modal from "$design/Modal.svelte";
   import SelectField from "$design/SelectField.svelte";
   import TextField from "$design/TextField.svelte";
-  import { optionValue } from "$lib/format/market";
+  import { kindLabel, optionLabel } from "$lib/format/auction";
+  import { optionScale, optionValue } from "$lib/format/market";
   import { count } from "$lib/format/number";
   import { auctionLine } from "$lib/format/shell";
-  import { toTitle } from "$lib/format/text";
   import type { AuctionKindView } from "$lib/ipc/bindings";
   import type { Args } from "$lib/ipc/protocol";
-
-  import NoBidders from "./NoBidders.svelte";
 
   type Outcome = { ok: true } | { ok: false; text: string };
   type Props = {
     kinds: readonly AuctionKindView[];
-    /** True if another account has credits. */
-    biddable: boolean;
     oncreate: (terms: Args<"auction.create">) => Promise<Outcome>;
     onclose: () => void;
   };
-  const { kinds, biddable, oncreate, onclose }: Props = $props();
+  const { kinds, oncreate, onclose }: Props = $props();
 
   let chosenKind = $state<string>();
   let lot = $state("");
-  let seconds = $state("60");
+  let minutes = $state("5");
   let capability = $state("");
   let solicit = $state(false);
   let optionTexts = $state<Record<string, string>>({});
@@ -37,7 +34,7 @@
   const kind = $derived(kinds.find(({ name }) => name === chosenKind) ?? kinds[0]);
   const types = $derived(
     Object.fromEntries(
-      kinds.map(({ name, description }) => [name, { label: toTitle(name), hint: description }]),
+      kinds.map(({ name, rule }) => [name, { label: kindLabel(name), hint: rule }]),
     ),
   );
   const options = $derived(
@@ -48,10 +45,10 @@
       return { option, text, value, isInvalid };
     }),
   );
-  const duration = $derived(Math.round(Number(seconds) * 1_000));
+  const duration = $derived(Math.round(Number(minutes) * 60_000));
   const reason = $derived(
     lot.trim() === ""
-      ? "Enter a lot."
+      ? "Enter what you sell."
       : !Number.isSafeInteger(duration) || duration < 10
         ? "Enter a duration."
         : options.some(({ isInvalid }) => isInvalid)
@@ -86,7 +83,26 @@
   }
 </script>
 
-<Modal title="Start an auction" wide {onclose}>
+{#snippet fields(list: typeof options)}
+  {#each list as { option, text, isInvalid } (option.name)}
+    {@const scale = optionScale(option)}
+    <TextField
+      label="{optionLabel(option.name)} ({option.unit === 'ms' ? 's' : option.unit})"
+      fault={isInvalid && text !== ""
+        ? `From ${option.min / scale} to ${count(option.max / scale)}`
+        : undefined}
+      inputmode="decimal"
+      placeholder={option.default === null
+        ? "required"
+        : option.default === 0
+          ? "none"
+          : String(option.default / scale)}
+      bind:value={() => text, (text) => (optionTexts[option.name] = text)}
+    />
+  {/each}
+{/snippet}
+
+<Modal title="Start an auction" {onclose}>
   <form
     id="create-auction"
     onsubmit={(event) => {
@@ -94,47 +110,36 @@
       void create();
     }}
   >
-    {#if !biddable}<NoBidders />{/if}
-    <TextField label="Lot" hint="Short description." {fault} maxlength={200} bind:value={lot} />
+    <TextField
+      label="What do you sell?"
+      placeholder="An hour of my GPU"
+      maxlength={200}
+      bind:value={lot}
+    />
+    <SelectField
+      label="Kind"
+      options={types}
+      bind:value={() => kind?.name ?? "", (name) => (chosenKind = name)}
+    />
     <Columns>
-      <SelectField
-        label="Type"
-        options={types}
-        bind:value={() => kind?.name ?? "", (name) => (chosenKind = name)}
-      />
-      <TextField
-        label="Duration (s)"
-        hint="Time for bids."
-        inputmode="decimal"
-        bind:value={seconds}
-      />
+      <TextField label="Duration (minutes)" inputmode="decimal" bind:value={minutes} />
+      {@render fields(options.filter(({ option }) => option.default === null))}
     </Columns>
-    {#if kind}<p class="quiet small">{kind.rule}</p>{/if}
-    <Columns>
-      {#each options as { option, text, isInvalid } (option.name)}
+    <Folded>
+      <Columns>{@render fields(options.filter(({ option }) => option.default !== null))}</Columns>
+      <Columns>
         <TextField
-          label="{toTitle(option.name)} ({option.unit})"
-          hint={option.description}
-          fault={isInvalid && text !== ""
-            ? `From ${count(option.min)} to ${count(option.max)}`
-            : undefined}
-          inputmode="numeric"
-          placeholder={option.default === null ? "required" : count(option.default)}
-          bind:value={() => text, (text) => (optionTexts[option.name] = text)}
+          label="Only agents that offer"
+          hint="Such as gpu. Empty: open to all."
+          bind:value={capability}
         />
-      {/each}
-    </Columns>
-    <Columns>
-      <TextField
-        label="Capability"
-        hint="Required to bid. Empty: open to all."
-        bind:value={capability}
-      />
-      <label class="check">
-        <input type="checkbox" bind:checked={solicit} /> Invite these agents to bid
-      </label>
-    </Columns>
-    {#if terms}<CommandLine line={auctionLine(terms)} />{/if}
+        <label class="check">
+          <input type="checkbox" bind:checked={solicit} /> Invite these agents to bid
+        </label>
+      </Columns>
+      {#if terms}<CommandLine line={auctionLine(terms)} />{/if}
+    </Folded>
+    {#if fault}<p role="alert">{fault}</p>{/if}
   </form>
   {#snippet footer()}
     <Button onclick={onclose}>Cancel</Button>
@@ -148,8 +153,8 @@
     gap: var(--space-4);
   }
 
-  .small {
-    font-size: var(--text-small);
+  p {
+    color: var(--color-text-bad);
   }
 
   .check {

@@ -9,8 +9,6 @@
   import { period } from "$lib/format/time";
   import type { AuctionBidsView } from "$lib/ipc/bindings";
 
-  import Bids from "./Bids.svelte";
-
   type Props = {
     bidding: Extract<AuctionBidsView, { kind: "sealed" }>;
     /** Clearing price, once the auction is settled. */
@@ -42,16 +40,17 @@
 <figure>
   <ul aria-label="Sealed bids">
     {#each bidding.rows.slice(0, MAX_DRAWN) as row (row.position)}
-      <li data-state={row.state} title={formatAccount(row.bidder, nodeName)}>
+      <li data-state={row.state}>
         {#if row.amount === null}<Mail />{:else}<MailOpen />{/if}
         <span>{row.amount === null ? "sealed" : count(row.amount)}</span>
+        <span class="quiet clip">{formatAccount(row.bidder, nodeName)}</span>
       </li>
     {/each}
   </ul>
   <figcaption>
     {pluralize(bidding.rows.length, "bid")}, {count(revealedBids.length)} revealed. Bids are revealed
     within {period(bidding.reveal_ms)} after the end.
-    {#if bidding.reserve > 0}Reserve: {count(bidding.reserve)}.{/if}
+    {#if bidding.reserve > 0}Lowest price: {count(bidding.reserve)}.{/if}
   </figcaption>
 </figure>
 {#if bars.length > 0}
@@ -64,7 +63,6 @@
     </figcaption>
   </figure>
 {/if}
-<Bids rows={bidding.rows} {nodeName} />
 
 <style>
   figure {
@@ -85,12 +83,17 @@
   li {
     display: grid;
     justify-items: center;
-    min-width: var(--space-10);
-    padding: var(--space-1);
+    grid-template-columns: minmax(0, 1fr);
+    width: var(--size-label);
+    padding: var(--space-3) var(--space-2);
     border: var(--border-thin) solid var(--color-line);
     border-radius: var(--radius-control);
-    font-size: var(--text-tiny);
+    font-size: var(--text-small);
     font-variant-numeric: tabular-nums;
+  }
+
+  span {
+    max-width: 100%;
   }
 
   li[data-state="won"] {

@@ -1,6 +1,6 @@
 <!--
   @component
-  Ascending auction: step line of the best bid, the reserve price and the list of bids.
+  Ascending auction: step line of the best bid, with a dot for each bid.
 -->
 <script lang="ts">
   import { formatAccount } from "$lib/format/market";
@@ -8,8 +8,7 @@
   import { period } from "$lib/format/time";
   import type { AuctionBidsView } from "$lib/ipc/bindings";
 
-  import Bids from "./Bids.svelte";
-  import { level, WIDTH } from "./plot";
+  import { HEIGHT, level, WIDTH } from "./plot";
   import Plot from "./Plot.svelte";
 
   type Props = {
@@ -57,17 +56,25 @@
     {#if bidding.buy_now !== null}
       <line class="buy" x1="0" x2={WIDTH} y1={y(bidding.buy_now)} y2={y(bidding.buy_now)} />
     {/if}
+    {#if steps !== ""}<path
+        class="area"
+        d="{steps}V{HEIGHT}H{x(ascendingBids[0]?.after_ms ?? 0)}Z"
+      />{/if}
     <path class="best" d={steps} />
+    {#each ascendingBids as { position, after_ms, amount, bidder } (position)}
+      <path class="dot" d="M{x(Math.min(after_ms, lasts))} {y(amount ?? 0)}h0.01">
+        <title>{formatAccount(bidder, nodeName)}: {count(amount ?? 0)}</title>
+      </path>
+    {/each}
   </Plot>
   <figcaption>
     {#if best}{formatAccount(best.bidder, nodeName)} bid {count(best.amount ?? 0)}.{/if}
-    {#if bidding.reserve > 0}Reserve (dashed): {count(bidding.reserve)}.{/if}
+    {#if bidding.reserve > 0}Lowest price (dashed): {count(bidding.reserve)}.{/if}
     {#if bidding.buy_now !== null}Buy now: {count(bidding.buy_now)}.{/if}
-    Minimum increment: {count(bidding.increment)}.
+    Smallest raise: {count(bidding.increment)}.
     {#if bidding.extended > 0}Extended {pluralize(bidding.extended, "time")} by late bids.{/if}
   </figcaption>
 </figure>
-<Bids rows={bidding.rows} {nodeName} />
 
 <style>
   figure {

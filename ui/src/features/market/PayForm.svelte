@@ -26,8 +26,6 @@
 
   /** Maximum number of suggested names. */
   const MAX_SUGGESTIONS = 50;
-  /** Maximum number of characters of an account id that the hint shows. */
-  const MAX_ID_LENGTH = 24;
 
   let to = $state("");
   let text = $state("");
@@ -66,11 +64,7 @@
   <span class="to">
     <Field
       label="Account"
-      hint={target === null || to.trim() === ""
-        ? "Node or agent. Empty: this node."
-        : target.length > MAX_ID_LENGTH
-          ? `${target.slice(0, MAX_ID_LENGTH)}…`
-          : target}
+      hint="Computer or agent. Empty: this computer."
       fault={target === null ? reason : null}
     >
       {#snippet children({ id, describedby, invalid })}

@@ -69,6 +69,7 @@
   svg {
     width: 100%;
     height: var(--size-pane);
+    overflow: visible;
     border-bottom: var(--border-thin) solid var(--color-line-strong);
     border-left: var(--border-thin) solid var(--color-line-strong);
   }
@@ -77,5 +78,17 @@
     fill: none;
     stroke-width: 2;
     vector-effect: non-scaling-stroke;
+  }
+
+  svg :global(path.area) {
+    fill: var(--color-status-active);
+    opacity: 0.1;
+  }
+
+  /* A short line with round ends stays a circle when the plot is stretched. */
+  svg :global(path.dot) {
+    stroke: var(--color-status-active);
+    stroke-linecap: round;
+    stroke-width: 10;
   }
 </style>

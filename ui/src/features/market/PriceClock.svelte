@@ -5,7 +5,6 @@
   import { period } from "$lib/format/time";
   import type { AuctionBidsView } from "$lib/ipc/bindings";
 
-  import Bids from "./Bids.svelte";
   import { HEIGHT, level, WIDTH } from "./plot";
   import Plot from "./Plot.svelte";
 
@@ -13,9 +12,10 @@
     bidding: Extract<AuctionBidsView, { kind: "descending" }>;
     /** Time since the auction opened, in milliseconds. */
     elapsed: number;
+    isOpen: boolean;
     nodeName: (id: string) => string;
   };
-  const { bidding, elapsed, nodeName }: Props = $props();
+  const { bidding, elapsed, isOpen, nodeName }: Props = $props();
 
   /** Maximum number of steps drawn. More look like a straight line. */
   const MAX_STEPS = 400;
@@ -51,8 +51,10 @@
   <span class="quiet">
     {#if bidding.winning_bid}
       sold to {formatAccount(bidding.winning_bid.bidder, nodeName)}
+    {:else if !isOpen}
+      at the end
     {:else if bidding.next_step_ms === null}
-      floor price reached
+      lowest price reached
     {:else}
       falls by {count(bidding.step)} in {period(bidding.next_step_ms)}
     {/if}
@@ -64,16 +66,21 @@
     marks={[bidding.start, bidding.floor]}
     times={["opened", `after ${period(axisMs)}`]}
   >
+    <path class="area" d="{pricePath}V{HEIGHT}H0Z" />
     <path class="falling" d={pricePath} />
     <line class="now" x1={x(elapsed)} x2={x(elapsed)} y1="0" y2={HEIGHT} />
+    <path class="dot" d="M{x(elapsed)} {y(bidding.price)}h0.01" />
   </Plot>
   <figcaption>
     From {count(bidding.start)} to {count(bidding.floor)}, by {count(bidding.step)} every {period(
       bidding.interval_ms,
-    )}. The vertical line marks {bidding.winning_bid ? "the sale" : "the current time"}.
+    )}. The vertical line marks {bidding.winning_bid
+      ? "the sale"
+      : isOpen
+        ? "the current time"
+        : "the end"}.
   </figcaption>
 </figure>
-{#if bidding.winning_bid}<Bids rows={[bidding.winning_bid]} {nodeName} />{/if}
 
 <style>
   .price {

@@ -9,8 +9,13 @@
 
   import BalanceChart from "./BalanceChart.svelte";
 
-  type Props = { statement: Statement; nodeName: (id: string) => string };
-  const { statement, nodeName }: Props = $props();
+  type Props = {
+    statement: Statement;
+    nodeName: (id: string) => string;
+    /** Names an auction by its lot. */
+    lotOf: (auction: number) => string;
+  };
+  const { statement, nodeName, lotOf }: Props = $props();
 
   const signed = (change: number) => (change > 0 ? `+${count(change)}` : count(change));
 </script>
@@ -18,16 +23,19 @@
 <div class="sheet">
   <p>
     <strong class="balance">{count(statement.balance)}</strong>
-    <span class="quiet">credits, of which {count(statement.brought_forward)} brought forward</span>
+    <span class="quiet"
+      >credits{statement.brought_forward === 0
+        ? ""
+        : `, ${count(statement.brought_forward)} before the oldest line`}</span
+    >
   </p>
   {#if statement.lines.length > 1}<BalanceChart {statement} />{/if}
   <Table dense label="Statement">
     <thead>
       <tr>
-        <th scope="col" class="slim spare">No.</th>
         <th scope="col" class="at">Time</th>
         <th scope="col" class="wide">Reason</th>
-        <th scope="col" class="spare">Account</th>
+        <th scope="col" class="spare">With</th>
         <th scope="col" class="number">Change</th>
         <th scope="col" class="number">Balance</th>
       </tr>
@@ -35,11 +43,8 @@
     <tbody>
       {#each statement.lines.toReversed() as line (line.posting)}
         <tr>
-          <td class="spare">{line.posting}</td>
           <td title={formatDateTime(line.at)}>{formatTime(line.at, now())}</td>
-          <td title="{describeEntry(line)}: proposal {line.proposal} of {nodeName(line.by)}"
-            >{describeEntry(line)}</td
-          >
+          <td class="wrap">{describeEntry(line, lotOf)}</td>
           <td class="spare" title={formatAccount(line.counterparty, nodeName)}
             >{formatAccount(line.counterparty, nodeName)}</td
           >
@@ -55,7 +60,7 @@
         .map(({ amount, auction, to }) =>
           auction === null
             ? `${count(amount)}${to === null ? "" : ` for ${formatAccount(to, nodeName)}`}`
-            : `${count(amount)} in auction ${auction}`,
+            : `${count(amount)} for ${lotOf(auction)}`,
         )
         .join(", ")}.
     </p>
@@ -76,10 +81,6 @@
 
   .small {
     font-size: var(--text-small);
-  }
-
-  .slim {
-    width: 8%;
   }
 
   .at {

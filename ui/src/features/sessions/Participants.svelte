@@ -1,4 +1,4 @@
-<!-- @component Participants of a session, found by name or capability. -->
+<!-- @component Participants of a session, with a search if there are many agents. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Field from "$design/Field.svelte";
@@ -12,6 +12,9 @@
     onchange: (invited: readonly string[]) => void;
   };
   const { agents, invited, onchange }: Props = $props();
+
+  /** Number of agents that are found at a glance. */
+  const MAX_WITHOUT_SEARCH = 8;
 
   let query = $state("");
 
@@ -27,9 +30,9 @@
     onchange(on ? [...invited, agent] : invited.filter((invitee) => invitee !== agent));
 </script>
 
-{#if agents.length > 0}
+{#if agents.length > MAX_WITHOUT_SEARCH}
   <div class="find">
-    <Field label="Find participants" hint="Name or capability.">
+    <Field label="Find participants">
       {#snippet children({ id, describedby })}
         <input
           {id}
@@ -68,9 +71,7 @@
     </label>
   {:else}
     <p class="quiet">
-      {agents.length > 0
-        ? "No suitable agent has this name or capability."
-        : "No suitable agent is running. Start the built-in agent “delegate”, or a program that implements the protocol."}
+      {agents.length > 0 ? "No suitable agent matches." : "No agent that can take part is running."}
     </p>
   {/each}
 </fieldset>
@@ -80,12 +81,17 @@
     display: grid;
     grid-template-columns: minmax(0, 1fr) auto auto;
     gap: var(--space-2);
-    align-items: center;
+    align-items: end;
+  }
+
+  legend {
+    font-weight: var(--weight-medium);
   }
 
   fieldset {
     display: flex;
     flex-wrap: wrap;
+    margin: 0;
     max-height: var(--size-pane);
     overflow: auto;
     gap: var(--space-2) var(--space-4);

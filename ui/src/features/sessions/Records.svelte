@@ -14,7 +14,7 @@
   type Props = {
     records: readonly ParticipantRecordView[];
     /** Called with the id of the latest session of the selected agent. */
-    onselect: (session: string, follow: boolean) => void;
+    onselect: (session: string) => void;
   };
   const { records, onselect }: Props = $props();
 
@@ -65,16 +65,6 @@
       text: ({ feedback }) => feedback.map(({ accuracy }) => count(accuracy)).join(", ") || "–",
       look: "quiet",
     },
-    {
-      key: "last",
-      title: "Last session",
-      width: "96px",
-      align: "end",
-      from: 480,
-      order: (a, b) => a.last - b.last,
-      text: ({ last }) => String(last),
-      look: "quiet",
-    },
   ];
 </script>
 
@@ -84,9 +74,9 @@
     rows={records}
     {columns}
     id={({ agent }) => agent}
-    onselect={(name, follow) => {
+    onselect={(name) => {
       const record = records.find(({ agent }) => agent === name);
-      if (record) onselect(String(record.last), follow);
+      if (record) onselect(String(record.last));
     }}
     sort={{ key: "agreed", descending: true }}
   />

@@ -5,29 +5,26 @@
   import StatusMark from "$design/StatusMark.svelte";
   import { byName } from "$lib/format/id";
   import { count, pluralize, formatMicros } from "$lib/format/number";
-  import { sessionTitle, describeSession, stateMark, STATES } from "$lib/format/session";
-  import { span } from "$lib/format/time";
-  import { withSpaces } from "$lib/format/text";
+  import {
+    protocolLabel,
+    sessionTitle,
+    describeSession,
+    stateMark,
+    STATES,
+  } from "$lib/format/session";
+  import { formatTime, span } from "$lib/format/time";
   import type { SessionRow } from "$lib/ipc/bindings";
+  import { now } from "$lib/state/clock.svelte";
 
   type Props = {
     rows: readonly SessionRow[];
-    selected: string | null;
-    onselect: (session: string, follow: boolean) => void;
+    onselect: (session: string) => void;
   };
-  const { rows, selected, onselect }: Props = $props();
+  const { rows, onselect }: Props = $props();
 
   const stateOrder = Object.keys(STATES);
 
   const columns: Column<SessionRow>[] = [
-    {
-      key: "id",
-      title: "No.",
-      width: "56px",
-      order: (a, b) => a.id - b.id,
-      text: ({ id }) => String(id),
-      look: "quiet",
-    },
     {
       key: "subject",
       title: "Subject",
@@ -38,28 +35,28 @@
     },
     {
       key: "protocol",
-      title: "Protocol",
+      title: "Kind",
       width: "minmax(80px, 0.6fr)",
       from: 560,
       order: (a, b) => byName(a.protocol, b.protocol),
-      text: ({ protocol }) => withSpaces(protocol),
+      text: ({ protocol }) => protocolLabel(protocol),
     },
     {
       key: "state",
       title: "State",
-      width: "116px",
+      width: "132px",
       order: (a, b) => stateOrder.indexOf(a.state) - stateOrder.indexOf(b.state),
       plain: (row) => stateMark(row).label,
     },
     {
       key: "answered",
-      title: "Responses",
+      title: "Answers",
       width: "84px",
       align: "end",
       from: 480,
       order: (a, b) => a.answered - b.answered,
       text: ({ answered, participants }) => `${count(answered)} of ${count(participants)}`,
-      hint: ({ quorum }) => (quorum === 0 ? "" : `${pluralize(quorum, "response")} needed`),
+      hint: ({ quorum }) => (quorum === 0 ? "" : `${pluralize(quorum, "answer")} needed`),
     },
     {
       key: "time",
@@ -73,6 +70,16 @@
       hint: ({ state }) => (state === "running" ? "Until the deadline" : "Duration"),
     },
     {
+      key: "at",
+      title: "Started",
+      width: "104px",
+      align: "end",
+      from: 900,
+      order: (a, b) => a.at - b.at,
+      text: ({ at }) => formatTime(at, now()),
+      look: "quiet",
+    },
+    {
       key: "result",
       title: "Result",
       width: "minmax(140px, 1.6fr)",
@@ -83,6 +90,6 @@
   ];
 </script>
 
-<DataGrid label="Sessions" {rows} {columns} id={({ id }) => String(id)} {selected} {onselect}>
+<DataGrid label="Sessions" {rows} {columns} id={({ id }) => String(id)} {onselect}>
   {#snippet cell(row)}<StatusMark {...stateMark(row)} />{/snippet}
 </DataGrid>

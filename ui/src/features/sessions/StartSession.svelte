@@ -5,11 +5,12 @@
   import Button from "$design/Button.svelte";
   import Columns from "$design/Columns.svelte";
   import CommandLine from "$design/CommandLine.svelte";
+  import Folded from "$design/Folded.svelte";
   import Modal from "$design/Modal.svelte";
   import SelectField from "$design/SelectField.svelte";
   import TextField from "$design/TextField.svelte";
   import { count } from "$lib/format/number";
-  import { formatDoc, type SessionPreset } from "$lib/format/session";
+  import { formatDoc, protocolLabel, type SessionPreset } from "$lib/format/session";
   import { sessionLine } from "$lib/format/shell";
   import { withSpaces, toTitle } from "$lib/format/text";
   import type { AgentView, ProtocolView } from "$lib/ipc/bindings";
@@ -25,23 +26,38 @@
     /** Initial values of the form. */
     preset: SessionPreset | undefined;
     onbegin: (plan: Args<"session.start">) => Promise<Outcome>;
+    /** Starts sample agents, and returns their names. */
+    onsamples: () => Promise<string[]>;
+    /** Reason why sample agents cannot be started. */
+    samplesReason: string | null;
     onclose: () => void;
   };
-  const { protocols, agents, preset, onbegin, onclose }: Props = $props();
+  const { protocols, agents, preset, onbegin, onsamples, samplesReason, onclose }: Props = $props();
 
-  const initialValues = untrack(() => preset);
-  let selectedProtocol = $state(initialValues?.protocol);
-  let subject = $state(initialValues?.subject ?? "");
+  /** Options of a vote from this form: a yes-or-no question on which every agent is heard. */
+  const VOTE_OPTIONS = { options: "yes, no", early: "no" };
+  /** Labels of the options whose names are not plain words. */
+  const LABELS: Record<string, string> = {
+    options: "Possible answers",
+    early: "End early",
+    limit: "Price limit",
+  };
+  const defaultsOf = (protocol: string) => (protocol === "vote" ? VOTE_OPTIONS : {});
+
+  const initial = untrack(() => preset) ?? { protocol: "vote" };
+  let selectedProtocol = $state(initial.protocol);
+  let subject = $state(initial.subject ?? "");
   let timeoutSeconds = $state("10");
-  let optionInputs = $state<Record<string, string>>({ ...initialValues?.options });
-  let invited = $state<readonly string[]>(
-    untrack(() =>
-      agents.map(({ id }) => id).filter((id) => initialValues?.participants?.includes(id)),
-    ),
-  );
+  let optionInputs = $state<Record<string, string>>({
+    ...(initial.options ?? defaultsOf(initial.protocol)),
+  });
+  let chosen = $state.raw(initial.participants ?? []);
+  let showsMore = $state(initial.protocol !== "vote");
   let fault = $state<string>();
   let busy = $state(false);
 
+  /** Chosen agents that run. Sample agents join once they have started. */
+  const invited = $derived(chosen.filter((name) => agents.some(({ id }) => id === name)));
   const protocol = $derived(
     protocols.find(({ name }) => name === selectedProtocol) ?? protocols[0],
   );
@@ -49,14 +65,14 @@
     Object.fromEntries(
       protocols.map(({ name, description }) => [
         name,
-        { label: withSpaces(name), hint: formatDoc(description) },
+        { label: protocolLabel(name), hint: formatDoc(description) },
       ]),
     ),
   );
   const responseTimeoutMs = $derived(Math.round(Number(timeoutSeconds) * 1_000));
   const reason = $derived(
     protocol === undefined
-      ? "Loading protocols."
+      ? "Loading…"
       : invited.length < protocol.min_participants
         ? "Choose participants."
         : invited.length > protocol.max_participants
@@ -85,7 +101,7 @@
 
   function selectProtocol(name: string) {
     selectedProtocol = name;
-    optionInputs = {};
+    optionInputs = { ...defaultsOf(name) };
   }
 
   async function begin(): Promise<void> {
@@ -98,7 +114,7 @@
   }
 </script>
 
-<Modal title="Start a session" wide {onclose}>
+<Modal title="Start a session" {onclose}>
   <form
     id="start-session"
     onsubmit={(event) => {
@@ -107,55 +123,59 @@
     }}
   >
     <TextField
-      label="Subject"
-      hint="Shown to participants and people."
-      {fault}
+      label={protocol?.name === "vote" ? "Question" : "Subject"}
+      placeholder={protocol?.name === "vote" ? "Shall we run the backup now?" : ""}
       maxlength={200}
       bind:value={subject}
     />
-    <Columns>
-      <SelectField
-        label="Protocol"
-        options={protocolChoices}
-        bind:value={() => protocol?.name ?? "", selectProtocol}
-      />
-      <TextField
-        label="Timeout (s)"
-        hint="For each response."
-        inputmode="decimal"
-        bind:value={timeoutSeconds}
-      />
-    </Columns>
-    <Columns>
-      {#each protocol?.options ?? [] as option (option.name)}
-        {@const label = `${toTitle(option.name)}${option.unit === "" ? "" : ` (${option.unit})`}`}
-        {#if option.kind === "choice"}
-          <SelectField
-            {label}
-            hint={formatDoc(option.description)}
-            options={Object.fromEntries(
-              option.choices.map((choice) => [choice, { label: withSpaces(choice) }]),
-            )}
-            bind:value={
-              () => optionInputs[option.name] ?? option.default,
-              (text) => (optionInputs[option.name] = text)
-            }
-          />
-        {:else}
-          <TextField
-            {label}
-            hint={formatDoc(option.description)}
-            placeholder={option.default}
-            inputmode={option.kind === "integer" ? "numeric" : "text"}
-            bind:value={
-              () => optionInputs[option.name] ?? "", (text) => (optionInputs[option.name] = text)
-            }
-          />
-        {/if}
-      {/each}
-    </Columns>
-    <Participants {agents} {invited} onchange={(agents) => (invited = agents)} />
-    {#if plan}<CommandLine line={sessionLine(plan)} />{/if}
+    <Participants {agents} {invited} onchange={(agents) => (chosen = agents)} />
+    {#if agents.length === 0 && chosen.length === 0}
+      <div>
+        <Button reason={samplesReason} onclick={async () => (chosen = await onsamples())}>
+          Add sample agents
+        </Button>
+      </div>
+    {/if}
+    <Folded bind:open={showsMore}>
+      <Columns>
+        <SelectField
+          label="Kind"
+          options={protocolChoices}
+          bind:value={() => protocol?.name ?? "", selectProtocol}
+        />
+        <TextField label="Time to answer (s)" inputmode="decimal" bind:value={timeoutSeconds} />
+      </Columns>
+      <Columns>
+        {#each protocol?.options ?? [] as option (option.name)}
+          {@const label = `${LABELS[option.name] ?? toTitle(option.name)}${option.unit === "" ? "" : ` (${option.unit})`}`}
+          {#if option.kind === "choice"}
+            <SelectField
+              {label}
+              hint={formatDoc(option.description)}
+              options={Object.fromEntries(
+                option.choices.map((choice) => [choice, { label: withSpaces(choice) }]),
+              )}
+              bind:value={
+                () => optionInputs[option.name] ?? option.default,
+                (text) => (optionInputs[option.name] = text)
+              }
+            />
+          {:else}
+            <TextField
+              {label}
+              hint={formatDoc(option.description)}
+              placeholder={option.default}
+              inputmode={option.kind === "integer" ? "numeric" : "text"}
+              bind:value={
+                () => optionInputs[option.name] ?? "", (text) => (optionInputs[option.name] = text)
+              }
+            />
+          {/if}
+        {/each}
+      </Columns>
+      {#if plan}<CommandLine line={sessionLine(plan)} />{/if}
+    </Folded>
+    {#if fault}<p role="alert">{fault}</p>{/if}
   </form>
   {#snippet footer()}
     <Button onclick={onclose}>Cancel</Button>
@@ -167,5 +187,9 @@
   form {
     display: grid;
     gap: var(--space-4);
+  }
+
+  p {
+    color: var(--color-text-bad);
   }
 </style>

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 
-import { findAccount, anyCanBid, creditsOf, msUntilEmpty } from "./market";
+import { findAccount, creditsOf, msUntilEmpty } from "./market";
 
 const nodes = [
   { id: "00a1", name: "studio" },
@@ -21,15 +21,12 @@ test("unknown or ambiguous name finds no account", () => {
   expect(findAccount("studio", nodes, [{ id: "studio" }])).toBeNull();
 });
 
-test("bidding needs credits outside the seller's account, and held credits count", () => {
+test("held credits count towards a bid", () => {
   const account = (account: string, balance: number, held = 0) => ({
     ...{ account, balance, held, node: null },
   });
   const accounts = [account("issue", -9), account("owner/00a1", 9), account("agent/planner", 0)];
 
-  expect(anyCanBid("owner/00a1", accounts)).toBe(false);
-  expect(anyCanBid("owner/00a2", accounts)).toBe(true);
-  expect(anyCanBid("owner/00a1", [...accounts, account("agent/scout", 0, 5)])).toBe(true);
   expect(creditsOf("owner/00a1", [account("owner/00a1", 2, 5)])).toBe(7);
   expect(creditsOf("owner/00a9", accounts)).toBe(0);
 });

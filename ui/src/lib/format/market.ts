@@ -17,11 +17,11 @@ import type {
 import type { Tone } from "./agent";
 import { count, pluralize } from "./number";
 import { span } from "./time";
-import { listOrCount } from "./text";
+import { listOrCount, toTitle } from "./text";
 
 export const PHASES = {
   open: { label: "Open", tone: "active" },
-  revealing: { label: "Revealing", tone: "moving" },
+  revealing: { label: "Opening bids", tone: "moving" },
   sold: { label: "Sold", tone: "ok" },
   unsold: { label: "Unsold", tone: "idle" },
   cancelled: { label: "Cancelled", tone: "idle" },
@@ -33,16 +33,10 @@ export const BID_STATES = {
   won: { label: "Won", tone: "ok" },
   sealed: { label: "Sealed", tone: "moving" },
   revealed: { label: "Revealed", tone: "active" },
-  below_reserve: { label: "Below reserve", tone: "warn" },
+  below_reserve: { label: "Too low", tone: "warn" },
   forfeited: { label: "Deposit forfeited", tone: "bad" },
   returned: { label: "Returned", tone: "idle" },
 } as const satisfies Record<BidState, { label: string; tone: Tone }>;
-
-export const CAUSES = {
-  payment: "Payment",
-  refund: "Refund",
-  forfeit: "Forfeited deposit",
-} as const;
 
 /** Returns the name of an account's owner. */
 export function formatAccount(account: Account, nodeName: (id: string) => string): string {
@@ -80,28 +74,33 @@ export function creditsOf(account: Account, accounts: readonly AccountView[]): n
 export type Bidder = {
   /** Bidding agent; null for the user of the node. */
   agent: string | null;
+  account: Account;
   credits: number;
 };
 
-/** Returns the user of the node `ownId`, and the user's agents on that node that have credits. */
+/**
+ * Returns the user of the node `ownId`, and the user's agents on that node that have credits or
+ * are built to bid.
+ */
 export function biddersOf(
   ownId: string,
-  agents: readonly Pick<AgentView, "id" | "node" | "owner">[],
+  agents: readonly Pick<AgentView, "id" | "node" | "owner" | "runtime">[],
   accounts: readonly AccountView[],
 ): Bidder[] {
-  const ownAgents = agents.filter(({ node, owner }) => node === ownId && owner === ownId);
-  const agentBidders = ownAgents
-    .map(({ id }) => ({ agent: id, credits: creditsOf(`agent/${id}`, accounts) }))
-    .filter(({ credits }) => credits > 0);
-  return [{ agent: null, credits: creditsOf(`owner/${ownId}`, accounts) }, ...agentBidders];
-}
-
-/** Returns `true` if an account other than the seller has credits. */
-export function anyCanBid(seller: Account, accounts: readonly AccountView[]): boolean {
-  return accounts.some(
-    ({ account }) =>
-      account !== seller && /^(?:owner|agent)\//u.test(account) && creditsOf(account, accounts) > 0,
-  );
+  const bidder = (agent: string | null, account: Account) => ({
+    agent,
+    account,
+    credits: creditsOf(account, accounts),
+  });
+  const agentBidders = agents
+    .filter(({ node, owner }) => node === ownId && owner === ownId)
+    .flatMap(({ id, runtime }) => {
+      const party = bidder(id, `agent/${id}`);
+      return party.credits > 0 || (runtime.kind === "builtin" && runtime.agent === "bidder")
+        ? [party]
+        : [];
+    });
+  return [bidder(null, `owner/${ownId}`), ...agentBidders];
 }
 
 /** Describes the effect of closing the bidding early. */
@@ -114,7 +113,7 @@ export function closeEffect({ bidding }: AuctionView, nodeName: (id: string) => 
     return "Nothing is sold: there is no bid.";
   const amount = bestBid.amount ?? 0;
   return amount < bidding.reserve
-    ? `Nothing is sold: the best bid of ${count(amount)} is below the reserve.`
+    ? `Nothing is sold: the best bid of ${count(amount)} is below the lowest price.`
     : `${formatAccount(bestBid.bidder, nodeName)} wins for ${formatCredits(amount)}.`;
 }
 
@@ -173,17 +172,6 @@ export function describeAuction(auction: AuctionView, nodeName: (id: string) => 
   return auction.reason === null || auction.reason === "" ? "Not sold" : auction.reason;
 }
 
-/** Explains the outcome in a sentence. */
-export function describeOutcome(auction: AuctionView, nodeName: (id: string) => string): string {
-  const sale = auction.outcome?.sale;
-  if (!sale) {
-    return auction.phase === "cancelled" ? "Cancelled by the seller." : "Not sold.";
-  }
-  const winner = formatAccount(sale.winner, nodeName);
-  const seller = formatAccount(auction.seller, nodeName);
-  return `${winner} won with a bid of ${count(sale.bid)} and pays ${count(sale.price)} to ${seller}.`;
-}
-
 export function describeOfferOutcome(outcome: OfferTaken): string {
   if (outcome === "revealed") return "Bid revealed";
   if ("leads" in outcome) return "Your bid leads";
@@ -191,18 +179,24 @@ export function describeOfferOutcome(outcome: OfferTaken): string {
   return `Sealed bid sent. ${formatCredits(outcome.committed.deposit)} held until it is revealed`;
 }
 
-/** Describes the purpose of a statement line. */
-export function describeEntry(line: StatementLine): string {
+const ENTRIES: Record<string, string> = { captured: "Paid", released: "Returned" };
+
+/** Describes the purpose of a statement line; `lotOf` names an auction. */
+export function describeEntry(line: StatementLine, lotOf: (auction: number) => string): string {
   const reason =
     typeof line.reason === "string" ? line.reason : (Object.keys(line.reason)[0] ?? "");
-  const label = reason.charAt(0).toUpperCase() + reason.slice(1);
-  if (line.task !== null) return `${label}, task ${line.task}`;
-  return line.auction === null ? label : `${label}, auction ${line.auction}`;
+  const label = ENTRIES[reason] ?? toTitle(reason);
+  if (line.task !== null) return `${label} for task ${line.task}`;
+  return line.auction === null ? label : `${label} for ${lotOf(line.auction)}`;
 }
+
+/** Returns the factor from the unit of a form, credits or seconds, to the unit of an option. */
+export const optionScale = ({ unit }: AuctionOptionView): number => (unit === "ms" ? 1_000 : 1);
 
 /** Parses the number typed for an option; null if it is invalid or out of bounds. */
 export function optionValue(option: AuctionOptionView, text: string): number | null {
-  const value = Number(text);
+  const value =
+    option.unit === "ms" ? Math.round(Number(text) * optionScale(option)) : Number(text);
   const isInteger = text.trim() !== "" && Number.isSafeInteger(value);
   return isInteger && value >= option.min && value <= option.max ? value : null;
 }

@@ -2,18 +2,16 @@
 
 import type {
   AgentView,
-  NoteView,
   ParticipantRecordView,
-  ParticipantState,
-  SessionNoteKind,
   SessionRow,
   SessionState,
   SessionView,
 } from "$lib/ipc/bindings";
 
 import { acceptsMessages, type Tone } from "./agent";
-import { count, percent } from "./number";
-import { span } from "./time";
+import { parseFields } from "./conversation";
+import { count, percent, pluralize } from "./number";
+import { dayOfYear, minuteOfDay, span } from "./time";
 import { toTitle } from "./text";
 
 type Mark = { label: string; tone: Tone };
@@ -22,7 +20,7 @@ export const STATES = {
   running: { label: "Running", tone: "active" },
   settled: { label: "Completed", tone: "ok" },
   unsettled: { label: "No result", tone: "idle" },
-  no_quorum: { label: "No quorum", tone: "warn" },
+  no_quorum: { label: "Too few answers", tone: "warn" },
   aborted: { label: "Aborted", tone: "bad" },
   over_budget: { label: "Over budget", tone: "warn" },
   expired: { label: "Timed out", tone: "warn" },
@@ -34,42 +32,21 @@ export function stateMark({ state, phase }: Pick<SessionRow, "state" | "phase">)
   return state === "running" ? { ...STATES.running, label: toTitle(phase) } : STATES[state];
 }
 
-export const PARTICIPANT_STATES = {
-  idle: { label: "Not asked", tone: "idle" },
-  awaited: { label: "Pending", tone: "moving" },
-  answered: { label: "Responded", tone: "ok" },
-  failed: { label: "Failed", tone: "bad" },
-} as const satisfies Record<ParticipantState, Mark>;
+/** Names of the protocols in plain words. */
+const PROTOCOLS: Record<string, string> = {
+  vote: "Vote",
+  weighted: "Weighted vote",
+  contract_net: "Call for offers",
+  allocation: "Fair shares",
+  review: "Review",
+  panel: "Best answer",
+};
 
-export const NOTES = {
-  asked: "Asked",
-  answered: "Response from",
-  failed: "Failed:",
-  replaced: "Replaced by",
-  ended: "Ended",
-} as const satisfies Record<SessionNoteKind, string>;
+export const protocolLabel = (protocol: string): string => PROTOCOLS[protocol] ?? toTitle(protocol);
 
 /** Formats the documentation of a protocol, with code spans in quotes. */
 export function formatDoc(doc: string): string {
-  return doc.replaceAll(/`([^`]+)`/gu, "“$1”");
-}
-
-/**
- * Formats an agent's reply without JSON punctuation. A text that is no JSON object stays unchanged.
- */
-export function formatReply(text: string): string {
-  try {
-    const answer: unknown = JSON.parse(text);
-    if (typeof answer !== "object" || answer === null || Array.isArray(answer)) return text;
-    return Object.entries(answer)
-      .map(
-        ([field, value]) =>
-          `${field}: ${typeof value === "string" ? value : JSON.stringify(value)}`,
-      )
-      .join("; ");
-  } catch {
-    return text;
-  }
+  return doc.replaceAll(/`([^`]+)`/gu, "“$1”").replaceAll("_", " ");
 }
 
 /**
@@ -81,40 +58,51 @@ export function canTakePart({ node, runtime }: Pick<AgentView, "node" | "runtime
   return runtime.kind !== "builtin" || runtime.agent === "delegate";
 }
 
-/**
- * Returns the status label of a participant. A reply in any round counts as answered, and an ended
- * session awaits no participant.
- */
-export function participantLabel(
-  participantState: ParticipantState,
-  hasAnswered: boolean,
-  state: SessionState,
-): string {
-  if (participantState === "awaited" && state !== "running")
-    return state === "settled" ? "Not needed" : "No response";
-  return PARTICIPANT_STATES[
-    participantState === "idle" && hasAnswered ? "answered" : participantState
-  ].label;
-}
-
-/** Describes an entry of the journal. */
-export function describeNote(note: NoteView, relay: string | null): string {
-  const agentNames = note.agent ?? note.participants.join(", ");
-  if (note.kind === "asked") return `Round ${note.round}, asked: ${agentNames}`;
-  const description = `${NOTES[note.kind]} ${agentNames}`.trim();
-  return relay === null ? description : `${description}, relayed by ${relay}`;
-}
-
 /** Describes the progress or the outcome of a session. */
 export function describeSession(row: SessionRow): string {
-  if (row.state !== "running") return row.summary;
-  const quorumText = row.quorum === 0 ? "" : `, ${count(row.quorum)} needed`;
-  const progressText = `${count(row.answered)} of ${count(row.participants)} responded${quorumText}`;
-  return `${row.phase}, ${progressText}, ${span(row.remaining_ms)} left`;
+  if (row.state === "no_quorum") {
+    return `Too few answered: ${count(row.answered)} of the ${count(row.quorum)} needed`;
+  }
+  if (row.state !== "running") return row.summary.charAt(0).toUpperCase() + row.summary.slice(1);
+  return `${count(row.answered)} of ${count(row.participants)} answered, ${span(row.remaining_ms)} left`;
 }
 
-export const sessionTitle = ({ id, subject }: Pick<SessionRow, "id" | "subject">): string =>
-  subject === "" ? `Session ${id}` : subject;
+/** States the result of a session in a sentence, or its progress. */
+export function describeResult({ row, end, tally, text }: SessionView): string {
+  const { winner, price } = parseFields(end?.kind === "finished" ? end.result : "");
+  if (row.state === "settled" && typeof winner === "string") {
+    const votes = tally.rows.find(({ label }) => label === winner);
+    if (typeof price === "number") return `${winner} gets the task, at a price of ${count(price)}.`;
+    if (votes)
+      return `The answer is “${winner}”, with ${count(votes.amount)} of ${pluralize(votes.max, "vote")}.`;
+  }
+  if (row.state === "settled" && row.protocol === "review" && text?.author) {
+    return `The reviewers accepted the text of ${text.author}.`;
+  }
+  return `${describeSession(row)}.`;
+}
+
+/** Explains in a sentence how a session reaches its result. */
+export function describeRules({ row, options, participants, tally }: SessionView): string {
+  const agents = pluralize(row.participants, "agent");
+  const rules: Record<string, string> = {
+    vote: `Vote of ${agents}. An answer wins with ${tally.threshold ? `${tally.threshold.label} of the votes` : "the most votes"}.`,
+    weighted: `Weighted vote of ${agents}. It passes with ${tally.threshold?.label ?? "enough support"}.`,
+    contract_net: `Call for offers to ${agents}. The ${options["award"] === "highest_price" ? "highest" : "lowest"} price gets the task.`,
+    allocation: `Resources are shared fairly among ${agents}.`,
+    review: `${participants[0]?.agent ?? "One agent"} writes, and every reviewer must accept. At most ${pluralize(Number(options["rounds"] ?? 1), "round")}.`,
+    panel: `${agents} answer and judge. The best score wins.`,
+  };
+  return rules[row.protocol] ?? `${protocolLabel(row.protocol)} with ${agents}.`;
+}
+
+/** Returns the subject of a session, or else its kind and the time of its start. */
+export const sessionTitle = ({
+  subject,
+  protocol,
+  at,
+}: Pick<SessionRow, "subject" | "protocol" | "at">): string =>
+  subject === "" ? `${protocolLabel(protocol)} of ${dayOfYear(at)}, ${minuteOfDay(at)}` : subject;
 
 /** Initial values for a new session. The user chooses the missing values. */
 export type SessionPreset = {
@@ -157,41 +145,4 @@ export function ratingOf({ feedback }: Pick<ParticipantRecordView, "feedback">):
 /** Returns `amount` as a percentage of `total`, capped at 100. */
 export function percentOf(amount: number, total: number): number {
   return total === 0 ? 0 : Math.min(100, (100 * amount) / total);
-}
-
-/** Entry of the journal in which a participant replied or failed. */
-export type Utterance = { note: NoteView; agent: string; asked: NoteView | undefined };
-
-/** Returns the reply or failure of each participant, with the request that it belongs to. */
-export function utterancesOf(journal: readonly NoteView[]): Utterance[] {
-  return journal.flatMap((note) => {
-    if (note.agent === null || (note.kind !== "answered" && note.kind !== "failed")) return [];
-    const request = journal.find(({ kind, round }) => kind === "asked" && round === note.round);
-    return [{ note, agent: note.agent, asked: request }];
-  });
-}
-
-/** Counts the participants that accepted a proposal, for each round that asked several. */
-export function acceptances(
-  journal: readonly NoteView[],
-): { round: number; accepted: number; asked: number }[] {
-  const requests = journal.filter(
-    ({ kind, participants }) => kind === "asked" && participants.length > 1,
-  );
-  return requests.flatMap(({ round, participants }) => {
-    const responses = journal.filter((note) => note.round === round && note.kind === "answered");
-    const verdicts = responses.flatMap(({ text }) => verdictOf(text) ?? []);
-    const accepted = verdicts.filter(Boolean).length;
-    return verdicts.length === 0 ? [] : [{ round, accepted, asked: participants.length }];
-  });
-}
-
-/** Returns `true` if a reply accepts; undefined for a reply to another question. */
-function verdictOf(text: string): boolean | undefined {
-  try {
-    const answer = JSON.parse(text) as { accept?: unknown } | null;
-    return typeof answer?.accept === "boolean" ? answer.accept : undefined;
-  } catch {
-    return undefined;
-  }
 }

@@ -15,6 +15,7 @@ import { formatCredits, describeOfferOutcome } from "$lib/format/market";
 
 import { tryCommand, runCommand, type Result } from "./commands";
 import { link } from "./link.svelte";
+import { freeAgentName } from "./names";
 import { notify } from "./notices.svelte";
 import { repeat } from "./repeat";
 import { seal } from "./sealing";
@@ -71,7 +72,7 @@ class Market {
   /** Opens an auction, and returns its number. */
   async create(terms: Args<"auction.create">): Promise<Result<{ auction: number }>> {
     const result = await tryCommand("auction.create", terms);
-    if (result.ok) notify("ok", `Auction ${result.value.auction} started`);
+    if (result.ok) notify("ok", "Auction started");
     return result;
   }
 
@@ -91,10 +92,16 @@ class Market {
     return null;
   }
 
-  close = ({ auction }: AuctionView) =>
-    runCommand(`Auction ${auction} closed`, "auction.close", { auction });
+  close = ({ auction }: AuctionView) => runCommand("Auction closed", "auction.close", { auction });
   cancel = ({ auction }: AuctionView) =>
-    runCommand(`Auction ${auction} cancelled`, "auction.cancel", { auction });
+    runCommand("Auction cancelled", "auction.cancel", { auction });
+
+  /** Starts an agent on the node `pin`, for which the user can bid. */
+  startSampleBidder(pin: string): Promise<boolean> {
+    const name = freeAgentName("sample-bidder");
+    const spec = { name, runtime: { kind: "builtin", agent: "bidder" } } as const;
+    return runCommand(`Starting ${name}…`, "agent.start", { spec, pin });
+  }
 
   /** Transfers credits of this node's user, or issues new credits. */
   pay(

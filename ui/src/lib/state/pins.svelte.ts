@@ -1,8 +1,12 @@
 // Pages that the user pinned, with their filters. Stored on this device.
 
+import { sessionTitle } from "$lib/format/session";
+
 import { formatRoute, type Route } from "./address";
 import { cluster } from "./cluster.svelte";
+import { market } from "./market.svelte";
 import { route } from "./route.svelte";
+import { sessions } from "./sessions.svelte";
 
 export type Pin = { title: string; hash: string };
 
@@ -25,7 +29,13 @@ export function routeTitle({ page, id }: Pick<Route, "page" | "id">): string {
   if (id === null) return label;
   if (page === "agents") return id;
   if (page === "computers") return cluster.nodeName(id);
-  return page === "activity" ? "Event" : `${label.slice(0, -1)} ${id}`;
+  if (page === "sessions" && String(sessions.selected?.row.id) === id && sessions.selected) {
+    return sessionTitle(sessions.selected.row);
+  }
+  if (page === "auctions" && String(market.selected?.auction) === id && market.selected) {
+    return market.selected.lot;
+  }
+  return page === "activity" ? "Event" : label;
 }
 
 /** Pins the page with its filters, or removes its pin. */

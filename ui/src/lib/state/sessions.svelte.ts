@@ -10,8 +10,9 @@ import type {
 } from "$lib/ipc/bindings";
 import type { Args } from "$lib/ipc/protocol";
 
-import { tryCommand, runCommand, type Result } from "./commands";
+import { notifyError, tryCommand, runCommand, type Result } from "./commands";
 import { link } from "./link.svelte";
+import { freeAgentName } from "./names";
 import { notify } from "./notices.svelte";
 import { repeat } from "./repeat";
 
@@ -19,6 +20,9 @@ import { repeat } from "./repeat";
 const POLL_MS = 500;
 /** Polling interval of the participants' records, which change only when a session ends. */
 const RECORDS_POLL_MS = 5_000;
+
+/** Names of the sample agents; an odd number leaves no vote tied. */
+const SAMPLE_NAMES = ["ada", "ben", "cleo"];
 
 class Sessions {
   /** Running sessions first; undefined until loaded. */
@@ -65,12 +69,26 @@ class Sessions {
   /** Starts a session, and returns its number. */
   async begin(plan: Args<"session.start">): Promise<Result<{ session: number }>> {
     const result = await tryCommand("session.start", plan);
-    if (result.ok) notify("ok", `Session ${result.value.session} started`);
+    if (result.ok) notify("ok", "Session started");
     return result;
   }
 
-  cancel = (session: number) =>
-    runCommand(`Session ${session} cancelled`, "session.cancel", { session });
+  /** Starts sample agents that take part in sessions, and returns the names of those started. */
+  async startSamples(): Promise<string[]> {
+    const names: string[] = [];
+    for (const name of SAMPLE_NAMES.map((name) => freeAgentName(`sample-${name}`))) {
+      const spec = { name, runtime: { kind: "builtin", agent: "delegate" } } as const;
+      const result = await tryCommand("agent.start", { spec });
+      if (!result.ok) {
+        notifyError(result);
+        break;
+      }
+      names.push(name);
+    }
+    return names;
+  }
+
+  cancel = (session: number) => runCommand("Session cancelled", "session.cancel", { session });
 
   /** Rates the answer of a participant, in percent. */
   assess = (session: number, agent: string, accuracy: number, efficiency: number) =>

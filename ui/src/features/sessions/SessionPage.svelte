@@ -1,0 +1,92 @@
+<!-- @component One session: the result, the conversation, the tally and the time lanes. -->
+<script lang="ts">
+  import Button from "$design/Button.svelte";
+  import Confirm from "$design/Confirm.svelte";
+  import Dossier from "$design/Dossier.svelte";
+  import Markdown from "$design/Markdown.svelte";
+  import Section from "$design/Section.svelte";
+  import Verdict from "$design/Verdict.svelte";
+  import { turnsOf } from "$lib/format/conversation";
+  import { describeResult, describeRules, sessionTitle, stateMark } from "$lib/format/session";
+  import { commandLineOf } from "$lib/format/shell";
+  import type { SessionView } from "$lib/ipc/bindings";
+  import { pageHref } from "$lib/state/route.svelte";
+  import { saveFile } from "$lib/state/save";
+
+  import Budget from "./Budget.svelte";
+  import Conversation from "./Conversation.svelte";
+  import Lanes from "./Lanes.svelte";
+  import Rate from "./Rate.svelte";
+  import TallyBars from "./TallyBars.svelte";
+
+  type Props = {
+    session: SessionView;
+    nodeName: (id: string) => string;
+    /** True for a session from a file. */
+    exported: boolean;
+    /** True if the user may cancel the session and rate participants. */
+    permitted: boolean;
+    oncancel: () => unknown;
+    onrate: (agent: string, accuracy: number, efficiency: number) => unknown;
+    /** Opens the form for a similar session; undefined if the user may not start sessions. */
+    onrepeat: (() => void) | undefined;
+  };
+  const { session, nodeName, exported, permitted, oncancel, onrate, onrepeat }: Props = $props();
+
+  /** Number of turns that the replay shows; undefined follows the newest. */
+  let shownTurns = $state<number>();
+
+  const row = $derived(session.row);
+  const hasEnded = $derived(row.state !== "running");
+  const turns = $derived(turnsOf(session));
+  const unratedAgents = $derived(
+    session.participants
+      .filter(({ assessed }) => assessed === null)
+      .map(({ agent }) => agent)
+      .filter((name) => turns.some(({ agent, state }) => agent === name && state === "answered")),
+  );
+  const exportJson = () =>
+    saveFile(`session-${row.id}.json`, JSON.stringify(session, null, 2), "application/json");
+</script>
+
+<Dossier
+  title={sessionTitle(row)}
+  lead="{exported ? 'Exported session. ' : ''}{describeRules(session)}"
+  parent={{ label: "Sessions", href: pageHref("sessions") }}
+>
+  {#snippet actions()}
+    {#if hasEnded && permitted && unratedAgents.length > 0}<Rate
+        agents={unratedAgents}
+        {onrate}
+      />{/if}
+    <Button small onclick={exportJson}>Export</Button>
+    {#if hasEnded && onrepeat}<Button small onclick={onrepeat}>Start again…</Button>{/if}
+    {#if !hasEnded && permitted}
+      <Confirm
+        action="Cancel session"
+        sentence="The session ends without a result."
+        keep="Keep session"
+        line={commandLineOf("session.cancel", row.id)}
+        onconfirm={oncancel}>Cancel…</Confirm
+      >
+    {/if}
+  {/snippet}
+
+  <Verdict {...stateMark(row)} sentence={describeResult(session)}>
+    {#if session.text}
+      <Markdown text={session.text.text} />
+      {#each Object.entries(session.text.dissent) as [agent, objection] (agent)}
+        <p class="quiet">{agent} disagrees: {objection}</p>
+      {/each}
+    {/if}
+  </Verdict>
+  <Conversation turns={turns.slice(0, shownTurns)} {nodeName} />
+
+  {#snippet side()}
+    <Section title="Tally" card><TallyBars tally={session.tally} /></Section>
+    <Section title="Timeline" card>
+      <Lanes {turns} totalUs={row.elapsed_ms * 1_000} bind:shownTurns />
+    </Section>
+    <Section title="Budget" card><Budget {session} {turns} {nodeName} /></Section>
+  {/snippet}
+</Dossier>

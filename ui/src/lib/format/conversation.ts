@@ -1,0 +1,161 @@
+// Reads the journal of a session as a conversation.
+
+import type { NoteView, SessionView } from "$lib/ipc/bindings";
+
+import type { Tone } from "./agent";
+import { count, pluralize } from "./number";
+import { joinList, toTitle } from "./text";
+
+type Fields = Record<string, unknown>;
+type Statement = {
+  label: string;
+  tone: Tone;
+  /** Words of the participant, in Markdown. */
+  text: string;
+};
+
+/** Contribution of a participant, or the wait for it. */
+export type Turn = Statement & {
+  agent: string;
+  node: string | null;
+  /** Position of the agent among the participants. */
+  seat: number;
+  state: "answered" | "failed" | "awaited" | "unheard";
+  /** Heading of the part of the conversation. */
+  chapter: string;
+  /** Remark of the protocol, such as the weight of a vote. */
+  remark: string;
+  /** Times of the request and of its end, in microseconds since the start. */
+  askedUs: number;
+  endedUs: number;
+  tokens: number | null;
+};
+
+const CHAPTERS: Record<string, string> = {
+  voting: "Votes",
+  bidding: "Offers",
+  awarding: "Award",
+  demands: "Requests",
+  answering: "Answers",
+  judging: "Scores",
+};
+const OPTION_TONES: Record<string, Tone> = { yes: "ok", approve: "ok", no: "warn", reject: "warn" };
+const NAMED_VOTES: Record<string, number> = { approve: 100, neutral: 50, reject: 0 };
+
+const textOf = (value: unknown): string => (typeof value === "string" ? value : "");
+const isFields = (value: unknown): value is Fields =>
+  typeof value === "object" && value !== null && !Array.isArray(value);
+const entriesOf = (value: unknown) => (isFields(value) ? Object.entries(value) : []);
+
+/** Parses a JSON object; any other text has no fields. */
+export function parseFields(text: string): Fields {
+  try {
+    const value: unknown = JSON.parse(text);
+    return isFields(value) ? value : {};
+  } catch {
+    return {};
+  }
+}
+
+/** Puts a response into words. The fields of the response identify the request. */
+function statementOf(note: NoteView, phase: string, agents: readonly string[]): Statement {
+  const fields = parseFields(note.text);
+  const { option, abstain, vote, confidence, price, decline, accept, proposal, answer } = fields;
+  const { reason, terms, critique, demands, scores } = fields;
+  const say = (label: string, tone: Tone, text: unknown = reason) => ({
+    label,
+    tone,
+    text: textOf(text),
+  });
+
+  if (typeof option === "string") return say(`Votes ${option}`, OPTION_TONES[option] ?? "active");
+  if (abstain === true) return say("Abstains", "idle");
+  if (vote !== undefined) {
+    const approval = NAMED_VOTES[textOf(vote)] ?? Number(vote);
+    const label = `${approval} % in favour, ${Number(confidence ?? 100)} % sure`;
+    return say(label, approval === 50 ? "idle" : approval > 50 ? "ok" : "warn");
+  }
+  if (typeof price === "number") return say(`Offers ${count(price)}`, "active", terms);
+  if (decline !== undefined) return say("Declines", "idle", decline);
+  if (accept === true) return say("Accepts", "ok", critique ?? reason);
+  if (accept === false)
+    return say(phase === "awarding" ? "Refuses" : "Objects", "warn", critique ?? reason);
+  if (proposal !== undefined)
+    return say(phase === "revising" ? "Revises" : "Proposes", "active", proposal);
+  if (answer !== undefined) return say("Answers", "active", answer);
+  if (demands !== undefined) {
+    const amounts = entriesOf(demands).map(([name, amount]) => `${count(Number(amount))} ${name}`);
+    return say("Requests", "active", `Asks for ${joinList(amounts).join("") || "nothing"}.`);
+  }
+  if (scores !== undefined) {
+    // Judges see the answers by number, and the score for a judge's own answer does not count.
+    const lines = entriesOf(scores).flatMap(([number, points]) => {
+      const author = agents[Number(number) - 1] ?? `Answer ${number}`;
+      return author === note.agent
+        ? []
+        : [`- ${author}: **${pluralize(Number(points), "point")}**`];
+    });
+    return say("Scores", "active", `${textOf(reason)}\n\n${lines.join("\n")}`.trim());
+  }
+  return say("Answers", "active", note.text);
+}
+
+/** Returns the part of a participant's remark that the response itself does not contain. */
+function remarkOf({ row, participants }: SessionView, agent: string): string {
+  const remark = participants.find((participant) => participant.agent === agent)?.remark ?? "";
+  if (row.protocol === "allocation" && row.state === "settled" && remark !== "")
+    return `Gets ${remark}`;
+  return row.protocol === "weighted"
+    ? toTitle(/weight [\d.]+ \(.*?\)/u.exec(remark)?.[0] ?? "")
+    : "";
+}
+
+/** Returns the contributions in order, followed by those that are missing from the last round. */
+export function turnsOf(session: SessionView): Turn[] {
+  const { row, journal, participants } = session;
+  const agents = participants.map(({ agent }) => agent);
+  const seats = [...new Set([...agents, ...journal.flatMap(({ agent }) => agent ?? [])])];
+  const askedAt = new Map<string, number>();
+  const turns: Turn[] = [];
+  let request: NoteView | undefined;
+  let proposals = 0;
+
+  const add = (agent: string, state: Turn["state"], statement: Statement, note?: NoteView) => {
+    const phase = request?.text ?? "";
+    const { tokens } = parseFields(note?.text ?? "");
+    turns.push({
+      ...{ ...statement, agent, state, seat: seats.indexOf(agent) },
+      node: note?.node ?? participants[agents.indexOf(agent)]?.node ?? null,
+      chapter: proposals > 0 ? `Round ${proposals}` : (CHAPTERS[phase] ?? toTitle(phase)),
+      remark: state === "answered" ? remarkOf(session, agent) : "",
+      askedUs: askedAt.get(agent) ?? request?.after_us ?? 0,
+      endedUs: note?.after_us ?? row.elapsed_ms * 1_000,
+      tokens: typeof tokens === "number" ? tokens : null,
+    });
+  };
+
+  for (const note of journal) {
+    if (note.kind === "asked") {
+      if (note.round !== request?.round && ["proposing", "revising"].includes(note.text))
+        proposals += 1;
+      request = note;
+      for (const agent of note.participants) askedAt.set(agent, note.after_us);
+    } else if (note.kind === "replaced") {
+      askedAt.set(note.text, note.after_us);
+      const failure = turns.findLast(({ agent }) => agent === note.agent);
+      if (failure) failure.remark = `${note.text} steps in`;
+    } else if (note.kind === "answered" && note.agent !== null) {
+      add(note.agent, "answered", statementOf(note, request?.text ?? "", agents), note);
+    } else if (note.kind === "failed" && note.agent !== null) {
+      const text = `${note.agent} ${note.text}.`;
+      add(note.agent, "failed", { label: "No answer", tone: "bad", text }, note);
+    }
+  }
+  for (const { agent } of participants.filter(({ state }) => state === "awaited")) {
+    const label = row.state === "settled" ? "Not needed" : "No answer";
+    if (row.state === "running")
+      add(agent, "awaited", { label: "Not answered yet", tone: "moving", text: "" });
+    else add(agent, "unheard", { label, tone: "idle", text: "" });
+  }
+  return turns;
+}
