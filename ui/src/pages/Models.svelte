@@ -1,85 +1,125 @@
-<!-- @component Models of all computers: their address, their states, a chat, and who uses them. -->
+<!-- @component Models and tools of all computers: a chat, the servers, and the usage. -->
 <script lang="ts">
+  import Button from "$design/Button.svelte";
   import Copy from "$design/Copy.svelte";
+  import Dossier from "$design/Dossier.svelte";
+  import Empty from "$design/Empty.svelte";
   import Section from "$design/Section.svelte";
+  import HostedApi from "$features/models/HostedApi.svelte";
   import ModelChat from "$features/models/ModelChat.svelte";
+  import ModelServers from "$features/models/ModelServers.svelte";
   import ModelTable from "$features/models/ModelTable.svelte";
+  import ModelTools from "$features/models/ModelTools.svelte";
   import ModelUses from "$features/models/ModelUses.svelte";
-  import { modelsUrl } from "$lib/format/model";
-  import { workerReason } from "$lib/state/actions";
+  import ShareServer from "$features/models/ShareServer.svelte";
+  import { servesMcp } from "$lib/format/agent";
+  import { modelsUrl, servesModels } from "$lib/format/model";
+  import { operatorReason, workerReason } from "$lib/state/actions";
+  import { chat } from "$lib/state/chat.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
   import { models } from "$lib/state/models.svelte";
+  import { takeIntent } from "$lib/state/route.svelte";
+  import { openSheet } from "$lib/state/ui.svelte";
 
   import FoundModels from "./FoundModels.svelte";
+
+  let form = $state<"share" | "hosted" | null>(null);
 
   const modelRows = $derived(models.catalog?.models ?? []);
   const uses = $derived(models.catalog?.uses ?? []);
   const reachableModels = $derived([
     ...new Set(modelRows.filter(({ node }) => node !== null).map(({ model }) => model)),
   ]);
+  const servers = $derived(cluster.agents.filter(servesModels).map((agent) => ({ ...agent })));
+  const hasToolServers = $derived(cluster.agents.some(servesMcp));
   const nodeName = (id: string) => cluster.nodeName(id);
+
+  $effect(() => {
+    if (takeIntent("share")) form = "share";
+    else if (takeIntent("hosted")) form = "hosted";
+  });
+  $effect(() => (hasToolServers ? models.followTools() : undefined));
 </script>
 
-<div class="page">
-  <h1>Models</h1>
+<Dossier title="Models" lead="Language models and tools, shared by all your computers.">
+  {#snippet actions()}
+    <Button reason={operatorReason()} aria-haspopup="dialog" onclick={() => (form = "share")}>
+      Share a model server
+    </Button>
+    <Button reason={operatorReason()} aria-haspopup="dialog" onclick={() => (form = "hosted")}>
+      Add a hosted API
+    </Button>
+  {/snippet}
+
   {#if models.fault !== null}<p role="alert">{models.fault}</p>{/if}
   <FoundModels />
-
-  <Section title="Address" card>
-    <p class="address">
-      <code>{modelsUrl()}</code>
-      <Copy text={modelsUrl()} what="the address" />
-    </p>
-    <p class="quiet">
-      Programs that speak to OpenAI reach the models of all computers here, such as Open WebUI. The
-      address is the same on every computer, and any text will do as API key.
-    </p>
-  </Section>
-
-  <Section title="Models" card>
-    {#if modelRows.length > 0}
-      <ModelTable models={modelRows} {nodeName} />
-    {:else if models.catalog}
-      <p class="quiet">
-        No models yet. Start Ollama, LM Studio, llama.cpp or vLLM on a computer of this cluster, and
-        share it there.
-      </p>
-    {:else}
-      <p class="quiet" role="status">Loading…</p>
-    {/if}
-  </Section>
-
-  {#if reachableModels.length > 0}
-    <Section title="Try a model" card>
-      <ModelChat
-        models={reachableModels}
-        reason={workerReason()}
-        onsend={(model, messages) => models.chat(model, messages)}
+  {#if reachableModels.length > 0 || chat.entries.length > 0}
+    <ModelChat models={reachableModels} reason={workerReason()} />
+  {:else if models.catalog}
+    <Section title="Chat" card>
+      <Empty
+        title={servers.length > 0 ? "No model is reachable" : "No models yet"}
+        text="Share Ollama, LM Studio, llama.cpp or vLLM from the computer that runs it, or add a hosted API such as OpenAI. Then chat here, from any computer."
       />
     </Section>
+  {:else}
+    <p class="quiet" role="status">Loading…</p>
+  {/if}
+  {#if modelRows.length > 0}
+    <Section title="All models" card><ModelTable models={modelRows} {nodeName} /></Section>
   {/if}
   {#if uses.length > 0}
     <Section title="Usage" card><ModelUses {uses} {nodeName} /></Section>
   {/if}
-</div>
+
+  {#snippet side()}
+    {#if servers.length > 0}
+      <Section title="Servers and APIs" card>
+        <ModelServers {servers} models={modelRows} {nodeName} reason={operatorReason()} />
+      </Section>
+    {/if}
+    <Section title="Tools" card>
+      {#snippet tools()}
+        <Button small reason={operatorReason()} onclick={() => openSheet("create")}>Add…</Button>
+      {/snippet}
+      {#if !hasToolServers}
+        <p class="quiet">
+          An MCP server gives assistants tools, such as access to your files. Its tools appear here.
+        </p>
+      {:else if models.tools === undefined}
+        <p class="quiet" role="status">Loading…</p>
+      {:else if !models.tools.ok}
+        <p class="quiet" role="status">{models.tools.text}</p>
+      {:else if models.tools.value.length === 0}
+        <p class="quiet">No tools yet. They appear once an MCP server has started.</p>
+      {:else}
+        <ModelTools tools={models.tools.value} />
+      {/if}
+    </Section>
+    <Section title="Use in other programs" card>
+      <p class="address">
+        <code>{modelsUrl()}</code>
+        <Copy text={modelsUrl()} what="the address" />
+      </p>
+      <p class="quiet">
+        Programs for OpenAI, such as Open WebUI, reach all models at this address, on every
+        computer. Any text will do as API key.
+      </p>
+    </Section>
+  {/snippet}
+</Dossier>
+
+{#if form === "share"}
+  <ShareServer onclose={() => (form = null)} />
+{:else if form === "hosted"}
+  <HostedApi onclose={() => (form = null)} />
+{/if}
 
 <style>
-  .page {
-    display: grid;
-    gap: var(--space-3);
-    padding: var(--space-3) var(--space-4) var(--space-6);
-  }
-
   .address {
     display: flex;
     align-items: center;
     gap: var(--space-2);
     margin-bottom: var(--space-2);
-  }
-
-  @media (width < 480px) {
-    .page {
-      padding: var(--space-2);
-    }
   }
 </style>

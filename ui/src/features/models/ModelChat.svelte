@@ -1,87 +1,136 @@
-<!-- @component A short chat with a model, to try it. -->
+<!-- @component Chat with a model. The conversation continues when another model is chosen. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Field from "$design/Field.svelte";
-  import type { ChatMessage } from "$lib/ipc/bindings";
-  import type { Result } from "$lib/state/commands";
+  import Markdown from "$design/Markdown.svelte";
+  import Speech from "$design/Speech.svelte";
+  import { period } from "$lib/format/time";
+  import { chat } from "$lib/state/chat.svelte";
 
   type Props = {
     /** Names of the models that can be reached. */
     models: readonly string[];
     /** Reason why models cannot be used. */
     reason: string | null;
-    onsend: (model: string, messages: ChatMessage[]) => Promise<Result<string>>;
   };
-  const { models, reason, onsend }: Props = $props();
+  const { models, reason }: Props = $props();
 
-  let chosenModel = $state("");
-  let text = $state("");
-  let messages = $state.raw<readonly ChatMessage[]>([]);
-  let fault = $state<string | null>(null);
-  let waiting = $state(false);
+  let log: HTMLElement;
 
-  const model = $derived(models.includes(chosenModel) ? chosenModel : (models[0] ?? ""));
-  const emptyReason = $derived(text.trim() === "" ? "Enter a message." : null);
+  const model = $derived(models.includes(chat.model) ? chat.model : models[0]);
+  const busyReason = $derived(chat.awaited === null ? null : "The model is answering.");
+  const sendReason = $derived.by(() => {
+    if (model === undefined) return "No model is reachable.";
+    return reason ?? busyReason ?? (chat.draft.trim() === "" ? "Enter a message." : null);
+  });
 
-  async function send(event: SubmitEvent) {
+  $effect(() => {
+    void [chat.entries, chat.fault];
+    log.scrollTop = log.scrollHeight;
+  });
+
+  function send(event: Event) {
     event.preventDefault();
-    if (waiting || reason !== null || emptyReason !== null) return;
-    const sentText = text;
-    const conversation = [...messages, { role: "user", content: sentText }];
-    waiting = true;
-    const response = await onsend(model, conversation);
-    waiting = false;
-    fault = response.ok ? null : response.text;
-    if (!response.ok) return;
-    messages = [...conversation, { role: "assistant", content: response.value }];
-    if (text === sentText) text = "";
+    if (sendReason === null && model !== undefined) void chat.send(model);
   }
 </script>
 
-<div class="chat" role="log" aria-label="Chat">
-  {#each messages as { role, content }, index (index)}
-    <p class={role}>{content}</p>
-  {/each}
-  {#if fault !== null}<p role="alert">{fault}</p>{/if}
-</div>
-<form onsubmit={send}>
-  <Field label="Model">
-    {#snippet children({ id })}
-      <select {id} value={model} onchange={(event) => (chosenModel = event.currentTarget.value)}>
-        {#each models as name (name)}<option>{name}</option>{/each}
-      </select>
-    {/snippet}
-  </Field>
-  <Field label="Message">
-    {#snippet children({ id })}
-      <input {id} bind:value={text} autocomplete="off" />
-    {/snippet}
-  </Field>
-  <Button type="submit" reason={reason ?? emptyReason}>{waiting ? "Answering…" : "Send"}</Button>
-</form>
+<section aria-label="Chat">
+  <header>
+    <Field label="Model">
+      {#snippet children({ id })}
+        <select {id} value={model} onchange={(event) => (chat.model = event.currentTarget.value)}>
+          {#each models as name (name)}<option>{name}</option>{/each}
+        </select>
+      {/snippet}
+    </Field>
+    {#if chat.entries.length > 0}
+      <Button reason={busyReason} onclick={() => chat.clear()}>New chat</Button>
+    {/if}
+  </header>
+  <!-- A region that scrolls must be reachable by keyboard. -->
+  <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
+  <div bind:this={log} class="log" role="log" aria-label="Conversation" tabindex="0">
+    {#each chat.entries as entry, index (index)}
+      <Speech
+        speaker={entry.model ?? "You"}
+        seat={entry.model === undefined ? 2 : 0}
+        time={entry.tookMs === undefined ? undefined : period(entry.tookMs)}
+      >
+        <Markdown text={entry.text} />
+      </Speech>
+    {:else}
+      <p class="quiet start">
+        Ask {model ?? "a model"} anything. The conversation stays until you close this window.
+      </p>
+    {/each}
+    {#if chat.awaited !== null}
+      <Speech speaker={chat.awaited} seat={0} verdict={{ label: "Answering…", tone: "moving" }} />
+    {/if}
+    {#if chat.fault !== null}<p class="fault" role="alert">{chat.fault}</p>{/if}
+  </div>
+  <form onsubmit={send}>
+    <textarea
+      aria-label="Message"
+      placeholder="Enter sends, Shift and Enter begin a new line"
+      rows="3"
+      bind:value={chat.draft}
+      onkeydown={(event) => {
+        if (event.key === "Enter" && !event.shiftKey && !event.isComposing) send(event);
+      }}></textarea>
+    <Button type="submit" look="primary" reason={sendReason}>Send</Button>
+  </form>
+</section>
 
 <style>
-  .chat {
+  section {
     display: grid;
-    gap: var(--space-2);
-    max-height: var(--size-tall);
-    overflow: hidden auto;
+    grid-template: auto minmax(0, 1fr) auto / minmax(0, 1fr);
+    height: max(var(--size-tall), 68dvh);
+    border: var(--border-thin) solid var(--color-line);
+    border-radius: var(--radius-card);
+    background: var(--color-surface);
   }
 
-  .chat p {
-    max-width: var(--size-measure);
-    white-space: pre-wrap;
-    overflow-wrap: anywhere;
-  }
-
-  .user {
-    color: var(--color-text-quiet);
-  }
-
+  header,
   form {
-    display: grid;
-    grid-template-columns: minmax(0, 1fr) minmax(0, 3fr) auto;
+    display: flex;
     align-items: end;
+    justify-content: space-between;
     gap: var(--space-2);
+    padding: var(--space-3) var(--space-4);
+  }
+
+  .log {
+    display: flex;
+    flex-direction: column;
+    gap: var(--space-3);
+    padding: var(--space-4);
+    overflow: hidden auto;
+    border-block: var(--border-thin) solid var(--color-line);
+    background: var(--color-sunken);
+  }
+
+  .start {
+    margin: auto;
+    text-align: center;
+  }
+
+  .fault {
+    color: var(--color-text-bad);
+  }
+
+  textarea {
+    flex: 1;
+    min-width: 0;
+    padding: var(--space-2);
+    border: var(--border-thin) solid var(--color-line-control);
+    border-radius: var(--radius-control);
+    background: var(--color-surface);
+    resize: none;
+  }
+
+  textarea::placeholder {
+    color: var(--color-text-quiet);
   }
 </style>

@@ -18,7 +18,7 @@
       <th scope="col">Computer</th>
       <th scope="col">State</th>
       <th scope="col" class="roomy">Server</th>
-      <th scope="col" class="number">Tokens per second</th>
+      <th scope="col" class="number">Tokens/s</th>
     </tr>
   </thead>
   <tbody>

@@ -1,6 +1,6 @@
 // Status and address of models.
 
-import type { ModelRow } from "$lib/ipc/bindings";
+import type { AgentView, ModelRow } from "$lib/ipc/bindings";
 
 import type { Tone } from "./agent";
 
@@ -8,6 +8,37 @@ import type { Tone } from "./agent";
 export function modelsUrl(port = String(globalThis.coveyPort ?? location.port)): string {
   return `http://localhost${port === "" ? "" : `:${port}`}/v1`;
 }
+
+/** Returns `true` for a model server or a hosted API. */
+export function servesModels({ runtime, ports }: Pick<AgentView, "runtime" | "ports">): boolean {
+  const isApi = runtime.kind === "endpoint" && runtime.url !== undefined;
+  return isApi || ports.some(({ protocol }) => protocol === "openai");
+}
+
+/** Address of an API; `localPort` is set for an ordinary server on this computer. */
+export type ApiAddress = { url: string; localPort?: number };
+
+const LOOPBACK_HOSTS = ["localhost", "127.0.0.1", "0.0.0.0"];
+
+/** Completes a typed address with `scheme` and the path `/v1`; undefined if it is invalid. */
+export function parseAddress(text: string, scheme: "http" | "https"): ApiAddress | undefined {
+  // Every member can read the address, so it must not carry a key.
+  if (/[@?#]/u.test(text)) return undefined;
+  try {
+    const { protocol, origin, hostname, port, pathname } = new URL(
+      text.includes("://") ? text.trim() : `${scheme}://${text.trim()}`,
+    );
+    if (protocol !== "http:" && protocol !== "https:") return undefined;
+    const path = pathname.replace(/\/+$/u, "") || "/v1";
+    const isLocal = protocol === "http:" && path === "/v1" && LOOPBACK_HOSTS.includes(hostname);
+    return { url: `${origin}${path}`, ...(isLocal ? { localPort: Number(port || 80) } : {}) };
+  } catch {
+    return undefined;
+  }
+}
+
+/** Returns `true` if only the computer itself reaches `url`. */
+export const isLoopback = (url: string): boolean => LOOPBACK_HOSTS.includes(new URL(url).hostname);
 
 type Load = Pick<ModelRow, "node" | "in_flight" | "is_used_up">;
 

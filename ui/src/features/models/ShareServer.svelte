@@ -1,0 +1,82 @@
+<!-- @component Dialog that shares a model server: one that was found, or one at an address. -->
+<script lang="ts">
+  import Button from "$design/Button.svelte";
+  import Modal from "$design/Modal.svelte";
+  import TextField from "$design/TextField.svelte";
+  import { parseAddress } from "$lib/format/model";
+  import { operatorReason } from "$lib/state/actions";
+  import { models } from "$lib/state/models.svelte";
+  import { freeAgentName } from "$lib/state/names";
+
+  import ModelOffers from "./ModelOffers.svelte";
+
+  type Props = { onclose: () => void };
+  const { onclose }: Props = $props();
+
+  let text = $state("");
+  let name = $state(freeAgentName("models"));
+  let fault = $state<string | null>(null);
+  let busy = $state(false);
+
+  const offers = $derived(models.catalog?.offers);
+  const address = $derived(parseAddress(text, "http"));
+  const reason = $derived.by(() => {
+    if (address === undefined) return "Enter the address of the server.";
+    if (name.trim() === "") return "Enter a name.";
+    return busy ? "In progress." : operatorReason();
+  });
+
+  async function share(event: SubmitEvent) {
+    event.preventDefault();
+    if (reason !== null || address === undefined) return;
+    busy = true;
+    fault = await models.shareAt(name.trim(), address);
+    busy = false;
+    if (fault === null) onclose();
+  }
+</script>
+
+<Modal title="Share a model server" {onclose}>
+  <form id="share-server" onsubmit={share}>
+    <h3>On this computer</h3>
+    {#if offers === undefined}
+      <p class="quiet" role="status">{models.fault ?? "Searching…"}</p>
+    {:else if offers.length === 0}
+      <p class="quiet">
+        No new server was found. Ollama, LM Studio, llama.cpp and vLLM appear here once they run.
+      </p>
+    {:else}
+      <ModelOffers
+        {offers}
+        reason={operatorReason()}
+        onshare={async (offer) => {
+          if (await models.share(offer)) onclose();
+        }}
+      />
+    {/if}
+    <h3>Or by address</h3>
+    <TextField
+      label="Address"
+      placeholder="localhost:5001"
+      hint="A server on this computer or in your network that is compatible with OpenAI."
+      bind:value={text}
+    />
+    <TextField label="Name" bind:value={name} />
+    {#if fault !== null}<p class="fault" role="alert">{fault}</p>{/if}
+  </form>
+  {#snippet footer()}
+    <Button onclick={onclose}>Cancel</Button>
+    <Button type="submit" form="share-server" look="primary" {reason}>Share server</Button>
+  {/snippet}
+</Modal>
+
+<style>
+  form {
+    display: grid;
+    gap: var(--space-3);
+  }
+
+  .fault {
+    color: var(--color-text-bad);
+  }
+</style>
