@@ -158,7 +158,7 @@ commands! {
     "task.cancel" task::cancel: CancelTasks => TasksCancelled,
         Worker T0 "Cancel tasks" "Cancel open tasks." ["abort", "stop", "job"] Caller;
     "job.run" job::run: RunJobs => TasksSubmitted,
-        Operator T0 "Run a command" "Run commands, each once on the least busy computer."
+        Operator T0 "Run a job" "Run commands, each once on the least busy computer."
         ["job", "execute", "batch", "remote", "ssh"];
     "job.get" job::get: GetJob => JobView,
         Observer T0 "Show a job" "Show a command that a computer runs, and its result."
@@ -201,12 +201,12 @@ commands! {
         Observer T0 "Confirm the code" "Confirm that the computer that invites this one shows the \
         same code." ["compare", "pair", "digits", "match"];
     "pairing.accept" pairing::accept: Accept => (),
-        Admin T0 "Accept a node" "Accept a join request; by default the second node becomes an \
+        Admin T0 "Accept a computer" "Accept a join request; by default the second node becomes an \
         admin, and others operators." ["admit", "pair", "allow"];
     "pairing.refuse" pairing::refuse: Refuse => (),
-        Admin T0 "Decline a node" "Decline a join request." ["deny", "ignore", "reject"];
+        Admin T0 "Decline a computer" "Decline a join request." ["deny", "ignore", "reject"];
     "lobby.dial" pairing::dial: Dial => Dialled,
-        Observer T0 "Find a node by its address" "Contact the node at an address."
+        Observer T0 "Find a computer by its address" "Contact the node at an address."
         ["connect", "ip", "address"];
     "invite.create" pairing::invite: Invite => InviteCreated,
         Admin T0 "Create an invite" "Create a link that admits one node, once, for a short time."
@@ -233,7 +233,7 @@ commands! {
         lacks, and list conflicts." ["restore", "import", "merge", "conflict"];
 
     "member.revoke" node::revoke: RevokeMember => (),
-        Admin T2 "Remove a node" "Remove a node from the cluster for good."
+        Admin T2 "Remove a member" "Remove a node from the cluster for good."
         ["evict", "ban", "kick", "remove"];
     "member.role" node::set_role: SetRole => (),
         Admin T1 "Change the role of a member" "Change the permissions of a member."
@@ -251,9 +251,10 @@ commands! {
         Operator T0 "Read a node's log" "Read or search the newest log lines of a node."
         ["output", "stderr", "search", "debug"];
     "node.rename" node::rename: RenameNode => (),
-        Observer T0 "Rename this node" "Change the name of this node." ["name"];
+        Observer T0 "Rename this computer" "Change the name of this node." ["name"];
     "node.label" node::label: LabelNode => (),
-        Observer T0 "Label this node" "Replace the labels of this node, which agents can require."
+        Observer T0 "Label this computer" "Replace the labels of this node, which agents can \
+        require."
         ["tag", "constraint"];
     "node.programs" node::programs: SetPrograms => (),
         Observer T1 "Allow agents from other computers" "Choose between agents of this node's user \
@@ -265,15 +266,16 @@ commands! {
         Observer T1 "Mark this network as home" "Name the current network as a home of this \
         computer, or forget it." ["away", "trust", "router", "wifi"];
     "node.stop" node::stop: StopNode => (),
-        Observer T1 "Stop this node" "Stop this node gracefully; its agents move."
+        Observer T1 "Stop Covey here" "Stop this node gracefully; its agents move."
         ["quit", "shutdown", "exit"];
 
     "node.cordon" scheduling::cordon: CordonNode => (),
-        Operator T1 "Cordon a node" "Exclude a node from new placements, or include it again."
-        ["schedule", "maintenance", "uncordon"];
+        Operator T1 "Close a computer to new agents" "Exclude a node from new placements, or \
+        include it again."
+        ["schedule", "maintenance", "cordon", "uncordon"];
     "node.drain" scheduling::drain: DrainNode => (),
-        Operator T1 "Drain a node" "Move all agents off a node before a deadline."
-        ["evacuate", "maintenance", "empty"];
+        Operator T1 "Move all agents off a computer" "Move all agents off a node before a deadline."
+        ["drain", "evacuate", "maintenance", "empty"];
     "node.wake" node::wake: WakeNode => (),
         Operator T0 "Wake a computer" "Send a wake-up signal to a computer that sleeps or is off."
         ["lan", "magic packet", "sleep", "start", "boot", "power"];
@@ -428,7 +430,7 @@ commands! {
         Operator T1 "Cancel a session" "Cancel a session without a result, and notify waiting \
         callers." ["abort", "stop", "end"];
     "session.assess" session::assess: AssessParticipant => (),
-        Operator T0 "Assess a participant" "Rate an agent after a session; the rating determines \
+        Operator T0 "Rate a participant" "Rate an agent after a session; the rating determines \
         its later weights." ["feedback", "rate", "weight", "expertise"];
     "session.records" session::records: ListParticipantRecords => Vec<ParticipantRecordView>,
         Observer T0 "List participants" "List how often each agent answered in time, agreed with \
@@ -444,7 +446,8 @@ commands! {
         Operator T1 "Change settings" "Set or unset settings for all nodes or for one, without a \
         restart." ["configure", "set", "unset", "tune"];
     "setting.override" setting::override_settings: OverrideSettings => (),
-        Observer T0 "Change settings of this node" "Change settings of this node until it stops."
+        Observer T0 "Change settings of this computer" "Change settings of this node until it \
+        stops."
         ["runtime", "try", "temporary"];
     "setting.history" setting::versions: ListSettingVersions => Vec<SettingsVersionView>,
         Observer T0 "Show the history of the settings" "List changes with author and time."
@@ -500,7 +503,7 @@ commands! {
         ["integrity", "verify", "corruption"];
 
     "auction.create" market::create: CreateAuction => AuctionOpened,
-        Worker T0 "Open an auction" "Sell a lot by auction."
+        Worker T0 "Start an auction" "Sell a lot by auction."
         ["sell", "new", "english", "dutch", "vickrey", "sealed", "market"] Caller;
     "auction.bid" market::bid: BidInAuction => BidTaken,
         Worker T0 "Bid" "Place an open bid; the credits of the leading bid are held."

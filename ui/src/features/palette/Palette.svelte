@@ -92,7 +92,7 @@
       aria-expanded="true"
       aria-controls="palette-list"
       aria-activedescendant={selectedEntry ? `palette-${selectedEntry.id}` : undefined}
-      placeholder="Search   > actions   @ nodes   # agents   % settings"
+      placeholder="Search   > actions   @ computers   # agents   % settings"
       autocomplete="off"
       spellcheck="false"
     />
@@ -120,7 +120,7 @@
         </div>
       {:else}
         <p class="none">
-          No results for “{query}”. Try an agent, a node, or an action such as “start”.
+          No results for “{query}”. Try an agent, a computer, or an action such as “start”.
         </p>
       {/each}
     </div>

@@ -1,6 +1,7 @@
+// @vitest-environment happy-dom
 import { expect, test } from "vitest";
 
-import type { PaletteEntry } from "$lib/state/palette";
+import { type PaletteEntry, paletteEntries } from "$lib/state/palette";
 import type { Verb } from "$lib/state/verbs";
 
 import { search } from "./entries";
@@ -57,4 +58,33 @@ test("verb finds the objects that it acts on, with the consequence and the comma
     effect: "Stops planner-3.",
     line: "covey stop planner-3",
   });
+});
+
+test("verb with a destination finds the agent and the computer", () => {
+  const run = () => undefined;
+  const move: Verb = {
+    ...{ ...stop, id: "agent.move", label: "Move", keywords: ["move"] },
+    actTo: (name, node) => ({ effect: `${name} runs on ${node}.`, run }),
+  };
+  const entries = [
+    entry("hello", { kind: "agent" }),
+    entry("attic", { kind: "node", object: "00a2" }),
+    entry("studio", { kind: "node" }),
+  ];
+
+  expect(search("move hel to att", entries, [move])).toMatchObject([
+    { title: "Move hello to attic", effect: "hello runs on 00a2.", line: "covey move hello attic" },
+  ]);
+  expect(search("move hello to", entries, [move])).toHaveLength(2);
+});
+
+test.each([
+  ["secret", "secret.set"],
+  ["import compose", "form.import"],
+  ["run job", "job.run"],
+  ["add schedule", "schedule.add"],
+  ["hosted", "form.hosted"],
+  ["share ollama", "form.share"],
+])("%s finds %s first", (query, id) => {
+  expect(search(query, paletteEntries(), [])[0]?.id).toBe(id);
 });

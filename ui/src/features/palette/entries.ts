@@ -57,10 +57,30 @@ function objectActions(
   return verbs
     .filter(({ keywords }) => keywords.includes(firstWord))
     .flatMap((verb) => {
-      const objects = entries.filter(({ kind }) => kind === verb.on);
-      return rankItems(otherWords.join(" "), objects, searchTexts)
-        .slice(0, MAX_OBJECTS_PER_VERB)
-        .map((object) => objectAction(object, verb));
+      const find = (kind: Verb["on"], words: readonly string[]) =>
+        rankItems(
+          words.join(" "),
+          entries.filter((entry) => entry.kind === kind),
+          searchTexts,
+        ).slice(0, MAX_OBJECTS_PER_VERB);
+      const { actTo } = verb;
+      const toIndex = otherWords.indexOf("to", 1);
+      if (actTo === undefined || toIndex < 0) {
+        return find(verb.on, otherWords).map((object) => objectAction(object, verb));
+      }
+      const targets = find("node", otherWords.slice(toIndex + 1));
+      return find(verb.on, otherWords.slice(0, toIndex)).flatMap((object) =>
+        targets.map((target): PaletteEntry => ({
+          id: `${verb.id}-${object.id}-${target.id}`,
+          kind: "action",
+          title: `${verb.label} ${object.title} to ${target.title}`,
+          note: object.note,
+          // Both names have matched already, so the entry must match the text as it was typed.
+          keywords: text,
+          line: commandLineOf(verb.id, object.title, target.title),
+          ...actTo(object.object ?? object.title, target.object ?? target.title),
+        })),
+      );
     });
 }
 

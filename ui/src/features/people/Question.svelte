@@ -3,9 +3,12 @@
   Question to people: text, asker, default outcome, and the answers as buttons or a form.
 -->
 <script lang="ts">
+  import CircleQuestionMark from "@lucide/svelte/icons/circle-question-mark";
+
   import Button from "$design/Button.svelte";
-  import { formatAnswer, askerOf, describeDefault } from "$lib/format/question";
-  import { formatDateTime, span } from "$lib/format/time";
+  import { formatAnswer, askerOf, describeDeadline } from "$lib/format/question";
+  import { toTitle } from "$lib/format/text";
+  import { formatDateTime } from "$lib/format/time";
   import type { QuestionView } from "$lib/ipc/bindings";
 
   import QuestionForm from "./QuestionForm.svelte";
@@ -31,65 +34,71 @@
   const disabledReason = $derived(busy ? "In progress." : reason);
 </script>
 
-{#snippet choice(value: unknown, label: string, isPrimary: boolean)}
-  <Button
-    look={isPrimary ? "primary" : "plain"}
-    reason={disabledReason}
-    onclick={() => answer(value)}
-  >
-    {label}
+{#snippet choice(value: unknown)}
+  <Button reason={disabledReason} onclick={() => answer(value)}>
+    {typeof value === "boolean" ? toTitle(formatAnswer(value)) : formatAnswer(value)}
   </Button>
 {/snippet}
 
 <section aria-labelledby={id}>
-  <h2 {id}>{question.text}</h2>
-  <p class="soft">
-    {askerOf(question, nodeName)} waits for an answer; the first one counts.
-    <span title={formatDateTime(question.deadline)}>
-      In {span(question.deadline - now)}: {describeDefault(question)}.
-    </span>
-  </p>
+  <CircleQuestionMark aria-hidden="true" />
+  <div class="words">
+    <h2 {id}>{question.text}</h2>
+    <p class="quiet" title={formatDateTime(question.deadline)}>
+      Asked by {askerOf(question, nodeName)}. {describeDeadline(question, now)}
+    </p>
+  </div>
   {#if question.form === "approval"}
-    <div class="answers">
-      {@render choice(true, "Approve", true)}
-      {@render choice(false, "Reject", false)}
-    </div>
+    <div class="answers">{@render choice(false)}{@render choice(true)}</div>
   {:else if "choice" in question.form}
     <div class="answers">
-      {#each question.form.choice.options as option (option)}
-        {@render choice(option, formatAnswer(option), false)}
-      {/each}
+      {#each question.form.choice.options as option (option)}{@render choice(option)}{/each}
     </div>
   {:else}
-    <QuestionForm schema={question.form.fields.schema} reason={disabledReason} onanswer={answer} />
+    <div class="form">
+      <QuestionForm
+        schema={question.form.fields.schema}
+        reason={disabledReason}
+        onanswer={answer}
+      />
+    </div>
   {/if}
 </section>
 
 <style>
   section {
-    display: grid;
+    display: flex;
+    flex-wrap: wrap;
+    align-items: center;
     gap: var(--space-2);
-    padding: var(--space-3) var(--space-4);
-    border: var(--border-thin) solid var(--color-accent);
-    border-left-width: var(--space-1);
+    padding: var(--space-2) var(--space-4);
+    border: var(--border-thin) solid var(--color-line);
     border-radius: var(--radius-card);
-    background: var(--color-soft-active);
+    background: var(--color-surface);
   }
 
-  h2 {
-    font-size: var(--text-lead);
-    font-weight: var(--weight-medium);
-    line-height: var(--line-lead);
+  section > :global(svg) {
+    width: var(--size-icon);
+    height: var(--size-icon);
+    color: var(--color-accent);
+  }
+
+  .words {
+    display: flex;
+    flex: 1 1 var(--size-card);
+    flex-wrap: wrap;
+    gap: 0 var(--space-2);
     overflow-wrap: anywhere;
-  }
-
-  .soft {
-    color: var(--color-text-soft);
   }
 
   .answers {
     display: flex;
     flex-wrap: wrap;
     gap: var(--space-2);
+    margin-left: auto;
+  }
+
+  .form {
+    flex-basis: 100%;
   }
 </style>

@@ -18,12 +18,12 @@ export const VERDICT_ORDER = Object.keys(VERDICTS) as Verdict[];
 
 export const SOURCES = {
   mdns: { label: "Multicast", what: "Announcements on the local network" },
-  same_machine: { label: "This computer", what: "Other nodes on this computer" },
+  same_machine: { label: "This computer", what: "Other copies of Covey on this computer" },
   address_book: { label: "Address book", what: "Known addresses of members" },
-  address: { label: "Address", what: "Set under peers in covey.toml" },
+  address: { label: "Address", what: "Listed in covey.toml" },
   dns: { label: "DNS name", what: "Set under dns in covey.toml, resolved every 30 s" },
   routing: { label: "Members", what: "Addresses shared by members" },
-  join_key: { label: "Join key", what: "Admits nodes with the same key" },
+  join_key: { label: "Join key", what: "Admits computers with the same key" },
 } as const satisfies Record<SourceKind, { label: string; what: string }>;
 
 export const SOURCE_STATES = {
@@ -31,7 +31,7 @@ export const SOURCE_STATES = {
   found: { label: "Found", tone: "ok" },
   searching: { label: "Searching", tone: "moving" },
   none_found: { label: "None found", tone: "idle" },
-  only_self: { label: "This node", tone: "idle" },
+  only_self: { label: "Only itself", tone: "idle" },
   off: { label: "Off", tone: "idle" },
 } as const satisfies Record<SourceState, { label: string; tone: Tone }>;
 
@@ -42,7 +42,7 @@ export function isCommand(text: string): boolean {
 
 /** Summarizes the result of a discovery method. */
 export function sourceNote(source: SourceReport): string {
-  const foundText = source.found > 0 ? pluralize(source.found, "node") : "";
+  const foundText = source.found > 0 ? pluralize(source.found, "computer") : "";
   const triedText = source.tried_ms_ago === null ? "" : `tried ${span(source.tried_ms_ago)} ago`;
   return [foundText, triedText].filter((part) => part !== "").join(" · ");
 }

@@ -27,7 +27,7 @@ export const METRICS = {
   latency_p99: { label: "Latency p99", unit: "milliseconds" },
   agent_cpu: { label: "CPU", unit: "percent" },
   agent_memory: { label: "Memory", unit: "bytes" },
-  agent_mailbox: { label: "Mailbox", unit: "count" },
+  agent_mailbox: { label: "Waiting messages", unit: "count" },
   agent_messages: { label: "Messages", unit: "per_second" },
   agent_errors: { label: "Errors", unit: "per_second" },
   agent_restarts: { label: "Crashes", unit: "count" },

@@ -31,7 +31,7 @@ export const DISK_STATES = {
   filling: {
     label: "Restoring",
     tone: "moving",
-    now: "Other nodes send the data. This takes about a minute.",
+    now: "Other computers send the data. This takes about a minute.",
   },
   full: {
     label: "Disk full",
@@ -41,7 +41,7 @@ export const DISK_STATES = {
   read_only: {
     label: "Read-only",
     tone: "bad",
-    now: "Remount the disk as writable. Until then the node rejects changes.",
+    now: "Remount the disk as writable. Until then this computer rejects changes.",
   },
   failing: {
     label: "Disk error",
@@ -65,10 +65,10 @@ export function schedulingStatus({ leaving, drain }: SchedulingView): {
 } {
   if (drain !== null) {
     return drain.remaining > 0
-      ? { label: "Draining", tone: "moving" }
-      : { label: "Drained", tone: "idle" };
+      ? { label: "Emptying", tone: "moving" }
+      : { label: "Emptied", tone: "idle" };
   }
-  return leaving ? { label: "Leaving", tone: "moving" } : { label: "Cordoned", tone: "idle" };
+  return leaving ? { label: "Leaving", tone: "moving" } : { label: "No new agents", tone: "idle" };
 }
 
 /** Returns the most important status of a node: liveness, then disk, then scheduling. */

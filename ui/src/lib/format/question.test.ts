@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 
-import { fieldsOf, formAnswer } from "./question";
+import { describeDeadline, fieldsOf, formAnswer } from "./question";
 
 test("form converts numbers and switches, and waits for required fields", () => {
   const fields = fieldsOf(
@@ -20,6 +20,15 @@ test("form converts numbers and switches, and waits for required fields", () => 
     port: 80,
     tls: false,
   });
+});
+
+test("deadline names the default answer, if there is one", () => {
+  const deadline = 38 * 60_000;
+
+  expect(describeDeadline({ default: false, deadline }, 0)).toBe(
+    "Without an answer in 38 min: no.",
+  );
+  expect(describeDeadline({ default: null, deadline }, 0)).toBe("Expires in 38 min.");
 });
 
 test("option is offered once", () => {

@@ -3,6 +3,7 @@
 import type { QuestionView } from "$lib/ipc/bindings";
 
 import { toTitle } from "./text";
+import { span } from "./time";
 
 /** Field of a form. */
 export type QuestionField = {
@@ -55,16 +56,22 @@ export function formAnswer(
 /** Formats an answer. */
 export function formatAnswer(answer: unknown): string {
   if (typeof answer === "string") return answer;
-  if (typeof answer === "boolean") return answer ? "approved" : "rejected";
+  if (typeof answer === "boolean") return answer ? "yes" : "no";
   return JSON.stringify(answer);
 }
 
 /** Asker of a question. */
 export function askerOf({ agent, by }: QuestionView, nodeName: (id: string) => string): string {
-  return agent ?? `A program on ${nodeName(by)}`;
+  return agent ?? `a program on ${nodeName(by)}`;
 }
 
-/** Describes what happens at the deadline without an answer. */
-export function describeDefault({ default: answer }: QuestionView): string {
-  return answer === null ? "no answer" : formatAnswer(answer);
+/** Describes the deadline, with the answer that applies after it. */
+export function describeDeadline(
+  { default: answer, deadline }: Pick<QuestionView, "default" | "deadline">,
+  now: number,
+): string {
+  const left = span(deadline - now);
+  return answer === null
+    ? `Expires in ${left}.`
+    : `Without an answer in ${left}: ${formatAnswer(answer)}.`;
 }

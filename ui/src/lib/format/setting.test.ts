@@ -14,7 +14,7 @@ describe("formatting of settings", () => {
   it("describes an edit and its scope", () => {
     expect(describeEdit({ old: null, new: "1m" })).toBe("not set → 1m");
     expect(describeEdit({ old: "1m", new: null })).toBe("1m → not set");
-    expect(formatTarget("cluster", (id) => id)).toBe("for all nodes");
+    expect(formatTarget("cluster", (id) => id)).toBe("for all computers");
     expect(formatTarget({ node: "a" }, () => "otter")).toBe("for otter");
   });
 

@@ -13,8 +13,8 @@ export const LAYERS = {
   default: "Default",
   file: "Config file",
   cluster: "Cluster",
-  node: "This node",
-  runtime: "This node, until restart",
+  node: "This computer",
+  runtime: "This computer, until restart",
 } as const satisfies Record<SettingLayer, string>;
 
 /** Scope of a change. */
@@ -47,7 +47,7 @@ export function kindHint(kind: SettingKindView): string {
 }
 
 export function formatTarget(target: SettingTarget, nodeName: (id: string) => string): string {
-  return target === "cluster" ? "for all nodes" : `for ${nodeName(target.node)}`;
+  return target === "cluster" ? "for all computers" : `for ${nodeName(target.node)}`;
 }
 
 export function describeChangeKind(changeKind: SettingsChangeKind): string {

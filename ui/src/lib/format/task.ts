@@ -14,10 +14,10 @@ export const TASK_STATUSES = {
 } as const satisfies Record<TaskPhase, { tone: Tone; label: string }>;
 
 export const STUCK_LABELS = {
-  no_suitable_agent: "No running agent has these capabilities.",
-  all_overloaded: "All agents with these capabilities are busy.",
-  no_bids: "No bids yet: agents are being tested, or their nodes accept no work.",
-  too_expensive: "All agents with these capabilities cost more than the budget.",
+  no_suitable_agent: "No running agent offers this kind of work.",
+  all_overloaded: "All suitable agents are busy.",
+  no_bids: "No bids yet: agents are being tested, or their computers accept no work.",
+  too_expensive: "All suitable agents cost more than the budget.",
 } as const satisfies Record<Stuck, string>;
 
 /** Formats the price of a task with its maximum; empty for an unpaid task. */

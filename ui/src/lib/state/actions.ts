@@ -72,6 +72,21 @@ function commandAction(
   };
 }
 
+/** Builds the action that opens a form without a command of its own. */
+const openForm = (
+  page: "jobs" | "models",
+  intent: string,
+  title: string,
+  keywords: string,
+): Action => ({
+  id: `form.${intent}`,
+  title,
+  group: page === "jobs" ? "Jobs" : "Models",
+  keywords,
+  reason: operatorReason,
+  run: () => go({ page, query: { do: intent } }),
+});
+
 /** Returns a handler that opens the membership view at the section that `intent` names. */
 const openMembership = (intent: string) => () => {
   go({ page: "computers", query: { view: "membership", do: intent } });
@@ -131,7 +146,7 @@ export const ACTIONS: readonly Action[] = [
   goTo("agents", "Agents", "g a", "programs services"),
   goTo("computers", "Computers", "g c", "nodes machines members cluster map"),
   goTo("sessions", "Sessions", "g s", "votes negotiation allocation protocols"),
-  goTo("models", "Models", "g m", "ai llm chat ollama openai tokens"),
+  goTo("models", "Models", "g m", "ai llm chat ollama openai tokens mcp tools"),
   goTo("auctions", "Auctions", "g u", "market credits ledger bids money budgets"),
   goTo(
     "load",
@@ -155,6 +170,17 @@ export const ACTIONS: readonly Action[] = [
     run: () => go({ page: "settings", query: { tab: "developer" } }),
   },
   commandAction("agent.start", { group: "Agents", keys: "n", run: () => openSheet("create") }),
+  {
+    id: "form.import",
+    title: "Import a compose, Procfile or MCP file",
+    group: "Agents",
+    keywords: "add docker yaml containers",
+    reason: operatorReason,
+    run: () => openSheet("create"),
+  },
+  openForm("jobs", "map", "Process many files", "map batch convert parallel jobs"),
+  openForm("models", "share", "Share a model server", "add ollama lm studio llama.cpp vllm"),
+  openForm("models", "hosted", "Add a hosted API", "model openai openrouter gemini provider key"),
   {
     id: "agents.failed",
     title: "Show failed agents",

@@ -184,7 +184,7 @@ export const setLogLevel = (
   previous: string | null,
 ): Promise<boolean> =>
   runCommand(
-    level === null ? `${name} logs like all nodes` : `${name} logs from level ${level} on`,
+    level === null ? `${name} logs like all computers` : `${name} logs from level ${level} on`,
     "setting.change",
     { changes: [changeFor("log.level", { node: id }, level)], queue: false },
     () => setLogLevel({ id, name }, previous, level),
@@ -236,11 +236,11 @@ export function renameNode(name: string): Promise<boolean> {
   return runCommand(`Renamed to ${name}`, "node.rename", { name }, () => renameNode(previous));
 }
 export const cordonNode = (node: string, on: boolean, name: string): Promise<boolean> =>
-  runCommand(on ? `${name} cordoned` : `${name} uncordoned`, "node.cordon", { node, on }, () =>
+  runCommand(on ? `${name} is closed` : `${name} reopened`, "node.cordon", { node, on }, () =>
     cordonNode(node, !on, name),
   );
 export const drainNode = (node: string, deadline_ms: number, name: string) =>
-  runCommand(`Draining ${name}…`, "node.drain", { node, deadline_ms });
+  runCommand(`Emptying ${name}…`, "node.drain", { node, deadline_ms });
 export const wakeNode = (node: string, name: string) =>
   runCommand(`Wake-up signal sent to ${name}`, "node.wake", { node });
 export function labelNode(labels: Record<string, string>): Promise<boolean> {

@@ -8,6 +8,8 @@ import type { Page } from "./address";
 export type Group =
   | "Go to"
   | "Agents"
+  | "Jobs"
+  | "Models"
   | "Cluster"
   | "Sessions"
   | "Auctions"
@@ -73,7 +75,16 @@ export const OFFERS: readonly Offer[] = [
     ],
   },
   { group: "Agents", page: "agents", query: { show: "import" }, commands: ["data.import"] },
-  { group: "Agents", page: "models", commands: ["model.chat"] },
+  { group: "Models", page: "models", commands: ["model.chat"] },
+  {
+    group: "Agents",
+    page: "settings",
+    query: { tab: "secrets" },
+    commands: ["secret.set", "secret.remove"],
+  },
+  { group: "Jobs", page: "jobs", query: { do: "run" }, commands: ["job.run"] },
+  { group: "Jobs", page: "jobs", query: { do: "schedule" }, commands: ["schedule.add"] },
+  { group: "Jobs", page: "jobs", query: { do: "workflow" }, commands: ["workflow.start"] },
   {
     group: "Sessions",
     page: "sessions",

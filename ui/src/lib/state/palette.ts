@@ -2,6 +2,7 @@
 
 import { statusOf, STATUSES } from "$lib/format/agent";
 import { nodeStatus } from "$lib/format/node";
+import { sessionTitle } from "$lib/format/session";
 import { actionLine } from "$lib/format/shell";
 
 import { ACTIONS, keyedActions, perform } from "./actions";
@@ -14,7 +15,7 @@ import { VERBS } from "./verbs";
 
 export type PaletteEntry = {
   id: string;
-  kind: "action" | "node" | "agent" | "setting" | "session" | "auction";
+  kind: "action" | "node" | "agent" | "setting" | "session" | "auction" | "schedule" | "secret";
   title: string;
   note: string;
   keywords: string;
@@ -43,7 +44,7 @@ const withCommandLine = (id: string): { line?: string } => {
 const verbEntries = VERBS.map(({ id, label, keywords, on }): PaletteEntry => ({
   id,
   kind: "action",
-  title: `${label} ${on === "agent" ? "an agent" : "a node"}…`,
+  title: `${label} ${on === "agent" ? "an agent" : "a computer"}…`,
   note: on === "agent" ? "Agents" : "Cluster",
   keywords: keywords.join(" "),
   ...withCommandLine(id),
@@ -73,7 +74,7 @@ export function paletteEntries(): PaletteEntry[] {
     id: `node-${node.id}`,
     kind: "node",
     title: node.name,
-    note: `Node, ${nodeStatus(node).label.toLowerCase()}`,
+    note: `Computer, ${nodeStatus(node).label.toLowerCase()}`,
     keywords: node.id,
     object: node.id,
     run: () => go({ page: "computers", id: node.id }),
@@ -103,13 +104,15 @@ export function paletteEntries(): PaletteEntry[] {
   return [...actions, ...verbEntries, ...pinEntries, ...nodes, ...agents];
 }
 
-/** Loads the entries that have no live topic: settings, sessions and auctions. */
+/** Loads the entries that have no live topic: settings, sessions, auctions, schedules and secrets. */
 export async function readEntries(): Promise<PaletteEntry[]> {
   if (link().kind !== "live") return [];
-  const [settings, sessions, auctions] = await Promise.all([
+  const [settings, sessions, auctions, schedules, secrets] = await Promise.all([
     readSettings(),
     tryCommand("session.list", {}),
     tryCommand("auction.list", { stale: true }),
+    tryCommand("schedule.list", {}),
+    tryCommand("secret.list", {}),
   ]);
   const entry = (
     kind: PaletteEntry["kind"],
@@ -125,14 +128,24 @@ export async function readEntries(): Promise<PaletteEntry[]> {
         go({ page: "settings", query: { tab: "cluster", q: key } }),
       ),
     ),
-    ...(sessions.ok ? sessions.value : []).map(({ id, protocol, subject }) =>
-      entry("session", String(id), subject, `Session ${id}`, protocol, () =>
-        go({ page: "sessions", id: String(id) }),
+    ...(sessions.ok ? sessions.value : []).map((row) =>
+      entry("session", String(row.id), sessionTitle(row), "Session", row.protocol, () =>
+        go({ page: "sessions", id: String(row.id) }),
       ),
     ),
     ...(auctions.ok ? auctions.value : []).map(({ auction, kind, lot }) =>
-      entry("auction", String(auction), lot, `Auction ${auction}`, kind, () =>
+      entry("auction", String(auction), lot, "Auction", kind, () =>
         go({ page: "auctions", id: String(auction) }),
+      ),
+    ),
+    ...(schedules.ok ? schedules.value : []).map(({ name }) =>
+      entry("schedule", name, name, "Schedule", "schedule", () =>
+        go({ page: "jobs", query: { schedule: name } }),
+      ),
+    ),
+    ...(secrets.ok ? secrets.value : []).map(({ name }) =>
+      entry("secret", name, name, "Secret", "secret", () =>
+        go({ page: "settings", query: { tab: "secrets", secret: name } }),
       ),
     ),
   ];

@@ -21,6 +21,11 @@ test("widely scattered letters do not match", () => {
   expect(rankTitles("abc", ["a very long text before c"])).toEqual([]);
 });
 
+test("scattered letters begin at a word, and words match with gaps between them", () => {
+  expect(rankTitles("secret", ["Issue credits", "Set a secret"])).toEqual(["Set a secret"]);
+  expect(rankTitles("run job", ["Run the doctor", "Run a job"])).toEqual(["Run a job"]);
+});
+
 test("keywords match where the title does not", () => {
   const matches = rankItems(
     "deploy",

@@ -1,4 +1,7 @@
-// Ranks a text against a query: exact match, prefix, word prefixes, or scattered letters.
+// Ranks a text against a query: exact match, prefix, word prefixes, all words, or scattered letters.
+
+/** Best score of scattered letters, which count only in a title. */
+const SCATTERED = 300;
 
 /** Returns a score, higher for a better match; undefined if `text` does not match. */
 export function rank(query: string, text: string): number | undefined {
@@ -8,12 +11,13 @@ export function rank(query: string, text: string): number | undefined {
   if (haystack === needle) return 1_000;
   if (haystack.startsWith(needle)) return 900 - Math.min(100, haystack.length);
   const firstIndex = haystack.indexOf(needle);
-  for (let at = firstIndex; at >= 0; at = haystack.indexOf(needle, at + 1)) {
-    if (!/[a-z0-9]/.test(haystack.charAt(at - 1))) return 700 - Math.min(100, at);
-  }
+  const wordIndex = findWord(needle, haystack);
+  if (wordIndex >= 0) return 700 - Math.min(100, wordIndex);
   if (firstIndex >= 0) return 500 - Math.min(100, firstIndex);
+  if (needle.includes(" ") && needle.split(/\s+/).every((word) => findWord(word, haystack) >= 0))
+    return 400;
   const gapCount = countGaps(needle.replaceAll(/\s+/g, ""), haystack);
-  return gapCount === undefined ? undefined : Math.max(1, 300 - gapCount);
+  return gapCount === undefined ? undefined : Math.max(1, SCATTERED - gapCount);
 }
 
 /** Returns the items that match `query`, best first. The sort is stable. */
@@ -25,22 +29,34 @@ export function rankItems<Item>(
   return items
     .flatMap((item) => {
       const [title, keywords] = texts(item);
-      const score = Math.max(rank(query, title) ?? -1, (rank(query, keywords) ?? -1) - 150);
+      // The words of a query may be divided between the title and the keywords.
+      const keywordScore = keywords === "" ? 0 : (rank(query, `${keywords} ${title}`) ?? 0);
+      const score = Math.max(
+        rank(query, title) ?? -1,
+        keywordScore > SCATTERED ? keywordScore - 150 : -1,
+      );
       return score < 0 ? [] : [{ item, score }];
     })
     .sort((a, b) => b.score - a.score)
     .map(({ item }) => item);
 }
 
+/** Returns the position of the first word of `haystack` that begins with `needle`, or -1. */
+function findWord(needle: string, haystack: string): number {
+  let at = haystack.indexOf(needle);
+  while (at > 0 && /[a-z0-9]/.test(haystack.charAt(at - 1))) at = haystack.indexOf(needle, at + 1);
+  return at;
+}
+
 /**
  * Counts the characters of `haystack` that are skipped between the letters of `needle`. Returns
- * undefined if the letters do not occur in order, or lie too far apart.
+ * undefined unless the letters begin at a word, occur in order, and lie close together.
  */
 function countGaps(needle: string, haystack: string): number | undefined {
   let at = -1;
   let gaps = 0;
   for (const letter of needle) {
-    const next = haystack.indexOf(letter, at + 1);
+    const next = at < 0 ? findWord(letter, haystack) : haystack.indexOf(letter, at + 1);
     if (next < 0) return undefined;
     if (at >= 0) gaps += next - at - 1;
     at = next;

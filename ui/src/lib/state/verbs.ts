@@ -1,13 +1,21 @@
 // Actions on one agent or one node, such as "Stop greeter".
 
-import { isIdle, restartEffect, stopEffect } from "$lib/format/agent";
+import { isIdle, pinSentence, restartEffect, stopEffect } from "$lib/format/agent";
 import { canWake, cordonEffect } from "$lib/format/node";
 import { pluralize } from "$lib/format/number";
 import type { CommandLineId } from "$lib/format/shell";
 
 import { operatorReason } from "./actions";
 import { cluster } from "./cluster.svelte";
-import { cordonNode, drainNode, restartAgent, resumeAgent, stopAgent, wakeNode } from "./commands";
+import {
+  cordonNode,
+  drainNode,
+  moveAgent,
+  restartAgent,
+  resumeAgent,
+  stopAgent,
+  wakeNode,
+} from "./commands";
 import { go } from "./route.svelte";
 
 export type VerbAction = {
@@ -26,6 +34,8 @@ export type Verb = {
   keywords: readonly string[];
   on: "agent" | "node";
   act: (id: string) => VerbAction;
+  /** Acts with a node as destination, as in "Move greeter to attic". */
+  actTo?: (id: string, node: string) => VerbAction;
 };
 
 const DRAIN_MINUTES = 10;
@@ -44,7 +54,8 @@ function idleReason(name: string): string | null {
 function cordonAction(id: string, on: boolean): VerbAction {
   const name = cluster.nodeName(id);
   const cordoned = cluster.nodeById.get(id)?.scheduling?.cordoned ?? false;
-  const noChangeReason = cordoned === on ? `${name} is ${on ? "already" : "not"} cordoned.` : null;
+  const noChangeReason =
+    cordoned === on ? `${name} already accepts ${on ? "no " : ""}new agents.` : null;
   return {
     effect: cordonEffect(name, on),
     reason: operatorReason() ?? noChangeReason,
@@ -92,6 +103,11 @@ export const VERBS: readonly Verb[] = [
     keywords: ["move", "migrate", "pin"],
     on: "agent",
     act: openAgentTab("overview"),
+    actTo: (name, node) => ({
+      effect: `${name}: ${pinSentence(cluster.nodeName(node))}`,
+      reason: operatorReason(),
+      run: () => void moveAgent(name, node),
+    }),
   },
   {
     id: "agent.remove",
@@ -116,28 +132,28 @@ export const VERBS: readonly Verb[] = [
   },
   {
     id: "node.cordon",
-    label: "Cordon",
-    keywords: ["cordon", "freeze", "pause"],
+    label: "Close",
+    keywords: ["close", "cordon", "freeze", "pause"],
     on: "node",
     act: (id) => cordonAction(id, true),
   },
   {
     id: "node.uncordon",
-    label: "Uncordon",
-    keywords: ["uncordon", "unfreeze", "resume"],
+    label: "Reopen",
+    keywords: ["reopen", "uncordon", "unfreeze", "resume"],
     on: "node",
     act: (id) => cordonAction(id, false),
   },
   {
     id: "node.drain",
-    label: "Drain",
-    keywords: ["drain", "evacuate", "empty"],
+    label: "Empty",
+    keywords: ["empty", "drain", "evacuate", "retire"],
     on: "node",
     act: (id) => {
       const name = cluster.nodeName(id);
       const agents = pluralize(cluster.nodeById.get(id)?.agents ?? 0, "agent");
       return {
-        effect: `Moves ${agents} off ${name} within ${DRAIN_MINUTES} minutes. It accepts no new ones until it is uncordoned.`,
+        effect: `Moves ${agents} off ${name} within ${DRAIN_MINUTES} minutes. It accepts no new ones until it is reopened.`,
         reason: operatorReason(),
         run: () => void drainNode(id, DRAIN_MINUTES * 60_000, name),
       };
